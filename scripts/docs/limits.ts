@@ -10,6 +10,7 @@ import { retentionMs as costRetentionMs } from '../../src/daemon/costs/ledger.ts
 import { invitationTtlMs } from '../../src/daemon/mesh/routes.ts';
 import { deliveryTimeoutMs } from '../../src/daemon/notify/channels.ts';
 import { defaultIdleTimeoutMs, defaultTaskTimeoutMs } from '../../src/daemon/requests/draft.ts';
+import { maxSkewMs } from '../../src/forge/clock.ts';
 import { maxDownloadBytes } from '../../src/forge/http/http.ts';
 import { maxImageBytes } from '../../src/forge/pull-request-forge.ts';
 import { maxWholeLogLength } from '../../src/forge/text/step-log.ts';
@@ -150,6 +151,7 @@ limit only if its row names a setting.
 | Length of the branch name for \`peer watch --base\` | ${Limits.baseBranchName} bytes, if the name also fits into the size of the options |
 | Time between two polls of a repository | [${duration(pollIntervalMs)}, or ${duration(activePollIntervalMs)}](../guides/github.md#polling) after activity |
 | Age of a label or a comment that can still start work | [${duration(maxCommandAgeMs)}](comments-and-labels.md#old-commands), or less if [${count(Limits.tombstones)} tasks](comments-and-labels.md#old-commands) end in that time |
+| Difference between a PC's clock and the forge's | [${duration(maxSkewMs)}](../guides/troubleshooting.md#a-clock-is-wrong) |
 | Validity of a join code | One use, within [${duration(invitationTtlMs)}](../getting-started/several-pcs.md#2-add-another-pc) |
 | Validity of a sign-in link for the web page | One use, within [${duration(signInLinkTtlMs)}](api.md#signing-in-to-the-web-page) |
 | Duration of a sign-in | [${duration(signInTtlMs)}](api.md#signing-in-to-the-web-page) |

@@ -11,11 +11,14 @@ import { isLinux } from '../base/systems/linux.ts';
 import { isBehindWslNat, isWsl, wslNatWarning } from '../base/systems/wsl.ts';
 import { probeAgent } from '../daemon/checks/agent-probe.ts';
 import { badFinding, type Check, type Finding, goodFinding, warningFinding } from '../daemon/checks/finding.ts';
+import { listClockProblems } from '../daemon/checks/forge-clock.ts';
 import { checkStart, type StartReport } from '../daemon/checks/start-checks.ts';
 import { readLogin } from '../daemon/requests/forge.ts';
 import { loadNormalizedConfig } from '../daemon/startup/config.ts';
 import type { StartFlags } from '../daemon/startup/start-options.ts';
+import { confirmSkew } from '../forge/clock.ts';
 import { forgeAddress } from '../forge/http/address.ts';
+import { openForge } from '../forge/open.ts';
 import { freeBytesOf, minFreeGibToKeepWarm, requireWritableDisk } from '../git/disk-space.ts';
 import { git } from '../git/git.ts';
 import { listRetainedWorkspaces, retainedSizeBytes } from '../git/workspace/retained/retained.ts';
@@ -39,8 +42,8 @@ const minFreeBytes = 1024 ** 3;
 /** Minimum number of free inodes: enough for one clone with its dependencies. */
 const minFreeInodes = 50_000;
 const problemsWithOwnRow = ['store-lost', 'undeletable-files'];
-/** The mesh works in spite of someone else's mesh on the network, a PC that cannot test a repository, or a failed claim. */
-const harmlessProblems = ['other-mesh', 'unfit', 'claim-failed'];
+/** The mesh works in spite of someone else's mesh on the network, a PC that cannot test, a failed claim, or a small skew. */
+const harmlessProblems = ['other-mesh', 'unfit', 'claim-failed', 'forge-clock-differs'];
 const unusedSandboxWarning =
   'the running peer does not use a sandbox, although one works on this PC: restart the peer with `--sandbox auto`';
 
@@ -286,7 +289,7 @@ async function checkUnsavedWork({ workspaces }: Home): Promise<Finding> {
  */
 async function checkForgeLogin(env: Environment, client: ControlClient): Promise<readonly Finding[]> {
   const peerLogin = await fetchPeerLogin(client);
-  if (peerLogin === null) return [loginFinding(env, await readLogin(env), '', '')];
+  if (peerLogin === null) return [loginFinding(env, await readLogin(env), '', ''), ...(await checkForgeClock(env))];
   const peerFinding = loginFinding(env, peerLogin, 'the running peer: ', ', then run `peer stop` and `peer start`');
   // Skip the second check if the login comes from the `gh` CLI: that login is the same in every shell.
   const shellLogin = forgeAddress(env).isLoginShared ? null : await readLogin(env);
@@ -294,6 +297,16 @@ async function checkForgeLogin(env: Environment, client: ControlClient): Promise
     ? [peerFinding, warningFinding(`this terminal: ${shellLogin.reason}`)]
     : [peerFinding];
 }
+
+/** Call it after a request. A running peer reports its own measurement. */
+async function checkForgeClock(env: Environment): Promise<readonly Finding[]> {
+  const server = openForge(env);
+  await confirmSkew(server);
+  return listClockProblems(server).map((problem) => toProblemFinding(problem.type, formatProblem(problem)));
+}
+
+const toProblemFinding = (type: string, text: string): Finding =>
+  (harmlessProblems.includes(type) ? warningFinding : badFinding)(sanitizeLine(text));
 
 function loginFinding(env: Environment, login: RouteReply<'forgeLogin'>, prefix: string, suffix: string): Finding {
   switch (login.type) {
@@ -331,7 +344,7 @@ async function checkPeer(client: ControlClient): Promise<Finding | readonly Find
     ...refused.map(({ reason }) => badFinding(sanitizeLine(reason))),
     ...problems
       .filter(({ type }) => !problemsWithOwnRow.includes(type))
-      .map(({ type, text }) => (harmlessProblems.includes(type) ? warningFinding : badFinding)(sanitizeLine(text))),
+      .map(({ type, text }) => toProblemFinding(type, text)),
   ];
   if (findings.length > 0) return findings;
   const otherPeerCount = peers.length - 1;

@@ -12,6 +12,7 @@ import { createMeshCredentials, loadMesh } from '../peer/home/mesh.ts';
 import { saveName, saveNameAfterConflict } from '../peer/home/name.ts';
 import type { PeerService } from '../peer/service.ts';
 import { snapshotInstalledFiles } from '../sandbox/processes/install-snapshot.ts';
+import { watchForgeClock } from './checks/forge-clock.ts';
 import { recordSandboxState } from './checks/lost-sandbox.ts';
 import { trackWatches } from './checks/lost-store.ts';
 import { checkStart } from './checks/start-checks.ts';
@@ -25,7 +26,7 @@ import { startLoggingFailures, watchProblems } from './log/watch-problems.ts';
 import { createFirstMesh } from './mesh/first-mesh.ts';
 import { MeshFileWriter } from './mesh/mesh-file-writer.ts';
 import { createCustomChannel, createDesktopChannel } from './notify/channels.ts';
-import { type Channels, startNotifier } from './notify/notifier.ts';
+import { type Channels, sendOnce, startNotifier } from './notify/notifier.ts';
 import { startProgressReporter } from './progress-reporter.ts';
 import { restorePause } from './requests/pause.ts';
 import type { RunningPeer } from './running-peer.ts';
@@ -203,10 +204,12 @@ async function startNotifications(
   httpApi: HttpApi | null,
 ): Promise<void> {
   const pageOf = (id: string) => httpApi && taskPageUrl(httpApi, id);
+  const channels = createChannels(options, context);
+  resources.defer(watchForgeClock(openForge(context.env), (notice) => sendOnce(channels, notice, log)));
   resources.defer(
     await startNotifier(service, {
       path: home.sentNotifications,
-      channels: createChannels(options, context),
+      channels,
       log,
       pageOf,
       fetchLogin: async () => openForge(context.env).fetchLoginName(),

@@ -10,6 +10,7 @@
  */
 import type { AccessCause } from '../protocol/causes.ts';
 import type { WallMs } from '../protocol/values/ids.ts';
+import type { ForgeClock } from './clock.ts';
 import type { CodeHost } from './code-host.ts';
 import type { RepositoryName } from './names.ts';
 import type { Reviews } from './reviews.ts';
@@ -57,6 +58,8 @@ export interface ForgeServer extends ForgeAddress {
   /** Parses the payload of a webhook with a valid signature. Returns null if it is irrelevant to the mesh. */
   parseWebhook(payload: unknown): WebhookDelivery | null;
   readonly quota?: Quota;
+  /** Knows how far this PC's clock is from the forge's. All clients of one environment share it. */
+  readonly clock?: ForgeClock;
 }
 
 export interface ForgeRepository {

@@ -5,6 +5,7 @@ import { persistentFailures } from '../base/supervisor.ts';
 import { isMac, localNetworkPermissionHint } from '../base/systems/macos.ts';
 import { type PeerId, shortPeerId } from '../protocol/values/ids.ts';
 import { Limits } from '../protocol/values/limits.ts';
+import { formatBothTimes, formatSkew, formatTimeSpan } from '../view/text/clock-text.ts';
 import type { ClaimFault } from './core/claims/claim-cache.ts';
 import type { PeerClock } from './core/step/io.ts';
 import type { View } from './core/view.ts';
@@ -26,6 +27,14 @@ export type ClockProblem =
    * The clocks of the named PCs differ by up to `byMs`. No majority agrees, so the wrong clock cannot be identified.
    */
   | { readonly type: 'clocks-differ'; readonly names: readonly string[]; readonly byMs: number };
+
+/** This PC's clock, which shows `now`, is ahead of the forge's. If it is `off`, this PC leaves the forge alone. */
+export interface ForgeClockProblem {
+  readonly type: 'forge-clock-differs' | 'forge-clock-off';
+  readonly forge: string;
+  readonly aheadMs: number;
+  readonly now: number;
+}
 
 /** The mesh is invite-only, and this PC is not on its member list. */
 interface LockedOutProblem {
@@ -81,6 +90,7 @@ interface ClaimProblem {
 export type Problem =
   | ConnectionObstacle
   | ClockProblem
+  | ForgeClockProblem
   | ClaimProblem
   | OverloadProblem
   | LockedOutProblem
@@ -192,6 +202,12 @@ export function formatProblem(problem: Problem): string {
       const clockLabel = isHere ? "this PC's clock" : `${name}'s clock`;
       return `${clockLabel} is ${formatTimeSpan(aheadMs)} ${aheadMs > 0 ? 'ahead' : 'behind'}: set it, for example by \`sudo timedatectl set-ntp true\``;
     }
+    case 'forge-clock-differs':
+    case 'forge-clock-off': {
+      const { type, forge, aheadMs, now } = problem;
+      const effect = type === 'forge-clock-off' ? `, so this PC takes no tasks and no commands from ${forge}` : '';
+      return `this PC's clock is ${formatSkew(aheadMs, forge)} (${formatBothTimes(now, aheadMs, forge)})${effect}: set the wrong clock, for example by \`sudo timedatectl set-ntp true\``;
+    }
     case 'sends-too-much':
       return `${problem.name} sends far more than the mesh needs, so this PC hears it more slowly: restart the peer there, and update it if that does not help`;
     case 'too-many-open':
@@ -218,16 +234,4 @@ function formatLostStore({ cause, repositories, file }: LostStoreProblem): strin
       : `no longer watches ${limitList(repositories, maxListedRepositories).join(', ')}`;
   const fix = `run \`peer watch --repo ${first}\` with its earlier options${repositories.length === 1 ? '' : ' for each repository'}`;
   return `this PC has lost tasks and ${watches}, because ${cause}. Another PC of the mesh restores them when it connects. Without one, ${fix}, and submit unfinished tasks again. To dismiss this message, delete ${file}`;
-}
-
-const timeUnits = [
-  ['day', 24 * 3_600_000],
-  ['hour', 3_600_000],
-  ['minute', 60_000],
-] as const;
-
-/** Formats a duration in the largest unit that gives a value of at least 2, such as `36 hours`. */
-function formatTimeSpan(ms: number): string {
-  const [unit, unitMs] = timeUnits.find(([, size]) => Math.abs(ms) >= 2 * size) ?? timeUnits[2];
-  return `${Math.round(Math.abs(ms) / unitMs)} ${unit}s`;
 }

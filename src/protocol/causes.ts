@@ -38,6 +38,8 @@ export const accessCauseSchema = z.discriminatedUnion('code', [
   /** The GitHub token lacks a required permission. */
   extensible({ code: z.literal('token-rights'), server: serverSchema.optional() }),
   extensible({ code: z.literal('rate-limit') }),
+  /** This PC's clock is too far ahead of the forge's, or behind it if `aheadMs` is negative. */
+  extensible({ code: z.literal('clock-skew'), aheadMs: z.int(), server: serverSchema.optional() }),
   /** The task is for another forge than the one that this PC names, which is `server`. */
   extensible({ code: z.literal('other-forge'), server: serverSchema }),
   /** The two `git-` codes apply to git servers other than GitHub. */

@@ -1,14 +1,17 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { sanitizeLine } from '../../base/console-text.ts';
 import { CliError, type ExitCode, ExitCodes, usageError } from '../../base/exit.ts';
+import { listClockProblems } from '../../daemon/checks/forge-clock.ts';
 import type { SubmitRequest } from '../../daemon/requests/draft.ts';
 import { runPeer } from '../../daemon/run-peer.ts';
 import type { StartFlags } from '../../daemon/startup/start-options.ts';
+import { confirmSkew } from '../../forge/clock.ts';
 import { forgeAddress } from '../../forge/http/address.ts';
-import { checkToken } from '../../forge/open.ts';
+import { checkToken, openForge } from '../../forge/open.ts';
 import type { ControlClient } from '../../peer/control/client.ts';
 import { locateHome } from '../../peer/home/home.ts';
 import { loadMesh } from '../../peer/home/mesh.ts';
+import { formatProblem } from '../../peer/problems.ts';
 import { StoreError } from '../../peer/store/store.ts';
 import type { Cause } from '../../protocol/causes.ts';
 import { formatRepository } from '../../protocol/task/repository.ts';
@@ -184,7 +187,7 @@ async function nextStepHint({ env }: Context, finalExitCode: ExitCode): Promise<
 }
 
 /** Fails fast on a missing or rejected GitHub login. Otherwise the task would wait forever for another PC. */
-async function checkLogin({ env }: Context, requests: readonly SubmitRequest[]): Promise<void> {
+async function checkLogin({ env, err }: Context, requests: readonly SubmitRequest[]): Promise<void> {
   const repository = requests.map((request) => request.repository).find(({ type }) => type === 'github');
   if (repository === undefined) return;
   const tokenCheck = await checkToken(env);
@@ -193,6 +196,9 @@ async function checkLogin({ env }: Context, requests: readonly SubmitRequest[]):
     throw usageError(`work on ${formatRepository(repository)} needs ${name} credentials: ${loginAdvice}`);
   }
   if (tokenCheck.type === 'refused' && tokenCheck.error.code === 'unauthorized') throw tokenCheck.error;
+  const server = openForge(env);
+  await confirmSkew(server);
+  for (const problem of listClockProblems(server, false)) err(`warning: ${formatProblem(problem)}`);
 }
 
 /**

@@ -1,10 +1,13 @@
 import { type CliError, failedError, messageOf } from '../../base/exit.ts';
 import { every, onFailure } from '../../base/supervisor.ts';
 import type { Log } from '../../peer/driver.ts';
-import { formatProblem } from '../../peer/problems.ts';
+import { formatProblem, type Problem } from '../../peer/problems.ts';
 import type { PeerService } from '../../peer/service.ts';
 
 const pollIntervalMs = 1_000;
+
+/** A text with the present time changes each minute, and is still the same problem. */
+const keyOf = (problem: Problem): string => ('now' in problem ? problem.type : formatProblem(problem));
 
 /**
  * Polls the peer's problems and logs each new one. Returns a function that stops polling.
@@ -17,14 +20,14 @@ export function watchProblems(
   log: Log,
   onFatal: (error: CliError) => void,
 ): () => void {
-  let loggedReasons: readonly string[] = [];
+  let loggedKeys: readonly string[] = [];
   return every('checking for problems', pollIntervalMs, () => {
     const problems = service.problems().map((problem) => ({ problem, reason: formatProblem(problem) }));
     for (const { problem, reason } of problems) {
       if (problem.type === 'copied-identity' && problem.mustStop) onFatal(failedError(reason));
-      else if (!loggedReasons.includes(reason)) log('warn', problem.type, { reason });
+      else if (!loggedKeys.includes(keyOf(problem))) log('warn', problem.type, { reason });
     }
-    loggedReasons = problems.map(({ reason }) => reason);
+    loggedKeys = problems.map(({ problem }) => keyOf(problem));
   });
 }
 

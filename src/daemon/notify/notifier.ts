@@ -8,7 +8,7 @@ import { activePhase, endTimeOf } from '../../protocol/state.ts';
 import type { TaskId } from '../../protocol/values/ids.ts';
 import { piecesOfWork, type Work } from '../../view/work.ts';
 import type { Channel } from './channels.ts';
-import { type News, newsOf, toNotice } from './notice.ts';
+import { type News, type Notice, newsOf, toNotice } from './notice.ts';
 import { openSentNotifications } from './sent-notifications.ts';
 
 /** Tasks change in bursts, as when a PC catches up. One look at all work covers a burst. */
@@ -38,6 +38,13 @@ interface NotifierOptions {
   readonly fetchLogin?: () => Promise<string>;
   readonly waitNoticeDelayMs?: number;
   readonly retryAfterMs?: number;
+}
+
+/** Sends a notification about this PC itself, without a retry. */
+export async function sendOnce({ desktop, custom }: Channels, notice: Notice, log: Log): Promise<void> {
+  const { signal } = new AbortController();
+  const [, error] = await Promise.all([desktop?.(notice, signal), custom?.(notice, signal)]);
+  if (error) log('warn', 'notify', { reason: `"notify" in config.json failed: ${error}` });
 }
 
 /** Sends notifications when work is ready, has ended or needs the user. Returns a function that stops the notifier. */

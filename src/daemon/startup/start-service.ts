@@ -27,6 +27,7 @@ import { findWatchOf, watchKeyOf } from '../../protocol/watch.ts';
 import { keepAwake } from '../../sandbox/processes/keep-awake.ts';
 import { setPipesFolder } from '../../sandbox/processes/supervised.ts';
 import { readWholeNote } from '../../watch/conversation/notes.ts';
+import { findClockCause, listClockProblems } from '../checks/forge-clock.ts';
 import { ClaimClient } from '../claims/claim-client.ts';
 import type { MeshFileWriter } from '../mesh/mesh-file-writer.ts';
 import { cliPath } from '../updater/cli-path.ts';
@@ -103,8 +104,12 @@ export async function startService(
     host,
     executor: await toAdvertisedAgents(agentChoice),
     sandbox: options.sandboxes.name,
-    localProblems: () => [...options.problems, ...readStoreLoss(home)],
-    noGitHub: () => forge.loginProblem(),
+    localProblems: () => [
+      ...options.problems,
+      ...readStoreLoss(home),
+      ...(options.isAlone ? [] : listClockProblems(forge)),
+    ],
+    noGitHub: () => (options.isAlone ? null : findClockCause(forge)) ?? forge.loginProblem(),
     idleCores: createIdleCoresMeter(),
     network,
     ...(rollout && { programs: rollout }),

@@ -1,6 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { messageOf } from '../../base/exit.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
+import { requireAgreeingClocks } from '../../forge/clock.ts';
 import { nullIfFailed } from '../../forge/errors.ts';
 import type { ForgeServer } from '../../forge/server.ts';
 import { isDuplicate } from '../../peer/core/tasks/rounds.ts';
@@ -44,6 +45,7 @@ export function watchSchedules({ env }: ProcessContext, service: PeerService, se
         draft,
         closed,
       );
+      await requireAgreeingClocks(server);
       await service.sendCommand({ type: 'submit', draft: informed, again: false });
     },
   };

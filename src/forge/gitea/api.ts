@@ -1,6 +1,7 @@
 import type { z } from 'zod';
 import type { Environment } from '../../base/process-context.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
+import { clockOf } from '../clock.ts';
 import { ForgeError } from '../errors.ts';
 import { type Answer, type ApiRequest, ForgeApi, type Query } from '../http/api.ts';
 import { createProxyAwareFetch, type Fetch } from '../http/http.ts';
@@ -25,7 +26,10 @@ export class GiteaApi extends ForgeApi {
 
   constructor(url: string, env: Environment, options: ForgeOptions) {
     const fetch = createProxyAwareFetch(env);
-    super({ name: 'Gitea', apiUrl: `${url}/api/v1`, fetch, timeoutMs: 30_000, addressFix }, options);
+    super(
+      { name: 'Gitea', apiUrl: `${url}/api/v1`, fetch, clock: clockOf(env), timeoutMs: 30_000, addressFix },
+      options,
+    );
     this.url = url;
     this.fetch = fetch;
     this.#env = env;

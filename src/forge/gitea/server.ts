@@ -15,6 +15,7 @@ export function openGitea(address: ForgeAddress, env: Environment, options: Forg
     ...address,
     renewalAdvice: tokenFix,
     lacksBotAccounts: true,
+    clock: api.clock,
     hasLogin: async () => api.token !== null,
     loginProblem: () => {
       if (api.token === null) return { code: 'no-token', server: address.id };

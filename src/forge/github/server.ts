@@ -18,6 +18,7 @@ export function openGitHub(env: Environment, options: ForgeOptions): ForgeServer
   const server: ForgeServer = {
     ...gitHubAddress(env),
     quota: quotasOf(login).rest,
+    clock: api.clock,
     parseWebhook,
     renewalAdvice: login.renewalHint,
     loginProblem: () => findLoginProblem(login),

@@ -6,6 +6,7 @@ import { messageOf } from '../../base/exit.ts';
 import { oneLine } from '../../base/lines.ts';
 import { parseJson } from '../../base/parse-json.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
+import type { ForgeClock } from '../clock.ts';
 import { ForgeError } from '../errors.ts';
 import type { ForgeOptions } from '../server.ts';
 import type { Fetch } from './http.ts';
@@ -49,6 +50,7 @@ interface ApiServer {
   readonly name: string;
   readonly apiUrl: string;
   readonly fetch: Fetch;
+  readonly clock: ForgeClock;
   readonly timeoutMs: number;
   /** What to do if the server does not answer. */
   readonly addressFix: string;
@@ -75,6 +77,10 @@ export abstract class ForgeApi<Request extends ApiRequest = ApiRequest> {
     this.#server = server;
     this.options = options;
     this.now = options.now ?? Date.now;
+  }
+
+  get clock(): ForgeClock {
+    return this.#server.clock;
   }
 
   /** Sends the request once: adds the login, and calls `exchange`. */
@@ -133,6 +139,7 @@ export abstract class ForgeApi<Request extends ApiRequest = ApiRequest> {
     const { method, path: url, query, body, bytes, isFile = false } = request;
     const timeout = AbortSignal.timeout(bytes === undefined ? timeoutMs : uploadTimeoutMs);
     const signal = AbortSignal.any([timeout, this.options.signal ?? []].flat());
+    const sentAt = this.now();
     try {
       const { status, headers, data } = await this.#octokit
         .request({
@@ -150,7 +157,10 @@ export abstract class ForgeApi<Request extends ApiRequest = ApiRequest> {
       const answer = { request, status, headers: new Headers(headers as HeaderValues) };
       if (isFile && status < 300) return { ...answer, data: await new Response(data).text() };
       // Octokit passes on as text what is not declared as JSON, or is broken.
-      return { ...answer, data: typeof data === 'string' ? parseJson(data) : data };
+      const json = typeof data === 'string' ? parseJson(data) : data;
+      // A file, or an error page, may come from a server with another clock.
+      if (!isFile && (json !== undefined || status === 304)) this.clock.record(answer.headers, sentAt, this.now());
+      return { ...answer, data: json };
     } catch (cause) {
       const problem = `${name} cannot be reached at ${baseUrl} (${oneLine(messageOf(cause), 300)})`;
       throw new ForgeError('network', problem, addressFix, null, { cause });

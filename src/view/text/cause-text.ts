@@ -2,6 +2,7 @@ import { loginHints } from '../../base/agents/profiles.ts';
 import type { Cause, DeclineGroup } from '../../protocol/causes.ts';
 import type { TaskHistoryEvent } from '../../protocol/summary.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
+import { formatSkew } from './clock-text.ts';
 
 type Timestamp = string | number;
 /** Formats a time: as ISO 8601 for scripts, or as local time for users. Pass null to leave times out of the text. */
@@ -185,6 +186,11 @@ function describeCause(
     }
     case 'rate-limit':
       return { summary: `${name} ${has} used up GitHub's rate limit` };
+    case 'clock-skew':
+      return {
+        summary: `${possessive} clock${pluralSuffix} ${is} ${formatSkew(cause.aheadMs, forge)}`,
+        fix: 'correct the wrong clock',
+      };
     case 'other-forge':
       return {
         summary: `${name} ${is} set up for ${cause.server}, but the task's repository is on another server`,

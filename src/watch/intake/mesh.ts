@@ -24,6 +24,7 @@ export interface WatcherMesh extends FollowUpMesh, NoteMesh {
     readonly watch: Watch;
     /** Whether this PC polls the repository. */
     readonly isOurs: boolean;
+    readonly poller?: { readonly name: string } | null;
     /** Set if this PC polls too, because the poller is an older PC that would leave parts waiting. */
     readonly keepsParts?: true;
     /** Set if this PC has left the polling to a peer on a newer, incompatible release. */

@@ -1,3 +1,4 @@
+import { confirmSkew, isTooSkewed, requireAgreeingClocks } from '../../forge/clock.ts';
 import type { RepositoryInfo } from '../../forge/code-host.ts';
 import { ForgeError, nullIfNotFound } from '../../forge/errors.ts';
 import { type RepositoryName, slugOf } from '../../forge/names.ts';
@@ -18,6 +19,7 @@ import { ExpiredPulls } from '../follow-up/expired-pulls.ts';
 import { Follower } from '../follow-up/follower.ts';
 import { watchedCommands } from '../follow-up/pull-commands.ts';
 import type { FollowedRepository } from '../follow-up/pull-mesh.ts';
+import { ClockNotices } from './clock-notices.ts';
 import { PriorityLabelChanges } from './label-changes.ts';
 import type { WatcherMesh } from './mesh.ts';
 import { Performer, type RejectedTrigger, type TriggerListener } from './performer.ts';
@@ -41,6 +43,7 @@ export class RepositoryWatcher {
   readonly #expiredPulls: ExpiredPulls;
   #listsVersion: string | undefined;
   #commentedAt = 0;
+  #clockNotices: ClockNotices | null = null;
   #toldQueue: { readonly length: number; readonly at: WallMs } | undefined;
   watch: Watch;
   lastPollAt: WallMs | null = null;
@@ -102,6 +105,8 @@ export class RepositoryWatcher {
     const { watch } = this;
     const { owner, name, id, mayPush } = await this.#fetchInfo();
     await requireWriteAccess(this.#forge.server.repository({ owner, name }), mayPush);
+    await requireAgreeingClocks(this.#forge.server);
+    this.#clockNotices = null;
     return {
       ...watch,
       owner,
@@ -109,6 +114,19 @@ export class RepositoryWatcher {
       id,
       ...(!this.#isWatchedRepository({ owner, name }) && { formerly: watchKeyOf(watch) }),
     };
+  }
+
+  /**
+   * Call it instead of `poll` while the clocks differ. If no other PC has taken over by the second call, it tells the
+   * people whose requests wait.
+   *
+   * @throws ForgeError
+   */
+  async standBack(aheadMs: number): Promise<void> {
+    const entry = this.#mesh.watches().find(({ watch }) => this.#isWatchedRepository(watch));
+    if (entry?.poller && !entry.isOurs) this.#clockNotices = null;
+    else if (this.#clockNotices === null) this.#clockNotices = new ClockNotices(this.#sources, aheadMs);
+    else await this.#clockNotices.post(aheadMs);
   }
 
   /** Looks up the watched repository, even if another one has taken over its name. */
@@ -141,6 +159,7 @@ export class RepositoryWatcher {
   async poll(): Promise<Watch> {
     const { histories, families } = this.#sources;
     const news = await histories.readNews(feedStartOf(this.watch, this.#now()));
+    await requireAgreeingClocks(this.#forge.server);
     for (const { body, editedAt } of news.comments)
       if (isMeshComment(body) && !isBlockedComment(body)) this.#commentedAt = Math.max(this.#commentedAt, editedAt);
     // Before anything is done, verify that no other repository has taken over the name.
@@ -192,6 +211,7 @@ export class RepositoryWatcher {
     const { events, comments } = await this.#sources.histories.readNews(feedStartOf(this.watch, this.#now()));
     const heard = [...events, ...comments.filter(({ body }) => !isByMesh(body))];
     if (heard.some(({ issue }) => numbers.includes(issue))) return false;
+    if (isTooSkewed(await confirmSkew(this.#forge.server))) return false;
     await this.#mesh.otherSide.readClaims(this.watch);
     if (this.#mesh.otherSide.findWorker(this.watch, numbers) !== null) return false;
     return this.#mesh

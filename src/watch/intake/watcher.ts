@@ -1,5 +1,6 @@
 import { messageOf } from '../../base/exit.ts';
-import { ForgeError } from '../../forge/errors.ts';
+import { ClockSkewError } from '../../forge/clock.ts';
+import { ForgeError, nullIfFailed } from '../../forge/errors.ts';
 import type { ForgeServer, WebhookDelivery } from '../../forge/server.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import { type Watch, type WatchKey, watchKeyOf } from '../../protocol/watch.ts';
@@ -200,6 +201,7 @@ export class Watcher {
       this.#recordSuccess(key, state);
     } catch (error) {
       this.#recordFailure(key, state, error);
+      if (error instanceof ClockSkewError) await nullIfFailed(state.repositoryWatcher.standBack(error.aheadMs));
     }
     state.isCycleRunning = false;
     if (this.#isClosed || this.#states.get(key) !== state) return;
@@ -234,7 +236,8 @@ export class Watcher {
 
   #recordFailure(key: WatchKey, state: WatchState, error: unknown): void {
     const problem = messageOf(error);
-    state.failures += 1;
+    // No backoff for a wrong clock: requests wait, and the forge answers.
+    state.failures = error instanceof ClockSkewError ? 1 : state.failures + 1;
     // Tolerate two consecutive network errors before handing polling to another peer.
     state.canPoll &&= error instanceof ForgeError && error.code === 'network' && state.failures < 3;
     if (state.canPoll || state.problem === problem) return;

@@ -1,5 +1,6 @@
 import type { Agent, Effect, PeerEvent, Reply } from '../../../src/peer/core/step/io.ts';
 import type { Job } from '../../../src/protocol/agent.ts';
+import type { Cause } from '../../../src/protocol/causes.ts';
 import type { RunId } from '../../../src/protocol/values/ids.ts';
 import type { Program } from '../pc/programs.ts';
 import type { Observation } from './observation.ts';
@@ -22,7 +23,7 @@ export interface PeerSpec {
   /** Not started together with the world. */
   readonly later?: boolean;
   /** Why its login to GitHub does not work now. */
-  readonly noGitHub?: () => { readonly code: 'token-rejected' } | null;
+  readonly noGitHub?: () => Cause | null;
   /** Its budgets, in USD. */
   readonly dailyUsd?: number;
   readonly meshDailyUsd?: number;

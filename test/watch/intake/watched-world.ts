@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ForgeServer } from '../../../src/forge/server.ts';
-import type { TaskId, TaskKey, WallMs } from '../../../src/protocol/values/ids.ts';
+import { type TaskId, type TaskKey, type WallMs, wallMs } from '../../../src/protocol/values/ids.ts';
 import { issueKey, replaceKeyRepository } from '../../../src/protocol/values/task-key.ts';
 import { type Watch, type WatchKey, watchKeyOf } from '../../../src/protocol/watch.ts';
 import type { WatcherMesh } from '../../../src/watch/intake/mesh.ts';
@@ -32,6 +32,10 @@ export class WatchedWorld implements AsyncDisposable {
   readonly takenSlots = new Set<TaskKey>();
   readonly prioritized: string[] = [];
   hasMajority = true;
+  /** How far the watchers' clock is ahead of the forge's. */
+  aheadMs = 0;
+  /** Another PC that polls. */
+  poller: { readonly name: string } | null = null;
   onStart: (key: TaskKey) => void = () => {};
   /** Whether too many tasks are open. */
   isFull = false;
@@ -71,7 +75,8 @@ export class WatchedWorld implements AsyncDisposable {
   watcher(name: string, isOurs: () => boolean = () => true, token = 'writer'): Watcher {
     const { apiUrl, serverUrl } = this.github;
     const env = { GITHUB_API_URL: apiUrl, GITHUB_SERVER_URL: serverUrl, GITHUB_TOKEN: token };
-    this.server = pollingForge(env, this.clock.now);
+    const now = () => wallMs(this.clock.now() + this.aheadMs);
+    this.server = pollingForge(env, now);
     let refresh = (): void => {};
     const mesh: WatcherMesh = {
       otherSide: noOtherSide,
@@ -79,7 +84,7 @@ export class WatchedWorld implements AsyncDisposable {
         this.watches.map((watch) => {
           const key = watchKeyOf(watch);
           const canPoll = this.polls.get(name)?.includes(key) === true;
-          return { key, watch, isOurs: isOurs() && canPoll, ...(this.isLeft && { isLeft: true }) };
+          return { key, watch, poller: this.poller, isOurs: isOurs() && canPoll, ...(this.isLeft && { isLeft: true }) };
         }),
       advertisePollable: async (keys) => {
         this.polls.set(name, keys);
@@ -124,7 +129,7 @@ export class WatchedWorld implements AsyncDisposable {
     const watcher = new Watcher({
       server: this.server,
       mesh,
-      clock: this.clock,
+      clock: { now, after: (ms, run) => this.clock.after(ms, run) },
       updateWatch: async (key, present) => {
         const others = this.watches.filter((watch) => ![key, watchKeyOf(present)].includes(watchKeyOf(watch)));
         this.watches = [...others, present];

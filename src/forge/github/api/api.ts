@@ -1,3 +1,4 @@
+import { clockOf } from '../../clock.ts';
 import { ForgeError } from '../../errors.ts';
 import { type Answer, type ApiRequest, ForgeApi, isWrite } from '../../http/api.ts';
 import type { Fetch } from '../../http/http.ts';
@@ -49,7 +50,8 @@ export class GitHubApi extends ForgeApi<GitHubRequest> {
   readonly #cache: EtagCache;
 
   constructor(settings: GitHubSettings, options: ForgeOptions = {}) {
-    super({ name: 'GitHub', apiUrl: settings.apiUrl, fetch: settings.fetch, timeoutMs: 15_000, addressFix }, options);
+    const { apiUrl, fetch, login } = settings;
+    super({ name: 'GitHub', apiUrl, fetch, clock: clockOf(login), timeoutMs: 15_000, addressFix }, options);
     this.settings = settings;
     this.#cache = new EtagCache(options.isPolling ? 'poller' : 'other');
   }

@@ -45,5 +45,5 @@ const isStillValid = (why: Cause, advert: Advert): boolean =>
 const advertisedCauses: ReadonlySet<Cause['code']> = new Set<Cause['code']>([
   ...(['busy', 'draining', 'paused', 'no-capacity', 'no-executor', 'agent-fails'] as const),
   ...(['login-rejected', 'no-credit', 'usage-limit', 'api-down', 'daily-budget', 'mesh-budget'] as const),
-  ...(['no-token', 'token-rejected'] as const),
+  ...(['no-token', 'token-rejected', 'clock-skew'] as const),
 ]);

@@ -70,7 +70,7 @@ export class Auctions {
       case 'choose':
         this.#recordAssignment(this.#tenure.state.attemptsStarted + 1, decision.worker, answers, step);
         return this.#tenure.write(
-          (previous) => assign(endLapsedAttempt?.(previous) ?? previous, decision.worker, step.wallMs),
+          (previous) => assign(endLapsedAttempt?.(previous) ?? previous, decision.worker, this.#tenure.timeAt(step)),
           step,
         );
     }
@@ -86,7 +86,7 @@ export class Auctions {
     const { decision, answers } = this.#decide(initialState, step);
     if (decision.type === 'choose') {
       this.#recordAssignment(1, decision.worker, answers, step);
-      return assign(initialState, decision.worker, step.wallMs);
+      return assign(initialState, decision.worker, this.#tenure.timeAt(step));
     }
     this.#tenure.timer.setAfter(remainingMs, step);
     return null;
@@ -97,7 +97,7 @@ export class Auctions {
     const detail = `attempt ${attempt} to ${this.#tenure.nameOf(worker)}`;
     announcer.recordEvent('assigned', detail, step, { attempt, declined: this.#groupDeclines(answers) });
     this.#assignedAttempt = attempt;
-    this.#tenure.seat.unsentAssignment = { worker, startedAt: step.wallMs };
+    this.#tenure.seat.unsentAssignment = { worker, startedAt: this.#tenure.timeAt(step) };
   }
 
   /** Evaluates the auction for the next attempt, and opens it on the first call. */

@@ -178,7 +178,7 @@ export class Leadership {
       duplicateOf === null ? (cancelRequest?.reason ?? '') : `duplicate of task ${duplicateOf.slice(0, 8)}`;
     announcer.recordEvent('cancelled', reason, step);
     const costUsd = this.#supervision.reportedCostUsd();
-    this.#tenure.write((previous) => cancel(previous, reason, duplicateOf, step.wallMs, costUsd), step);
+    this.#tenure.write((previous) => cancel(previous, reason, duplicateOf, this.#tenure.timeAt(step), costUsd), step);
     return true;
   }
 
@@ -204,7 +204,7 @@ export class Leadership {
     const reason = outOfBudgetReason(state, seat.task.body);
     if (reason === null) return false;
     announcer.recordEvent('failed', reason, step);
-    this.#tenure.write((previous) => failOpenTask(previous, reason, step.wallMs), step);
+    this.#tenure.write((previous) => failOpenTask(previous, reason, this.#tenure.timeAt(step)), step);
     return true;
   }
 }

@@ -222,7 +222,7 @@ export class Supervision {
     const costUsd = this.reportedCostUsd();
     const lastProgress = this.#tenure.deps.catalogue.get(this.#tenure.task)?.progress ?? {};
     const endTransition: StateTransition = (previous) =>
-      endAttempt(previous, outcome, step.wallMs, costUsd, undefined, lastProgress);
+      endAttempt(previous, outcome, this.#tenure.timeAt(step), costUsd, undefined, lastProgress);
     const endedState = endTransition(state);
     if (isTerminal(endedState) || outOfBudgetReason(endedState, seat.task.body) !== null)
       return this.#tenure.write(endTransition, step);
@@ -291,7 +291,8 @@ export class Supervision {
       attempt,
       declined: declineGroups,
     });
-    const endTransition: StateTransition = (state) => endAttempt(state, outcome, step.wallMs, costUsd, agent, message);
+    const endTransition: StateTransition = (state) =>
+      endAttempt(state, outcome, this.#tenure.timeAt(step), costUsd, agent, message);
     this.#tenure.write(
       outcome.type === 'done' ? this.#recordAndDropLateNotes(endTransition, step) : endTransition,
       step,

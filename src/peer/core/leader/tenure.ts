@@ -4,10 +4,11 @@ import type { Ballot } from '../../../protocol/coordination/ballot.ts';
 import { type Generation, generationOf } from '../../../protocol/coordination/generation.ts';
 import { type ActivePhase, activePhase, seal, stripNoteText, type TaskState } from '../../../protocol/state.ts';
 import type { Summary } from '../../../protocol/summary.ts';
-import type { PeerId, TaskId } from '../../../protocol/values/ids.ts';
+import type { PeerId, TaskId, WallMs } from '../../../protocol/values/ids.ts';
 import type { ElectorDeps } from '../electors/deps.ts';
 import type { Seat } from '../electors/seats.ts';
 import type { Step } from '../step/step.ts';
+import { taskTimeOf } from '../tasks/task-time.ts';
 import { Announcer } from './announcer.ts';
 import { SingleTimer } from './single-timer.ts';
 
@@ -52,6 +53,11 @@ export class Tenure {
 
   get generation(): Generation {
     return generationOf(this.seat.task, this.state);
+  }
+
+  /** The time to write into the task's state. */
+  timeAt(step: Step): WallMs {
+    return taskTimeOf(this.seat.task.body.repository, this.deps.config, step);
   }
 
   get isWriting(): boolean {

@@ -22,6 +22,7 @@ import { isAbandoned, isTooOldToAccept } from '../tasks/age.ts';
 import { type Catalogue, type CatalogueEntry, endedWithoutResult } from '../tasks/catalogue.ts';
 import { newestWorkOf, shouldKeepWork, unsavedWorkOf } from '../tasks/saved-work.ts';
 import { findSessionFor } from '../tasks/sessions.ts';
+import { taskTimeOf } from '../tasks/task-time.ts';
 import type { Watches } from '../watches/watches.ts';
 import type { Bidder } from '../worker/bidder.ts';
 import { createRetryDraft, type RetryCommand } from './next-round.ts';
@@ -361,7 +362,8 @@ export class Submissions {
     if (electorate.length === 0) {
       return this.#reply(requesters, { type: 'refused', reason: 'no peer answered: try again' }, step);
     }
-    const body = { ...draft, format: 1, round, submitter: self, createdAt: step.wallMs, nonce, electorate } as const;
+    const createdAt = taskTimeOf(draft.repository, this.#config, step);
+    const body = { ...draft, format: 1, round, submitter: self, createdAt, nonce, electorate } as const;
     const task = signTask({ ...body, ...earlierWork }, sign);
     this.#submissions.set(task.id, this.#createSubmission(task, true, requesters));
     // A lazy write is enough: the "submitted" reply depends only on the electors having the task on disk.

@@ -13,6 +13,7 @@ import type { Membership } from '../mesh/membership.ts';
 import type { CoreConfig } from '../step/io.ts';
 import type { Step } from '../step/step.ts';
 import type { CatalogueEntry } from '../tasks/catalogue.ts';
+import { findClockSkew } from '../tasks/task-time.ts';
 import { AgentHealth } from './agent-health.ts';
 import type { Funds } from './funds.ts';
 
@@ -38,6 +39,7 @@ export class Availability {
   readonly #tasksAcceptedWithoutTests = new Set<TaskId>();
   #isDraining = false;
   #pause: { readonly until: WallMs | null } | null = null;
+  #isClockSkewed = false;
 
   constructor(config: CoreConfig, membership: Membership, funds: Funds) {
     this.#config = config;
@@ -61,6 +63,8 @@ export class Availability {
   findObstacle(entry: CatalogueEntry, now: WallMs): Decline | null {
     const unavailability = this.unavailability(now, needsAgent(entry));
     if (unavailability !== null) return decline(unavailability.why, unavailability.until);
+    const clockSkew = findClockSkew(entry.task.body.repository, this.#config);
+    if (clockSkew !== null) return decline(clockSkew);
     const backoff = this.#backoffOf(entry.task);
     const canSkipTests = backoff?.why.code === 'cannot-test' && this.#tryAcceptWithoutTests(entry);
     return backoff !== undefined && backoff.until > now && !canSkipTests ? decline(backoff.why, backoff.until) : null;
@@ -86,7 +90,7 @@ export class Availability {
     this.#backoffByRepository.set(formatRepository(body.repository), { why: cause, until, awaitsLogin });
   }
 
-  /** Clears an expired pause, expired usage limits and expired backoffs. Returns true if there were any. */
+  /** Clears an expired pause, expired usage limits and expired backoffs. Returns true if any obstacle has ended. */
   refresh(step: Step): boolean {
     const isPauseOver = (this.#pause?.until ?? Number.POSITIVE_INFINITY) <= step.wallMs;
     if (isPauseOver) this.#pause = null;
@@ -95,7 +99,10 @@ export class Availability {
       ([, { until, awaitsLogin }]) => until <= step.wallMs || (awaitsLogin && this.#config.noGitHub?.() === null),
     );
     for (const [repository] of expiredBackoffs) this.#backoffByRepository.delete(repository);
-    return isPauseOver || areFundsRestored || expiredBackoffs.length > 0;
+    const wasClockSkewed = this.#isClockSkewed;
+    this.#isClockSkewed = this.#config.noGitHub?.()?.code === 'clock-skew';
+    const isClockCorrected = wasClockSkewed && !this.#isClockSkewed;
+    return isPauseOver || areFundsRestored || isClockCorrected || expiredBackoffs.length > 0;
   }
 
   pause(until: WallMs | null): void {

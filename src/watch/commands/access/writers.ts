@@ -27,7 +27,7 @@ export class Writers {
     const key = login.toLowerCase();
     if (key === this.#forge.name.owner.toLowerCase()) return true;
     const cached = this.#cache.get(key);
-    if (cached !== undefined && this.#now() - cached.at < cacheTtlMs) return cached.isWriter;
+    if (cached !== undefined && Math.abs(this.#now() - cached.at) < cacheTtlMs) return cached.isWriter;
     const isWriter = await this.#forge.tracker.hasWriteAccess(login);
     setBounded(this.#cache, key, { isWriter, at: this.#now() }, maxCachedLogins);
     return isWriter;

@@ -1,0 +1,78 @@
+/**
+ * The mesh compares the times of comments with those of tasks, and waits for minutes or days before some merges. So a PC
+ * whose clock differs much from the forge's must leave the forge alone. Either clock may be the wrong one.
+ */
+import { ForgeError, nullIfFailed } from './errors.ts';
+
+/** A larger difference gets a warning. */
+export const harmlessSkewMs = 60_000;
+/** With a larger difference, a PC takes no tasks for the forge, and does not poll it. */
+export const maxSkewMs = 5 * 60_000;
+
+/** One response may come from a cache, or from one bad server of many. */
+const sampleCount = 3;
+/** Samples of the same two clocks differ by the time that their requests took. */
+const sampleToleranceMs = 20_000;
+
+/** Compares this PC's clock with the `Date` headers of the forge's responses. */
+export class ForgeClock {
+  #samples: readonly number[] = Array(sampleCount).fill(0);
+
+  /** How far this PC's clock is ahead, or behind if negative. It is the least that the last responses have shown. */
+  get aheadMs(): number {
+    return this.#samples.reduce((least, sample) => (Math.abs(sample) < Math.abs(least) ? sample : least));
+  }
+
+  /** Whether the newest response shows a larger difference than the responses before it. */
+  get isInDoubt(): boolean {
+    return Math.abs((this.#samples.at(-1) ?? 0) - this.aheadMs) > sampleToleranceMs;
+  }
+
+  record(headers: Headers, sentAt: number, receivedAt: number): void {
+    const date = Date.parse(headers.get('date') ?? '');
+    if (Number.isNaN(date) || Number(headers.get('age')) > 0) return;
+    // The forge has read its clock at some time during the request, and has dropped the fraction of the second.
+    const aheadMs = Math.max(0, sentAt - date - 1_000) + Math.min(0, receivedAt - date);
+    this.#samples = [...this.#samples.slice(1), aheadMs];
+  }
+}
+
+const clocks = new WeakMap<object, ForgeClock>();
+
+/** All clients of one environment share a clock. `owner` is what they have in common. */
+export function clockOf(owner: object): ForgeClock {
+  const clock = clocks.get(owner) ?? new ForgeClock();
+  clocks.set(owner, clock);
+  return clock;
+}
+
+interface ServerWithClock {
+  readonly name: string;
+  readonly clock?: ForgeClock;
+  fetchLoginName(): Promise<string>;
+}
+
+/** Returns how far this PC's clock is ahead. Call it after a request. It sends more only if that one has left a doubt. */
+export async function confirmSkew(server: ServerWithClock): Promise<number> {
+  for (let count = 1; count < sampleCount && server.clock?.isInDoubt; count += 1)
+    await nullIfFailed(server.fetchLoginName());
+  return server.clock?.aheadMs ?? 0;
+}
+
+export const isTooSkewed = (aheadMs: number): boolean => Math.abs(aheadMs) > maxSkewMs;
+
+export class ClockSkewError extends ForgeError {
+  readonly aheadMs: number;
+
+  constructor(forgeName: string, aheadMs: number) {
+    const problem = `this PC's clock is ${aheadMs > 0 ? 'ahead of' : 'behind'} ${forgeName}'s`;
+    super('invalid', problem, 'correct the wrong clock', null);
+    this.aheadMs = aheadMs;
+  }
+}
+
+/** Call it after a request. @throws ClockSkewError */
+export async function requireAgreeingClocks(server: ServerWithClock): Promise<void> {
+  const aheadMs = await confirmSkew(server);
+  if (isTooSkewed(aheadMs)) throw new ClockSkewError(server.name, aheadMs);
+}
