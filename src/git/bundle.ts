@@ -5,14 +5,8 @@ import { dirname, join } from 'node:path';
 import { deflateSync } from 'node:zlib';
 import { awaitAll } from '../base/await-all.ts';
 import { type CommitId, commitIdSchema } from '../protocol/values/ids.ts';
-import {
-  type GitFileEntry,
-  listIndexFiles,
-  listTreeFiles,
-  removeFromIndex,
-  withWorkTree,
-} from './commit/staging/index-files.ts';
 import { WorkspaceError } from './errors.ts';
+import { type GitFileEntry, listIndexFiles, listTreeFiles, removeFromIndex, withWorkTree } from './file-entries.ts';
 import { GitError, type GitOptions, git } from './git.ts';
 import { gitOutput } from './git-queries.ts';
 import { initBare } from './mirror.ts';

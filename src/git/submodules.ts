@@ -4,8 +4,8 @@ import { removeFolder } from '../base/files/remove.ts';
 import { type CommitId, commitIdSchema } from '../protocol/values/ids.ts';
 import { cloneGitOptions } from './clone.ts';
 import { readHead } from './commit/clone-refs.ts';
-import { type GitFileEntry, isGitlink, listTreeFiles } from './commit/staging/index-files.ts';
 import { WorkspaceError } from './errors.ts';
+import { type GitFileEntry, isGitlink, listTreeFiles } from './file-entries.ts';
 import { GitError, type GitOptions, type GitRemote, git, redactUrlCredentials } from './git.ts';
 import type { MirrorHandle, Mirrors } from './mirror.ts';
 

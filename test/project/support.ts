@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { Tree } from '../../src/ecosystems/tree.ts';
-import type { GitFileEntry } from '../../src/git/commit/staging/index-files.ts';
+import type { GitFileEntry } from '../../src/git/file-entries.ts';
 import { type PipelineRequest, readPipeline } from '../../src/project/read/read-pipeline.ts';
 import { Programs } from '../../src/project/run/programs.ts';
 import { Packages } from '../../src/project/run/tools/packages.ts';

@@ -5,7 +5,7 @@ import { findFilteredChanges, isAttributesFile } from '../../git/commit/checks/f
 import { isUnfinishedCommit } from '../../git/commit/commit.ts';
 import { listCommits } from '../../git/commit/history.ts';
 import { isSignedOff } from '../../git/commit/sign-off.ts';
-import { pathsChangedFromAllParents } from '../../git/commit/staging/index-files.ts';
+import { pathsChangedFromAllParents } from '../../git/file-entries.ts';
 import { findMergeBase } from '../../git/git-queries.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
 import type { Task } from '../../protocol/record.ts';

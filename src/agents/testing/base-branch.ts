@@ -3,7 +3,7 @@ import { limitList } from '../../base/console-text.ts';
 import { inlineCode } from '../../base/lines.ts';
 import { createCommand } from '../../ecosystems/ecosystem.ts';
 import { toCodeBlock } from '../../forge/text/markdown/code-block.ts';
-import type { GitFileEntry } from '../../git/commit/staging/index-files.ts';
+import type { GitFileEntry } from '../../git/file-entries.ts';
 import type { Base } from '../../git/mirror.ts';
 import { listNewCommits } from '../../git/workspace/merging/trial-merge.ts';
 import { createVerdict, type Verdict } from '../../project/judge/verdict.ts';

@@ -5,7 +5,7 @@
  * that holds its version: `"react": "^18.2.0"` and `"react": "19.0.0"` in one file are the same dependency.
  */
 import { basename } from 'node:path/posix';
-import { lockFileNames } from '../../git/commit/lock-files.ts';
+import { lockFileNames } from '../../git/commit/staging/lock-files.ts';
 import { isManifest } from '../../git/manifests.ts';
 
 /** A line that sets a version. */

@@ -9,6 +9,7 @@ import { isAttributesFile } from '../commit/checks/filters.ts';
 import { hasGitFolder } from '../commit/clone-refs.ts';
 import type { GitIdentity } from '../commit/commit.ts';
 import { writeDefaultExcludes } from '../commit/staging/default-excludes.ts';
+import { markUnmodified, untouchedMtime } from '../commit/staging/unmodified.ts';
 import {
   type GitFileEntry,
   isGitlink,
@@ -17,8 +18,7 @@ import {
   listTreeFiles,
   refreshIndex,
   withWorkTree,
-} from '../commit/staging/index-files.ts';
-import { markUnmodified, untouchedMtime } from '../commit/staging/unmodified.ts';
+} from '../file-entries.ts';
 import { attemptPaths } from '../folders.ts';
 import { type GitRemote, git } from '../git.ts';
 import { fetchById, gitOutput, isAncestor } from '../git-queries.ts';

@@ -2,12 +2,12 @@ import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { WorkspaceError } from '../errors.ts';
+import type { GitFileEntry } from '../file-entries.ts';
 import { GitError, type GitOptions, git } from '../git.ts';
 import { gitOutput } from '../git-queries.ts';
 import { initBare } from '../mirror.ts';
 import type { LentFile } from './checks/leaks.ts';
 import type { Artifacts } from './staging/artifacts.ts';
-import type { GitFileEntry } from './staging/index-files.ts';
 
 /** The folders and commits needed to read an agent's work. */
 export interface ReadWorkRequest {

@@ -1,8 +1,8 @@
+import { diffFromAllParents } from '../file-entries.ts';
 import { findLeaks } from './checks/leaks.ts';
 import { publishGitOptions } from './import.ts';
 import { borrowObjects } from './objects.ts';
 import { commitWorkInProgress, readWork } from './snapshot.ts';
-import { diffFromAllParents } from './staging/index-files.ts';
 import { readPatchOf } from './stranded-work.ts';
 import type { SnapshotRequest } from './work.ts';
 

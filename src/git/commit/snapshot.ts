@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { clip } from '../../base/lines.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { WorkspaceError } from '../errors.ts';
+import { changedPaths, diffFromAllParents, diffTrees, removeFromIndex } from '../file-entries.ts';
 import { git } from '../git.ts';
 import { gitOutput, readCommitField, readCommitFile } from '../git-queries.ts';
 import { readTextChanges } from './checks/text-changes.ts';
@@ -17,10 +18,9 @@ import {
   type ReadWorkRequest,
   rethrowAsBadResult,
 } from './import.ts';
-import { excludeLeftovers } from './leftovers.ts';
 import { borrowObjects } from './objects.ts';
 import { type Artifacts, findArtifacts, revertArtifacts } from './staging/artifacts.ts';
-import { changedPaths, diffFromAllParents, diffTrees, removeFromIndex } from './staging/index-files.ts';
+import { excludeLeftovers } from './staging/leftovers.ts';
 import { restoreLineEndings } from './staging/line-endings.ts';
 import { stageClone } from './staging/stage.ts';
 import { findStrandedWork, type StrandedWork } from './stranded-work.ts';
@@ -35,7 +35,7 @@ import { writeHistory } from './write-history.ts';
  * 1. `clone-refs.ts`, `objects.ts`: read HEAD and the objects, without running git in the clone.
  * 2. `history.ts`: tell the agent's commits from those of others.
  * 3. `staging/`: stage the files in a private index, without what the setup changed.
- * 4. `leftovers.ts`: drop what the agent left by accident.
+ * 4. `staging/leftovers.ts`: drop what the agent left by accident.
  * 5. `stranded-work.ts`, `work-problem.ts`: find work that is elsewhere, and what the agent must fix first.
  * 6. `write-history.ts`, `merge.ts`: write the commits.
  * 7. `work-problem.ts`: check them for secrets and for files that cannot be pushed.

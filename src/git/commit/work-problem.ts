@@ -2,16 +2,16 @@ import { awaitAll } from '../../base/await-all.ts';
 import { limitList } from '../../base/console-text.ts';
 import { oneLine } from '../../base/lines.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
+import { changedPaths } from '../file-entries.ts';
 import { findMergeBase, hasCommit } from '../git-queries.ts';
 import { findFilteredChanges, isAttributesFile, isEncryption, isLfs } from './checks/filters.ts';
 import { findLargeFiles } from './checks/large-files.ts';
 import { describeLeak, findLeaks, type Leak } from './checks/leaks.ts';
+import { findNestedRepositories } from './checks/nested-repositories.ts';
 import { findLocksWithMirror } from './checks/registry-mirrors.ts';
 import { findConflicts, type TextChange } from './checks/text-changes.ts';
 import { type GitOperation, readUnfinishedOperation } from './clone-refs.ts';
 import { publishGitOptions } from './import.ts';
-import { findNestedRepositories } from './repositories.ts';
-import { changedPaths } from './staging/index-files.ts';
 import type { StrandedWork } from './stranded-work.ts';
 import type { CommittedWork, SnapshotRequest, StagedWork, Work } from './work.ts';
 

@@ -3,10 +3,10 @@ import { sanitizeLineForForge } from '../../base/sanitize-for-forge.ts';
 import { checksFile } from '../../protocol/checks.ts';
 import { type CommitId, shortTaskId, type TaskId } from '../../protocol/values/ids.ts';
 import { WorkspaceError } from '../errors.ts';
+import { pathsChangedFromAllParents, withWorkTree } from '../file-entries.ts';
 import { type GitOptions, git } from '../git.ts';
 import { independentCommits, readCommitField } from '../git-queries.ts';
 import { commitWithPureMerge } from './merge.ts';
-import { pathsChangedFromAllParents, withWorkTree } from './staging/index-files.ts';
 import type { CommittedWork, SnapshotRequest } from './work.ts';
 
 /**

@@ -1,4 +1,5 @@
 import type { CommitId } from '../../protocol/values/ids.ts';
+import { changedPaths, pathsChangedFromAllParents } from '../file-entries.ts';
 import { gitList, gitOutput, independentCommits, isAncestor } from '../git-queries.ts';
 import { isEncryption, isLfs, readFilters } from './checks/filters.ts';
 import { findLargeFiles } from './checks/large-files.ts';
@@ -6,7 +7,6 @@ import { findLeaks } from './checks/leaks.ts';
 import { buildCommitMessage, coAuthorTrailers, keepCoAuthor, trailersOf, unfinishedTrailer } from './commit.ts';
 import { importTrees, publishGitOptions } from './import.ts';
 import { commitWithPureMerge } from './merge.ts';
-import { changedPaths, pathsChangedFromAllParents } from './staging/index-files.ts';
 import type { Commit, CommittedWork, SnapshotRequest, Work } from './work.ts';
 import { isWorkflow } from './workflows.ts';
 

@@ -1,7 +1,7 @@
 import { lstat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { CommitId } from '../../protocol/values/ids.ts';
-import { changedPaths } from '../commit/staging/index-files.ts';
+import { changedPaths } from '../file-entries.ts';
 import { GitError, git } from '../git.ts';
 import { gitList, gitOutput, gitOutputOrNull, isAncestor, joinNul, resolveCommit } from '../git-queries.ts';
 import { type LocalClone, scratchIndexSettings } from './clone.ts';

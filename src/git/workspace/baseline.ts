@@ -1,6 +1,6 @@
 import type { AttemptPaths } from '../../sandbox/sandbox.ts';
 import { openView, type View, type ViewRequest } from '../base/view.ts';
-import { listTreeFiles } from '../commit/staging/index-files.ts';
+import { listTreeFiles } from '../file-entries.ts';
 import { attemptPaths } from '../folders.ts';
 import { findMergeBase } from '../git-queries.ts';
 import type { Mirror } from '../mirror.ts';

@@ -4,7 +4,7 @@ import { cleanUp } from '../../base/files/remove.ts';
 import { readSavedProgress, type SavedCheckpoint, unpackCheckpoint } from '../bundle.ts';
 import { readCheckTrailers } from '../commit/commit.ts';
 import { rethrowAsBadResult } from '../commit/import.ts';
-import { changedPaths } from '../commit/staging/index-files.ts';
+import { changedPaths } from '../file-entries.ts';
 import { attemptPaths } from '../folders.ts';
 import type { GitOptions } from '../git.ts';
 import { fetchCommit, type Mirror } from '../mirror.ts';

@@ -1,7 +1,7 @@
 import type { TaskId } from '../../protocol/values/ids.ts';
 import type { BaseKey } from '../base/bases.ts';
 import type { SavedCheckpoint } from '../bundle.ts';
-import type { GitFileEntry } from '../commit/staging/index-files.ts';
+import type { GitFileEntry } from '../file-entries.ts';
 import type { GitRemote } from '../git.ts';
 import type { Mirror } from '../mirror.ts';
 import type { Baseline } from './baseline.ts';

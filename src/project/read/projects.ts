@@ -4,7 +4,7 @@ import type { Ecosystem, InstallCommand, ProjectCommand, TestSuite } from '../..
 import { isInForeignFolder, isInSideFolder } from '../../ecosystems/folders.ts';
 import { ecosystems, make } from '../../ecosystems/table.ts';
 import { folderOf, isInFolder, type Tree } from '../../ecosystems/tree.ts';
-import type { GitFileEntry } from '../../git/commit/staging/index-files.ts';
+import type { GitFileEntry } from '../../git/file-entries.ts';
 import { ecosystemOf, hasOwnRunners } from './commands/commands.ts';
 import { expandCommand } from './commands/expand-command.ts';
 import { isNeutral } from './commands/linters.ts';

@@ -3,7 +3,7 @@ import { oneLine } from '../../base/lines.ts';
 import { parseJsonAs } from '../../base/parse-json.ts';
 import { createCommand, type ProjectCommand } from '../../ecosystems/ecosystem.ts';
 import { Tree } from '../../ecosystems/tree.ts';
-import { type GitFileEntry, isGitlink } from '../../git/commit/staging/index-files.ts';
+import { type GitFileEntry, isGitlink } from '../../git/file-entries.ts';
 import type { PristineClone } from '../../git/workspace/baseline.ts';
 import { withOtherRepositories } from '../../sandbox/other-repositories.ts';
 import { noSandbox, type Sandbox, sandboxHomeOf } from '../../sandbox/sandbox.ts';

@@ -1,7 +1,7 @@
 import { addAbortListener } from 'node:events';
 import type { WorkSnapshot } from '../../../git/commit/snapshot.ts';
-import { listTreeFiles } from '../../../git/commit/staging/index-files.ts';
 import { describeStrandedWork, type StrandedPaths } from '../../../git/commit/stranded-work.ts';
+import { listTreeFiles } from '../../../git/file-entries.ts';
 import { toFiles } from '../../checkpoint/restore-progress.ts';
 import { readTextChange } from '../../description/present-text.ts';
 import { hasNothingToDo } from '../../prompt/last-message.ts';

@@ -1,7 +1,7 @@
 import { isTestFile } from '../../../ecosystems/table.ts';
 import type { CommitId } from '../../../protocol/values/ids.ts';
+import { diffTrees } from '../../file-entries.ts';
 import type { GitOptions } from '../../git.ts';
-import { diffTrees } from '../staging/index-files.ts';
 
 /** Finds the test files that were deleted between two commits, and not renamed. The pull request lists them. */
 export async function findDeletedTests(from: CommitId, to: CommitId, options: GitOptions): Promise<readonly string[]> {

@@ -3,9 +3,9 @@
  * is: unreadable for the filter, or with a secret in plain text.
  */
 import { basename } from 'node:path';
+import { blobIdOf, diffFromAllParents, readTreeAttribute } from '../../file-entries.ts';
 import type { GitOptions } from '../../git.ts';
 import { gitList, gitOutputOrNull } from '../../git-queries.ts';
-import { blobIdOf, diffFromAllParents, readTreeAttribute } from '../staging/index-files.ts';
 import type { CommittedWork } from '../work.ts';
 
 /** git settings that leave LFS pointers untouched, even if the agent's git is configured for LFS. */

@@ -1,8 +1,8 @@
 import { basename, join } from 'node:path';
 import type { CommitId } from '../../../protocol/values/ids.ts';
+import { listTreeFiles, withWorkTree } from '../../file-entries.ts';
 import { gitList } from '../../git-queries.ts';
 import { defaultExcludes, patternToRegExp } from '../staging/default-excludes.ts';
-import { listTreeFiles, withWorkTree } from '../staging/index-files.ts';
 
 interface IgnoredSourcesRequest {
   readonly clone: string;

@@ -3,7 +3,7 @@ import { basename } from 'node:path';
 import { defaultRegistryHosts } from '../../../sandbox/network/registries.ts';
 import type { GitOptions } from '../../git.ts';
 import { gitOutputOrNull, splitNul } from '../../git-queries.ts';
-import { lockFileNames } from '../lock-files.ts';
+import { lockFileNames } from '../staging/lock-files.ts';
 import type { Work } from '../work.ts';
 
 /**

@@ -1,6 +1,6 @@
+import { blobIdOf, filterByAttribute, type TreeDiffEntry } from '../../file-entries.ts';
 import { git } from '../../git.ts';
 import { publishGitOptions, type ReadWorkRequest } from '../import.ts';
-import { blobIdOf, filterByAttribute, type TreeDiffEntry } from '../staging/index-files.ts';
 import type { Work } from '../work.ts';
 import { ObjectReader } from './object-reader.ts';
 

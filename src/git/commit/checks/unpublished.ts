@@ -1,10 +1,10 @@
 import { basename, dirname, extname, join } from 'node:path';
 import { escapeRegExp } from '../../../base/lines.ts';
 import type { CommitId } from '../../../protocol/values/ids.ts';
+import { withWorkTree } from '../../file-entries.ts';
 import { type GitOptions, git } from '../../git.ts';
 import { gitList, gitOutputOrNull, readPatch } from '../../git-queries.ts';
 import { defaultExcludes } from '../staging/default-excludes.ts';
-import { withWorkTree } from '../staging/index-files.ts';
 
 export interface FindUnpublishedOptions {
   readonly clone: string;

@@ -1,10 +1,16 @@
 import { lstat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { copyRegularFile } from '../../../base/files/regular-file.ts';
+import {
+  addToIndex,
+  type GitFileEntry,
+  listIndexFiles,
+  listModifiedFiles,
+  type StagedFile,
+} from '../../file-entries.ts';
 import { GitError, type GitOptions, git } from '../../git.ts';
 import { joinNul } from '../../git-queries.ts';
 import type { ReadWorkRequest } from '../import.ts';
-import { addToIndex, type GitFileEntry, listIndexFiles, listModifiedFiles, type StagedFile } from './index-files.ts';
 import { untouchedMtime } from './unmodified.ts';
 
 /** Describes the clone's HEAD, which the agent's index is based on. */

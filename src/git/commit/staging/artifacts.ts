@@ -1,5 +1,5 @@
+import { addToIndex, blobIdOf, diffTrees, type GitFileEntry, isGitlink, removeFromIndex } from '../../file-entries.ts';
 import { type GitOptions, git } from '../../git.ts';
-import { addToIndex, blobIdOf, diffTrees, type GitFileEntry, isGitlink, removeFromIndex } from './index-files.ts';
 
 /** A file that the setup has created, changed or removed, such as a lock file. */
 export interface Artifact {

@@ -1,10 +1,10 @@
 import type { Dirent } from 'node:fs';
 import { lstat, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { addToIndex, removeFromIndex, type StagedFile } from '../../file-entries.ts';
 import type { GitOptions } from '../../git.ts';
 import type { ReadWorkRequest } from '../import.ts';
 import { parentFoldersOf } from './artifacts.ts';
-import { addToIndex, removeFromIndex, type StagedFile } from './index-files.ts';
 
 /**
  * Renames index entries to match their case on disk, and returns all entries. On a case-insensitive file system

@@ -1,10 +1,10 @@
 import { lstat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { readRegularFile } from '../../../base/files/regular-file.ts';
+import type { GitFileEntry } from '../../file-entries.ts';
 import type { GitOptions } from '../../git.ts';
 import { gitList, gitOutput, gitSucceeds, readAttribute } from '../../git-queries.ts';
 import { publishGitOptions, type ReadWorkRequest } from '../import.ts';
-import type { GitFileEntry } from './index-files.ts';
 
 /** Maximum size of a file to check. A larger file is unlikely to be handwritten text. */
 const maxTextBytes = 16 * 1024 ** 2;

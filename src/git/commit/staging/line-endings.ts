@@ -1,10 +1,10 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { addToIndex } from '../../file-entries.ts';
 import { gitBytes, gitOutput } from '../../git-queries.ts';
 import type { TextChange } from '../checks/text-changes.ts';
 import { importTrees, publishGitOptions } from '../import.ts';
 import type { SnapshotRequest, Work } from '../work.ts';
-import { addToIndex } from './index-files.ts';
 
 /** Maximum number of files whose line endings are restored. A larger change is rarely handwritten. */
 const maxChangedFiles = 500;

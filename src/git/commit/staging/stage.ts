@@ -2,17 +2,6 @@ import { lstat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { awaitAll } from '../../../base/await-all.ts';
 import { copyRegularFile, readRegularFile } from '../../../base/files/regular-file.ts';
-import { GitError, type GitOptions, git } from '../../git.ts';
-import { gitOutput, gitSucceeds } from '../../git-queries.ts';
-import { readHead } from '../clone-refs.ts';
-import { initPublishRepository, publishGitOptions, type ReadWorkRequest } from '../import.ts';
-import type { BranchHistory, StagedWork } from '../work.ts';
-import { clearSkipFlags, findStagedModeChanges, type IndexBase, importAgentIndex } from './agent-index.ts';
-import { stageCaseRenames } from './case-renames.ts';
-import { writeDefaultExcludes } from './default-excludes.ts';
-import { storeUtf8Files } from './encodings.ts';
-import { findGeneratedFolders, isInAnyFolder } from './generated.ts';
-import { findIgnoredSymlinks } from './ignored-links.ts';
 import {
   addToIndex,
   type GitFileEntry,
@@ -24,7 +13,18 @@ import {
   removeFromIndex,
   type StagedFile,
   withWorkTree,
-} from './index-files.ts';
+} from '../../file-entries.ts';
+import { GitError, type GitOptions, git } from '../../git.ts';
+import { gitOutput, gitSucceeds } from '../../git-queries.ts';
+import { readHead } from '../clone-refs.ts';
+import { initPublishRepository, publishGitOptions, type ReadWorkRequest } from '../import.ts';
+import type { BranchHistory, StagedWork } from '../work.ts';
+import { clearSkipFlags, findStagedModeChanges, type IndexBase, importAgentIndex } from './agent-index.ts';
+import { stageCaseRenames } from './case-renames.ts';
+import { writeDefaultExcludes } from './default-excludes.ts';
+import { storeUtf8Files } from './encodings.ts';
+import { findGeneratedFolders, isInAnyFolder } from './generated.ts';
+import { findIgnoredSymlinks } from './ignored-links.ts';
 
 /** Maximum size of the clone's `.git/info/exclude`. */
 const maxExcludeBytes = 1024 ** 2;

@@ -6,13 +6,7 @@ import { isUtf8 } from 'node:buffer';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { CommitId } from '../../../protocol/values/ids.ts';
-import {
-  addToIndex,
-  blobIdOf,
-  diffTrees,
-  filterByAttribute,
-  type GitFileEntry,
-} from '../../commit/staging/index-files.ts';
+import { addToIndex, blobIdOf, diffTrees, filterByAttribute, type GitFileEntry } from '../../file-entries.ts';
 import { type GitOptions, git } from '../../git.ts';
 import { findMergeBase, gitBytes, gitOutput } from '../../git-queries.ts';
 import { isChangeLog, keepsEntries, mergeChangeLog, type Versions } from './change-log.ts';

@@ -1,6 +1,6 @@
 import { awaitAll } from '../../../base/await-all.ts';
 import type { CommitId } from '../../../protocol/values/ids.ts';
-import { type GitFileEntry, isGitlink, listTreeFiles } from '../../commit/staging/index-files.ts';
+import { type GitFileEntry, isGitlink, listTreeFiles } from '../../file-entries.ts';
 import { attemptPaths } from '../../folders.ts';
 import { hasCommit, isAncestor } from '../../git-queries.ts';
 import { type Base, readBranchTip, readDefaultBase } from '../../mirror.ts';

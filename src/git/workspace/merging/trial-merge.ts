@@ -5,7 +5,7 @@ import { shellQuote } from '../../../base/console-text.ts';
 import type { CommitId } from '../../../protocol/values/ids.ts';
 import { commitTree } from '../../commit/commit.ts';
 import { type MergeContext, tryMerge } from '../../commit/merge.ts';
-import { addToIndex, type GitFileEntry, removeFromIndex, withWorkTree } from '../../commit/staging/index-files.ts';
+import { addToIndex, type GitFileEntry, removeFromIndex, withWorkTree } from '../../file-entries.ts';
 import { git } from '../../git.ts';
 import { findMergeBases, gitList, gitOutput } from '../../git-queries.ts';
 import type { ViewTarget } from '../baseline.ts';

@@ -1,6 +1,7 @@
+/** Lists, compares and edits the file entries of trees and indexes. */
 import { join } from 'node:path';
-import { type GitOptions, git } from '../../git.ts';
-import { gitList, joinNul, readAttribute } from '../../git-queries.ts';
+import { type GitOptions, git } from './git.ts';
+import { gitList, joinNul, readAttribute } from './git-queries.ts';
 
 /** A file entry in a git index or tree. */
 export interface GitFileEntry {

@@ -1,13 +1,8 @@
 /** Finds what an agent has changed inside submodules. A commit only points to a submodule, so those changes are lost. */
 import { mkdtemp, realpath } from 'node:fs/promises';
 import { extname, join, posix } from 'node:path';
-import { lstatOrNull } from '../../base/files/inspect.ts';
-import { type CommitId, commitIdSchema } from '../../protocol/values/ids.ts';
-import { type GitOptions, git } from '../git.ts';
-import { gitOutput, hasCommit, joinNul } from '../git-queries.ts';
-import { mayBeSource } from './checks/ignored-sources.ts';
-import { readHead } from './clone-refs.ts';
-import { initPublishRepository, type ReadWorkRequest } from './import.ts';
+import { lstatOrNull } from '../../../base/files/inspect.ts';
+import { type CommitId, commitIdSchema } from '../../../protocol/values/ids.ts';
 import {
   changedPaths,
   type GitFileEntry,
@@ -15,7 +10,12 @@ import {
   listIndexFiles,
   listNewFiles,
   withWorkTree,
-} from './staging/index-files.ts';
+} from '../../file-entries.ts';
+import { type GitOptions, git } from '../../git.ts';
+import { gitOutput, hasCommit, joinNul } from '../../git-queries.ts';
+import { readHead } from '../clone-refs.ts';
+import { initPublishRepository, type ReadWorkRequest } from '../import.ts';
+import { mayBeSource } from './ignored-sources.ts';
 
 export interface SubmoduleEdit {
   readonly submodule: string;

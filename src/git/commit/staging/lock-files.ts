@@ -1,7 +1,7 @@
 import { basename, dirname } from 'node:path';
-import { ecosystems } from '../../ecosystems/table.ts';
-import { type GitOptions, git } from '../git.ts';
-import type { GitFileEntry } from './staging/index-files.ts';
+import { ecosystems } from '../../../ecosystems/table.ts';
+import type { GitFileEntry } from '../../file-entries.ts';
+import { type GitOptions, git } from '../../git.ts';
 
 const manifestByLockFile: Readonly<Record<string, string>> = Object.fromEntries(
   ecosystems.flatMap(({ lockFiles = {} }) => Object.entries(lockFiles)),

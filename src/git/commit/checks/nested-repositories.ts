@@ -1,9 +1,9 @@
 import { realpath } from 'node:fs/promises';
 import { join } from 'node:path';
-import { readAddedWords } from './checks/unpublished.ts';
-import { isPristineClone, readWorktrees } from './clone-refs.ts';
-import { publishGitOptions, type ReadWorkRequest } from './import.ts';
-import type { Work } from './work.ts';
+import { isPristineClone, readWorktrees } from '../clone-refs.ts';
+import { publishGitOptions, type ReadWorkRequest } from '../import.ts';
+import type { Work } from '../work.ts';
+import { readAddedWords } from './unpublished.ts';
 
 /**
  * Returns the paths of the repositories inside the clone whose work would be lost. Ignores harmless ones, such as a

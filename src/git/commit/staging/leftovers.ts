@@ -2,15 +2,15 @@ import type { Stats } from 'node:fs';
 import { lstat, readlink } from 'node:fs/promises';
 import { homedir, tmpdir } from 'node:os';
 import { basename, dirname, extname, join } from 'node:path';
-import { isTestFile } from '../../ecosystems/table.ts';
-import { commitIdSchema } from '../../protocol/values/ids.ts';
-import { gitOutput } from '../git-queries.ts';
-import { findUnpublishedFiles } from './checks/unpublished.ts';
-import { importTrees, publishGitOptions } from './import.ts';
+import { isTestFile } from '../../../ecosystems/table.ts';
+import { commitIdSchema } from '../../../protocol/values/ids.ts';
+import { addToIndex, changedPaths, type GitFileEntry, listTreeFiles, removeFromIndex } from '../../file-entries.ts';
+import { gitOutput } from '../../git-queries.ts';
+import { findUnpublishedFiles } from '../checks/unpublished.ts';
+import { importTrees, publishGitOptions } from '../import.ts';
+import type { SnapshotRequest, Work } from '../work.ts';
+import { parentFoldersOf } from './artifacts.ts';
 import { isIncidentalLockChange, lockFileNames } from './lock-files.ts';
-import { parentFoldersOf } from './staging/artifacts.ts';
-import { addToIndex, changedPaths, type GitFileEntry, listTreeFiles, removeFromIndex } from './staging/index-files.ts';
-import type { SnapshotRequest, Work } from './work.ts';
 
 export interface CleanedWork {
   readonly work: Work;
