@@ -11,7 +11,9 @@ export const cannot = {
     'passes on what people say during the last turn':
       'Codex reads nothing while it works, and hears it in its next run',
   },
-  anthropic: {},
+  anthropic: {
+    'fails for good after a refusal by policy': 'it removes the refusal from its history, and starts over once',
+  },
   acp: { all: 'it runs any program, which calls its model by itself' },
   command: { all: 'it runs any program, which calls its model by itself' },
 } satisfies Readonly<Record<string, Reasons>>;

@@ -143,6 +143,22 @@ async function recoversFrom(scene: Scene, ...replies: readonly Reply[]): Promise
   return world;
 }
 
+/** The API rejects every conversation that has the output of the agent's first command. */
+async function goesOnAfterRejection({ start, bench, harness }: Scene, options?: { readonly isPlan: boolean }) {
+  let wasRejected = false;
+  const world = await start((call) => {
+    if (JSON.stringify(call.messages).includes('sample-42')) {
+      wasRejected = true;
+      return badRequest();
+    }
+    const isDone = wasRejected || call.tools.length === 0;
+    return turn([isDone ? says('all done') : harness.tools.bash('echo b > b.txt; echo sample-$((6 * 7))')]);
+  }, options);
+  expect(await bench.run(world.executor)).toMatchObject({ type: 'finished', summary: 'all done' });
+  expect(bench.read('b.txt')).toBe('b\n');
+  expect(JSON.stringify(mainCalls(world).at(-1)?.messages)).toMatch(/Please add b\.txt\..*git status/s);
+}
+
 async function runsOutAt(scene: Scene, script: Script, options?: { readonly isPlan: boolean }) {
   const world = await scene.start(script, options);
   const outcome = await scene.bench.run(world.executor);
@@ -243,6 +259,21 @@ const cases = {
     const { executor } = await scene.start(always(badRequest));
     expect(await scene.bench.run(executor)).toMatchObject({ type: 'failed', reason: expect.stringMatching(/too odd/) });
   },
+  'goes on in a new conversation if the API rejects the old one': async (scene: Scene) => {
+    await goesOnAfterRejection(scene);
+  },
+  'goes on in a new conversation also with the login of a plan': async (scene: Scene) => {
+    await goesOnAfterRejection(scene, { isPlan: true });
+  },
+  'fails for good after a refusal by policy': async (scene: Scene) => {
+    for (const isPlan of [false, true]) {
+      const world = await scene.start(always(scene.harness.api.refusals.policy), { isPlan });
+      const outcome = await scene.bench.run(world.executor);
+      expect(outcome).toMatchObject({ type: 'failed', isFinal: true, reason: expect.stringMatching(/usage policy/) });
+      expect(JSON.stringify(mainCalls(world))).not.toContain('You have worked on this before');
+      await world.api.close();
+    }
+  },
   'repeats the call if its stream is cut, and keeps only the complete reply': async (scene: Scene) => {
     await recoversFrom(scene, cutStream());
   },
@@ -263,6 +294,8 @@ const cases = {
     expect(outcome).toMatchObject({ type: 'failed', reason: expect.stringMatching(/budget/i) });
     expect(mainCalls(world)).toHaveLength(1);
     expect(scene.bench.last('usage')?.costUsd).toBeGreaterThan(0.5);
+    // The API proxy refuses with the status 400 too.
+    expect(scene.bench.progress().join()).not.toContain('new conversation');
   },
   'reports a tool that is not allowed, and does not run it': async (scene: Scene) => {
     const { tools } = scene.harness;

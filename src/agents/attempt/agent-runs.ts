@@ -18,8 +18,8 @@ import {
   type RunLimits,
 } from '../executors/executor.ts';
 import { registerLoginSecrets } from '../executors/login-secrets.ts';
+import { UsageTotals } from '../executors/usage-totals.ts';
 import type { StepDeps } from './deps.ts';
-import { AttemptUsage } from './reporting/attempt-usage.ts';
 
 /** Maximum number of model turns in one agent run. High enough for any issue, but stops an agent that loops. */
 const defaultMaxTurns = 200;
@@ -60,7 +60,7 @@ export class AgentRuns {
   readonly #deps: AgentRunsDeps;
   /** How long agents have run while this PC was awake. The checks between their runs have their own time. */
   #spentMs = 0;
-  readonly #usage = new AttemptUsage();
+  readonly #usage = new UsageTotals();
 
   constructor(deps: AgentRunsDeps) {
     this.#deps = deps;

@@ -32,6 +32,7 @@ test.each([
   ['worksAndSays', 'Ran into this error: Rate limit exceeded.\n\nPlease retry.', limit('usage-limit')],
   ['worksAndSays', 'Network error: Could not connect', { type: 'failed' }],
   ['worksAndSays', 'HTTP 400: {"code":1}', { type: 'failed' }],
+  ['fails', 'HTTP 400: flagged under our usage policy', { type: 'failed', isFinal: true }],
   ['worksAndConfirms', 'It prints:\n\nError: 429', { type: 'finished', summary: 'It prints:\n\nError: 429' }],
   ['finishes', 'wantsKey', limit('no-executor')],
 ])('an agent that %s %j ends as %j', async (behaviour, text, outcome) => {
@@ -41,6 +42,11 @@ test.each([
 test('a turn that ends without the marker goes on, whatever the words of its error', async () => {
   expect(await bench.run(agent('recovers', 'Die Leitung ist tot.'))).toEqual({ type: 'finished', summary: 'all done' });
   expect(bench.read('b.txt')).toBe('whole\n');
+});
+
+test('an agent whose conversation is rejected in the middle of its work gets a new one', async () => {
+  await bench.run(agent('worksAndSays', 'HTTP 400: the history is odd'));
+  expect(bench.progress().filter((line) => line.startsWith('going on in a new conversation'))).toHaveLength(1);
 });
 
 test('an agent that asks for a login gets the method whose variable is set', async () => {

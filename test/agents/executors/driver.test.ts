@@ -1,7 +1,12 @@
 import { expect, test } from 'vitest';
 import { type DrivableAgent, driveAgent, type LaunchOutcome } from '../../../src/agents/executors/cli/driver.ts';
-import type { Executor } from '../../../src/agents/executors/executor.ts';
+import { readSessionFile } from '../../../src/agents/executors/cli/session-files.ts';
+import type { Executor, NoteChannel } from '../../../src/agents/executors/executor.ts';
+import type { Task } from '../../../src/protocol/record.ts';
+import type { TaskSource } from '../../../src/protocol/task/source.ts';
+import { promptKey } from '../../../src/protocol/values/task-key.ts';
 import { useBench } from '../../contracts/executor.ts';
+import { taskFor } from '../support.ts';
 
 const bench = useBench();
 const again = (afterMs = 0): LaunchOutcome => ({
@@ -50,4 +55,68 @@ test('a conversation that cannot go on begins anew with the whole prompt, once',
   const { starts, executor } = agentWith({ type: 'no-session' }, { type: 'no-session' });
   expect(await bench.run(executor, { followUp: 'Go on.' })).toEqual({ type: 'failed', reason: 'It lost its session' });
   expect(starts.map(({ text }) => text)).toEqual(['Go on.', 'Please add b.txt.\n\nGo on.']);
+});
+
+const rejected: LaunchOutcome = { type: 'rejected', reason: 'too odd' };
+const refused: LaunchOutcome = { type: 'refused', reason: 'flagged' };
+
+test.each([null, 'Go on.'])('a rejected conversation is replaced once, with the follow-up %j', async (followUp) => {
+  const { starts, executor } = agentWith(rejected, rejected);
+  expect(await bench.run(executor, { followUp })).toEqual({ type: 'failed', reason: 'too odd' });
+  expect(starts).toHaveLength(2);
+  expect(starts[1]).toMatchObject({ resumedId: null, text: expect.stringMatching(/^Please add b.txt.*git status/s) });
+  expect(await readSessionFile(bench.sessionDir, 'lost')).not.toBe('');
+});
+
+test('a later run does not send a rejected conversation again, but resumes the one that replaces it', async () => {
+  const { starts, executor } = agentWith(rejected, rejected);
+  await bench.run(executor);
+  for (const followUp of ['Go on.', 'Fix it.']) await bench.run(executor, { followUp });
+  expect(starts.map(({ resumedId }) => resumedId)).toEqual([null, null, null, 'one']);
+});
+
+test('a new conversation gets the notes, and the budget that the old one has left', async () => {
+  const launched: { readonly text: string; readonly costUsd: number | null }[] = [];
+  const agent: DrivableAgent = {
+    name: 'It',
+    findSavedSessionId: async () => null,
+    launch: async ({ text }, { limits: { costUsd }, noteChannel }, onEvent) => {
+      launched.push({ text, costUsd });
+      onEvent({ type: 'usage', inputTokens: 10, outputTokens: 1, costUsd: 2 });
+      if (launched.length > 1) return { type: 'finished', summary: null };
+      noteChannel?.subscribe(({ key }) => noteChannel.acknowledge(key));
+      return rejected;
+    },
+  };
+  const words: NoteChannel = {
+    subscribe: (tell) => {
+      tell({ key: 'one', text: 'Take the left one.' });
+      return () => {};
+    },
+    acknowledge: () => {},
+  };
+  const run: Executor['run'] = (context, onEvent) => driveAgent(agent, context, onEvent);
+  await bench.run({ ...agentWith().executor, run }, { words, limits: { costUsd: 5 } });
+  expect(launched[1]).toEqual({ text: expect.stringContaining('Take the left one.'), costUsd: 3 });
+  expect(bench.last('usage')).toMatchObject({ inputTokens: 20, costUsd: 4 });
+});
+
+test('after a refusal by policy, only a person starts a new conversation', async () => {
+  const { starts, executor } = agentWith(refused);
+  const runFor = (task: Task) =>
+    bench.run(
+      { ...executor, run: (context, onEvent) => executor.run({ ...context, task }, onEvent) },
+      { followUp: 'Go on.' },
+    );
+  const failure = { type: 'failed', isFinal: true };
+  const source: TaskSource = { type: 'pull', number: 9, url: 'u', branch: 'b', why: 'checks', threads: [] };
+  const first = taskFor('/r');
+  expect(await runFor(first)).toEqual({ ...failure, reason: expect.stringMatching(/usage policy.*flagged$/) });
+  expect(await runFor(first)).toMatchObject(failure);
+  expect(await runFor(taskFor('/r', { key: promptKey('repair'), source }))).toMatchObject(failure);
+  expect(starts).toHaveLength(1);
+  expect(await runFor(taskFor('/r', { key: promptKey('retry'), round: 2, source }))).toMatchObject({
+    type: 'finished',
+  });
+  expect(starts.map(({ resumedId }) => resumedId)).toEqual(['one', null]);
 });

@@ -1,5 +1,5 @@
 import type { Call } from '../messages-api/call.ts';
-import type { Refusal, Script } from '../messages-api/script.ts';
+import type { Refusal, Reply, Script } from '../messages-api/script.ts';
 
 /** A model's API over real HTTP that plays a script. */
 export interface ScriptedApi extends AsyncDisposable {
@@ -22,6 +22,8 @@ export interface Refusals {
   rateLimited(retryAfterSeconds: number): Refusal;
   overloaded(): Refusal;
   broken(): Refusal;
+  /** The vendor's safeguards have flagged the conversation. */
+  policy(): Reply;
   /** A plan's limit. `resetsAtSeconds` counts from the epoch. */
   usageLimit(resetsAtSeconds: number): Refusal;
 }

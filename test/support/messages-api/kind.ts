@@ -1,9 +1,19 @@
 import type { ApiKind } from '../agents/scripted-api.ts';
-import { badKey, broken, forbidden, monthlyCap, noCredit, overloaded, rateLimited, usageLimit } from './script.ts';
+import {
+  badKey,
+  broken,
+  forbidden,
+  monthlyCap,
+  noCredit,
+  overloaded,
+  policy,
+  rateLimited,
+  usageLimit,
+} from './script.ts';
 import { MessagesApi } from './server.ts';
 
 /** Anthropic's API. */
 export const messagesApi: ApiKind = {
-  refusals: { badKey, forbidden, monthlyCap, noCredit, rateLimited, overloaded, broken, usageLimit },
+  refusals: { badKey, forbidden, monthlyCap, noCredit, rateLimited, overloaded, broken, policy, usageLimit },
   start: (script, keys) => new MessagesApi(script, keys).start(),
 };

@@ -95,6 +95,7 @@ export const rateLimited = (retryAfterSeconds: number, headers: Headers = {}): R
   });
 export const overloaded = (): Refusal => refusal(529, 'overloaded_error', 'Overloaded');
 export const broken = (): Refusal => refusal(500, 'api_error', 'Internal server error');
+export const policy = (): Turn => turn([], { stopReason: 'refusal' });
 export const noCredit = (): Refusal =>
   refusal(
     400,

@@ -42,6 +42,8 @@ export const openAiRefusals: Refusals = {
     }),
   broken: () =>
     refusal(500, { message: 'The server had an error while processing your request', type: 'server_error' }),
+  policy: () =>
+    refusal(400, { message: 'This request was flagged.', type: 'invalid_request_error', code: 'cyber_policy' }),
   usageLimit: (resetsAtSeconds) =>
     refusal(
       429,

@@ -3,39 +3,6 @@ import type { AttemptDetails } from '../../../protocol/values/attempt/attempt-de
 import { modelPattern } from '../../../protocol/values/names.ts';
 import type { ExecutorEvent } from '../../executors/executor.ts';
 
-type Usage = Extract<ExecutorEvent, { type: 'usage' }>;
-
-const zeroUsage: Usage = { type: 'usage', inputTokens: 0, outputTokens: 0, costUsd: null };
-
-/** Adds up the usage of an attempt. An executor reports totals per agent run, and an attempt may have several runs. */
-export class AttemptUsage {
-  #previousRunsUsage = zeroUsage;
-  #currentRunUsage = zeroUsage;
-
-  /** The cost of the attempt so far, in USD; 0 if the executor does not report costs. */
-  get spentUsd(): number {
-    return sumUsage(this.#previousRunsUsage, this.#currentRunUsage).costUsd ?? 0;
-  }
-
-  /** Replaces the usage totals of the current run, and returns the totals of the whole attempt. */
-  update(usage: Usage): Usage {
-    this.#currentRunUsage = usage;
-    return { ...usage, ...sumUsage(this.#previousRunsUsage, usage) };
-  }
-
-  endRun(): void {
-    this.#previousRunsUsage = sumUsage(this.#previousRunsUsage, this.#currentRunUsage);
-    this.#currentRunUsage = zeroUsage;
-  }
-}
-
-const sumUsage = (a: Usage, b: Usage): Usage => ({
-  type: 'usage',
-  inputTokens: a.inputTokens + b.inputTokens,
-  outputTokens: a.outputTokens + b.outputTokens,
-  costUsd: a.costUsd === null || b.costUsd === null ? (a.costUsd ?? b.costUsd) : a.costUsd + b.costUsd,
-});
-
 /**
  * Reports an attempt's cost and models to the peer's core. Also reports when the agent's subscription quota falls below
  * the reserve (`planReservePercent`).

@@ -62,13 +62,11 @@ export class AcpExecutor implements Executor {
   }
 
   run(context: ExecutorContext, onEvent: OnEvent): Promise<ExecutorOutcome> {
-    const start = (launch: LaunchOptions, limitedContext: ExecutorContext) =>
-      this.#start(launch, limitedContext, onEvent);
     return driveAgent(
       {
         name: 'the agent',
         findSavedSessionId: async () => (await readSavedSession(context))?.id ?? null,
-        launch: start,
+        launch: (...args) => this.#start(...args),
       },
       context,
       onEvent,

@@ -2,7 +2,8 @@ import type { StopReason } from '@agentclientprotocol/sdk';
 import { oneLine } from '../../../base/lines.ts';
 import { readLastMessage } from '../../prompt/last-message.ts';
 import { outageOutcome } from '../api-proxy/refusals.ts';
-import { type ExecutorOutcome, failedOutcome } from '../executor.ts';
+import type { LaunchOutcome } from '../cli/driver.ts';
+import { failedOutcome } from '../executor.ts';
 
 /** ACP's error code for "authentication required". */
 export const authRequiredCode = -32_000;
@@ -12,7 +13,7 @@ export const authRequiredCode = -32_000;
  * the text. A match can be wrong, because the model itself may have written the text. The agent is therefore paused
  * only temporarily.
  */
-export function outcomeOfError(text: string, code?: number): ExecutorOutcome {
+export function outcomeOfError(text: string, code?: number): LaunchOutcome {
   const excerpt = oneLine(text, 300);
   if (code === authRequiredCode || /\b40[13]\b|unauthori[sz]ed|authenticat|api.key/i.test(text)) {
     const fix = oneLine(`give the agent a login that works, with passEnv in config.json: ${excerpt}`, 199);
@@ -20,7 +21,10 @@ export function outcomeOfError(text: string, code?: number): ExecutorOutcome {
   }
   if (/\b(?:402|429)\b|(?:rate|usage|spend).limit|quota|credit balance/i.test(text))
     return { type: 'quota', until: null, why: { code: 'usage-limit', said: excerpt } };
-  return /\b(?:50[23]|529)\b|overloaded/i.test(text) ? outageOutcome(excerpt) : failedOutcome(excerpt);
+  if (/\b(?:50[23]|529)\b|overloaded/i.test(text)) return outageOutcome(excerpt);
+  if (/(?:usage|content(?: filtering)?|cyber|bio).policy/i.test(text)) return { type: 'refused', reason: excerpt };
+  const isBadRequest = code === 400 || /\b400\b|invalid.request.error/i.test(text);
+  return isBadRequest ? { type: 'rejected', reason: excerpt } : failedOutcome(excerpt);
 }
 
 /**
@@ -47,11 +51,12 @@ export const lacksEndMarker = ({ stopReason, message }: PromptResult): boolean =
  * `reminded` is the turn after `endMarkerReminder`, or `turn` itself if no reminder was sent. `isToolUseMissing` is true
  * if the task needs a tool call but the agent made none.
  */
-export function outcomeOfTurn(turn: PromptResult, reminded: PromptResult, isToolUseMissing: boolean): ExecutorOutcome {
+export function outcomeOfTurn(turn: PromptResult, reminded: PromptResult, isToolUseMissing: boolean): LaunchOutcome {
   const isConfirmed = reminded.message.includes(endMarker);
   const messages = isConfirmed ? [reminded.message, turn.message] : [turn.message, reminded.message];
   const summary = messages.map((text) => text.replaceAll(endMarker, '').trim()).find((text) => text !== '') ?? '';
   const excerpt = oneLine(summary, 500);
+  if (reminded.stopReason === 'refusal') return { type: 'refused', reason: excerpt || 'it gave no reason' };
   if (reminded.stopReason !== 'end_turn')
     return failedOutcome(`the agent stopped (${reminded.stopReason})${excerpt === '' ? '' : `: ${excerpt}`}`);
   const error = isConfirmed ? undefined : messages.findLast((text) => errorPattern.test(text));

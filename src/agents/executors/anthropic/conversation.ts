@@ -4,6 +4,7 @@ import type {
   BetaMessageParam,
   BetaToolResultBlockParam,
 } from '@anthropic-ai/sdk/resources/beta';
+import { restartText } from '../restart-text.ts';
 import { loadSession, type Session, saveSession } from './session-file.ts';
 
 /** `compact` replaces only tool results that are longer than this. */
@@ -14,8 +15,6 @@ export const maxImages = 20;
 const droppedImageText = '[An older image was removed from this conversation. Read its file again if you need it.]';
 const interruptedResultText = 'interrupted: the result is unknown. Check before you repeat it.';
 const newInstructionsText = 'Your instructions have changed. From now on, these replace the earlier ones:';
-const restartText =
-  'You have worked on this before, in a conversation that cannot be continued. What you had done is in the current folder: look at it with `git status`, `git diff` and `git log`, and go on from there.';
 
 export interface ConversationSetup {
   readonly prompt: string;
@@ -133,15 +132,15 @@ export class Conversation {
   }
 
   /**
-   * Discards a history that the API rejects, and starts over from the task prompt. Returns false if the model has not
-   * replied yet, or if the conversation has already been restarted.
+   * Discards a history that the API rejects, and starts over from the task prompt and the notes. Returns false if the
+   * model has not replied yet, or if the conversation has already been restarted.
    * The old history stays on disk until the model replies, because the rejection may have had another cause.
    */
-  restart(): boolean {
+  restart(deliveredNotes: readonly string[]): boolean {
     if (this.#hasRestarted || !this.#messages.some(({ role }) => role === 'assistant')) return false;
     this.#hasRestarted = true;
     this.#systemPrompt = this.#setup.system;
-    this.#messages = [buildFirstMessage(this.#setup, restartText)];
+    this.#messages = [buildFirstMessage(this.#setup, ...deliveredNotes, restartText)];
     return true;
   }
 

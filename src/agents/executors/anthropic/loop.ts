@@ -49,6 +49,7 @@ export class AgentLoop {
   #lastHeartbeatMs = 0;
   /** The texts with which the model finished its work. There are several if a user's note made the model continue. */
   readonly #summaries: string[] = [];
+  readonly #deliveredNotes: string[] = [];
 
   constructor(deps: AgentLoopDeps) {
     this.#deps = deps;
@@ -123,6 +124,7 @@ export class AgentLoop {
     const notes = pendingNotes.splice(0);
     if (notes.length === 0) return false;
     await conversation.add({ role: 'user', content: notes.map(({ text }) => text).join('\n') });
+    this.#deliveredNotes.push(...notes.map(({ text }) => text));
     for (const { key } of notes) send({ type: 'heard', key });
     return true;
   }
@@ -216,7 +218,7 @@ export class AgentLoop {
    */
   #restartConversation(reason: string): AgentLoopOutcome | null {
     const { conversation, send } = this.#deps;
-    if (!conversation.restart()) return toFailedOutcome(reason);
+    if (!conversation.restart(this.#deliveredNotes)) return toFailedOutcome(reason);
     send({ type: 'progress', text: clip(`going on in a new conversation: ${reason}`, maxTextLength) });
     return null;
   }

@@ -53,6 +53,8 @@ export interface ApiProxyOptions {
   /** Defaults to the published prices. */
   readonly prices?: PriceList;
   readonly onResponse?: UpstreamResponseListener;
+  /** Called when the proxy itself answers a call with the status 400. */
+  readonly onOwnRefusal?: () => void;
   /** Returns an error message if this API cannot handle the request, and null otherwise. */
   readonly validateRequest?: (body: Buffer) => string | null;
   /** Once the agent has disconnected, a call is aborted if the API sends nothing for this duration. */
@@ -102,7 +104,7 @@ class MeteringHandler implements ProxyHandler {
   ): Promise<void> {
     const { login, baseUrl, meter, onResponse, idleTimeoutMs, validateRequest } = this.#options;
     const problem = validateRequest?.(body) ?? null;
-    if (problem !== null) return sendProxyError(response, 400, 'invalid_request_error', problem);
+    if (problem !== null) return this.#refuse(response, problem);
     const authHeaders = await buildAuthHeaders(login);
     const isSearch = path === this.#dialect.webSearchPath;
     const estimate = isSearch ? webSearchEstimate : estimateCall(body, this.#prices);
@@ -112,7 +114,7 @@ class MeteringHandler implements ProxyHandler {
     const limitReason = isFree || isDisconnected ? null : meter.countCallAndCheckLimits();
     if (isDisconnected || limitReason !== null) meteredCall?.end();
     if (isDisconnected) return void response.destroy();
-    if (limitReason !== null) return sendProxyError(response, 400, 'invalid_request_error', limitReason);
+    if (limitReason !== null) return this.#refuse(response, limitReason);
     await forwardCall(request, response, {
       url: `${baseUrl.replace(/\/+$/, '')}${path}`,
       headers: upstreamRequestHeaders(request.headers, this.#dialect.allowedHeaders, authHeaders),
@@ -125,6 +127,11 @@ class MeteringHandler implements ProxyHandler {
       idleTimeoutMs,
       signal: this.calls.signal,
     });
+  }
+
+  #refuse(response: ServerResponse, reason: string): void {
+    this.#options.onOwnRefusal?.();
+    sendProxyError(response, 400, 'invalid_request_error', reason);
   }
 }
 

@@ -27,6 +27,9 @@ export const apiUsageSchema = tokensSchema.extend({
 });
 export type ApiUsage = z.infer<typeof apiUsageSchema>;
 
+/** Translates OpenAI's `service_tier`. Codex calls its fast tier `fast`, and sends `priority`. */
+export const speedOfTier = (tier: string): string => (tier === 'priority' || tier === 'fast' ? 'fast' : 'standard');
+
 /**
  * Merges the usage from a stream's first event (`previous`) and last event (`latest`). Values in `latest` win unless
  * they are null or zero, because the API may not repeat what it has already reported.

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { parseJsonAs } from '../../../base/parse-json.ts';
-import { type ApiUsage, modelSchema, priceApiUsage } from './api-usage.ts';
+import { type ApiUsage, modelSchema, priceApiUsage, speedOfTier } from './api-usage.ts';
 import { type PriceList, webSearchUsd } from './prices.ts';
 import { type Usage, zeroUsage } from './usage.ts';
 
@@ -36,6 +36,7 @@ const requestSchema = z.object({
   max_tokens: z.int().min(0).max(1_000_000).default(32_000),
   stream: z.boolean().nullish(),
   speed: z.string().nullish(),
+  service_tier: z.string().nullish(),
   inference_geo: z.string().nullish(),
 });
 type RequestInfo = z.infer<typeof requestSchema>;
@@ -54,10 +55,11 @@ const tokensPerSecond = 250;
  * response may be billed in full.
  */
 export function estimateCall(body: Buffer, prices: PriceList): CallEstimate {
-  const { model, max_tokens, stream, ...surchargeFields } = parseRequest(body);
+  const { model, max_tokens, stream, service_tier: tier, inference_geo, ...request } = parseRequest(body);
+  const speed = tier == null ? request.speed : (request.speed ?? speedOfTier(tier));
   const input_tokens = Math.ceil(body.length / bytesPerToken);
   const estimateUsage = (output_tokens: number): Usage =>
-    priceApiUsage(prices, model, { ...surchargeFields, input_tokens, output_tokens });
+    priceApiUsage(prices, model, { speed, inference_geo, input_tokens, output_tokens });
   // A gateway may respond with its own model name. If that name has no known price, use the requested model's name.
   const modelForPricing = (responseModel: string): string =>
     model === '' || prices.hasPrice(responseModel) ? responseModel : model;
@@ -67,7 +69,12 @@ export function estimateCall(body: Buffer, prices: PriceList): CallEstimate {
     worstCase: estimateUsage(max_tokens),
     maxTokensWithin,
     estimateUsage,
-    priceUsage: (responseModel, reported) => priceApiUsage(prices, modelForPricing(responseModel), reported),
+    // OpenAI may serve a call in a slower tier than the request asks for, and a gateway may not name the tier.
+    priceUsage: (responseModel, reported) =>
+      priceApiUsage(prices, modelForPricing(responseModel), {
+        ...reported,
+        ...(tier != null && { speed: reported.speed ?? speed }),
+      }),
   };
 }
 

@@ -9,11 +9,13 @@ import type { ApiProxy } from './server.ts';
 export interface MeteredProxy {
   readonly proxy: ApiProxy;
   readonly meter: Meter;
+  /** Whether the proxy has refused a call itself, for example because the budget is spent. */
+  readonly hasRefusedCall: () => boolean;
   /** The context window of a self-hosted model, if its server reports one. */
   readonly contextTokens: number | null;
 }
 
-interface MeteredRunOptions extends Omit<ApiProxyOptions, 'meter'> {
+interface MeteredRunOptions extends Omit<ApiProxyOptions, 'meter' | 'onOwnRefusal'> {
   readonly context: ExecutorContext;
   readonly onEvent: (event: ExecutorEvent) => void;
   /** True if the calls are not billed by usage. No budget applies then, and no cost is reported. */
@@ -46,9 +48,14 @@ export async function runMetered(
   for (const text of server?.warnings ?? []) onEvent({ type: 'warning', text });
   const meter = new Meter(isPrepaid ? null : costLimitOf(context.limits), onEvent, expectsPriceCorrection, maxCalls);
   const { startApiProxy } = await import('./api-proxy.ts');
-  const proxy = await startApiProxy({ ...proxyOptions, meter });
+  let hasRefused = false;
+  const onOwnRefusal = (): void => {
+    hasRefused = true;
+  };
+  const proxy = await startApiProxy({ ...proxyOptions, meter, onOwnRefusal });
   try {
-    return meter.adjustOutcome(await run({ proxy, meter, contextTokens: server?.contextTokens ?? null }));
+    const contextTokens = server?.contextTokens ?? null;
+    return meter.adjustOutcome(await run({ proxy, meter, contextTokens, hasRefusedCall: () => hasRefused }));
   } finally {
     await proxy.close();
     meter.finalize();

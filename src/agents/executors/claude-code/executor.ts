@@ -145,9 +145,9 @@ export class ClaudeCodeExecutor implements Executor {
       const agent: DrivableAgent = {
         name: claudeCode.name,
         findSavedSessionId: () => findClaudeSessionId(context.sessionDir),
-        launch: ({ resumedId, text }, limitedContext) =>
+        launch: ({ resumedId, text }, limitedContext, onLaunchEvent) =>
           this.#launch(
-            { ...cli, metering, context: limitedContext, onEvent },
+            { ...cli, metering, context: limitedContext, onEvent: onLaunchEvent },
             { id: resumedId ?? randomUUID(), isResumed: resumedId !== null, text },
           ),
       };
@@ -236,6 +236,7 @@ export class ClaudeCodeExecutor implements Executor {
       transcript,
       stderrTail: stderrTail.lines,
       rateLimitResetsAt: metering?.refusals.resetsAt ?? null,
+      hasProxyRefused: metering?.hasRefusedCall() === true,
     };
     return toClaudeOutcome({ exit, ...diagnostics, limits, login, now: wallMs(Date.now()) });
   }

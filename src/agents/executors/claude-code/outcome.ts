@@ -17,11 +17,16 @@ export interface EndedClaudeLaunch {
   readonly login: ClaudeLogin;
   /** When the API's rate limit resets, according to its response headers. */
   readonly rateLimitResetsAt: WallMs | null;
+  /** Whether the API proxy has refused a call itself. It uses the status 400 too. */
+  readonly hasProxyRefused: boolean;
   readonly now: WallMs;
 }
 
 /** How long to pause the executor if the API does not say when to retry. */
 const defaultPauseMs = 10 * 60_000;
+
+/** The API reports this refusal by policy only as text. */
+const contentFilterPattern = /Output blocked by content filtering policy$/;
 
 /**
  * Derives the outcome of one CLI launch. Success requires a result event without `is_error`: exit code 0 or the subtype
@@ -67,6 +72,9 @@ function outcomeOfError(result: ResultEvent, launch: EndedClaudeLaunch): LaunchO
   if (result.subtype === 'error_max_budget_usd') return failedOutcome(`the agent's budget is spent (${message})`);
   if (result.terminal_reason === 'prompt_too_long') return { type: 'no-session', reason: message };
   if (/No conversation found/.test(message)) return { type: 'no-session' };
+  if (result.stop_reason === 'refusal' || (status === 400 && contentFilterPattern.test(message)))
+    return { type: 'refused', reason: message };
+  if (status === 400 && !launch.hasProxyRefused) return { type: 'rejected', reason: message };
   return failedOutcome(message === '' ? 'Claude Code failed and did not say why' : message);
 }
 

@@ -1,10 +1,15 @@
 import { setTimeout as delay } from 'node:timers/promises';
+import { clip } from '../../../base/lines.ts';
+import type { Task } from '../../../protocol/record.ts';
+import { existingBranchOf } from '../../../protocol/task/source.ts';
 import { AwakeClock } from '../../../sandbox/limits/awake-clock.ts';
 import { describeTimeout } from '../../../sandbox/limits/time-limits.ts';
 import { outageOutcome } from '../api-proxy/refusals.ts';
 import { type ExecutorContext, type ExecutorEvent, type ExecutorOutcome, failedOutcome } from '../executor.ts';
-import { meshLogEvent } from './output.ts';
-import { markConversationLost } from './session-files.ts';
+import { restartText } from '../restart-text.ts';
+import { Launches } from './launches.ts';
+import { maxProgressLength, meshLogEvent } from './output.ts';
+import { clearRejection, markConversationLost, markRejection, readRejection } from './session-files.ts';
 
 export interface LaunchOptions {
   /** The id of the conversation that `text` continues. Null starts a new conversation. */
@@ -17,6 +22,10 @@ export type LaunchOutcome =
   | ExecutorOutcome
   /** The conversation cannot be resumed: it does not exist, or it is too long for the model. */
   | { readonly type: 'no-session'; readonly reason?: string }
+  /** The vendor has answered with a status 400 that has no other meaning. The history may be the cause. */
+  | { readonly type: 'rejected'; readonly reason: string }
+  /** The vendor has refused the conversation under its usage policy. */
+  | { readonly type: 'refused'; readonly reason: string }
   /** A transient API failure. Resume the conversation after at least `minDelayMs`. */
   | { readonly type: 'again'; readonly reason: string; readonly minDelayMs: number; readonly isOutage: boolean };
 
@@ -27,8 +36,12 @@ export interface DrivableAgent {
   readonly backoffMs?: readonly number[];
   /** Returns the id of the saved conversation, or null if there is none. */
   findSavedSessionId(): Promise<string | null>;
-  /** Launches the CLI once. `context.limits.wallMs` is the time that remains for the run. */
-  launch(launch: LaunchOptions, context: ExecutorContext): Promise<LaunchOutcome>;
+  /** Launches the CLI once. `context.limits` has the time and the budget that remain for the run. */
+  launch(
+    launch: LaunchOptions,
+    context: ExecutorContext,
+    onEvent: (event: ExecutorEvent) => void,
+  ): Promise<LaunchOutcome>;
 }
 
 const resumePrompt = 'The connection to the model was lost for a while. Go on with your task.';
@@ -42,37 +55,82 @@ export async function driveAgent(
   context: ExecutorContext,
   onEvent: (event: ExecutorEvent) => void,
 ): Promise<ExecutorOutcome> {
-  const { prompt, followUp, limits, signal } = context;
-  const freshLaunch: LaunchOptions = { resumedId: null, text: followUp === null ? prompt : `${prompt}\n\n${followUp}` };
-  const chooseLaunchOptions = async (text: string | null): Promise<LaunchOptions> => {
+  const { prompt, followUp, limits, signal, task } = context;
+  const rejection = followUp === null ? null : await readRejection(context);
+  if (rejection?.type === 'refused' && !mayReplaceRefused(task, rejection.task))
+    return policyFailure('it has refused this conversation before');
+  await clearRejection(context);
+
+  const launches = new Launches(context, onEvent);
+  const startAnew = (hint = ''): LaunchOptions => ({
+    resumedId: null,
+    text: [prompt, followUp, ...launches.deliveredNotes, hint].filter(Boolean).join('\n\n'),
+  });
+  const replaceConversation = async (reason: string): Promise<LaunchOptions> => {
+    onEvent({ type: 'progress', text: clip(`going on in a new conversation: ${reason}`, maxProgressLength) });
+    await markConversationLost(context);
+    return startAnew(restartText);
+  };
+  const resume = async (text: string | null): Promise<LaunchOptions> => {
     const resumedId = text === null ? null : await agent.findSavedSessionId();
-    return resumedId === null || text === null ? freshLaunch : { resumedId, text };
+    return resumedId === null || text === null ? startAnew() : { resumedId, text };
   };
   const delaysMs = [...(agent.backoffMs ?? [])];
+  let hasReplacedRejected = false;
   const clock = new AwakeClock();
   const clockTimer = setInterval(() => clock.tick(), 1_000);
   try {
-    let launch = await chooseLaunchOptions(followUp);
+    let launch = await (rejection === null
+      ? resume(followUp)
+      : replaceConversation('the API has rejected the old one'));
     for (let remainingMs = limits.wallMs; remainingMs > 0; remainingMs = limits.wallMs - clock.tick()) {
-      const outcome = await agent.launch(launch, { ...context, limits: { ...limits, wallMs: remainingMs } });
+      const outcome = await agent.launch(launch, launches.next(remainingMs), launches.onEvent);
       if (signal.aborted) return { type: 'interrupted' };
-      if (outcome.type === 'no-session') {
-        if (launch === freshLaunch) return failedOutcome(outcome.reason ?? `${agent.name} lost its session`);
-        await markConversationLost(context);
-        launch = freshLaunch;
-        continue;
+      switch (outcome.type) {
+        case 'no-session':
+          if (launch.resumedId === null) return failedOutcome(outcome.reason ?? `${agent.name} lost its session`);
+          await markConversationLost(context);
+          launch = startAnew();
+          break;
+        case 'rejected':
+          if (hasReplacedRejected) {
+            await markRejection(context, 'rejected');
+            return failedOutcome(outcome.reason);
+          }
+          hasReplacedRejected = true;
+          launch = await replaceConversation(outcome.reason);
+          break;
+        case 'refused':
+          await markRejection(context, 'refused');
+          return policyFailure(outcome.reason);
+        case 'again': {
+          const delayMs = Math.max(delaysMs.shift() ?? Infinity, outcome.minDelayMs);
+          if (delayMs >= limits.wallMs - clock.tick())
+            return (outcome.isOutage ? outageOutcome : failedOutcome)(outcome.reason);
+          onEvent(meshLogEvent(`${outcome.reason}; trying again`));
+          await delay(delayMs, undefined, { signal }).catch(() => {});
+          if (signal.aborted) return { type: 'interrupted' };
+          launch = await resume(resumePrompt);
+          break;
+        }
+        default:
+          return outcome;
       }
-      if (outcome.type !== 'again') return outcome;
-      const delayMs = Math.max(delaysMs.shift() ?? Infinity, outcome.minDelayMs);
-      if (delayMs >= limits.wallMs - clock.tick())
-        return (outcome.isOutage ? outageOutcome : failedOutcome)(outcome.reason);
-      onEvent(meshLogEvent(`${outcome.reason}; trying again`));
-      await delay(delayMs, undefined, { signal }).catch(() => {});
-      if (signal.aborted) return { type: 'interrupted' };
-      launch = await chooseLaunchOptions(resumePrompt);
     }
     return failedOutcome(`the agent ${describeTimeout('over-time', limits)}`);
   } finally {
     clearInterval(clockTimer);
   }
 }
+
+/** The mesh never works around a vendor's policy by itself: neither in the same task, nor in an automatic repair. */
+function mayReplaceRefused({ id, body }: Task, refusedTask: string): boolean {
+  const cause = existingBranchOf(body)?.followUp?.why ?? 'reviews';
+  return id !== refusedTask && (body.round > 1 || cause === 'reviews');
+}
+
+const policyFailure = (reason: string): ExecutorOutcome => ({
+  type: 'failed',
+  reason: `the model's vendor has refused the work under its usage policy (a retry starts a new conversation): ${reason}`,
+  isFinal: true,
+});

@@ -1,4 +1,4 @@
-import { readdir } from 'node:fs/promises';
+import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { writeFreshFile } from '../../../base/files/fresh-file.ts';
 import { readRegularFile } from '../../../base/files/regular-file.ts';
@@ -15,6 +15,8 @@ export const SessionFiles = {
   model: 'model',
   /** The id of the task in which an agent had to start a new conversation. */
   lost: 'lost',
+  /** Set if the API does not accept the saved conversation: `rejected` or `refused`, and the id of the task. */
+  rejection: 'rejection',
   /** What the agent has read of the issue and of people's replies. */
   heard: 'heard',
 } as const;
@@ -49,3 +51,20 @@ export async function markIfSessionIsMissing({ task, saved }: Job, sessionDir: s
 
 export const wasConversationLost = async ({ sessionDir, task }: SessionOfTask): Promise<boolean> =>
   (await readSessionFile(sessionDir, 'lost')) === task.id;
+
+/** `refused` is a refusal by policy, and `rejected` any other. */
+type RejectionType = 'refused' | 'rejected';
+
+/** Keeps later runs, also on other PCs, from sending the conversation again. */
+export const markRejection = ({ sessionDir, task }: SessionOfTask, type: RejectionType): Promise<void> =>
+  writeFreshFile(join(sessionDir, SessionFiles.rejection), `${type} ${task.id}`);
+
+export async function readRejection({
+  sessionDir,
+}: SessionOfTask): Promise<{ readonly type: RejectionType; readonly task: string } | null> {
+  const [type, task = ''] = (await readSessionFile(sessionDir, 'rejection')).split(' ');
+  return type === 'refused' || type === 'rejected' ? { type, task } : null;
+}
+
+export const clearRejection = ({ sessionDir }: SessionOfTask): Promise<void> =>
+  rm(join(sessionDir, SessionFiles.rejection), { recursive: true, force: true });

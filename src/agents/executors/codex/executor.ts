@@ -121,8 +121,11 @@ export class CodexExecutor implements Executor {
         backoffMs: this.#settings.backoffMs,
         findSavedSessionId: async () =>
           findCodexSession(context.sessionDir, await readSessionFile(context.sessionDir, 'id'))?.id ?? null,
-        launch: (launch, limitedContext) =>
-          this.#launch({ ...cli, hasBuiltInSandbox, metering, context: limitedContext, onEvent }, launch),
+        launch: (launch, limitedContext, onLaunchEvent) =>
+          this.#launch(
+            { ...cli, hasBuiltInSandbox, metering, context: limitedContext, onEvent: onLaunchEvent },
+            launch,
+          ),
       };
       return driveAgent(agent, context, onEvent);
     };

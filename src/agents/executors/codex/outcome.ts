@@ -59,13 +59,23 @@ function apiKeyErrorOutcome(codexExit: CodexExit): LaunchOutcome | null {
   if (apiError === null) return null;
   const quotaOutcome = toQuotaOutcome(apiError, now);
   if (quotaOutcome !== null) return quotaOutcome;
-  const { status, retryAfterSeconds } = apiError;
+  const { status, code, retryAfterSeconds } = apiError;
+  if (policyCodes.has(code ?? '')) return { type: 'refused', reason: failureMessage(codexExit) };
+  if (status === 400 && code !== 'model_not_found') return { type: 'rejected', reason: failureMessage(codexExit) };
   if (isOutageStatus(status) && (retryAfterSeconds ?? 0) > maxRetryAfterSeconds)
     return outageOutcome(failureMessage(codexExit));
   return status === 429 || status >= 500
     ? retryOutcome(codexExit, isOutageStatus(status), (retryAfterSeconds ?? 0) * 1_000)
     : null;
 }
+
+/** The API's codes for a refusal by policy. The CLI's session log has the same names. */
+const policyCodes: ReadonlySet<string> = new Set([
+  'cyber_policy',
+  'bio_policy',
+  'misalignment_policy_violation',
+  'invalid_prompt',
+]);
 
 const noCreditCodes: ReadonlySet<string> = new Set([
   'insufficient_quota',
@@ -119,6 +129,10 @@ function storedLoginErrorOutcome(codexExit: CodexExit): LaunchOutcome | null {
       until: defaultResetAt,
       why: { code: 'login-rejected', login: 'codex-login', said: excerpt },
     };
+  if (policyCodes.has(name)) return { type: 'refused', reason: excerpt };
+  // The CLI has no name for most answers with the status 400. Only for those, its message is the bare body.
+  const isBadRequest = name === 'bad_request' || (name === 'other' && excerpt.startsWith('{'));
+  if (isBadRequest || status === 400) return { type: 'rejected', reason: excerpt };
   const isTransient = transientReasons.has(name) || status === 429 || (status !== null && status >= 500);
   return isTransient
     ? retryOutcome(codexExit, isOutageStatus(status) || (status === null && outageReasons.has(name)))

@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { parseJsonAs } from '../../../base/parse-json.ts';
 import type { UpstreamResponseListener } from '../api-proxy/api-call.ts';
 import type { ApiDialect } from '../api-proxy/api-proxy.ts';
+import { speedOfTier } from '../api-proxy/api-usage.ts';
 import { createSseReader, type ResponseObserver, type UsageCallbacks } from '../api-proxy/response-usage.ts';
 import { epochSecondsSchema, tokenCountSchema } from '../number-schemas.ts';
 
@@ -26,6 +27,7 @@ const maxEventLength = 16 * 1024 * 1024;
 const completedSchema = z.object({
   response: z.object({
     model: z.string().max(200).catch(''),
+    service_tier: z.string().nullish().catch(null),
     usage: z.object({
       input_tokens: tokenCountSchema,
       output_tokens: tokenCountSchema,
@@ -65,7 +67,7 @@ export class ResponsesApi implements ApiDialect {
   readonly allowedPaths = /^\/(?:responses|alpha\/search)$/;
   readonly webSearchPath = '/alpha/search';
   readonly allowedHeaders =
-    /^(?:accept|content-type|user-agent|originator|version|session-id|thread-id|openai-beta|x-c[\w-]*)$/;
+    /^(?:accept|content-type|user-agent|originator|version|session-id|thread-id|openai-beta|x-openai-(?:subagent|internal-codex-responses-lite)|x-c[\w-]*)$/;
   /** The last API error since the last successful response, or null. */
   lastError: OpenAiError | null = null;
 
@@ -108,7 +110,7 @@ export class ResponsesApi implements ApiDialect {
         // The API bills a failed response only for the usage that it reports, so do not estimate.
         isUsageSettled = true;
       } else if (event !== undefined && event !== 'response.completed' && event !== 'response.incomplete') return;
-      const { model = '', usage } = parseJsonAs(completedSchema, data)?.response ?? {};
+      const { model = '', usage, service_tier: tier } = parseJsonAs(completedSchema, data)?.response ?? {};
       if (usage === undefined) return;
       if (event !== 'response.failed') this.lastError = null;
       isUsageSettled = true;
@@ -121,6 +123,7 @@ export class ResponsesApi implements ApiDialect {
           cache_read_input_tokens,
           cache_creation_input_tokens,
           output_tokens: usage.output_tokens,
+          speed: tier == null ? null : speedOfTier(tier),
         }),
       );
     });

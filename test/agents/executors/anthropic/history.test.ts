@@ -4,6 +4,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { AnthropicExecutor } from '../../../../src/agents/executors/anthropic/executor.ts';
+import type { NoteChannel } from '../../../../src/agents/executors/executor.ts';
 import { type Changes, useBench } from '../../../contracts/executor.ts';
 import { blocksOf, type Call, textOf } from '../../../support/messages-api/call.ts';
 import {
@@ -130,6 +131,22 @@ describe('a new conversation goes on with the work, and the log says so,', () =>
     expect(startedAgain()).toHaveLength(1);
     expect(await goOn(() => done)).toEqual(finished);
     expect(lastCall().turnsSoFar).toBe(1);
+  });
+
+  test('with the notes that the old one has received', async () => {
+    const words: NoteChannel = {
+      subscribe: (tell) => {
+        tell({ key: 'one', text: 'Take the left one.' });
+        return () => {};
+      },
+      acknowledge: () => {},
+    };
+    const script: Script = (call) => {
+      if (newest().includes('You have worked')) return done;
+      return JSON.stringify(call.messages).includes('the left one') ? wrong(call) : bash('sleep 0.1');
+    };
+    expect(await run(script, { words })).toEqual(finished);
+    expect(newest()).toMatch(/Take the left one.\nYou have worked on this before/);
   });
 
   test('but only once, and the old one is kept if that does not help', async () => {

@@ -25,6 +25,7 @@ const outcomeIn = (
     limits: { wallMs: 60_000, idleMs: 30_000, turns: 2, costUsd: null },
     login: { type: 'api-key', key: 'a key' },
     rateLimitResetsAt: null,
+    hasProxyRefused: false,
     now,
     ...more,
   });
@@ -73,6 +74,25 @@ test('a conversation that is too long for the model cannot be resumed', () => {
   };
   const expected = { type: 'no-session', reason: expect.stringMatching(/^Prompt is too long/) };
   expect(outcomeIn([JSON.stringify(result)], exited(1))).toEqual(expected);
+});
+
+/** As the real CLI ends after such an answer. */
+const apiError = (fields: object) => [
+  JSON.stringify({ type: 'result', subtype: 'success', is_error: true, terminal_reason: 'api_error', ...fields }),
+];
+
+test.each([
+  ['rejected', { api_error_status: 400, result: 'API Error: 400 too odd' }],
+  ['refused', { api_error_status: 400, result: 'API Error: 400 Output blocked by content filtering policy' }],
+  ['refused', { stop_reason: 'refusal', result: 'API Error: safeguards flagged this message' }],
+  ['failed', { api_error_status: 404, result: 'API Error: 404 no such model' }],
+])('a run ends as %s after %j', (type, fields) => {
+  expect(outcomeIn(apiError(fields), exited(1))).toEqual({ type, reason: fields.result });
+});
+
+test('a call that the API proxy has refused says nothing about the conversation', () => {
+  const lines = apiError({ api_error_status: 400, result: 'API Error: 400 the budget is spent' });
+  expect(outcomeIn(lines, exited(1), { hasProxyRefused: true })).toMatchObject({ type: 'failed' });
 });
 
 test('with a plan, a run that ends because the API is overloaded does not count', () => {

@@ -3,9 +3,11 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { startApiProxy } from '../../../../src/agents/executors/api-proxy/api-proxy.ts';
+import { estimateCall } from '../../../../src/agents/executors/api-proxy/estimate.ts';
 import { Meter } from '../../../../src/agents/executors/api-proxy/meter.ts';
+import { PriceList } from '../../../../src/agents/executors/api-proxy/prices.ts';
 import type { ApiProxy } from '../../../../src/agents/executors/api-proxy/server.ts';
-import { zeroUsage } from '../../../../src/agents/executors/api-proxy/usage.ts';
+import { type Usage, zeroUsage } from '../../../../src/agents/executors/api-proxy/usage.ts';
 import { toCodexOutcome } from '../../../../src/agents/executors/codex/outcome.ts';
 import { ResponsesApi as Dialect } from '../../../../src/agents/executors/codex/responses-api.ts';
 import type { ExecutorEvent } from '../../../../src/agents/executors/executor.ts';
@@ -66,6 +68,28 @@ test('a call with the pass is made with the key, and counted', async () => {
   expect(events).toEqual([{ type: 'usage', inputTokens: 1_500, outputTokens: 100, costUsd: expect.closeTo(0.00305) }]);
 });
 
+test('the header that says which form a request has is passed on', async () => {
+  await (await call('/responses', { 'x-openai-internal-codex-responses-lite': 'true' })).text();
+  expect(api.requests[0]?.headers).toHaveProperty('x-openai-internal-codex-responses-lite', 'true');
+});
+
+test.each([
+  ['priority', 'priority', 2],
+  ['priority', undefined, 2],
+  ['priority', 'default', 1],
+  [undefined, 'priority', 2],
+])('a call for the tier %s that is served as %s costs %d times the price', (asked, served, factor) => {
+  const body = Buffer.from(JSON.stringify({ model: 'gpt-6.2-sol', service_tier: asked }));
+  const reported: Usage[] = [];
+  const observer = dialect.createObserver('', {
+    ...estimateCall(body, new PriceList()),
+    report: (one) => reported.push(one),
+  });
+  const response = { model: 'gpt-6.2-sol', service_tier: served, usage: { input_tokens: 100_000, output_tokens: 0 } };
+  observer.onChunk(Buffer.from(`event: response.completed\ndata: ${JSON.stringify({ response })}\n\n`));
+  expect(reported).toMatchObject([{ costUsd: expect.closeTo(0.2 * factor) }]);
+});
+
 test('nothing else is let through', async () => {
   expect((await call('/responses', { authorization: 'Bearer the key' })).status).toBe(401);
   expect((await call('/files')).status).toBe(404);
@@ -122,7 +146,7 @@ test.each([
   ['server_error', { type: 'again' }],
   ['insufficient_quota', { type: 'quota', why: { code: 'no-credit' } }],
   ['credit_balance_exhausted', { type: 'quota', why: { code: 'no-credit' } }],
-  ['invalid_prompt', { type: 'failed', reason: 'Please try again in 11.054s.' }],
+  ['invalid_prompt', { type: 'refused', reason: 'Please try again in 11.054s.' }],
 ])('the error %s in the middle of an answer means the same as in its place', (code, outcome) => {
   const error = { code, message: 'Please try again in 11.054s.' };
   const event = { type: 'response.failed', response: { id: 'resp_1', status: 'failed', error, usage: null } };
