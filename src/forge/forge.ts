@@ -112,6 +112,8 @@ export interface Forge {
   /** Asks the forge anew, because a repository may become public while an agent works. */
   isPrivate?(): Promise<boolean>;
   isPullOpen?(pull: number): Promise<boolean>;
+  /** Returns the number of the task's pull request, if that is merged or closed and does not have the commit. */
+  findEndedPull?(work: WorkOfTask): Promise<number | null>;
   /** Returns the branch's last commit, or null if the branch does not exist. */
   fetchTip(branch: string): Promise<BranchTip | null>;
   /**
@@ -145,3 +147,6 @@ export type ForgeResolver = (
   fork?: Fork,
   watchBase?: string,
 ) => Forge | { readonly noAccess: Cause };
+
+/** What identifies the pull request of a task. */
+export type WorkOfTask = Pick<NewPullRequest, 'branch' | 'candidateBranches' | 'task' | 'event' | 'commit'>;

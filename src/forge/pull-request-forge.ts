@@ -8,7 +8,16 @@ import type { CommitId } from '../protocol/values/ids.ts';
 import type { Picture, RepositoryInfo } from './code-host.ts';
 import { ensureSection, MeshComments } from './comments.ts';
 import { ForgeError, nullIfFailed, nullIfInaccessible, nullIfNotFound, nullOn } from './errors.ts';
-import type { AttachedImage, BranchTip, Forge, NewPullRequest, PullText, PushRequest, PushResult } from './forge.ts';
+import type {
+  AttachedImage,
+  BranchTip,
+  Forge,
+  NewPullRequest,
+  PullText,
+  PushRequest,
+  PushResult,
+  WorkOfTask,
+} from './forge.ts';
 import { pushBranch, readTip, removeBranch } from './git/branches.ts';
 import { findCleanMerges } from './git/clean-merges.ts';
 import { RefusalError, workaroundFor } from './git/refusal.ts';
@@ -161,6 +170,11 @@ export class PullRequestForge implements Forge {
 
   async isPullOpen(number: number): Promise<boolean> {
     return (await nullIfNotFound(this.#repository.reviews.fetchPull(number)))?.state === 'open';
+  }
+
+  async findEndedPull(work: WorkOfTask): Promise<number | null> {
+    const pull = await findPullOfTask(await this.#current(), work);
+    return pull === null || pull.state === 'open' || pull.head === work.commit ? null : pull.number;
   }
 
   async fetchImage(issue: number, id: string): Promise<AttachedImage | null> {
@@ -357,7 +371,7 @@ export class PullRequestForge implements Forge {
  * Finds a pull request with this task's work. Prefers open over merged over closed, and then the newest. The commits
  * decide, because a user or another mesh may have used the branch name before. An open one on the pushed branch counts.
  */
-async function findPullOfTask({ reviews }: ForgeRepository, spec: NewPullRequest): Promise<Pull | null> {
+async function findPullOfTask({ reviews }: ForgeRepository, spec: WorkOfTask): Promise<Pull | null> {
   const pulls = (await Promise.all(spec.candidateBranches.map((branch) => reviews.listPullsFrom(branch)))).flat();
   for (const pull of ['open', 'merged', 'closed'].flatMap((wanted) => pulls.filter(({ state }) => state === wanted))) {
     if (pull.head === spec.commit || (pull.state === 'open' && pull.branch === spec.branch)) return pull;

@@ -13,6 +13,7 @@ import { readTextChange, type TextChange } from '../description/present-text.ts'
 import { attachToReplies, markAsPartial, updateText } from '../description/update-text.ts';
 import { hasNothingToDo, readLastMessage } from '../prompt/last-message.ts';
 import { listWarnings } from '../testing/verdict-text.ts';
+import { failAsTooLate } from './ended-pull.ts';
 import { judgePullTip } from './judge-tip.ts';
 import { isIncomplete } from './omissions.ts';
 import {
@@ -50,17 +51,24 @@ export class ExistingBranchPublisher implements Publisher {
     const { branch } = this.#target;
     const commit = await findCommitForEvent(dir, base.commit, this.#deps.event, this.#deps.signal);
     if (commit !== null) return { branch, commit, checks: null };
-    await this.#requireOpenPull();
+    const endedPull = await this.#findEndedPull();
+    if (endedPull !== null) {
+      const fix = 'reopen it, or take the work with `peer checkout`';
+      throw new WorkspaceError('branch-taken', `pull request #${endedPull} is no longer open: ${fix}`);
+    }
     await this.#deps.forge.assertCanPushTo?.(branch);
     return null;
   }
 
-  /** The poller of a watched repository cancels its follow-ups. Nobody may have seen that another pull request ended. */
-  async #requireOpenPull(): Promise<void> {
-    const { pull, followUp } = this.#target;
-    if (followUp !== null || pull === null || (await this.#deps.forge.isPullOpen?.(pull.number)) !== false) return;
-    const fix = 'reopen it, or take the work with `peer checkout`';
-    throw new WorkspaceError('branch-taken', `pull request #${pull.number} is no longer open: ${fix}`);
+  /** Returns the number of the pull request if it is merged or closed. A poller may see that too late, or not exist. */
+  async #findEndedPull(): Promise<number | null> {
+    const { pull } = this.#target;
+    return pull !== null && (await this.#deps.forge.isPullOpen?.(pull.number)) === false ? pull.number : null;
+  }
+
+  async #failIfEnded(): Promise<PublishOutcome | null> {
+    const endedPull = await this.#findEndedPull();
+    return endedPull === null ? null : failAsTooLate(this.#deps, endedPull);
   }
 
   adoptCommit({ commit, checks }: PublishedWork, findings: Findings): Promise<PublishOutcome> {
@@ -83,16 +91,17 @@ export class ExistingBranchPublisher implements Publisher {
     const push = async (): Promise<PublishOutcome | null> => {
       const tip = await fetchTip(this.#deps, branch);
       const verdict = judgePullTip(tip, { event, commit, start });
-      if (verdict.type === 'gone') return failedResult(`the branch \`${branch}\` was deleted`, null, true);
       if (verdict.type === 'there') {
         [tipCommit, tipChecks] = [verdict.commit, tip];
         return null;
       }
+      const tooLate = await this.#failIfEnded();
+      if (tooLate !== null) return tooLate;
+      if (verdict.type === 'gone') return failedResult(`the branch \`${branch}\` was deleted`, null, true);
       if (verdict.type === 'push') {
         // The lease alone would also allow a push that drops the branch's commits.
         if (!(await isAncestor(start, commit, { gitDir, signal })))
           throw new Error(`bug: the work lacks \`${branch}\``);
-        await this.#requireOpenPull();
         // The answer to the first request may be that another PC tests the work. The pull request must then be untouched.
         if (pull !== null && mayMove) await acquireGrant(this.#deps, 'push', commit, start);
         if (pull !== null) await forge.dequeue?.(pull.number);
@@ -100,6 +109,9 @@ export class ExistingBranchPublisher implements Publisher {
         if (pull !== null && reason !== null)
           await forge.hold?.(pull.number, { commit, reason, cause, mayDraft: !isAdopted });
         await acquireGrant(this.#deps, 'push', commit, start);
+        // A grant can take long, for example while a new leader is elected.
+        const endedMeanwhile = await this.#failIfEnded();
+        if (endedMeanwhile !== null) return endedMeanwhile;
         if ((await forge.push({ gitDir, commit, branch, expectedTip: start })).type === 'pushed') return null;
       }
       return failedResult(`somebody pushed to \`${branch}\` meanwhile: the next attempt continues from there`, null);

@@ -21,6 +21,7 @@ import { noOutput, readOutput } from '../description/output.ts';
 import { parseAgentSection, versionOf } from '../description/section.ts';
 import { attachToReplies, updateText } from '../description/update-text.ts';
 import { hasNothingToDo, readLastMessage } from '../prompt/last-message.ts';
+import { failAsTooLate } from './ended-pull.ts';
 import { judgeTip, type TipVerdict } from './judge-tip.ts';
 import {
   acquireGrant,
@@ -116,6 +117,8 @@ export class NewBranchPublisher implements Publisher {
       }
       const { expectedTip } = verdict;
       await acquireGrant(this.#deps, 'push', commit, expectedTip);
+      const endedPull = await this.#findEndedPull(commit);
+      if (endedPull !== null) return failAsTooLate(this.#deps, endedPull);
       try {
         const pushResult = await forge.push({
           gitDir: workspace.publishDir,
@@ -143,6 +146,17 @@ export class NewBranchPublisher implements Publisher {
       result: { branch: this.#branch, commit: null, pullRequest: null, nothingToDo: true },
       costUsd: null,
     };
+  }
+
+  /**
+   * An earlier attempt may have opened the pull request. If that has ended since, it is the task's result, unless a note
+   * has asked for more.
+   */
+  async #findEndedPull(commit: CommitId): Promise<number | null> {
+    const { job, event, forge, backoffMs, signal } = this.#deps;
+    if (job.attempt === 1 || !job.notes?.length) return null;
+    const work = { branch: this.#branch, candidateBranches: this.#candidateBranches, task: job.task.id, event, commit };
+    return withRetries(async () => (await forge.findEndedPull?.(work)) ?? null, backoffMs, signal);
   }
 
   #judge(tip: BranchTip | null, commit: CommitId | null, branch: string): TipVerdict {

@@ -163,6 +163,13 @@ export function buildExplanation(
   return { threadId: null, marker, body: paragraphs.join('\n\n') };
 }
 
+/** Says that finished work was not pushed, and how to get it. */
+export function buildEndedPullNotice(eventId: string, fix: string): ReviewReply {
+  const marker = eventMarker(`${eventId} ended`);
+  const text = `This pull request was merged or closed before the agent had finished, so **its change was not pushed**. On a PC of the mesh, ${fix}.`;
+  return { threadId: null, marker, body: `${text}\n\n${marker}` };
+}
+
 export const toQuote = (text: string): string => sanitizeSummary(text).replaceAll(/^/gm, '> ');
 
 /** Returns a hidden HTML comment that identifies a comment as the mesh's own, regardless of which account posted it. */

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import type { Note } from '../../../src/protocol/values/attempt/notes.ts';
 import { type RunId, wallMs } from '../../../src/protocol/values/ids.ts';
-import { type Attempt, usePc } from '../pc.ts';
+import { type Attempt, usePc, validMs } from '../pc.ts';
 import { jobFor, savedWork } from '../support.ts';
 
 const pc = usePc();
@@ -105,4 +105,15 @@ describe('the next attempt', () => {
     expect(heard(1).indexOf('You were interrupted.')).toBeLessThan(heard(1).indexOf('No, the right one.'));
     expect(heard(1).indexOf('You were interrupted.')).toBeGreaterThan(heard(1).indexOf('Take the left one.'));
   });
+});
+
+test('the answer to a note is not pushed if the pull request of an earlier attempt has ended', async () => {
+  pc.opensPullRequests();
+  Object.assign(pc.forge, { findEndedPull: async () => 12 });
+  const { agents, reports, job } = pc.start('echo b > b.txt', { ...jobFor(pc.task(), 2), notes: [left] });
+  await reports.wait('ready');
+  agents.publish(job.run, 'push', validMs);
+  const reason = expect.stringMatching(/#12 is no longer open.*peer checkout/);
+  expect(await reports.wait('failed')).toMatchObject({ final: true, reason });
+  expect(pc.forge.pushes).toEqual([]);
 });

@@ -1,6 +1,7 @@
 // @module-tag slow
 // @module-tag promise (people's commits are never overwritten, on a new branch or on a pull request)
 
+import { existsSync, writeFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import type { Task } from '../../../src/protocol/record.ts';
 import type { TaskResult } from '../../../src/protocol/state.ts';
@@ -49,6 +50,32 @@ describe('more work on a pull request', () => {
     expect(filesAt(branch)).toEqual(['a.txt', 'b.txt', 'work.txt']);
     expect(pc.forge.pulls).toEqual([]);
   });
+
+  test.each(['while the agent works', 'and its branch deleted', 'during the wait for the grant'])(
+    'is saved and not pushed if the pull request is merged %s',
+    async (when) => {
+      pc.opensPullRequests();
+      pc.personPushes({ 'work.txt': 'first\n' }, branch);
+      const isLate = when.includes('grant');
+      const merged = `${pc.folder}/merged`;
+      Object.assign(pc.forge, { isPullOpen: async () => !existsSync(merged) });
+      const deletion = when.includes('deleted') ? `git -C ${pc.origin} branch -D ${branch}` : '';
+      const task = pullTask({ why: 'reviews', comments: [5] });
+      const { agents, reports, job } = pc.start(
+        `echo b > b.txt; ${isLate ? '' : `touch ${merged}; ${deletion}`}`,
+        jobFor(task),
+      );
+      if (isLate) {
+        await reports.wait('ready');
+        writeFileSync(merged, '');
+        agents.publish(job.run, 'push', validMs);
+      }
+      const fix = expect.stringContaining(`\`peer checkout ${task.id.slice(0, 8)}\``);
+      expect(await reports.wait('failed')).toMatchObject({ final: true, reason: fix });
+      expect(pc.forge).toMatchObject({ pushes: [], replies: [{ body: fix }] });
+      expect(reports.lastCheckpoint).toMatchObject({ finished: true });
+    },
+  );
 
   test('after failed checks starts from the merge with the base branch, which is what CI has tested', async () => {
     pc.opensPullRequests();

@@ -255,6 +255,7 @@ function reviewsContract(start: () => Promise<ForgeWorld>): void {
     const spec = { ...newPull, candidateBranches: [branch], task: taskOf('a'), event: 'e', labels: [], commit: head };
     const result = await new PullRequestForge(world.forge).openPullRequest(spec);
     expect(result.pullRequest).toMatchObject({ number, state: 'merged' });
+    expect(await new PullRequestForge(world.forge).findEndedPull(spec)).toBeNull();
   });
 
   test('a draft has no conflict, and stays a draft until it is marked as ready', async () => {
