@@ -8,6 +8,7 @@ import { messageOf } from '../base/exit.ts';
 import { findNodeExecutable } from '../base/processes/node-executable.ts';
 import { run } from '../base/processes/run.ts';
 import type { BubblewrapAbilities } from './bubblewrap-failure.ts';
+import { findNestedBubblewrap, type NestedBubblewrap } from './files/bubblewrap-mounts.ts';
 import { createDnsMounts } from './files/dns-mounts.ts';
 import { createLoginMounts } from './files/login-mounts.ts';
 import { nodeMounts } from './files/node-mounts.ts';
@@ -23,7 +24,7 @@ import {
   innerUserShellPath,
   nestedSandboxFlags,
 } from './inner-shell.ts';
-import { AllowList, isLoopback } from './network/allow-list.ts';
+import { AllowList, anyPublicHost, isLoopback } from './network/allow-list.ts';
 import { DenialTracker } from './network/denial-tracker.ts';
 import { formatTarget, type Lookup } from './network/dial.ts';
 import { Gateway, type GatewayOptions, resolverAddress } from './network/gateway.ts';
@@ -109,7 +110,7 @@ export class Bubblewrap implements Sandbox {
   }
 
   async confine(command: SupervisedCommand, needs: SandboxNeeds, paths: AttemptPaths): Promise<SupervisedCommand> {
-    const { bwrapPath, nsenter, userHome, peerHome } = this.#deps;
+    const { bwrapPath, nsenter, userHome, peerHome, allowHosts } = this.#deps;
     assertExecutableExists(basename(bwrapPath), bwrapPath);
     this.#denials.clearBlockedHosts();
     const [setup, tools] = await awaitAll([
@@ -117,7 +118,8 @@ export class Bubblewrap implements Sandbox {
       findTools({ ...process.env, PATH: command.env.PATH }, userHome),
     ]);
     const gateway = await this.#openGateway(setup.createAllowList);
-    const { commandProxyEnv, childProxyEnv } = await configureProxies(needs, gateway);
+    const isOpenToPublic = needs.isAgent === true && allowHosts.includes(anyPublicHost);
+    const { commandProxyEnv, childProxyEnv } = await configureProxies(needs, isOpenToPublic, gateway);
     // Skip paths inside the agent's writable folders: they are already mounted, and the agent may have replaced them
     // with symlinks.
     const isOutsideWritableFolders = (path: string): boolean =>
@@ -210,7 +212,7 @@ export class Bubblewrap implements Sandbox {
       new AllowList([entry])
         .literalTargets()
         .some(({ host, port }) => isLoopback(host) && services.some((one) => one.port === port));
-    const allowHosts = this.#deps.allowHosts.filter((entry) => !isService(entry));
+    const allowHosts = this.#deps.allowHosts.filter((entry) => entry !== anyPublicHost && !isService(entry));
     const createAllowList = (hosts: readonly string[]) =>
       new AllowList([...defaultRegistryHosts, ...sharedHosts, ...allowHosts, ...hosts], settings.hosts);
     const sandboxClonePath = this.toSandboxPath(paths.clone, paths);
@@ -265,8 +267,8 @@ export class Bubblewrap implements Sandbox {
     proxyEnv: EnvVariables,
   ): Promise<readonly Mount[]> {
     const { bwrapPath } = this.#deps;
-    const canNest = await probeNesting(bwrapPath, await this.#commonMounts);
-    if (!canNest)
+    const nested = await probeNesting(bwrapPath, await this.#commonMounts);
+    if (nested === null)
       this.#onDenied(
         `the agent can read the credentials of ${login.names.program}, because this system allows no sandbox inside another one: to prevent this, set ${login.names.key}`,
       );
@@ -274,13 +276,14 @@ export class Bubblewrap implements Sandbox {
     const shellScriptPath = join(stateDir, 'shell');
     await writeFile(
       shellScriptPath,
-      buildInnerShellScript({ ...login, mounts: shellMounts, bubblewrapPath: canNest ? bwrapPath : null, proxyEnv }),
+      buildInnerShellScript({ ...login, mounts: shellMounts, bubblewrapPath: nested?.path ?? null, proxyEnv }),
       {
         mode: 0o755,
       },
     );
     return [
       ...mounts,
+      ...(nested?.mounts ?? []),
       ...(login.usesUserShell === true
         ? await createUserShellMounts(shellScriptPath, stateDir)
         : [{ type: 'read-only', path: innerShellPath, source: shellScriptPath } as const]),
@@ -288,10 +291,13 @@ export class Bubblewrap implements Sandbox {
   }
 }
 
-async function probeNesting(bwrapPath: string, commonMounts: readonly Mount[]): Promise<boolean> {
-  const innerCommand = [bwrapPath, ...nestedSandboxFlags, '--', 'sh', '-c', ':'];
-  const args = [...isolationFlags, ...nestingFlags, ...mountArgs(commonMounts), '--', ...innerCommand];
-  return !(await run(bwrapPath, args)).failed;
+/** Returns null if this system allows no sandbox inside another one. */
+async function probeNesting(bwrapPath: string, commonMounts: readonly Mount[]): Promise<NestedBubblewrap | null> {
+  const nested = await findNestedBubblewrap(bwrapPath);
+  const innerCommand = [nested.path, ...nestedSandboxFlags, '--', 'sh', '-c', ':'];
+  const mounts = mountArgs([...commonMounts, ...nested.mounts]);
+  const { failed } = await run(bwrapPath, [...isolationFlags, ...nestingFlags, ...mounts, '--', ...innerCommand]);
+  return failed ? null : nested;
 }
 
 /**
@@ -299,9 +305,11 @@ async function probeNesting(bwrapPath: string, commonMounts: readonly Mount[]): 
  * Usually no variables are needed, because the gateway is transparent. An agent CLI with credentials reaches its
  * vendor's API through a password-protected proxy. The CLI's child processes do not get the password.
  */
-async function configureProxies({ hosts, login }: SandboxNeeds, gateway: Gateway) {
+async function configureProxies({ login, ...needs }: SandboxNeeds, isOpenToPublic: boolean, gateway: Gateway) {
+  const publicHosts = isOpenToPublic ? [anyPublicHost] : [];
+  const hosts = [...needs.hosts, ...publicHosts];
   const targetsWithoutDns = new AllowList(hosts).literalTargets().map(formatTarget);
-  const fallbackProxyUrl = await gateway.allow(login === undefined ? hosts : targetsWithoutDns);
+  const fallbackProxyUrl = await gateway.allow(login === undefined ? hosts : [...targetsWithoutDns, ...publicHosts]);
   const childProxyEnv =
     fallbackProxyUrl === null
       ? {}
@@ -344,12 +352,12 @@ export async function probeBubblewrap({
     await realpath(findNodeExecutable()),
     '--version',
   ];
-  const [{ failed, stderr }, canNest, dnsSocket] = await Promise.all([
+  const [{ failed, stderr }, nested, dnsSocket] = await Promise.all([
     run(nsenter, [...namespace.nsenterArgs, ...command]),
     probeNesting(bwrapPath, mounts),
     namespace.listenUdp(resolverAddress, 53).catch(() => null),
   ]);
   await dnsSocket?.[Symbol.asyncDispose]();
   namespace.release();
-  return failed ? stderr : { canNest, hasDns: dnsSocket !== null };
+  return failed ? stderr : { canNest: nested !== null, hasDns: dnsSocket !== null };
 }

@@ -43,6 +43,8 @@ export interface SandboxNeeds {
    * same address in the sandbox.
    */
   readonly hosts: readonly string[];
+  /** Only an agent gets the entry `*` of `allowHosts`. The result of a check must not depend on any host. */
+  readonly isAgent?: boolean;
   /** Public hosts that every command in the attempt's folder may reach, as it may a package registry. */
   readonly sharedHosts?: readonly string[];
   /**

@@ -245,6 +245,17 @@ describe('peer doctor', () => {
     expect(lines).toMatch(/^BAD +sandbox +\S+config\.json:1: "sandbox" requires one: bubblewrap is not installed/m);
   });
 
+  it('says what can leave the PC if allowHosts has "*"', async ({ skip }) => {
+    skip((await whyNoSandbox()) !== null);
+    using world = new World();
+    mkdirSync(world.home, { recursive: true });
+    writeFileSync(join(world.home, 'config.json'), '{"allowHosts":["*"]}');
+    await world.run(['doctor']);
+    expect(world.stdout.join(' ').replaceAll(/\s+/g, ' ')).toMatch(
+      /! sandbox allowHosts has "\*".*lent files.*passEnv/,
+    );
+  });
+
   it('says why the running peer has no sandbox', async () => {
     await using world = new World();
     await world.serve(new FakeService());

@@ -1,17 +1,18 @@
 // @module-tag slow
 // @module-tag promise (agents get no keys)
 
+import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
+import { copyFileSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { dirname, join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { buildHostsFile } from '../../src/sandbox/files/dns-mounts.ts';
 import { innerShellPath } from '../../src/sandbox/inner-shell.ts';
 import { AllowList } from '../../src/sandbox/network/allow-list.ts';
-import type { SandboxOptions } from '../../src/sandbox/open-sandboxes.ts';
+import { openSandboxes, type SandboxOptions } from '../../src/sandbox/open-sandboxes.ts';
 import { ProcessTree } from '../../src/sandbox/processes/process-tree.ts';
 import { type SupervisedCommand, supervise } from '../../src/sandbox/processes/supervised.ts';
 import type { SandboxNeeds } from '../../src/sandbox/sandbox.ts';
@@ -23,6 +24,14 @@ if (reason !== null) console.log(`the sandbox's network is not tested: ${reason}
 
 const fetching = (url: string): string =>
   `node -e 'fetch("${url}").then((a) => a.text()).then(console.log, (e) => console.log(e.cause.code))'`;
+
+const login = {
+  names: { program: 'An agent', key: 'KEY' },
+  credentialsFileName: 'login',
+  folder: null,
+  variables: [],
+  mountOverrides: {},
+};
 
 describe.skipIf(reason !== null)("a sandbox's network", () => {
   const folder = useFolder();
@@ -55,7 +64,7 @@ describe.skipIf(reason !== null)("a sandbox's network", () => {
       [] as string[],
     ];
     const lookup = async () => [{ address: '127.0.0.1', family: 4 }];
-    const sandbox = (await sandboxesFor(home, { ...options, lookup })).open((detail) => denied.push(detail));
+    const sandbox = (await sandboxesFor(home, { lookup, ...options })).open((detail) => denied.push(detail));
     onTestFinished(async () => {
       await new ProcessTree(mark).kill();
       await sandbox.close();
@@ -131,13 +140,6 @@ describe.skipIf(reason !== null)("a sandbox's network", () => {
 
   it('lets a program with a login reach its makers, and not the shell that it starts', async () => {
     const { say } = await open();
-    const login = {
-      names: { program: 'An agent', key: 'KEY' },
-      credentialsFileName: 'login',
-      folder: null,
-      variables: [],
-      mountOverrides: {},
-    };
     const get = fetching(`http://makers.test:${port}/`);
     // The proxy's port is no secret, only its password.
     const withoutPassword = `http_proxy=http://\${http_proxy#*@} ${get}`;
@@ -148,16 +150,78 @@ describe.skipIf(reason !== null)("a sandbox's network", () => {
   });
 
   it('works through proxy variables, and warns about a login, on a system that forbids more', async () => {
-    // Like AppArmor, this grants no right to bind port 53. It is not there inside a sandbox, so nesting fails too.
+    // Like AppArmor, this grants no right to bind port 53, and allows no nesting.
     const bubblewrapExecutable = join(folder.path, 'bwrap');
     const restricted = 'for a; do shift; [ "$a" = CAP_NET_BIND_SERVICE ] && a=CAP_NET_ADMIN; set -- "$@" "$a"; done';
-    writeFileSync(bubblewrapExecutable, `#!/bin/sh\n${restricted}\nexec bwrap "$@"\n`, { mode: 0o755 });
+    writeFileSync(
+      bubblewrapExecutable,
+      `#!/bin/sh\n[ -d /run/issue-mesh ] && exit 1\n${restricted}\nexec bwrap "$@"\n`,
+      { mode: 0o755 },
+    );
     const { say, denied } = await openWith({ allowHosts: [`nas.test:${port}`], bubblewrapExecutable });
     const script = `echo "\${http_proxy%:*}"; NODE_NO_WARNINGS=1 ${fetching(`http://nas.test:${port}/`)}`;
     expect(await say(script)).toEqual(['http://127.0.0.1', 'reached']);
-    const names = { program: 'An agent', key: 'KEY' };
-    await say('true', { login: { names, credentialsFileName: 'a', folder: null, variables: [], mountOverrides: {} } });
+    await say('true', { login });
     expect(denied).toEqual([expect.stringContaining('the agent can read the credentials of An agent')]);
+  });
+
+  it('hides a login also if bubblewrap is installed outside the folders of the system', async () => {
+    const bubblewrapExecutable = join(folder.path, 'bwrap');
+    copyFileSync(execFileSync('sh', ['-c', 'command -v bwrap'], { encoding: 'utf8' }).trim(), bubblewrapExecutable);
+    const opened = await openSandboxes({ mode: 'auto', peerHome: folder.path, allowHosts: [], bubblewrapExecutable });
+    expect(opened).not.toHaveProperty('weakness');
+    const { say, denied } = await openWith({ bubblewrapExecutable });
+    const script = `export outer=$(readlink /proc/self/ns/user); ${innerShellPath} '[ "$outer" = "$(readlink /proc/self/ns/user)" ] || echo nested'`;
+    expect([await say(script, { login }), denied]).toEqual([['nested'], []]);
+  });
+
+  describe('with "*"', () => {
+    /** The peer's proxy plays every public host, so nothing leaves this machine. */
+    async function openToPublic() {
+      const asked: string[] = [];
+      const proxy = createServer().on('connect', ({ url = '' }, client) => {
+        asked.push(url);
+        client.on('error', () => {}).write('HTTP/1.1 200 OK\r\n\r\n');
+        server.emit('connection', client);
+      });
+      await once(proxy.listen(0, '127.0.0.1'), 'listening');
+      onTestFinished(() => {
+        proxy.close();
+        vi.unstubAllEnvs();
+      });
+      vi.stubEnv('http_proxy', `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`);
+      vi.stubEnv('no_proxy', '127.0.0.1');
+      const lookup = async (host: string) => (host.startsWith('nas') ? [{ address: '127.0.0.1', family: 4 }] : []);
+      return { asked, ...(await openWith({ allowHosts: ['*'], lookup })) };
+    }
+
+    it('lets only an agent reach a public host, also from the shell of a program with a login', async () => {
+      const { say } = await openToPublic();
+      const get = fetching('http://docs.test/');
+      expect(await say(get, { isAgent: true })).toEqual(['reached']);
+      const script = `export NODE_NO_WARNINGS=1 get=${JSON.stringify(get)}; ${get}; ${innerShellPath} "$get"`;
+      expect(await say(script, { isAgent: true, login })).toEqual(['reached', 'reached']);
+      expect(await say(get)).not.toContain('reached');
+      expect(await say(fetching('http://other.test/'))).toEqual(['ENOTFOUND']);
+    });
+
+    it('refuses a private address and another port, also behind a proxy', async () => {
+      const { say, asked, denied } = await openToPublic();
+      const urls = ['http://nas.test/', 'http://intranet/', `http://docs.test:${port}/`];
+      expect(await say(urls.map(fetching).join('; '), { isAgent: true })).not.toContain('reached');
+      expect([asked, reached]).toEqual([[], 0]);
+      expect(denied[0]).toContain('nas.test:80: its address is one of this PC or its network');
+    });
+
+    it('has no limit on the number of names, and still checks each', async () => {
+      const { say, asked } = await openToPublic();
+      const hosts = Array.from({ length: 120 }, (_, i) => `site${i}.test`);
+      const script = `for (const host of process.argv.slice(1))
+        console.log(await fetch("http://" + host).then((answer) => answer.text(), () => "blocked"))`;
+      const lines = await say(`node --input-type=module -e '${script}' ${hosts.join(' ')} nas.test`, { isAgent: true });
+      expect(lines).toEqual([...hosts.map(() => 'reached'), 'blocked']);
+      expect(asked).toEqual(hosts.map((host) => `${host}:80`));
+    });
   });
 
   it('is the same for all commands of an attempt, and another for the next attempt', async () => {

@@ -89,7 +89,7 @@ export class AgentRuns {
         ...command.env,
         ...(runOptions.outputDir && { PEER_OUTPUT_DIR: toSandboxPath(runOptions.outputDir) }),
       };
-      const confined = await sandbox.confine({ ...command, env }, sandboxNeeds, attemptPaths);
+      const confined = await sandbox.confine({ ...command, env }, { ...sandboxNeeds, isAgent: true }, attemptPaths);
       const { clone, stateDir, writableDirs } = attemptPaths;
       if (isConfined && sandbox.isInPlace !== true && loginNeeds !== undefined)
         loginLinks ??= new LoginLinks(loginNeeds, [clone, stateDir, ...writableDirs]);

@@ -34,6 +34,7 @@ import { loadMesh } from '../../peer/home/mesh.ts';
 import { readSavedName } from '../../peer/home/name.ts';
 import { isDialable } from '../../peer/network/address.ts';
 import { formatProblem as problemLine } from '../../peer/problems.ts';
+import { anyPublicHost } from '../../sandbox/network/allow-list.ts';
 import { openSandboxes } from '../../sandbox/open-sandboxes.ts';
 import { noSandboxFactory, type SandboxFactory } from '../../sandbox/sandbox.ts';
 import { withSharedAccess } from '../../sandbox/sharing.ts';
@@ -235,6 +236,9 @@ async function checkReviewer({ context, options, prices }: ResolvedContext): Pro
   ];
 }
 
+const publicHostsWarning =
+  'allowHosts has "*", so an agent can send to any public host: your code, lent files, the values of passEnv, the files in allowPaths, and any credentials that it can read';
+
 async function checkSandbox(
   resolvedContext: ResolvedContext,
 ): Promise<CheckResult<Pick<Offer, 'sandboxes' | 'sandboxWarning' | 'problems'>>> {
@@ -246,7 +250,10 @@ async function checkSandbox(
   if (sandboxResult.type === 'sandbox') {
     const { sandboxes, weakness = null } = sandboxResult;
     return [
-      [weakness === null ? goodFinding(sandboxes.name ?? '') : warningFinding(weakness)],
+      [
+        weakness === null ? goodFinding(sandboxes.name ?? '') : warningFinding(weakness),
+        ...(allowHosts.includes(anyPublicHost) ? [warningFinding(publicHostsWarning)] : []),
+      ],
       { sandboxes: await addSharedAccess(sandboxes), sandboxWarning: weakness, problems: [] },
     ];
   }

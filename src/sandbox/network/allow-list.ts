@@ -26,16 +26,22 @@ interface AllowListEntry {
 
 export const defaultPorts: readonly number[] = [80, 443];
 
+/** The entry that allows every public host on the default ports. */
+export const anyPublicHost = '*';
+
 /**
  * The targets that an agent may connect to. Entries are `host` or `*.host`, with an optional `:port`. Everything else
  * is denied.
  */
 export class AllowList {
+  /** Whether the list has `anyPublicHost`. `PublicAccess` handles that entry, and the methods below ignore it. */
+  readonly isOpenToPublic: boolean;
   readonly #entries: readonly AllowListEntry[];
 
   readonly #registries: readonly AllowListEntry[];
 
   constructor(entries: readonly string[], userRegistries: readonly string[] = []) {
+    this.isOpenToPublic = entries.includes(anyPublicHost);
     this.#registries = userRegistries.flatMap((text) => parseEntry(text) ?? []);
     this.#entries = [...entries.flatMap((text) => parseEntry(text) ?? []), ...this.#registries];
   }
@@ -80,6 +86,7 @@ export const isLoopback = (host: string): boolean =>
   host === 'localhost' || (ipaddr.isValid(host) && ipaddr.process(host).range() === 'loopback');
 
 function parseEntry(text: string): AllowListEntry | null {
+  if (text === anyPublicHost) return null;
   const isWildcard = text.startsWith('*.');
   const { host, port } =
     /^(?<host>\[[^\]]*\]|[^:]*)(?::(?<port>\d{1,5}))?$/.exec(isWildcard ? text.slice(2) : text)?.groups ?? {};

@@ -1,8 +1,9 @@
 import { randomBytes } from 'node:crypto';
-import { isIP, type Server, type Socket } from 'node:net';
+import type { Server, Socket } from 'node:net';
 import { SandboxError } from '../sandbox.ts';
 import { type AllowList, defaultPorts, isLoopback, type NetworkTarget } from './allow-list.ts';
 import { DeniedError, type Dial, formatTarget, type Lookup } from './dial.ts';
+import { peekRequestedHost } from './name-check.ts';
 import { NetworkNamespace } from './namespace.ts';
 import { ForwardProxy, pipeSockets } from './proxy.ts';
 import type { PublicAccess } from './public-access.ts';
@@ -26,6 +27,9 @@ export const resolverAddress = '127.0.0.1';
  */
 const maxHostNames = 100;
 const maxConnections = 256;
+
+/** With `*` in the allow-list, all further names have this address, and each connection must say which one it means. */
+const sharedAddress = '127.77.1.1';
 
 /**
  * The gateway also listens on the SSH port, so that it can report a blocked git-over-SSH connection and say how to
@@ -117,42 +121,55 @@ export class Gateway {
     // Some resolvers skip the hosts file (RFC 6761, 6.3).
     if (host === 'localhost') return '127.0.0.1';
     const ports = this.#allowList.portsOf(host);
-    if (ports.length === 0 && !this.#options.publicAccess.isOpen) {
+    const { isOpenToPublic } = this.#allowList;
+    if (ports.length === 0 && !isOpenToPublic && !this.#options.publicAccess.isOpen) {
       this.#options.onDenied(host, new DeniedError('it is not on the allow-list', host));
       return null;
     }
     // A setup leaves half of the names to the agent.
     const maxNames = ports.length === 0 ? maxHostNames / 2 : maxHostNames;
-    if (!this.#addressByHost.has(host) && this.#addressByHost.size >= maxNames) return null;
+    if (!this.#addressByHost.has(host) && this.#addressByHost.size >= maxNames)
+      return isOpenToPublic ? this.#serveSharedAddress() : null;
     const address = this.#addressByHost.get(host) ?? `127.77.0.${this.#addressByHost.size + 1}`;
     this.#addressByHost.set(host, address);
-    await Promise.all(
-      [...ports, ...defaultPorts, sshPort].map((port) => this.#ensureListener(address, { host, port })),
-    );
+    await Promise.all([...ports, ...defaultPorts, sshPort].map((port) => this.#exposeTarget(address, { host, port })));
     return address;
+  }
+
+  async #serveSharedAddress(): Promise<string> {
+    const serve = (port: number) => (client: Socket) =>
+      peekRequestedHost(client, port, (host) =>
+        host === null ? client.destroy() : this.#relay(client, { host, port }),
+      );
+    await Promise.all(defaultPorts.map((port) => this.#ensureListener(sharedAddress, port, serve(port))));
+    return sharedAddress;
   }
 
   /** Processes do no DNS lookup for an IP address or `localhost`, so listen on that exact address. */
   async #exposeLiteralTarget(target: NetworkTarget): Promise<void> {
     const addresses = target.host === 'localhost' ? ['127.0.0.1', '::1'] : [target.host];
-    const listenResults = await Promise.all(addresses.map((address) => this.#ensureListener(address, target)));
+    const listenResults = await Promise.all(addresses.map((address) => this.#exposeTarget(address, target)));
     if (!listenResults.includes(true) && !isLoopback(target.host)) this.#isTransparent = false;
   }
 
-  #ensureListener(address: string, target: NetworkTarget): Promise<boolean> {
+  #exposeTarget(address: string, target: NetworkTarget): Promise<boolean> {
+    return this.#ensureListener(address, target.port, (client) => this.#relay(client, target));
+  }
+
+  #ensureListener(address: string, port: number, serve: (client: Socket) => void): Promise<boolean> {
     if (this.#isClosed) return Promise.resolve(false);
-    const key = `${address} ${target.port}`;
-    const listener = this.#listeners.get(key) ?? this.#listen(address, target);
+    const key = `${address} ${port}`;
+    const listener = this.#listeners.get(key) ?? this.#listen(address, port, serve);
     this.#listeners.set(key, listener);
     return listener;
   }
 
-  async #listen(address: string, target: NetworkTarget): Promise<boolean> {
+  async #listen(address: string, port: number, serve: (client: Socket) => void): Promise<boolean> {
     // Ignore errors: the namespace may already have this address. If the address is still missing, `listen` fails
     // below.
-    if (isIP(target.host) !== 0 && !isLoopback(address)) await this.namespace.addAddress(address).catch(() => {});
-    const server = await this.namespace.listen(address, target.port).catch(() => null);
-    if (server !== null) this.#serveConnections(server, (client) => this.#relay(client, target));
+    if (!isLoopback(address)) await this.namespace.addAddress(address).catch(() => {});
+    const server = await this.namespace.listen(address, port).catch(() => null);
+    if (server !== null) this.#serveConnections(server, serve);
     return server !== null;
   }
 

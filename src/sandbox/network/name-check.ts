@@ -1,4 +1,4 @@
-import { isIP } from 'node:net';
+import { isIP, type Socket } from 'node:net';
 import { Transform } from 'node:stream';
 import { defaultPorts, type NetworkTarget, normalizeHost } from './allow-list.ts';
 import { DeniedError } from './dial.ts';
@@ -26,10 +26,7 @@ export function createNameCheck(target: NetworkTarget): Transform {
       if (pending === null) return done(null, chunk);
       pending = Buffer.concat([pending, chunk]);
       try {
-        // A database's first byte may be a length of 22, so on its ports the major version of TLS must follow.
-        const isTls =
-          pending[0] === tlsHandshakeRecord && (defaultPorts.includes(target.port) || (pending[1] ?? 3) === 3);
-        const opening = isTls ? readTls(pending) : readHttp(pending);
+        const opening = readOpening(pending, target.port);
         if (opening === null) return done(pending.length > maxOpeningBytes ? new Error('it is too long') : null);
         pending = null;
         done(findDenial(opening, target), opening.bytes);
@@ -38,6 +35,37 @@ export function createNameCheck(target: NetworkTarget): Transform {
       }
     },
   });
+}
+
+/**
+ * Calls `onHost` with the site that a client asks for, or with null if it names none. The client's first message stays
+ * in the socket.
+ */
+export function peekRequestedHost(client: Socket, port: number, onHost: (host: string | null) => void): void {
+  let bytes = Buffer.alloc(0);
+  const finish = (host: string | null): void => {
+    client.pause().off('data', onData).off('end', onEnd);
+    if (host !== null) client.unshift(bytes);
+    onHost(host);
+  };
+  const onEnd = (): void => finish(null);
+  const onData = (chunk: Buffer): void => {
+    bytes = Buffer.concat([bytes, chunk]);
+    try {
+      const opening = readOpening(bytes, port);
+      if (opening !== null || bytes.length > maxOpeningBytes) finish(normalizeHost(opening?.names?.[0] ?? ''));
+    } catch {
+      finish(null);
+    }
+  };
+  client.on('data', onData).on('end', onEnd);
+}
+
+/** Returns null until the message is whole. */
+function readOpening(bytes: Buffer, port: number): Opening | null {
+  // A database's first byte may be a length of 22, so on its ports the major version of TLS must follow.
+  const isTls = bytes[0] === tlsHandshakeRecord && (defaultPorts.includes(port) || (bytes[1] ?? 3) === 3);
+  return isTls ? readTls(bytes) : readHttp(bytes);
 }
 
 function findDenial({ names }: Opening, { host, port }: NetworkTarget): DeniedError | null {

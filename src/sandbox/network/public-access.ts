@@ -32,11 +32,12 @@ export class PublicAccess {
     }
   }
 
-  /** Like `createDialer`, but also connects to public hosts while the access is open. */
+  /** Like `createDialer`, but also connects to public hosts while the access is open, or if the list allows them all. */
   createDialer(allowList: AllowList, lookup: Lookup): Dial {
     return async (target) => {
       const grant = this.#grant;
       const isExtra = allowList.permissionFor(target) === null && defaultPorts.includes(target.port);
+      if (isExtra && allowList.isOpenToPublic) return dialPublicHost(target, lookup);
       if (grant === null || !isExtra) return createDialer(allowList, lookup)(target);
       const socket = await dialPublicHost(target, lookup);
       if (this.#grant !== grant) {

@@ -13,7 +13,7 @@ import { readRegistrySettings } from '../files/registry-settings.ts';
 import { findTools } from '../files/tools.ts';
 import { exceptWithin, isWithin, mountSources } from '../files/visible-files.ts';
 import { HostFaultError } from '../host-fault-error.ts';
-import { AllowList, isLoopback } from '../network/allow-list.ts';
+import { AllowList, anyPublicHost, isLoopback } from '../network/allow-list.ts';
 import { DenialTracker } from '../network/denial-tracker.ts';
 import { formatTarget, type Lookup } from '../network/dial.ts';
 import { ForwardProxy } from '../network/proxy.ts';
@@ -111,7 +111,8 @@ export class RuntimeSandbox implements Sandbox {
     this.#resources ??= this.#openResources();
     const { controlDir, tmpDir, proxyPort } = await this.#resources;
     const setup = await this.#getOrCreateSetup(attemptPaths);
-    const hosts = [...defaultRegistryHosts, ...allowHosts, ...needs.hosts, ...(needs.sharedHosts ?? [])];
+    const userHosts = allowHosts.filter((entry) => entry !== anyPublicHost || needs.isAgent === true);
+    const hosts = [...defaultRegistryHosts, ...userHosts, ...needs.hosts, ...(needs.sharedHosts ?? [])];
     this.#allowList = new AllowList(hosts, setup.userRegistryHosts);
     const tools = await findTools({ ...process.env, PATH: command.env.PATH }, userHome);
     // Skip paths inside the agent's writable folders: the agent may have replaced them with symlinks.

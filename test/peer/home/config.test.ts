@@ -36,7 +36,7 @@ describe('config.json', () => {
       maxFixes: 1,
       notify: 'https://example.org/hook?to=me',
       sandbox: 'require',
-      allowHosts: ['example.org', '*.example.org', 'nas.lan:8080', '[fd00::1]:11434', '192.168.1.20'],
+      allowHosts: ['*', 'example.org', '*.example.org', 'nas.lan:8080', '[fd00::1]:11434', '192.168.1.20'],
     };
     expect(await load(JSON.stringify(config))).toEqual(config);
   });
@@ -115,8 +115,8 @@ describe('config.json', () => {
     ['{"mdns": "no"}', ': "mdns": "no" is not valid: expected true or false'],
     ['{"sandbox": true}', ': "sandbox": true is not valid: expected one of auto, require, off'],
     [
-      '{"allowHosts": ["*"]}',
-      ': "allowHosts": "*" is not valid: expected a host such as example.org, *.example.org or nas.lan:8080',
+      '{"allowHosts": ["*:8080"]}',
+      ': "allowHosts": "*:8080" is not valid: expected a host such as example.org, *.example.org or nas.lan:8080',
     ],
     [`{"sandbox": "${'x'.repeat(300)}"}`, `: "sandbox": "${'x'.repeat(58)}… is not valid: expected one of`],
     ['{"nme": "desk"}', ': "nme" is not a known setting (did you mean "name"?); correct it'],

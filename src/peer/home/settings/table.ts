@@ -222,7 +222,8 @@ export const settings = {
       asText: 'words',
       normalizeItem: t.normalizeHost,
     }),
-    description: 'Hosts that agents in a sandbox may reach, besides package registries and the API of their model.',
+    description:
+      'Hosts that agents in a sandbox may reach, besides package registries and the API of their model. `"*"` allows [every public host](sandbox.md#allow-every-public-host).',
   },
   allowPaths: {
     type: t.list(t.path, 'a list of paths such as ["~/agent"]', { max: 100, asText: 'commas' }),

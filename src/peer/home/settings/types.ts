@@ -106,7 +106,7 @@ export const host: SettingType<string> = {
     z
       .string()
       .max(300)
-      .regex(/^(?:\*\.)?(?:[\w.-]+|\[[\da-f:.]+\])(?::\d{1,5})?$/i),
+      .regex(/^(?:\*|(?:\*\.)?(?:[\w.-]+|\[[\da-f:.]+\])(?::\d{1,5})?)$/i),
   expected: 'a host such as example.org, *.example.org or nas.lan:8080',
 };
 

@@ -214,7 +214,7 @@ describe('a later task builds for its agent only what has changed, and for its c
 
 describe.skipIf(reason !== null)("the setup's access to public hosts", () => {
   /** The peer's proxy plays every host, so nothing leaves this machine. `/open` never ends. */
-  async function useHosts() {
+  async function useHosts(allowHosts: readonly string[] = []) {
     const asked: string[] = [];
     const hosts = createServer(({ url }, answer) => (url === '/open' ? answer.write('.') : answer.end('reached')));
     const proxy = createServer().on('connect', ({ url = '' }, client) => {
@@ -238,7 +238,7 @@ describe.skipIf(reason !== null)("the setup's access to public hosts", () => {
           fs.renameSync('/tmp/result.new', '/tmp/result');
         })`,
     });
-    return { asked, sandboxes: await sandboxesFor(pc.home, { lookup }) };
+    return { asked, sandboxes: await sandboxesFor(pc.home, { lookup, allowHosts }) };
   }
   const until = (file: string): string => `until [ -e ${file} ]; do sleep 0.1; done`;
 
@@ -258,6 +258,14 @@ describe.skipIf(reason !== null)("the setup's access to public hosts", () => {
     pc.personPushes({ 'a.txt': 'next' }, 'develop');
     const options = { sandboxes, watchedBranchOf: () => 'develop', ...withSetup('node get.js files.test') };
     expect((await work('true', options, { base: 'develop' })).said('got')).toEqual(['reached']);
+  });
+
+  test('is given to an agent by "*" in allowHosts, which gives the setup and the checks nothing', async () => {
+    const options = { sandboxes: (await useHosts(['*'])).sandboxes, ...withSetup('node get.js setup.test', 'allowed') };
+    const verify = 'node get.js checks.test';
+    const { seen, log } = await work('node get.js files.test > seen.txt', options, { verify });
+    expect(seen).toBe('got reached');
+    expect(new Set(log.match(/^got .*/gm))).toEqual(new Set(['got blocked']));
   });
 
   test('is not given to saved work', async () => {
