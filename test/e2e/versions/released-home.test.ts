@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { whyNoSandbox } from '../../sandbox/support.ts';
 import { git, makeBareRepository } from '../../support/git/repository.ts';
-import { Mesh, type PeerProcess } from '../../support/mesh.ts';
+import { Mesh, type PeerProcess, type TaskJson } from '../../support/mesh.ts';
 import { conversation, says, turn, uses } from '../../support/messages-api/script.ts';
 import { MessagesApi } from '../../support/messages-api/server.ts';
 import { freePort } from '../../support/network/free-port.ts';
@@ -158,6 +158,62 @@ it.skipIf(whyNotReleased !== null)(
     expect(costs.reduce((sum, { costUsd }) => sum + costUsd, 0)).toBeCloseTo(0.2);
   },
 );
+
+/** Asks once about a client. Otherwise adds its issue's name to routes.txt, or keeps both sides of a conflict there. */
+const asksOrAddsRoute = `prompt=$(cat)
+if grep -q '^<<<<<<<' routes.txt; then sed -i '/^[<=>]/d' routes.txt; git add routes.txt
+elif [ -e begun.txt ]; then echo "$prompt" > told.txt; cp node_modules/stamp stamp.txt
+elif grep -q 'a client' "$PEER_TASK_FILE"; then cp node_modules/stamp begun.txt; echo 'Which client?'; exit 10
+else grep -oE 'route[0-9]' "$PEER_TASK_FILE" | head -n 1 >> routes.txt; fi; echo Done.`;
+
+it("the twelfth release's conversation, line of pull requests and warm checkout go on after an update", async ({
+  skip,
+}) => {
+  const whyNot = whyNotReleased ?? (await whyNoSandbox());
+  if (whyNot !== null) skip(whyNot);
+  const issues = ['Add route1', 'Add route2', 'Add route3', 'Add a client'].map((title, i) => ({
+    number: i + 1,
+    title,
+  }));
+  const start = { name: 'alpha', program: releasedProgram('twelfth') };
+  // A label must be later than the watch, and an approval later than its commit.
+  let aheadMs = 0;
+  await using scene = await Scene.start([start], asksOrAddsRoute, {
+    issues,
+    people: { 'mesh-bot': 'write', ann: 'write' },
+    now: () => Date.now() + aheadMs,
+  });
+  const { github } = scene;
+  const alpha = scene.peer('alpha');
+  addStampingInstall(scene);
+  scene.push('main', 'routes.txt', 'home\n');
+  scene.push('main', 'Makefile', 'test:\n\tgrep -q home routes.txt\n');
+  await alpha.json(['watch', '--repo', slug]);
+  aheadMs += 2_000;
+  github.comment(4, 'ann', 'It must retry twice.');
+  for (const { number } of issues) github.label(number, 'peer', 'ann');
+  const tasks = async () => (await alpha.status()).tasks;
+  const hasEnded = ({ state }: TaskJson) => state === 'done' || state === 'failed';
+  await waitFor('three results and a question', async () => (await tasks()).filter(hasEnded).length === 4, tasks);
+
+  await alpha.json(['pause']);
+  const pullOf = (issue: number) => github.pulls().find(({ head }) => head === `peer/issue-${issue}`);
+  for (const issue of [1, 3, 2]) {
+    aheadMs += 2_000;
+    github.comment(pullOf(issue)?.number ?? 0, 'ann', '/peer merge');
+  }
+  await waitFor('a repair waits', async () => (await tasks()).some(({ key }) => key.includes(':conflict:')), tasks);
+
+  await alpha.update();
+  await alpha.json(['resume']);
+  const { id } = await alpha.json<{ id: string }>(['answer', '4', 'The new one.']);
+  const commit = (await alpha.done(id)).result?.commit ?? '';
+  expect(scene.fileAt(commit, 'told.txt')).toMatch(/It must retry twice.*Which client\?.*The new one/s);
+  expect(scene.fileAt(commit, 'stamp.txt')).toBe(scene.fileAt(commit, 'begun.txt'));
+  for (const issue of [3, 2]) await waitFor(`the merge for #${issue}`, () => pullOf(issue)?.state === 'merged', tasks);
+  const added = git(scene.bare, 'log', '--first-parent', '--reverse', '-p', 'main', '--', 'routes.txt');
+  expect(added.match(/^\+route\d/gm)).toEqual(['+route1', '+route3', '+route2']);
+});
 
 const dayMs = 24 * 3_600_000;
 

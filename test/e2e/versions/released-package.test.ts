@@ -43,7 +43,7 @@ it.skipIf(whyNotReleased !== null)(
         () => statusOf(peer),
       );
 
-    await alpha.json(['update', await packFolder(mesh.folder, releasedFolder(latestRelease))]);
+    await alpha.json(['update', await packFolder(mesh.folder, join(releasedProgram(latestRelease), '../..'))]);
     await mesh.connected();
     expect((await alpha.status()).peers.map(({ version }) => version)).toEqual([before, before]);
   },

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { supportedProtocols } from '../../../src/protocol/mesh/hello.ts';
 import { isLongRun } from '../vitest/long-run.ts';
@@ -55,9 +55,14 @@ function hasCommit(commit: string): boolean {
 }
 
 /** Returns the path of the released `peer`. It is built only once, which takes seconds. */
-export function releasedProgram(release: Release): string {
+export const releasedProgram = (release: Release): string => peerIn(extract(release, 'released', build));
+
+/** Returns a folder with the release's sources in `src`. They use the present packages. */
+export const releasedFolder = (release: Release): string => extract(release, 'sources', () => {});
+
+function extract(release: Release, kind: string, prepare: (folder: string) => void): string {
   const commit = commits[release];
-  const built = join(cache, `released-${commit}`);
+  const built = join(cache, `${kind}-${commit}`);
   if (!existsSync(built)) {
     mkdirSync(cache, { recursive: true });
     const folder = mkdtempSync(join(cache, 'building-'));
@@ -65,7 +70,7 @@ export function releasedProgram(release: Release): string {
       const files = [...sources, 'package-lock.json'];
       const archive = execFileSync('git', ['archive', commit, ...files], { cwd: root, maxBuffer: 100 * 1024 ** 2 });
       execFileSync('tar', ['-x'], { cwd: folder, input: archive });
-      build(folder);
+      prepare(folder);
       renameSync(folder, built);
     } catch (error) {
       // Another test may have built it in the meantime.
@@ -74,11 +79,8 @@ export function releasedProgram(release: Release): string {
       rmSync(folder, { recursive: true, force: true });
     }
   }
-  return peerIn(built);
+  return built;
 }
-
-/** Its sources are in `src`. */
-export const releasedFolder = (release: Release): string => dirname(dirname(releasedProgram(release)));
 
 /** Returns the path of a `peer` that has only the protocol changed: it speaks the next one, and no other. */
 export function nextProgram(): string {
