@@ -1,5 +1,5 @@
 import type { Fork } from '../protocol/task/source.ts';
-import type { CommitId, WallMs } from '../protocol/values/ids.ts';
+import { type CommitId, type WallMs, wallMs } from '../protocol/values/ids.ts';
 import type { LineCounts } from '../protocol/values/schemas.ts';
 
 export interface Pull {
@@ -82,6 +82,20 @@ export interface LineComment {
   readonly position: string;
   /** The diff hunk, which ends at the commented line. */
   readonly hunk: string;
+}
+
+/**
+ * A forge dates a line comment when it is drafted, but nobody sees it until its review is submitted. Returns the comments
+ * with the times of their reviews, oldest first.
+ */
+export function withReviewTimes(comments: readonly LineComment[], reviews: readonly Review[]): readonly LineComment[] {
+  const times = new Map<number | undefined, WallMs>(reviews.map(({ id, at }) => [id, at]));
+  return comments
+    .map((comment) => {
+      const at = wallMs(Math.max(comment.at, times.get(comment.reviewId) ?? 0));
+      return { ...comment, at, editedAt: wallMs(Math.max(at, comment.editedAt)) };
+    })
+    .sort((a, b) => a.at - b.at || a.id - b.id);
 }
 
 export interface ThreadStatus {
@@ -290,7 +304,7 @@ export interface Reviews {
   findLastReset(pull: number): Promise<PullReset | null>;
   /** Lists submitted reviews, oldest first. A pending review and its line comments are never listed. */
   listReviews(pull: number): Promise<readonly Review[]>;
-  /** Oldest first. */
+  /** Oldest first. Each has the time at which its review was submitted. */
   listLineComments(pull: number): Promise<readonly LineComment[]>;
   fetchThreadStatus(pull: number): Promise<ThreadStatus>;
   listChecks(commit: CommitId): Promise<CommitChecks>;

@@ -5,7 +5,7 @@
 import { z } from 'zod';
 import { oneLine } from '../../base/lines.ts';
 import { ForgeError } from '../errors.ts';
-import type { LineComment, Review } from '../reviews.ts';
+import { type LineComment, type Review, withReviewTimes } from '../reviews.ts';
 import { toQuote } from '../text/replies.ts';
 import type { GiteaApi } from './api.ts';
 import { listOf, loginSchema, timeSchema } from './schemas.ts';
@@ -20,7 +20,10 @@ const reviewSchema = z.object({
   stale: z.boolean(),
   comments_count: z.int(),
   commit_id: z.string(),
+  /** In spite of its name, the time at which the review was begun. */
   submitted_at: timeSchema,
+  /** When the review was submitted, or dismissed. */
+  updated_at: timeSchema.optional(),
   html_url: z.string(),
 });
 
@@ -61,19 +64,7 @@ export class Threads {
   }
 
   async listReviews(): Promise<readonly Review[]> {
-    return (await this.#fetchReviews()).flatMap((review) => {
-      const { user: by, body, state, dismissed, submitted_at, commit_id: commit } = review;
-      const verdict = verdicts[state];
-      if (verdict === undefined) return [];
-      return {
-        id: commentIdOf(review),
-        by,
-        body,
-        at: submitted_at,
-        verdict: dismissed ? 'dismissed' : verdict,
-        commit,
-      };
-    });
+    return toReviews(await this.#fetchReviews());
   }
 
   async listLineComments(): Promise<readonly LineComment[]> {
@@ -85,7 +76,7 @@ export class Threads {
         reviewId: reviewIds.get(one.pull_request_review_id),
       })),
     );
-    return comments.sort((a, b) => a.id - b.id);
+    return withReviewTimes(comments, toReviews(reviews));
   }
 
   async list(reviews?: readonly z.infer<typeof reviewSchema>[]): Promise<readonly Thread[]> {
@@ -134,6 +125,17 @@ export class Threads {
     return this.#api.list(listOf(reviewSchema), this.#path);
   }
 }
+
+const toReviews = (reviews: readonly z.infer<typeof reviewSchema>[]): readonly Review[] =>
+  reviews
+    .flatMap((review): Review | [] => {
+      const { user: by, body, state, dismissed, submitted_at, updated_at = submitted_at, commit_id: commit } = review;
+      const verdict = verdicts[state];
+      if (verdict === undefined) return [];
+      const common = { id: commentIdOf(review), by, body, commit };
+      return dismissed ? { ...common, at: submitted_at, verdict: 'dismissed' } : { ...common, at: updated_at, verdict };
+    })
+    .sort((a, b) => a.at - b.at);
 
 /** A review also has an id among the comments. Its own id may be that of a comment, and an agent replies by id. */
 const commentIdOf = ({ id, html_url }: z.infer<typeof reviewSchema>): number =>

@@ -1,6 +1,13 @@
 import { z } from 'zod';
 import { nullIfInaccessible, nullIfNotFound } from '../errors.ts';
-import { maxPullsByAuthor, type Pull, type Push, type Reviews, type ThreadStatus } from '../reviews.ts';
+import {
+  maxPullsByAuthor,
+  type Pull,
+  type Push,
+  type Reviews,
+  type ThreadStatus,
+  withReviewTimes,
+} from '../reviews.ts';
 import { loginOf } from '../tracker.ts';
 import { Checks } from './checks.ts';
 import { pageSize, type RepositoryClient } from './client.ts';
@@ -37,6 +44,8 @@ export function createReviews(client: RepositoryClient): Reviews {
   const mutate = async (pull: number, mutation: GraphqlQuery<unknown>): Promise<void> => {
     await client.query(mutation, { id: (await client.get(pullNodeSchema, `/pulls/${pull}`)).node_id });
   };
+  const listReviews = async (pull: number) =>
+    (await client.list(reviewSchema, `/pulls/${pull}/reviews`)).filter((one) => one !== null);
   return {
     fetchPull: (number) => client.get(pullSchema, `/pulls/${number}`),
     async listPullsFrom(branch) {
@@ -71,10 +80,11 @@ export function createReviews(client: RepositoryClient): Reviews {
       const last = events.findLast(({ event }) => event === 'reopened' || retargetEvents.includes(event));
       return last ? { type: last.event === 'reopened' ? 'reopened' : 'retargeted', at: last.created_at } : null;
     },
-    listReviews: async (pull) =>
-      (await client.list(reviewSchema, `/pulls/${pull}/reviews`)).filter((one) => one !== null),
-    listLineComments: async (pull) =>
-      (await client.list(lineCommentSchema, `/pulls/${pull}/comments`)).toSorted((a, b) => a.id - b.id),
+    listReviews,
+    async listLineComments(pull) {
+      const comments = await client.list(lineCommentSchema, `/pulls/${pull}/comments`);
+      return withReviewTimes(comments, comments.some(({ reviewId }) => reviewId) ? await listReviews(pull) : []);
+    },
     fetchThreadStatus: (pull) => fetchThreadStatus(client, pull),
     listChecks: (commit) => checks.list(commit),
     haveChecksExpired: (pull) => haveChecksExpired(client, checks, pull, () => listPushes(client, pull)),

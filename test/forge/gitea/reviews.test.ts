@@ -1,5 +1,6 @@
 // @module-tag slow
 
+import { setTimeout as delay } from 'node:timers/promises';
 import { describe, expect, test, vi } from 'vitest';
 import { messageOf } from '../../../src/base/exit.ts';
 import { PullRequestForge } from '../../../src/forge/pull-request-forge.ts';
@@ -162,6 +163,28 @@ describe.skipIf(lacksGitea)(onGitea('pull requests on Gitea'), () => {
     const [, later] = await reviews.listLineComments(number);
     expect(later?.thread).toBe(later?.id);
     expect(await reviews.fetchThreadStatus(number)).toMatchObject({ resolvedThreadIds: new Set([id]), openCount: 1 });
+  });
+
+  test('a line comment has the time and the place of its review, however early it was drafted', async () => {
+    const { repository, number, reviews } = await start();
+    await repository.review(number, onLine('Shout'), gitea.ann);
+    await repository.review(number, { ...onLine('Drafted early'), event: 'PENDING', body: 'Later' });
+    const [{ id = 0 } = {}] = await reviews.listLineComments(number);
+    await reviews.replyInThread(number, id, 'Done');
+    // Times have whole seconds.
+    await delay(1_100);
+    await repository.review(number, { event: 'REQUEST_CHANGES', body: 'Now' });
+    const [, reply, late] = await reviews.listLineComments(number);
+    expect([reply?.body, late?.body, late?.thread]).toEqual(['Done', 'Drafted early', id]);
+    const review = (await reviews.listReviews(number)).at(-1);
+    expect(review).toMatchObject({ body: 'Now', at: late?.at });
+    expect(late?.at).toBeGreaterThan(reply?.at ?? Infinity);
+
+    await delay(1_100);
+    await repository.commit('topic', 'greeting.txt', 'HELLO\n');
+    await waitFor('the review to be stale', () => repository.isReviewStale(number));
+    await repository.review(number, { event: 'APPROVED' }, gitea.ann);
+    expect((await reviews.listReviews(number)).find(({ body }) => body === 'Now')?.at).toBe(review?.at);
   });
 
   test('a reply with a person’s token does not publish their pending review', async () => {

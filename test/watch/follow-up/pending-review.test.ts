@@ -25,3 +25,23 @@ test('while the reviewer has a pending review, the answer goes to the conversati
   await followed.look(3 * minute);
   expect(followed.tasks).toMatchObject([{ source: { threads: [second.id] } }]);
 });
+
+test('a line comment that was drafted before the mesh replied in its thread, and submitted later, is a request', async () => {
+  await using followed = await Followed.start();
+  const { github, pull } = followed;
+  const discussion = github.discussion();
+  const onLine = { pull, author: 'anna', path: 'a.txt' };
+  const first = discussion.comment({ ...onLine, body: 'Why?', replyTo: null });
+  await followed.look(3 * minute);
+  const drafted = discussion.comment({ ...onLine, body: 'Rename it, too.', replyTo: first.id });
+  discussion.comments.pop();
+  await followed.look(minute);
+  followed.end(null);
+  const body = 'Because.\n\n<!-- issue-mesh: event 0123456789abcdef -->';
+  discussion.comment({ ...onLine, author: 'mesh-bot', body, replyTo: first.id });
+  await followed.look(minute);
+  const review = discussion.review({ pull, author: 'anna', body: '', state: 'COMMENTED' });
+  discussion.comments.splice(1, 0, { ...drafted, review });
+  await followed.look(3 * minute);
+  expect(followed.tasks.map(({ key }) => key.split(':').at(-1))).toEqual([`${first.id}`, `${drafted.id}`]);
+});
