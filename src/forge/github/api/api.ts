@@ -39,6 +39,9 @@ const ssoFixes = {
   token: 'authorize the token for the organization with "Configure SSO" in your token settings',
 };
 
+const fineGrainedFix =
+  "A fine-grained token must have the repository's owner as its resource owner, and must include the repository. An organization may also have to approve the token";
+
 const uploadsUrlOf = (apiUrl: string): string =>
   apiUrl.endsWith('/api/v3')
     ? apiUrl.replace(/v3$/, 'uploads')
@@ -108,9 +111,11 @@ export class GitHubApi extends ForgeApi<GitHubRequest> {
       const advice = `check the name, and that the ${credential} has ${isWrite(request) ? 'write' : 'read'} access`;
       // A 404 for the repository itself may come without the header.
       const isRepository = /^\/repos\/[^/]+\/[^/]+$/.test(request.path);
-      return isRepository && login.type !== 'app'
+      if (!isRepository || login.type === 'app') return advice;
+      // GitHub lists the scopes of every token, unless it is fine-grained.
+      return headers.has('x-oauth-scopes')
         ? `${advice}. If the organization uses single sign-on, ${ssoFixes[login.type]}`
-        : advice;
+        : `${advice}. ${fineGrainedFix}`;
     }
     if (!login.isAvailable) return 'set GITHUB_TOKEN';
     const access = isWrite(request) ? 'write access to contents and pull requests' : 'read access';

@@ -136,10 +136,14 @@ test.each([403, 404])(
   },
 );
 
-test('a 404 for the repository mentions single sign-on, even without that link', async () => {
+test.each([
+  ['a classic token mentions single sign-on, even without that link', 'repo', /single sign-on, .*"Configure SSO"/],
+  ['a fine-grained token names its resource owner and its approval', null, /^(?!.*SSO).*resource owner.*approve/],
+])('a 404 for the repository with %s', async (_, scopes, advice) => {
   await using setup = await Setup.start();
+  setup.github.scopes = scopes;
   setup.github.plan('repos/get', { type: 'answer', status: 404 });
-  await expect(setup.api().repository(name).host.fetchInfo()).rejects.toThrow(/single sign-on, .*"Configure SSO"/);
+  await expect(setup.api().repository(name).host.fetchInfo()).rejects.toThrow(advice);
 });
 
 test('requests go through the proxy of the environment, except to hosts in NO_PROXY', async () => {
