@@ -29,6 +29,7 @@ const operations = new Set([
   ...['reactions/create-for-issue', 'reactions/create-for-issue-comment', 'reactions/list-for-issue-comment'],
   ...['pulls/list', 'pulls/create', 'pulls/get', 'pulls/update', 'pulls/list-reviews', 'pulls/list-review-comments'],
   'pulls/list-commits',
+  'markdown/render',
   'pulls/update-branch',
   'repos/get-repo-ruleset',
   ...['pulls/create-reply-for-review-comment', 'checks/list-for-ref', 'repos/get-combined-status-for-ref'],

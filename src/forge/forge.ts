@@ -98,6 +98,8 @@ export interface Forge {
   fetchImage?(issue: number, id: string): Promise<AttachedImage | null>;
   /** Downloads a file attached to an issue or pull request. Returns null if that fails. */
   fetchAttachment?(url: string): Promise<Uint8Array | null>;
+  /** Tells the people of an issue or pull request, once, that the agent lacks these attached files. Never throws. */
+  reportMissingFiles?(issue: number, names: readonly string[]): Promise<void>;
   /** Downloads the log of a failed CI check. Returns null if that fails. */
   fetchCheckLog?(check: Omit<CheckAddress, 'annotatedRunId'>): Promise<string | null>;
   /** Returns the pull request template that applies to the repository, or null if there is none. */

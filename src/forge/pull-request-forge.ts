@@ -29,6 +29,7 @@ import { findHolds, type Hold, holdPull } from './pulls/hold.ts';
 import { assertShortLived } from './pulls/long-lived.ts';
 import type { CheckAddress, NewPull, Pull } from './reviews.ts';
 import type { ForgeRepository } from './server.ts';
+import { toMissingFilesNotice } from './text/attached-files.ts';
 import type { VerdictSection } from './text/description.ts';
 import { type ReviewReply, toConversationReply } from './text/replies.ts';
 import { maxWholeLogLength } from './text/step-log.ts';
@@ -187,6 +188,14 @@ export class PullRequestForge implements Forge {
 
   async fetchAttachment(url: string): Promise<Uint8Array | null> {
     return this.#repository.host.downloadAttachment(url, (await this.#current()).info.isPrivate);
+  }
+
+  async reportMissingFiles(issue: number, names: readonly string[]): Promise<void> {
+    const current = await nullIfFailed(this.#current());
+    // In a public repository, no token is needed, so the link is broken.
+    if (!current?.info.isPrivate) return;
+    const notice = toMissingFilesNotice(names, current.server.privateFilesAdvice);
+    await nullIfFailed(new MeshComments(current).ensure(issue, notice));
   }
 
   async fetchCheckLog(check: Omit<CheckAddress, 'annotatedRunId'>): Promise<string | null> {

@@ -45,6 +45,8 @@ export interface ForgeOptions {
 export interface ForgeServer extends ForgeAddress {
   /** Tells a user what to do if the forge rejects the login. */
   readonly renewalAdvice: string;
+  /** Says which logins can download the files that are attached in a private repository, if not all can. */
+  readonly privateFilesAdvice?: string;
   /** Set if a bot uses an ordinary account. Only `--allow-bot` then tells it from a person. */
   readonly lacksBotAccounts?: true;
   /** Whether this PC has credentials, valid or not. Sends no request to the forge. */

@@ -14,7 +14,7 @@ import { digestOf } from '../../protocol/values/attempt/passage-version.ts';
 /** Of a text's images, this many are downloaded from its start, and as many from its end. The same goes for other files. */
 export const maxAttachments = 10;
 
-type Downloader = Pick<Forge, 'fetchImage' | 'fetchAttachment' | 'fetchCheckLog'>;
+type Downloader = Pick<Forge, 'fetchImage' | 'fetchAttachment' | 'reportMissingFiles' | 'fetchCheckLog'>;
 
 const firstAndLast = (items: readonly string[]): readonly string[] =>
   items.filter((_, index) => index < maxAttachments || index >= items.length - maxAttachments);
@@ -70,11 +70,15 @@ export class Attachments {
     const [ids, urls] = [findImageIds(text).filter(isNew), findFileUrls(text).filter(isNew)];
     for (const key of [...ids, ...urls]) this.#paths.set(key, null);
     for (const id of firstAndLast(ids)) this.#paths.set(id, await this.#downloadImage(id));
+    const missing: string[] = [];
     for (const url of firstAndLast(urls)) {
+      const name = toFileName(findFileName(text, url));
       const bytes = await this.#forge.fetchAttachment?.(url);
-      if (bytes)
-        this.#paths.set(url, this.#save(`file-${digestOf(url)}-${toFileName(findFileName(text, url))}`, bytes));
+      if (bytes) this.#paths.set(url, this.#save(`file-${digestOf(url)}-${name}`, bytes));
+      else missing.push(name);
     }
+    const { source } = this.#task.body;
+    if (missing.length > 0 && source.type !== 'prompt') await this.#forge.reportMissingFiles?.(source.number, missing);
   }
 
   /** Replaces the attachments in a prompt with their paths. */

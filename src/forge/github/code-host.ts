@@ -4,6 +4,7 @@ import type { CodeHost, Picture, RepositoryInfo } from '../code-host.ts';
 import { nullIfFailed, nullIfNotFound } from '../errors.ts';
 import { listFolder, mergesSchema } from '../folder.ts';
 import { download } from '../http/http.ts';
+import { slugOf } from '../names.ts';
 import type { RepositoryClient } from './client.ts';
 import { checkPermissions, findMissingPublishPermission, gitAuthorization } from './permissions.ts';
 import { templatesQuery } from './queries.ts';
@@ -62,9 +63,13 @@ export function createCodeHost(client: RepositoryClient): CodeHost {
     },
     uploadPicture: (_, picture) => uploadPicture(client, picture),
     async downloadImage(issue, id) {
-      const url = (await nullIfFailed(findSignedUrl(client, issue, id))) ?? '';
+      const plainUrl = `${serverUrl}/user-attachments/assets/${id}`;
+      const url =
+        (await nullIfFailed(findSignedUrl(client, issue, id))) ??
+        (await nullIfFailed(signUrl(client, plainUrl, id))) ??
+        '';
       const isOfGitHub = /^https:\/\/[\w.-]+\.githubusercontent\.com\//.test(url) || url.startsWith(`${serverUrl}/`);
-      return download(fetch, isOfGitHub ? url : `${serverUrl}/user-attachments/assets/${id}`);
+      return download(fetch, isOfGitHub ? url : plainUrl);
     },
     downloadAttachment: async (url, isPrivate) =>
       url.startsWith(`${serverUrl}/`)
@@ -109,16 +114,29 @@ async function uploadPicture(client: RepositoryClient, { name, type, bytes }: Pi
 
 const htmlSchema = z.object({ body_html: z.string().nullish() }).transform(({ body_html: html }) => html ?? '');
 
+const findSource = (id: string, html: string): string | null =>
+  new RegExp(`src="([^"]*${id}[^"]*)"`, 'i').exec(html)?.[1]?.replaceAll('&amp;', '&') ?? null;
+
+/**
+ * Has GitHub render an image from elsewhere, such as a linked issue, and returns its signed URL. In a public repository
+ * it returns null, because a stranger could name a private image.
+ */
+async function signUrl(client: RepositoryClient, url: string, id: string): Promise<string | null> {
+  const { repository: about, api } = client;
+  if (!(await fetchInfo(client)).isPrivate) return null;
+  const body = { text: `![](${url})`, mode: 'gfm', context: slugOf(about) };
+  const answer = await api.send({ method: 'POST', path: '/markdown', body, about, isFile: true, isRepeatable: true });
+  return findSource(id, String(answer.data));
+}
+
 /**
  * Returns a signed URL for an image, taken from GitHub's rendered HTML. The URL is valid for a few minutes. In a
  * private repository, the plain URL works only in a logged-in browser.
  */
 async function findSignedUrl(client: RepositoryClient, issue: number, id: string): Promise<string | null> {
   const options = { headers: { accept: 'application/vnd.github.full+json' } };
-  const findIn = (html: string): string | null =>
-    new RegExp(`src="([^"]*${id}[^"]*)"`, 'i').exec(html)?.[1]?.replaceAll('&amp;', '&') ?? null;
-  let url = findIn(client.api.parse(htmlSchema, await client.read(`/issues/${issue}`, options)));
+  let url = findSource(id, client.api.parse(htmlSchema, await client.read(`/issues/${issue}`, options)));
   for (const path of [`/issues/${issue}/comments`, `/pulls/${issue}/comments`, `/pulls/${issue}/reviews`])
-    url ??= findIn((await client.list(htmlSchema, path, {}, options)).join('\n'));
+    url ??= findSource(id, (await client.list(htmlSchema, path, {}, options)).join('\n'));
   return url;
 }

@@ -21,6 +21,8 @@ export function openGitHub(env: Environment, options: ForgeOptions): ForgeServer
     clock: api.clock,
     parseWebhook,
     renewalAdvice: login.renewalHint,
+    privateFilesAdvice:
+      'In a private repository, a classic token or `gh auth login` can download attached files, but a fine-grained token cannot.',
     loginProblem: () => findLoginProblem(login),
     hasLogin: async () => login.type !== 'gh' || (await login.token(null)) !== null,
     async fetchLoginName() {

@@ -1,3 +1,7 @@
+import { inlineCode } from '../../base/lines.ts';
+import { digestOf } from '../../protocol/values/attempt/passage-version.ts';
+import { onceMarker } from './marker.ts';
+
 /**
  * Matches the URL in a link to an attached file, such as a log. Also matches GitHub's format from before 2024, which
  * contains the repository name: `https://github.com/acme/widgets/files/1/crash.log`, and Gitea's.
@@ -16,4 +20,14 @@ export function findFileName(text: string, url: string): string {
   if (lastSegment.includes('.')) return lastSegment;
   const links = [...text.matchAll(/([^[*`\n]{0,80}\.\w{1,10})[*`]{0,3}\]\(([^\s()]+)\)/g)];
   return links.find(([, , target]) => target === url)?.[1] ?? lastSegment;
+}
+
+export function toMissingFilesNotice(names: readonly string[], advice?: string) {
+  const marker = onceMarker(`missing files ${digestOf(names.join('/'))}`);
+  const sentences = [
+    `**issue-mesh** could not download ${names.map((name) => inlineCode(name)).join(', ')}, so the agent got only the link.`,
+    advice,
+    'To pass the content on, paste it into a `/peer` comment.',
+  ];
+  return { marker, body: `${marker}\n${sentences.filter(Boolean).join(' ')}`, isFinal: true };
 }

@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import { Attachments } from '../../../src/agents/attempt/attachments.ts';
 import { secrets } from '../../../src/base/secrets/secrets.ts';
 import type { TaskSource } from '../../../src/protocol/task/source.ts';
+import { Setup } from '../../forge/github/setup.ts';
 import { taskFor, useFolder } from '../support.ts';
 
 const folder = useFolder();
@@ -23,6 +24,23 @@ test('the whole log of a failed check is a redacted file, which a hint names', a
   const [hint = ''] = await attachments.downloadForTask();
   const log = readFileSync(/\S+\.log/.exec(hint)?.[0] ?? '', 'utf8');
   expect([log.startsWith('not ok'), log.includes(token)]).toEqual([true, false]);
+});
+
+test.each([
+  ['a classic token', 'repo', []],
+  ['a fine-grained token', null, [expect.stringMatching(/could not download `crash.log`.*a classic token/)]],
+])('with %s, people hear once of a private file that the agent lacks', async (_, scopes, comments) => {
+  const issues = [{ number: 9, title: 'It crashes' }];
+  await using setup = await Setup.start({ isPrivate: true, issues, files: { '1/crash.log': 'It broke.' } });
+  setup.github.scopes = scopes;
+  const prompt = `[the log](${setup.github.serverUrl}/user-attachments/files/1/crash.log)`;
+  for (const attempt of ['first', 'second'])
+    await new Attachments(
+      taskFor('/r', { source, prompt }),
+      setup.forge(),
+      join(folder.path, attempt),
+    ).downloadForTask();
+  expect(setup.github.comments(9).map(({ body }) => body)).toEqual(comments);
 });
 
 test('the newest screenshot arrives after many older ones, under the path that the agent sees', async () => {

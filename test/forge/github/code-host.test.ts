@@ -257,6 +257,18 @@ test.each([false, true])('the pictures of an issue are loaded (private repositor
   expect(await setup.forge().fetchImage(7, 'ffff')).toBeNull();
 });
 
+test.each([true, false])(
+  'a private picture in a linked issue is loaded only for a private repository: %s',
+  async (isPrivate) => {
+    const bytes = Buffer.from('GIF89a');
+    const issues = [{ number: 7, title: 'The button', body: 'See acme/other-0#5.' }];
+    await using setup = await Setup.start({ isPrivate, issues }, undefined, Date.now, [
+      { isPrivate: true, pictures: { a1: bytes } },
+    ]);
+    expect(await setup.forge().fetchImage(7, 'a1')).toEqual(isPrivate ? { bytes, extension: 'gif' } : null);
+  },
+);
+
 test('the pictures of a review and of its comments on lines are loaded in a private repository', async () => {
   const bytes = Buffer.from('GIF89a');
   await using setup = await Setup.start({ isPrivate: true, pictures: { a1: bytes, b2: bytes } });
@@ -274,6 +286,7 @@ test('the pictures of a review and of its comments on lines are loaded in a priv
 
 test.each([false, true])('the files of an issue are loaded (private repository: %s)', async (isPrivate) => {
   await using setup = await Setup.start({ isPrivate, files: { '1/crash.log': 'It broke.' } });
+  setup.github.scopes = 'repo';
   const { serverUrl } = setup.github;
   const load = async (address: string) => {
     const bytes = await setup.forge().fetchAttachment(address);
@@ -289,6 +302,7 @@ test.each([false, true])('the files of an issue are loaded (private repository: 
 test('a login is not used to load a file for a public repository, because a stranger may have named it', async () => {
   const files = { '1/secret.log': 'The secret.' };
   await using setup = await Setup.start({ files: {} }, undefined, Date.now, [{ isPrivate: true, files }]);
+  setup.github.scopes = 'repo';
   expect(
     await setup.forge().fetchAttachment(`${setup.github.serverUrl}/user-attachments/files/1/secret.log`),
   ).toBeNull();

@@ -5,19 +5,21 @@ import { sameName } from './operations.ts';
 
 /**
  * Answers a person who opens a web address, such as a pull request's, with a plain page. Attached files of private
- * repositories need a login.
+ * repositories need a classic token.
  */
 export function answerPage(
   response: ServerResponse,
   path: string,
   repositories: readonly RepositoryState[],
-  hasLogin: boolean,
+  hasClassicToken: boolean,
 ): void {
   const [, attached = ''] = /^\/user-attachments\/files\/(\d+\/[^/]+)$/.exec(path) ?? [];
-  const file = repositories.find((one) => (hasLogin || !one.isPrivate) && attached in one.files)?.files[attached];
+  const file = repositories.find((one) => (hasClassicToken || !one.isPrivate) && attached in one.files)?.files[
+    attached
+  ];
   if (file !== undefined) return void response.writeHead(200, { 'content-type': 'text/plain' }).end(file);
   const [, kind, id = ''] = /^\/(user-attachments\/assets|signed)\/([\w-]+)$/.exec(path) ?? [];
-  const picture = repositories.find((one) => kind === 'signed' || !one.isPrivate)?.pictures[id];
+  const picture = repositories.find((one) => (kind === 'signed' || !one.isPrivate) && id in one.pictures)?.pictures[id];
   if (picture !== undefined) return void response.writeHead(200, { 'content-type': 'image/png' }).end(picture);
   const found = pageAt(path, repositories);
   response

@@ -174,13 +174,9 @@ function reply(call: RepositoryCall, { number }: PullState): Answer {
   return created(commentJson(call, comment));
 }
 
-/** As in issues, the HTML has the only address of a picture that works without a browser. */
-const htmlOf = (body: string, { origin }: URL): string =>
-  body.replaceAll(/!\[.*?\]\(.*?\/assets\/([\w-]+)\)/g, `<img src="${origin}/signed/$1?jwt=1">`);
-
-const commentJson = ({ shapes, url }: RepositoryCall, comment: LineCommentState): Json =>
+const commentJson = ({ shapes }: RepositoryCall, comment: LineCommentState): Json =>
   fill(shapes.description, 'pull-request-review-comment', {
-    body_html: htmlOf(comment.body, url),
+    body_html: shapes.render(comment.body),
     id: comment.id,
     body: comment.body,
     path: comment.path,
@@ -193,11 +189,11 @@ const commentJson = ({ shapes, url }: RepositoryCall, comment: LineCommentState)
     ...(comment.replyTo !== null && { in_reply_to_id: comment.replyTo }),
   });
 
-const reviewJson = ({ shapes, url }: RepositoryCall, { id, body, state, author, at, commit }: ReviewState): Json =>
+const reviewJson = ({ shapes }: RepositoryCall, { id, body, state, author, at, commit }: ReviewState): Json =>
   fill(shapes.description, 'pull-request-review', {
     id,
     body,
-    body_html: htmlOf(body, url),
+    body_html: shapes.render(body),
     state,
     user: accountOf(author),
     submitted_at: at,

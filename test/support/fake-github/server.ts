@@ -136,8 +136,9 @@ export class FakeGitHub extends People implements AsyncDisposable {
     const log = /^\/logs\/(\d+)$/.exec(request.url ?? '')?.[1];
     if (log !== undefined) return void response.writeHead(200, { 'content-type': 'text/plain' }).end(this.#logOf(log));
     const { pathname } = new URL(request.url ?? '', this.serverUrl);
+    const hasClassicToken = this.scopes !== null && this.#tokenOf(request.headers.authorization) != null;
     if (['GET', 'HEAD'].includes(request.method ?? '') && !pathname.startsWith('/api/'))
-      return answerPage(response, pathname, this.repositories, this.#tokenOf(request.headers.authorization) != null);
+      return answerPage(response, pathname, this.repositories, hasClassicToken);
     const answer = await this.#answerApi(request);
     if (answer === 'lost') return void request.socket.destroy();
     const { status, body, headers } = answer;
@@ -145,7 +146,7 @@ export class FakeGitHub extends People implements AsyncDisposable {
     const scopes = this.scopes === null ? {} : { 'x-oauth-scopes': this.scopes };
     response
       .writeHead(status, { ...type, ...scopes, ...headers })
-      .end(body === null ? undefined : JSON.stringify(body));
+      .end(body === null ? undefined : headers?.['content-type'] ? body : JSON.stringify(body));
     await once(response, 'close');
   }
 
@@ -273,6 +274,11 @@ export class FakeGitHub extends People implements AsyncDisposable {
     const shapes = new Shapes(this.#description, this.apiUrl, this.serverUrl);
     if (operation === 'users/get-authenticated') {
       return token === null ? refusal(401, 'Requires authentication') : { status: 200, body: shapes.viewer(token) };
+    }
+    if (operation === 'markdown/render') {
+      const { text, mode } = asFields(body);
+      const html = token !== null && mode === 'gfm' ? shapes.render(`${text}`) : `${text}`;
+      return { status: 200, body: html, headers: { 'content-type': 'text/html; charset=utf-8' } };
     }
     if (operation === 'users/get-by-username') {
       const { username = '' } = params;

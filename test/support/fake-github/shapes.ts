@@ -57,6 +57,14 @@ export class Shapes {
     });
   }
 
+  /** Browsers get the pictures of a private repository from an address that works only for some minutes. */
+  render(markdown: string): string {
+    return markdown.replaceAll(
+      /!\[.*?\]\(.*?\/assets\/([\w-]+)\)/g,
+      `<img src="${this.#serverUrl}/signed/$1?jwt=1&amp;x=2">`,
+    );
+  }
+
   issue(repository: RepositoryState, issue: IssueState): Json {
     const url = `${this.#api(repository)}/issues/${issue.number}`;
     return fill(this.description, 'issue', {
@@ -64,11 +72,7 @@ export class Shapes {
       number: issue.number,
       title: issue.title,
       body: issue.body,
-      // Browsers get the pictures of a private repository from an address that works only for some minutes.
-      body_html: (issue.body ?? '').replaceAll(
-        /!\[.*?\]\(.*?\/assets\/([\w-]+)\)/g,
-        `<img src="${this.#html(repository).replace(`/${repository.slug}`, '')}/signed/$1?jwt=1&amp;x=2">`,
-      ),
+      body_html: this.render(issue.body ?? ''),
       state: issue.state,
       user: accountOf(issue.author),
       labels: issue.labels.map((name) => ({ name })),
