@@ -13,6 +13,18 @@ export const sanitizeLine = (text: string): string =>
     character === '\t' ? character : ' ',
   );
 
+/**
+ * Spells out the characters that could steer a terminal or reorder text, as in `<U+001B>[2J`. Unlike `sanitizeLine`, it
+ * removes nothing, so no code can hide from a reviewer inside an escape sequence.
+ */
+export const showControls = (text: string): string =>
+  text
+    .replaceAll('\r\n', '\n')
+    .replaceAll(
+      /[^\P{Cc}\t\n]|[\u202a-\u202e\u2066-\u2069]/gu,
+      (character) => `<U+${character.charCodeAt(0).toString(16).toUpperCase().padStart(4, '0')}>`,
+    );
+
 /** Sanitizes and truncates the name of a mesh or peer, which is untrusted. */
 export const sanitizeName = (name: string): string => clip(sanitizeLine(name), 40);
 

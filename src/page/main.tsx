@@ -103,6 +103,11 @@ function App() {
               nameOf={nameOf}
             />
           )}
+          {work && (
+            <p class="end">
+              <NextResult groups={groups} openId={work.id} />
+            </p>
+          )}
           {path.startsWith('/tasks/') && !work && <p>This PC does not know the task yet.</p>}
         </main>
       </div>

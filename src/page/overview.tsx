@@ -17,7 +17,7 @@ import { isUpForReview, listRowFacts, pullNameTexts, rowLabel, stateTexts } from
 import { createNameLookup, failureText, type PeerNameLookup } from '../view/text/task-text.ts';
 import type { Tone } from '../view/text/tone.ts';
 import { cannotTestText } from '../view/text/unfit-text.ts';
-import { findMergeReason, isMerging, removesTests, type Work } from '../view/work.ts';
+import { findMergeReason, isMerging, type Work } from '../view/work.ts';
 import { filterId, hrefOf } from './keys.ts';
 import { Line } from './text.tsx';
 
@@ -45,9 +45,9 @@ function badgeOf(work: Work): readonly [string, Tone] {
   if (current.parts?.state === 'stopped') return ['Stopped', 'quiet'];
   if (current.afterParts && current.result?.nothingToDo) return ['Done', 'good'];
   if (waitsFor === 'help') return ['Blocked', 'act'];
-  if (waitsFor === 'fix' && head && removesTests(head)) return ['Removes tests', 'act'];
-  if (waitsFor === 'fix') return [head?.verdict === 'failed' ? 'Checks fail' : 'CI fails', 'act'];
   if (isMerging(work)) return ['Merging', 'plain'];
+  // The facts beside the badge say why.
+  if (waitsFor === 'fix') return ['Not ready', 'act'];
   const wait = waitsFor === 'review' ? findMergeReason(work) : null;
   if (wait !== null) return [rowOf(wait).label, 'warn'];
   if (waitsFor === 'review' && head?.verdict === 'unverified') return ['Not verified', 'warn'];
@@ -80,15 +80,22 @@ export function stateLineOf(work: Work, nameOf: PeerNameLookup): string {
   return [...pullNameTexts(work), ...stateTexts(work, nameOf, Date.now()), progress].filter(Boolean).join(' · ');
 }
 
-const ReviewFacts = ({ work, nameOf }: { work: Work; nameOf: PeerNameLookup }) => (
-  <span class="review">
-    {listRowFacts(work, nameOf, Date.now()).map(({ text, tone }) => (
-      <span key={text} class={tone}>
-        <Line text={text} />{' '}
-      </span>
-    ))}
-  </span>
-);
+/** Leaves out what the badge says. A fact such as "conflict waits in line" keeps its other words. */
+function ReviewFacts({ work, nameOf }: { work: Work; nameOf: PeerNameLookup }) {
+  const badge = badgeOf(work)[0].toLowerCase();
+  const facts = listRowFacts(work, nameOf, Date.now())
+    .map(({ text, tone }) => ({ text: text.startsWith(badge) ? text.slice(badge.length).trim() : text, tone }))
+    .filter(({ text }) => text !== '');
+  return (
+    <span class="review">
+      {facts.map(({ text, tone }) => (
+        <span key={text} class={tone}>
+          <Line text={text} />{' '}
+        </span>
+      ))}
+    </span>
+  );
+}
 
 interface PartListProps {
   readonly parent: Work;

@@ -2,16 +2,19 @@ import parseDiff from 'parse-diff';
 import type { ComponentChildren } from 'preact';
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import { messageOf } from '../base/exit.ts';
+import { isLockFile } from '../base/lock-files.ts';
 import type { RouteReply } from '../peer/control/routes.ts';
 import { formatUsd } from '../protocol/values/money.ts';
 import { latestShownNumberOf } from '../view/attempts.ts';
 import { followUpGoalOf, workTitleOf } from '../view/follow-ups.ts';
 import { reportOn } from '../view/report/report.ts';
-import { type ReportRow, withoutRepeatedLabels } from '../view/report/row.ts';
-import type { TaskJson } from '../view/task-json.ts';
+import { messageTitles, type ReportRow, withoutRepeatedLabels } from '../view/report/row.ts';
+import type { PullJson, TaskJson } from '../view/task-json.ts';
 import { describeProposal, findEndedPart, steeringHint } from '../view/text/parts-text.ts';
-import { isEnded, type PeerNameLookup, stepStatusWord } from '../view/text/task-text.ts';
-import { lastChangeTimeOf, summaryOf, type Work } from '../view/work.ts';
+import { placeInLineText } from '../view/text/review-text.ts';
+import { isUpForReview } from '../view/text/status-label.ts';
+import { isEnded, type PeerNameLookup, pullStateOrUnknownText, stepStatusWord } from '../view/text/task-text.ts';
+import { descriptionOf, lastChangeTimeOf, summaryOf, type Work } from '../view/work.ts';
 import { call, canAct } from './api.ts';
 import { TaskActions } from './forms.tsx';
 import { isWebUrl } from './keys.ts';
@@ -26,12 +29,23 @@ export function WorkPage({ work, parent, nameOf }: { work: Work; parent: Work | 
   // A plan saves its conversation, but changes no file.
   const changed = commitOf(current) && current.plan === undefined ? current : published;
   const commit = changed && commitOf(changed);
+  const [description, setDescription] = useState<Description>();
+  // The checks below have the verdict, and the button has the number.
+  const stateLine = isUpForReview(work) && pull ? describeWait(work, pull) : stateLineOf(work, nameOf);
   return (
     <>
       <h2 tabIndex={-1}>
         <Line text={workTitleOf(origin)} />
       </h2>
-      <Facts work={work} />
+      <div class="row pager">
+        <Facts work={work} />
+        <p class="row">
+          <WebLink url={pull?.url} isMain={status === 'in-review'}>
+            Pull request #{pull?.number}
+          </WebLink>
+          <WebLink url={origin.issueUrl === pull?.url ? null : origin.issueUrl}>Issue</WebLink>
+        </p>
+      </div>
       {parent && (
         <p>
           Part {origin.part?.number} of{' '}
@@ -40,13 +54,7 @@ export function WorkPage({ work, parent, nameOf }: { work: Work; parent: Work | 
           </a>
         </p>
       )}
-      <p class={status === 'working' ? 'clipped' : ''}>{!isAsking && <Line text={stateLineOf(work, nameOf)} />}</p>
-      <p class="row">
-        <WebLink url={pull?.url} isMain={status === 'in-review'}>
-          Pull request #{pull?.number}
-        </WebLink>
-        <WebLink url={origin.issueUrl === pull?.url ? null : origin.issueUrl}>Issue</WebLink>
-      </p>
+      <p class={status === 'working' ? 'clipped' : ''}>{!isAsking && <Line text={stateLine} />}</p>
       {work.parts && <PartList parent={work} nameOf={nameOf} />}
       {findEndedPart(work) && <p>{steeringHint(work)}</p>}
       {isAsking && current.parts && (
@@ -57,9 +65,7 @@ export function WorkPage({ work, parent, nameOf }: { work: Work; parent: Work | 
             .join('\n')}
         />
       )}
-      {report.get('message')?.map(({ label, text }) => (
-        <AgentText key={label} title={messageTitles[label] ?? label} text={text} />
-      ))}
+      <Messages work={work} rows={report.get('message') ?? []} description={description} />
       {report.has('evidence') && (
         <section class="card" aria-label="Checks">
           <Rows rows={report.get('evidence')} />
@@ -67,7 +73,7 @@ export function WorkPage({ work, parent, nameOf }: { work: Work; parent: Work | 
       )}
       {commit && status !== 'cancelled' && (
         <Fold title={head?.verdict === 'unchecked' ? 'Changes by the mesh' : 'Changes'} isOpen={status === 'in-review'}>
-          <Diff id={changed.id} commit={commit} summary={summaryOf(work) ?? ''} />
+          <Diff id={changed.id} commit={commit} onDescription={setDescription} />
         </Fold>
       )}
       {canAct() && (
@@ -93,26 +99,44 @@ export function WorkPage({ work, parent, nameOf }: { work: Work; parent: Work | 
   );
 }
 
+const describeWait = (work: Work, pull: PullJson): string =>
+  [placeInLineText(work), pullStateOrUnknownText(pull)].filter(Boolean).join(' · ');
+
 const commitOf = ({ result, attempts }: TaskJson): string | undefined =>
   result?.nothingToDo
     ? undefined
     : (result?.commit ?? attempts.flatMap(({ checkpoints }) => checkpoints).at(-1)?.commit);
 
-const messageTitles: Readonly<Record<string, string>> = {
-  plan: 'The plan',
-  question: 'The agent asks',
-  answer: 'The answer',
-  'last words': 'Why the checks still fail',
-  summary: 'What it does',
-  update: 'The latest change',
-};
-
-const AgentText = ({ title, text }: { title: string; text: string }) => (
+const AgentText = ({ title, ...prose }: { title: string } & Parameters<typeof Prose>[0]) => (
   <section class="card">
     <h3 class="quiet">{title}</h3>
-    <Prose text={text} />
+    <Prose {...prose} />
   </section>
 );
+
+type Description = RouteReply<'diff'>['description'];
+
+/** The report has only the beginning of a description. The whole one, with its pictures, comes with the diff. */
+function Messages({ work, rows, description }: { work: Work; rows: readonly ReportRow[]; description: Description }) {
+  // Only the report says what the agent has left out.
+  const whole = description?.text && !work.steps.some(({ result }) => result?.incomplete) ? description : null;
+  const missing =
+    whole && work.published && !rows.some(({ label }) => label === 'summary') ? [{ label: 'summary', text: '' }] : [];
+  const cards = [...missing, ...rows].map(({ label, text }) => (
+    <AgentText
+      key={label}
+      title={messageTitles[label] ?? label}
+      {...(label === 'summary' ? (whole ?? { text, pictures: {} }) : { text })}
+    />
+  ));
+  if (work.status !== 'in-review' || cards.length === 0) return <>{cards}</>;
+  return (
+    // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll it
+    <section class="messages" aria-label="Description" tabIndex={0}>
+      {cards}
+    </section>
+  );
+}
 
 /** One task of the work, with what its agent said, unless that stands above, and its log. */
 function Step({ step, work, nameOf }: { step: TaskJson; work: Work; nameOf: PeerNameLookup }) {
@@ -123,7 +147,9 @@ function Step({ step, work, nameOf }: { step: TaskJson; work: Work; nameOf: Peer
     followUpGoalOf(step) ??
     (continues ? 'request' : step.plan ? 'plan' : step.afterParts ? 'checking the finished parts' : 'task');
   const text = step.summary ?? step.plan ?? step.question ?? step.answered ?? step.reason;
-  const isShownAbove = step.result ? text === summaryOf(work) : isCurrent && work.waitsFor !== null;
+  const isShownAbove = step.result
+    ? !step.result.details?.description && [descriptionOf(work), summaryOf(work)].includes(text ?? undefined)
+    : isCurrent && work.waitsFor !== null;
   const facts = [
     stepStatusWord(step),
     worker && nameOf(worker),
@@ -186,7 +212,7 @@ function Rows({ rows = [] }: { rows: readonly ReportRow[] | undefined }) {
 function RowText({ row: { subject, text, tone, folded } }: { row: ReportRow }) {
   if (folded)
     return (
-      <Fold title={text} isOpen={false}>
+      <Fold title={<span class={tone}>{text}</span>} isOpen={false}>
         {folded.map((row, index) => (
           <RowText key={index} row={row} />
         ))}
@@ -206,36 +232,31 @@ function RowText({ row: { subject, text, tone, folded } }: { row: ReportRow }) {
   );
 }
 
-/** A reviewer reads the source first. */
-const isLockFile = ({ to = '' }: parseDiff.File): boolean => /(?:[.-]lock(?:\.(?:json|ya?ml))?|\bgo\.sum)$/.test(to);
-
-function Diff({ id, commit, summary }: { id: string; commit: string; summary: string }) {
-  const [{ diff, note, description }, setState] = useState<Omit<RouteReply<'diff'>, 'truncated'> & { note: string }>({
-    diff: '',
-    note: 'Loading…',
-  });
+function Diff({
+  id,
+  commit,
+  onDescription,
+}: {
+  id: string;
+  commit: string;
+  onDescription: (description: Description) => void;
+}) {
+  const [{ diff, note }, setState] = useState({ diff: '', note: 'Loading…' });
   useEffect(() => {
     call('diff', { id }).then(
-      (reply) => setState({ ...reply, note: reply.truncated ? 'The diff is too large to show in full.' : '' }),
+      (reply) => {
+        setState({ diff: reply.diff, note: reply.truncated ? 'The diff is too large to show in full.' : '' });
+        onDescription(reply.description);
+      },
       (error) => setState({ diff: '', note: messageOf(error) }),
     );
   }, [id, commit]);
   const files = useMemo(
-    () =>
-      parseDiff(visible(diff))
-        .toSorted((a, b) => Number(isLockFile(a)) - Number(isLockFile(b)))
-        .map((file) => <FileDiff key={`${file.from} ${file.to}`} file={file} />),
+    () => parseDiff(visible(diff)).map((file) => <FileDiff key={`${file.from} ${file.to}`} file={file} />),
     [diff],
   );
-  // The summary of a branch without a pull request has the description's text, but not its pictures.
-  const saysMore = description && (Object.keys(description.pictures).length > 0 || !summary.includes(description.text));
   return (
     <>
-      {saysMore && (
-        <section class="card">
-          <Prose {...description} />
-        </section>
-      )}
       {files}
       <Line text={note} />
     </>
@@ -252,7 +273,7 @@ function FileDiff({ file }: { file: parseDiff.File }) {
   );
   const lines = chunks.flatMap(({ content, changes }) => [{ type: 'quiet', content }, ...changes]);
   return (
-    <Fold title={title} isOpen={lines.length < 400 && !isLockFile(file)}>
+    <Fold title={title} isOpen={lines.length < 400 && !isLockFile(to ?? '')}>
       <pre class="diff">
         {lines.length === 0 && 'No lines changed. The file is binary or empty, or only its name or mode changed.'}
         {lines.map(({ type, content }, index) => (

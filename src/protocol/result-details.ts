@@ -19,6 +19,9 @@ export const notableChangesSchema = z.object({
 });
 export type NotableChanges = z.infer<typeof notableChangesSchema>;
 
+/** The first files of the whole change, in the order of a review, and the number of all. */
+export const changedFilesSchema = z.object({ paths: z.array(z.string()), count: z.int() });
+
 export const checkRowSchema = z.object({
   command: z.string(),
   result: z.string(),
@@ -27,9 +30,13 @@ export const checkRowSchema = z.object({
   skipped: z.int().exactOptional(),
 });
 
-/** Except for the first two, each field is the full form of the result's field with the same name. */
+/** From `checks` on, each field is the full form of the result's field with the same name. */
 export const resultDetailsSchema = z.object({
   notableChanges: notableChangesSchema.exactOptional(),
+  changedFiles: changedFilesSchema.exactOptional(),
+  /** The beginning of the agent's description of the whole change. Absent if this task has not written or edited it. */
+  description: z.string().exactOptional(),
+  /** What the agent said after its last try to fix the failing checks. */
   lastWords: z.string().exactOptional(),
   checks: z.array(checkRowSchema).exactOptional(),
   omittedChecks: z.int().exactOptional(),

@@ -118,14 +118,25 @@ function withParts(work: Work, pieces: readonly Work[]): Work {
 export const workWithStep = (pieces: readonly Work[], id: string): Work | undefined =>
   pieces.find(({ steps }) => steps.some((step) => step.id === id));
 
-/** What the agent said about its newest change, or else its answer. A step that only replies has changed nothing. */
+/** What the whole change does. The message of a follow-up is only about its own commits. */
+export const descriptionOf = (work: Work): string | undefined =>
+  work.steps.findLast(({ result }) => result?.details?.description)?.result?.details?.description ??
+  findOpeningStep(work)?.summary;
+
+/**
+ * What the agent said about the newest change that a person asked for, or else its answer. A step that only replies has
+ * changed nothing.
+ */
 export function summaryOf({ steps, current, origin }: Work): string | undefined {
   const pushes = steps.filter(({ result }) => result !== null && !result.nothingToDo);
   const changes = pushes.filter((step, index) => step.result?.commit !== pushes[index - 1]?.result?.commit);
   // The summary of a recheck only repeats its result.
   const described = changes.filter(({ summary }) => summary);
   const step =
-    described.findLast((one) => !isRecheck(one)) ?? described.at(-1) ?? [current, origin].find(({ result }) => result);
+    described.findLast(isRequested) ??
+    described.findLast((one) => !isRecheck(one)) ??
+    described.at(-1) ??
+    [current, origin].find(({ result }) => result);
   return step?.summary;
 }
 
@@ -172,7 +183,7 @@ function stateOf(allSteps: readonly TaskJson[]): Omit<Work, 'id' | 'steps' | 'co
   const origin = steps.findLast((step) => !addsToBranch(step)) ?? steps[0] ?? last;
   // On somebody else's pull request, only a recheck may have a result.
   const published = steps.findLast(hasPublished) ?? allSteps.findLast(hasPublished) ?? null;
-  const pull = published?.result?.pullRequest ?? null;
+  const pull = published && pullOf(published, steps);
   const head = published && headOf(allSteps, published);
   const changedAt = steps.map(lastChangeTimeOf).toSorted().at(-1) ?? last.createdAt;
   const facts = { origin, published, pull, head, changedAt, failures: [] };
@@ -191,6 +202,14 @@ function stateOf(allSteps: readonly TaskJson[]): Omit<Work, 'id' | 'steps' | 'co
   const status = isStillPublished ? 'in-review' : current.status;
   const headFails = isBad(head) || pull?.checks === 'failed';
   return { ...facts, failures, current, status, waitsFor: needOf(status, current, headFails) };
+}
+
+/** The last poll may be from before a repair's push. A repair keeps the approval, and with it the place in line. */
+function pullOf(published: TaskJson, steps: readonly TaskJson[]): PullJson | null {
+  const pull = published.result?.pullRequest ?? null;
+  if (pull === null || pull.head !== undefined || isRequested(published)) return pull;
+  const placeInLine = steps.find(({ result }) => result?.pullRequest?.placeInLine)?.result?.pullRequest?.placeInLine;
+  return placeInLine === undefined ? pull : { ...pull, placeInLine };
 }
 
 /** Returns the step that has opened the pull request. Null if somebody else has. */
@@ -228,7 +247,7 @@ const reasonsInLine: readonly (MergeReasonType | null)[] = ['other-pull-first', 
 /** Whether the pull request will be merged without a person, if need be after a repair. */
 export function isMerging({ pull, waitsFor }: Work): boolean {
   if (pull === null || pull.stopped || pull.unknownSince !== undefined) return false;
-  if (waitsFor !== 'review' && waitsFor !== 'agent' && waitsFor !== 'pc') return false;
+  if (waitsFor !== 'review' && waitsFor !== 'fix' && waitsFor !== 'agent' && waitsFor !== 'pc') return false;
   return pull.placeInLine !== undefined || reasonsInLine.includes(polledReasonOf(pull));
 }
 

@@ -328,13 +328,13 @@ describe('a task whose work has more steps', () => {
   const shown = (task: TaskJson, ...others: readonly TaskJson[]): string =>
     describeTask(task, nameOf, null, [task, ...others], false);
 
-  it('has the cost of all steps, and the summary of the newest change', () => {
+  it('has the cost of all steps, its description, and the summary of the newest change', () => {
     const first = { ...draft(), costUsd: 0.84 };
     const change = followUp('review:1', 2, { costUsd: 1.22, summary: 'Greets by first name.', ...pushed(2, true) });
     const reply = followUp('review:2', 3, { costUsd: 0.25, summary: 'It has to.', ...pushed(2, true) });
     const lines = shown(first, change, reply).split('\n');
     expect(lines).toContain('cost       $2.31');
-    expect(lines.filter((line) => line.startsWith('|'))).toEqual(['| Greets by first name.']);
+    expect(lines.filter((line) => line.startsWith('|'))).toEqual(['| Greets by name.', '| Greets by first name.']);
   });
 
   it('lists them, the oldest first', () => {

@@ -8,6 +8,7 @@ import { describeTask } from '../../src/cli/output/describe-task.ts';
 import { initialState, reduceScreen } from '../../src/cli/screen/model.ts';
 import { plainText } from '../../src/cli/screen/terminal/text.ts';
 import { renderScreen } from '../../src/cli/screen/view.ts';
+import { newsOf } from '../../src/daemon/notify/notice.ts';
 import { taskJson } from '../../src/peer/control/json.ts';
 import { createVerdict } from '../../src/project/judge/verdict.ts';
 import { groupWork } from '../../src/view/groups.ts';
@@ -86,7 +87,7 @@ describe('a morning of 15 results', () => {
   test('is filtered by what the rows say, and the details start with the report', () => {
     const details = screenOf(80, 24, [...'/dependencies', 'enter', 'enter']);
     const labels = details.match(/(?<=^ )\w+/gm);
-    expect(labels?.slice(0, 7)).toEqual(['summary', 'head', 'check', 'proof', 'changes', 'cost', 'next']);
+    expect(labels?.slice(0, 5)).toEqual(['summary', 'head', 'changes', 'cost', 'next']);
     expect(details).toMatch(/dependencies, in `package.json`.*History/s);
   });
 });
@@ -95,11 +96,85 @@ test.each<[Partial<PullJson>, Partial<TaskJson> | null, string]>([
   [{ placeInLine: 1 }, { state: 'assigned' }, 'merging'],
   [{ placeInLine: 1 }, failed, 'person'],
   [{ placeInLine: 1, unknownSince: at(2) }, null, 'review'],
+  [{ placeInLine: 1 }, pushed(2, true), 'merging'],
+  [{ placeInLine: 1, checks: 'failed' }, null, 'merging'],
   [{ merge: 'turn' }, null, 'merging'],
   [{ merge: 'person', review: 'approved' }, null, 'review'],
 ])('a pull request with %o and the repair %o is listed under %s', (pull, repair, group) => {
   const repairs = repair ? [followUp(`conflict:${commit(1)}`, 2, repair)] : [];
   expect(groupOf(step('Fix it', 1, pushed(1, true, pull)), ...repairs)).toBe(group);
+});
+
+test('the repair of approved work is no news', () => {
+  const repair = followUp(`checks:${commit(1)}`, 2, pushed(2, true));
+  const [work] = piecesOfWork([step('Fix it', 1, pushed(1, false, { placeInLine: 1 })), repair]);
+  expect(newsOf(work ?? expect.unreachable())).toBeNull();
+});
+
+test('a row names a conflict once', () => {
+  const pull = { base: 'another', merge: 'conflict', mergeReason: 'repair-waits' } as const;
+  expect(describeGroups([step('Fix it', 1, pushed(1, true, pull))], nameOf, nowMs, null)).toMatch(
+    /PR #2 · conflict waits in line$/m,
+  );
+});
+
+describe('a result opens with', () => {
+  const messagesOf = (...tasks: TaskJson[]) =>
+    reportOn({ work: piecesOfWork(tasks)[0] ?? expect.unreachable() }, nameOf, nowMs).flatMap(({ topic, text }) =>
+      topic === 'message' ? text : [],
+    );
+  const opening = step('Fix it', 1, { ...pushed(1, true), summary: 'Adds a cart.' });
+
+  test('what the whole change does, also after a repair or a request', () => {
+    const repair = followUp(`conflict:${commit(1)}`, 2, { ...pushed(2, true), summary: 'I merged main.' });
+    const request = followUp('review:5', 3, { ...pushed(3, true), summary: 'Renamed it.' });
+    expect(messagesOf(opening, repair)).toEqual(['Adds a cart.']);
+    expect(messagesOf(opening, repair, request)).toEqual(['Adds a cart.', 'Renamed it.']);
+  });
+
+  test("the agent's last words if the checks still fail", () => {
+    const task = finishedWith(createVerdict('failed', { lastWords: 'I give up.' }), { summary: 'All done!' });
+    expect(messagesOf(task)).toEqual(['I give up.', 'All done!']);
+  });
+
+  test('its description, one line of checks and its files, and `peer task` leaves out the scheduling', () => {
+    const checks = [{ name: 'npm test', folder: '', result: 'passed', passedCount: 212 } as const];
+    const changedFiles = { paths: ['cart.js', 'cart.test.js'], count: 3 };
+    const done = finishedWith(createVerdict('passed', { checks, proof: 'fails-without', changedFiles }), {
+      summary: 'Done!',
+    });
+    const task = {
+      ...done,
+      result: done.result && { ...done.result, details: { ...done.result.details, description: 'Adds a cart.' } },
+    };
+    const text = describeTask(task, nameOf, null, [task], false);
+    expect(text.split('\n').slice(3, 7)).toEqual([
+      '| Adds a cart.',
+      '',
+      'head       1111111111: its checks pass · 212 tests · new tests fail without it',
+      'files      cart.js, cart.test.js, and 1 more',
+    ]);
+    expect(text).not.toMatch(/Done!|ATTEMPT|assigned|submitted|specialty/);
+  });
+
+  test('no log on the live screen, if it is verified', () => {
+    const showsLog = (task: TaskJson): boolean => {
+      const first = initialState({ ...morning, tasks: [task] }, { columns: 160, rows: 50 }, nowMs);
+      const start = reduceScreen(first, { type: 'key', key: 'down' });
+      const state = reduceScreen(start, {
+        type: 'log',
+        task: task.id,
+        attempt: 1,
+        text: 'AssertionError\n',
+        isStart: true,
+      });
+      return renderScreen(state).map(plainText).join().includes('AssertionError');
+    };
+    expect((['passed', 'failed'] as const).map((type) => showsLog(finishedWith(createVerdict(type))))).toEqual([
+      false,
+      true,
+    ]);
+  });
 });
 
 test('a queued repair names its pull request, also in a pipe', () => {

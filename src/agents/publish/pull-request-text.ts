@@ -4,7 +4,7 @@ import { fenceFor, toCodeBlock } from '../../forge/text/markdown/code-block.ts';
 import { withWarningOf } from '../../forge/text/warning.ts';
 import type { FilteredFile } from '../../git/commit/checks/filters.ts';
 import type { ExcludedChanges } from '../../git/commit/workflows.ts';
-import { holdCauseOfVerdict, type Verdict } from '../../project/judge/verdict.ts';
+import { holdCauseOfVerdict, isChangeAtFault, type Verdict } from '../../project/judge/verdict.ts';
 import type { Task } from '../../protocol/record.ts';
 import { existingBranchOf } from '../../protocol/task/source.ts';
 import { type CommitId, shortTaskId } from '../../protocol/values/ids.ts';
@@ -107,11 +107,15 @@ export function formatPullRequest(
 }
 
 /** The worker does not know the watches. But a label or a comment starts work only in a watched repository. */
-function formatMergeHint({ body: { source, writesChecks } }: Task): string | null {
-  if (writesChecks) return null;
-  const condition =
-    source.type === 'issue' && source.trigger ? '' : ' This command works only if issue-mesh watches this repository.';
-  return `To have issue-mesh merge this pull request once its checks pass, comment \`/peer merge\`.${condition}`;
+const formatWatchCondition = ({ source }: Task['body']): string =>
+  source.type === 'pull' || (source.type === 'issue' && source.trigger)
+    ? ''
+    : ' Comments work only if issue-mesh watches this repository.';
+
+/** Nobody edits this line, so it must hold for an approved, a failing and a merged pull request too. */
+function formatMergeHint({ body }: Task): string | null {
+  if (body.writesChecks) return null;
+  return `<sub>Commands for an open pull request: \`/peer merge\` approves its merge, and \`/peer\` followed by text asks for a change.${formatWatchCondition(body)}</sub>`;
 }
 
 /** Cuts the longest parts down to their first line, which says what each is about. */
@@ -131,6 +135,8 @@ export function toVerdictSection({ body }: Task, commit: CommitId, description: 
   const paragraphs = [
     formatVerdictSection(verdict, commit, body.repository, { hasEarlierResults: existingBranchOf(body) !== null }) ??
       'Not verified.',
+    isChangeAtFault(verdict) &&
+      `To ask the agent for a fix, comment \`/peer\` followed by a hint.${formatWatchCondition(body)}`,
     rebasedOntoBranch && formatRebaseNotice(rebasedOntoBranch),
     mergedBaseBranch && formatMergeNotice(mergedBaseBranch),
     lacksSignature && missingSignatureText,

@@ -1,3 +1,4 @@
+import { inReviewOrder } from '../../git/review-order.ts';
 import { findEntryInRelease } from '../../git/workspace/merging/released-entry.ts';
 import { createVerdict, skipsOldTests, type Verdict } from '../../project/judge/verdict.ts';
 import { addOtherRepositories } from '../../project/read/needed-repositories.ts';
@@ -9,6 +10,8 @@ import type { CheckHistory } from './check-history.ts';
 import { createHookJob } from './commit-hook.ts';
 import type { Project } from './project.ts';
 import type { ChangeUnderTest } from './verifier.ts';
+
+const maxListedFiles = 12;
 
 /** The checks run on `merge`, a commit in the workspace's `publishDir`. */
 export async function readChange(
@@ -50,6 +53,10 @@ export async function checkChange(
     ...own,
     ...(isUnfit && { isFromUnfitPc: true }),
     ...(notableChanges && { notableChanges }),
+    changedFiles: {
+      paths: inReviewOrder(change.changedPaths).slice(0, maxListedFiles),
+      count: change.changedPaths.length,
+    },
     ...(entryInRelease && { entryInRelease }),
   };
   const verdict = await addOtherRepositories(annotated, {

@@ -217,10 +217,10 @@ const toCheckRow = ({ result, cause, passedCount = 0, skippedCount = 0, ...names
 export const toCheckRows = ({ checks }: Verdict): readonly CheckRow[] => checks.map(toCheckRow);
 
 const acceptFailuresText =
-  'This change adds no failure. To merge it anyway, comment `/peer merge` if the mesh watches this repository, or merge it yourself.';
+  'This change adds no failure. A `/peer merge` accepts the old failures, if the mesh watches this repository.';
 
 const acceptRemovalText =
-  'The tests that still run pass. To accept the loss of the others, comment `/peer merge` if the mesh watches this repository, or merge the change yourself.';
+  'The tests that still run pass. A `/peer merge` accepts the loss of the others, if the mesh watches this repository.';
 
 interface MergeFacts {
   /** Set for a task with `--verify`, whose failing tests nobody can accept. */
@@ -270,6 +270,7 @@ export function formatVerdictSection(
     formatWarning(listWarnings(verdict)) + [...heading, ...listGaps(verdict)].filter(Boolean).join(' '),
     formatCheckTable(
       checkFacts,
+      type === 'passed',
       notes.flatMap((note) => note ?? []),
     ),
     ...(output.length === 0 ? [] : ['<details><summary>Output</summary>', ...output, '</details>']),

@@ -171,9 +171,9 @@ function listCounts(checks: readonly CheckReport[], key: 'passedCount' | 'skippe
 const maxDetailedChecks = 100;
 const maxDetailedNameLength = 120;
 
-/** Returns what `result` lacks, which for most results is nothing. */
+/** Returns what `result` lacks. */
 function collectDetails(result: TaskResult, verdict: Verdict): ResultDetails {
-  const { problem, notableChanges, untestedPaths: [untested] = [] } = verdict;
+  const { problem, notableChanges, changedFiles, untestedPaths: [untested] = [] } = verdict;
   // JSON would spell a control character with six.
   const toFullName = (text: string): string => toName(text, maxDetailedNameLength).replaceAll(/[\p{Cc}\p{Cs}]/gu, ' ');
   const checks = toCheckRows(verdict)
@@ -186,6 +186,7 @@ function collectDetails(result: TaskResult, verdict: Verdict): ResultDetails {
   ]);
   return {
     ...(notableChanges && { notableChanges: Object.fromEntries(changes) }),
+    ...(changedFiles && { changedFiles: { ...changedFiles, paths: changedFiles.paths.map(toFullName) } }),
     ...(verdict.lastWords && { lastWords: verdict.lastWords }),
     ...(!isDeepStrictEqual(checks, unpackChecks(result)) && {
       checks,

@@ -53,7 +53,7 @@ export function addTaskCommand(program: Command, context: Context): void {
     .hook('preAction', applyRepoOption(context))
     .option(
       '--verbose',
-      'also show all checks, the saved checkpoints, how a PC was chosen, and which PCs store the task',
+      'also show all checks, the history, the saved checkpoints, how a PC was chosen, and which PCs store the task',
     )
     .option('--json', 'as JSON')
     .addHelpText('after', '\nExamples:\n  peer task 7\n  peer task acme/shop#7\n  peer task 3f9a --json')

@@ -95,7 +95,7 @@ export function addWatchCommand(program: Command, context: Context): void {
     .option('--no-requires', 'let every PC work in the repository (default)')
     .option('--base <branch>', 'the base branch of pull requests (default: the default branch)')
     .option('--auto-merge', "merge the mesh's pull requests after an approval, or once required checks pass")
-    .option('--no-auto-merge', 'merge only after `/peer merge` (default)')
+    .option('--no-auto-merge', 'merge only after `peer merge` or a `/peer merge` comment (default)')
     .option(
       '--ignore-check <name>',
       'a CI check or workflow that neither blocks a merge nor starts an agent; may be repeated',

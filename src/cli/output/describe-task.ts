@@ -1,5 +1,6 @@
 import { formatDateTime, formatLocalTime, sanitizeLine } from '../../base/console-text.ts';
 import { ScoreCriteria } from '../../election/placement/score.ts';
+import { workMissingEvent } from '../../protocol/checkpoint.ts';
 import { parseIssueKey } from '../../protocol/values/task-key.ts';
 import {
   type Attempt,
@@ -10,7 +11,7 @@ import {
 } from '../../view/attempts.ts';
 import { rowsOf } from '../../view/groups.ts';
 import { reportOn } from '../../view/report/report.ts';
-import { rowText, unfoldRows, withoutRepeatedLabels } from '../../view/report/row.ts';
+import { messageTitles, type ReportRow, rowText, withoutRepeatedLabels } from '../../view/report/row.ts';
 import type { BidJson, TaskJson } from '../../view/task-json.ts';
 import { causeText } from '../../view/text/cause-text.ts';
 import { verdictText } from '../../view/text/checks/verdict-text.ts';
@@ -20,6 +21,7 @@ import { rowLabel } from '../../view/text/status-label.ts';
 import {
   costText,
   displayHistory,
+  eventWord,
   failureText,
   outcomeText,
   type PeerNameLookup,
@@ -30,11 +32,23 @@ import {
   triggerText,
 } from '../../view/text/task-text.ts';
 import { rowTitle } from '../../view/text/titles.ts';
-import { findMergeReason, isBad, piecesOfWork, type Work, withHeadOf, workWithStep } from '../../view/work.ts';
+import {
+  findMergeReason,
+  isBad,
+  isMerging,
+  piecesOfWork,
+  type Work,
+  withHeadOf,
+  workWithStep,
+} from '../../view/work.ts';
 import { formatTable, joinSections, wrapLines } from './table.ts';
 
 /** `text` is null if the row does not apply to the task. */
 type DetailRow = readonly [label: string, text: string | null];
+
+const schedulingLabels = ['why', 'saved', 'submitted', 'started', 'priority', 'specialty', 'prefers', 'requires'];
+/** The events that tell a reviewer what the agent has heard, or has lost. */
+const eventsOfNote = ['note', eventWord('note-late'), eventWord('lapsed'), workMissingEvent];
 
 /**
  * Formats the output of `peer task`: the report, and then the task's own record. `allTasks` has the other steps
@@ -52,27 +66,37 @@ export function describeTask(
   const task = withHeadOf(work, step);
   const steps = work !== null && work.steps.length > 1 ? work.steps : [];
   const report = reportOn({ work, step }, nameOf, Date.now());
-  const rows = withoutRepeatedLabels(isVerbose ? unfoldRows(report) : report).filter(
-    ({ topic }) => topic !== 'message',
+  // Whoever looks at a result wants to review it, and not to learn how it was scheduled.
+  const showsScheduling = isVerbose || task.result === null;
+  const rows = withoutRepeatedLabels(
+    (isVerbose ? report.flatMap(unfold) : report).filter(
+      ({ topic, label }) => topic !== 'message' && (showsScheduling || !schedulingLabels.includes(label)),
+    ),
   );
+  const attempts = listShownAttempts(task);
   const needsOnlyGit = work?.waitsFor === 'review' && work.pull === null && task.result?.verified === true;
   const details: readonly DetailRow[] = [
     ...rows.map((row) => withFirstStep([row.label, rowText(row)], needsOnlyGit ? null : firstStep)),
     savedWorkRow(task),
     logsRow(task),
-    ...submissionRows(task, nameOf, isVerbose),
+    ...submissionRows(task, nameOf, isVerbose).filter(
+      ([label]) => showsScheduling || !schedulingLabels.includes(label),
+    ),
+    ['more', showsScheduling ? null : 'For all checks and the history, add `--verbose`.'],
   ];
   const formatTableSection = (head: readonly string[], rows: readonly (readonly string[])[]): readonly string[] =>
     rows.length === 0 ? [] : [formatTable(head, rows, { terminalWidth: columns, overflow: 'wrap' })];
   const wrapWithIndent = (indent: number) => (line: string) => wrapLines(sanitizeLine(line), columns, indent);
   return joinSections(
     [`${task.id.slice(0, 16)}  ${headingOf(task, work)}`, task.title].map(wrapWithIndent(0)),
-    report.flatMap(({ topic, text }) => (topic === 'message' ? planLines(text, columns) : [])),
-    details.flatMap(([label, text]) => (text === null ? [] : [`${label.padEnd(10)} ${text}`])).map(wrapWithIndent(11)),
+    ...formatMessages(report, columns),
+    formatDetails(details, columns),
     formatTableSection(['PART', 'TASK', 'STATE', 'COST'], work === null ? [] : partRows(work, nameOf)),
     formatTableSection(
       ['ATTEMPT', 'WORKER', 'OUTCOME', 'COST', ''],
-      listShownAttempts(task).map(attemptRow(task, nameOf, work?.published ? work.current : task)),
+      (showsScheduling || attempts.length > 1 ? attempts : []).map(
+        attemptRow(task, nameOf, work?.published ? work.current : task),
+      ),
     ),
     formatTableSection(['STEP', 'AT', 'STATE', 'WORKER', ''], steps.map(stepRow(task, nameOf))),
     formatTableSection(['BIDDER', 'RANK', ''], isVerbose ? task.bids.map(bidRow(nameOf, task.bids)) : []),
@@ -82,10 +106,37 @@ export function describeTask(
     ),
     historyWithoutReasons(task, nameOf)
       .filter(({ event }) => isVerbose || (event !== 'checkpoint' && event !== 'moved'))
+      .filter(({ event }) => showsScheduling || eventsOfNote.includes(event))
       .map(({ at, event, detail }) => `${formatExactTaskTime(task, at).padEnd(12)}  ${event.padEnd(10)} ${detail}`)
       .map(wrapWithIndent(25)),
   );
 }
+
+/** Formats what `peer merge` shows above the diff, which has the files itself. */
+export function describeResult(work: Work, nameOf: PeerNameLookup, columns: number | null): string {
+  const report = reportOn({ work }, nameOf, Date.now());
+  const rows = report.filter(({ topic, label }) => topic === 'evidence' || label === 'lines' || label === 'cost');
+  const details = withoutRepeatedLabels(rows).map((row): DetailRow => [row.label, rowText(row)]);
+  return joinSections(...formatMessages(report, columns), formatDetails(details, columns));
+}
+
+/** Returns a section for each of the agent's messages. Several need headings. */
+function formatMessages(report: readonly ReportRow[], columns: number | null): readonly (readonly string[])[] {
+  const messages = report.filter(({ topic }) => topic === 'message');
+  return messages.map(({ label, text }) => [
+    ...(messages.length > 1 ? [`${messageTitles[label] ?? label}:`] : []),
+    ...planLines(text, columns),
+  ]);
+}
+
+const formatDetails = (details: readonly DetailRow[], columns: number | null): readonly string[] =>
+  details.flatMap(([label, text]) =>
+    text === null ? [] : wrapLines(sanitizeLine(`${label.padEnd(10)} ${text}`), columns, 11),
+  );
+
+/** A quiet row only counts the rows behind it. */
+const unfold = (row: ReportRow): readonly ReportRow[] =>
+  row.folded === undefined ? [row] : [...(row.tone === 'quiet' ? [] : [row]), ...row.folded];
 
 const withFirstStep = ([label, text]: DetailRow, firstStep: string | null): DetailRow => [
   label,
@@ -100,6 +151,7 @@ function headingOf(task: TaskJson, work: Work | null): string {
   const { current, status, waitsFor, head } = work;
   if (waitsFor === 'fix') return `not ready: ${head && isBad(head) ? verdictText(head) : 'CI fails'}`;
   const wait = waitsFor === 'review' ? findMergeReason(work) : null;
+  if (wait === null && isMerging(work)) return 'merging';
   return wait === null ? headingOf({ ...current, status }, null) : rowOf(wait).label.toLowerCase();
 }
 

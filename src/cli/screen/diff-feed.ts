@@ -1,3 +1,4 @@
+import { showControls } from '../../base/console-text.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
 import type { Diff } from '../../daemon/work/diff.ts';
 import type { TaskJson } from '../../view/task-json.ts';
@@ -33,7 +34,7 @@ export class DiffFeed {
     };
     this.#load(task).then(
       ({ ageText, text }) => {
-        const lines = secrets.redact(text || 'no file has changed').split('\n');
+        const lines = showControls(secrets.redact(text || 'no file has changed')).split('\n');
         const truncationHint =
           lines.length > maxLines ? [`… to see the rest, run \`peer diff ${task.id.slice(0, 8)}\``] : [];
         dispatchLines([ageText, ...lines.slice(0, maxLines), ...truncationHint]);

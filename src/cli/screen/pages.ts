@@ -1,5 +1,4 @@
 import { wrap } from '../../base/width.ts';
-import { unfoldRows } from '../../view/report/row.ts';
 import { fieldLines, historyLines, peerDetailLines, workFields } from './details.ts';
 import { type ScreenState, selectedPeer, selectedTask, selectedWork } from './state.ts';
 import { type Line, type Style, span } from './terminal/text.ts';
@@ -17,11 +16,15 @@ export function renderPageLines(state: ScreenState): readonly Line[] {
   if (work === null) return [];
   const fields = workFields(state, work);
   // Up to 100 further checks would push the next step off the screen.
-  const folded = fieldLines(unfoldRows(fields.filter((row) => row.folded)), state.columns, maxLinesPerField);
+  const folded = fieldLines(
+    fields.flatMap((row) => row.folded ?? []),
+    state.columns,
+    maxLinesPerField,
+  );
   const history = historyLines(work.current, state.nameOf, state.columns);
   return [
     ...fieldLines(fields, state.columns, maxLinesPerField),
-    ...(folded.length === 0 ? [] : [[], [span(' Other checks', 'bold')], ...folded]),
+    ...(folded.length === 0 ? [] : [[], [span(' Checks in detail', 'bold')], ...folded]),
     ...(history.length === 0 ? [] : [[], [span(' History, newest first', 'bold')], ...history]),
   ];
 }
@@ -60,7 +63,7 @@ const keyHelp: readonly (readonly [keys: string, what: string])[] = [
 ];
 
 const helpNotes = [
-  'This screen is read-only. To act on a task, run `peer answer`, `peer retry`, `peer cancel` or `peer adopt` in another terminal, with the issue number or the task ID.',
+  'This screen is read-only. To act on a task, run `peer merge`, `peer answer`, `peer retry`, `peer cancel` or `peer adopt` in another terminal, with the issue number or the task ID.',
   'To print the status once, run `peer status | cat`. For scripts, use `peer status --json`.',
 ];
 

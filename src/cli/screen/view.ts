@@ -177,7 +177,8 @@ function renderDetailsPane(state: ScreenState, width: number, height: number): r
   }
   const work = selectedWork(state);
   if (work === null) return [];
-  const hasLog = visibleLog(state) !== null;
+  // The log of a verified result ends with its proof, in which tests fail on purpose.
+  const hasLog = visibleLog(state) !== null && !work.current.result?.verified;
   const fields = workFields(state, work);
   // The log of finished work gets only the room that its report leaves.
   const detailsHeight = hasLog && work.current.result === null ? Math.ceil(height / 2) : height;

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { formatCliNames } from '../../base/agents/profiles.ts';
-import { sanitizeLine } from '../../base/console-text.ts';
+import { showControls } from '../../base/console-text.ts';
 import type { ControlClient } from '../../peer/control/client.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { taskName } from '../../view/text/task-name.ts';
@@ -48,7 +48,7 @@ async function showDiff(context: Context, id: string, { stat, json }: DiffFlags)
   const heading = formatHeading(task, ageText, text === '');
   if (isInteractive) {
     const { showInPager } = await import('./pager.ts');
-    const body = hasColours ? text : text.split('\n').map(sanitizeLine).join('\n');
+    const body = hasColours ? text : showControls(text);
     return showInPager(context, `${heading}\n\n${body}`.trimEnd());
   }
   context.err(heading);

@@ -9,7 +9,7 @@ import { polledReasonOf } from '../../view/text/merge/merge-text.ts';
 import { findEndedPart } from '../../view/text/parts-text.ts';
 import { adviseOnSpecialties } from '../../view/text/specialty-hint.ts';
 import { formatWaitReason } from '../../view/text/wait-reason.ts';
-import { findMergeReason, holdCauseOf, isBad, isRequested, type Work } from '../../view/work.ts';
+import { findMergeReason, holdCauseOf, isBad, isMerging, isRequested, type Work } from '../../view/work.ts';
 
 /**
  * The events that trigger a notification. Each is sent at most once per topic, and only in this order. `failed` also
@@ -92,6 +92,7 @@ export function newsOf(work: Work): News | null {
     }
     case 'fix':
     case 'review': {
+      if (isMerging(work) && !hasBaseTurnedRed(work)) return null;
       const subject = pull === null ? 'A branch' : 'A pull request';
       if (head?.checkedBy && hasBaseTurnedRed(work)) {
         const shared = { topic: `base ${lastResultOfNote(work, true).id}`, sharedCause: current.repository };

@@ -1,21 +1,25 @@
 import { readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import PQueue from 'p-queue';
+import { showControls } from '../../base/console-text.ts';
 import { CliError, failedError } from '../../base/exit.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
 import { type GitOptions, git } from '../../git/git.ts';
-import { findMergeBase, gitOutput, hasCommit, isAncestor } from '../../git/git-queries.ts';
+import { findMergeBase, gitOutput, hasCommit, isAncestor, splitNul } from '../../git/git-queries.ts';
 import { type BundlePack, importPack } from '../../git/local/bundle-pack.ts';
 import { findLocalClone } from '../../git/local/clone.ts';
 import { initBare } from '../../git/mirror.ts';
+import { inReviewOrder } from '../../git/review-order.ts';
 import type { ControlClient } from '../../peer/control/client.ts';
 import { ControlError } from '../../peer/control/errors.ts';
 import type { Handlers, RouteReply } from '../../peer/control/routes.ts';
 import type { WorkJson } from '../../peer/control/work-schemas.ts';
 import { locateHome } from '../../peer/home/home.ts';
+import type { CommitId } from '../../protocol/values/ids.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { isEnded } from '../../view/text/task-text.ts';
+import { lastChangeTimeOf } from '../../view/work.ts';
 import { findRemoteFor } from './repository.ts';
 import {
   type CurrentWork,
@@ -37,6 +41,8 @@ export interface Diff extends DatedWork {
   /** The output of `git diff`. Has no colours if the changed files contain terminal control characters. */
   readonly text: string;
   readonly hasColours: boolean;
+  /** Whether `text` lacks the end of the diff, because of `maxBytes`. */
+  readonly isTruncated: boolean;
 }
 
 export interface DiffStyle {
@@ -44,6 +50,13 @@ export interface DiffStyle {
   readonly stat?: boolean;
   readonly colours?: boolean;
   readonly columns?: number | null;
+  readonly maxBytes?: number;
+}
+
+/** Two published commits. */
+export interface DiffRange extends Pick<WorkJson, 'repository'> {
+  readonly base: CommitId;
+  readonly commit: CommitId;
 }
 
 interface ScratchRepository {
@@ -55,21 +68,59 @@ interface ScratchRepository {
 /** Runs `git diff` on a task's work, with more flags and options. */
 type RunDiff = (flags: readonly string[], options: GitOptions) => ReturnType<typeof git>;
 
-/** Diffs a task's work for a person to read. The user's git settings apply. */
+/** git compares each file with each line of the order. Further files come last, by name. */
+const maxOrderedFiles = 2_000;
+
+/** Returns the flag that makes git show the files in the order of a review. */
+async function prepareOrder(runDiff: RunDiff, scratchDir: string): Promise<string> {
+  const paths = splitNul((await runDiff(['--name-only', '-z'], {})).stdout);
+  const patterns = inReviewOrder(paths)
+    .slice(0, maxOrderedFiles)
+    .map((path) => path.replaceAll(/[\\*?[#]/g, '\\$&').replaceAll('\n', '?'));
+  const file = join(scratchDir, 'order');
+  await writeFile(file, `${patterns.join('\n')}\n`);
+  return `-O${file}`;
+}
+
+async function readUpTo(maxBytes: number, run: (onOutput: (chunk: Buffer) => void) => Promise<unknown>) {
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  await run((chunk) => {
+    if (bytes < maxBytes) chunks.push(chunk);
+    bytes += chunk.length;
+  });
+  const kept = Buffer.concat(chunks).subarray(0, maxBytes);
+  // Drop a line that was cut, because half a secret would not be masked.
+  return { text: kept.toString('utf8', 0, kept.lastIndexOf('\n') + 1), isTruncated: kept.length < bytes };
+}
+
+/** Diffs a task's work, or else `range`, for a person to read. The user's git settings apply. */
 export const computeDiff = (
   context: Pick<ProcessContext, 'env' | 'cwd'>,
   client: ControlClient,
   task: TaskJson,
-  { stat = false, colours = false, columns = null }: DiffStyle = {},
+  { stat = false, colours = false, columns = null, maxBytes = Number.POSITIVE_INFINITY }: DiffStyle = {},
+  range?: DiffRange,
 ): Promise<Diff> =>
-  withWork(context, client, task, async (runDiff) => {
-    const statArgs = stat ? [columns === null ? '--stat' : `--stat=${columns}`] : [];
-    const format = async (colourMode: string) =>
-      (await runDiff([...statArgs, `--color=${colourMode}`], { loadsUserConfig: true })).stdout;
-    const plain = await format('never');
-    const hasColours = colours && !/[^\P{Cc}\t\n]|[\u202a-\u202e\u2066-\u2069]/u.test(plain.replaceAll('\r\n', '\n'));
-    return { text: hasColours ? await format('always') : plain, hasColours };
-  });
+  withWork(
+    context,
+    client,
+    task,
+    async (runDiff, { cwd }) => {
+      const statArgs = stat ? [columns === null ? '--stat' : `--stat=${columns}`] : [];
+      const flags = [...statArgs, await prepareOrder(runDiff, cwd)];
+      const format = (colourMode: string, limit: number) =>
+        readUpTo(limit, (onOutput) =>
+          runDiff([...flags, `--color=${colourMode}`], { loadsUserConfig: true, onOutput }),
+        );
+      const { text, isTruncated } = await format('never', maxBytes);
+      // Only a text that was read to its end is known to have no escape sequences of its own.
+      const hasColours = colours && !isTruncated && showControls(text) === text.replaceAll('\r\n', '\n');
+      const shown = hasColours ? (await format('always', Number.POSITIVE_INFINITY)).text : text;
+      return { text: shown.replace(/\n$/, ''), hasColours, isTruncated };
+    },
+    range,
+  );
 
 /**
  * Diffs a task's work for `git apply`. The patch stays bytes, because files have any encoding. It ignores the user's git
@@ -98,23 +149,20 @@ const maxPageDiffBytes = 512 * 1024;
 export function diffHandlers(context: ProcessContext, client: ControlClient): Handlers {
   const queue = new PQueue({ concurrency: 1 });
   const readDiff = async (id: string): Promise<RouteReply<'diff'>> => {
-    const chunks: Buffer[] = [];
-    let bytes = 0;
-    const onOutput = (chunk: Buffer): void => {
-      if (bytes < maxPageDiffBytes) chunks.push(chunk);
-      bytes += chunk.length;
-    };
     const read = async (runDiff: RunDiff, { pack, gitDir, cwd }: ScratchRepository) => {
-      await runDiff([], { onOutput });
+      const order = await prepareOrder(runDiff, cwd);
+      const diff = await readUpTo(maxPageDiffBytes, (onOutput) => runDiff([order], { onOutput }));
       // Commands load this file too, and need no Markdown parser.
       const { readDescription } = await import('./description.ts');
-      return { description: pack && (await readDescription(pack, gitDir, cwd).catch(() => null)) };
+      return { ...diff, description: pack && (await readDescription(pack, gitDir, cwd).catch(() => null)) };
     };
-    const { description } = await withWork({ ...context, cwd: '/' }, client, await client.task(id), read);
-    const kept = Buffer.concat(chunks);
-    // Drop a line that was cut, because half a secret would not be masked.
-    const diff = secrets.redact(kept.toString('utf8', 0, kept.lastIndexOf('\n') + 1));
-    return { diff, truncated: kept.length < bytes, ...(description && { description }) };
+    const { text, isTruncated, description } = await withWork(
+      { ...context, cwd: '/' },
+      client,
+      await client.task(id),
+      read,
+    );
+    return { diff: secrets.redact(text), truncated: isTruncated, ...(description && { description }) };
   };
   return {
     diff: ({ id }) => {
@@ -135,21 +183,28 @@ async function withWork<T>(
   client: ControlClient,
   task: TaskJson,
   read: (runDiff: RunDiff, repository: ScratchRepository) => Promise<T>,
+  range?: DiffRange,
 ): Promise<DatedWork & T> {
-  const current = await requestWork(context, client, task);
+  const current = range ? describeRange(task, range) : await requestWork(context, client, task);
   if (current.work === null) throw failedError(formatNoWorkReason(task));
   await using scratch = await createScratchFolder(context);
   const repository = await createScratchRepository(context, current, current.work, scratch.path);
   const repositoryOptions = { gitDir: repository.gitDir, cwd: repository.cwd };
   const work = { ...current.work, base: await findDiffBase(current, current.work, repositoryOptions) };
-  const range = [work.base ?? `${work.commit}^`, work.commit];
+  const commits = [work.base ?? `${work.commit}^`, work.commit];
   const result = await read(
     (flags, options) =>
-      git(['diff', '--no-ext-diff', '--no-textconv', ...flags, ...range], { ...repositoryOptions, ...options }),
+      git(['diff', '--no-ext-diff', '--no-textconv', ...flags, ...commits], { ...repositoryOptions, ...options }),
     repository,
   );
   return { ...result, work, ageText: `${formatWorkAge(work)}${isEnded(task) ? '' : '; the task has not ended'}` };
 }
+
+/** Describes published commits as work that has no bundle and no lineage. */
+const describeRange = (task: TaskJson, { repository, base, commit }: DiffRange): CurrentWork => ({
+  repository,
+  work: { branch: task.result?.branch ?? null, base, commit, at: lastChangeTimeOf(task), bundle: null },
+});
 
 /**
  * Returns the handed-over head, so that the diff shows what was added to it. If a merge or a rebase has brought in others'

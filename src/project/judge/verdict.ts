@@ -10,7 +10,7 @@ import {
   Proofs,
 } from '../../protocol/checks.ts';
 import { findHoldCause, type HoldCause } from '../../protocol/merging.ts';
-import { notableChangesSchema } from '../../protocol/result-details.ts';
+import { changedFilesSchema, notableChangesSchema } from '../../protocol/result-details.ts';
 import type { OldFailures } from '../../protocol/task/old-failures.ts';
 import { commitIdSchema } from '../../protocol/values/ids.ts';
 
@@ -115,6 +115,7 @@ export const verdictSchema = z.object({
   /** What the starting commit's tests do on a change that edits `paths`. */
   oldTests: z.object({ result: z.enum(OldTestResults), paths: texts, failureLines: texts }).optional(),
   notableChanges: notableChangesSchema.optional(),
+  changedFiles: changedFilesSchema.optional(),
   /** Set if the merge puts a new entry of a change log under a released version. A person must accept that. */
   entryInRelease: z.object({ path: z.string(), heading: z.string() }).optional(),
   /** What the agent said after its last try to fix the failures. Set only when the failing change is published. */

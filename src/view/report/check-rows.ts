@@ -11,7 +11,7 @@ import {
   type ProofFacts,
   proofText,
 } from '../text/checks/check-text.ts';
-import { listNotableChanges } from '../text/review-text.ts';
+import { listNotableChanges, proofs } from '../text/review-text.ts';
 import type { Tone } from '../text/tone.ts';
 import { type ReportRow, rowMakerFor } from './row.ts';
 
@@ -46,6 +46,20 @@ export function listCheckRows(facts: CheckFacts, quote = (name: string) => name)
     ...evidence('proof', proofText(facts), proof === 'passes-without' ? 'warn' : 'plain'),
     ...evidence('data', hasEmptyDatabase && 'The tests began with an empty database.'),
   ];
+}
+
+/** Whether the row only backs up a verified result. Such rows are folded behind one line. */
+export const isPassingDetail = ({ label, tone }: ReportRow): boolean =>
+  label === 'check' ? tone === 'good' : ['checks', 'old tests', 'proof'].includes(label) && tone !== 'warn';
+
+/** Returns what that line says about them, such as `212 tests` and `3 left to CI`. */
+export function sumUpPassingDetails({ checks = [], omittedChecks, proof }: CheckFacts): readonly string[] {
+  const testCount = checks.reduce((sum, { result, tests = 0 }) => sum + (result === 'passed' ? tests : 0), 0);
+  return [
+    testCount > 0 && pluralize(testCount, 'test'),
+    proof && proof !== 'passes-without' && proofs[proof].text,
+    foldChecks(checks, omittedChecks).summary,
+  ].flatMap((text) => text || []);
 }
 
 /** Names the changed files whose effects passing tests say little about. */

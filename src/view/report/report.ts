@@ -1,12 +1,13 @@
 /** The report on a piece of work. `peer task`, `--follow`, the live screen and the web page only lay out its rows. */
+import type { ResultDetails } from '../../protocol/result-details.ts';
 import type { TaskJson } from '../task-json.ts';
 import { entryInReleaseText } from '../text/checks/check-text.ts';
 import { testProblemText } from '../text/checks/test-problem-text.ts';
 import { verdictText, verdictToneOf } from '../text/checks/verdict-text.ts';
 import { notableChangesOf, proofOf } from '../text/review-text.ts';
 import { hasNewerCommits, type PeerNameLookup, splitQuestion, unchangedText, untestedText } from '../text/task-text.ts';
-import { findOpeningStep, type Head, isBad, summaryOf, type Work, withHeadOf } from '../work.ts';
-import { listCheckRows, listNotableRows } from './check-rows.ts';
+import { descriptionOf, findOpeningStep, type Head, isBad, summaryOf, type Work, withHeadOf } from '../work.ts';
+import { type CheckFacts, isPassingDetail, listCheckRows, listNotableRows, sumUpPassingDetails } from './check-rows.ts';
 import { type ReportRow, rowMakerFor } from './row.ts';
 import { shownResultOf } from './shown-result.ts';
 import { listStateRows } from './state-rows.ts';
@@ -18,6 +19,7 @@ type Subject =
 
 const message = rowMakerFor('message');
 const evidence = rowMakerFor('evidence');
+const terminal = rowMakerFor('terminal');
 
 /** Finished work starts with what it does and whether it works. Other work starts with what it waits for. */
 export function reportOn(subject: Subject, nameOf: PeerNameLookup, nowMs: number): readonly ReportRow[] {
@@ -37,7 +39,8 @@ export function reportOn(subject: Subject, nameOf: PeerNameLookup, nowMs: number
 function listSummary(work: Work): readonly ReportRow[] {
   const summary = summaryOf(work);
   if (work.published === null) return message('answer', summary);
-  return message(summary === findOpeningStep(work)?.summary ? 'summary' : 'update', summary);
+  const isOpening = summary === findOpeningStep(work)?.summary;
+  return [...message('summary', descriptionOf(work)), ...message('update', !isOpening && summary)];
 }
 
 const listOpenQuestion = ({ status, plan, summary, question }: TaskJson): readonly ReportRow[] =>
@@ -52,24 +55,37 @@ function listLastWords({ plan, summary, question, answered }: TaskJson): readonl
 function listEvidence(task: TaskJson, work: Work | null): readonly ReportRow[] {
   const checked = withHeadOf(work, work?.head?.checkedBy ?? task);
   const result = shownResultOf(checked);
-  const checks = listCheckRows({ ...result, proof: result?.proof ?? (work && proofOf(work)) });
+  const facts = { ...result, proof: result?.proof ?? (work && proofOf(work)) };
+  const checks = hasNewerCommits(checked) ? foldEarlierChecks(listCheckRows(facts)) : listCheckRows(facts);
   return [
-    ...(work?.head ? listHeadRows(work.head) : []),
-    ...(hasNewerCommits(checked) ? foldEarlierChecks(checks) : checks),
+    ...(work?.head ? listHeadRows(work.head, checks, facts) : checks),
     ...evidence('warning', result?.hasEntryInRelease && entryInReleaseText, 'warn'),
     ...listNotableRows(work ? notableChangesOf(work) : result?.details?.notableChanges),
+    ...terminal('files', !hasNewerCommits(checked) && describeFiles(result?.details?.changedFiles)),
   ];
 }
 
-function listHeadRows(head: Head): readonly ReportRow[] {
+function describeFiles(files: ResultDetails['changedFiles']): string | null {
+  if (files === undefined) return null;
+  const otherCount = files.count - files.paths.length;
+  return `${files.paths.join(', ')}${otherCount > 0 ? `, and ${otherCount} more` : ''}`;
+}
+
+/** A verified head takes one line, with all that has passed behind it. */
+function listHeadRows(head: Head, checks: readonly ReportRow[], facts: CheckFacts): readonly ReportRow[] {
   const { testProblem, untestedFile } = shownResultOf(head.checkedBy) ?? {};
+  const passing = head.verdict === 'passed' && !isBad(head) ? checks.filter(isPassingDetail) : [];
+  const verdict = [head.commit?.slice(0, 10), verdictText(head)].filter(Boolean).join(': ');
+  const text = [verdict, ...(passing.length > 0 ? sumUpPassingDetails(facts) : [])].join(' · ');
+  const folded = passing.flatMap((row) => row.folded ?? row);
   return [
-    ...evidence('head', [head.commit?.slice(0, 10), verdictText(head)].filter(Boolean).join(': '), verdictToneOf(head)),
+    ...evidence('head', text, verdictToneOf(head)).map((row) => (folded.length > 0 ? { ...row, folded } : row)),
     ...evidence(
       'cause',
       testProblem ? testProblemText(testProblem) : untestedFile && untestedText(untestedFile),
       'warn',
     ),
+    ...checks.filter((row) => !passing.includes(row)),
   ];
 }
 

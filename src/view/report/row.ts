@@ -27,8 +27,15 @@ export const rowMakerFor =
 
 export const rowText = ({ subject, text }: ReportRow): string => (subject === undefined ? text : `${subject}: ${text}`);
 
-export const unfoldRows = (rows: readonly ReportRow[]): readonly ReportRow[] =>
-  rows.flatMap((row) => row.folded ?? row);
+/** The headings of the rows with the topic `message`, by their label. */
+export const messageTitles: Readonly<Record<string, string>> = {
+  plan: 'The plan',
+  question: 'The agent asks',
+  answer: 'The answer',
+  'last words': 'Why the checks still fail',
+  summary: 'What it does',
+  update: 'The latest change',
+};
 
 /** In a column of labels, a run of rows with one label shows it once. */
 export const withoutRepeatedLabels = (rows: readonly ReportRow[]): readonly ReportRow[] =>

@@ -22,7 +22,7 @@ import {
   statusWord,
 } from '../text/task-text.ts';
 import { explainWait, isWaitingForUser } from '../text/wait-reason.ts';
-import { isBad, type Work } from '../work.ts';
+import { isBad, isMerging, type Work } from '../work.ts';
 import { type ReportRow, rowMakerFor } from './row.ts';
 import { shownResultOf } from './shown-result.ts';
 
@@ -90,7 +90,9 @@ function latestStepText({ id }: TaskJson, work: Work, nameOf: PeerNameLookup, no
 function reviewHint({ id }: TaskJson, work: Work | null): string | null {
   if (work?.current.id !== id || work.waitsFor !== 'review' || work.pull?.unknownSince !== undefined) return null;
   if (work.pull === null) return 'Review the branch, and merge it.';
-  return mergeWaitText(work.pull) ?? 'Review the pull request, and merge it.';
+  return (
+    mergeWaitText(work.pull) ?? (isMerging(work) ? 'The merge is approved.' : 'Review the pull request, and merge it.')
+  );
 }
 
 function describeCost(task: TaskJson, work: Work | null): string | null {
@@ -111,7 +113,7 @@ const proposalText = ({ parts, status }: TaskJson): string | null =>
 
 /** The mesh fixes failed CI by itself. A head that failed the mesh's own checks waits for a person. */
 function fixHint({ id }: TaskJson, work: Work | null): string | null {
-  if (work?.current.id !== id || work.waitsFor !== 'fix' || !isBad(work.head)) return null;
+  if (work?.current.id !== id || work.waitsFor !== 'fix' || !isBad(work.head) || isMerging(work)) return null;
   // A person's pull request may come from a fork, which only a follow-up can push to.
   if (parsePullKey(work.origin.key) !== null)
     return 'To ask an agent for a fix, comment `/peer TEXT` on the pull request. You can also fix the branch yourself.';

@@ -22,7 +22,7 @@ export function describeReason(explanation: Explanation, formatTime: TimeFormatt
   const subject = isPull ? 'pull request' : 'issue';
   const reopen = isOpen ? '' : `reopen the ${subject}, and `;
   const start = isPull
-    ? `To have the pull request tested and merged, ${reopen}comment \`/peer merge\` on it. To also let an agent fix it, comment \`/peer\`.`
+    ? `To have the pull request tested and merged, ${reopen}comment \`/peer merge\` on it (\`peer merge\` approves only what the mesh has tested). To also let an agent fix it, comment \`/peer\`.`
     : `To start work, ${reopen}comment \`/peer\` on the issue.`;
   switch (reason.type) {
     case 'no-command':
@@ -115,7 +115,7 @@ export function describeReason(explanation: Explanation, formatTime: TimeFormatt
     case 'other-mesh':
       return {
         why: "A colleague's mesh has opened the pull request, so this mesh does not work on it.",
-        next: 'To have that mesh merge the pull request, comment `/peer merge` on it.',
+        next: 'To have that mesh merge the pull request, comment `/peer merge` on it, or run `peer merge` on one of its PCs.',
       };
     case 'pull-ended':
       return {
@@ -132,7 +132,8 @@ function describeFollowing({ isMergeOnly, merge }: Extract<Reason, { type: 'foll
   const next = {
     requested:
       'The mesh merges the pull request when its tests and CI pass. A newer comment or a person’s commit cancels the approval. If you need to act, the mesh comments on the pull request.',
-    possible: 'To merge the pull request, comment `/peer merge` on it.',
+    possible:
+      'To merge the pull request, comment `/peer merge` on it, or run `peer merge` once the mesh has tested it.',
     'by-hand': 'The mesh does not merge this pull request. Merge it yourself.',
   };
   return { why, next: next[merge] };

@@ -16,7 +16,7 @@ type Fact = StatusLabel | false | null | undefined;
 const plain = (text: string): StatusLabel => ({ text, tone: 'plain' });
 const warn = (text: string): StatusLabel => ({ text, tone: 'warn' });
 
-const proofs: Readonly<Record<Proof, StatusLabel>> = {
+export const proofs: Readonly<Record<Proof, StatusLabel>> = {
   'fails-without': { text: 'new tests fail without it', tone: 'good' },
   'passes-without': warn('new tests pass without it'),
   'no-new-tests': plain('no new tests'),
@@ -69,12 +69,12 @@ export function listReviewFacts(work: Work): readonly StatusLabel[] {
   const agentReview = results[0]?.secondLook;
   const isOthers = findOpeningStep(work) === null && !published?.result?.branch.startsWith('peer/');
   const candidates: readonly Fact[] = [
-    row?.inRow === 'first' && warn(row.label.toLowerCase()),
+    row?.inRow === 'first' && warn(row.brief ?? row.label.toLowerCase()),
     pull?.checks === 'failed' && { text: 'CI failed', tone: 'act' },
     results.some(({ incomplete }) => incomplete) && warn('incomplete'),
     ...listNotableChanges(notableChangesOf(work)).map(({ noun }): Fact => ({ text: `changes ${noun}`, tone: 'note' })),
     size && plain(formatSize(size)),
-    ...(head ? listResultFacts(head, work) : []),
+    ...(head ? listResultFacts(head, work, row?.wire === 'conflict') : []),
     proof && proofs[proof],
     ...(pull === null ? [plain(`branch ${published?.result?.branch}`)] : listPullFacts(pull)),
     agentReview && plain(agentReview.remarks === null ? 'not reviewed' : `reviewed by ${agentReview.by}`),
@@ -88,11 +88,12 @@ const toneRanks: Readonly<Record<Tone, number>> = { act: 0, warn: 1, note: 2, go
 /** Whether the fact sets its row apart from the others. */
 export const isSpecial = ({ tone }: StatusLabel): boolean => toneRanks[tone] < toneRanks.plain;
 
-function listResultFacts(head: Head, work: Work): readonly Fact[] {
+function listResultFacts(head: Head, work: Work, hasConflict: boolean): readonly Fact[] {
   if (head.verdict !== 'passed' || isBad(head)) return [{ text: findingText(head), tone: verdictToneOf(head) }];
   if (!head.isOld) return [{ text: 'verified', tone: 'good' }];
-  // The mesh checks again before its own merge, so only a person who merges by hand needs the warning.
-  return [!isMerging(work) && warn('outdated'), plain('checked with an older base')];
+  // The mesh checks again before its own merge, so only a person who merges by hand needs the warning. A conflict
+  // already says that the base branch has moved.
+  return [!isMerging(work) && !hasConflict && warn('outdated')];
 }
 
 function listPullFacts(pull: PullJson): readonly Fact[] {
@@ -109,7 +110,7 @@ function listPullFacts(pull: PullJson): readonly Fact[] {
 
 function reasonFactOf(type: MergeReasonType | null, waitsFor: string | undefined): Fact {
   const row = type && rowOf(type);
-  if (row === null || row.isReady || (row.inRow === 'first' && row.needs)) return null;
+  if (row === null || row.isReady || (row.inRow === 'first' && (row.needs || row.brief))) return null;
   if (row.brief !== undefined) return plain(row.brief);
   // With a row that has no `needs`, `waitsFor` names a requirement that comes afterwards.
   const isUpToForge = ['ci', 'forge', 'rules'].includes(row.wire);

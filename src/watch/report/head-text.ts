@@ -29,5 +29,7 @@ export function describeHead(head: Head): string {
     ...(result?.hasEntryInRelease ? [entryInReleaseText] : []),
     ...(needsApproval(oldTests) ? [oldTestsTexts[oldTests]] : []),
   ]);
-  return [warning + toHeadline(head), formatCheckTable(result ?? {})].filter(Boolean).join('\n\n');
+  return [warning + toHeadline(head), formatCheckTable(result ?? {}, head.verdict === 'passed')]
+    .filter(Boolean)
+    .join('\n\n');
 }

@@ -345,7 +345,7 @@ it('`d` shows what the agent has changed, without obeying its files', async () =
     ' saved at 14:05',
     ' @@ -1 +1 @@',
     ' -helo',
-    ' +hello',
+    ' +hello<U+001B>[2J',
   ]);
   expect(diffTaskToLoad(reduceScreen(state, { type: 'key', key: 'escape' }))).toBeNull();
 });

@@ -28,7 +28,7 @@ it('one person with their own token gets from a label to the merge, in a private
   github.label(7, 'peer', 'acme');
   await webhooks.send('alpha', labeled(7, 'acme'));
   const { number, commit, body, author } = await waitFor('the pull request', () => github.pulls()[0], tasks);
-  expect([author, body]).toEqual(['acme', expect.stringContaining('once its checks pass, comment `/peer merge`')]);
+  expect([author, body]).toEqual(['acme', expect.stringContaining('`/peer merge` approves its merge')]);
   await waitsFor('person');
   expect((await scene.peer('alpha').cli(['task', '7'])).stdout).toContain(
     'waits for you: merge the pull request, or comment',

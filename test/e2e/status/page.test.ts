@@ -5,6 +5,7 @@ import axe from 'axe-core';
 import fc from 'fast-check';
 import { type Browser, type BrowserContext, chromium, type Locator, type Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { createVerdict } from '../../../src/project/judge/verdict.ts';
 import type { TaskJson } from '../../../src/view/task-json.ts';
 import { makeBareRepository } from '../../support/git/repository.ts';
 import { Mesh, type PeerProcess } from '../../support/mesh.ts';
@@ -155,7 +156,7 @@ describe.skipIf(program === null)('the page, in Chromium if it is on the PATH', 
   beforeAll(start);
   afterAll(() => Promise.all([browser?.close(), mesh?.[Symbol.asyncDispose]()]));
 
-  // The first two tests need a mesh in which no task changes.
+  // The first four tests need a mesh in which no task changes.
   it('shows 15 results without scrolling, and leads through them by keyboard', async () => {
     await using context = await browser.newContext({ viewport: { width: 1_440, height: 900 } });
     await context.route('https://forge.test/**', (route) => route.fulfill({ body: 'A pull request' }));
@@ -179,6 +180,40 @@ describe.skipIf(program === null)('the page, in Chromium if it is on the PATH', 
     expect(await rows.allInnerTexts()).toEqual([expect.stringMatching(/^Accept postcodes(?!.*(?:verified|Ready))/s)]);
     const [tab] = await Promise.all([context.waitForEvent('page'), page.keyboard.press('o')]);
     await tab.waitForURL('https://forge.test/acme/shop/pull/110');
+  });
+
+  it('opens a result with its description, its checks and its source, without scrolling', async () => {
+    await using context = await browser.newContext({ viewport: { width: 1_440, height: 900 } });
+    const text = `## Why\n\n${'The order page did not say when a parcel arrives. '.repeat(6)}\n\n## What changes\n\n${'- One more point\n'.repeat(20)}`;
+    const diff =
+      'diff --git a/order.js b/order.js\n--- a/order.js\n+++ b/order.js\n@@ -1,4 +1,4 @@\n a\n b\n c\n-old();\n+showDate();\n';
+    await context.route(/\/diff$/, (route) =>
+      route.fulfill({ json: { diff, truncated: false, description: { text, pictures: {} } } }),
+    );
+    const page = await signInWith(context, morningStatus(Date.now()).tasks);
+    const main = page.getByRole('main');
+    await page.getByRole('link', { name: 'Show the delivery date' }).click();
+    for (const shown of ['+showDate();', 'when a parcel arrives', 'its checks pass · 212 tests'])
+      expect(await main.getByText(shown).evaluate((element) => element.getBoundingClientRect().bottom)).toBeLessThan(
+        900,
+      );
+    expect(await main.innerText()).not.toContain('what the issue asks for');
+    await inspect(page, 'result');
+
+    await page.getByRole('link', { name: 'Sort the wish list' }).click();
+    await page.setViewportSize(phone);
+    await main.getByText('+showDate();').waitFor();
+    await page.evaluate('scrollTo(0, document.body.scrollHeight)');
+    const { y = -1 } = (await main.getByRole('link', { name: 'Next result' }).last().boundingBox()) ?? {};
+    expect(y).toBeGreaterThan(phone.height / 2);
+  });
+
+  it('names the conflict of a pull request once on its card', async () => {
+    await using context = await browser.newContext({ viewport: desktop });
+    const pull = { base: 'another', merge: 'conflict', mergeReason: 'repair-waits' } as const;
+    const page = await signInWith(context, [finishedWith(createVerdict('passed'), { pull })]);
+    const card = await page.getByRole('navigation').getByRole('link').innerText();
+    expect(card.match(/conflict|outdated|older base|in line/gi)).toEqual(['in line', 'Conflict']);
   });
 
   it('shows the checks, the failing tests and the proof of generated results', async () => {
@@ -260,6 +295,7 @@ describe.skipIf(program === null)('the page, in Chromium if it is on the PATH', 
     await press(page, 'button', 'Send answer');
     await main.locator('.add', { hasText: 'return "Hello, " + name;' }).waitFor();
     expect(await main.locator('.del').innerText()).toBe('-  return name;');
+    await main.getByText('its checks pass').click();
     expect(await main.locator('.check').innerText()).toMatch(/^grep -q Hello greet.js\s+passes$/);
     await inspect(page, 'diff');
 

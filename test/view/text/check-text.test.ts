@@ -14,7 +14,7 @@ test('the table has the tests with their number, each job that ran, and one fold
     packCheck('fuzz', 'not-run', 'too-slow'),
   ];
   expect(
-    formatCheckTable({ checks: unpackChecks({ checks, testCounts: [0, 212] }), omittedChecks: 2 }).split('\n'),
+    formatCheckTable({ checks: unpackChecks({ checks, testCounts: [0, 212] }), omittedChecks: 2 }, false).split('\n'),
   ).toEqual([
     '| check | result |',
     '| --- | --- |',
@@ -29,7 +29,16 @@ test('the table has the tests with their number, each job that ran, and one fold
     '',
     '</details>',
   ]);
-  expect(formatCheckTable({})).toBe('');
+  expect(formatCheckTable({}, false)).toBe('');
+});
+
+test('a verified result folds what has passed, and shows a warning and a changed manifest', () => {
+  const checks = unpackChecks({ checks: [packCheck('npm test', 'passed')], testCounts: [212] });
+  const notableChanges = { dependencies: { first: 'package.json', count: 2 } };
+  const text = formatCheckTable({ checks, proof: 'passes-without', notableChanges }, true);
+  const [shown, folded] = text.split('<details><summary>Checks · 212 tests</summary>');
+  expect(shown).toMatch(/pass on the old code too.*dependencies, in `package.json` and 1 other file/s);
+  expect(folded).toContain('| `npm test` | 212 tests pass |');
 });
 
 test('no more than ten rows show before the fold, and a failure is among them', () => {

@@ -8,7 +8,7 @@ import { mergeReasonTypes, rowOf } from '../../../src/view/text/merge/merge-tabl
 import { describeMergeReason } from '../../../src/view/text/merge/merge-text.ts';
 import { stateTexts } from '../../../src/view/text/status-label.ts';
 import { pullStateText } from '../../../src/view/text/task-text.ts';
-import { findMergeReason, piecesOfWork } from '../../../src/view/work.ts';
+import { findMergeReason, isMerging, piecesOfWork } from '../../../src/view/work.ts';
 import { at, commit, failed, followUp, pushed, step } from '../steps.ts';
 
 function checked(findings: Partial<NonNullable<TaskJson['result']>>, pull: Partial<PullJson> = {}) {
@@ -46,7 +46,7 @@ test.each<[Partial<PullJson>, string, string]>([
 test.each<[Partial<PullJson>, string]>([
   [
     { merge: 'expectations', review: 'approved', checks: 'passed' },
-    'waits for you: review the edits to existing tests, then merge the pull request or comment `/peer merge`',
+    'waits for you: review the edits to existing tests, then merge the pull request or comment `/peer merge` (`peer merge` cannot approve this)',
   ],
   [{ merge: 'person', checks: 'running' }, 'waits for CI: not all checks have finished'],
   [{ merge: 'ci', checks: 'failed' }, 'waits for you: CI failed, so fix the failure or rerun the job'],
@@ -68,7 +68,13 @@ test.each(mergeReasonTypes)('status and notification agree on who must act for t
   const { actor, wire, isReady } = rowOf(mergeReason);
   const work = workOf(step('Fix it', 1, checked({}, { merge: wire, mergeReason })));
   expect(stateTexts(work, () => 'pc', 0).join()).toContain(`waits for ${actor}: `);
-  expect(newsOf(work)?.title).toMatch(actor === 'you' && !isReady ? /waits for you: / : /is ready$/);
+  if (isMerging(work)) expect(newsOf(work)).toBeNull();
+  else expect(newsOf(work)?.title).toMatch(actor === 'you' && !isReady ? /waits for you: / : /is ready$/);
+});
+
+test('each text that advises the comment names the command too', () => {
+  const texts = mergeReasonTypes.flatMap((type) => [rowOf(type).text, rowOf(type).brief ?? '']);
+  expect(texts.filter((text) => text.includes('comment `/peer merge`') && !text.includes('`peer merge`'))).toEqual([]);
 });
 
 test('the news of a follow-up waits for the poll that says whether the approval still stands', () => {
@@ -130,5 +136,7 @@ test.each([
 ] as const)('%s says why the tests must run again, and keeps its released `waitsFor`', (type, cause) => {
   const needs = rowOf(type).needs?.({ type });
   expect(needs).toBe('a `/peer merge`, which checks it again first');
-  expect(describeMergeReason(type, needs)).toContain(`waits for you: ${cause}, so comment \`/peer merge\` to have`);
+  expect(describeMergeReason(type, needs)).toContain(
+    `waits for you: ${cause}, so comment \`/peer merge\` (or run \`peer merge\`) to have`,
+  );
 });

@@ -17,11 +17,7 @@ const rowOf = (...steps: TaskJson[]): string =>
 test.each<[Findings, Partial<PullJson>, string]>([
   [{ proof: 'fails-without' }, {}, 'SIZE · verified · new tests fail without it'],
   [{ proof: 'passes-without' }, { checks: 'passed' }, 'new tests pass without it · SIZE · verified · CI passed'],
-  [
-    { proof: 'no-new-tests' },
-    { base: 'b', waitsFor: 'a `/peer merge`' },
-    'outdated · SIZE · checked with an older base · no new tests',
-  ],
+  [{ proof: 'no-new-tests' }, { base: 'b', waitsFor: 'a `/peer merge`' }, 'outdated · SIZE · no new tests'],
   [{ verified: null }, { merge: 'review' }, 'not verified · SIZE'],
   [{ incomplete: true }, { merge: 'conflict' }, 'conflict · incomplete · SIZE · verified'],
   [
@@ -33,7 +29,7 @@ test.each<[Findings, Partial<PullJson>, string]>([
   [
     {},
     { head: commit(2), merge: 'recheck', mergeReason: 'unapproved-untested', waitsFor: 'a `/peer merge`' },
-    'not checked by the mesh · SIZE · comment `/peer merge` to test and merge it',
+    'not checked by the mesh · SIZE · comment `/peer merge` (or run `peer merge`) to test and merge it',
   ],
   [{ verified: false }, { merge: 'draft' }, 'its checks fail · SIZE'],
   [

@@ -1,4 +1,4 @@
-import { clipMiddle } from '../../../base/lines.ts';
+import { clip } from '../../../base/lines.ts';
 import { secrets } from '../../../base/secrets/secrets.ts';
 import type { FetchResult } from '../../../git/workspace/workspace-context.ts';
 import { toTestReport } from '../../../project/judge/retest.ts';
@@ -8,6 +8,7 @@ import { planQuestion } from '../../../protocol/task/plan.ts';
 import { type AttemptResult, askedResult, failedResult, refusedResult, withSummary } from '../../attempt-result.ts';
 import { restoreFindings } from '../../checkpoint/restore-progress.ts';
 import { noOutput, readOutput } from '../../description/output.ts';
+import { readTextChange } from '../../description/present-text.ts';
 import { describeOmissions, isIncomplete, noOmissions } from '../../publish/omissions.ts';
 import { publishWork } from '../../publish/publish-work.ts';
 import type { Findings, PublishedWork, PublishOutcome } from '../../publish/publisher.ts';
@@ -20,11 +21,21 @@ import { confirmReadAccess } from '../read-access.ts';
 import type { OpenAttempt } from './open-attempt.ts';
 
 const maxLastWordsLength = 1_000;
+const maxDescriptionLength = 6_000;
+
+/** JSON would spell a control character with six, and the details of a result have little room. */
+const toDetail = (text: string, maxLength: number): string =>
+  clip(secrets.redact(text), maxLength).replaceAll(/[^\P{Cc}\n]|\p{Cs}/gu, ' ');
+
+function withDescription(result: AttemptResult, text: string | null): AttemptResult {
+  if (result.type !== 'done' || text === null) return result;
+  return { ...result, resultDetails: { ...result.resultDetails, description: toDetail(text, maxDescriptionLength) } };
+}
 
 /** The summary is from before the repairs, and may claim that all is well. */
 function withLastWords({ check: { verdict }, lastWords }: Work): Verdict {
   if (!isChangeAtFault(verdict) || lastWords === undefined) return verdict;
-  return { ...verdict, lastWords: clipMiddle(secrets.redact(lastWords), maxLastWordsLength) };
+  return { ...verdict, lastWords: toDetail(lastWords, maxLastWordsLength) };
 }
 
 /** Turns work, or an ending without a commit, into the attempt's result. */
@@ -123,12 +134,15 @@ export class Delivery {
     const { task, workspace } = this.#attempt.context;
     if (outcome.type !== 'done') return this.#withCost(outcome);
     const result = isIncomplete(omissions) ? { ...outcome.result, incomplete: true as const } : outcome.result;
+    const leftOut = describeOmissions(omissions, task.id);
+    const output = await readOutput(workspace.outputDir);
     // If no pull request shows the agent's description, the summary does.
-    const { title, body } = result.pullRequest === null ? await readOutput(workspace.outputDir) : noOutput;
-    const text = [...describeOmissions(omissions, task.id), title && `# ${title}`, body, summary]
-      .filter(Boolean)
-      .join('\n\n');
-    return withSummary(withVerdict(this.#withCost({ ...outcome, result }), verdict), text || null);
+    const { title, body } = result.pullRequest === null ? output : noOutput;
+    const text = [...leftOut, title && `# ${title}`, body, summary].filter(Boolean).join('\n\n');
+    const isNew = this.#attempt.publisher.isNewWork || (await readTextChange(workspace.outputDir))?.body;
+    const description = isNew && output.body ? [...leftOut, output.body].join('\n\n') : null;
+    const checked = withVerdict(this.#withCost({ ...outcome, result }), verdict);
+    return withSummary(withDescription(checked, description), text || null);
   }
 
   #withCost(outcome: PublishOutcome): AttemptResult {

@@ -79,7 +79,7 @@ const asksForRecheck = (text: string) => ({
 
 /** An older PC sends only `wire`, which is then read as the first row that has this value. */
 export const mergeTable: MergeTable = {
-  'not-approved': { ...ready, text: 'merge the pull request, or comment `/peer merge`' },
+  'not-approved': { ...ready, text: 'merge the pull request, or comment `/peer merge` (or run `peer merge`)' },
   'by-hand': {
     ...ready,
     text: 'the mesh may not merge this pull request, so merge it yourself',
@@ -89,48 +89,48 @@ export const mergeTable: MergeTable = {
     ...ready,
     wire: 'unprotected',
     comment: 'always',
-    text: 'merge the pull request, or comment `/peer merge`',
+    text: 'merge the pull request, or comment `/peer merge` (or run `peer merge`)',
   },
   'unapproved-old-result': {
     ...ready,
     ...asksForRecheck(
-      'the base branch has moved, so comment `/peer merge` to have the pull request tested again and merged',
+      'the base branch has moved, so comment `/peer merge` (or run `peer merge`) to have the pull request tested again and merged',
     ),
   },
   'newer-comment': {
     ...cancelled,
-    text: 'a newer comment has cancelled the approval, so comment `/peer merge` again',
+    text: 'a newer comment has cancelled the approval, so comment `/peer merge` again (`peer merge` cannot approve this)',
     needs: ({ by }) => `a \`/peer merge\` after what ${by} has written`,
     hint: 'To request a change instead, start a comment with `/peer`.',
   },
   'newer-request': {
     ...cancelled,
-    text: 'a request or an agent’s question has cancelled the approval, so comment `/peer merge` again',
+    text: 'a request or an agent’s question has cancelled the approval, so comment `/peer merge` again (or run `peer merge`)',
     needs: () => 'a `/peer merge` after the last request or question',
   },
   'bot-review': {
     ...cancelled,
-    text: 'an agent has acted on a bot’s review, so read the result and comment `/peer merge`',
+    text: 'an agent has acted on a bot’s review, so read the result and comment `/peer merge` (or run `peer merge`)',
     needs: () => 'a `/peer merge` after the work on a bot’s review',
   },
   'newer-commit': {
     ...cancelled,
-    text: 'a new commit has cancelled the approval, so comment `/peer merge` again',
+    text: 'a new commit has cancelled the approval, so comment `/peer merge` again (or run `peer merge`)',
     needs: ({ commit }) => `a \`/peer merge\` after the commit ${commit.slice(0, 7)}`,
   },
   'newer-stop': {
     ...cancelled,
-    text: 'a stop has cancelled the approval, so comment `/peer merge` again',
+    text: 'a stop has cancelled the approval, so comment `/peer merge` again (`peer merge` cannot approve this)',
     needs: () => 'a `/peer merge` after the last stop',
   },
   reopened: {
     ...cancelled,
-    text: 'closing the pull request has cancelled the approval, so comment `/peer merge` again',
+    text: 'closing the pull request has cancelled the approval, so comment `/peer merge` again (or run `peer merge`)',
     needs: () => 'a new `/peer merge`, because it was closed and reopened',
   },
   retargeted: {
     ...cancelled,
-    text: 'a change of the base branch has cancelled the approval, so comment `/peer merge` again',
+    text: 'a change of the base branch has cancelled the approval, so comment `/peer merge` again (or run `peer merge`)',
     needs: () => 'a new `/peer merge`, because its base branch has changed',
   },
   'change-undone': {
@@ -142,18 +142,18 @@ export const mergeTable: MergeTable = {
   },
   'cancelled-earlier': {
     ...cancelled,
-    text: 'the mesh has reported that the approval was cancelled, so comment `/peer merge` again',
+    text: 'the mesh has reported that the approval was cancelled, so comment `/peer merge` again (or run `peer merge`)',
     needs: () => 'a new `/peer merge`, because its approval was cancelled',
   },
   'older-rules': {
     ...cancelled,
-    text: 'a version before 0.3.0 has held the merge because of CI, so comment `/peer merge` again',
+    text: 'a version before 0.3.0 has held the merge because of CI, so comment `/peer merge` again (or run `peer merge`)',
     needs: () => 'a new `/peer merge`, because an older version of issue-mesh held it for CI',
   },
   'not-only-bot': {
     ...cancelled,
     label: 'Needs your review',
-    text: 'the merge label covers only the bot’s own commits, so review the others and comment `/peer merge`',
+    text: 'the merge label covers only the bot’s own commits, so review the others and comment `/peer merge` (or run `peer merge`)',
     needs: () => 'a `/peer merge`, because not all its commits are the bot’s',
     explain: () =>
       'The merge label covers only commits that the server lists as pushed by the bot, and this pull request has another commit, such as a repair. Review the changes. Then comment `/peer merge`.',
@@ -161,28 +161,28 @@ export const mergeTable: MergeTable = {
   'update-unverified': {
     ...cancelled,
     label: 'Not verified',
-    text: 'the merge label needs a verified result, so check the update yourself and comment `/peer merge`',
+    text: 'the merge label needs a verified result, so check the update yourself and comment `/peer merge` (or run `peer merge`)',
     needs: () => 'a `/peer merge`, because the update is not verified',
     explain: () =>
       'The merge label needs the result “Verified”, or a passing build or type check in a project without tests. The test result says what is missing. To merge without that, comment `/peer merge`.',
   },
   'update-vetoed': {
     ...cancelled,
-    text: 'someone has removed the merge label from another update of the same dependency, so close the pull request or comment `/peer merge`',
+    text: 'someone has removed the merge label from another update of the same dependency, so close the pull request or comment `/peer merge` (or run `peer merge`)',
     needs: ({ pull }) => `a \`/peer merge\`, because #${pull} lost its merge label`,
     explain: ({ pull }) =>
       `Someone removed the merge label from #${pull}, which updates the same dependency, so the bot’s own merge label does not count. Close this pull request, or comment \`/peer merge\` to merge this update and allow later ones again.`,
   },
   'update-reverted': {
     ...cancelled,
-    text: 'the same update was merged before and then reverted, so close the pull request or comment `/peer merge`',
+    text: 'the same update was merged before and then reverted, so close the pull request or comment `/peer merge` (or run `peer merge`)',
     needs: ({ pull }) => `a \`/peer merge\`, because #${pull} was reverted`,
     explain: ({ pull }) =>
       `#${pull} has made the same change, which was then reverted, so the bot’s own merge label does not count. Close this pull request, or comment \`/peer merge\` to merge the update again.`,
   },
   'update-not-compared': {
     ...cancelled,
-    text: 'the mesh cannot tell whether someone has refused or reverted this update before, so comment `/peer merge`',
+    text: 'the mesh cannot tell whether someone has refused or reverted this update before, so comment `/peer merge` (or run `peer merge`)',
     needs: () => 'a `/peer merge`, because git cannot compare it with earlier updates',
   },
   'label-removed': {
@@ -268,7 +268,7 @@ export const mergeTable: MergeTable = {
     actor: 'you',
     wire: 'expectations',
     label: 'Edits existing tests',
-    text: 'review the edits to existing tests, then merge the pull request or comment `/peer merge`',
+    text: 'review the edits to existing tests, then merge the pull request or comment `/peer merge` (`peer merge` cannot approve this)',
     explain: () => 'The change edits existing tests, and no approval covers those edits. Review the edits.',
     comment: 'always',
     inRow: 'first',
@@ -348,6 +348,7 @@ export const mergeTable: MergeTable = {
     wire: 'conflict',
     label: 'Conflict',
     text: 'resolve the merge conflict, unless an agent resolves it first',
+    explain: () => 'That commit has a conflict with the base branch.',
   },
   'repair-waits': {
     ...wait,
@@ -362,6 +363,8 @@ export const mergeTable: MergeTable = {
     wire: 'conflict',
     label: 'Conflict',
     text: 'there is a new conflict after two repairs, so comment `/peer` to have it resolved',
+    explain: () =>
+      'That commit has a new conflict after two repairs. An agent resolves such a conflict only after a `/peer` comment.',
     brief: 'conflict needs a `/peer`',
   },
   'bot-rebases': {
@@ -501,7 +504,7 @@ export const mergeTable: MergeTable = {
     ...blocker,
     wire: 'dequeued',
     label: 'Left the merge queue',
-    text: 'the pull request left the merge queue, so comment `/peer merge` to add it again',
+    text: 'the pull request left the merge queue, so comment `/peer merge` (or run `peer merge`) to add it again',
     inRow: 'first',
   },
   'base-too-busy': {
@@ -586,7 +589,7 @@ export const mergeTable: MergeTable = {
     ...unapproved,
     wire: 'update',
     label: 'Behind base',
-    text: 'the branch must be up to date, so update it or comment `/peer merge`',
+    text: 'the branch must be up to date, so update it or comment `/peer merge` (or run `peer merge`)',
     needs: () => 'an update from its base branch, or a `/peer merge`',
     inRow: 'last',
   },
@@ -594,8 +597,10 @@ export const mergeTable: MergeTable = {
     ...unapproved,
     wire: 'recheck',
     label: 'Not tested',
-    ...asksForRecheck('the newest commit has no test result, so comment `/peer merge` to have it tested and merged'),
-    brief: 'comment `/peer merge` to test and merge it',
+    ...asksForRecheck(
+      'the newest commit has no test result, so comment `/peer merge` (or run `peer merge`) to have it tested and merged',
+    ),
+    brief: 'comment `/peer merge` (or run `peer merge`) to test and merge it',
     inRow: 'last',
   },
 };

@@ -109,7 +109,7 @@ describe('the label', () => {
       }
       if (restarts) await world.restart();
       expect(await outcomeOf(world, pull)).toEqual(['open', 0]);
-      expect(world.noticesOn(pull.number)).toEqual([saying('No agent is working')]);
+      expect(world.noticesOn(pull.number)).toEqual([saying('only after a `/peer` comment')]);
       world.bot.replace(pull, { a: 3 }, 'passed');
       expect([await outcomeOf(world, pull), world.forge.branches.size]).toEqual([['merged', 0], 0]);
     })(),
@@ -509,7 +509,7 @@ describe('a conflict', () => {
       world.sleep(2 * dayMs);
       expect([await outcomeOf(world, pull), world.noticesOn(pull.number)]).toEqual([
         ['open', 0],
-        [saying('No agent is working')],
+        [saying('only after a `/peer` comment')],
       ]);
     }),
   );

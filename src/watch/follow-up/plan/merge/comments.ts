@@ -20,7 +20,8 @@ import {
 import { type MergeDecision, reasonsForPush } from './decide.ts';
 import { describeNeeds } from './status.ts';
 
-const notMerged = '**issue-mesh** has not merged this pull request.';
+/** Names the commit, so that the comment stays true after a repair. */
+const notMerged = ({ pull }: PlanInput): string => `**issue-mesh** has not merged commit ${pull.head.slice(0, 7)}.`;
 const maxListedNames = 20;
 
 const markdown: Markdown = {
@@ -59,9 +60,9 @@ export function planReasonComment(input: PlanInput, decision: MergeDecision, isI
   if (!isCommentDue(input, reason, approval, isIdle)) return null;
   const needsAgent = input.isMergeOnly && reasonsForPush.includes(reason.type);
   const advice = needsAgent
-    ? 'No agent is working on this pull request. To start one, comment `/peer`.'
+    ? 'An agent works on this pull request only after a `/peer` comment.'
     : rowOf(reason.type).hint;
-  const text = [notMerged, explain(reason, requirements), advice].filter(Boolean).join(' ');
+  const text = [notMerged(input), explain(reason, requirements), advice].filter(Boolean).join(' ');
   const approvalId = approval.id;
   if (decision.approval?.type === 'cancelled')
     return commentOnce(input, { type: 'approval-cancelled', approvalId }, text);
@@ -74,7 +75,7 @@ function planWarningList(input: PlanInput, warnings: readonly KeyedWarning[], ap
   if (areListed(input, warnings)) return null;
   const items = groupWarnings(warnings).map((warning) => `- ${explain(warning)}`);
   const these = items.length === 1 ? 'this warning' : 'these warnings';
-  const text = `${notMerged} Read ${these} first:\n\n${items.join('\n')}\n\nTo accept ${these}, comment \`/peer merge\`.`;
+  const text = `${notMerged(input)} Read ${these} first:\n\n${items.join('\n')}\n\nTo accept ${these}, comment \`/peer merge\`.`;
   // The marker includes the approval's id. So if someone deletes the list, a new `/peer merge` gets a new list.
   return commentOnce(input, { type: 'warnings', approvalId: approval.id, keys: warnings.map(({ key }) => key) }, text);
 }

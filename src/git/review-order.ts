@@ -1,0 +1,18 @@
+import { isLockFile } from '../base/lock-files.ts';
+import { isTestFile } from '../ecosystems/table.ts';
+import { isChangeLog } from './workspace/merging/change-log.ts';
+
+/** The files that follow the source, in this order. */
+const laterKinds: readonly ((path: string) => boolean)[] = [
+  isTestFile,
+  (path) => /\.(?:mdx?|rst|adoc)$/.test(path),
+  isChangeLog,
+  isLockFile,
+];
+
+/** Orders the files of a change as a reviewer reads them: source, tests, documents, change logs, lock files. */
+export const inReviewOrder = (paths: readonly string[]): readonly string[] =>
+  paths
+    .map((path) => ({ path, rank: laterKinds.findLastIndex((isOfKind) => isOfKind(path)) }))
+    .sort((a, b) => a.rank - b.rank)
+    .map(({ path }) => path);
