@@ -41,6 +41,10 @@ export async function main(args: readonly string[]): Promise<void> {
     writeBytes: (bytes) => void process.stdout.write(bytes),
     err: (text) => writeStderr(wrapLines(text, terminalWidth(process.stderr))),
     ask: process.stdin.isTTY === true ? ask : null,
+    askKey:
+      process.stdin.isTTY === true
+        ? async (...args) => (await import('./merge/ask-key.ts')).askKey(...args)
+        : undefined,
   });
   // Exit explicitly: an open handle must not keep a finished command alive.
   process.stdout.write('', (error) => (error == null ? process.exit(code) : exitOnStdoutError(error, code)));
@@ -168,6 +172,8 @@ const suggestedCommands: Readonly<Record<string, string>> = {
   down: 'stop',
   shutdown: 'stop',
   reload: 'restart',
+  approve: 'merge',
+  review: 'merge',
   again: 'retry',
   rerun: 'retry',
 
@@ -235,6 +241,7 @@ const commandGroups: Readonly<Record<string, CommandLoaders>> = {
     diff: async () => (await import('./work/commands.ts')).addDiffCommand,
     checkout: async () => (await import('./work/commands.ts')).addCheckoutCommand,
     open: async () => (await import('./commands/tasks.ts')).addOpenCommand,
+    merge: async () => (await import('./merge/command.ts')).addMergeCommand,
     answer: async () => (await import('./commands/retry.ts')).addAnswerCommand,
     cancel: async () => (await import('./commands/cancel.ts')).addCancelCommand,
     retry: async () => (await import('./commands/retry.ts')).addRetryCommand,

@@ -43,6 +43,23 @@ export const collectTaskReferences = (text: string, previous: readonly string[] 
   parseTaskReference(text),
 ];
 
+/** Splits `21@cc4515a` into the task's reference and the beginning of a commit's id. */
+export function splitCommit(text: string): { readonly reference: string; readonly commit: string | null } {
+  const [, reference = text, commit = null] = /^(.+)@([^@/]*)$/.exec(text) ?? [];
+  return { reference, commit };
+}
+
+const parseCommitPrefix = createParser(
+  'expected at least 7 digits of a commit after the @, as in 21@cc4515a',
+  (text) => (/^[0-9a-f]{7,64}$/i.test(text) ? text.toLowerCase() : null),
+);
+
+/** Like `collectTaskReferences`, but each reference may name a commit. */
+export function collectResultReferences(text: string, previous: readonly string[] = []): readonly string[] {
+  const { reference, commit } = splitCommit(text);
+  return [...previous, `${parseTaskReference(reference)}${commit === null ? '' : `@${parseCommitPrefix(commit)}`}`];
+}
+
 export const parseAttemptNumber = createParser('expected the number of an attempt, from 1', (text) =>
   /^[1-9]\d{0,8}$/.test(text) ? Number(text) : null,
 );

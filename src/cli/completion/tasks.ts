@@ -7,6 +7,7 @@ import type { Candidate } from './completion-target.ts';
 /** The fields of a task that shell completion needs. `retriedAs` is the id of the task's retry, if any. */
 export type TaskCandidate = Readonly<Record<(typeof stringFields)[number], string>> & {
   readonly retriedAs: string | null;
+  readonly status?: unknown;
 };
 
 const stringFields = ['id', 'key', 'title', 'repository', 'state'] as const;
@@ -29,6 +30,7 @@ const taskFilters: Readonly<Record<string, (task: TaskCandidate) => boolean>> = 
   adopt: (task) => !isEnded(task),
   cancel: (task) => !isEnded(task),
   dismiss: (task) => task.state === 'failed' && task.retriedAs === null,
+  merge: (task) => task.status === 'in-review',
   retry: (task) => isEnded(task) && task.retriedAs === null,
 };
 

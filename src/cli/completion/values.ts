@@ -5,7 +5,7 @@ import { HomeError } from '../../peer/home/errors.ts';
 import { locateHome } from '../../peer/home/home.ts';
 import { parseSpecialties } from '../../peer/home/settings/flag-parsers.ts';
 import { type Context, clientOf } from '../context.ts';
-import { collectTaskReferences, parseTaskReference } from '../option-parsers.ts';
+import { collectResultReferences, collectTaskReferences, parseTaskReference } from '../option-parsers.ts';
 import type { Candidate } from './completion-target.ts';
 import { fetchTaskCandidates, taskCompletions } from './tasks.ts';
 
@@ -41,7 +41,7 @@ export async function valueCandidates(
   const fetchTasks = () => responseOrEmpty(fetchTaskCandidates(clientOf(context), commandName));
   const parse: unknown = parameter.parseArg;
   if (typeof parse === 'function' && 'words' in parse) return toUniqueCandidates(parse.words as readonly string[]);
-  if (parse === parseTaskReference || parse === collectTaskReferences)
+  if (parse === parseTaskReference || parse === collectTaskReferences || parse === collectResultReferences)
     return taskCompletions(await fetchTasks(), partialValue);
   if (parse === parseSpecialties) return commaListCandidates(await listSpecialties(context), partialValue);
   if (placeholderOf(parameter) !== 'repository') return [];

@@ -14,6 +14,8 @@ export const topPattern = new RegExp(
 export const formatWarning = (paragraphs: readonly string[]): string =>
   paragraphs.length === 0 ? '' : `> [!WARNING]\n${paragraphs.map((line) => `> ${line}\n`).join('>\n')}\n`;
 
+export const hasWarning = (description: string): boolean => markedPattern.test(description);
+
 export const withoutWarning = (verdictText: string): string => verdictText.replace(alertPattern, '');
 
 /** Returns the description with the warning of this verdict, and no other. */

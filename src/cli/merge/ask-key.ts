@@ -1,0 +1,32 @@
+import { setImmediate as afterPoll, setTimeout as delay } from 'node:timers/promises';
+
+const [ctrlC, ctrlD] = ['\x03', '\x04'];
+/** Long enough for the terminal to deliver what it has buffered. */
+const drainMs = 50;
+
+/** Prompts on stderr, and reads one key. Returns null after Ctrl-C, and at the end of input. */
+export async function askKey(question: string, keys: readonly string[]): Promise<string | null> {
+  const { stdin, stderr } = process;
+  const { promise: answer, resolve } = Promise.withResolvers<string | null>();
+  let isAsked = false;
+  // A key counts only after the question, and only alone. A double press or a pasted text must approve nothing.
+  const onData = (chunk: Buffer): void => {
+    const text = chunk.toString();
+    const key = text.replace(/[\r\n]+$/, '').toLowerCase();
+    if (text.includes(ctrlC) || text.includes(ctrlD)) resolve(null);
+    else if (isAsked && keys.includes(key)) resolve(key);
+  };
+  const onEnd = (): void => resolve(null);
+  stdin.setRawMode(true).on('data', onData).on('end', onEnd).resume();
+  try {
+    await delay(drainMs);
+    await afterPoll();
+    isAsked = true;
+    stderr.write(question);
+    const key = await answer;
+    stderr.write(`${key ?? ''}\n`);
+    return key;
+  } finally {
+    stdin.off('data', onData).off('end', onEnd).setRawMode(false).pause();
+  }
+}

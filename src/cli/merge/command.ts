@@ -1,0 +1,56 @@
+import type { Command } from 'commander';
+import { usageError } from '../../base/exit.ts';
+import { connectToMesh } from '../connection.ts';
+import type { Context } from '../context.ts';
+import { resolveHostedRepository } from '../forge/hosted-repository.ts';
+import { repoOption } from '../forge/repo-option.ts';
+import { collectResultReferences, splitCommit, taskArgumentHelp } from '../option-parsers.ts';
+
+interface Flags {
+  readonly repo?: string;
+  readonly json?: boolean;
+}
+
+export function addMergeCommand(program: Command, context: Context): void {
+  program
+    .command('merge')
+    .description('review finished work, and approve its merge')
+    .argument(
+      '[id...]',
+      `${taskArgumentHelp}; add @COMMIT to approve that commit without a question`,
+      collectResultReferences,
+    )
+    .option(...repoOption)
+    .option('--json', 'as JSON, one line for each result; needs ID@COMMIT')
+    .addHelpText(
+      'after',
+      `
+Without an id, this command goes through all results under "To review". It shows
+each result with its diff, and asks what to do.
+
+To approve, the command comments /peer merge on the pull request, with the
+credentials of this shell. The mesh then tests the change again, and merges it.
+The repository must be watched, and your account needs write access.
+
+The command refuses if the pull request has a new commit or a warning, or if
+someone with write access has commented or stopped the work since the result.
+The exit code is then 1.
+
+Examples:
+  peer merge
+  peer merge 21 22
+  peer merge 21@cc4515a`,
+    )
+    .action(async (ids: readonly string[], { repo, json = false }: Flags) => {
+      const mayAsk = context.isTerminal && context.askKey !== undefined && !json;
+      if (!mayAsk && (ids.length === 0 || ids.some((id) => splitCommit(id).commit === null)))
+        throw usageError(
+          `${json ? 'with --json' : 'without a terminal'}, name each result as ID@COMMIT, such as \`peer merge 21@cc4515a\`: \`peer task ID\` shows the commit`,
+        );
+      const repository =
+        repo === undefined ? null : await resolveHostedRepository(context, repo, 'given with a number');
+      await using connection = await connectToMesh(context, { needsTasks: true });
+      const { reviewResults } = await import('./walk.ts');
+      await reviewResults(context, connection.client, { ids, repository, json });
+    });
+}

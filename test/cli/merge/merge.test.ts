@@ -1,0 +1,242 @@
+// @module-tag slow
+// @module-tag promise (`peer merge` approves only what it has shown)
+
+import { generateKeyPairSync } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { run } from '../../../src/cli/main.ts';
+import { formatPullMarker } from '../../../src/forge/text/pull-marker.ts';
+import { stubControlDeps } from '../../../src/peer/control/app.ts';
+import { type Handlers, routes } from '../../../src/peer/control/routes.ts';
+import { OldTestResults } from '../../../src/protocol/checks.ts';
+import { assign, endAttempt, initialState, type TaskResult } from '../../../src/protocol/state.ts';
+import { type CommitId, type TaskId, wallMs } from '../../../src/protocol/values/ids.ts';
+import { issueKey, pullKey } from '../../../src/protocol/values/task-key.ts';
+import { watchKeyOf } from '../../../src/protocol/watch.ts';
+import { name, Setup } from '../../forge/github/setup.ts';
+import { alpha, FakeService, makeView } from '../../peer/control/fake-service.ts';
+import type { Env } from '../../support/cli.ts';
+import { git } from '../../support/git/repository.ts';
+import { commit } from '../work/desk.ts';
+import { World } from '../world.ts';
+
+const { privateKey } = generateKeyPairSync('rsa', {
+  modulusLength: 2_048,
+  publicKeyEncoding: { type: 'spki', format: 'pem' },
+  privateKeyEncoding: { type: 'pkcs1', format: 'pem' },
+});
+const permissions = { contents: 'write', issues: 'write', pull_requests: 'write' } as const;
+const app = { id: 42, slug: 'my-mesh', privateKey, installedOn: ['Acme/Widgets'], permissions };
+
+let world: World;
+let setup: Setup;
+let service: FakeService;
+let clone: string;
+
+beforeEach(async () => {
+  world = new World();
+  const issues = [1, 2, 3].map((number) => ({ number, title: `Issue ${number}`, labels: ['peer'] }));
+  setup = await Setup.start({ issues, people: { anna: 'write', 'mesh-bot': 'write' } }, app);
+  service = new FakeService();
+  const watch = { ...name, label: 'peer', since: wallMs(0), bots: [], budgetUsd: null, autoMerge: false };
+  service.watched = [{ key: watchKeyOf(watch), watch, poller: null, isOurs: true }];
+  clone = join(world.folder, 'clone');
+  git(world.folder, 'clone', '--quiet', setup.bare, clone);
+  await world.serve(service);
+});
+afterEach(() => Promise.all([world[Symbol.asyncDispose](), setup[Symbol.asyncDispose]()]));
+
+function push(branch: string, files: Readonly<Record<string, string>>, from = branch): CommitId {
+  git(clone, 'checkout', '--quiet', '-B', branch, `origin/${from}`);
+  const head = commit(clone, files) as CommitId;
+  git(clone, 'push', '--quiet', 'origin', branch);
+  return head;
+}
+
+function addResult(draft: Parameters<typeof makeView>[2], result: TaskResult, endedAtMs = Date.now()): void {
+  const at = wallMs(endedAtMs);
+  const state = endAttempt(assign(initialState, alpha, at), { type: 'done', result }, at);
+  const view = makeView('Fix it', { state }, { repository: { type: 'github', ...name }, ...draft }, at);
+  service.views.set(view.task.id, view);
+}
+
+/** The issue gets a verified pull request. */
+function publish(
+  issue: number,
+  findings: Partial<TaskResult> = {},
+  files: Record<string, string> = { 'a.txt': `issue ${issue}\n` },
+) {
+  const branch = `peer/issue-${issue}`;
+  const head = push(branch, files, 'main');
+  const number = setup.github.openPull({ title: 'Work', body: '', head: branch, base: 'main', author: 'mesh-bot' });
+  const pullRequest = { number, url: `https://forge.test/pull/${number}`, state: 'open' } as const;
+  const result = { branch, commit: head, pullRequest, verified: true, ...findings };
+  const source = { type: 'issue' as const, number: issue, url: 'u', author: 'anna', labels: [] };
+  addResult({ key: issueKey(name, issue), source }, result);
+  return { number, branch, head, result, id: `${issue}@${head.slice(0, 7)}` };
+}
+
+/** Each of the `keys` answers one question. A function runs while that question is open, and then `m` is pressed. */
+async function merge(args: readonly string[], keys?: readonly (string | (() => unknown))[], env: Env = {}) {
+  const lines: string[] = [];
+  const print = (text: string): void => void lines.push(text);
+  const pending = [...(keys ?? [])];
+  const askKey = async (question: string): Promise<string | null> => {
+    print(question);
+    const key = pending.shift() ?? null;
+    if (typeof key !== 'function') return key;
+    await key();
+    return 'm';
+  };
+  const context = world.context({ ...setup.env(), PATH: process.env.PATH, GIT_PAGER: 'cat', NO_COLOR: '1', ...env });
+  const terminal = keys && { isTerminal: true, askKey, ask: async () => 'Say it twice.' };
+  const code = await run(['merge', ...args], { ...context, ...terminal, out: print, err: print });
+  return { code, text: lines.join('\n') };
+}
+
+const listApproved = (): readonly number[] =>
+  setup.github
+    .pulls()
+    .map(({ number }) => number)
+    .filter((number) =>
+      setup.github.comments(number).some(({ author, body }) => author === 'mesh-bot' && body === '/peer merge'),
+    );
+
+test('goes through the results, and approves, sends back or skips each', async () => {
+  const [first] = [publish(1), publish(2), publish(3)];
+  const requests: unknown[] = [];
+  const retry: Handlers['retry'] = ({ id, body }) => {
+    requests.push(body);
+    return { type: 'submitted', task: id as TaskId };
+  };
+  await world.serve(service, { ...stubControlDeps, handlers: { retry } });
+  const { code, text } = await merge([], ['m', 'c', 's']);
+  expect(text).toMatch(/\[1\/3\] PR #4.*its checks pass.*\+issue 1.*Approved PR #4.*\+issue 2.*\+issue 3/s);
+  expect(text).toContain('1 approved, 1 sent back, 1 skipped.');
+  expect([code, listApproved()]).toEqual([0, [first.number]]);
+  expect(requests).toEqual([{ answer: 'Say it twice.' }]);
+  expect(setup.github.violations()).toEqual([]);
+});
+
+test('a script must name the commit, and a refusal does not stop the other ids', async () => {
+  const [, second] = [publish(1), publish(2)];
+  expect(await merge(['1'])).toMatchObject({ code: 2, text: expect.stringContaining('ID@COMMIT') });
+  const { code, text } = await merge(['1@0123456', '9@0123456', second.id, '--json', '--repo', 'Acme/Widgets']);
+  expect(text.split('\n').map((line) => JSON.parse(line))).toMatchObject([
+    { result: 'refused', url: 'https://forge.test/pull/4', reason: expect.stringContaining('and not 0123456') },
+    { result: 'refused', id: null },
+    { result: 'approved', commit: second.head },
+  ]);
+  expect([code, listApproved()]).toEqual([1, [second.number]]);
+});
+
+describe('approves nothing', () => {
+  type Published = ReturnType<typeof publish>;
+
+  test.each<[string, (pull: Published) => unknown, string]>([
+    ['a push', ({ branch }) => push(branch, { 'b.txt': 'b' }), 'it has a new commit'],
+    ['a comment', ({ number }) => setup.github.comment(number, 'anna', 'Wait.'), 'anna has commented'],
+    ['a comment on the issue', () => setup.github.comment(1, 'anna', 'Wait.'), 'anna has commented on the issue'],
+    ['a stop', ({ number }) => setup.github.comment(number, 'anna', '/peer stop'), 'anna has stopped'],
+    ['a removed label', () => setup.github.label(1, 'peer', 'anna', 'unlabeled'), 'anna has stopped'],
+    [
+      'a list of warnings',
+      ({ number }) =>
+        setup.github.comment(
+          number,
+          'mesh-bot',
+          formatPullMarker({ type: 'warnings', approvalId: 1, keys: ['0a1b2c3d'] }),
+        ),
+      'it has a warning',
+    ],
+  ])('after %s between the diff and the key', async (_, meanwhile, cause) => {
+    const pull = publish(1);
+    const { code, text } = await merge(['1'], [() => meanwhile(pull)]);
+    expect(text).toMatch(new RegExp(`PR #4 is not approved: ${cause}.* See https://forge.test/pull/4`));
+    expect([code, listApproved()]).toEqual([1, []]);
+  });
+
+  test.each<[Partial<TaskResult>, string]>([
+    [{ oldTests: OldTestResults.indexOf('fail') }, 'edits existing tests'],
+    [{ incomplete: true }, 'left some of its work out'],
+    [{ inRelease: true }, 'under a released version'],
+    [{ verified: false }, 'its checks fail'],
+  ])('for a result with %j', async (findings, cause) => {
+    expect(await merge([publish(1, findings).id])).toMatchObject({ code: 1, text: expect.stringContaining(cause) });
+    expect(listApproved()).toEqual([]);
+  });
+
+  test('if a repair has followed a comment, but does once the agent has answered a request', async () => {
+    const { number, branch, head, result } = publish(1);
+    setup.github.comment(number, 'anna', 'Wait.');
+    const followUp = (why: 'conflict' | 'reviews', id: string, laterMs: number): string => {
+      const commit = push(branch, { 'a.txt': why });
+      const key = pullKey(name, number, { kind: why === 'conflict' ? why : 'review', id });
+      const source = { type: 'pull' as const, number, url: 'u', branch, why, threads: [] };
+      addResult({ key, source }, { ...result, commit }, Date.now() + laterMs);
+      return `1@${commit}`;
+    };
+    expect((await merge([followUp('conflict', head, 5_000)])).text).toContain('anna has commented');
+    expect((await merge([followUp('reviews', '1', 10_000)])).code).toBe(0);
+  });
+
+  test.each([
+    ["a reader's token", { GITHUB_TOKEN: 'reader-token' }, 'reader has no write access'],
+    ['the credentials of another server', { GITEA_SERVER_URL: 'http://127.0.0.1:9' }, 'on another server'],
+  ])('with %s', async (_, env, cause) => {
+    expect(await merge([publish(1).id], undefined, env)).toMatchObject({
+      code: 1,
+      text: expect.stringContaining(cause),
+    });
+    expect(setup.github.comments(4)).toEqual([]);
+  });
+
+  test("with a GitHub App's credentials", async () => {
+    const keyFile = join(world.folder, 'app.pem');
+    writeFileSync(keyFile, privateKey);
+    const env = { GITHUB_TOKEN: undefined, GITHUB_APP_ID: '42', GITHUB_APP_PRIVATE_KEY_FILE: keyFile };
+    expect((await merge([publish(1).id], undefined, env)).text).toContain('only a person can approve');
+    expect(setup.github.comments(4)).toEqual([]);
+  });
+
+  test('in a repository that is not watched', async () => {
+    service.watched = [];
+    expect((await merge([publish(1).id])).text).toContain('peer watch --repo');
+  });
+});
+
+test("an earlier approval and a stranger's comment are no obstacle", async () => {
+  const { number, id } = publish(1);
+  setup.github.comment(number, 'anna', '/peer merge');
+  setup.github.comment(number, 'stranger', 'Wait.');
+  expect([(await merge([id])).code, listApproved()]).toEqual([0, [number]]);
+});
+
+test('neither the API nor the skill offers a merge', async () => {
+  expect(Object.values(routes).filter(({ path }) => /merge|approv/.test(path))).toEqual([]);
+  await world.run(['skill']);
+  expect(world.stdout.join()).not.toContain('peer merge');
+});
+
+test('the diff starts with the source, and its escape sequences stay text', async () => {
+  publish(
+    1,
+    {},
+    { 'CHANGELOG.md': '- x\n', 'a-lock.json': '{}\n', 'b.test.js': 't\n', 'src/[z].js': '\x1b]0;evil()\x07\x1b[2J\n' },
+  );
+  const { text } = await merge(['1'], ['q'], { NO_COLOR: undefined });
+  expect(text.match(/(?<=^\+\+\+ b\/).*/gm)).toEqual(['src/[z].js', 'b.test.js', 'CHANGELOG.md', 'a-lock.json']);
+  expect(text).toContain('+<U+001B>]0;evil()<U+0007><U+001B>[2J');
+  expect(text).not.toContain('\x1b');
+});
+
+test('a diff that is too large says so before the question', async () => {
+  publish(1, {}, { 'big.txt': `${'x'.repeat(999)}\n`.repeat(1_100) });
+  const { code, text } = await merge(['1'], []);
+  expect(text.split('\n').slice(-2)).toEqual([
+    expect.stringContaining('too large'),
+    expect.stringContaining('[m]erge'),
+  ]);
+  expect(code).toBe(130);
+});
