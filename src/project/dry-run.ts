@@ -1,24 +1,18 @@
 import { randomUUID } from 'node:crypto';
-import { mkdir, mkdtemp } from 'node:fs/promises';
+import { mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { cleanUp } from '../base/files/remove.ts';
 import { isInSideFolder } from '../ecosystems/folders.ts';
 import { Tree } from '../ecosystems/tree.ts';
-import { Bases, withAccess } from '../git/base/bases.ts';
-import { cloneFolderName } from '../git/clone.ts';
+import { nameBase } from '../git/base/trusted-branch.ts';
 import type { GitIdentity } from '../git/commit/commit.ts';
-import { freeBytesOf } from '../git/disk-space.ts';
 import { listTreeFiles } from '../git/file-entries.ts';
 import type { GitRemote } from '../git/git.ts';
 import { readCommitFile } from '../git/git-queries.ts';
 import { Mirrors } from '../git/mirror.ts';
-import {
-  copiesKeyOf,
-  fetchOtherRepositories,
-  type OtherRemote,
-  type OtherRepository,
-} from '../git/other-repositories.ts';
-import { withPristineClone } from '../git/workspace/baseline.ts';
+import { fetchOtherRepositories, type OtherRemote, type OtherRepository } from '../git/other-repositories.ts';
+import { Views } from '../git/workspace/views.ts';
+import { Workspaces } from '../git/workspace/workspaces.ts';
 import type { Repository } from '../protocol/task/repository.ts';
 import type { TimeLimits } from '../sandbox/limits/time-limits.ts';
 import { composeProjectName, removeComposeProject } from '../sandbox/processes/containers.ts';
@@ -32,9 +26,8 @@ import { addOtherRepositories } from './read/needed-repositories.ts';
 import { printChecksFile } from './read/print-checks-file.ts';
 import { readPipeline } from './read/read-pipeline.ts';
 import { lacksInstall, listSteps } from './results.ts';
-import { type Checkout, type SetupResult, withNewCheckout } from './run/checkout.ts';
-import { createDownloader } from './run/downloads.ts';
-import type { Target } from './run/job.ts';
+import type { SetupResult } from './run/checkouts/checkout.ts';
+import { Checkouts, retryCold } from './run/checkouts/checkouts.ts';
 import { CheckMemory } from './run/memory.ts';
 import type { Programs } from './run/programs.ts';
 import { type JobListener, predict } from './run/rehearse.ts';
@@ -54,7 +47,7 @@ export interface DryRunRequest {
   /** The state folder. It gets the warm checkout and the passed jobs, so that the first task repeats neither. */
   readonly stateDir: string;
   readonly identity: GitIdentity;
-  readonly hasPrivateNetwork: boolean;
+  readonly isInPlace: boolean;
   readonly programs: Programs;
   /** An existing folder in which the temporary clone is created. */
   readonly scratchFolder: string;
@@ -93,31 +86,20 @@ export interface DryRunResult {
 export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
   const { repository, remote, settings, limits, signal, identity, sandboxName, stateDir } = request;
   const tempFolder = await mkdtemp(join(request.scratchFolder, 'rehearsal-'));
-  const bases = new Bases(tempFolder, freeBytesOf, true);
+  const mirrors = new Mirrors(tempFolder);
+  const workspaces = new Workspaces(tempFolder, mirrors, () => 'settled', request.isInPlace);
+  const { bases } = workspaces;
   const tagPrefix = `rehearsal.${randomUUID()}.`;
   try {
     const startedAt = performance.now();
-    const mirrors = new Mirrors(tempFolder);
-    const { dir: mirrorDir, base } = await mirrors.refresh(remote, null, signal);
+    const mirror = await mirrors.refresh(remote, null, signal);
+    const { dir: mirrorDir, base } = mirror;
     const { commit, branch } = base;
     const files = await listTreeFiles(commit, { gitDir: mirrorDir, signal });
     request.onCloned(branch, performance.now() - startedAt);
     const others = await fetchOtherRepositories(request.otherRemotes ?? [], mirrors, signal);
-    const root = join(tempFolder, 'view');
-    const view = {
-      root,
-      commit,
-      files,
-      mirrorDir,
-      mirrors,
-      remote,
-      signal,
-      trustedTip: commit,
-      identity,
-      others,
-    };
     const readFile = ({ path }: { path: string }) => readCommitFile(commit, path, { gitDir: mirrorDir, signal });
-    const tree = Tree.of(root, files, readFile);
+    const tree = Tree.of(join(tempFolder, 'view'), files, readFile);
     const changedPaths = tree.paths.filter((path) => !isInSideFolder(path));
     const pipeline = await readPipeline({
       ...request,
@@ -130,61 +112,42 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
       folder: '',
     });
     request.onRead(pipeline);
-    const fingerprint = withAccess(await fingerprintSetup(settings, sandboxName, identity), { remote, others, files });
-    const baseKey = { mirrorDir, branch, tip: commit, fingerprint, copies: copiesKeyOf(others) };
-    const checkouts: Checkout[] = [];
-    const withCheckout: Target['withCheckout'] = (_, action) =>
-      withNewCheckout(
-        { ...request, folder: '', tagPrefix, changedPaths: [], readPipeline: async () => pipeline },
-        (checkout) => {
-          checkouts.push(checkout);
-          return action(checkout);
-        },
-        async (isCold, use) => {
-          const lease = bases.lease(baseKey);
-          await mkdir(root, { recursive: true });
-          return withPristineClone(
-            {
-              ...view,
-              lease,
-              isCold,
-              isInPlace: !request.hasPrivateNetwork,
-              repositoryName: cloneFolderName(repository),
-            },
-            use,
-          ).finally(async () => {
-            await lease.giveBack(root);
-            await cleanUp(root);
-            lease.release();
-          });
-        },
-      );
+    const fetched = { mirror, remote, others, tipFiles: files };
+    const trusted = nameBase(fetched, branch, await fingerprintSetup(settings, sandboxName, identity));
+    const views = new Views(workspaces, { ...fetched, repository, identity, trusted });
+    const { programs, openSandbox, onEvent, onNotice } = request;
+    const hostFor = () => ({ openSandbox, tagPrefix, onEvent, onNotice });
+    const checkouts = new Checkouts({ views, settings, programs, signal, warmUp: null, hostFor });
     const deadline = createTestDeadline(limits.idleMs, signal);
-    const offline = { commit, tree, pipeline, changedPaths: [], withCheckout };
-    const target = { ...offline, download: createDownloader(offline, settings) };
+    const target = { commit, files, tree, pipeline, changedPaths: [], folder: '', logPrefix: '' };
     const { tools } = await request.programs.provideTools(pipeline.tools, { signal, onProgress: request.onNotice });
     const remembered = await openStartingCommit(target, repository, { home: stateDir, sandboxName, tools, others });
     const start = new StartingCommit(target, new CheckMemory(null), '');
-    const { verdict, gap, input } = await predict(target, start, deadline, request.onJob).finally(() =>
-      remembered.adoptPasses(start, pipeline.jobs),
+    const { verdict, gap, input } = await predict(target, start, { checkouts, deadline, onJob: request.onJob }).finally(
+      () => remembered.adoptPasses(start, pipeline.jobs),
     );
     // A setup that has failed for lack of a download has run again.
-    const setups = checkouts.flatMap(({ setup }) => setup ?? []);
     const hasInstalled = !listSteps(input.start).some(lacksInstall);
-    const first = setups.find(({ steps }) => !hasInstalled || steps.every(({ type }) => type !== 'failed'));
-    const setup = first ?? (await withCheckout(deadline, (checkout) => checkout.setUpForChecks(deadline)));
+    const first = checkouts.jobSetups.find(
+      ({ steps }) => !hasInstalled || steps.every(({ type }) => type !== 'failed'),
+    );
+    const setUpAlone = async (isCold: boolean) => {
+      await using opened = await checkouts.openForJob(target, {}, { isCold, deadline });
+      return opened.setup;
+    };
+    const setup = first ?? (await retryCold(setUpAlone));
     // In the job `test`, a linter would count as the tests.
     const way = pipeline.suites.flatMap((suite) =>
       chooseWay(suite, input).filter((run) => !(suite.firstWay.includes(run) && isOrdinaryCheck(suite, input))),
     );
     // Without bubblewrap, installed files contain the path of this temporary clone.
     const ownMirrorDir = new Mirrors(stateDir).dirOf(remote.url);
-    if (request.hasPrivateNetwork && (await bases.canHandOver(baseKey, stateDir, ownMirrorDir))) {
+    if (trusted && (await bases.canHandOver(trusted, stateDir, ownMirrorDir))) {
       if (verdict.type === 'passed' && typeof settings.setup !== 'string') {
         request.onWarmingUp();
-        await withCheckout(deadline, (checkout) => checkout.setUpForAgent(createSetupDeadline(limits, signal)));
+        await checkouts.buildWarmCheckout(target, 'agent', createSetupDeadline(limits, signal));
       }
-      await bases.handOver(baseKey, stateDir, ownMirrorDir);
+      await bases.handOver(trusted, stateDir, ownMirrorDir);
     }
     const failingIds = listSteps(input.start).flatMap((step) =>
       step.type === 'failed' && !lacksInstall(step) ? step.id : [],

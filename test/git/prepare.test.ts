@@ -1,18 +1,14 @@
 import { expect, test } from 'vitest';
-import type { Workspace } from '../../src/git/workspace/workspace.ts';
 import { personPushes } from '../agents/support.ts';
-import { agent, committed, show, signal, useWorkspaces } from './support.ts';
+import { agent, committed, runSetup, show, signal, useWorkspaces } from './support.ts';
 
 const at = useWorkspaces();
-
-const setUp = (workspace: Workspace, script: string) =>
-  workspace.tree.runSetup(async () => ({ output: agent(workspace, script), lendResult: { files: [] } }), signal);
 
 test('what was prepared before the agent started is published only if the agent changes it', async () => {
   personPushes(at.folder, { 'package.json': '{}\n', 'package-lock.json': '{}\n', 'b.txt': 'b\n' });
   const workspace = await at.open();
   const installs = 'echo "{ }" > package-lock.json; rm b.txt; mkdir vendor; echo x > vendor/x; echo y > vendor/y';
-  await setUp(workspace, installs);
+  await runSetup(workspace, installs);
   agent(workspace, 'echo changed > a.txt; echo changed > vendor/y; git add -A; git commit -qm all');
   const commit = await committed(workspace);
   const changes = show(workspace, 'diff-tree', '-r', '--name-status', '--no-commit-id', workspace.base.commit, commit);
@@ -30,6 +26,6 @@ test.each([
   'mkdir junk; touch junk/x; git add --force junk',
 ])('a setup that runs `%s` is no work', async (script) => {
   const workspace = await at.open();
-  await setUp(workspace, script);
+  await runSetup(workspace, script);
   expect(await workspace.commits.takeSnapshot(signal)).toEqual({ type: 'unchanged' });
 });

@@ -9,11 +9,10 @@ import type { GitRemote } from '../../src/git/git.ts';
 import { Mirrors } from '../../src/git/mirror.ts';
 import { resolveSubmoduleRemote } from '../../src/git/submodules.ts';
 import type { Workspace } from '../../src/git/workspace/workspace.ts';
-import { Workspaces } from '../../src/git/workspace/workspaces.ts';
 import { type Files, makeRepository, person, personPushes, taskFor, useFolder } from '../agents/support.ts';
 import { startFakeGitHub } from '../support/fake-github/server.ts';
 import { type LocalServer, startGitServer } from '../support/git/git-server.ts';
-import { committed, requestFor, runAgent, show, signal, workspacesIn } from './support.ts';
+import { committed, openView, requestFor, runAgent, runSetup, show, signal, workspacesIn } from './support.ts';
 
 const folder = useFolder();
 let server: LocalServer;
@@ -66,28 +65,13 @@ describe('a submodule on the repository’s own server', () => {
   test('has nothing in a check that the setup has built in it', async () => {
     const [main, lib] = [repository('main'), repository('lib')];
     addSubmodule(main, 'lib', '../../lib/origin.git', lib);
-    const basePolicy = {
-      fingerprint: '',
-      isNeededFor: () => true,
-      watchedBranch: null,
-      isCold: false,
-      canBuildBesideAgent: true,
-      build: null,
-    };
-    const workspaces = new Workspaces(
-      join(folder.path, 'home'),
-      mirrors(),
-      () => 'open',
-      true,
-      async () => Infinity,
-    );
-    const workspace = await workspaces.open(requestFor(served(main), { remote: remote(main), basePolicy }));
+    const workspaces = workspacesIn(join(folder.path, 'home'), mirrors());
+    const workspace = await workspaces.open(requestFor(served(main), { remote: remote(main) }), { hasBase: true });
     runAgent(workspace.clone, 'touch built lib/built');
     await workspace.view.save?.({ setup: null, lentFiles: [], hasRunCommands: true, signal });
-    const at = { ...(await workspace.target.getBaseline(signal)), isCold: false, signal };
-    const seen = await workspace.withView(at, async ({ sandboxPaths: { clone } }) =>
-      ['built', 'lib/a.txt', 'lib/built'].map((path) => existsSync(join(clone, path))),
-    );
+    const opened = await openView(workspace, await workspace.target.getBaseline(signal));
+    const seen = ['built', 'lib/a.txt', 'lib/built'].map((path) => existsSync(join(opened.paths.clone, path)));
+    await opened[Symbol.asyncDispose]();
     await workspaces.bases.close();
     expect(seen).toEqual([true, true, false]);
   });
@@ -111,10 +95,7 @@ describe('a submodule on the repository’s own server', () => {
     addSubmodule(lib, 'deep', served(inner), inner);
     addSubmodule(main, 'lib', served(lib), lib);
     const workspace = await open(remote(main));
-    await workspace.tree.runSetup(async () => {
-      runAgent(workspace.clone, 'echo 2 > lib/set-up.txt');
-      return { lendResult: { files: [] } };
-    }, signal);
+    await runSetup(workspace, 'echo 2 > lib/set-up.txt');
     const commitInside = 'git -C lib/deep -c user.name=x -c user.email=x commit -qam Own';
     runAgent(workspace.clone, `git status; echo b > lib/deep/a.txt; ${commitInside}; touch x lib/a.o lib/new.txt`);
     expect(await workspace.commits.takeSnapshot(signal)).toMatchObject({

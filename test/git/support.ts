@@ -1,12 +1,17 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { beforeEach } from 'vitest';
+import { nameBase } from '../../src/git/base/trusted-branch.ts';
 import type { SnapshotCommit } from '../../src/git/commit/snapshot.ts';
+import { listTreeFiles } from '../../src/git/file-entries.ts';
 import { Mirrors } from '../../src/git/mirror.ts';
+import { createWorkspace } from '../../src/git/workspace/create-workspace.ts';
 import type { OpenWorkspaceRequest } from '../../src/git/workspace/open-request.ts';
+import { type DisposableView, Views, type ViewTarget } from '../../src/git/workspace/views.ts';
 import type { Workspace } from '../../src/git/workspace/workspace.ts';
 import { Workspaces } from '../../src/git/workspace/workspaces.ts';
 import type { TaskBody } from '../../src/protocol/record.ts';
+import { startBranchOf } from '../../src/protocol/task/branch-names.ts';
 import { makeRepository, person, taskFor, useFolder } from '../agents/support.ts';
 
 /** Never aborted. */
@@ -29,9 +34,52 @@ export const requestFor = (origin: string, changes: Partial<OpenWorkspaceRequest
   ...changes,
 });
 
-/** The workspaces of a peer whose tasks are all open. */
-export const workspacesIn = (home: string, mirrors = new Mirrors(home)): Workspaces =>
-  new Workspaces(home, mirrors, () => 'open');
+const viewsOf = new WeakMap<Workspace, Views>();
+
+/** The workspaces of a peer whose tasks are all open, and whose disk has room. */
+export class TestWorkspaces extends Workspaces {
+  constructor(home: string, mirrors = new Mirrors(home), isInPlace = false) {
+    super(
+      home,
+      mirrors,
+      () => 'open',
+      isInPlace,
+      async () => Infinity,
+    );
+  }
+
+  /** Fetches the repository, and opens a workspace as an attempt does. */
+  async open(request: OpenWorkspaceRequest, { hasBase = false } = {}): Promise<Workspace> {
+    const { task, remote, identity, signal } = request;
+    const mirror = await this.mirrors.refresh(remote, startBranchOf(task.body), signal);
+    try {
+      const tipFiles = await listTreeFiles(mirror.base.commit, { gitDir: mirror.dir, signal });
+      const source = { mirror, remote, identity, tipFiles, others: [], repository: task.body.repository };
+      const views = new Views(this, { ...source, trusted: hasBase ? nameBase(source, mirror.base.branch, '') : null });
+      const workspace = await createWorkspace(views, request);
+      viewsOf.set(workspace, views);
+      return workspace;
+    } catch (error) {
+      throw await this.abandon(mirror, remote, error);
+    }
+  }
+}
+
+export const workspacesIn = (home: string, mirrors?: Mirrors): TestWorkspaces => new TestWorkspaces(home, mirrors);
+
+/** Opens another view beside a workspace. */
+export function openView(workspace: Workspace, at: ViewTarget): Promise<DisposableView> {
+  const views = viewsOf.get(workspace);
+  if (views === undefined) throw new Error('the workspace is not one of TestWorkspaces');
+  return views.open(at, false, signal);
+}
+
+/** Runs a script as the setup would. */
+export async function runSetup(workspace: Workspace, script: string): Promise<void> {
+  await using before = await workspace.tree.recordBeforeSetup(signal);
+  agent(workspace, script);
+  await before.excludeChanges([]);
+}
 
 /** Runs a script as an agent would, in a folder of its clone. */
 export const runAgent = (cwd: string, script: string): string =>
@@ -48,8 +96,8 @@ export async function committed(workspace: Workspace): Promise<SnapshotCommit> {
 
 /** Runs a script as a check would, in a view of the commit. */
 export async function check(workspace: Workspace, commit: SnapshotCommit, script: string): Promise<string> {
-  const at = { ...(await workspace.target.toViewTarget(commit, signal)), isCold: false, signal };
-  return workspace.withView(at, async ({ sandboxPaths }) => runAgent(sandboxPaths.clone, script));
+  await using opened = await openView(workspace, await workspace.target.toViewTarget(commit, signal));
+  return runAgent(opened.paths.clone, script);
 }
 
 /** Runs git in the repository that a workspace is published from. */

@@ -45,7 +45,7 @@ export const pipelineOf = (tree: Tree, request: Partial<PipelineRequest> = {}) =
     folder: '',
     settings: { setup: null, verify: null, lend: {} },
     isConfined: true,
-    hasPrivateNetwork: true,
+    isInPlace: false,
     ...request,
   });
 

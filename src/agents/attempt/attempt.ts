@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import type { Forge } from '../../forge/forge.ts';
 import type { OtherRepository } from '../../git/other-repositories.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
-import { retryCold } from '../../project/run/checkout.ts';
+import { retryCold } from '../../project/run/checkouts/checkouts.ts';
 import { Programs } from '../../project/run/programs.ts';
 import { type AgentReport, type Job, type PublishStep, type StopReason, savesProgress } from '../../protocol/agent.ts';
 import { eventIdOf } from '../../protocol/record.ts';
@@ -30,7 +30,7 @@ import { NewBranchPublisher } from '../publish/new-branch.ts';
 import { preflight } from '../publish/preflight.ts';
 import type { PublishedWork, Publisher, PublisherDeps } from '../publish/publisher.ts';
 import { runRecheck } from '../recheck/recheck.ts';
-import { createBasePolicy, type ViewContext } from '../testing/views.ts';
+import type { ViewContext } from '../testing/views.ts';
 import type { AttemptResources, RunnerDeps } from './deps.ts';
 import { Notes } from './notes.ts';
 import { type OpenedWorkspace, openWorkspace } from './open-workspace.ts';
@@ -182,13 +182,13 @@ export class Attempt {
     earlierPush: PublishedWork | null,
     isCold: boolean,
   ): Promise<AttemptResult> {
-    const { workspace, publishedWork } = await this.#openWorkspace(resources, isCold);
+    const { workspace, checkouts, publishedWork } = await this.#openWorkspace(resources, isCold);
     this.#workspace = workspace;
     this.#checkpointer = this.#createCheckpointer(workspace, resources.executor);
     const attempt: OpenAttempt = {
       ...resources,
       job: this.#job,
-      context: { ...this.#viewContext, workspace, sandbox },
+      context: { ...this.#viewContext, workspace, checkouts, sandbox },
       notes: this.notes,
       checkpointer: this.#checkpointer,
       reporter: this.#reporter,
@@ -252,19 +252,14 @@ export class Attempt {
     { executor, publisher, preflight: preflightResult }: AttemptResources,
     isCold: boolean,
   ): Promise<OpenedWorkspace> {
-    const { identity } = preflightResult;
-    const runsAgent = !this.#job.saved?.checkpoint.finished || this.#job.retest !== undefined;
     const openedWorkspace = await openWorkspace({
-      ...this.#deps,
+      ...this.#viewContext,
       job: this.#job,
-      others: this.#others,
       ...preflightResult,
-      basePolicy: await createBasePolicy(this.#viewContext, { identity, isCold, runsAgent }),
+      isCold,
       event: this.#eventId,
       executor,
       publisher,
-      signal: this.#signal,
-      reportProgress: this.#reporter.reportProgress,
     });
     for (const { path, reason } of openedWorkspace.workspace.missingSubmodules)
       this.#reporter.reportProgress(`the submodule ${path} is skipped: ${reason}`);

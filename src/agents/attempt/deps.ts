@@ -6,6 +6,7 @@ import { type FreeSpaceReader, freeBytesOf } from '../../git/disk-space.ts';
 import { Mirrors } from '../../git/mirror.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
 import { Workspaces } from '../../git/workspace/workspaces.ts';
+import type { Checkouts } from '../../project/run/checkouts/checkouts.ts';
 import { defaultSetup, defaultVerify } from '../../project/settings.ts';
 import { noSandboxFactory, type Sandbox } from '../../sandbox/sandbox.ts';
 import type { Executor, ExecutorEvent } from '../executors/executor.ts';
@@ -32,6 +33,7 @@ export interface AttemptResources {
 /** Dependencies shared by the steps of one attempt, from setting up the clone to the last test. */
 export interface StepDeps extends Pick<RunnerDeps, 'freeBytes'> {
   readonly workspace: Workspace;
+  readonly checkouts: Checkouts;
   readonly sandbox: Sandbox;
   /** Opens a separate sandbox that shares nothing with the agent's. */
   readonly openSandbox: () => Sandbox;
@@ -71,8 +73,8 @@ export function createRunnerDeps(options: AgentRunnerOptions) {
   const { home, host, forgeFor, freeBytes, retentionStatusOf } = resolvedOptions;
   const freeBytesForWork: FreeSpaceReader = freeingCaches(freeBytes, () => ({ home, mirrors, workspaces }));
   const mirrors = new Mirrors(home, freeBytesForWork);
-  const remapsClones = resolvedOptions.sandboxes.isInPlace !== true;
-  const workspaces = new Workspaces(home, mirrors, retentionStatusOf, remapsClones, freeBytes);
+  const { isInPlace } = resolvedOptions.sandboxes;
+  const workspaces = new Workspaces(home, mirrors, retentionStatusOf, isInPlace, freeBytes);
   return {
     ...resolvedOptions,
     freeBytes: freeBytesForWork,

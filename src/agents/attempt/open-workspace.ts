@@ -2,12 +2,10 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { messageOf } from '../../base/exit.ts';
 import { withRetries } from '../../base/retry.ts';
 import type { SavedCheckpoint } from '../../git/bundle.ts';
-import type { Mirror } from '../../git/mirror.ts';
-import type { OtherRepository } from '../../git/other-repositories.ts';
-import type { BasePolicy, OpenWorkspaceRequest } from '../../git/workspace/open-request.ts';
-import type { Workspace } from '../../git/workspace/workspace.ts';
+import type { OpenWorkspaceRequest } from '../../git/workspace/open-request.ts';
 import { isHandover, type Job } from '../../protocol/agent.ts';
 import type { SavedWork } from '../../protocol/checkpoint.ts';
+import { startBranchOf } from '../../protocol/task/branch-names.ts';
 import { leftUntested } from '../../protocol/task/findings.ts';
 import { handoverOf } from '../../protocol/task/source.ts';
 import { shortTaskId, type TaskId } from '../../protocol/values/ids.ts';
@@ -16,23 +14,23 @@ import { refusalCauseOf } from '../attempt-result.ts';
 import type { Executor } from '../executors/executor.ts';
 import type { PreflightResult } from '../publish/preflight.ts';
 import type { PublishedWork, Publisher } from '../publish/publisher.ts';
+import { openClone, type ViewContext } from '../testing/views.ts';
 import type { RunnerDeps, StepDeps } from './deps.ts';
 
 export interface OpenWorkspaceDeps
-  extends Pick<RunnerDeps, 'workspaces' | 'files' | 'backoffMs' | 'model'>,
-    Pick<StepDeps, 'signal' | 'reportProgress'>,
+  extends Pick<RunnerDeps, 'mirrors' | 'files' | 'backoffMs' | 'model'>,
+    ViewContext,
     Pick<PreflightResult, 'remote' | 'identity' | 'createDefaultSubject'> {
   readonly job: Job;
-  readonly basePolicy: BasePolicy;
-  readonly others: readonly OtherRepository[];
+  /** Whether to leave out what the warm checkout has installed and built. */
+  readonly isCold: boolean;
   /** The id of the event that triggered the task. See `eventIdOf`. */
   readonly event: string;
   readonly executor: Executor;
   readonly publisher: Publisher;
 }
 
-export interface OpenedWorkspace {
-  readonly workspace: Workspace;
+export interface OpenedWorkspace extends Pick<StepDeps, 'workspace' | 'checkouts'> {
   /** The work that is already published for this task, if any. */
   readonly publishedWork: PublishedWork | null;
 }
@@ -142,25 +140,27 @@ async function openFrom(
   deps: OpenWorkspaceDeps,
   { savedWork = null, retainedTaskId = null, publishedWork = null }: EarlierWork,
 ): Promise<OpenedWorkspace> {
-  const { job, event: eventId, remote, executor, workspaces, identity, basePolicy, others, backoffMs, signal } = deps;
+  const { job, event: eventId, remote, executor, workspaces, identity, isCold, others, backoffMs, signal } = deps;
   const { sessionFormat, coAuthor = null } = executor;
   // A program may not understand the question about files beside its commits.
   const trustsCommits = executor.name !== 'command';
   const attempt = { task: job.task, attempt: job.attempt, eventId, identity, coAuthor, sessionFormat, trustsCommits };
-  const request = { ...attempt, remote, savedWork, retainedTaskId, publishedWork, basePolicy, others, signal };
+  const request = { ...attempt, remote, savedWork, retainedTaskId, publishedWork, isCold, others, signal };
   const model = job.task.body.model ?? deps.model ?? null;
   const readAttribution: OpenWorkspaceRequest['readAttribution'] = async (readFile) =>
     executor.isCoAuthorsModel?.(model) !== false &&
     (identity.creditsAgent ?? (await executor.readAttribution?.(readFile)) ?? true);
   const callbacks = { formatSubject: deps.createDefaultSubject, readAttribution, onNotice: deps.reportProgress };
-  let alreadyPublished: PublishedWork | null = null;
-  const onFetched = async (mirror: Mirror): Promise<void> => {
-    alreadyPublished = await deps.publisher.inspectBranch(mirror);
+  const onlyPublishes = Boolean(job.saved?.checkpoint.finished) && job.retest === undefined;
+  const open = async (): Promise<OpenedWorkspace> => {
+    const mirror = await deps.mirrors.refresh(remote, startBranchOf(job.task.body), signal);
+    try {
+      const alreadyPublished = await deps.publisher.inspectBranch(mirror);
+      const clone = await openClone(deps, mirror, { ...request, ...callbacks }, { onlyPublishes });
+      return { ...clone, publishedWork: alreadyPublished };
+    } catch (error) {
+      throw await workspaces.abandon(mirror, remote, error);
+    }
   };
-  const workspace = await withRetries(
-    () => workspaces.open({ ...request, ...callbacks, onFetched }),
-    backoffMs,
-    signal,
-  );
-  return { workspace, publishedWork: alreadyPublished };
+  return withRetries(open, backoffMs, signal);
 }

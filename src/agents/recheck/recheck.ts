@@ -4,12 +4,11 @@ import { clipMiddle } from '../../base/lines.ts';
 import { withRetries } from '../../base/retry.ts';
 import type { Forge } from '../../forge/forge.ts';
 import { WorkspaceError } from '../../git/errors.ts';
-import type { Workspace } from '../../git/workspace/workspace.ts';
 import { isWeakerThan, toRecheckReport } from '../../project/judge/retest.ts';
 import { toVerifiedFlag, type Verdict } from '../../project/judge/verdict.ts';
 import type { AgentReport, Job } from '../../protocol/agent.ts';
 import type { Task } from '../../protocol/record.ts';
-import { resultBranchOf } from '../../protocol/task/branch-names.ts';
+import { resultBranchOf, startBranchOf } from '../../protocol/task/branch-names.ts';
 import { createWorkMoved } from '../../protocol/task/findings.ts';
 import { existingBranchOf } from '../../protocol/task/source.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
@@ -19,7 +18,7 @@ import type { RunnerDeps } from '../attempt/deps.ts';
 import { type AttemptResult, refusedResult } from '../attempt-result.ts';
 import { checkMerge } from '../testing/check-merge.ts';
 import { describeVerdict, formatVerdictSection } from '../testing/verdict-text.ts';
-import { createBasePolicy, type ViewContext } from '../testing/views.ts';
+import { openClone, type ViewContext } from '../testing/views.ts';
 import { withVerdict } from '../testing/with-verdict.ts';
 
 export async function runRecheck(
@@ -29,11 +28,12 @@ export async function runRecheck(
   report: (report: AgentReport) => void,
 ): Promise<AttemptResult> {
   context.reportProgress('fetching the repository');
-  const workspace = await withRetries(() => openWorkspace(context, job, forge), context.backoffMs, context.signal);
+  const open = () => openHead(context, job, forge);
+  const { workspace, checkouts } = await withRetries(open, context.backoffMs, context.signal);
   const sandbox = context.openSandbox();
   try {
     const head = workspace.tipAtStart;
-    const verdict = await checkMerge({ ...context, workspace, sandbox }, head, job.mustTest);
+    const verdict = await checkMerge({ ...context, workspace, checkouts, sandbox }, head, job.mustTest);
     if (verdict.base === undefined) return toConflictResult(job.task, head, verdict);
     const testReport = toRecheckReport(verdict);
     // The PC that has moved the recheck can prove more, so the recheck goes on to a third PC, or back to that PC.
@@ -48,33 +48,33 @@ export async function runRecheck(
   }
 }
 
-async function openWorkspace(
-  context: RunnerDeps & ViewContext,
-  { task, attempt }: Job,
-  forge: Forge,
-): Promise<Workspace> {
+async function openHead(context: RunnerDeps & ViewContext, { task, attempt }: Job, forge: Forge) {
+  const { others, mirrors, workspaces, signal } = context;
   const identity = await context.identityFor(task.body.repository);
-  return context.workspaces.open({
-    task,
-    attempt,
-    identity,
-    eventId: task.id,
-    coAuthor: null,
-    sessionFormat: null,
-    others: context.others,
-    savedWork: null,
-    retainedTaskId: null,
-    publishedWork: null,
-    remote: await forge.remote(),
-    basePolicy: await createBasePolicy(context, { identity, isCold: false, runsAgent: true }),
-    formatSubject: () => task.body.title,
-    signal: context.signal,
+  const remote = await forge.remote();
+  const mirror = await mirrors.refresh(remote, startBranchOf(task.body), signal);
+  try {
     // The poller has decided that this head may run. A stranger may have pushed another one to a fork since.
-    onFetched: async ({ base: head }) => {
-      if (head.commit !== recheckedHeadOf(task.body))
-        throw new WorkspaceError('branch-taken', 'the pull request has another head by now');
-    },
-  });
+    if (mirror.base.commit !== recheckedHeadOf(task.body))
+      throw new WorkspaceError('branch-taken', 'the pull request has another head by now');
+    return await openClone(context, mirror, {
+      task,
+      attempt,
+      identity,
+      eventId: task.id,
+      coAuthor: null,
+      sessionFormat: null,
+      others,
+      savedWork: null,
+      retainedTaskId: null,
+      publishedWork: null,
+      remote,
+      formatSubject: () => task.body.title,
+      signal,
+    });
+  } catch (error) {
+    throw await workspaces.abandon(mirror, remote, error);
+  }
 }
 
 function toResultPlace(task: Task, commit: CommitId) {

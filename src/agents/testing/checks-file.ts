@@ -1,8 +1,7 @@
 import { createVerdict, type Verdict } from '../../project/judge/verdict.ts';
-import type { Target } from '../../project/run/job.ts';
+import type { Target } from '../../project/run/checkouts/target.ts';
 import { CheckMemory } from '../../project/run/memory.ts';
-import { predict } from '../../project/run/rehearse.ts';
-import type { Deadline } from '../../project/run/shell/shell.ts';
+import { predict, type RehearsalRequest } from '../../project/run/rehearse.ts';
 import { StartingCommit } from '../../project/run/starting-commit.ts';
 import { checksFile } from '../../protocol/checks.ts';
 import { describeChecks, unverifiedReasonOf } from './verdict-text.ts';
@@ -21,16 +20,19 @@ const toFailure = (exitDescription: string, output: string) => ({
  * Judges a new `.peer/checks.yml` as `peer doctor` will once it is merged. It must come alone, or a change could vouch for
  * itself. `target` has the pipeline of the new file.
  */
-export async function verifyChecksFile(target: Target, isConfined: boolean, deadline: Deadline): Promise<Verdict> {
+export async function verifyChecksFile(
+  target: Target,
+  isConfined: boolean,
+  request: RehearsalRequest,
+): Promise<Verdict> {
   const { changedPaths, pipeline } = target;
   const reject = (text: string, output: string) => createVerdict('failed', { failures: [toFailure(text, output)] });
   if (!changesOnlyChecksFile(changedPaths)) return reject('must be the only changed file', changedPaths.join('\n'));
   if (pipeline.problem?.code === 'unreadable') return reject('has a mistake', pipeline.problem.subject);
   if (!isConfined) return createVerdict('not-run', { reason: 'its steps run only in a sandbox' });
   // What an agent's commit does must not get into this PC's memory of the repository, nor into its warm checkout.
-  const withCheckout: Target['withCheckout'] = ({ signal }, action) => target.withCheckout({ signal }, action);
   const start = new StartingCommit(target, new CheckMemory(null), '');
-  const { verdict } = await predict({ ...target, withCheckout }, start, deadline);
+  const { verdict } = await predict(target, start, request);
   const broken = (verdict.environment ?? []).filter(({ state }) => state === 'broken');
   if (verdict.type === 'passed' || broken.some(({ kind }) => kind === 'service')) return verdict;
   const output = [...broken.map(({ text }) => text), ...describeChecks(verdict)].join('\n');

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { relative } from 'node:path';
 import { type FileReader, readCloneFile, Tree } from '../../ecosystems/tree.ts';
 import { gitOutput, readCommitFile } from '../../git/git-queries.ts';
-import type { ViewTarget } from '../../git/workspace/baseline.ts';
+import type { ViewTarget } from '../../git/workspace/views.ts';
 import type { Pipeline } from '../../project/pipeline.ts';
 import { readPipeline } from '../../project/read/read-pipeline.ts';
 import type { TestEdit } from '../../project/read/test-edits.ts';

@@ -1,14 +1,14 @@
-import { Checkout } from '../../project/run/checkout.ts';
+import { Tree } from '../../ecosystems/tree.ts';
+import type { AgentCheckout } from '../../project/run/checkouts/agent-checkout.ts';
 import { composeProjectName, removeComposeProject } from '../../sandbox/processes/containers.ts';
 import { type AgentSteps, selectAgentSteps } from './agent-setup/agent-steps.ts';
 import { CommitReader } from './commit-reader.ts';
 import { type TestContext, Verifier } from './verifier.ts';
-import { toCheckoutOptions } from './views.ts';
 
 /** The project in an attempt's clone. `agent-setup/` prepares it for an agent, and `check-change.ts` checks a change. */
 export interface Project {
   readonly context: TestContext;
-  readonly checkout: Checkout;
+  readonly checkout: AgentCheckout;
   readonly reader: CommitReader;
   readonly verifier: Verifier;
   readonly agentSteps: AgentSteps;
@@ -19,11 +19,13 @@ export interface Project {
 }
 
 export async function openProject(context: TestContext): Promise<Project> {
-  const { workspace, sandbox } = context;
+  const { workspace, checkouts, sandbox } = context;
   const reader = new CommitReader(context);
-  const readPipeline = (tree: Checkout['tree']) => reader.readPipeline(tree, null);
-  const checkout = await Checkout.open({
-    ...toCheckoutOptions(context, { folder: reader.folder, logPrefix: '', changedPaths: [], readPipeline }),
+  const tree = Tree.of(workspace.clone, workspace.view.files);
+  const checkout = await checkouts.openForAgent({
+    tree,
+    pipeline: await reader.readPipeline(tree, null),
+    folder: reader.folder,
     sandbox,
     paths: workspace.sandboxPaths,
     view: workspace.view,
@@ -36,7 +38,8 @@ export async function openProject(context: TestContext): Promise<Project> {
   const close = async (): Promise<void> => {
     closing.abort();
     await verifier.stopRehearsal();
-    await checkout.close();
+    await checkouts.settle();
+    await checkout[Symbol.asyncDispose]();
     const removedCount = await removeComposeProject(composeProjectName(context.processTagPrefix));
     if (removedCount > 0)
       context.reportProgress(

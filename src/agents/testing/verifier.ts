@@ -4,16 +4,14 @@ import { createIdleCoresSampler } from '../../base/systems/idle-cores.ts';
 import { isInSideFolder } from '../../ecosystems/folders.ts';
 import { mayHoldTests } from '../../ecosystems/table.ts';
 import type { Tree } from '../../ecosystems/tree.ts';
-import type { ViewTarget } from '../../git/workspace/baseline.ts';
+import type { ViewTarget } from '../../git/workspace/views.ts';
 import { noResult } from '../../project/judge/old-tests.ts';
 import { createVerdict, type Verdict } from '../../project/judge/verdict.ts';
 import type { Job, Pipeline } from '../../project/pipeline.ts';
 import { findCheckEdits, listEditedPaths } from '../../project/read/test-edits.ts';
-import type { Checkout } from '../../project/run/checkout.ts';
-import { createDownloader } from '../../project/run/downloads.ts';
-import type { Target } from '../../project/run/job.ts';
+import type { AgentCheckout } from '../../project/run/checkouts/agent-checkout.ts';
+import type { Target } from '../../project/run/checkouts/target.ts';
 import { listUnknownJobs, rehearse } from '../../project/run/rehearse.ts';
-import type { FindInstallCommand } from '../../project/run/setup/installer.ts';
 import { createTestDeadline, type Deadline } from '../../project/run/shell/shell.ts';
 import { openStartingCommit, type StartingCommit } from '../../project/run/starting-commit.ts';
 import { verifyChange } from '../../project/run/verify.ts';
@@ -23,7 +21,7 @@ import type { StepDeps } from '../attempt/deps.ts';
 import { meshLogEvent } from '../executors/cli/output.ts';
 import { changesOnlyChecksFile, verifyChecksFile } from './checks-file.ts';
 import type { CommitReader } from './commit-reader.ts';
-import { settingsOf, type ViewContext, withCheckout } from './views.ts';
+import { settingsOf, type ViewContext } from './views.ts';
 
 export interface TestContext extends ViewContext, StepDeps {}
 
@@ -44,15 +42,13 @@ export interface ChangeUnderTest {
  */
 export class Verifier {
   readonly #context: TestContext;
-  readonly #agentCheckout: Checkout;
+  readonly #agentCheckout: AgentCheckout;
   readonly #reader: CommitReader;
-  /** The commands that install the projects on the base commit, by commit and project id. */
-  readonly #baselineCommands = new Map<string, string | undefined>();
   readonly #rehearsalAbort = new AbortController();
   #rehearsal = Promise.resolve();
   #start: StartingCommit | null = null;
 
-  constructor(context: TestContext, agentCheckout: Checkout, reader: CommitReader) {
+  constructor(context: TestContext, agentCheckout: AgentCheckout, reader: CommitReader) {
     this.#reader = reader;
     this.#context = context;
     this.#agentCheckout = agentCheckout;
@@ -65,14 +61,14 @@ export class Verifier {
 
   /** Runs on the starting commit what is not known yet, in the background. */
   async startRehearsal(): Promise<void> {
-    const { task, workspace, onEvent } = this.#context;
-    const { pipeline: expected, canBecomeBase } = this.#agentCheckout;
+    const { task, workspace, checkouts, onEvent } = this.#context;
+    const { pipeline: expected } = this.#agentCheckout;
     if (!this.#canRunBeside || task.body.verify !== null || isPlanning(task.body) || expected.jobs.length === 0) return;
     const [start, baseline] = [await this.getStart(), await this.#reader.readStart()];
-    const offline = this.#toTarget(baseline, await this.#reader.readPipeline(baseline.tree, null), [], '');
-    const target = { ...offline, download: createDownloader(offline, settingsOf(this.#context)) };
+    const pipeline = await this.#reader.readPipeline(baseline.tree, null);
+    const target = { ...this.#toTarget(baseline, pipeline, [], 'in the baseline run, '), isBackground: true };
     // A new warm checkout lacks the caches of earlier rehearsals.
-    if (workspace.view.built === null && canBecomeBase)
+    if (workspace.view.built === null && workspace.view.save !== null)
       for (const job of target.pipeline.jobs) start.remember(job, { isGreen: undefined });
     const jobs = listUnknownJobs(target.pipeline, start);
     if (jobs.length === 0) return;
@@ -82,7 +78,7 @@ export class Verifier {
       // The attempt first prepares the view that the checks will use. The rehearsal uses the same one.
       await nextTurn();
       log('has started');
-      await rehearse(target, start, jobs, createTestDeadline(task.body.limits.idleMs, signal));
+      await rehearse(target, start, jobs, { checkouts, deadline: createTestDeadline(task.body.limits.idleMs, signal) });
       log('has ended');
     };
     this.#rehearsal = rehearseBesideAgent().catch((error: unknown) => {
@@ -105,7 +101,7 @@ export class Verifier {
   ): Promise<Verdict> {
     await this.stopRehearsal();
     const { target, tree, changedPaths } = change;
-    const { task, workspace, reportProgress } = this.#context;
+    const { task, workspace, checkouts, reportProgress } = this.#context;
     const baseline = await this.#reader.readStart();
     const edits = await findCheckEdits(baseline.tree, tree, changedPaths);
     if (settingsOf(this.#context).verify === false) {
@@ -116,36 +112,31 @@ export class Verifier {
       };
       return createVerdict('not-run', { ...unchecked, reason: 'it is switched off for this repository' });
     }
-    if (task.body.writesChecks || changesOnlyChecksFile(changedPaths)) {
-      const pipeline = await this.#reader.readPipeline(
-        tree,
-        tree.paths.filter((path) => !isInSideFolder(path)),
-        tree,
-      );
-      return verifyChecksFile(
-        this.#toTarget(target, pipeline, changedPaths, ''),
-        this.#agentCheckout.shell.isConfined,
-        deadline,
-      );
-    }
-    const open = async (at: ViewTarget, logPrefix: string, known?: Pipeline): Promise<Target> => {
+    const open = async (at: ViewTarget, logPrefix: string, base?: Target, known?: Pipeline): Promise<Target> => {
       const pipeline = known ?? (await this.#reader.readPipeline(this.#reader.toTree(at), changedPaths));
-      return this.#toTarget(at, { ...pipeline, jobs: [...pipeline.jobs, ...extraJobs] }, changedPaths, logPrefix);
+      const jobs = [...pipeline.jobs, ...extraJobs];
+      return { ...this.#toTarget(at, { ...pipeline, jobs }, changedPaths, logPrefix), base };
     };
     const before = await open(baseline, 'without the change, ');
-    const download = createDownloader(before, settingsOf(this.#context));
+    if (task.body.writesChecks || changesOnlyChecksFile(changedPaths)) {
+      const paths = tree.paths.filter((path) => !isInSideFolder(path));
+      const withFile = this.#toTarget(target, await this.#reader.readPipeline(tree, paths, tree), changedPaths, '');
+      const { isConfined } = this.#agentCheckout.shell;
+      return verifyChecksFile({ ...withFile, base: before }, isConfined, { checkouts, deadline });
+    }
     return verifyChange({
-      change: { ...(await open(target, '', change.pipeline)), download },
-      before: { ...before, download },
+      checkouts,
+      change: await open(target, '', before, change.pipeline),
+      before,
       start: await this.getStart(),
       edits,
       // A recheck must not blame the change for a base branch that has turned red.
       mustPass: task.body.verify !== null && !isRecheck(task.body),
       failedSuiteIds,
       withOnlyPaths: async (paths) =>
-        open(await workspace.target.withOnlyPaths(target, paths, deadline.signal), 'with only the tests, '),
+        open(await workspace.target.withOnlyPaths(target, paths, deadline.signal), 'with only the tests, ', before),
       withoutEdits: async (undone) =>
-        open(await this.#reader.commitWithoutEdits(target, changedPaths, undone), 'with the old tests, '),
+        open(await this.#reader.commitWithoutEdits(target, changedPaths, undone), 'with the old tests, ', before),
       idleMeter: this.#canRunBeside ? createIdleCoresSampler : null,
       onNotice: reportProgress,
       deadline,
@@ -161,66 +152,7 @@ export class Verifier {
     return this.#start;
   }
 
-  /** The agent's clone knows the command, unless it lacks the project or has started with earlier work. */
-  async #findBaselineCommand(projectId: string, changedPaths: readonly string[], deadline: Deadline) {
-    const baseline = await this.#reader.readStart();
-    const hasStartedOnBaseline =
-      this.#context.workspace.view.isTrusted && this.#agentCheckout.tree.changedSince(baseline.tree).length === 0;
-    const key = `${baseline.commit} ${projectId}`;
-    const known = hasStartedOnBaseline ? this.#agentCheckout.findInstallCommand(projectId) : undefined;
-    if (known !== undefined || this.#baselineCommands.has(key)) return known ?? this.#baselineCommands.get(key);
-    const pipeline = await this.#reader.readPipeline(baseline.tree, changedPaths);
-    const target = this.#toTarget(baseline, pipeline, changedPaths, 'without the change, ');
-    const command = await target.withCheckout({ signal: deadline.signal }, async (checkout) => {
-      // The user's own setup may reset the database of the job that asks.
-      if (typeof settingsOf(this.#context).setup !== 'string')
-        await checkout.installPackages(deadline, { projectIds: [projectId] });
-      await checkout.ensureInstalled(projectId, deadline);
-      return checkout.findInstallCommand(projectId);
-    });
-    this.#baselineCommands.set(key, command);
-    return command;
-  }
-
-  #toTarget(
-    { commit, files, source }: ViewTarget,
-    pipeline: Pipeline,
-    changedPaths: readonly string[],
-    logPrefix: string,
-  ): Target {
-    const { workspace, onEvent } = this.#context;
-    const view = { commit, files, ...(source && { source }) };
-    const findBaselineCommand: FindInstallCommand = (projectId, deadline) =>
-      this.#findBaselineCommand(projectId, changedPaths, deadline);
-    const at = {
-      ...view,
-      ...(source && { before: { ...this.#agentCheckout.initialState, findBaselineCommand } }),
-      folder: this.#reader.folder,
-      changedPaths,
-      readPipeline: async () => pipeline,
-    };
-    // People watch the agent meanwhile, and its output fills the log. So the rehearsal only logs its commands.
-    const quiet = {
-      ...this.#context,
-      processTagPrefix: this.#context.rehearsalTagPrefix,
-      openSandbox: () => this.#context.sandboxes.open((line) => onEvent(meshLogEvent(line))),
-      onEvent: () => {},
-      reportProgress: (line: string) => onEvent(meshLogEvent(line)),
-    };
-    return {
-      commit,
-      tree: this.#reader.toTree(view),
-      pipeline,
-      changedPaths,
-      withCheckout: ({ signal, isRehearsal, label }, action) =>
-        isRehearsal
-          ? withCheckout(
-              quiet,
-              workspace.withView,
-              { ...at, signal, logPrefix: 'in the baseline run, ', hasLowPriority: true },
-              action,
-            )
-          : withCheckout(this.#context, workspace.withView, { ...at, signal, logPrefix, label }, action),
-    };
+  #toTarget(at: ViewTarget, pipeline: Pipeline, changedPaths: readonly string[], logPrefix: string): Target {
+    return { ...at, tree: this.#reader.toTree(at), pipeline, changedPaths, folder: this.#reader.folder, logPrefix };
   }
 }

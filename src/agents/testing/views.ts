@@ -1,26 +1,26 @@
-import type { Tree } from '../../ecosystems/tree.ts';
-import type { GitIdentity } from '../../git/commit/commit.ts';
-import { DiskSpaceMonitor } from '../../git/disk-space.ts';
+import { findDefaultBranch, nameBase } from '../../git/base/trusted-branch.ts';
+import { listTreeFiles } from '../../git/file-entries.ts';
+import type { Mirror } from '../../git/mirror.ts';
 import type { OtherRepository } from '../../git/other-repositories.ts';
-import type { ViewTarget } from '../../git/workspace/baseline.ts';
-import type { BasePolicy } from '../../git/workspace/open-request.ts';
-import type { WorkspaceContext } from '../../git/workspace/workspace-context.ts';
+import { createWorkspace } from '../../git/workspace/create-workspace.ts';
+import type { OpenWorkspaceRequest } from '../../git/workspace/open-request.ts';
+import { Views } from '../../git/workspace/views.ts';
 import { hasProjectFiles } from '../../project/read/projects.ts';
-import { readPipeline } from '../../project/read/read-pipeline.ts';
-import { type Checkout, type CheckoutOptions, withNewCheckout } from '../../project/run/checkout.ts';
+import { Checkouts } from '../../project/run/checkouts/checkouts.ts';
+import type { LogPlace } from '../../project/run/checkouts/target.ts';
 import type { Programs } from '../../project/run/programs.ts';
 import { fingerprintSetup } from '../../project/run/setup/fingerprint.ts';
-import { createSetupDeadline, type Deadline } from '../../project/run/shell/shell.ts';
 import type { ProjectSettings } from '../../project/settings.ts';
 import type { Task } from '../../protocol/record.ts';
-import { HostFaultError } from '../../sandbox/host-fault-error.ts';
+import { startBranchOf } from '../../protocol/task/branch-names.ts';
 import type { RunnerDeps, StepDeps } from '../attempt/deps.ts';
+import { meshLogEvent } from '../executors/cli/output.ts';
 import { projectSettingsFor } from './project-settings.ts';
 import { createShellLogger } from './setup-text.ts';
 
 export interface ViewContext
-  extends Omit<StepDeps, 'workspace' | 'sandbox'>,
-    Pick<RunnerDeps, 'home' | 'setup' | 'verify' | 'sandboxes' | 'watchedBranchOf'> {
+  extends Omit<StepDeps, 'workspace' | 'checkouts' | 'sandbox'>,
+    Pick<RunnerDeps, 'home' | 'setup' | 'verify' | 'sandboxes' | 'watchedBranchOf' | 'workspaces'> {
   readonly task: Task;
   /** The other repositories that the attempt may read. */
   readonly others: readonly OtherRepository[];
@@ -34,37 +34,58 @@ export interface ViewContext
 /** From this number of files on, a repository gets a base even if it has nothing to install or build. */
 const manyFiles = 1_000;
 
-/** Decides how the task uses its repository's base. */
-export async function createBasePolicy(
+/** Opens an attempt's clone and its checkouts. An attempt that only publishes leaves the warm checkout as it is. */
+export async function openClone(
   context: ViewContext,
-  {
-    identity,
-    isCold,
-    runsAgent,
-  }: { readonly identity: GitIdentity; readonly isCold: boolean; readonly runsAgent: boolean },
-): Promise<BasePolicy> {
-  const { repository, base } = context.task.body;
-  const settings = projectSettingsFor(repository, context);
-  const readPipelineOf = (branch: string) => (tree: Tree) =>
-    readPipeline({ ...toPipelineRequest(context, branch), start: tree, tree, changedPaths: null, folder: '' });
-  const build: BasePolicy['build'] = (withView, at, branch, purpose) =>
-    withSetupDeadline(context, (deadline) =>
-      withCheckout(
-        context,
-        withView,
-        { ...at, folder: '', logPrefix: 'the warm checkout, ', changedPaths: [], readPipeline: readPipelineOf(branch) },
-        async (checkout) => {
-          await (purpose === 'agent' ? checkout.setUpForAgent(deadline) : checkout.installPackages(deadline));
-        },
-      ),
-    );
+  mirror: Mirror,
+  request: OpenWorkspaceRequest,
+  { onlyPublishes = false } = {},
+): Promise<Pick<StepDeps, 'workspace' | 'checkouts'>> {
+  const { task, home, freeBytes, programs, signal } = context;
+  const views = await createViews(context, mirror, request);
+  const branch = onlyPublishes ? undefined : views.source.trusted?.branch;
+  const limits = { limits: task.body.limits, home, freeBytes, signal };
+  const checkouts = new Checkouts({
+    views,
+    programs,
+    signal,
+    settings: settingsOf(context),
+    warmUp: branch === undefined ? null : { ...toPipelineRequest(context, branch), ...limits, views },
+    hostFor: (place) => toHost(context, place),
+  });
+  await checkouts.warmUpForClone(request);
+  return { checkouts, workspace: await createWorkspace(views, request) };
+}
+
+/** Decides which warm checkout the task uses. A few files without a setup are quicker to check out again. */
+async function createViews(context: ViewContext, mirror: Mirror, { remote, identity }: OpenWorkspaceRequest) {
+  const { task, others, workspaces, sandboxes, signal } = context;
+  const { repository, base } = task.body;
+  const settings = settingsOf(context);
+  const tipFiles = await listTreeFiles(mirror.base.commit, { gitDir: mirror.dir, isImmutable: true, signal });
+  const source = { mirror, remote, others, tipFiles, repository, identity };
+  const isNeeded =
+    others.length > 0 ||
+    typeof settings.setup === 'string' ||
+    tipFiles.length >= manyFiles ||
+    hasProjectFiles(tipFiles);
+  if (!isNeeded) return new Views(workspaces, { ...source, trusted: null });
+  // A watch's base branch is trusted in place of the default branch.
+  const isWatched = base !== null && context.watchedBranchOf(repository) === base;
+  const branch = isWatched ? base : await findDefaultBranch(source, startBranchOf(task.body), signal);
+  const fingerprint = await fingerprintSetup(settings, sandboxes.name, identity);
+  return new Views(workspaces, { ...source, trusted: nameBase(source, branch ?? '', fingerprint) });
+}
+
+function toHost(context: ViewContext, { logPrefix, label, isBackground }: LogPlace) {
+  // People watch the agent meanwhile, and its output fills the log. So the baseline run only logs its commands.
+  const log = (line: string): void => context.onEvent(meshLogEvent(line));
+  const reporter = isBackground ? { onEvent: () => {}, reportProgress: log } : context;
   return {
-    fingerprint: await fingerprintSetup(settings, context.sandboxes.name, identity),
-    isNeededFor: (files) => typeof settings.setup === 'string' || files.length >= manyFiles || hasProjectFiles(files),
-    watchedBranch: base !== null && context.watchedBranchOf(repository) === base ? base : null,
-    isCold,
-    canBuildBesideAgent: typeof settings.setup !== 'string',
-    build: runsAgent ? build : null,
+    openSandbox: isBackground ? () => context.sandboxes.open(log) : context.openSandbox,
+    tagPrefix: isBackground ? context.rehearsalTagPrefix : context.processTagPrefix,
+    onEvent: createShellLogger(reporter, logPrefix, label),
+    onNotice: (text: string) => reporter.reportProgress(`${logPrefix}${text}`),
   };
 }
 
@@ -81,59 +102,5 @@ export const toPipelineRequest = (context: ViewContext, baseBranch: string) => (
   baseBranch,
   settings: settingsOf(context),
   isConfined: context.sandboxes.name !== null,
-  hasPrivateNetwork: context.sandboxes.isInPlace !== true,
+  isInPlace: context.sandboxes.isInPlace === true,
 });
-
-/** Runs `action` in a new view at a commit. `action` must set the checkout up. */
-export function withCheckout<T>(
-  context: ViewContext,
-  withView: WorkspaceContext['withView'],
-  { signal = context.signal, ...at }: ViewTarget & CheckoutPlace & { readonly signal?: AbortSignal },
-  action: (checkout: Checkout) => Promise<T>,
-): Promise<T> {
-  const options = { ...toCheckoutOptions(context, at), openSandbox: context.openSandbox };
-  return withNewCheckout(options, action, (isCold, use) => withView({ ...at, isCold, signal }, use));
-}
-
-interface CheckoutPlace extends Pick<CheckoutOptions, 'before' | 'hasLowPriority' | 'changedPaths' | 'readPipeline'> {
-  /** The subfolder that the task is about. */
-  readonly folder: string;
-  readonly logPrefix: string;
-  /** Begins each line of output in the log. */
-  readonly label?: string | undefined;
-}
-
-export function toCheckoutOptions(
-  context: ViewContext,
-  { folder, logPrefix, label, before, hasLowPriority, changedPaths, readPipeline }: CheckoutPlace,
-): Omit<CheckoutOptions, 'sandbox' | 'paths' | 'view'> {
-  return {
-    before,
-    hasLowPriority,
-    changedPaths,
-    readPipeline,
-    programs: context.programs,
-    signal: context.signal,
-    folder,
-    settings: settingsOf(context),
-    tagPrefix: context.processTagPrefix,
-    onEvent: createShellLogger(context, logPrefix, label),
-    onNotice: (text) => context.reportProgress(`${logPrefix}${text}`),
-  };
-}
-
-/** Runs a setup within its time limit, and stops it before it fills the disk. */
-export async function withSetupDeadline<T>(
-  { task, home, freeBytes, signal }: ViewContext,
-  action: (deadline: Deadline) => Promise<T>,
-): Promise<T> {
-  const diskMonitor = new DiskSpaceMonitor(home, freeBytes);
-  try {
-    return await action(createSetupDeadline(task.body.limits, AbortSignal.any([signal, diskMonitor.signal])));
-  } catch (error) {
-    if (diskMonitor.abortReason === null || signal.aborted) throw error;
-    throw new HostFaultError({ code: 'disk-full', said: diskMonitor.abortReason }, diskMonitor.abortReason);
-  } finally {
-    diskMonitor.close();
-  }
-}

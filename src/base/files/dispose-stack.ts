@@ -18,6 +18,13 @@ export class DisposeStack implements AsyncDisposable {
     return this.adopt(resource, () => resource[Symbol.asyncDispose]());
   }
 
+  /** Returns an object that disposes of the resources in place of this stack. */
+  move(): AsyncDisposable {
+    const moved = new DisposeStack();
+    moved.#disposers.push(...this.#disposers.splice(0));
+    return { [Symbol.asyncDispose]: () => moved[Symbol.asyncDispose]() };
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     const dispose = this.#disposers.pop();
     if (dispose === undefined) return;

@@ -98,7 +98,7 @@ export async function dryRunRepository(
       sandboxName: sandboxes.name,
       stateDir: home.folder,
       identity: await readGitIdentity(repository, options.signOff, await findIdentitySource(repository, env)),
-      hasPrivateNetwork: sandboxes.isInPlace !== true,
+      isInPlace: sandboxes.isInPlace === true,
       programs: new Programs(openPackages(home.folder, options.setup)),
       scratchFolder,
       limits: timeLimits,

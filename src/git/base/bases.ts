@@ -5,8 +5,6 @@ import { z } from 'zod';
 import { spawnJob } from '../../base/supervisor.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { type FreeSpaceReader, minFreeGibToKeepWarm } from '../disk-space.ts';
-import { type GitFileEntry, isGitlink } from '../file-entries.ts';
-import type { GitRemote } from '../git.ts';
 import { isAncestor } from '../git-queries.ts';
 import { BaseFolder, type BaseState, type SaveRequest } from './base.ts';
 
@@ -38,16 +36,6 @@ export interface BaseKey {
   readonly copies?: string;
 }
 
-/** Adds to a fingerprint what the task may read. A base, with its caches, must not outlive the right to read that. */
-export function withAccess(
-  fingerprint: string,
-  { remote, others, files }: { remote: GitRemote; others: readonly { id: number }[]; files: readonly GitFileEntry[] },
-): string {
-  const limitsSubmodules = remote.findSubmoduleProblem && files.some(({ modeAndId }) => isGitlink(modeAndId));
-  const access = [...others.map(({ id }) => `with ${id}`).sort(), ...(limitsSubmodules ? ['public'] : [])];
-  return [fingerprint, ...access].join('\n');
-}
-
 /** The right to use one view of a base. */
 export interface BaseLease {
   /** The same for every use of this view, so that the view can have the same path each time. */
@@ -69,16 +57,16 @@ export interface BaseLease {
 export class Bases {
   readonly #stateDir: string;
   readonly #readFreeBytes: FreeSpaceReader;
-  readonly #sandboxRemapsClones: boolean;
+  readonly #isInPlace: boolean;
   readonly #folders = new Map<string, BaseFolder>();
   /** The base and change that each folder was last leased for. */
   readonly #changes = new Map<BaseFolder, string>();
   readonly #abortController = new AbortController();
 
-  constructor(stateDir: string, readFreeBytes: FreeSpaceReader, sandboxRemapsClones: boolean) {
+  constructor(stateDir: string, readFreeBytes: FreeSpaceReader, isInPlace: boolean) {
     this.#stateDir = stateDir;
     this.#readFreeBytes = readFreeBytes;
-    this.#sandboxRemapsClones = sandboxRemapsClones;
+    this.#isInPlace = isInPlace;
   }
 
   /**
@@ -98,7 +86,7 @@ export class Bases {
     const changeFolder = change && this.#changeFolderFor(key, view, change);
     for (const one of [folder, changeFolder]) one?.leasedViews.add(view);
     let owner = folder;
-    const fingerprintAt = (root: string) => hashOf(`${key.fingerprint}\n${this.#sandboxRemapsClones || root}`);
+    const fingerprintAt = (root: string) => hashOf(`${key.fingerprint}\n${!this.#isInPlace || root}`);
     let isReleased = false;
     let taken: BaseState | null = null;
     let changeFingerprint = '';
@@ -202,7 +190,7 @@ export class Bases {
 
   async canHandOver(key: BaseKey, stateDir: string, mirrorDir: string): Promise<boolean> {
     const files = await readdir(join(stateDir, 'downloads', idOf({ ...key, mirrorDir }))).catch(() => []);
-    return this.#sandboxRemapsClones && files.length === 0 && (await this.readCommit(key)) !== null;
+    return !this.#isInPlace && files.length === 0 && (await this.readCommit(key)) !== null;
   }
 
   /** Stops the resets. The next process finishes them. */
@@ -219,13 +207,13 @@ export class Bases {
 
   /** Installed and built files contain the clone's path. Unless all views have one path, each needs its own base. */
   #folderFor(key: BaseKey, view: number): BaseFolder {
-    return this.#folderOf(this.#sandboxRemapsClones ? idOf(key) : `${idOf(key)}-${view}`);
+    return this.#folderOf(this.#isInPlace ? `${idOf(key)}-${view}` : idOf(key));
   }
 
   /** A change's setup stays in its folder until another change needs the folder. Jobs that run side by side share it. */
   #changeFolderFor(key: BaseKey, view: number, change: CommitId): BaseFolder {
     const folderAt = (number: number) => this.#folderOf(`${idOf(key)}-${number}-change`);
-    if (!this.#sandboxRemapsClones) return folderAt(view);
+    if (this.#isInPlace) return folderAt(view);
     const changeKey = `${idOf(key)} ${change}`;
     for (const [folder, known] of this.#changes) if (known === changeKey) return folder;
     let number = view;

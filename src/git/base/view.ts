@@ -74,15 +74,15 @@ export interface View {
   /** The tracked files that the base was built from, and the result of its setup. Null in a fresh clone. */
   readonly built: { readonly files: readonly GitFileEntry[]; readonly setup: unknown } | null;
   /**
-   * Removes what the setup has made, except for `keptPaths`. Call it before any command runs. Absent in a fresh clone,
-   * and in one with an agent's unpublished work.
+   * Removes what the base's setup has made, except for `keptPaths`. Absent in a fresh clone, and in one with an agent's
+   * unpublished work.
    */
   readonly clean?: ((keptPaths: readonly string[]) => Promise<void>) | undefined;
   /** Whether the view holds only code of the trusted branch. */
   readonly isTrusted: boolean;
   /**
-   * Makes this view the base. Call it after the setup, or with `onlyPaths` after steps of a job. Null unless the view is
-   * trusted and at least as new as the base.
+   * Makes this view the base, or adds `onlyPaths` to the base. Null unless the view is trusted and at least as new as
+   * the base.
    */
   readonly save: ((request: ViewSaveRequest) => Promise<boolean>) | null;
   readonly isOutdated?: BaseLease['isOutdated'] | undefined;

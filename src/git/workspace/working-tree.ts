@@ -1,6 +1,8 @@
 import { chmod, mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { awaitAll } from '../../base/await-all.ts';
+import { DisposeStack } from '../../base/files/dispose-stack.ts';
+import { cleanUp } from '../../base/files/remove.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { keepIgnored, mayBeSource } from '../commit/checks/ignored-sources.ts';
 import type { LentFile } from '../commit/checks/leaks.ts';
@@ -81,37 +83,35 @@ export class WorkingTree {
   }
 
   /**
-   * Runs the setup, before the agent starts. Its lent files are never published. Nor are files that it or the base's
-   * setup has changed, unless the agent changes them later. `action` must terminate all processes that it starts.
+   * Remembers the clone's files. `excludeChanges` then keeps the lent files out of every commit, and also what the setup
+   * or the base's setup has changed, unless the agent changes that later.
    */
-  runSetup<T extends { readonly lendResult: { readonly files: readonly LentFile[] } }>(
-    action: () => Promise<T>,
-    signal: AbortSignal,
-  ): Promise<T> {
-    return withTempDir(this.#context.root, 'setup-', async (scratch) => {
-      const request = this.snapshotRequest(scratch, signal);
-      const { point, root, mirror } = this.#context;
-      // Only the result of a merge is in no commit.
-      const merged = hasMerge(point) ? await readWork(request) : null;
-      const isUntouched = merged ? async () => false : await watchClone(request, this.#context.view.files);
-      const result = await action();
+  async recordBeforeSetup(signal: AbortSignal) {
+    const { point, root, mirror, view } = this.#context;
+    await using resources = new DisposeStack();
+    const scratch = resources.adopt(await mkdtemp(join(root, 'setup-')), cleanUp);
+    const request = this.snapshotRequest(scratch, signal);
+    // Only the result of a merge is in no commit.
+    const merged = hasMerge(point) ? await readWork(request) : null;
+    const isUntouched = merged ? async () => false : await watchClone(request, view.files);
+    const markArtifacts = async () => {
+      if (await isUntouched()) return;
+      const savedWorkDir = point.saved === point.base ? null : attemptPaths(root).savedWorkDir;
+      const [since, gitDir] = merged ? [merged.tree, request.publishDir] : [point.saved, savedWorkDir];
+      const afterSetup = this.snapshotRequest(await mkdtemp(join(scratch, 'after-')), signal);
+      this.#artifacts = await findArtifactsSince(afterSetup, since, gitDir, attemptPaths(root).originalsPackPrefix);
+      await writeArtifacts(root, this.#artifacts);
+    };
+    const excludeChanges = async (lentFiles: readonly LentFile[]): Promise<void> => {
       await this.makeReadable();
       this.setUpAtMs = Date.now();
-      this.#lentFiles = result.lendResult.files;
-      const savedWorkDir = point.saved === point.base ? null : attemptPaths(root).savedWorkDir;
-      const markArtifacts = async () => {
-        if (await isUntouched()) return;
-        const [since, gitDir] = merged ? [merged.tree, request.publishDir] : [point.saved, savedWorkDir];
-        const afterSetup = this.snapshotRequest(await mkdtemp(join(scratch, 'after-')), signal);
-        this.#artifacts = await findArtifactsSince(afterSetup, since, gitDir, attemptPaths(root).originalsPackPrefix);
-        await writeArtifacts(root, this.#artifacts);
-      };
+      this.#lentFiles = lentFiles;
       [this.#preexistingFiles] = await awaitAll([
         listUntrackedFiles({ ...request, gitDir: mirror.dir, commit: point.base }),
         markArtifacts(),
       ]);
-      return result;
-    });
+    };
+    return { excludeChanges, ...resources.move() };
   }
 
   /** Returns the text files that the agent has created. A plan publishes none of them. */

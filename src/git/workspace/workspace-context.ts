@@ -11,7 +11,6 @@ import type { GitRemote } from '../git.ts';
 import type { Mirror } from '../mirror.ts';
 import type { OtherRepository } from '../other-repositories.ts';
 import type { ClonedSubmodules } from '../submodules.ts';
-import type { PristineClone, ViewTarget } from './baseline.ts';
 import type { StartPoint } from './start-point.ts';
 
 /** The attempt that a workspace is for. */
@@ -72,13 +71,6 @@ export interface WorkspaceContext extends TitledAttempt {
   readonly files: readonly GitFileEntry[];
   /** The clone, as the agent gets it. */
   readonly view: View;
-  /** Runs `action` in another view, at a commit. `isCold` leaves out what the base has built. */
-  readonly withView: <T>(
-    at: ViewTarget & { readonly isCold: boolean; readonly signal: AbortSignal },
-    action: (clone: PristineClone) => Promise<T>,
-  ) => Promise<T>;
-  /** Starts to copy or build what the next `withView` needs, in the background. */
-  readonly prepareView: () => void;
   readonly mirror: Mirror;
   readonly remote: GitRemote;
   /** Fetches the remote into the mirror. Returns false if the fetch failed. */

@@ -36,8 +36,6 @@ export class Workspace {
   readonly startCommit: CommitId;
   /** The clone, as the agent gets it. */
   readonly view: View;
-  readonly withView: WorkspaceContext['withView'];
-  readonly prepareView: WorkspaceContext['prepareView'];
   /** The root of the agent's clone. `cwd` may be a subfolder. */
   readonly clone: string;
   readonly cwd: string;
@@ -66,8 +64,6 @@ export class Workspace {
     this.tipAtStart = mirror.base.commit;
     this.startCommit = point.start;
     this.view = context.view;
-    this.withView = context.withView;
-    this.prepareView = context.prepareView;
     this.clone = clone;
     this.cwd = context.cwd;
     this.executorDir = executorDir;

@@ -43,6 +43,23 @@ export function planCleaning({ purpose, isTrusted, canClean, hasLostFiles, insta
   return { cleans, droppedIds: Object.keys(installs).filter(isDropped) };
 }
 
+export type WarmUpMoment = 'before-clone' | 'beside-agent' | 'before-check';
+
+export interface WarmUpFacts {
+  /** Such work sets up a view of the trusted branch anyway, which becomes the warm checkout. */
+  readonly isNewWorkOnTip: boolean;
+  /** Installed files then contain the clone's real path, so each view has a warm checkout of its own. */
+  readonly isInPlace: boolean;
+  /** The user's own setup command may need the ports or the database that the agent uses. */
+  readonly hasUserSetup: boolean;
+}
+
+/** Says for whom the warm checkout must be advanced. A view that checks only the agent's commits never advances its own. */
+export function planWarmUp(moment: WarmUpMoment, facts: WarmUpFacts): ViewFacts['purpose'] | null {
+  if (moment === 'before-clone') return facts.isNewWorkOnTip ? null : 'agent';
+  return facts.isInPlace && !(moment === 'beside-agent' && facts.hasUserSetup) ? 'checks' : null;
+}
+
 export interface PlannedStep {
   /** `refresh` repeats the part of an earlier install that depends on the sources. */
   readonly type: 'install' | 'refresh' | 'own-scripts';

@@ -35,13 +35,14 @@ export interface PipelineRequest
   readonly folder: string;
   readonly settings: Pick<ProjectSettings, 'setup' | 'verify' | 'lend'>;
   readonly isConfined: boolean;
-  readonly hasPrivateNetwork: boolean;
+  /** Commands then share the PC's network, so a service could not have a port of its own. */
+  readonly isInPlace: boolean;
 }
 
 /** Runs nothing, and reads nothing but the two trees. */
 export async function readPipeline(request: PipelineRequest): Promise<Pipeline> {
-  const { start, tree, folder, settings, isConfined, hasPrivateNetwork } = request;
-  const servicesStartedBy = typeof settings.setup === 'string' ? 'setup' : hasPrivateNetwork ? 'peer' : 'nobody';
+  const { start, tree, folder, settings, isConfined, isInPlace } = request;
+  const servicesStartedBy = typeof settings.setup === 'string' ? 'setup' : isInPlace ? 'nobody' : 'peer';
   const pc: PcFacts = { isConfined, servicesStartedBy };
   const projects = await findProjects(tree, folder, request.changedPaths ?? []);
   const source = { ...request, files: start.paths, readFile: (path: string) => start.read(path) };

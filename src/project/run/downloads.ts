@@ -8,35 +8,35 @@
 
 import type { Job } from '../pipeline.ts';
 import { listDownloadSteps } from '../plan/downloads.ts';
-import type { ProjectSettings } from '../settings.ts';
-import type { Checkout } from './checkout.ts';
-import { type DownloadRequest, openJob, type Target } from './job.ts';
-import type { Deadline } from './shell/shell.ts';
+import { type Checkouts, retryCold } from './checkouts/checkouts.ts';
+import type { Target } from './checkouts/target.ts';
+import { type Downloader, type JobRequest, openJob } from './job.ts';
 
 /** A download is lost if another job saves the warm checkout meanwhile. */
 const maxTries = 3;
 
-async function downloadIn(checkout: Checkout, job: Job, commit: string, deadline: Deadline) {
-  if (!checkout.canBecomeBase) return 'unable';
+async function downloadFor(job: Job, base: Target, { checkouts, deadline, label }: JobRequest, isCold: boolean) {
+  await using checkout = await checkouts.openForDownload(base, { isCold, deadline, label });
+  if (!checkout.canSave) return 'unable';
   await checkout.downloadForInstalls(deadline, job);
   if (checkout.hasSaveConflict) return 'conflict';
-  const runner = await openJob(checkout, job, [], { head: commit, base: commit }, deadline);
+  const runner = await openJob(checkout, job, [], { head: base.commit, base: base.commit }, deadline);
   for (const step of checkout.hasSecrets ? [] : listDownloadSteps(job))
     await checkout.keepDownloads(() => runner.run(step, deadline, false));
   return checkout.hasSaveConflict ? 'conflict' : 'done';
 }
 
-/** Returns the `download` of the targets that share this base commit. A job gets one more run on each commit. */
-export function createDownloader(base: Target, { setupNetwork }: ProjectSettings): Target['download'] {
-  if (setupNetwork !== 'public') return undefined;
+/** Returns the downloader of the jobs that share this base commit. A job gets one more run on each commit. */
+export function createDownloader(base: Target, { settings }: Checkouts): Downloader | undefined {
+  if (settings.setupNetwork !== 'public' || base.source) return undefined;
   const downloadedIds = new Set<string>();
   const answeredKeys = new Set<string>();
   let latest: Promise<unknown> = Promise.resolve();
-  const download = async ({ jobId, commit, purpose, deadline }: DownloadRequest): Promise<boolean> => {
+  const download: Downloader = async (jobId, commit, request) => {
     const job = base.pipeline.jobs.find(({ id }) => id === jobId);
     if (job === undefined || answeredKeys.has(`${commit} ${jobId}`)) return false;
     for (let count = 0; count < maxTries && !downloadedIds.has(jobId); count += 1) {
-      const outcome = await base.withCheckout(purpose, (checkout) => downloadIn(checkout, job, base.commit, deadline));
+      const outcome = await retryCold((isCold) => downloadFor(job, base, request, isCold));
       if (outcome === 'unable') break;
       if (outcome === 'done') downloadedIds.add(jobId);
     }
@@ -44,8 +44,8 @@ export function createDownloader(base: Target, { setupNetwork }: ProjectSettings
     return downloadedIds.has(jobId);
   };
   // Of two views that save at the same time, the warm checkout takes only one.
-  return (request) => {
-    const result = latest.then(() => download(request));
+  return (...args) => {
+    const result = latest.then(() => download(...args));
     latest = result.catch(() => {});
     return result;
   };

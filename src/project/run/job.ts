@@ -1,10 +1,8 @@
-import type { Tree } from '../../ecosystems/tree.ts';
 import {
   isBrowserStep,
   isBuildStep,
   type Job,
   jobsOf,
-  type Pipeline,
   type RunnerValues,
   type Step,
   stepIdsOf,
@@ -16,41 +14,20 @@ import { lacksDownload } from '../plan/downloads.ts';
 import { narrowJob } from '../plan/job-parts.ts';
 import type { PlannedJob } from '../plan/state.ts';
 import { type InstallTimes, type JobResult, type Results, type StepResult, setupIdPrefix } from '../results.ts';
-import type { Checkout } from './checkout.ts';
-import { watchFiles } from './rewrites.ts';
+import type { Checkout } from './checkouts/checkout.ts';
+import { type Checkouts, retryCold } from './checkouts/checkouts.ts';
+import type { LogPlace, Target } from './checkouts/target.ts';
 import { type Deadline, limitDeadline, setupTimeoutMs } from './shell/shell.ts';
 import { StepRunner } from './step.ts';
 import { findTimeoutMs } from './time-limit.ts';
 
-/** A commit that jobs can run on, with its pipeline for a change of `changedPaths`. */
-export interface Target {
-  readonly commit: string;
-  readonly tree: Tree;
-  readonly pipeline: Pipeline;
-  readonly changedPaths: readonly string[];
-  /** Runs `action` in a view of the commit in which nothing has run. */
-  readonly withCheckout: <T>(purpose: Purpose, action: (checkout: Checkout) => Promise<T>) => Promise<T>;
-  /** Lets the trusted branch download what a job lacks. Returns whether the job should run again. */
-  readonly download?: ((request: DownloadRequest) => Promise<boolean>) | undefined;
-}
+/** `commit` is where the job has failed. Returns whether the job should run again. */
+export type Downloader = (jobId: string, commit: string, request: JobRequest) => Promise<boolean>;
 
-export interface DownloadRequest {
-  readonly jobId: string;
-  /** Where the job has failed. */
-  readonly commit: string;
-  readonly purpose: Purpose;
-  readonly deadline: Deadline;
-}
-
-export interface Purpose {
-  readonly signal: AbortSignal;
-  /** A rehearsal runs at low priority. */
-  readonly isRehearsal?: boolean | undefined;
-  /** Marks its lines in the log, if other jobs may run beside it. */
-  readonly label?: string | undefined;
-}
-
-export interface JobRequest extends Omit<Purpose, 'signal'>, Pick<PlannedJob, 'testIds' | 'restMs'> {
+export interface JobRequest extends Pick<PlannedJob, 'testIds' | 'restMs'>, Pick<LogPlace, 'label'> {
+  readonly checkouts: Checkouts;
+  /** Lets the trusted branch download what the job lacks. */
+  readonly downloader?: Downloader | undefined;
   /** The starting commit. */
   readonly base: string;
   /** By step id, how long the steps have taken to pass on the starting commit. */
@@ -75,73 +52,63 @@ export interface JobRun {
 const hasOwnTime = (step: Step): boolean => isBuildStep(step) || isBrowserStep(step);
 
 export async function runJob(target: Target, job: Job, request: JobRequest): Promise<JobRun> {
-  const { deadline, isRehearsal, label } = request;
-  const run = await runInView(target, job, request);
-  const purpose = { signal: deadline.signal, isRehearsal, label };
-  const mayWorkNow =
-    lacksDownload(job, run.result) &&
-    (await target.download?.({ jobId: job.id, commit: target.commit, purpose, deadline }));
-  return mayWorkNow ? runInView(target, job, request) : run;
+  const runOnce = () => retryCold((isCold) => runInCheckout(target, job, request, isCold));
+  const run = await runOnce();
+  const mayWorkNow = lacksDownload(job, run.result) && (await request.downloader?.(job.id, target.commit, request));
+  return mayWorkNow ? runOnce() : run;
 }
 
 /** Goes on after a failed step, so that a broken one hides no later one. Only a change's failed tests end it early. */
-function runInView(target: Target, job: Job, request: JobRequest): Promise<JobRun> {
-  const { testIds, deadline, isRehearsal, label, base } = request;
-  return target.withCheckout({ signal: deadline.signal, isRehearsal, label }, async (checkout) => {
-    const findRewrittenPaths = await watchFiles(checkout.tree.clone, target.changedPaths);
-    const setupDeadline = { ...deadline, remainingLimits: () => deadline.remainingLimits(setupTimeoutMs) };
-    const { steps: installs } = await checkout.setUpForChecks(setupDeadline, {
-      ...job,
-      renewedSince: request.renewedSince,
-    });
-    const rewrittenPaths = await findRewrittenPaths();
-    request.onSetUp?.();
-    const runner = await openJob(checkout, job, target.changedPaths, { head: target.commit, base }, setupDeadline);
-    const whole = target.pipeline.jobs.find(({ id }) => id === job.id)?.steps ?? [];
-    const throughTests = whole.slice(0, whole.findLastIndex(({ role }) => role === 'test') + 1);
-    const durationsMs: Record<string, number> = {};
-    const run = async (step: Step, limit: Deadline) => {
-      const timeoutMs = findTimeoutMs(step.timeoutMs, request.baseDurationsMs?.[step.id]);
-      const stepDeadline = { ...limit, remainingLimits: () => limit.remainingLimits(timeoutMs) };
-      const stepStartedAt = performance.now();
-      const result = await runner.run(step, stepDeadline, throughTests.includes(step));
-      durationsMs[step.id] = performance.now() - stepStartedAt;
-      return result;
-    };
-    const steps: StepResult[] = [];
-    const tests = stepsThrough(job, testIds);
-    const startedAt = performance.now();
-    for (const step of tests) steps.push(await run(step, deadline));
-    const testsMs = performance.now() - startedAt;
-    const haveFailed =
-      target.commit !== base && steps.some(({ id, type }) => type === 'failed' && testIds.includes(id));
-    const rest = haveFailed || request.restMs <= 0 ? [] : job.steps.slice(tests.length);
-    // Every job builds from the start, which must not cost it the time for its checks.
-    const buildMs = () =>
-      rest.filter(hasOwnTime).reduce((sum, { id }) => sum + (durationsMs[id] ?? 0), checkout.buildMs);
-    const restStartedAt = performance.now() - buildMs();
-    const usedMs = (): number => performance.now() - buildMs() - restStartedAt;
-    const limited: Deadline = {
-      ...deadline,
-      remainingLimits: (timeoutMs) => limitDeadline(deadline, request.restMs - usedMs()).remainingLimits(timeoutMs),
-    };
-    const isOver = (): boolean => rest.length > 0 && limited.remainingLimits().wallMs <= 1;
-    for (const step of rest) if (!isOver()) steps.push(await run(step, hasOwnTime(step) ? deadline : limited));
-    const cause = isOver() ? tooSlow : null;
-    const restMs = rest.length === 0 ? null : usedMs();
-    const install = installs.find(({ type }) => type !== 'lacks-program')?.command;
-    const toSetup = ({ name, folder }: Pick<StepResult, 'name' | 'folder'>) =>
-      ({ id: `${setupIdPrefix}${folder} ${name}`, name, folder, role: 'install', tests: null }) as const;
-    if (install && rewrittenPaths.length > 0)
-      steps.push({ ...toSetup(install), type: 'rewrote', paths: rewrittenPaths });
-    for (const [failure, command] of checkout.setupFailures)
-      if (!steps.some((step) => 'failure' in step && step.failure === failure))
-        steps.push({ ...toSetup(command), type: 'failed', failure });
-    const result = { ...(await describeJob(checkout, runner, job, testIds)), steps, cause };
-    // A save would conflict with the view that downloads for this job, which would then start again.
-    if (request.keepsCaches && !lacksDownload(job, result)) await checkout.keepCaches();
-    return { result, testsMs, restMs, durationsMs };
-  });
+async function runInCheckout(target: Target, job: Job, request: JobRequest, isCold: boolean): Promise<JobRun> {
+  const { checkouts, testIds, deadline, label, base, renewedSince } = request;
+  const setupDeadline = { ...deadline, remainingLimits: () => deadline.remainingLimits(setupTimeoutMs) };
+  const needs = { ...job, renewedSince };
+  await using opened = await checkouts.openForJob(target, needs, { isCold, label, deadline: setupDeadline });
+  const { checkout } = opened;
+  const { steps: installs, rewrittenPaths } = opened.setup;
+  request.onSetUp?.();
+  const runner = await openJob(checkout, job, target.changedPaths, { head: target.commit, base }, setupDeadline);
+  const whole = target.pipeline.jobs.find(({ id }) => id === job.id)?.steps ?? [];
+  const throughTests = whole.slice(0, whole.findLastIndex(({ role }) => role === 'test') + 1);
+  const durationsMs: Record<string, number> = {};
+  const run = async (step: Step, limit: Deadline) => {
+    const timeoutMs = findTimeoutMs(step.timeoutMs, request.baseDurationsMs?.[step.id]);
+    const stepDeadline = { ...limit, remainingLimits: () => limit.remainingLimits(timeoutMs) };
+    const stepStartedAt = performance.now();
+    const result = await runner.run(step, stepDeadline, throughTests.includes(step));
+    durationsMs[step.id] = performance.now() - stepStartedAt;
+    return result;
+  };
+  const steps: StepResult[] = [];
+  const tests = stepsThrough(job, testIds);
+  const startedAt = performance.now();
+  for (const step of tests) steps.push(await run(step, deadline));
+  const testsMs = performance.now() - startedAt;
+  const haveFailed = target.commit !== base && steps.some(({ id, type }) => type === 'failed' && testIds.includes(id));
+  const rest = haveFailed || request.restMs <= 0 ? [] : job.steps.slice(tests.length);
+  // Every job builds from the start, which must not cost it the time for its checks.
+  const buildMs = () => rest.filter(hasOwnTime).reduce((sum, { id }) => sum + (durationsMs[id] ?? 0), checkout.buildMs);
+  const restStartedAt = performance.now() - buildMs();
+  const usedMs = (): number => performance.now() - buildMs() - restStartedAt;
+  const limited: Deadline = {
+    ...deadline,
+    remainingLimits: (timeoutMs) => limitDeadline(deadline, request.restMs - usedMs()).remainingLimits(timeoutMs),
+  };
+  const isOver = (): boolean => rest.length > 0 && limited.remainingLimits().wallMs <= 1;
+  for (const step of rest) if (!isOver()) steps.push(await run(step, hasOwnTime(step) ? deadline : limited));
+  const cause = isOver() ? tooSlow : null;
+  const restMs = rest.length === 0 ? null : usedMs();
+  const install = installs.find(({ type }) => type !== 'lacks-program')?.command;
+  const toSetup = ({ name, folder }: Pick<StepResult, 'name' | 'folder'>) =>
+    ({ id: `${setupIdPrefix}${folder} ${name}`, name, folder, role: 'install', tests: null }) as const;
+  if (install && rewrittenPaths.length > 0) steps.push({ ...toSetup(install), type: 'rewrote', paths: rewrittenPaths });
+  for (const [failure, command] of checkout.setupFailures)
+    if (!steps.some((step) => 'failure' in step && step.failure === failure))
+      steps.push({ ...toSetup(command), type: 'failed', failure });
+  const result = { ...(await describeJob(checkout, runner, job, testIds)), steps, cause };
+  // A save would conflict with the view that downloads for this job, which would then start again.
+  if (request.keepsCaches && !lacksDownload(job, result)) await checkout.keepCaches();
+  return { result, testsMs, restMs, durationsMs };
 }
 
 /** Installs the job's projects, and starts its services. */
@@ -175,7 +142,7 @@ export async function describeJob(checkout: Checkout, runner: StepRunner, job: J
 export async function runWay(
   target: Target,
   way: readonly TestRun[],
-  options: Pick<JobRequest, 'base' | 'deadline' | 'label'>,
+  options: Pick<JobRequest, 'checkouts' | 'base' | 'deadline' | 'label'>,
 ): Promise<Results> {
   const results: Record<string, JobResult> = {};
   const request = { ...options, testIds: stepIdsOf(way), restMs: 0 };

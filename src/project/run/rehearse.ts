@@ -6,8 +6,9 @@ import { isBrowserStep, type Job, type Pipeline, stepIdsOf, usualWayOf } from '.
 import { allowanceMsFor, orderJobs, tooSlow } from '../plan/allowance.ts';
 import { hasAnyStep, listTestIds } from '../plan/jobs.ts';
 import { createEmptyResult, isTimeout } from '../results.ts';
-import type { Target } from './job.ts';
-import type { Deadline } from './shell/shell.ts';
+import type { Target } from './checkouts/target.ts';
+import { createDownloader } from './downloads.ts';
+import type { JobRequest } from './job.ts';
 import type { StartingCommit } from './starting-commit.ts';
 
 /** A harmless change behaves like the starting commit, so the results are compared with themselves. */
@@ -43,14 +44,14 @@ export function listUnknownJobs(pipeline: Pipeline, start: StartingCommit): read
 /** Called when a job's turn has come. The first has the number 1. */
 export type JobListener = (job: Job, number: number, count: number) => void;
 
-export async function rehearse(
-  target: Target,
-  start: StartingCommit,
-  jobs: readonly Job[],
-  deadline: Deadline,
-  onJob?: JobListener,
-) {
+export interface RehearsalRequest extends Pick<JobRequest, 'checkouts' | 'deadline'> {
+  readonly onJob?: JobListener;
+}
+
+export async function rehearse(target: Target, start: StartingCommit, jobs: readonly Job[], request: RehearsalRequest) {
   const { pipeline } = target;
+  const { checkouts, deadline, onJob } = request;
+  const downloader = createDownloader(target, checkouts);
   let [testsMs, usedMs] = [0, 0];
   for (const [index, job] of jobs.entries()) {
     onJob?.(job, index + 1, jobs.length);
@@ -60,7 +61,7 @@ export async function rehearse(
       start.results[job.id] = createEmptyResult(tooSlow);
       continue;
     }
-    const run = await start.run(target, job, { testIds, restMs, deadline, isRehearsal: true, keepsCaches: true });
+    const run = await start.run(target, job, { checkouts, downloader, testIds, restMs, deadline, keepsCaches: true });
     [testsMs, usedMs] = [testsMs + run.testsMs, usedMs + (run.restMs ?? 0)];
     const { steps, cause } = run.result;
     const isGreen = steps.every((step) => step.type !== 'failed' || (cause !== null && isTimeout(step)));
@@ -70,9 +71,9 @@ export async function rehearse(
 }
 
 /** Returns the verdict of a harmless change, and why a change to some other source file would not be verified. */
-export async function predict(target: Target, start: StartingCommit, deadline: Deadline, onJob?: JobListener) {
+export async function predict(target: Target, start: StartingCommit, request: RehearsalRequest) {
   const { pipeline } = target;
-  await rehearse(target, start, orderJobs(pipeline, start.factsFor(pipeline)), deadline, onJob);
+  await rehearse(target, start, orderJobs(pipeline, start.factsFor(pipeline)), request);
   const input = toJudgeInput(pipeline, start);
   const verdict: Verdict = judge({ ...input, pipeline: { ...pipeline, sources: [] } });
   return { verdict, input, gap: verdict.type === 'passed' ? judge(input).reason : null };

@@ -17,7 +17,8 @@ import {
   runsTests,
   type StepResult,
 } from '../results.ts';
-import { type JobRequest, type JobRun, runJob, type Target } from './job.ts';
+import type { Target } from './checkouts/target.ts';
+import { type JobRequest, type JobRun, runJob } from './job.ts';
 import { CheckMemory, type Counts, type JobMemory } from './memory.ts';
 import { fingerprintTools } from './setup/fingerprint.ts';
 
@@ -151,8 +152,8 @@ export class StartingCommit {
   }
 
   /**
-   * Call it when a job has failed on a change. A new release of a dependency may be the cause, so what the job has done
-   * here with older packages no longer counts. This commit is installed again only once.
+   * A new release of a dependency may be why a job has failed on a change. So what the job has done here with
+   * older packages no longer counts. This commit is installed again only once.
    */
   requirePackagesOf(jobId: string, { unlockedInstalls }: JobResult): void {
     if (!this.#hasRenewed) this.#renewedSince = { ...this.#renewedSince, ...unlockedInstalls };

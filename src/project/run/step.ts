@@ -9,7 +9,7 @@ import { createCommand, type TestSuite } from '../../ecosystems/ecosystem.ts';
 import type { CommandStep, Job, RunnerValues, ScriptStep, Step, Variables } from '../pipeline.ts';
 import type { CommandStage, StepResult } from '../results.ts';
 import { namesService } from '../service-kinds.ts';
-import type { Checkout } from './checkout.ts';
+import type { Checkout } from './checkouts/checkout.ts';
 import { decidesTests, guardLine, restoreLine, watchFiles } from './rewrites.ts';
 import { runnerFolder, runnerTempOf } from './shell/runner-folders.ts';
 import type { CommandResult, Deadline } from './shell/shell.ts';

@@ -10,12 +10,16 @@ import { conclude, planRuns } from '../plan/plan.ts';
 import type { EndedRun, PlanInput, PlannedJob, PlannedWay, Run } from '../plan/state.ts';
 import type { CheckEdits, TestEdit } from '../read/test-edits.ts';
 import { isTimeout, type JobResult } from '../results.ts';
-import { runJob, runWay, type Target } from './job.ts';
+import type { Checkouts } from './checkouts/checkouts.ts';
+import type { Target } from './checkouts/target.ts';
+import { createDownloader } from './downloads.ts';
+import { type JobRequest, runJob, runWay } from './job.ts';
 import { type ScheduledTask, schedule } from './scheduler.ts';
 import { type Deadline, limitDeadline } from './shell/shell.ts';
 import type { StartingCommit } from './starting-commit.ts';
 
 export interface VerifyRequest extends Pick<PlanInput, 'mustPass'> {
+  readonly checkouts: Checkouts;
   readonly change: Target;
   /** The base commit, with its pipeline for the same paths. */
   readonly before: Target;
@@ -34,24 +38,29 @@ export interface VerifyRequest extends Pick<PlanInput, 'mustPass'> {
 }
 
 export async function verifyChange(request: VerifyRequest): Promise<Verdict> {
-  const { before, change, edits, withoutEdits } = request;
+  const { checkouts, before, change, edits, withoutEdits } = request;
   const oldTests = edits.tests.length === 0 ? null : await withoutEdits(edits.tests).catch(() => null);
   const pipeline = withDependencyJobs(before.pipeline, change.pipeline);
-  return new Verification({ ...request, before: { ...before, pipeline } }, oldTests).run();
+  const runner = { checkouts, downloader: createDownloader(before, checkouts) };
+  return new Verification({ ...request, before: { ...before, pipeline } }, oldTests, runner).run();
 }
+
+type Runner = Pick<JobRequest, 'checkouts' | 'downloader'>;
 
 const isOnBase = ({ type }: Run): boolean => type === 'compare' || type === 'count';
 
 class Verification {
   readonly #request: VerifyRequest;
   readonly #oldTests: Target | null;
+  readonly #runner: Runner;
   readonly #history: EndedRun[] = [];
   /** By job id, its last result on the change, if the base commit could excuse a failure in it. */
   readonly #failures = new Map<string, JobResult>();
   #isInstalled = false;
   #hasOverlapped = false;
 
-  constructor(request: VerifyRequest, oldTests: Target | null) {
+  constructor(request: VerifyRequest, oldTests: Target | null, runner: Runner) {
+    this.#runner = runner;
     this.#request = request;
     this.#oldTests = oldTests;
   }
@@ -114,7 +123,12 @@ class Verification {
     // After a baseline run that was cut short, each view would compile the dependencies again, as for `go test -race`.
     const keepsCaches = idleMeter !== null && !mustPass && start.recall(job).isGreen === undefined;
     const { result, testsMs, restMs } = isOnBase(run)
-      ? await start.run(before, job, { testIds, restMs: run.restMs, deadline, label, keepsCaches }, part)
+      ? await start.run(
+          before,
+          job,
+          { ...this.#runner, testIds, restMs: run.restMs, deadline, label, keepsCaches },
+          part,
+        )
       : await this.#runOnChange(run, deadline);
     const failure = this.#failures.get(job.id);
     if (failure && run.type !== 'compare') start.requirePackagesOf(job.id, failure);
@@ -128,6 +142,7 @@ class Verification {
       start.remember(job, { whyUnable: undefined });
     }
     const run = await runJob(change, part, {
+      ...this.#runner,
       testIds,
       restMs,
       deadline,
@@ -145,13 +160,13 @@ class Verification {
   }
 
   async #runWay(run: PlannedWay, deadline: Deadline): Promise<EndedRun> {
-    const { change, start, withOnlyPaths } = this.#request;
+    const { checkouts, change, start, withOnlyPaths } = this.#request;
     const ended = { run, results: {}, testsMs: 0, restMs: null };
     try {
       const target =
         run.type === 'proof' ? await withOnlyPaths(change.changedPaths.filter(isTestFile)) : this.#oldTests;
       const label = this.#toLabel(run.type === 'proof' ? 'proof' : 'old tests');
-      const request = { base: start.commit, deadline: limitDeadline(deadline, run.limitMs), label };
+      const request = { checkouts, base: start.commit, deadline: limitDeadline(deadline, run.limitMs), label };
       return target === null ? ended : { ...ended, results: await runWay(target, run.way, request) };
     } catch {
       // An error in such a view must not cost the verdict, which says that the run has no result.

@@ -3,46 +3,42 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { Mirrors } from '../../../src/git/mirror.ts';
-import type { PristineClone } from '../../../src/git/workspace/baseline.ts';
-import type { BasePolicy } from '../../../src/git/workspace/open-request.ts';
-import { Workspaces } from '../../../src/git/workspace/workspaces.ts';
-import { agent, check, committed, requestFor, runAgent, signal, useWorkspaces } from '../support.ts';
+import type { View } from '../../../src/git/base/view.ts';
+import {
+  agent,
+  check,
+  committed,
+  openView,
+  requestFor,
+  runAgent,
+  signal,
+  TestWorkspaces,
+  useWorkspaces,
+} from '../support.ts';
 
 const peer = useWorkspaces();
 
-async function setUp({ sandboxPaths: { clone }, view }: PristineClone): Promise<void> {
+async function setUp(clone: string, view: View): Promise<void> {
   writeFileSync(join(clone, 'built.pyc'), 'by the setup');
   await view.save?.({ setup: null, lentFiles: [], hasRunCommands: true, signal });
 }
 
-const basePolicy: BasePolicy = {
-  fingerprint: '',
-  isNeededFor: () => true,
-  watchedBranch: null,
-  isCold: false,
-  canBuildBesideAgent: true,
-  build: (withView, at) => withView({ ...at, isCold: false, signal }, setUp),
-};
-
-test.each([true, false])('a view of the agent’s commit has the base’s outputs (one path: %s)', async (hasOnePath) => {
-  const workspaces = new Workspaces(
-    peer.home,
-    new Mirrors(peer.home),
-    () => 'open',
-    hasOnePath,
-    async () => Infinity,
-  );
-  const workspace = await workspaces.open(requestFor(peer.origin, { basePolicy }));
-  await setUp(workspace);
+test.each([false, true])('a view of the agent’s commit has the base’s outputs (in place: %s)', async (isInPlace) => {
+  const workspaces = new TestWorkspaces(peer.home, undefined, isInPlace);
+  const workspace = await workspaces.open(requestFor(peer.origin), { hasBase: true });
+  await setUp(workspace.clone, workspace.view);
+  if (isInPlace) {
+    await using second = await openView(workspace, await workspace.target.getBaseline(signal));
+    await setUp(second.paths.clone, second.view);
+  }
   agent(workspace, 'echo new > a.txt; echo by the agent > built.pyc; mkdir junk; touch junk/x');
-  const at = { ...(await workspace.target.toViewTarget(await committed(workspace), signal)), isCold: false, signal };
+  const at = await workspace.target.toViewTarget(await committed(workspace), signal);
   for (const _ of ['first', 'again']) {
-    await workspace.withView(at, async ({ sandboxPaths: { clone }, view }) => {
-      expect(runAgent(clone, 'git status --porcelain; cat a.txt built.pyc')).toBe('new\nby the setup');
-      expect([existsSync(join(clone, 'junk')), view.isTrusted, view.save]).toEqual([false, false, null]);
-      writeFileSync(join(clone, 'built.pyc'), 'by a check');
-    });
+    await using opened = await openView(workspace, at);
+    const { view, paths } = opened;
+    expect(runAgent(paths.clone, 'git status --porcelain; cat a.txt built.pyc')).toBe('new\nby the setup');
+    expect([existsSync(join(paths.clone, 'junk')), view.isTrusted, view.save]).toEqual([false, false, null]);
+    writeFileSync(join(paths.clone, 'built.pyc'), 'by a check');
   }
   await workspace.close(true);
   await workspaces.bases.close();

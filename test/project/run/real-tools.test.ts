@@ -5,11 +5,14 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { beforeEach, expect, test, vi } from 'vitest';
+import { Tree } from '../../../src/ecosystems/tree.ts';
 import { removePaths } from '../../../src/git/base/clean.ts';
 import type { View } from '../../../src/git/base/view.ts';
 import { parentFoldersOf } from '../../../src/git/commit/staging/artifacts.ts';
 import type { StepResult } from '../../../src/project/results.ts';
-import { Checkout } from '../../../src/project/run/checkout.ts';
+import { AgentCheckout } from '../../../src/project/run/checkouts/agent-checkout.ts';
+import { inspectView } from '../../../src/project/run/checkouts/checkout.ts';
+import { JobCheckout } from '../../../src/project/run/checkouts/job-checkout.ts';
 import { openJob } from '../../../src/project/run/job.ts';
 import { findExecutable } from '../../../src/sandbox/processes/search-path.ts';
 import { noSandbox } from '../../../src/sandbox/sandbox.ts';
@@ -55,12 +58,15 @@ function prepare(files: Files) {
     const isWarm = built !== null;
     if (edit) rmSync(join(clone, edit.path));
     const edited = edit?.text === undefined ? [] : writeTree(clone, { [edit.path]: edit.text });
-    const checkout = await Checkout.open({
+    const tracked = [...entries.filter(({ path }) => path !== edit?.path), ...edited];
+    const tree = Tree.of(clone, tracked);
+    const view = await inspectView({
       programs: pcPrograms(),
       changedPaths: [],
-      readPipeline: (tree) => pipelineOf(tree, { changedPaths: [edit?.path ?? '/'] }),
+      tree,
+      pipeline: await pipelineOf(tree, { changedPaths: [edit?.path ?? '/'] }),
       view: {
-        files: [...entries.filter(({ path }) => path !== edit?.path), ...edited],
+        files: tracked,
         built,
         clean: isWarm ? (keptPaths) => removePaths(clone, listUntracked(), keptPaths) : undefined,
         isTrusted: !edit,
@@ -76,14 +82,11 @@ function prepare(files: Files) {
       onEvent: (event) => event.type === 'output' && output.push(event.line),
     });
     const runs: StepResult[] = [];
-    try {
-      await (edit ? checkout.setUpForChecks(deadline) : checkout.setUpForAgent(deadline));
-      for (const job of checkout.pipeline.jobs.filter(({ id }) => id === 'tests')) {
-        const runner = await openJob(checkout, job, [], { head: '', base: '' }, deadline);
-        for (const step of job.steps) runs.push(await runner.run(step, deadline, true));
-      }
-    } finally {
-      await checkout.close();
+    await using checkout = edit ? new JobCheckout(view) : new AgentCheckout(view);
+    await checkout.setUp(deadline, {});
+    for (const job of checkout.pipeline.jobs.filter(({ id }) => id === 'tests')) {
+      const runner = await openJob(checkout, job, [], { head: '', base: '' }, deadline);
+      for (const step of job.steps) runs.push(await runner.run(step, deadline, true));
     }
     return { runs, isWarm, printed: output.join('\n'), types: [...new Set(runs.map(({ type }) => type))] };
   };

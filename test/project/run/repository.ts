@@ -4,13 +4,15 @@ import { join } from 'node:path';
 import { beforeEach, vi } from 'vitest';
 import { formatVerdictSection, toCheckRows } from '../../../src/agents/testing/verdict-text.ts';
 import type { IdleCoresMeter } from '../../../src/base/systems/idle-cores.ts';
+import type { Views } from '../../../src/git/workspace/views.ts';
 import { findCheckEdits, type TestEdit } from '../../../src/project/read/test-edits.ts';
-import { Checkout } from '../../../src/project/run/checkout.ts';
-import type { Target } from '../../../src/project/run/job.ts';
+import { Checkouts } from '../../../src/project/run/checkouts/checkouts.ts';
+import type { Target } from '../../../src/project/run/checkouts/target.ts';
 import { CheckMemory } from '../../../src/project/run/memory.ts';
 import { listUnknownJobs, rehearse } from '../../../src/project/run/rehearse.ts';
 import { StartingCommit } from '../../../src/project/run/starting-commit.ts';
 import { verifyChange } from '../../../src/project/run/verify.ts';
+import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import { noSandbox } from '../../../src/sandbox/sandbox.ts';
 import { useFolder } from '../../agents/support.ts';
 import { patientMs } from '../../support/wait.ts';
@@ -45,39 +47,46 @@ export function useRepository({ hasGit = false } = {}) {
   function open(before: Texts, changedPaths: readonly string[] | null, tools = '') {
     const ran: string[] = [];
     const { signal } = new AbortController();
+    const filesByCommit = new Map<string, Texts>();
     const toTarget = async (label: string, files: Texts): Promise<Target> => {
       const tree = treeOf(files);
-      const pipeline = await pipelineOf(tree, { start: treeOf(before), changedPaths, hasPrivateNetwork: false });
-      const withCheckout: Target['withCheckout'] = async (_, action) => {
-        const clone = join(mkdtempSync(join(folder.path, 'view-')), 'clone');
-        const checkout = await Checkout.open({
-          programs: pcPrograms(),
-          readPipeline: async () => pipeline,
-          view: { files: writeTree(clone, files), built: null, isTrusted: false, save: null },
-          folder: '',
-          changedPaths: changedPaths ?? [],
-          settings: { setup: null, verify: null, lend: {}, setupNetwork: 'allowed' },
-          sandbox: noSandbox,
-          paths: { clone, repositoryName: 'widgets', writableDirs: [], readableDirs: [], stateDir: folder.path },
-          tagPrefix: `checks.${crypto.randomUUID()}.`,
-          signal,
-          onNotice: () => {},
-          onEvent: ({ type, command }) => type === 'started' && ran.push(`${label}: ${command.name}`),
-        });
-        if (hasGit) execSync('git init -q && git add --all', { cwd: clone });
-        return action(checkout).finally(() => checkout.close());
-      };
-      return { commit: tree.hash(), tree, pipeline, changedPaths: changedPaths ?? [], withCheckout };
+      const pipeline = await pipelineOf(tree, { start: treeOf(before), changedPaths, isInPlace: true });
+      const commit = tree.hash() as CommitId;
+      filesByCommit.set(commit, files);
+      return { commit, files: [], tree, pipeline, changedPaths: changedPaths ?? [], folder: '', logPrefix: label };
     };
+    const openView: Views['open'] = async ({ commit }) => {
+      const clone = join(mkdtempSync(join(folder.path, 'view-')), 'clone');
+      const files = writeTree(clone, filesByCommit.get(commit) ?? {});
+      if (hasGit) execSync('git init -q && git add --all', { cwd: clone });
+      return {
+        view: { files, built: null, isTrusted: false, save: null },
+        paths: { clone, repositoryName: 'widgets', writableDirs: [], readableDirs: [], stateDir: folder.path },
+        [Symbol.asyncDispose]: async () => {},
+      };
+    };
+    const checkouts = new Checkouts({
+      views: { open: openView },
+      programs: pcPrograms(),
+      settings: { setup: null, verify: null, lend: {}, setupNetwork: 'allowed' },
+      warmUp: null,
+      signal,
+      hostFor: ({ logPrefix }) => ({
+        openSandbox: () => noSandbox,
+        tagPrefix: `checks.${crypto.randomUUID()}.`,
+        onNotice: () => {},
+        onEvent: ({ type, command }) => type === 'started' && ran.push(`${logPrefix}: ${command.name}`),
+      }),
+    });
     const tree = treeOf(before);
     const memory = new CheckMemory(join(folder.path, 'memory.json'));
-    const start = new StartingCommit({ commit: tree.hash(), tree }, memory, tools);
+    const start = new StartingCommit({ commit: tree.hash() as CommitId, tree }, memory, tools);
     const timeoutsMs: number[] = [];
     const remainingLimits = (timeoutMs?: number) => {
       if (timeoutMs !== undefined) timeoutsMs.push(timeoutMs);
       return { wallMs: patientMs, idleMs: patientMs };
     };
-    return { ran, timeoutsMs, start, deadline: { remainingLimits, signal }, toTarget };
+    return { checkouts, ran, timeoutsMs, start, deadline: { remainingLimits, signal }, toTarget };
   }
 
   return {
@@ -85,10 +94,11 @@ export function useRepository({ hasGit = false } = {}) {
     async verify(files: Texts, edits: Edits, options: VerifyOptions = {}) {
       const { tools, failedSuiteIds = new Set(), idleMeter = null, mustPass = false } = options;
       const [after, changedPaths] = [applyEdits(files, edits), Object.keys(edits)];
-      const { ran, timeoutsMs, start, deadline, toTarget } = open(files, changedPaths, tools);
+      const { checkouts, ran, timeoutsMs, start, deadline, toTarget } = open(files, changedPaths, tools);
       const [before, change] = [await toTarget('start', files), await toTarget('change', after)];
       const undo = ({ path, restoredText }: TestEdit) => [path, restoredText ?? files[path] ?? null];
       const verdict = await verifyChange({
+        checkouts,
         change,
         before,
         start,
@@ -118,9 +128,9 @@ export function useRepository({ hasGit = false } = {}) {
       };
     },
     async rehearse(files: Texts): Promise<readonly string[]> {
-      const { ran, start, deadline, toTarget } = open(files, null);
+      const { checkouts, ran, start, deadline, toTarget } = open(files, null);
       const target = await toTarget('start', files);
-      await rehearse(target, start, listUnknownJobs(target.pipeline, start), deadline);
+      await rehearse(target, start, listUnknownJobs(target.pipeline, start), { checkouts, deadline });
       return ran;
     },
   };

@@ -33,7 +33,7 @@ export async function prepareJobs({ checkout, agentSteps }: Project, deadline: D
     const runner = await openJob(checkout, job, [], { head: 'HEAD', base: 'HEAD' }, deadline);
     const steps: StepResult[] = [];
     for (const step of preparingStepsOf(job, testSteps))
-      steps.push(await checkout.prepareForAgent(step, () => runner.run(step, deadline, true)));
+      steps.push(await checkout.prepare(step, () => runner.run(step, deadline, true)));
     await runner.restoreSources(deadline);
     results[job.id] = {
       ...(await describeJob(checkout, runner, job, stepIdsOf(way))),

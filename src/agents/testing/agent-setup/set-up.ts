@@ -1,13 +1,13 @@
 import { describeEnvironment } from '../../../project/judge/environment.ts';
 import { stepIdsOf } from '../../../project/pipeline.ts';
 import { listSteps, nameService } from '../../../project/results.ts';
+import { withSetupDeadline } from '../../../project/run/checkouts/setup-deadline.ts';
 import { HostFaultError } from '../../../sandbox/host-fault-error.ts';
 import type { Sandbox } from '../../../sandbox/sandbox.ts';
 import { cannotTestCause } from '../../attempt-result.ts';
 import { meshLogEvent } from '../../executors/cli/output.ts';
 import type { Project } from '../project.ts';
 import { formatSetupLogLines, formatSetupNotes } from '../setup-text.ts';
-import { withSetupDeadline } from '../views.ts';
 import { logEnvironmentFaults, openAgentShell, prepareJobs, watchStopFile } from './environment.ts';
 import { type ForeignLines, readForeignLines } from './foreign-lines.ts';
 import { listCheckCommands, listHints } from './hints.ts';
@@ -24,7 +24,7 @@ export interface AgentSetup {
 
 /** Runs the project's setup. If a step fails, the agent still starts, and its prompt mentions the failure. */
 export async function setUpForAgent(project: Project): Promise<AgentSetup> {
-  const { workspace, reportProgress, onEvent } = project.context;
+  const { workspace, checkouts, reportProgress, onEvent } = project.context;
   const { lendResult, steps, builds, prepared, foreignLines } = await runSetup(project);
   for (const line of formatSetupLogLines(lendResult, [...steps, ...builds])) reportProgress(line);
   const shell = await openAgentShell(project, prepared);
@@ -40,25 +40,25 @@ export async function setUpForAgent(project: Project): Promise<AgentSetup> {
   ];
   const checkCommands = listCheckCommands(project, shell);
   await project.verifier.startRehearsal();
-  if (checkCommands.length > 0) workspace.prepareView();
+  if (checkCommands.length > 0) checkouts.warmUpBesideAgent();
   return { sandbox: shell.sandbox, checkCommands, hints, foreignLines };
 }
 
 function runSetup(project: Project) {
   const { context, checkout, reader, agentSteps } = project;
-  return withSetupDeadline(context, (deadline) => {
-    const setUp = async () => {
-      // Checking out a few files again in the next task costs less than saving a large base.
-      const result = await checkout.setUpForAgent(deadline, { maxUnsavedFiles: 100 });
-      const prepared = await prepareJobs(project, deadline);
-      const { tree } = await reader.readStart();
-      const foreignLines: ForeignLines[] = [];
-      for (const path of new Set(listSteps(prepared.results).flatMap(({ overwrittenPaths = [] }) => overwrittenPaths)))
-        foreignLines.push(await readForeignLines(checkout.tree.clone, tree, path));
-      return { ...result, prepared, foreignLines };
-    };
+  const { task, workspace, signal } = context;
+  return withSetupDeadline({ ...context, limits: task.body.limits }, async (deadline) => {
     const writesFiles = checkout.needsSetup || agentSteps.jobs.length > 0;
-    return writesFiles ? context.workspace.tree.runSetup(setUp, context.signal) : setUp();
+    await using before = writesFiles ? await workspace.tree.recordBeforeSetup(signal) : null;
+    // Checking out a few files again in the next task costs less than saving a large base.
+    const result = await checkout.setUp(deadline, { maxUnsavedFiles: 100 });
+    const prepared = await prepareJobs(project, deadline);
+    const { tree } = await reader.readStart();
+    const foreignLines: ForeignLines[] = [];
+    for (const path of new Set(listSteps(prepared.results).flatMap(({ overwrittenPaths = [] }) => overwrittenPaths)))
+      foreignLines.push(await readForeignLines(checkout.tree.clone, tree, path));
+    await before?.excludeChanges(result.lendResult.files);
+    return { ...result, prepared, foreignLines };
   });
 }
 

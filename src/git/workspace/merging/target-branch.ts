@@ -2,9 +2,9 @@ import { awaitAll } from '../../../base/await-all.ts';
 import type { CommitId } from '../../../protocol/values/ids.ts';
 import { type GitFileEntry, isGitlink, listTreeFiles } from '../../file-entries.ts';
 import { attemptPaths } from '../../folders.ts';
-import { hasCommit, isAncestor } from '../../git-queries.ts';
+import { findMergeBase, hasCommit, isAncestor } from '../../git-queries.ts';
 import { type Base, readBranchTip, readDefaultBase } from '../../mirror.ts';
-import { type Baseline, findBaseline, type ViewTarget } from '../baseline.ts';
+import type { ViewTarget } from '../views.ts';
 import type { WorkCommits } from '../work-commits.ts';
 import type { WorkingTree } from '../working-tree.ts';
 import type { FetchResult, WorkspaceContext } from '../workspace-context.ts';
@@ -31,7 +31,7 @@ interface TargetBranchDeps {
 export class TargetBranch {
   readonly #context: WorkspaceContext;
   readonly #deps: TargetBranchDeps;
-  #baseline: Baseline | null = null;
+  #baseline: ViewTarget | null = null;
 
   constructor(context: WorkspaceContext, deps: TargetBranchDeps) {
     this.#context = context;
@@ -64,9 +64,17 @@ export class TargetBranch {
     return { branch, commit, conflicts, newCommits };
   }
 
-  /** Returns the commit before the agent's change, for comparing test results. */
-  async getBaseline(signal: AbortSignal): Promise<Baseline> {
-    this.#baseline ??= await findBaseline(this.#context, () => this.findName(signal), signal);
+  /**
+   * Returns the commit at which the work left the branch that it aims at. Tests that a pull request or a person's commits
+   * broke then count as new failures, which the task must fix.
+   */
+  async getBaseline(signal: AbortSignal): Promise<ViewTarget> {
+    if (this.#baseline !== null) return this.#baseline;
+    const { point, files, mirror } = this.#context;
+    const options = { gitDir: mirror.dir, signal };
+    const findForkPoint = async () => findMergeBase(point.base, `refs/heads/${await this.findName(signal)}`, options);
+    const commit = point.target?.commit ?? (await findForkPoint().catch(() => null)) ?? point.remoteBase;
+    this.#baseline = { commit, files: commit === point.base ? files : await listTreeFiles(commit, options) };
     return this.#baseline;
   }
 
@@ -148,7 +156,7 @@ export class TargetBranch {
     return this.toViewTarget(commit, signal);
   }
 
-  /** Describes a commit in `publishDir` for `withView`. Its view never becomes the base. */
+  /** Describes a commit in `publishDir` as a target. Its view never becomes the base. */
   async toViewTarget(commit: CommitId, signal: AbortSignal): Promise<ViewTarget> {
     const gitDir = attemptPaths(this.#context.root).publishDir;
     const [files, baseline] = await awaitAll([listTreeFiles(commit, { gitDir, signal }), this.getBaseline(signal)]);

@@ -8,8 +8,8 @@ import { type MergeContext, tryMerge } from '../../commit/merge.ts';
 import { addToIndex, type GitFileEntry, removeFromIndex, withWorkTree } from '../../file-entries.ts';
 import { git } from '../../git.ts';
 import { findMergeBases, gitList, gitOutput } from '../../git-queries.ts';
-import type { ViewTarget } from '../baseline.ts';
 import { mergeMessageOf } from '../start-point.ts';
+import type { ViewTarget } from '../views.ts';
 
 export type TrialMerge =
   /** The work contains the base branch's tip already. */

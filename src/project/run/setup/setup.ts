@@ -121,7 +121,7 @@ export class Setup {
     return projects.filter((project) => ofFolder.includes(project) || ids.includes(project.id));
   }
 
-  /** Removes what the view must not keep of the warm checkout. Call it before any command. */
+  /** Removes what the view must not keep of the warm checkout. */
   async clean(purpose: ViewFacts['purpose'], needs: InstallNeeds = {}): Promise<void> {
     const { view, tree, baseTree, projects, home, isCustomByUser } = this.#options;
     this.#purpose = purpose;

@@ -1,0 +1,304 @@
+import { z } from 'zod';
+import { oneLine } from '../../../base/lines.ts';
+import { parseJsonAs } from '../../../base/parse-json.ts';
+import { createCommand, type ProjectCommand } from '../../../ecosystems/ecosystem.ts';
+import { Tree } from '../../../ecosystems/tree.ts';
+import { type GitFileEntry, isGitlink } from '../../../git/file-entries.ts';
+import { withOtherRepositories } from '../../../sandbox/other-repositories.ts';
+import { noSandbox, type Sandbox, sandboxHomeOf } from '../../../sandbox/sandbox.ts';
+import { jobsOf, type Pipeline, type Step, usualWayOf } from '../../pipeline.ts';
+import { findProjects } from '../../read/projects.ts';
+import type { CommandFailure, InstallTimes, PartialInstall } from '../../results.ts';
+import type { ProjectSettings } from '../../settings.ts';
+import type { Programs } from '../programs.ts';
+import { Services } from '../services/services.ts';
+import { Browsers, toBrowserVariables } from '../setup/browsers.ts';
+import { isWrapper } from '../setup/builder.ts';
+import type { FindInstallCommand, SetupStep } from '../setup/installer.ts';
+import { type LendResult, lendFiles, removeLentFiles } from '../setup/lend.ts';
+import { listCheckoutCommands } from '../setup/other-checkouts.ts';
+import type { Installs } from '../setup/record.ts';
+import { type InstallNeeds, Setup } from '../setup/setup.ts';
+import { WarmCheckout, type WarmCheckoutOptions } from '../setup/warm-checkout.ts';
+import { canRun, type Deadline, Shell, type ShellOptions } from '../shell/shell.ts';
+import { compilesC } from '../tools/ccache.ts';
+import { type Toolchain, withToolchain } from '../tools/toolchain.ts';
+
+export interface CheckoutOptions extends ShellOptions, WarmCheckoutOptions {
+  /** The tracked files before the agent's changes. Set this if the clone already contains some of those changes. */
+  readonly baselineFiles?: readonly GitFileEntry[];
+  /** Set if the view has the agent's commit. */
+  readonly before?: StateBeforeChange | undefined;
+  /** The subfolder of the clone that the task is about. Empty for the repository root. */
+  readonly folder: string;
+  readonly settings: ProjectSettings;
+  /** A project among the examples or documents counts only if one of these is in it. */
+  readonly changedPaths: readonly string[];
+  /** Has the files of the view. */
+  readonly tree: Tree;
+  readonly pipeline: Pipeline;
+  readonly programs: Programs;
+  /** The view and the sandbox, if they end with the checkout. */
+  readonly resources?: AsyncDisposable;
+}
+
+/** What the agent's checkout had before the agent started. */
+export interface StateBeforeChange {
+  readonly baselineFiles: readonly GitFileEntry[] | undefined;
+  readonly installs: Installs;
+  readonly findBaselineCommand?: FindInstallCommand;
+}
+
+export interface SetupResult {
+  readonly lendResult: LendResult;
+  /** The installs. */
+  readonly steps: readonly SetupStep[];
+  readonly builds: readonly SetupStep[];
+}
+
+export type InspectedView = Awaited<ReturnType<typeof inspectView>>;
+
+/** Detects the view's projects and setup command, and provides its tools. Does not modify the clone. */
+export async function inspectView(options: CheckoutOptions) {
+  const { tree, pipeline, programs } = options;
+  const [projects, customSetup] = await Promise.all([
+    findProjects(tree, options.folder, options.changedPaths),
+    findCustomSetup(tree, options),
+  ]);
+  const installOptions = { signal: options.signal, onProgress: options.onNotice };
+  const tools = await programs.provideTools(pipeline.tools, installOptions);
+  const toolchain = compilesC(tree) ? await programs.addCcache(tools, installOptions) : tools;
+  const variables = Object.assign(
+    {},
+    toolchain.variables,
+    pipeline.browsers && toBrowserVariables(options.sandbox, options.paths),
+    ...projects.map((one) => one.ecosystem.findCacheVariables?.(one.tree)),
+  );
+  return { ...options, projects, customSetup, toolchain: { ...toolchain, variables } };
+}
+
+/** A view in which the repository's commands run. The checkouts of a job, a download and an agent set it up differently. */
+export abstract class Checkout implements AsyncDisposable {
+  /** The sandbox, with the repository's tools and services. */
+  readonly sandbox: Sandbox;
+  readonly shell: Shell;
+  readonly tree: Tree;
+  readonly toolchain: Toolchain;
+  readonly services: Services;
+  readonly browsers: Browsers;
+  readonly pipeline: Pipeline;
+  /** The installs and builds that have failed. */
+  readonly setupFailures = new Map<CommandFailure, ProjectCommand>();
+  /** How long the detected builds of the checks have taken. */
+  buildMs = 0;
+  protected readonly options: InspectedView;
+  protected readonly setup: Setup;
+  protected readonly warm: WarmCheckout;
+  readonly #builds = new Map<string, CommandFailure | null>();
+  readonly #baseTree: Tree | null;
+
+  constructor(options: InspectedView) {
+    const { tree, pipeline, toolchain, customSetup } = options;
+    this.options = options;
+    this.tree = tree;
+    this.pipeline = pipeline;
+    this.toolchain = toolchain;
+    this.services = new Services({
+      ...options,
+      sandbox: withOtherRepositories(options.sandbox, options.paths),
+    });
+    this.sandbox = withToolchain(this.services.sandbox, toolchain);
+    this.shell = new Shell({ ...options, sandbox: this.sandbox });
+    this.browsers = new Browsers({
+      ...options,
+      sandbox: this.sandbox,
+      requests: pipeline.browsers ?? [],
+      failedDownloads: options.programs.failedDownloads,
+      isTrusted: options.view.isTrusted,
+      listLentPaths: () => this.lentPaths,
+    });
+    const { files, built } = options.view;
+    const { before } = options;
+    const treeOf = (otherFiles = files) => (otherFiles === files ? tree : Tree.of(tree.clone, otherFiles));
+    this.#baseTree = built && treeOf(built.files);
+    this.warm = new WarmCheckout(options);
+    this.setup = new Setup({
+      ...options,
+      shell: this.shell,
+      baseTree: this.#baseTree,
+      baseRecord: this.warm.record,
+      home: sandboxHomeOf(options.paths),
+      scratchDir: options.paths.stateDir,
+      customCommand: customSetup,
+      isCustomByUser: typeof options.settings.setup === 'string',
+      submodulePaths: files.filter(({ modeAndId }) => isGitlink(modeAndId)).map(({ path }) => path),
+      baselineTree: treeOf(options.baselineFiles ?? before?.baselineFiles),
+      baselineInstalls: before?.installs,
+      findBaselineCommand: before?.findBaselineCommand,
+      attemptStartedAtMs: options.programs.startedAtMs,
+      toolFolders: toolchain.binFolders,
+      failedInstalls: options.programs.failedInstalls,
+      canRun: (command) => this.canRun(command),
+    });
+  }
+
+  protected get checkoutCommands(): readonly ProjectCommand[] {
+    return listCheckoutCommands(this.pipeline, this.sandbox, this.options.paths);
+  }
+
+  get unlockedInstalls(): InstallTimes {
+    return this.setup.unlockedInstalls;
+  }
+
+  /** The clone's path, as commands see it. */
+  get commandsCloneDir(): string {
+    return this.sandbox.toSandboxPath(this.tree.clone, this.options.paths);
+  }
+
+  get lentPaths(): readonly string[] {
+    return this.warm.lent.files.map(({ path }) => path);
+  }
+
+  /** With the user's secrets, a step such as a migration could reach their real services. It then gets no public host. */
+  get hasSecrets(): boolean {
+    return this.lentPaths.length > 0 || this.sandbox.passesSecrets === true;
+  }
+
+  /** The part of a check's setup that all jobs of a commit share. */
+  protected async installForChecks(deadline: Deadline, needs: InstallNeeds): Promise<LendResult> {
+    await this.setup.clean('checks', needs);
+    const lendResult = await this.provideFiles(deadline);
+    await this.withPublicAccess(() => this.install(deadline), this.options.programs.installHosts);
+    await this.saveSetup([], 0);
+    return lendResult;
+  }
+
+  protected async install(deadline: Deadline): Promise<void> {
+    await this.setup.installPackages(deadline);
+    await this.browsers.provide(
+      this.setup.projects.map(({ id }) => id),
+      deadline,
+    );
+    if (this.options.view.isTrusted) await this.browsers.prune();
+    this.shell.hasRunCommands ||= this.browsers.hasDownloaded;
+  }
+
+  protected get testJobs() {
+    return jobsOf(this.pipeline, this.pipeline.suites.flatMap(usualWayOf));
+  }
+
+  /** Copies the user's files from the `lend` setting, such as `.env`, into the clone, and links other repositories. */
+  protected async provideFiles(deadline: Deadline): Promise<LendResult> {
+    const lendResult = await lendFiles(this.tree.clone, this.options.settings.lend);
+    // The clock of file times lags by up to 10 ms.
+    this.warm.lent = { files: lendResult.files, atMs: Date.now() - 10 };
+    await Promise.all(
+      this.testJobs.flatMap((job) => job.services).map((one) => this.services.provide(one, deadline.signal)),
+    );
+    for (const command of this.checkoutCommands) await this.shell.run('prepare', command, deadline);
+    return lendResult;
+  }
+
+  protected withPublicAccess<T>(action: () => Promise<T>, hosts?: Set<string>): Promise<T> {
+    const { settings, sandbox, view, onNotice } = this.options;
+    const access = view.isTrusted && settings.setupNetwork === 'public' ? sandbox.publicAccess : undefined;
+    const onHost = (host: string): void => {
+      hosts?.add(host);
+      onNotice(`the setup downloads from ${host}`);
+    };
+    return access?.during(action, onHost) ?? action();
+  }
+
+  protected saveSetup(builds: readonly SetupStep[], maxBehindCount: number): Promise<void> {
+    return this.warm.saveSetup(this.setup.record, {
+      ...this.setup.describeForSave(builds),
+      hasRunCommands: this.shell.hasRunCommands,
+      hasNewBrowsers: this.browsers.hasDownloaded,
+      behindCount: this.#baseTree === null ? Infinity : this.tree.changedSince(this.#baseTree).length,
+      maxBehindCount,
+    });
+  }
+
+  protected finishSetup(lendResult: LendResult, builds: readonly SetupStep[]): SetupResult {
+    const { steps } = this.setup;
+    for (const step of steps) if (step.type === 'failed') this.setupFailures.set(step.failure, step.command);
+    return { lendResult, steps, builds };
+  }
+
+  async ensureInstalled(projectId: string, deadline: Deadline): Promise<CommandFailure | null> {
+    const project = this.options.projects.find(({ id }) => id === projectId);
+    const step = project && (await this.setup.ensureInstalled(project, deadline));
+    if (step) this.setupFailures.set(step.failure, step.command);
+    else await this.browsers.provide([projectId], deadline);
+    return step?.failure ?? null;
+  }
+
+  /** Whether the project's install has worked without a fallback. */
+  isFullyInstalled(projectId: string): boolean {
+    const install = this.options.projects.find(({ id }) => id === projectId)?.install;
+    return this.setup.steps.some(({ type, command }) => command === install && ['ran', 'restored'].includes(type));
+  }
+
+  /** Returns the name of the command that has installed a project, or undefined if none has. */
+  findInstallCommand(projectId: string): string | undefined {
+    return this.setup.findInstallCommand(projectId);
+  }
+
+  listPartialInstalls(projectIds: readonly string[]): Promise<readonly PartialInstall[]> {
+    return this.setup.listPartialInstalls(projectIds, this.options.changedPaths);
+  }
+
+  /** Runs the detected builds of these suites, each once. Returns the first failure that keeps a check from running. */
+  async build(suites: Step['builds'], deadline: Deadline, activate = (command: ProjectCommand) => command) {
+    for (const { projectId, folder } of suites) {
+      const project = this.options.projects.find(({ id }) => id === projectId);
+      const installFailure = await this.ensureInstalled(projectId, deadline);
+      if (project === undefined || installFailure !== null) return installFailure;
+      const suite = project.suites.find((one) => one.folder === folder);
+      if (suite?.build === undefined || isWrapper(project, this.options.projects)) continue;
+      const failure = await this.#buildOnce(suite.build, activate, deadline);
+      if (failure !== null && !suite.runsAfterFailedBuild) return failure;
+    }
+    return null;
+  }
+
+  async #buildOnce(command: ProjectCommand, activate: (command: ProjectCommand) => ProjectCommand, deadline: Deadline) {
+    const key = `${command.folder} ${command.line}`;
+    const startedAt = performance.now();
+    if (!this.#builds.has(key)) this.#builds.set(key, await this.shell.run('build', activate(command), deadline));
+    this.buildMs += performance.now() - startedAt;
+    const failure = this.#builds.get(key) ?? null;
+    if (failure !== null) this.setupFailures.set(failure, command);
+    return failure;
+  }
+
+  canRun(projectCommand: ProjectCommand): Promise<boolean> {
+    return canRun(projectCommand, this.tree.clone, this.toolchain.binFolders);
+  }
+
+  /** Stops all servers, and removes the user's copied files. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await using _ = this.options.resources;
+    await Promise.all([this.shell.cleanUp(), this.services.stop()]);
+    await removeLentFiles(this.tree.clone, this.warm.lent.files);
+  }
+}
+
+/** Schema of `.cursor/environment.json`, which many repositories have. Cursor's agents run `install` in a new clone. */
+const cursorEnvironmentSchema = z.object({ install: z.string().min(1).max(10_000).regex(/\S/) });
+
+/**
+ * Returns the custom setup command, null if there is none, or false if setup is disabled. The command in
+ * `.cursor/environment.json` assumes a disposable machine, so it is used only in a sandbox.
+ */
+async function findCustomSetup(
+  root: Tree,
+  { settings, sandbox }: CheckoutOptions,
+): Promise<ProjectCommand | false | null> {
+  const cursorEnvironment =
+    sandbox.name === noSandbox.name
+      ? null
+      : parseJsonAs(cursorEnvironmentSchema, await root.read('.cursor/environment.json'));
+  const line = settings.setup ?? cursorEnvironment?.install ?? null;
+  return line === null || line === false ? line : createCommand(root, oneLine(line, 200), line);
+}
