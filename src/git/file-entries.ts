@@ -1,5 +1,5 @@
 /** Lists, compares and edits the file entries of trees and indexes. */
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { type GitOptions, git } from './git.ts';
 import { gitList, joinNul, readAttribute } from './git-queries.ts';
 
@@ -11,6 +11,8 @@ export interface GitFileEntry {
 }
 
 export const blobIdOf = (modeAndId: string): string => modeAndId.split(' ')[1] ?? '';
+
+export const isAttributesFile = ({ path }: { readonly path: string }): boolean => basename(path) === '.gitattributes';
 
 /** Whether the entry is a commit of another repository, such as a submodule. */
 export const isGitlink = (modeAndId: string): boolean => modeAndId.startsWith('160000 ');

@@ -1,11 +1,11 @@
 import { awaitAll } from '../../base/await-all.ts';
 import { isTestFile } from '../../ecosystems/table.ts';
 import { findDeletedTests } from '../../git/commit/checks/deleted-tests.ts';
-import { findFilteredChanges, isAttributesFile } from '../../git/commit/checks/filters.ts';
+import { findFilteredChanges } from '../../git/commit/checks/filters.ts';
 import { isUnfinishedCommit } from '../../git/commit/commit.ts';
 import { listCommits } from '../../git/commit/history.ts';
 import { isSignedOff } from '../../git/commit/sign-off.ts';
-import { pathsChangedFromAllParents } from '../../git/file-entries.ts';
+import { isAttributesFile, pathsChangedFromAllParents } from '../../git/file-entries.ts';
 import { findMergeBase } from '../../git/git-queries.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
 import type { Task } from '../../protocol/record.ts';

@@ -5,13 +5,13 @@ import { copyRegularFile } from '../../base/files/regular-file.ts';
 import { cleanUp, removeFolder } from '../../base/files/remove.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { checkOutBranch, cloneGitOptions, cloneMirror } from '../clone.ts';
-import { isAttributesFile } from '../commit/checks/filters.ts';
 import { hasGitFolder } from '../commit/clone-refs.ts';
 import type { GitIdentity } from '../commit/commit.ts';
 import { writeDefaultExcludes } from '../commit/staging/default-excludes.ts';
 import { markUnmodified, untouchedMtime } from '../commit/staging/unmodified.ts';
 import {
   type GitFileEntry,
+  isAttributesFile,
   isGitlink,
   listIndexFiles,
   listModifiedFiles,

@@ -2,7 +2,6 @@
  * The peer runs no git filter, so an agent's clone has LFS pointers and ciphertext. An edited file would be pushed as it
  * is: unreadable for the filter, or with a secret in plain text.
  */
-import { basename } from 'node:path';
 import { blobIdOf, diffFromAllParents, readTreeAttribute } from '../../file-entries.ts';
 import type { GitOptions } from '../../git.ts';
 import { gitList, gitOutputOrNull } from '../../git-queries.ts';
@@ -15,8 +14,6 @@ export const lfsDisabledConfig = {
   'filter.lfs.clean': '',
   'filter.lfs.required': 'false',
 } as const;
-
-export const isAttributesFile = ({ path }: { readonly path: string }): boolean => basename(path) === '.gitattributes';
 
 /** git-crypt and transcrypt add the name of a second key to their filter's name, as in `git-crypt-staging`. */
 export const isEncryption = (filter: string): boolean => /^(?:git-)?crypt/.test(filter);

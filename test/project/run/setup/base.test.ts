@@ -179,7 +179,9 @@ describe('a later task builds for its agent only what has changed, and for its c
     await work('echo 1 > a.c');
     pc.personPushes({ 'b.c': 'moved\n' });
     const { said, verified, log } = await work('cat >&2; echo 2 > c.c');
-    expect([said('compiles'), verified]).toEqual([['b.c', 'a.c', 'b.c', 'c.c'], true]);
+    // The checks build for the change, and for the count of the new base commit.
+    const all = ['a.c', 'b.c', 'c.c'];
+    expect([said('compiles'), verified]).toEqual([['b.c', ...all, ...all], true]);
     expect(log).toContain('- `make all` has already run here.');
   });
 
@@ -208,7 +210,8 @@ describe('a later task builds for its agent only what has changed, and for its c
     await work('true');
     pc.personPushes({ 'packages/moved/a.js': '' });
     const { said, verified } = await work('mv seen.txt packages/lib/a.js');
-    expect([said('builds'), verified]).toEqual([['moved', 'app', 'lib', 'moved', 'other'], true]);
+    const all = ['app', 'lib', 'moved', 'other'];
+    expect([said('builds'), verified]).toEqual([['moved', ...all, ...all], true]);
   });
 });
 
