@@ -7,7 +7,15 @@
 import { parseArgs } from 'node:util';
 import { run } from '../test/sim/run.ts';
 import { applicationTasks } from './bench/application.ts';
-import { failoverBesideRelease, idleBesideRelease, taskBesideRelease } from './bench/beside-release.ts';
+import {
+  burstBesideRelease,
+  failoverBesideRelease,
+  idleBesideRelease,
+  manyFilesBesideRelease,
+  pauseBesideRelease,
+  taskBesideRelease,
+  tenfoldFiles,
+} from './bench/beside-release.ts';
 import { commandTimes, installedSize } from './bench/commands.ts';
 import { commentToAgent } from './bench/comment.ts';
 import { baseline, type Figure, failover, idleTraffic, latencies, throughput } from './bench/figures.ts';
@@ -46,9 +54,13 @@ const parts: readonly (readonly [string, () => Promise<readonly Figure[]>])[] = 
   ['all tasks at once', () => throughput(quick ? 200 : 1_000)],
   ['a real task', () => realTask(quick ? 3 : 10, quick ? null : { rounds: 3, commits: 10 })],
   ['beside the release: a task', () => taskBesideRelease(quick ? 5 : 15, 'command')],
+  ['beside the release: after a pause', () => pauseBesideRelease(quick ? 3 : 9)],
+  ['beside the release: 50,000 files', () => manyFilesBesideRelease(quick ? 3 : 7)],
+  ['beside the release: 20 at once', () => burstBesideRelease(quick ? 3 : 7)],
   ['beside the release: Claude Code', () => taskBesideRelease(quick ? 5 : 15, 'claude-code')],
   ['beside the release: three PCs', () => idleBesideRelease(quick ? 3 : 10, quick ? 15 : 60)],
   ['beside the release: failover', () => failoverBesideRelease(quick ? 2 : 7)],
+  ['tenfold the files', () => tenfoldFiles(quick ? 1 : 3, quick ? 5_000 : 50_000)],
   ['a tested task', () => testedTasks(quick ? 2 : 5, quick ? 0.1 : 1, values.project)],
   ['an application', () => applicationTasks(quick ? 2 : 5)],
   ['work that is not repeated', () => repeatedWork(quick ? 5 : 20)],

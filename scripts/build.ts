@@ -1,28 +1,31 @@
 /** Bundles src/ into dist/, which the package contains and the end-to-end tests run. */
 import { chmodSync, cpSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { rolldown } from 'rolldown';
+import { type OutputOptions, rolldown } from 'rolldown';
 import { withPlainBuiltins } from './build/builtins.ts';
 import { licensesOf } from './build/licenses.ts';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 
-const bundle = await rolldown({
-  cwd: root,
-  platform: 'node',
-  input: [
-    'src/cli.ts',
-    // A peer starts these programs by path. It looks for `supervisor.js` etc. in the folder of its own code.
-    'src/sandbox/processes/supervisor.ts',
-    'src/sandbox/network/binder.ts',
-    'src/agents/executors/anthropic/agent.ts',
-  ],
-  // Contains native code.
-  external: ['classic-level'],
-  transform: { target: 'node22.17' },
-  // The `// src/…` comments above each part show where a line of a stack trace comes from.
-  experimental: { attachDebugInfo: 'simple' },
-});
+async function bundleForNode(input: string[], options: OutputOptions) {
+  await using bundle = await rolldown({
+    cwd: root,
+    platform: 'node',
+    input,
+    // Contains native code.
+    external: ['classic-level'],
+    transform: { target: 'node22.17' },
+    // The `// src/…` comments above each part show where a line of a stack trace comes from.
+    experimental: { attachDebugInfo: 'simple' },
+  });
+  return (await bundle.write({ dir: `${root}dist`, comments: { jsdoc: false }, ...options })).output;
+}
+
+// A peer starts its other programs by path. It looks for `supervisor.js` etc. in the folder of its own code.
+const largePrograms = ['src/cli.ts', 'src/agents/executors/anthropic/agent.ts'];
+/** Each is bundled alone. If it shared one function with a group below, it would load that whole group at each start. */
+const helpers = ['src/sandbox/processes/supervisor.ts', 'src/sandbox/network/binder.ts'];
+
 /**
  * Each of these becomes one file with all that it imports, unless an earlier one has that. Node takes longer to find and
  * link a small file than to read it, and `peer submit` would load 130.
@@ -36,13 +39,8 @@ const groups = {
 const codeSplitting = {
   groups: Object.entries(groups).map(([name, test], index, all) => ({ name, test, priority: all.length - index })),
 };
-const { output } = await bundle.write({
-  dir: `${root}dist`,
-  cleanDir: true,
-  comments: { jsdoc: false },
-  codeSplitting,
-});
-await bundle.close();
+const output = [...(await bundleForNode(largePrograms, { cleanDir: true, codeSplitting }))];
+for (const helper of helpers) output.push(...(await bundleForNode([helper], { codeSplitting: false })));
 
 // V8 keeps the text of a program in memory. With a single character beyond Latin-1, each one takes two bytes.
 for (const file of output) {

@@ -35,3 +35,16 @@ export function makeLargeRepository(folder: string, commits: number): void {
     rmSync(stream);
   }
 }
+
+/** Creates a bare repository with many small files, each with a name and a text of its own, 100 in a folder. */
+export function makeWideRepository(folder: string, fileCount: number): void {
+  git('/', 'init', '--quiet', '--bare', '--initial-branch=main', folder);
+  const add = (path: string, text: string): string => `M 100644 inline ${path}\ndata ${text.length}\n${text}\n`;
+  const entries = Array.from({ length: fileCount - 1 }, (_, file) => {
+    const path = `src/part-${Math.floor(file / 5_000)}/module-${Math.floor(file / 100)}/file-${file}.js`;
+    return add(path, `export const value = ${file};\n`);
+  });
+  const header = 'commit refs/heads/main\ncommitter Somebody <somebody@example.test> 1700000000 +0000\ndata 5\nStart\n';
+  const input = [header, add('greeting.txt', 'hello\n'), ...entries].join('');
+  execFileSync('git', ['fast-import', '--quiet'], { cwd: folder, input });
+}
