@@ -1,16 +1,11 @@
-import { createHash } from 'node:crypto';
 import { join, posix } from 'node:path';
 import { parse as parseToml } from 'smol-toml';
 import { isInsideClone } from '../base/files/inspect.ts';
 import { readRegularFile } from '../base/files/regular-file.ts';
+import { FileList, type PathFilter, type TrackedFile } from './file-list.ts';
 
 /** Size limit for reading a file. Ample for any manifest. */
 const maxFileBytes = 1024 * 1024;
-
-interface TrackedFile {
-  readonly path: string;
-  readonly modeAndId: string;
-}
 
 /** Returns null if the file cannot be read. */
 export type FileReader = (file: TrackedFile) => Promise<string | null>;
@@ -25,12 +20,11 @@ export class Tree {
   readonly clone: string;
   /** Relative to the clone. Empty for the root. */
   readonly folder: string;
-  /** Maps each path to its git mode and object id, joined in one string. */
-  readonly #files: ReadonlyMap<string, string>;
+  readonly #files: FileList;
   readonly #root: Tree;
   readonly #readFile: FileReader;
 
-  private constructor(clone: string, folder: string, files: ReadonlyMap<string, string>, root: Tree | FileReader) {
+  private constructor(clone: string, folder: string, files: FileList, root: Tree | FileReader) {
     this.clone = clone;
     this.folder = folder;
     this.#files = files;
@@ -44,7 +38,7 @@ export class Tree {
     files: readonly TrackedFile[],
     readFile: FileReader = ({ path }) => readCloneFile(clone, path),
   ): Tree {
-    return new Tree(clone, '', new Map(files.map(({ path, modeAndId }) => [path, modeAndId])), readFile);
+    return new Tree(clone, '', FileList.of(files), readFile);
   }
 
   get root(): Tree {
@@ -52,29 +46,26 @@ export class Tree {
   }
 
   get paths(): readonly string[] {
-    return [...this.#files.keys()];
+    return this.#files.paths;
   }
 
   subtree(folder: string): Tree {
     if (folder === '') return this;
-    const files = new Map<string, string>();
-    for (const [path, modeAndId] of this.#files)
-      if (isInFolder(path, folder)) files.set(path.slice(folder.length + 1), modeAndId);
-    return new Tree(this.clone, posix.join(this.folder, folder), files, this.#root);
+    return new Tree(this.clone, posix.join(this.folder, folder), this.#files.within(folder), this.#root);
   }
 
   /** Whether at least one of the paths is tracked. */
   has(...paths: readonly string[]): boolean {
-    return paths.some((path) => this.#files.has(path));
+    return paths.some((path) => this.#files.modeAndIdByPath.has(path));
   }
 
-  pathsMatching(pattern: RegExp): readonly string[] {
-    return this.paths.filter((path) => pattern.test(path));
+  pathsMatching(filter: PathFilter): readonly string[] {
+    return this.#files.filter(filter);
   }
 
   /** Reads an untrusted file safely. Returns an empty string if it is missing, too large or not a regular file. */
   async read(path: string): Promise<string> {
-    const modeAndId = this.#files.get(path);
+    const modeAndId = this.#files.modeAndIdByPath.get(path);
     const text =
       modeAndId === undefined ? null : await this.#readFile({ path: posix.join(this.folder, path), modeAndId });
     return (text ?? '').replace(/^\uFEFF/, '');
@@ -93,17 +84,13 @@ export class Tree {
     return texts.some((text) => pattern.test(text));
   }
 
-  /** Returns a hash of the paths and contents of the files that match the pattern. */
-  hash(pattern: Pick<RegExp, 'test'> = /^/): string {
-    const hash = createHash('sha256');
-    for (const [path, modeAndId] of this.#files) if (pattern.test(path)) hash.update(`${modeAndId} ${path}\0`);
-    return hash.digest('hex');
+  /** Returns a hash of the paths and contents of the files that match the filter, or else of all. */
+  hash(filter?: PathFilter): string {
+    return this.#files.hash(filter === undefined ? this.paths : this.pathsMatching(filter));
   }
 
   changedSince(olderTree: Tree): readonly string[] {
-    if (olderTree === this) return [];
-    const changedPaths = this.paths.filter((path) => this.#files.get(path) !== olderTree.#files.get(path));
-    return [...changedPaths, ...olderTree.paths.filter((path) => !this.#files.has(path))];
+    return this.#files.changedSince(olderTree.#files);
   }
 }
 

@@ -8,6 +8,7 @@ import { lfsDisabledConfig } from './commit/checks/filters.ts';
 import type { GitIdentity } from './commit/commit.ts';
 import { WorkspaceError } from './errors.ts';
 import { type GitOptions, type GitRemote, git, redactUrlCredentials } from './git.ts';
+import { listMirrorRefs } from './mirror-refs.ts';
 
 /**
  * Returns the options for running git in a clone. Never use them once an agent has touched the clone: the agent could
@@ -37,8 +38,8 @@ export async function cloneMirror(
   signal: AbortSignal,
   identity: GitIdentity | null = null,
 ): Promise<void> {
-  const listArgs = ['for-each-ref', '--format=%(HEAD)%(objectname) %(refname)', 'refs/heads/', 'refs/tags/'];
-  const { stdout } = await git(listArgs, { gitDir: mirrorDir, signal });
+  const stdout = await listMirrorRefs(mirrorDir);
+  signal.throwIfAborted();
   const [, tip, branch] = /^\*(\w+) refs\/heads\/(.+)$/m.exec(stdout) ?? [];
   const refs = stdout.replaceAll(/^.(\w+) /gm, '$1 ').replaceAll(' refs/heads/', ' refs/remotes/origin/');
   const settings = {

@@ -1,5 +1,6 @@
 /** Lists, compares and edits the file entries of trees and indexes. */
-import { basename, join } from 'node:path';
+import { join } from 'node:path';
+import { setBounded } from '../protocol/values/set-bounded.ts';
 import { type GitOptions, git } from './git.ts';
 import { gitList, joinNul, readAttribute } from './git-queries.ts';
 
@@ -12,7 +13,8 @@ export interface GitFileEntry {
 
 export const blobIdOf = (modeAndId: string): string => modeAndId.split(' ')[1] ?? '';
 
-export const isAttributesFile = ({ path }: { readonly path: string }): boolean => basename(path) === '.gitattributes';
+export const isAttributesFile = ({ path }: { readonly path: string }): boolean =>
+  path === '.gitattributes' || path.endsWith('/.gitattributes');
 
 /** Whether the entry is a commit of another repository, such as a submodule. */
 export const isGitlink = (modeAndId: string): boolean => modeAndId.startsWith('160000 ');
@@ -38,20 +40,46 @@ export const withWorkTree = (options: GitOptions, folder: string, indexFile: str
 
 export async function listIndexFiles(indexOptions: GitOptions): Promise<readonly StagedFile[]> {
   const { stdout } = await git(['ls-files', '--stage', '-v', '-z'], indexOptions);
-  return stdout.split('\0').flatMap((entry) => {
-    const [, tag = '', modeAndId, stage, path] = /^(\w) (\d+ [0-9a-f]+) (\d)\t(.*)$/s.exec(entry) ?? [];
-    return modeAndId === undefined || path === undefined
-      ? []
-      : [{ path, modeAndId, stage: Number(stage), statusTag: tag }];
-  });
+  // Each entry is `H <mode> <id> <stage>\t<path>`.
+  return parseEntries(stdout, (start, tab, path) => ({
+    path,
+    modeAndId: stdout.slice(start + 2, tab - 2),
+    stage: Number(stdout[tab - 1]),
+    statusTag: stdout[start] ?? '',
+  }));
 }
 
+/** Tasks that follow each other get the same array, and so share all that was computed from it. */
+const immutableListings = new Map<string, readonly GitFileEntry[]>();
+const maxListings = 4;
+/** A large listing takes tens of megabytes, which an idle peer should not keep. */
+const listingLifetimeMs = 60_000;
+
 export async function listTreeFiles(tree: string, options: GitOptions): Promise<readonly GitFileEntry[]> {
+  const key = `${options.gitDir} ${tree}`;
+  const known = options.isImmutable ? immutableListings.get(key) : undefined;
+  if (known !== undefined) return known;
   const { stdout } = await git(['ls-tree', '-r', '-z', '--full-tree', tree], options);
-  return stdout.split('\0').flatMap((entry) => {
-    const [, mode, id, path] = /^(\d+) \w+ ([0-9a-f]+)\t(.*)$/s.exec(entry) ?? [];
-    return mode === undefined || path === undefined ? [] : [{ path, modeAndId: `${mode} ${id}` }];
-  });
+  // Each entry is `<mode> <type> <id>\t<path>`, and a mode has six digits.
+  const files = parseEntries(stdout, (start, tab, path) => ({
+    path,
+    modeAndId: stdout.slice(start, start + 7) + stdout.slice(stdout.indexOf(' ', start + 7) + 1, tab),
+  }));
+  if (options.isImmutable) {
+    setBounded(immutableListings, key, files, maxListings);
+    setTimeout(() => immutableListings.delete(key), listingLifetimeMs).unref();
+  }
+  return files;
+}
+
+/** Parses without a regular expression or `split`, because a repository may have 500,000 files. */
+function parseEntries<Entry>(output: string, toEntry: (start: number, tab: number, path: string) => Entry): Entry[] {
+  const entries: Entry[] = [];
+  for (let start = 0, end = output.indexOf('\0'); end >= 0; start = end + 1, end = output.indexOf('\0', start)) {
+    const tab = output.indexOf('\t', start);
+    entries.push(toEntry(start, tab, output.slice(tab + 1, end)));
+  }
+  return entries;
 }
 
 /** Lists the files that differ from the index. Never runs git in a submodule, whose config an agent may have written. */

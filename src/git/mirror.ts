@@ -18,6 +18,7 @@ import { WorkspaceError } from './errors.ts';
 import { removeFolderAtOnce } from './folders.ts';
 import { GitError, type GitOptions, type GitRemote, git, quietFetchArgs } from './git.ts';
 import { hasCommit, isAncestor, resolveCommit } from './git-queries.ts';
+import { changeMirrorRefs, listMirrorRefs } from './mirror-refs.ts';
 
 /** The branch and commit that the work starts from. */
 export interface Base {
@@ -40,6 +41,11 @@ export interface Mirror extends MirrorHandle {
   readonly branches: ReadonlyMap<string, CommitId>;
 }
 
+interface FetchRequest {
+  readonly remote: GitRemote;
+  isAnswered: boolean;
+}
+
 /** How long an unused mirror is kept. The period is long because recreating a mirror requires a full fetch. */
 const unusedMirrorTtlMs = 90 * 24 * 3_600_000;
 
@@ -57,6 +63,8 @@ export class Mirrors {
   readonly #refCounts = new Map<string, number>();
   /** The mirrors whose stale lock and temporary files have already been removed. */
   readonly #cleanedDirs = new Set<string>();
+  /** The requests that wait for each mirror's next fetch. */
+  readonly #waiting = new Map<string, Set<FetchRequest>>();
 
   constructor(stateDir: string, readFreeBytes = freeBytesOf) {
     this.#folder = join(stateDir, 'mirrors');
@@ -80,13 +88,13 @@ export class Mirrors {
    */
   refresh(remote: GitRemote, baseBranch: string | null, signal: AbortSignal): Promise<Mirror> {
     const dir = this.dirOf(remote.url);
-    return this.#runExclusive(dir, async () => {
+    return this.#withFetch(dir, remote, async (fetch) => {
       signal.throwIfAborted();
       const branchName = baseBranch ?? remote.defaultBranch ?? null;
       const remoteDefault = branchName === null ? await readDefaultBase(remote, signal) : null;
-      await this.#updateOrCreate(dir, remote, remoteDefault, signal);
+      await fetch(remoteDefault, signal);
       if (baseBranch !== null && pullHeadPattern.test(baseBranch))
-        await fetchPullRequestHead(dir, remote, baseBranch, signal);
+        await changeMirrorRefs(dir, () => fetchPullRequestHead(dir, remote, baseBranch, signal));
       const branches = await listBranches(dir);
       const branch = branchName ?? remoteDefault?.branch ?? '';
       const commit = branches.get(branch);
@@ -103,9 +111,9 @@ export class Mirrors {
    */
   acquire(remote: GitRemote, signal: AbortSignal): Promise<MirrorHandle> {
     const dir = this.dirOf(remote.url);
-    return this.#runExclusive(dir, async () => {
+    return this.#withFetch(dir, remote, async (fetch) => {
       signal.throwIfAborted();
-      await this.#updateOrCreate(dir, remote, null, signal);
+      await fetch(null, signal);
       return { dir, release: this.#incrementRefCount(dir) };
     });
   }
@@ -165,6 +173,30 @@ export class Mirrors {
     const queue = this.#queues.get(dir) ?? new PQueue({ concurrency: 1 }).on('idle', () => this.#queues.delete(dir));
     this.#queues.set(dir, queue);
     return queue.add(action);
+  }
+
+  /**
+   * Runs `action` in its turn, with a function that brings the mirror up to date. A fetch answers all requests that were
+   * made before it began, so 20 tasks that start together need two fetches. One token never answers for another.
+   */
+  #withFetch<T>(
+    dir: string,
+    remote: GitRemote,
+    action: (fetch: (knownBase: Base | null, signal: AbortSignal) => Promise<void>) => Promise<T>,
+  ): Promise<T> {
+    const request: FetchRequest = { remote, isAnswered: false };
+    const waiting = this.#waiting.get(dir) ?? new Set();
+    this.#waiting.set(dir, waiting.add(request));
+    const fetch = async (knownBase: Base | null, signal: AbortSignal): Promise<void> => {
+      if (request.isAnswered && existsSync(dir)) return;
+      const answered = [...waiting].filter((other) => other.remote.authorization === remote.authorization);
+      await changeMirrorRefs(dir, () => this.#updateOrCreate(dir, remote, knownBase, signal));
+      for (const other of answered) other.isAnswered = true;
+    };
+    return this.#runExclusive(dir, () => action(fetch)).finally(() => {
+      waiting.delete(request);
+      if (waiting.size === 0) this.#waiting.delete(dir);
+    });
   }
 
   /**
@@ -388,10 +420,8 @@ async function fetchAll(dir: string, remote: GitRemote, signal: AbortSignal): Pr
 }
 
 async function listBranches(dir: string): Promise<ReadonlyMap<string, CommitId>> {
-  const format = '--format=%(objectname) %(refname:lstrip=2)';
-  const { stdout } = await git(['for-each-ref', format, 'refs/heads/'], { gitDir: dir });
-  const lines = stdout.split('\n').filter((line) => line !== '');
-  return new Map(lines.map((line) => [line.slice(line.indexOf(' ') + 1), parseLeadingCommit(line)]));
+  const lines = (await listMirrorRefs(dir)).split('\n').map((line) => /^.(\w+) refs\/heads\/(.+)$/s.exec(line));
+  return new Map(lines.filter((match) => match !== null).map(([, id, name = '']) => [name, commitIdSchema.parse(id)]));
 }
 
 /** Returns the branch's tip at the last fetch, or null if the branch was missing. */
@@ -414,8 +444,6 @@ export async function findForcePushedTip(commit: CommitId, branch: string, mirro
   if (tip === null || tip === commit) return null;
   return (await hasCommit(commit, options)) && (await isAncestor(commit, tip, options)) ? null : tip;
 }
-
-const parseLeadingCommit = (line: string): CommitId => commitIdSchema.parse(line.split(/\s/, 1)[0]);
 
 const missingBranchError = (branch: string, { size }: ReadonlyMap<string, CommitId>): WorkspaceError =>
   size === 0

@@ -6,6 +6,8 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { Mirrors } from '../../src/git/mirror.ts';
 import { person, personPushes } from '../agents/support.ts';
+import { GitCalls } from '../support/git/git-calls.ts';
+import { waitFor } from '../support/wait.ts';
 import { agent, committed, requestFor, signal, useWorkspaces, workspacesIn } from './support.ts';
 
 const at = useWorkspaces();
@@ -47,6 +49,22 @@ describe('a mirror', () => {
     const remote = { url: long, authorization: null, defaultBranch: 'main' };
     const { base } = await new Mirrors(join(at.home, 'another')).refresh(remote, null, signal);
     expect(base.commit).toBe(person(long, 'rev-parse', 'main'));
+  });
+
+  test('answers with one fetch all requests that were made before it began, but not those with another token', async () => {
+    const mirrors = new Mirrors(at.home);
+    const refresh = (authorization: string | null = null) =>
+      mirrors.refresh({ url: `file://${at.origin}`, authorization }, 'main', signal);
+    await refresh();
+    using calls = new GitCalls();
+    const countOf = (all: readonly string[], command: string) => all.filter((one) => one.startsWith(command)).length;
+    const first = refresh();
+    await waitFor('the first fetch', () => countOf(calls.take(), 'fetch') > 0);
+    const tip = personPushes(at.folder, { 'later.txt': 'later\n' });
+    const later = await Promise.all([refresh(), refresh(), refresh(), refresh('Basic other')]);
+    await first;
+    expect(later.map(({ base }) => base.commit)).toEqual([tip, tip, tip, tip]);
+    expect(countOf(calls.take(), 'fetch')).toBe(2);
   });
 
   test('exists only once it is complete', async () => {

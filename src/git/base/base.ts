@@ -38,6 +38,8 @@ const stateSchema = z.object({
   bytes: z.number(),
   /** The tracked files that the setup has edited. */
   editedPaths: z.array(z.string()).readonly().default([]),
+  /** Whether no command has ever run in it, so that its clone equals a fresh one. */
+  isPristine: z.boolean().default(false),
   /** From then on, its setup must run again. */
   expiresAtMs: z.number().optional(),
   /** What is installed and built. `src/project` reads and writes it. */
@@ -193,7 +195,8 @@ export class BaseFolder {
       await this.#writeRecord(view, record);
       const setup = onlyPaths ? (request.setup ?? taken?.setup) : request.setup;
       const { commit, editedPaths = [], expiresAtMs } = (onlyPaths && taken) ?? request;
-      const contents = { commit, copies, hasClone, editedPaths, expiresAtMs, setup };
+      const isPristine = !hasRunCommands && lentFiles.length === 0 && (taken?.isPristine ?? true);
+      const contents = { commit, copies, hasClone, editedPaths, isPristine, expiresAtMs, setup };
       const state: BaseState = { version, fingerprint, savedFrom: view, bytes, ...contents };
       await writeFileAtomic(join(this.#dir, 'base.json'), JSON.stringify(state));
       return state;

@@ -72,7 +72,11 @@ export interface View {
   /** The tracked files. */
   readonly files: readonly GitFileEntry[];
   /** The tracked files that the base was built from, and the result of its setup. Null in a fresh clone. */
-  readonly built: { readonly files: readonly GitFileEntry[]; readonly setup: unknown } | null;
+  readonly built: {
+    readonly files: readonly GitFileEntry[];
+    readonly setup: unknown;
+    readonly isPristine: boolean;
+  } | null;
   /**
    * Removes what the base's setup has made, except for `keptPaths`. Absent in a fresh clone, and in one with an agent's
    * unpublished work.
@@ -201,7 +205,7 @@ async function checkOutOverBase(request: ViewRequest, base: BaseState) {
       await rm(join(options.gitDir, name), { recursive: true, force: true });
       await rename(join(baseGitDir, name), join(options.gitDir, name));
     }
-    return { files, built: { files: builtFiles, setup: base.setup } };
+    return { files, built: { files: builtFiles, setup: base.setup, isPristine: base.isPristine } };
   } finally {
     await cleanUp(scratch);
   }

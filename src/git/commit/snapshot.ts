@@ -244,9 +244,7 @@ export async function readWork(request: ReadWorkRequest): Promise<Work> {
   const cloneObjectsEnv = await borrowCloneObjects(request);
   const headInfo = await readHeadAndHistory(request, cloneObjectsEnv);
   const staged = await stageClone(request, headInfo, cloneObjectsEnv);
-  const nonArtifactPaths = new Set(
-    (await revertArtifacts(request.artifacts, staged.files, staged.indexOptions)).map(({ path }) => path),
-  );
+  const nonArtifacts = await revertArtifacts(request.artifacts, staged.files, staged.indexOptions);
   const nestedRepoPaths = staged.nestedRepos.map(({ path }) => path);
   await removeFromIndex(nestedRepoPaths, staged.indexOptions);
   const tree = await gitOutput(['write-tree'], staged.indexOptions).catch(rethrowAsBadResult);
@@ -258,7 +256,7 @@ export async function readWork(request: ReadWorkRequest): Promise<Work> {
     head: headInfo,
     history,
     staged,
-    nestedRepoPaths: nestedRepoPaths.filter((path) => nonArtifactPaths.has(path)),
+    nestedRepoPaths: nestedRepoPaths.filter((path) => nonArtifacts.some((file) => file.path === path)),
     cloneObjectsEnv,
   };
 }

@@ -1,5 +1,6 @@
 import { posix } from 'node:path';
 import { escapeRegExp } from '../../base/lines.ts';
+import { memoize } from '../../base/memoize.ts';
 import type { Ecosystem, InstallCommand, ProjectCommand, TestSuite } from '../../ecosystems/ecosystem.ts';
 import { isInForeignFolder, isInSideFolder } from '../../ecosystems/folders.ts';
 import { ecosystems, make } from '../../ecosystems/table.ts';
@@ -33,13 +34,12 @@ export async function findProjects(
   changedPaths: readonly string[] = [],
 ): Promise<readonly Project[]> {
   const touchedFolders = new Set(changedPaths.filter(isInSideFolder).flatMap(ancestorsOf));
-  const paths = root.paths.filter(
-    (path) =>
-      (!isInForeignFolder(path) && (!isInSideFolder(path) || touchedFolders.has(folderOf(path)))) ||
-      folderOf(path) === taskFolder,
-  );
+  const counts = (path: string): boolean =>
+    (!isInForeignFolder(path) && (!isInSideFolder(path) || touchedFolders.has(folderOf(path)))) ||
+    folderOf(path) === taskFolder;
+  const markerFiles = root.pathsMatching({ test: isMarkerFile }).filter(counts);
   const projectsPerEcosystem = await Promise.all(
-    ecosystems.map((ecosystem) => findEcosystemProjects(ecosystem, root, paths)),
+    ecosystems.map((ecosystem) => findEcosystemProjects(ecosystem, root, markerFiles, counts)),
   );
   return projectsPerEcosystem.flat();
 }
@@ -51,13 +51,13 @@ const ancestorsOf = (path: string): readonly string[] =>
 export const hasProjectFiles = (files: readonly GitFileEntry[]): boolean =>
   files.some(({ path }) => isMarkerFile(path));
 
-const isMarkerFile = (path: string): boolean =>
-  ecosystems.some(({ markerFilePattern }) => markerFilePattern.test(posix.basename(path)));
+const anyMarkerFilePattern = new RegExp(ecosystems.map(({ markerFilePattern }) => markerFilePattern.source).join('|'));
+const nameOf = (path: string): string => path.slice(path.lastIndexOf('/') + 1);
+const isMarkerFile = (path: string): boolean => anyMarkerFilePattern.test(nameOf(path));
 
 /** Finds the folders of scripts that have tests, but no manifest. Tests within a project may need its build. */
-function findImplicitFolders({ implicitProjectPattern }: Ecosystem, paths: readonly string[]): readonly string[] {
-  const folders = new Set(paths.flatMap((path) => implicitProjectPattern?.exec(path)?.[1] ?? []));
-  const markerFiles = folders.size === 0 ? [] : paths.filter(isMarkerFile);
+function findImplicitFolders(pattern: RegExp, testFiles: readonly string[], markerFiles: readonly string[]) {
+  const folders = new Set(testFiles.flatMap((path) => pattern.exec(path)?.[1] ?? []));
   return [...folders].filter(
     (folder) => !markerFiles.some((path) => isInFolder(path, folder) || isInFolder(`${folder}/`, folderOf(path))),
   );
@@ -66,14 +66,19 @@ function findImplicitFolders({ implicitProjectPattern }: Ecosystem, paths: reado
 async function findEcosystemProjects(
   ecosystem: Ecosystem,
   root: Tree,
-  paths: readonly string[],
+  markerFiles: readonly string[],
+  counts: (path: string) => boolean,
 ): Promise<readonly Project[]> {
+  const { markerFilePattern, implicitProjectPattern: pattern } = ecosystem;
+  const implicitFolders = pattern
+    ? findImplicitFolders(pattern, root.pathsMatching(pattern).filter(counts), markerFiles)
+    : [];
   const markerFolders: string[] = [];
-  for (const path of paths.filter((one) => ecosystem.markerFilePattern.test(one.slice(one.lastIndexOf('/') + 1))))
+  for (const path of markerFiles.filter((one) => markerFilePattern.test(nameOf(one))))
     if (!(await ecosystem.isLookalike?.(root, path))) markerFolders.push(folderOf(path));
   const folders = new Set([
     ...(ecosystem.isImplicitRootProject?.(root) ? [''] : []),
-    ...[...markerFolders, ...findImplicitFolders(ecosystem, paths)].toSorted((a, b) => a.length - b.length),
+    ...[...markerFolders, ...implicitFolders].toSorted((a, b) => a.length - b.length),
   ]);
   const projects: Project[] = [];
   for (const folder of [...folders].slice(0, maxProjectFolders)) {
@@ -172,11 +177,6 @@ export async function findAffectedProjects(
     dependents: withTests.filter((project) => dependents.has(project) && !changed.has(project)),
     sources,
   };
-}
-
-function memoize<T>(compute: (project: Project) => T): (project: Project) => T {
-  const results = new Map<Project, T>();
-  return (project) => results.get(project) ?? (results.set(project, compute(project)).get(project) as T);
 }
 
 const findInnermost = (projects: readonly Project[], path: string) =>

@@ -1,5 +1,6 @@
 /** Performs the runs that `plan/plan.ts` asks for. */
 
+import { memoize } from '../../base/memoize.ts';
 import type { IdleCoresMeter } from '../../base/systems/idle-cores.ts';
 import { isTestFile, mayHoldTests } from '../../ecosystems/table.ts';
 import type { Verdict } from '../judge/verdict.ts';
@@ -17,6 +18,8 @@ import { type JobRequest, runJob, runWay } from './job.ts';
 import { type ScheduledTask, schedule } from './scheduler.ts';
 import { type Deadline, limitDeadline } from './shell/shell.ts';
 import type { StartingCommit } from './starting-commit.ts';
+
+const hasTestFiles = memoize((paths: readonly string[]) => paths.some(mayHoldTests));
 
 export interface VerifyRequest extends Pick<PlanInput, 'mustPass'> {
   readonly checkouts: Checkouts;
@@ -94,7 +97,7 @@ class Verification {
       basePipeline: before.pipeline,
       oldTestsPipeline: this.#oldTests?.pipeline ?? null,
       changedPaths: change.changedPaths,
-      hadTestFiles: before.tree.paths.some(mayHoldTests),
+      hadTestFiles: hasTestFiles(before.tree.paths),
       edits,
       mustPass,
       failedSuiteIds: [...failedSuiteIds],

@@ -44,6 +44,6 @@ test('a small change costs no more git commands and questions than before', asyn
   const api = ['graphql', 'pulls/create', 'pulls/list', 'pulls/list', 'repos/get', 'repos/get', ...rules];
   const [first, next] = [await costOf(7), await costOf(8)];
   for (const { all, ...cost } of [first, next]) expect(cost, all.join('\n')).toMatchObject({ remote, api });
-  expect(first.commands, first.all.join('\n')).toBe(29);
-  expect(next.commands, next.all.join('\n')).toBe(25);
+  expect(first.commands, first.all.join('\n')).toBe(28);
+  expect(next.commands, next.all.join('\n')).toBe(24);
 });

@@ -180,12 +180,14 @@ it("the twelfth release's conversation, line of pull requests and warm checkout 
   let aheadMs = 0;
   await using scene = await Scene.start([start], asksOrAddsRoute, {
     issues,
+    isOnFreePlan: true,
     people: { 'mesh-bot': 'write', ann: 'write' },
     now: () => Date.now() + aheadMs,
   });
   const { github } = scene;
   const alpha = scene.peer('alpha');
-  addStampingInstall(scene);
+  // Install scripts run again whenever the commit changes. Only a new install loses this stamp.
+  addStampingInstall(scene, 'test -e node_modules/stamp || ');
   scene.push('main', 'routes.txt', 'home\n');
   scene.push('main', 'Makefile', 'test:\n\tgrep -q home routes.txt\n');
   await alpha.json(['watch', '--repo', slug]);
@@ -330,8 +332,8 @@ it("the fourth release's waiting plan, schedule and sign-in go on after an updat
 });
 
 /** Each install leaves another stamp. */
-function addStampingInstall(scene: Scene): void {
-  const postinstall = 'mkdir -p node_modules && node -p "crypto.randomUUID()" > node_modules/stamp';
+function addStampingInstall(scene: Scene, guard = ''): void {
+  const postinstall = `mkdir -p node_modules; ${guard}node -p "crypto.randomUUID()" > node_modules/stamp`;
   scene.push('main', '.gitignore', 'node_modules\n');
   scene.push('main', '.npmrc', 'offline=true\n');
   scene.push('main', 'package.json', JSON.stringify({ scripts: { postinstall }, dependencies: { own: 'file:.' } }));

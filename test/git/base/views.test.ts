@@ -50,3 +50,16 @@ test('a repository without a base gets a fresh clone of the agent’s commit', a
   expect(await check(workspace, await committed(workspace), 'cat a.txt')).toBe('new\n');
   await workspace.close(true);
 });
+
+test('a base equals a fresh clone until the first command has run in it', async () => {
+  const workspaces = new TestWorkspaces(peer.home);
+  const seen: (boolean | undefined)[] = [];
+  for (const hasRunCommands of [false, true, false, false]) {
+    const workspace = await workspaces.open(requestFor(peer.origin), { hasBase: true });
+    seen.push(workspace.view.built?.isPristine);
+    await workspace.view.save?.({ setup: null, lentFiles: [], hasRunCommands, signal });
+    await workspace.close(true);
+  }
+  await workspaces.bases.close();
+  expect(seen).toEqual([undefined, true, false, false]);
+});

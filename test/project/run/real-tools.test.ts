@@ -44,7 +44,7 @@ function prepare(files: Files) {
   const deadline = { remainingLimits: () => ({ wallMs: patientMs, idleMs: patientMs }), signal };
   let built: View['built'] = null;
   const save: View['save'] = async ({ setup }) => {
-    built = { files: entries, setup };
+    built = { files: entries, setup, isPristine: false };
     return true;
   };
   const listUntracked = (): readonly string[] => {

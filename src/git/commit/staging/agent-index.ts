@@ -1,6 +1,7 @@
 import { lstat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { copyRegularFile } from '../../../base/files/regular-file.ts';
+import { FileList } from '../../../ecosystems/file-list.ts';
 import {
   addToIndex,
   type GitFileEntry,
@@ -40,8 +41,9 @@ export async function importAgentIndex(
   const agentFiles = await copyIndex(request, indexOptions);
   if (agentFiles === null) await git(['read-tree', indexBase.tree], indexOptions);
   const files = agentFiles ?? (await listIndexFiles(indexOptions));
+  const baseVersions = FileList.of(baseFiles).modeAndIdByPath;
+  if (indexBase.isAfterBase && files.some(({ path }) => baseVersions.has(path))) return files;
   const indexedPaths = new Set(files.map(({ path }) => path));
-  if (indexBase.isAfterBase && baseFiles.some(({ path }) => indexedPaths.has(path))) return files;
   // The index belongs to another commit or was emptied. The agent did not remove the missing files, so restore them.
   await addToIndex(
     baseFiles.filter(({ path }) => !indexedPaths.has(path)),

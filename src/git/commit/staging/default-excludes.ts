@@ -1,5 +1,6 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { memoize } from '../../../base/memoize.ts';
 import { ecosystems } from '../../../ecosystems/table.ts';
 
 /**
@@ -37,14 +38,21 @@ export async function writeDefaultExcludes(
   trackedFiles: readonly { readonly path: string }[],
   extraRules = '',
 ): Promise<void> {
-  const trackedLines = trackedFiles.map(({ path }) => path).join('\n');
-  const patterns = defaultExcludes.filter((pattern) => !patternToRegExp(pattern).test(trackedLines));
+  const patterns = listUntrackedPatterns(trackedFiles);
   mkdirSync(join(gitDir, 'info'), { recursive: true });
   // git matches a pattern that contains a slash only at the root. Add a wildcard prefix so that it matches at any
   // depth.
   const lines = patterns.map((pattern) => (pattern.includes('/') ? `**/${pattern}` : pattern));
   writeFileSync(join(gitDir, 'info', 'exclude'), `${lines.join('\n')}\n${extraRules}`);
 }
+
+const listUntrackedPatterns = memoize((trackedFiles: readonly { readonly path: string }[]) => {
+  const lines = trackedFiles.map(({ path }) => path).join('\n');
+  // A search for plain text is much faster, and rules out nearly all patterns.
+  const isTracked = (pattern: string): boolean =>
+    pattern.split('*').every((part) => lines.includes(part)) && patternToRegExp(pattern).test(lines);
+  return defaultExcludes.filter((pattern) => !isTracked(pattern));
+});
 
 /** Returns a regex that finds a matching file or folder in a newline-separated list of paths. */
 export const patternToRegExp = (pattern: string): RegExp =>

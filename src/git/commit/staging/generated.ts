@@ -12,8 +12,11 @@ const markerFiles = ['CACHEDIR.TAG', 'pyvenv.cfg'];
 export function findGeneratedFolders(paths: readonly string[], trackedPaths: readonly string[]): readonly string[] {
   // Do not trust a marker name that the project itself commits. A backup tool, for example, may have a `CACHEDIR.TAG`
   // as test data.
-  const activeMarkers = markerFiles.filter((marker) => !trackedPaths.some((path) => basename(path) === marker));
-  const folders = paths.flatMap((path) => (activeMarkers.includes(basename(path)) ? [dirname(path)] : []));
+  const folders = markerFiles.flatMap((marker) => {
+    const isMarker = (path: string): boolean => path.endsWith(marker) && basename(path) === marker;
+    const markers = paths.filter(isMarker);
+    return markers.length === 0 || trackedPaths.some(isMarker) ? [] : markers.map((path) => dirname(path));
+  });
   return [...new Set(folders)].filter(
     (folder) => folder !== '.' && !trackedPaths.some((path) => path.startsWith(`${folder}/`)),
   );

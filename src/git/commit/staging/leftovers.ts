@@ -2,6 +2,7 @@ import type { Stats } from 'node:fs';
 import { lstat, readlink } from 'node:fs/promises';
 import { homedir, tmpdir } from 'node:os';
 import { basename, dirname, extname, join } from 'node:path';
+import { FileList } from '../../../ecosystems/file-list.ts';
 import { isTestFile } from '../../../ecosystems/table.ts';
 import { commitIdSchema } from '../../../protocol/values/ids.ts';
 import { addToIndex, changedPaths, type GitFileEntry, listTreeFiles, removeFromIndex } from '../../file-entries.ts';
@@ -127,10 +128,10 @@ async function findIncidentalLockFiles(request: SnapshotRequest, work: Work, age
 async function findLeftoverCandidates(request: SnapshotRequest, work: Work, agentPaths: readonly string[]) {
   const { baseFiles } = work.staged;
   const { taskText, clone } = request;
-  const basePaths = new Set(baseFiles.map(({ path }) => path));
+  const basePaths = FileList.of(baseFiles).modeAndIdByPath;
   const addedPaths = agentPaths.filter((path) => !basePaths.has(path));
-  const baseHasLogs = baseFiles.some(({ path }) => runtimeOutputPattern.test(path));
-  const logs = baseHasLogs ? [] : addedPaths.filter((path) => runtimeOutputPattern.test(path) && !isTestFile(path));
+  const newLogs = addedPaths.filter((path) => runtimeOutputPattern.test(path) && !isTestFile(path));
+  const logs = newLogs.length > 0 && baseFiles.some(({ path }) => runtimeOutputPattern.test(path)) ? [] : newLogs;
   const symlinkTargets = await Promise.all(addedPaths.map((path) => readlink(join(clone, path)).catch(() => '')));
   const localSymlinks = addedPaths.filter((_, i) =>
     homeAndTempFolders.some((folder) => symlinkTargets[i]?.startsWith(`${folder}/`)),

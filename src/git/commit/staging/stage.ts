@@ -2,6 +2,7 @@ import { lstat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { awaitAll } from '../../../base/await-all.ts';
 import { copyRegularFile, readRegularFile } from '../../../base/files/regular-file.ts';
+import { FileList } from '../../../ecosystems/file-list.ts';
 import {
   addToIndex,
   type GitFileEntry,
@@ -42,7 +43,7 @@ export async function stageClone(
   const indexOptions = withWorkTree({ ...publishGitOptions(request), env }, clone, join(scratch, 'index'));
   const baseFiles = request.baseFiles ?? (await listTreeFiles(base, publishGitOptions(request)));
   const agentExcludes = await readRegularFile(join(clone, '.git', 'info', 'exclude'), maxExcludeBytes);
-  const trackedPaths = baseFiles.map(({ path }) => path);
+  const { paths: trackedPaths, modeAndIdByPath: baseVersions } = FileList.of(baseFiles);
   await writeDefaultExcludes(request.publishDir, baseFiles, agentExcludes ?? '');
   const initialEntries = await stageCaseRenames(
     request,
@@ -50,7 +51,6 @@ export async function stageClone(
     indexOptions,
   );
   const sparsePaths = await clearSkipFlags(clone, initialEntries, indexOptions);
-  const baseVersions = toModeAndIdMap(baseFiles);
   const stagedByAgent = initialEntries.filter(
     ({ path, modeAndId, stage }) => stage === 0 && modeAndId.startsWith('100') && modeAndId !== baseVersions.get(path),
   );
@@ -81,7 +81,7 @@ export async function stageClone(
   return {
     indexOptions,
     baseFiles,
-    files: files.filter(({ path }) => !droppedPaths.has(path)),
+    files: droppedPaths.size === 0 ? files : files.filter(({ path }) => !droppedPaths.has(path)),
     nestedRepos: nested,
     generatedPaths: [...generatedFolders.map((folder) => `${folder}/`), ...ignoredSymlinks],
     unresolvedPaths: findUnresolvedConflicts(initialEntries, files),
@@ -183,7 +183,7 @@ async function resolveSubmoduleCommits(
 }
 
 const gitlinksIn = (files: readonly GitFileEntry[]): Map<string, string> =>
-  new Map(files.flatMap(({ path, modeAndId }) => (isGitlink(modeAndId) ? [[path, modeAndId]] : [])));
+  toModeAndIdMap(files.filter(({ modeAndId }) => isGitlink(modeAndId)));
 
 /**
  * Updates `submodules` with the commits that the agent checked out. Ignores a commit that the submodule's mirror does
@@ -229,10 +229,12 @@ async function setGitlinks(
 
 /** Returns the files that the agent removed with `git rm --cached`: unchanged on disk, but missing from its index. */
 function findRemovedFromIndex(
-  initialEntries: readonly GitFileEntry[],
+  initialEntries: readonly StagedFile[],
   files: readonly GitFileEntry[],
   baseVersions: ReadonlyMap<string, string>,
 ): readonly string[] {
+  const keptCount = initialEntries.filter(({ path, stage }) => stage === 0 && baseVersions.has(path)).length;
+  if (keptCount === baseVersions.size) return [];
   const indexedPaths = new Set(initialEntries.map(({ path }) => path));
   return files.flatMap(({ path, modeAndId }) =>
     !indexedPaths.has(path) && !isGitlink(modeAndId) && baseVersions.get(path) === modeAndId ? [path] : [],
@@ -249,5 +251,5 @@ function findUnresolvedConflicts(
   return sides.flatMap(({ path, modeAndId }) => (modeAndIdByPath.get(path) === modeAndId ? [path] : []));
 }
 
-const toModeAndIdMap = (files: readonly GitFileEntry[]): ReadonlyMap<string, string> =>
+const toModeAndIdMap = (files: readonly GitFileEntry[]): Map<string, string> =>
   new Map(files.map(({ path, modeAndId }) => [path, modeAndId]));

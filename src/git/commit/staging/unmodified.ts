@@ -1,5 +1,6 @@
 import { lutimes, utimes } from 'node:fs/promises';
 import { join } from 'node:path';
+import { memoize } from '../../../base/memoize.ts';
 import { withoutContentConversion } from '../../bundle.ts';
 import { type GitFileEntry, isAttributesFile, listModifiedFiles, refreshIndex } from '../../file-entries.ts';
 import { type GitOptions, git } from '../../git.ts';
@@ -45,8 +46,7 @@ const conversionAttributePattern =
  * `.gitattributes` rules, and two paths that differ only in case, which collide on a case-insensitive disk.
  */
 async function isCheckoutVerbatim(files: readonly GitFileEntry[], options: GitOptions): Promise<boolean> {
-  const lowercasePaths = new Set(files.map(({ path }) => path.normalize().toLowerCase()));
-  if (lowercasePaths.size !== files.length) return false;
+  if (hasCaseCollision(files)) return false;
   if (!files.some(isAttributesFile)) return true;
   const rules = await gitOutputOrNull(
     ['grep', '-h', '--text', '-e', '', 'HEAD', '--', ':(glob)**/.gitattributes'],
@@ -54,6 +54,11 @@ async function isCheckoutVerbatim(files: readonly GitFileEntry[], options: GitOp
   );
   return !conversionAttributePattern.test(`${rules}\n`);
 }
+
+const hasCaseCollision = memoize(
+  (files: readonly GitFileEntry[]) =>
+    new Set(files.map(({ path }) => path.normalize().toLowerCase())).size !== files.length,
+);
 
 async function clearFalseModifications(
   modifiedPaths: readonly string[],

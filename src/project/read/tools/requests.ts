@@ -1,6 +1,7 @@
 import { posix } from 'node:path';
 import semver from 'semver';
 import { oneLine } from '../../../base/lines.ts';
+import { memoize } from '../../../base/memoize.ts';
 import { type ToolRequest, toolNames } from '../../pipeline.ts';
 import type { SetupAction } from '../workflows/workflow.ts';
 import { type Declaration, type DeclaringFile, versionFile } from './declarations.ts';
@@ -44,8 +45,10 @@ export async function findToolRequests(
   return requests;
 }
 
+const toSet = memoize((paths: readonly string[]) => new Set(paths));
+
 function createFileReader(source: Source): ReadFile {
-  const paths = new Set(source.files);
+  const paths = toSet(source.files);
   const texts = new Map<string, Promise<string | null>>();
   return async (path, read) => {
     if (!paths.has(path)) return null;

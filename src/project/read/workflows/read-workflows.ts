@@ -1,3 +1,4 @@
+import { memoize } from '../../../base/memoize.ts';
 import { checksFile, isMisnamedChecksFile } from '../../../protocol/checks.ts';
 import { type CiJob, describeWork, type WorkflowSource } from './workflow.ts';
 
@@ -16,8 +17,12 @@ export async function readWorkflows(source: WorkflowSource): Promise<readonly Ci
   return jobs.filter(({ steps }, index) => isFirst(index) || steps.every(({ leftOut }) => leftOut !== null));
 }
 
+/** All files that declare checks are in a folder such as `.github` or `.peer`. */
+const listDotPaths = memoize((paths: readonly string[]) => paths.filter((path) => path.startsWith('.')));
+
 /** GitHub reads its own folder. Forgejo and Gitea read only the first folder that exists, with its subfolders. */
-function findWorkflowPaths({ files, repository }: WorkflowSource): readonly string[] {
+function findWorkflowPaths({ files: allFiles, repository }: WorkflowSource): readonly string[] {
+  const files = listDotPaths(allFiles);
   if (files.includes(checksFile)) return [checksFile];
   const misnamed = files.find(isMisnamedChecksFile);
   if (misnamed !== undefined) return [misnamed];

@@ -15,7 +15,7 @@ export class AgentCheckout extends Checkout {
         ? this.setup.projects.some(({ install, suites }) => install || suites.some((one) => one.prebuild ?? one.build))
         : this.options.customSetup !== false;
     const hasCheckouts = this.checkoutCommands.length > 0;
-    return hasCommands || hasCheckouts || view.built !== null || Object.keys(settings.lend).length > 0;
+    return hasCommands || hasCheckouts || view.built?.isPristine === false || Object.keys(settings.lend).length > 0;
   }
 
   get initialState(): StateBeforeChange {
