@@ -21,8 +21,6 @@ export const attemptPaths = (root: string) => ({
   sessionDir: join(root, 'session'),
   /** The text and the pictures that the agent leaves for reviewers. */
   outputDir: join(root, 'output'),
-  /** The bare repository from which the finished commit is pushed. */
-  publishDir: join(root, 'publish.git'),
   /** Path prefix of the packfiles with the original versions of the files that the setup has changed. */
   originalsPackPrefix: join(root, 'before'),
   /** The bare repository into which an earlier attempt's saved work is unpacked. */

@@ -15,7 +15,7 @@ import { ProcessTagVariable } from '../../src/sandbox/processes/processes.ts';
 import { whileSuspended } from '../../src/sandbox/processes/suspend.ts';
 import { makeRepository, person, personPushes, useFolder } from '../agents/support.ts';
 import { waitFor } from '../support/wait.ts';
-import { agent as agentIn, committed, requestFor, signal, workspacesIn } from './support.ts';
+import { agent as agentIn, committed, requestFor, show, signal, workspacesIn } from './support.ts';
 
 const folder = useFolder();
 let origin = '';
@@ -133,7 +133,7 @@ describe('a checkpoint', () => {
     const scratch = join(folder.path, 'scratch');
     mkdirSync(scratch);
     const file = join(scratch, 'bundle');
-    const { publishDir: gitDir, base } = workspace;
+    const [{ gitDir }, { base }] = [workspace.commits.find({ commit }), workspace];
     const session = await commitFolder({ gitDir, base: base.commit, folder: sessionDir, scratch, signal });
     const request = { gitDir, base: base.commit, commit, sessionCommit: session, file, signal };
     const whole = await packCheckpoint({ ...request, maxBytes: 1_000_000 });
@@ -186,11 +186,8 @@ describe('an attempt that continues from a checkpoint', () => {
     expect(readFileSync(join(next.sessionDir, 'history.json'), 'utf8')).toBe('[1]');
     writeFileSync(join(next.cwd, 'c.txt'), 'c\n');
     const commit = await committed(next);
-    expect(person(next.publishDir, 'diff', '--name-only', workspace.base.commit, commit).split('\n')).toEqual([
-      'b.txt',
-      'c.txt',
-    ]);
-    expect(person(next.publishDir, 'log', '-1', '--format=%(trailers:key=Mesh-Attempt,valueonly)', commit)).toBe('2');
+    expect(show(next, 'diff', '--name-only', workspace.base.commit, commit).split('\n')).toEqual(['b.txt', 'c.txt']);
+    expect(show(next, 'log', '-1', '--format=%(trailers:key=Mesh-Attempt,valueonly)', commit)).toBe('2');
   });
 
   test('starts from the same base, even if the branch has moved since', async () => {

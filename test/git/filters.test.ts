@@ -9,7 +9,7 @@ import { formatOmissions } from '../../src/agents/publish/pull-request-text.ts';
 import type { Workspace } from '../../src/git/workspace/workspace.ts';
 import { createVerdict } from '../../src/project/judge/verdict.ts';
 import { type Files, makeRepository, taskFor, useFolder } from '../agents/support.ts';
-import { committed, requestFor, show, signal, workspacesIn } from './support.ts';
+import { committed, requestFor, show, signal, snapshotOf, workspacesIn } from './support.ts';
 
 const folder = useFolder();
 const pointer = `version https://git-lfs.github.com/spec/v1\noid sha256:${'a'.repeat(64)}\nsize 12345\n`;
@@ -109,7 +109,7 @@ test.each([
 test('the pull request names the files whose filter has not run', async () => {
   await open({ '.gitattributes': '*.ipynb filter=nbstripout\n' });
   agent('echo {} > a.ipynb; echo b > b.txt');
-  const work = await describeWork(workspace, await committed(workspace), taskFor(origin), signal);
+  const work = await describeWork(workspace, await snapshotOf(workspace), taskFor(origin), signal);
   const texts = formatOmissions(taskFor(origin), { ...work, summary: null, verdict: createVerdict('passed') });
   expect(texts).toEqual([expect.stringMatching(/filter has not run.*\n```\w*\na\.ipynb \(nbstripout\)\n```/s)]);
 });

@@ -82,6 +82,6 @@ describe('an agent that refers to the objects of another repository on this PC',
     agent(`rm -r .git/objects/info; echo b > b.txt; git() { GIT_ALTERNATE_OBJECT_DIRECTORIES=$alt command git "$@"; }
       alt=$(echo ${folder.path}/home/mirrors/*/objects); git add b.txt; git commit -qm b`);
     const commit = await committed(workspace);
-    expect(person(workspace.publishDir, 'show', `${commit}:b.txt`)).toBe('b');
+    expect(person(workspace.commits.find({ commit }).gitDir, 'show', `${commit}:b.txt`)).toBe('b');
   });
 });

@@ -18,7 +18,7 @@ async function published(workspace: Workspace, script: string) {
   agent(workspace, script);
   await workspace.tree.makeReadable();
   const commit = await committed(workspace);
-  const { strayPaths } = await describeWork(workspace, commit, taskFor(at.origin), signal);
+  const { strayPaths } = await describeWork(workspace, workspace.commits.find({ commit }), taskFor(at.origin), signal);
   const changes = show(workspace, 'diff-tree', '-r', '--name-only', '--no-commit-id', workspace.base.commit, commit);
   return { files: changes.split('\n'), leftBehind: strayPaths };
 }

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { beforeEach } from 'vitest';
 import { nameBase } from '../../src/git/base/trusted-branch.ts';
-import type { SnapshotCommit } from '../../src/git/commit/snapshot.ts';
+import type { Snapshot } from '../../src/git/commit/work.ts';
 import { listTreeFiles } from '../../src/git/file-entries.ts';
 import { Mirrors } from '../../src/git/mirror.ts';
 import { createWorkspace } from '../../src/git/workspace/create-workspace.ts';
@@ -12,6 +12,7 @@ import type { Workspace } from '../../src/git/workspace/workspace.ts';
 import { Workspaces } from '../../src/git/workspace/workspaces.ts';
 import type { TaskBody } from '../../src/protocol/record.ts';
 import { startBranchOf } from '../../src/protocol/task/branch-names.ts';
+import type { CommitId } from '../../src/protocol/values/ids.ts';
 import { makeRepository, person, taskFor, useFolder } from '../agents/support.ts';
 
 /** Never aborted. */
@@ -88,20 +89,29 @@ export const runAgent = (cwd: string, script: string): string =>
 /** The same, in the task's folder. */
 export const agent = ({ cwd }: Workspace, script: string): string => runAgent(cwd, script);
 
-export async function committed(workspace: Workspace): Promise<SnapshotCommit> {
+const latestSnapshots = new WeakMap<Workspace, Snapshot>();
+
+export async function snapshotOf(workspace: Workspace): Promise<Snapshot> {
   const snapshot = await workspace.commits.takeSnapshot(signal);
   if (snapshot.type !== 'commit') throw new Error(`nothing was committed: ${JSON.stringify(snapshot)}`);
-  return snapshot.commit;
+  latestSnapshots.set(workspace, snapshot);
+  return snapshot;
 }
 
+export const committed = async (workspace: Workspace): Promise<CommitId> => (await snapshotOf(workspace)).commit;
+
 /** Runs a script as a check would, in a view of the commit. */
-export async function check(workspace: Workspace, commit: SnapshotCommit, script: string): Promise<string> {
-  await using opened = await openView(workspace, await workspace.target.toViewTarget(commit, signal));
+export async function check(workspace: Workspace, commit: CommitId, script: string): Promise<string> {
+  await using opened = await openView(
+    workspace,
+    await workspace.target.toViewTarget(workspace.commits.find({ commit }), signal),
+  );
   return runAgent(opened.paths.clone, script);
 }
 
-/** Runs git in the repository that a workspace is published from. */
-export const show = ({ publishDir }: Workspace, ...args: readonly string[]): string => person(publishDir, ...args);
+/** Runs git in the repository of the snapshot that `snapshotOf` or `committed` has last returned. */
+export const show = (workspace: Workspace, ...args: readonly string[]): string =>
+  person((latestSnapshots.get(workspace) ?? { gitDir: workspace.mirror.dir }).gitDir, ...args);
 
 /** A repository and a peer's home beside it, new for each test. */
 export function useWorkspaces() {

@@ -5,13 +5,18 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import type { Workspace } from '../../src/git/workspace/workspace.ts';
 import { person, personPushes } from '../agents/support.ts';
-import { agent, committed, show, signal, useWorkspaces } from './support.ts';
+import { agent, show, signal, snapshotOf, useWorkspaces } from './support.ts';
 
 const at = useWorkspaces();
 const ci = '.github/workflows/ci.yml';
 
-const publishable = async (workspace: Workspace) =>
-  workspace.commits.removeWorkflowChanges(await committed(workspace), signal);
+async function publishable(workspace: Workspace) {
+  const { snapshot, excludedChanges } = await workspace.commits.removeWorkflowChanges(
+    await snapshotOf(workspace),
+    signal,
+  );
+  return { commit: snapshot?.commit ?? null, excludedChanges };
+}
 
 /** The changes of a commit, one file per line. */
 const changesOf = (workspace: Workspace, commit: string | null): string =>
@@ -46,15 +51,16 @@ describe('changes to workflows', () => {
       workspace,
       `echo b > a.txt; echo 'on: push' > ${ci}; echo x > Jenkinsfile; head -c 99 /dev/zero > .travis.yml`,
     );
-    const work = await committed(workspace);
-    const { commit, excludedChanges } = await workspace.commits.removeWorkflowChanges(work, signal);
+    const work = await snapshotOf(workspace);
+    const { snapshot, excludedChanges } = await workspace.commits.removeWorkflowChanges(work, signal);
+    const commit = snapshot?.commit;
     const reviewer = join(at.folder, 'reviewer');
-    person(at.folder, 'clone', '--quiet', '--no-checkout', workspace.publishDir, reviewer);
-    person(reviewer, 'fetch', '--quiet', 'origin', `${commit}`, work);
+    person(at.folder, 'clone', '--quiet', '--no-checkout', work.gitDir, reviewer);
+    person(reviewer, 'fetch', '--quiet', 'origin', `${commit}`, work.commit);
     person(reviewer, 'checkout', '--quiet', `${commit}`);
     writeFileSync(join(at.folder, 'patch'), excludedChanges?.patch ?? '');
     person(reviewer, 'apply', '--index', join(at.folder, 'patch'));
-    expect(person(reviewer, 'diff', '--cached', '--name-only', work)).toBe('');
+    expect(person(reviewer, 'diff', '--cached', '--name-only', work.commit)).toBe('');
   });
 
   test('are listed in the commit message, which is otherwise the same', async () => {
@@ -87,7 +93,7 @@ describe('changes to workflows', () => {
     personPushes(at.folder, { [ci]: 'on: pull_request\n' });
     const workspace = await at.open();
     agent(workspace, `echo b > a.txt; echo 'on: push' > ${ci}; echo x > .github/workflows/new.yml`);
-    const work = await committed(workspace);
+    const work = await snapshotOf(workspace);
     const outside = join(at.folder, 'outside');
     mkdirSync(join(outside, 'workflows'), { recursive: true });
     for (const name of ['ci.yml', 'new.yml']) writeFileSync(join(outside, 'workflows', name), 'mine');

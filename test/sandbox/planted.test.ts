@@ -68,7 +68,7 @@ describe('a trap that an agent leaves in its clone', () => {
     agent(`${trap()}; ${plant()}`);
     rmSync(ran(), { force: true });
     const commit = await committed(workspace);
-    const push = { gitDir: workspace.publishDir, commit, branch: 'peer/x', expectedTip: null };
+    const push = { gitDir: workspace.commits.find({ commit }).gitDir, commit, branch: 'peer/x', expectedTip: null };
     expect(await new GitForge(origin).push(push)).toEqual({ type: 'pushed' });
     expect(existsSync(ran())).toBe(false);
     expect(person(origin, 'show', 'peer/x:b.txt')).toBe('b');

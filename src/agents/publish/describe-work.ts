@@ -5,6 +5,7 @@ import { findFilteredChanges } from '../../git/commit/checks/filters.ts';
 import { isUnfinishedCommit } from '../../git/commit/commit.ts';
 import { listCommits } from '../../git/commit/history.ts';
 import { isSignedOff } from '../../git/commit/sign-off.ts';
+import type { Snapshot } from '../../git/commit/work.ts';
 import { isAttributesFile, pathsChangedFromAllParents } from '../../git/file-entries.ts';
 import { findMergeBase } from '../../git/git-queries.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
@@ -14,10 +15,10 @@ import type { CommitId } from '../../protocol/values/ids.ts';
 import { labelsOf, toRepositoryStyleTitle } from './title.ts';
 
 /** Collects the details of a commit for its pull request: the title, the changed files, and any deleted tests. */
-export async function describeWork(workspace: Workspace, commit: CommitId, task: Task, signal: AbortSignal) {
-  const { parents, remoteBase, commitConventions, title, rewrittenBranch, excludedLeftovers } =
-    workspace.commits.describeCommit(commit);
-  const options = { gitDir: workspace.publishDir, signal };
+export async function describeWork(workspace: Workspace, snapshot: Snapshot, task: Task, signal: AbortSignal) {
+  const { commit, parents, gitDir, remoteBase, excludedPaths, rewrittenBranch = null } = snapshot;
+  const { commitConventions, title } = workspace;
+  const options = { gitDir, signal };
   const [base = remoteBase, ...mergedCommits] = parents;
   const listSubjects = async (head: CommitId, excluded: readonly CommitId[]): Promise<readonly string[]> =>
     (await listCommits(head, excluded, options, ['--no-merges'])).commits
@@ -52,10 +53,10 @@ export async function describeWork(workspace: Workspace, commit: CommitId, task:
     subject === undefined
       ? title
       : toRepositoryStyleTitle({ title: subject, labels: labelsOf(task) }, commitConventions.recentSubjects);
-  // `excludedLeftovers` lists stray files that were excluded from the work. Ignore any that the agent committed later.
-  const strayPaths = excludedLeftovers.filter((path) => !files.some((file) => file.startsWith(path)));
+  // `excludedPaths` lists stray files that were excluded from the work. Ignore any that the agent committed later.
+  const strayPaths = excludedPaths.filter((path) => !files.some((file) => file.startsWith(path)));
   const hasAttributes = [...workspace.view.files, ...files.map((path) => ({ path }))].some(isAttributesFile);
-  const scanOptions = { ...options, scratch: options.gitDir };
+  const scanOptions = { ...options, scratch: gitDir };
   // A merge also brings in what its other parent did to the tests.
   const isOwnChange = (path: string): boolean => forkPoint !== null || files.includes(path);
   return {
@@ -66,6 +67,6 @@ export async function describeWork(workspace: Workspace, commit: CommitId, task:
     lacksSignOff,
     rebasedOntoBranch: rewrittenBranch,
     strayPaths,
-    unfilteredFiles: hasAttributes ? await findFilteredChanges({ commit, parents }, scanOptions) : [],
+    unfilteredFiles: hasAttributes ? await findFilteredChanges(snapshot, scanOptions) : [],
   };
 }

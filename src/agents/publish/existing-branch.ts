@@ -79,10 +79,10 @@ export class ExistingBranchPublisher implements Publisher {
    * Never overwrites a commit: if someone else has pushed, this attempt fails and the next one continues from the new
    * tip.
    */
-  async publish({ commit, workspace, description }: PublishRequest): Promise<PublishOutcome> {
+  async publish({ snapshot: { commit, gitDir }, workspace, description }: PublishRequest): Promise<PublishOutcome> {
     const { event, forge, backoffMs, signal } = this.#deps;
     const { branch, pull, isAdopted } = this.#target;
-    const { publishDir: gitDir, tipAtStart: start } = workspace;
+    const { tipAtStart: start } = workspace;
     const reason = findHoldReason(await description);
     const cause = holdCauseOfVerdict((await description).verdict);
     const mayMove = listUnjudged((await description).verdict).length > 0;

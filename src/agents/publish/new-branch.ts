@@ -96,7 +96,12 @@ export class NewBranchPublisher implements Publisher {
   }
 
   /** If the connection fails or the branch has moved, reads the branch again and retries with a new grant. */
-  async publish({ commit, workspace, fetchResult, description }: PublishRequest): Promise<PublishOutcome> {
+  async publish({
+    snapshot: { commit, gitDir },
+    workspace,
+    fetchResult,
+    description,
+  }: PublishRequest): Promise<PublishOutcome> {
     const { forge, backoffMs, signal } = this.#deps;
     // Skipping the first read is safe: if the branch exists by now, the server rejects the push.
     let shouldSkipRead =
@@ -121,7 +126,7 @@ export class NewBranchPublisher implements Publisher {
       if (endedPull !== null) return failAsTooLate(this.#deps, endedPull);
       try {
         const pushResult = await forge.push({
-          gitDir: workspace.publishDir,
+          gitDir,
           commit,
           branch: this.#branch,
           expectedTip,

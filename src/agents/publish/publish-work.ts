@@ -1,7 +1,7 @@
 import { awaitAll } from '../../base/await-all.ts';
 import type { Forge } from '../../forge/forge.ts';
 import { workaroundFor } from '../../forge/git/refusal.ts';
-import type { SnapshotCommit } from '../../git/commit/snapshot.ts';
+import type { SealedSnapshot } from '../../git/commit/work.ts';
 import { createWorkflowsOnlyError } from '../../git/commit/workflows.ts';
 import { countChangedLines, findMergeBase } from '../../git/git-queries.ts';
 import { readBranchTip } from '../../git/mirror.ts';
@@ -20,7 +20,7 @@ import { updateFromBase } from './update-from-base.ts';
 export interface FinishedWork extends Pick<WorkDescription, 'summary' | 'verdict'> {
   readonly review: Review | null;
   readonly omissions: Omissions;
-  readonly commit: SnapshotCommit;
+  readonly snapshot: SealedSnapshot;
   /** The fetch after the agent finished. */
   readonly fetchResult: FetchResult;
 }
@@ -47,15 +47,15 @@ interface PublishWorkDeps {
  */
 export async function publishWork(
   { task, workspace, forge, publisher, preflight, signal, reportProgress }: PublishWorkDeps,
-  { commit: agentCommit, fetchResult, summary, verdict, review, omissions }: FinishedWork,
+  { snapshot: sealed, fetchResult, summary, verdict, review, omissions }: FinishedWork,
 ): Promise<PublishOutcome> {
-  const { commit, excludedChanges } = await workspace.commits.prepareToPublish(agentCommit, fetchResult, signal);
-  if (commit === null) throw createWorkflowsOnlyError(task.id);
-  reportProgress(`publishing ${commit.slice(0, 10)}`);
+  const { snapshot, excludedChanges } = await workspace.commits.prepareToPublish(sealed, fetchResult, signal);
+  if (snapshot === null) throw createWorkflowsOnlyError(task.id);
+  reportProgress(`publishing ${snapshot.commit.slice(0, 10)}`);
   const baseBranch = await workspace.target.findName(signal);
   // Only a pull request shows the details of a new branch.
   const needsDetails = forge.opensPullRequests || !publisher.isNewWork;
-  const pendingDetails = needsDetails ? describeWork(workspace, commit, task, signal) : Promise.resolve({});
+  const pendingDetails = needsDetails ? describeWork(workspace, snapshot, task, signal) : Promise.resolve({});
   const pendingDescription = pendingDetails.then((details) => ({
     summary,
     verdict,
@@ -65,43 +65,48 @@ export async function publishWork(
     lacksSignature: preflight.lacksSignature,
     ...details,
   }));
-  const publish = async (agentCommit: CommitId, mergeCount: number): Promise<PublishOutcome> => {
+  const publish = async (current: SealedSnapshot, mergeCount: number): Promise<PublishOutcome> => {
     const description =
       mergeCount === 0
         ? pendingDescription
         : Promise.resolve({ ...(await pendingDescription), mergedBaseBranch: baseBranch });
     try {
-      return await publisher.publish({ commit: agentCommit, workspace, fetchResult, description });
+      return await publisher.publish({ snapshot: current, workspace, fetchResult, description });
     } catch (error) {
       if (workaroundFor(error) !== 'merge-base' || mergeCount >= maxMerges) throw error;
       const mergedCommit = await updateFromBase(
         { workspace, identity: preflight.identity, signal },
-        agentCommit,
+        current,
         baseBranch,
       );
       if (mergedCommit === null) throw error;
       reportProgress(
         `GitHub accepts the push only with the newest workflows of ${baseBranch}: publishing ${mergedCommit.slice(0, 10)}`,
       );
-      return publish(mergedCommit, mergeCount + 1);
+      return publish({ ...current, commit: mergedCommit }, mergeCount + 1);
     }
   };
-  const [outcome] = await awaitAll([publish(commit, 0), pendingDescription]);
+  const [outcome] = await awaitAll([publish(snapshot, 0), pendingDescription]);
   if (outcome.type !== 'done' || outcome.result.commit === null) return outcome;
   const { commit: head, pullRequest } = outcome.result;
   // The base of its checkpoint says the same for new work that has neither moved nor merged anything.
-  const isOnItsBase = head === agentCommit && workspace.commits.describeCommit(commit).parents.length === 1;
+  const isOnItsBase = head === sealed.commit && snapshot.parents.length === 1;
   const needsForkPoint = !(publisher.isNewWork && isOnItsBase);
   if (!needsForkPoint && pullRequest !== null) return outcome;
-  const forkPoint = await findForkPoint(workspace, head, baseBranch, signal).catch(() => null);
+  const options = { gitDir: snapshot.gitDir, signal };
+  const forkPoint = await findForkPoint(workspace, head, baseBranch, options).catch(() => null);
   if (forkPoint === null) return outcome;
-  const options = { gitDir: workspace.publishDir, signal };
   const size = pullRequest === null && (await countChangedLines(forkPoint, head, options).catch(() => null));
   return { ...outcome, result: { ...outcome.result, ...(needsForkPoint && { forkPoint }), ...(size && { size }) } };
 }
 
 /** Lets `peer diff` show the whole branch without fetching its history. */
-async function findForkPoint({ mirror, publishDir }: Workspace, commit: CommitId, branch: string, signal: AbortSignal) {
-  const tip = await readBranchTip(mirror, branch, signal);
-  return tip && findMergeBase(commit, tip, { gitDir: publishDir, signal });
+async function findForkPoint(
+  { mirror }: Workspace,
+  commit: CommitId,
+  branch: string,
+  options: { gitDir: string; signal: AbortSignal },
+) {
+  const tip = await readBranchTip(mirror, branch, options.signal);
+  return tip && findMergeBase(commit, tip, options);
 }

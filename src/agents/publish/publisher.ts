@@ -1,6 +1,7 @@
 import { withRetries } from '../../base/retry.ts';
 import type { BranchTip, Forge } from '../../forge/forge.ts';
 import type { CommitChecks } from '../../git/commit/commit.ts';
+import type { SealedSnapshot } from '../../git/commit/work.ts';
 import type { Mirror } from '../../git/mirror.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
 import type { FetchResult } from '../../git/workspace/workspace-context.ts';
@@ -58,8 +59,7 @@ export interface PublisherDeps extends UpdateDeps {
 export type Findings = Pick<WorkDescription, 'verdict' | 'summary' | 'omissions'>;
 
 export interface PublishRequest {
-  /** A commit in the workspace's `publishDir`. */
-  readonly commit: CommitId;
+  readonly snapshot: SealedSnapshot;
   readonly workspace: Workspace;
   readonly fetchResult: FetchResult;
   /** A new branch can be pushed before its description is ready. */

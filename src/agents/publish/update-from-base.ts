@@ -3,6 +3,7 @@ import { createTempFolder } from '../../base/files/temp-folder.ts';
 import { RefusalError } from '../../forge/git/refusal.ts';
 import { commitTree, type GitIdentity } from '../../git/commit/commit.ts';
 import { tryMerge } from '../../git/commit/merge.ts';
+import type { Snapshot } from '../../git/commit/work.ts';
 import { findMergeBase, readCommitField } from '../../git/git-queries.ts';
 import { readBranchTip } from '../../git/mirror.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
@@ -21,10 +22,10 @@ interface UpdateFromBaseDeps {
  */
 export async function updateFromBase(
   { workspace, identity, signal }: UpdateFromBaseDeps,
-  commit: CommitId,
+  { commit, gitDir: publishDir }: Snapshot,
   baseBranch: string,
 ): Promise<CommitId | null> {
-  const { publishDir, mirror } = workspace;
+  const { mirror } = workspace;
   const options = { gitDir: publishDir, signal };
   await workspace.refreshMirror(signal);
   const baseTip = await readBranchTip(mirror, baseBranch, signal);

@@ -1,5 +1,5 @@
 import { messageOf } from '../../base/exit.ts';
-import type { SnapshotCommit } from '../../git/commit/snapshot.ts';
+import type { Snapshot } from '../../git/commit/work.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
 import type { ReviewRequest, ReviewUpdate } from '../../protocol/values/attempt/review.ts';
 import type { Sandbox } from '../../sandbox/sandbox.ts';
@@ -33,13 +33,13 @@ export interface ReviewChangeDeps {
  * Runs a second agent to review a finished change. The reviewer works in a copy, so it cannot modify the commit. A
  * failed review does not throw, so that the change can still be published.
  */
-export async function reviewChange(deps: ReviewChangeDeps, commit: SnapshotCommit): Promise<Review> {
+export async function reviewChange(deps: ReviewChangeDeps, snapshot: Snapshot): Promise<Review> {
   const { reviewer, agentRuns, signal } = deps;
   const { name: reviewerName } = reviewer;
   const failedReview = (reason: string): Review => ({ by: reviewerName, remarks: null, details: reason });
   if (!agentRuns.canContinue) return failedReview('had no time or budget left');
   const executor = 'reason' in reviewer ? createRemoteExecutor(deps, reviewer) : reviewer;
-  const outcome = await runReviewer(deps, executor, commit).catch((error: unknown): ExecutorOutcome => {
+  const outcome = await runReviewer(deps, executor, snapshot).catch((error: unknown): ExecutorOutcome => {
     signal.throwIfAborted();
     return { type: 'failed', reason: messageOf(error) };
   });
@@ -106,12 +106,12 @@ const createRemoteExecutor = (
 async function runReviewer(
   { openSandbox, workspace, agentRuns, taskText, signal }: ReviewChangeDeps,
   executor: Executor,
-  commit: SnapshotCommit,
+  snapshot: Snapshot,
 ): Promise<ExecutorOutcome> {
   const sandbox = openSandbox();
   try {
     return await workspace.withDisposableClone(
-      commit,
+      snapshot,
       (copy) =>
         agentRuns.run(executor, {
           ...copy,

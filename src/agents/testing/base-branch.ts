@@ -3,6 +3,7 @@ import { limitList } from '../../base/console-text.ts';
 import { inlineCode } from '../../base/lines.ts';
 import { createCommand } from '../../ecosystems/ecosystem.ts';
 import { toCodeBlock } from '../../forge/text/markdown/code-block.ts';
+import type { Snapshot } from '../../git/commit/work.ts';
 import type { GitFileEntry } from '../../git/file-entries.ts';
 import type { Base } from '../../git/mirror.ts';
 import { listNewCommits } from '../../git/workspace/merging/trial-merge.ts';
@@ -26,12 +27,13 @@ export const createConflictVerdict = (base: Base, conflicts: readonly string[]):
 /** Merges the base branch into the agent's files. Returns false if the files are as before. */
 export function mergeBaseIntoFiles(
   { context: { workspace }, checkout }: Project,
+  snapshot: Snapshot,
   deadline: Deadline,
   resolved?: readonly GitFileEntry[],
 ): Promise<boolean> {
   const run = async (script: string): Promise<boolean> =>
     (await checkout.shell.run('check', createCommand({ folder: '' }, 'git merge', script), deadline)) === null;
-  return workspace.target.mergeIntoFiles(run, deadline.signal, resolved);
+  return workspace.target.mergeIntoFiles(snapshot, run, deadline.signal, resolved);
 }
 
 /** Merges the base branch into the agent's files, and returns the words that tell it so. */
@@ -48,8 +50,9 @@ export async function bringInBaseBranch(
   const { signal } = deadline;
   // The checks may have run in an earlier attempt.
   await workspace.target.advanceBaseline({ isCurrent: true }, signal, base.commit);
-  const newCommits = await listNewCommits({ publishDir: workspace.publishDir, signal }, commit, base.commit, conflicts);
-  const isMerged = await mergeBaseIntoFiles(project, deadline);
+  const snapshot = workspace.commits.find({ commit });
+  const newCommits = await listNewCommits({ publishDir: snapshot.gitDir, signal }, commit, base.commit, conflicts);
+  const isMerged = await mergeBaseIntoFiles(project, snapshot, deadline);
   return [
     `The base branch has moved. Your change must work together with ${describeBase(base)}.`,
     isMerged

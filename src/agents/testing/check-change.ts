@@ -1,10 +1,10 @@
+import type { Snapshot } from '../../git/commit/work.ts';
 import { inReviewOrder } from '../../git/review-order.ts';
 import { findEntryInRelease } from '../../git/workspace/merging/released-entry.ts';
 import { createVerdict, skipsOldTests, type Verdict } from '../../project/judge/verdict.ts';
 import { addOtherRepositories } from '../../project/read/needed-repositories.ts';
 import { findNotableChanges } from '../../project/read/notable-changes.ts';
 import type { Deadline } from '../../project/run/shell/shell.ts';
-import type { CommitId } from '../../protocol/values/ids.ts';
 import { findForeignLines } from './agent-setup/foreign-lines.ts';
 import type { CheckHistory } from './check-history.ts';
 import { createHookJob } from './commit-hook.ts';
@@ -13,10 +13,9 @@ import type { ChangeUnderTest } from './verifier.ts';
 
 const maxListedFiles = 12;
 
-/** The checks run on `merge`, a commit in the workspace's `publishDir`. */
 export async function readChange(
   { context, reader }: Project,
-  merge: CommitId,
+  merge: Pick<Snapshot, 'commit' | 'gitDir'>,
   signal: AbortSignal,
 ): Promise<ChangeUnderTest> {
   const target = await context.workspace.target.toViewTarget(merge, signal);
@@ -43,7 +42,7 @@ export async function checkChange(
       start: workspace.remoteBase,
       changedPaths: change.changedPaths,
     },
-    { gitDir: workspace.publishDir, signal: deadline.signal },
+    { gitDir: change.target.source.gitDir, signal: deadline.signal },
   );
   const hookJobs = history.hasHookFailed ? [createHookJob((await reader.readStart()).commit)] : [];
   const failedSuiteIds = new Set(history.failedSuiteIds);

@@ -1,4 +1,3 @@
-import { initPublishRepository } from '../../git/commit/import.ts';
 import type { Verdict } from '../../project/judge/verdict.ts';
 import { createTestDeadline } from '../../project/run/shell/shell.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
@@ -13,16 +12,16 @@ import type { TestContext } from './verifier.ts';
 /** Checks a commit of the remote, merged with the newest tip of its base branch. A conflict's verdict has no `base`. */
 export async function checkMerge(context: TestContext, commit: CommitId, mustTest = false): Promise<Verdict> {
   const { task, workspace, signal, reportProgress } = context;
-  await initPublishRepository({ base: commit, mirrorDir: workspace.mirror.dir, publishDir: workspace.publishDir });
+  const snapshot = await workspace.commits.fromRemote(commit);
   const base = await workspace.target.advanceBaseline({ isCurrent: true }, signal);
-  const merge = await workspace.target.mergeWithBaseline(commit, signal);
+  const merge = await workspace.target.mergeWithBaseline(snapshot, signal);
   if (merge.type === 'conflict') return createConflictVerdict(base, merge.paths);
   reportProgress(`checking the merge with ${base.branch} at ${base.commit.slice(0, 10)}`);
   const project = await openProject(context);
   try {
     if (mustTest) await requireExecutables(project);
     const deadline = createTestDeadline(task.body.limits.idleMs, signal);
-    const change = await readChange(project, merge.commit, signal);
+    const change = await readChange(project, { ...snapshot, commit: merge.commit }, signal);
     const verdict = { ...(await checkChange(project, change, noCheckHistory, deadline)).verdict, base };
     signal.throwIfAborted();
     for (const line of listLogLines(verdict, task.body.repository)) reportProgress(line);

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { relative } from 'node:path';
 import { type FileReader, readCloneFile, Tree } from '../../ecosystems/tree.ts';
 import { gitOutput, readCommitFile } from '../../git/git-queries.ts';
+import type { ChangeTarget } from '../../git/workspace/merging/target-branch.ts';
 import type { ViewTarget } from '../../git/workspace/views.ts';
 import type { Pipeline } from '../../project/pipeline.ts';
 import { readPipeline } from '../../project/read/read-pipeline.ts';
@@ -64,7 +65,7 @@ export class CommitReader {
   }
 
   /** Commits a change without its edits of the tests. */
-  async commitWithoutEdits(target: ViewTarget, changedPaths: readonly string[], edits: readonly TestEdit[]) {
+  async commitWithoutEdits(target: ChangeTarget, changedPaths: readonly string[], edits: readonly TestEdit[]) {
     const { workspace, signal } = this.#context;
     const keptPaths = new Set(changedPaths);
     const files = new Map(target.files.map((file) => [file.path, file]));
@@ -73,7 +74,7 @@ export class CommitReader {
         keptPaths.delete(path);
         continue;
       }
-      const options = { gitDir: workspace.publishDir, input: restoredText, signal };
+      const options = { gitDir: target.source.gitDir, input: restoredText, signal };
       const id = await gitOutput(['hash-object', '-w', '--no-filters', '--stdin'], options);
       files.set(path, { path, modeAndId: `100644 ${id}` });
     }

@@ -4,6 +4,7 @@ import { createIdleCoresSampler } from '../../base/systems/idle-cores.ts';
 import { isInSideFolder } from '../../ecosystems/folders.ts';
 import { mayHoldTests } from '../../ecosystems/table.ts';
 import type { Tree } from '../../ecosystems/tree.ts';
+import type { ChangeTarget } from '../../git/workspace/merging/target-branch.ts';
 import type { ViewTarget } from '../../git/workspace/views.ts';
 import { noResult } from '../../project/judge/old-tests.ts';
 import { createVerdict, type Verdict } from '../../project/judge/verdict.ts';
@@ -27,7 +28,7 @@ export interface TestContext extends ViewContext, StepDeps {}
 
 /** A commit by the agent. */
 export interface ChangeUnderTest {
-  readonly target: ViewTarget;
+  readonly target: ChangeTarget;
   readonly tree: Tree;
   /** Hash of the commit's files. Two commits with identical files have the same hash. */
   readonly contentHash: string;

@@ -24,7 +24,7 @@ import { excludeLeftovers } from './staging/leftovers.ts';
 import { restoreLineEndings } from './staging/line-endings.ts';
 import { stageClone } from './staging/stage.ts';
 import { findStrandedWork, type StrandedWork } from './stranded-work.ts';
-import type { CommittedWork, SnapshotRequest, Work } from './work.ts';
+import type { CommittedWork, Snapshot, SnapshotRequest, Work } from './work.ts';
 import { findContentProblem, findWorkProblem, type WorkProblem } from './work-problem.ts';
 import { isWorkflow } from './workflows.ts';
 import { writeHistory } from './write-history.ts';
@@ -43,30 +43,22 @@ import { writeHistory } from './write-history.ts';
  * A checkpoint takes only steps 1 to 3, and 6. The steps keep rules B1 to B3 of docs/internals/glossary.md.
  */
 
-declare const snapshotBrand: unique symbol;
-/** The last commit of a snapshot. It is in the workspace's `publishDir`, until the next snapshot. */
-export type SnapshotCommit = CommitId & { readonly [snapshotBrand]: true };
-
 /**
  * The result of an agent's work: a commit, no change, or a `complaint`, which is a problem that prevents publishing.
  */
 export type WorkSnapshot =
   | ({
       readonly type: 'commit';
-      readonly commit: SnapshotCommit;
-      /** Files that were excluded from the commit as accidental leftovers, such as logs. */
-      readonly excludedPaths: readonly string[];
-      /** Those of them that are new files beside the agent's own commits. */
+      /** Those of the `excludedPaths` that are new files beside the agent's own commits. */
       readonly uncommittedPaths: readonly string[];
       /** The stashes, branches and worktrees with changes that the commit lacks. */
       readonly strandedWork: readonly StrandedWork[];
-      readonly changesWorkflows: boolean;
       /** One line for each way in which the commit's files differ from those that the agent has left. */
       readonly notices: readonly string[];
       readonly tree: string;
       /** Whether the commit has changes that the agent itself has not committed. */
       readonly hasUncommittedChanges: boolean;
-    } & CommittedWork)
+    } & Snapshot)
   | { readonly type: 'unchanged' }
   | { readonly type: 'complaint'; readonly complaint: WorkProblem };
 
@@ -106,16 +98,15 @@ export async function takeSnapshot(request: SnapshotRequest, isMirrorCurrent: bo
   const committedWork = await writeHistory(request, work, { isFinished: true, canKeepCommits: isMirrorCurrent });
   const contentProblem = await findContentProblem(request, committedWork, work.staged);
   if (contentProblem !== null) return { type: 'complaint', complaint: contentProblem };
-  const { commit, parents } = committedWork;
-  const changesWorkflows = agentPaths.some(isWorkflow);
   return {
     type: 'commit',
-    commit: commit as SnapshotCommit,
-    parents,
+    ...committedWork,
+    gitDir: request.publishDir,
+    remoteBase: request.remoteBase,
     excludedPaths,
     uncommittedPaths,
     strandedWork,
-    changesWorkflows,
+    mayChangeWorkflows: agentPaths.some(isWorkflow),
     notices: [
       ...noticeAbout(restoredPaths, 'restored the line endings that the repository has'),
       ...noticeAbout([...excludedPaths, ...work.staged.generatedPaths], 'left out of the commit'),
@@ -201,38 +192,27 @@ export async function findArtifactsSince(
   return findArtifacts(since, tree, packPathPrefix, { ...publishGitOptions(request), env });
 }
 
-/** Copies committed work into a new publish repository. */
-export async function copyCommit(
-  request: ReadWorkRequest,
-  { commit, parents }: CommittedWork,
-  sourceGitDir: string,
-): Promise<void> {
-  await initPublishRepository(request);
-  const excludedRevisions = parents.map((parent) => `^${parent}`);
-  await importObjects(request, [commit, ...excludedRevisions], await borrowObjects(sourceGitDir, request.scratch));
-}
-
 /**
  * Recreates the commit in a new repository, with up-to-date trailers. The objects are verified on import, because the
- * repository's tests could have tampered with `sourceGitDir`.
+ * repository's tests could have tampered with the snapshot's.
  */
 export async function recreateCommit(
   request: SnapshotRequest,
-  previous: CommittedWork,
-  sourceGitDir: string,
-): Promise<SnapshotCommit> {
-  const { commit } = previous;
-  await copyCommit(request, previous, sourceGitDir);
+  { commit, parents, gitDir }: Snapshot,
+): Promise<CommitId> {
+  await initPublishRepository(request);
+  const excludedRevisions = parents.map((parent) => `^${parent}`);
+  await importObjects(request, [commit, ...excludedRevisions], await borrowObjects(gitDir, request.scratch));
   const options = publishGitOptions(request);
   const [ids = '', message = ''] = (await readCommitField(commit, '%T %P%x00%B', options)).split('\0');
-  const [tree = '', ...parents] = ids.split(' ');
+  const [tree = '', ...ownParents] = ids.split(' ');
   const newCommit = {
     message: stripMeshTrailers(message),
     trailers: trailersOf(keepCoAuthor(request, message)),
     tree,
-    parents,
+    parents: ownParents,
   };
-  return (await commitTree(request.identity, newCommit, options)) as SnapshotCommit;
+  return commitTree(request.identity, newCommit, options);
 }
 
 /** Stages the clone's files in a new publish repository. Returns the resulting tree and the agent's history. */

@@ -38,6 +38,22 @@ export interface CommittedWork {
   readonly parents: readonly CommitId[];
 }
 
+/** Committed work, in a bare repository that holds no other snapshot. The checks may be able to write to that repository. */
+export interface Snapshot extends CommittedWork {
+  readonly gitDir: string;
+  /** The last commit below the work that the remote has. */
+  readonly remoteBase: CommitId;
+  /** Files that were excluded from the commit as accidental leftovers, such as logs. */
+  readonly excludedPaths: readonly string[];
+  readonly mayChangeWorkflows: boolean;
+  /** The base branch, if the work has been moved onto its rewritten history. */
+  readonly rewrittenBranch?: string;
+}
+
+declare const sealedBrand: unique symbol;
+/** A snapshot in a repository that no check has seen. No other kind can be published. */
+export type SealedSnapshot = Snapshot & { readonly [sealedBrand]: true };
+
 /** The state of the agent's clone: its commits, index and files. */
 export interface Work {
   readonly baseTree: string;

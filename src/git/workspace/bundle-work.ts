@@ -7,7 +7,7 @@ import { commitFolder, packCheckpoint } from '../bundle.ts';
 import { describeLeak, findLeaks } from '../commit/checks/leaks.ts';
 import { borrowObjects } from '../commit/objects.ts';
 import { commitWorkInProgress, readWork } from '../commit/snapshot.ts';
-import type { CommittedWork, SnapshotRequest } from '../commit/work.ts';
+import type { Snapshot, SnapshotRequest } from '../commit/work.ts';
 import { WorkspaceError } from '../errors.ts';
 import { findSkippableFolders, removeBlockingFifos } from '../folders.ts';
 import type { PackedWork, SaveOptions } from './workspace-context.ts';
@@ -18,9 +18,9 @@ export interface BundleWorkRequest {
   /** The agent's clone and the options for committing its files. */
   readonly snapshotRequest: SnapshotRequest;
   /** The commit to save, and its repository. If null, the clone's current files are committed and saved. */
-  readonly existingCommit: (CommittedWork & { readonly gitDir: string }) | null;
+  readonly existingCommit: Snapshot | null;
   /** The last checked commit, if it is another one. */
-  readonly earlierWork?: (CommittedWork & { readonly gitDir: string }) | undefined;
+  readonly earlierWork?: Snapshot | undefined;
   /** The folder with the agent's session (its saved conversation). */
   readonly sessionDir: string;
   readonly outputDir: string;

@@ -1,125 +1,117 @@
-import { mkdtemp, rename } from 'node:fs/promises';
+import { randomUUID } from 'node:crypto';
+import { rename } from 'node:fs/promises';
 import { join } from 'node:path';
-import { removeFolder } from '../../base/files/remove.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
+import type { CommitChecks } from '../commit/commit.ts';
+import { initPublishRepository } from '../commit/import.ts';
 import { type LaterChanges, readLaterChanges } from '../commit/later-changes.ts';
 import { type MergeContext, rebaseWork } from '../commit/merge.ts';
-import {
-  copyCommit,
-  recreateCommit,
-  type SnapshotCommit,
-  takeSnapshot,
-  type WorkSnapshot,
-} from '../commit/snapshot.ts';
-import type { CommittedWork } from '../commit/work.ts';
-import { excludeWorkflowChanges, type PublishableCommit } from '../commit/workflows.ts';
+import { recreateCommit, takeSnapshot, type WorkSnapshot } from '../commit/snapshot.ts';
+import type { SealedSnapshot, Snapshot } from '../commit/work.ts';
+import { excludeWorkflowChanges } from '../commit/workflows.ts';
 import { WorkspaceError } from '../errors.ts';
 import { attemptPaths, withTempDir } from '../folders.ts';
 import { hasCommit } from '../git-queries.ts';
 import { type Base, findForcePushedTip } from '../mirror.ts';
 import { createOutdatedHandoverError } from './start-point.ts';
 import type { WorkingTree } from './working-tree.ts';
-import type { CommitProvenance, FetchResult, WorkspaceContext } from './workspace-context.ts';
+import type { FetchResult, WorkspaceContext } from './workspace-context.ts';
 
-/** Commits the agent's work to the bare repository in `publishDir`, and rewrites those commits until they can be pushed. */
+/** Runs `action` with what it needs to merge commits in a snapshot's repository. */
+export const withMergeContext = <T>(
+  { root, identity }: WorkspaceContext,
+  publishDir: string,
+  signal: AbortSignal,
+  action: (context: MergeContext) => Promise<T>,
+): Promise<T> => withTempDir(root, 'merge-', (scratch) => action({ publishDir, scratch, identity, signal }));
+
+/** Makes snapshots of the agent's work: `takeSnapshot`, then `seal`, then `prepareToPublish`. Each returns a new value. */
 export class WorkCommits {
   readonly #context: WorkspaceContext;
   readonly #tree: WorkingTree;
-  readonly #publishDir: string;
-  /** The base commit, and any remote commits that were merged into the work. */
-  #parents: readonly CommitId[];
-  /** The name of the base branch if its history was rewritten while the agent worked. Null otherwise. */
-  #rewrittenBranch: string | null = null;
-  /** Paths that were kept out of the commits because they look like the agent's scratch files. */
-  #excludedLeftovers: readonly string[] = [];
-  #notices: readonly string[] = [];
-  /** The latest commit that is known to change no CI workflow. */
-  #workflowFreeCommit: CommitId | null = null;
-  /** The snapshot that `publishDir` holds. */
-  #current: CommitId | null = null;
-  /** The repository of each snapshot of this attempt. An earlier snapshot is published if its repair fails. */
-  readonly #gitDirs = new Map<CommitId, string>();
+  /** An earlier snapshot is published if its repair fails. */
+  readonly #snapshots = new Map<CommitId, Snapshot>();
+  #latest: Extract<WorkSnapshot, { type: 'commit' }> | null = null;
+  #sealed: SealedSnapshot | null = null;
 
   constructor(context: WorkspaceContext, tree: WorkingTree) {
     this.#context = context;
     this.#tree = tree;
-    this.#publishDir = attemptPaths(context.root).publishDir;
-    this.#parents = [context.point.base];
   }
 
-  get excludedLeftovers(): readonly string[] {
-    return this.#excludedLeftovers;
-  }
-
-  /** Whether the work has this commit as its base, or has merged it. */
-  buildsOn(commit: CommitId): boolean {
-    return this.#parents.includes(commit);
-  }
-
-  /** Commits the agent's work to `publishDir`. Leaves `publishDir` unchanged if there is nothing to commit. */
   async takeSnapshot(signal: AbortSignal): Promise<WorkSnapshot> {
     const isMirrorCurrent = await this.#tree.syncMirror(signal);
     return withTempDir(this.#context.root, 'snapshot-', async (scratch) => {
-      const request = this.#tree.snapshotRequest(scratch, signal);
-      const snapshot = await takeSnapshot(request, isMirrorCurrent);
-      if (snapshot.type !== 'commit') return snapshot;
-      await this.#replacePublishDir(request.publishDir, snapshot.commit);
-      this.#gitDirs.set(snapshot.commit, this.#publishDir);
-      this.#parents = snapshot.parents;
-      this.#workflowFreeCommit = snapshot.changesWorkflows ? null : snapshot.commit;
-      this.#excludedLeftovers = snapshot.excludedPaths;
-      for (const notice of snapshot.notices) if (!this.#notices.includes(notice)) this.#context.onNotice?.(notice);
-      this.#notices = snapshot.notices;
+      const taken = await takeSnapshot(this.#tree.snapshotRequest(scratch, signal), isMirrorCurrent);
+      if (taken.type !== 'commit') return taken;
+      const snapshot = await this.#keep(taken);
+      for (const notice of taken.notices) if (!this.#latest?.notices.includes(notice)) this.#context.onNotice?.(notice);
+      this.#latest = snapshot;
       return snapshot;
     });
   }
 
-  /** Makes sure that `publishDir` holds a snapshot, which may be an earlier one, or one from the restored checkpoint. */
-  async select(
-    work: CommittedWork & { readonly excludedPaths: readonly string[] },
-    signal: AbortSignal,
-  ): Promise<SnapshotCommit> {
-    if (work.commit !== this.#current) {
-      await withTempDir(this.#context.root, 'snapshot-', async (scratch) => {
-        const request = this.#tree.snapshotRequest(scratch, signal);
-        await copyCommit(request, work, this.gitDirOf(work.commit));
-        await this.#replacePublishDir(request.publishDir, work.commit);
-      });
-    }
-    this.#parents = work.parents;
-    this.#excludedLeftovers = work.excludedPaths;
-    return work.commit as SnapshotCommit;
+  /** Moves a snapshot out of its temporary folder. */
+  async #keep<T extends Snapshot>(snapshot: T): Promise<T> {
+    const kept = { ...snapshot, gitDir: this.#createPath() };
+    await rename(snapshot.gitDir, kept.gitDir);
+    this.#snapshots.set(kept.commit, kept);
+    return kept;
   }
 
-  readChangesSince(snapshot: CommitId, signal: AbortSignal): Promise<LaterChanges> {
-    return withTempDir(this.#context.root, 'snapshot-', (scratch) =>
-      readLaterChanges(this.#tree.snapshotRequest(scratch, signal), snapshot, this.gitDirOf(snapshot)),
-    );
+  /** At a path that the agent can guess, it could have planted a repository whose config runs a command. */
+  #createPath(): string {
+    return join(this.#context.root, `snapshot-${randomUUID()}.git`);
   }
 
-  isOfThisAttempt(commit: CommitId): boolean {
-    return this.#gitDirs.has(commit);
+  /** Returns the snapshot of a commit that this attempt has made, or that has come with the restored checkpoint. */
+  find(work: Pick<Snapshot, 'commit'> & Partial<Pick<Snapshot, 'parents' | 'excludedPaths'>>): Snapshot {
+    const { root, point } = this.#context;
+    const { commit, parents = [point.base], excludedPaths = [] } = work;
+    const place = { gitDir: attemptPaths(root).savedWorkDir, remoteBase: point.remoteBase };
+    return this.#snapshots.get(commit) ?? { ...place, commit, parents, excludedPaths, mayChangeWorkflows: true };
   }
 
   async has(commit: CommitId, signal: AbortSignal): Promise<boolean> {
-    return this.isOfThisAttempt(commit) || hasCommit(commit, { gitDir: this.gitDirOf(commit), signal });
+    return this.#snapshots.has(commit) || hasCommit(commit, { gitDir: this.find({ commit }).gitDir, signal });
   }
 
-  gitDirOf(commit: CommitId): string {
-    return this.#gitDirs.get(commit) ?? attemptPaths(this.#context.root).savedWorkDir;
+  /** Returns a commit of the remote as a snapshot, so that it can be merged on trial. */
+  async fromRemote(commit: CommitId): Promise<Snapshot> {
+    const gitDir = this.#createPath();
+    await initPublishRepository({ base: commit, mirrorDir: this.#context.mirror.dir, publishDir: gitDir });
+    return { commit, parents: [commit], gitDir, remoteBase: commit, excludedPaths: [], mayChangeWorkflows: true };
   }
 
-  /** Never reuses `publishDir`: the agent could have planted a repository there whose config runs a command. */
-  async #replacePublishDir(gitDir: string, commit: CommitId): Promise<void> {
-    if (this.#current !== null && this.gitDirOf(this.#current) === this.#publishDir) {
-      const earlierDir = await mkdtemp(join(this.#context.root, 'earlier-'));
-      // Without a sandbox, the agent can have removed the folder. That must not cost its new work.
-      await rename(this.#publishDir, earlierDir).catch(() => {});
-      this.#gitDirs.set(this.#current, earlierDir);
-    }
-    await removeFolder(this.#publishDir);
-    await rename(gitDir, this.#publishDir);
-    this.#current = commit;
+  readChangesSince({ commit, gitDir }: Snapshot, signal: AbortSignal): Promise<LaterChanges> {
+    return withTempDir(this.#context.root, 'snapshot-', (scratch) =>
+      readLaterChanges(this.#tree.snapshotRequest(scratch, signal), commit, gitDir),
+    );
+  }
+
+  /**
+   * Recreates a snapshot in a fresh repository, with trailers for the test and review results. The latest snapshot stays as
+   * it is if no check and no reviewer has run.
+   */
+  async seal(
+    snapshot: Snapshot,
+    { verified, review, hasRun }: CommitChecks & { readonly hasRun: boolean },
+    signal: AbortSignal,
+  ): Promise<SealedSnapshot> {
+    const recreate = async (scratch: string): Promise<Snapshot> => {
+      const request = { ...this.#tree.snapshotRequest(scratch, signal), verified, review };
+      const commit = await recreateCommit(request, snapshot);
+      return this.#keep({ ...snapshot, commit, gitDir: request.publishDir, mayChangeWorkflows: true });
+    };
+    const isUntouched = snapshot === this.#latest && !hasRun;
+    const sealed = isUntouched ? snapshot : await withTempDir(this.#context.root, 'retake-', recreate);
+    this.#sealed = sealed as SealedSnapshot;
+    return this.#sealed;
+  }
+
+  findSealed(commit: CommitId): SealedSnapshot {
+    if (this.#sealed?.commit !== commit) throw new Error(`bug: ${commit} is not sealed`);
+    return this.#sealed;
   }
 
   /**
@@ -128,92 +120,39 @@ export class WorkCommits {
    *
    * @throws WorkspaceError `base-rewritten` or `handover-outdated`.
    */
-  async prepareToPublish(commit: SnapshotCommit, _: FetchResult, signal: AbortSignal): Promise<PublishableCommit> {
-    let moved = commit;
+  async prepareToPublish(snapshot: SealedSnapshot, _: FetchResult, signal: AbortSignal) {
+    let moved = snapshot;
     for (const target of [this.#context.point.target, this.#tree.mergedTarget])
       if (target !== null) moved = await this.#followForcePush(moved, target, signal);
     return this.removeWorkflowChanges(moved, signal);
   }
 
-  async #followForcePush(commit: SnapshotCommit, target: Base, signal: AbortSignal): Promise<SnapshotCommit> {
+  async #followForcePush(snapshot: SealedSnapshot, target: Base, signal: AbortSignal): Promise<SealedSnapshot> {
     const { task, point, mirror } = this.#context;
     const { branch, commit: oldTip } = target;
     const newTip = await findForcePushedTip(oldTip, branch, mirror, signal);
-    if (newTip === null) return commit;
+    if (newTip === null) return snapshot;
     if (point.base !== point.remoteBase) throw createOutdatedHandoverError(task, branch);
-    const movedWork = await this.withMergeContext(signal, (context) =>
-      rebaseWork(context, this.toCommittedWork(commit), oldTip, newTip),
+    const movedWork = await withMergeContext(this.#context, snapshot.gitDir, signal, (context) =>
+      rebaseWork(context, snapshot, oldTip, newTip),
     );
     if (movedWork === null) {
       const message = `\`${branch}\` was rewritten meanwhile, and the work conflicts with it: the next attempt resolves that`;
       throw new WorkspaceError('base-rewritten', message);
     }
-    this.#parents = movedWork.parents;
-    if (oldTip === point.base) {
-      this.#tree.base = { branch, commit: newTip };
-      this.#tree.remoteBase = newTip;
-    }
-    this.#rewrittenBranch = branch;
-    return movedWork.commit as SnapshotCommit;
+    const remoteBase = oldTip === point.base ? newTip : snapshot.remoteBase;
+    return { ...snapshot, ...movedWork, remoteBase, mayChangeWorkflows: true, rewrittenBranch: branch };
   }
 
-  /** Returns the commit without its CI workflow changes, unless the task allows them. */
-  async removeWorkflowChanges(commit: SnapshotCommit, signal: AbortSignal): Promise<PublishableCommit> {
-    if (this.#context.task.body.allowWorkflows || commit === this.#workflowFreeCommit)
-      return { commit, excludedChanges: null };
-    const result = await withTempDir(this.#context.root, 'workflows-', (scratch) =>
-      excludeWorkflowChanges(
-        { ...this.#tree.snapshotRequest(scratch, signal), publishDir: this.#publishDir },
-        this.toCommittedWork(commit),
-        this.#context.task.body.writesChecks,
-      ),
-    );
-    if (result.excludedChanges === null) this.#workflowFreeCommit = result.commit;
-    return result;
-  }
-
-  /**
-   * Recreates the commit with trailers for the test and review results. Uses a fresh `publishDir`, because the tests or
-   * the reviewer may have tampered with the old one.
-   */
-  async recreateCommit(
-    commit: SnapshotCommit,
-    testsPassed: boolean | null,
-    signal: AbortSignal,
-  ): Promise<SnapshotCommit> {
-    return withTempDir(this.#context.root, 'retake-', async (scratch) => {
-      const request = { ...this.#tree.snapshotRequest(scratch, signal), verified: testsPassed };
-      const recreated = await recreateCommit(request, this.toCommittedWork(commit), this.#publishDir);
-      await this.#replacePublishDir(request.publishDir, recreated);
-      this.#gitDirs.set(recreated, this.#publishDir);
-      return recreated;
+  /** Returns the snapshot without its CI workflow changes, unless the task allows them. It is null if nothing is left. */
+  async removeWorkflowChanges<T extends Snapshot>(snapshot: T, signal: AbortSignal) {
+    const { root, task } = this.#context;
+    if (task.body.allowWorkflows || !snapshot.mayChangeWorkflows) return { snapshot, excludedChanges: null };
+    const { gitDir: publishDir, remoteBase } = snapshot;
+    const { commit, excludedChanges } = await withTempDir(root, 'workflows-', (scratch) => {
+      const request = { ...this.#tree.snapshotRequest(scratch, signal), publishDir, remoteBase };
+      return excludeWorkflowChanges(request, snapshot, task.body.writesChecks);
     });
-  }
-
-  /** Describes how the work was produced. */
-  describeCommit(commit: CommitId): CommitProvenance {
-    const { commitConventions, title } = this.#context;
-    const rewrittenBranch = this.#rewrittenBranch;
-    const excludedLeftovers = this.#excludedLeftovers;
-    return {
-      ...this.toCommittedWork(commit),
-      remoteBase: this.#tree.remoteBase,
-      commitConventions,
-      title,
-      rewrittenBranch,
-      excludedLeftovers,
-    };
-  }
-
-  toCommittedWork(commit: CommitId): CommittedWork {
-    return { commit, parents: this.#parents };
-  }
-
-  /** Runs `action` with what it needs to merge commits in `publishDir`. */
-  withMergeContext<T>(signal: AbortSignal, action: (context: MergeContext) => Promise<T>): Promise<T> {
-    const { identity } = this.#context;
-    return withTempDir(this.#context.root, 'merge-', (scratch) =>
-      action({ publishDir: this.#publishDir, scratch, identity, signal }),
-    );
+    return { snapshot: commit && { ...snapshot, commit }, excludedChanges };
   }
 }

@@ -8,11 +8,10 @@ import { keepIgnored, mayBeSource } from '../commit/checks/ignored-sources.ts';
 import type { LentFile } from '../commit/checks/leaks.ts';
 import { findUnpublishedFiles, listUntrackedFiles } from '../commit/checks/unpublished.ts';
 import { hasFetched, readHead } from '../commit/clone-refs.ts';
-import type { ReviewTrailer } from '../commit/commit.ts';
 import { findArtifactsSince, readNewTextFiles, readWork, type TextFile } from '../commit/snapshot.ts';
 import { noArtifacts } from '../commit/staging/artifacts.ts';
 import { watchClone } from '../commit/staging/stage.ts';
-import type { SnapshotRequest } from '../commit/work.ts';
+import type { Snapshot, SnapshotRequest } from '../commit/work.ts';
 import { attemptPaths, findSkippableFolders, makeReadableForGit, withTempDir } from '../folders.ts';
 import type { Base } from '../mirror.ts';
 import { writeArtifacts } from './attempt-record.ts';
@@ -24,21 +23,11 @@ import { commitMetadataOf, type WorkspaceContext } from './workspace-context.ts'
  * snapshot of the clone starts from `snapshotRequest`.
  */
 export class WorkingTree {
-  /**
-   * The branch that the attempt starts from, and the commit that the agent's commits build on.
-   * `WorkCommits.prepareToPublish` updates the commit if someone force-pushed the branch.
-   */
-  base: Base;
-  /** The last commit below the work that the remote has. Equals the base, unless a person has handed over commits. */
-  remoteBase: CommitId;
-  /** The result of the review. Later snapshots carry it as a git trailer. */
-  reviewTrailer: ReviewTrailer | null;
-  /** As in the start point, until `TargetBranch.mergeIntoFiles`. */
-  pending: Pick<StartPoint, 'start' | 'merged'>;
-  /** Set once `TargetBranch.mergeIntoFiles` has made the work contain a newer commit of the base branch. */
-  mergedTarget: Base | null = null;
-  /** When the clone was ready for the agent, by the wall clock. */
-  setUpAtMs = Date.now();
+  /** The branch that the attempt starts from, and the commit that the agent's commits build on. */
+  readonly base: Base;
+  #pending: Pick<StartPoint, 'start' | 'merged'>;
+  #mergedTarget: Base | null = null;
+  #setUpAtMs = Date.now();
   readonly #context: WorkspaceContext;
   readonly #clone: string;
   /** Files that the setup has changed. Commits exclude these files, because they are not the agent's work. */
@@ -55,9 +44,28 @@ export class WorkingTree {
     this.#context = context;
     this.#clone = attemptPaths(context.root).clone;
     this.base = { branch: mirror.base.branch, commit: point.base };
-    this.remoteBase = point.remoteBase;
-    this.reviewTrailer = context.restoredWork?.review ?? null;
-    this.pending = { start: point.start, merged: point.merged };
+    this.#pending = { start: point.start, merged: point.merged };
+  }
+
+  /** As in the start point, until `recordMerge`. */
+  get pending(): Pick<StartPoint, 'start' | 'merged'> {
+    return this.#pending;
+  }
+
+  /** The newer commit of the base branch that has been merged into the files during this attempt. */
+  get mergedTarget(): Base | null {
+    return this.#mergedTarget;
+  }
+
+  /** When the clone was ready for the agent, by the wall clock. */
+  get setUpAtMs(): number {
+    return this.#setUpAtMs;
+  }
+
+  /** `start` marks the agent's commits so far. */
+  recordMerge(target: Base, start = this.#pending.start): void {
+    this.#pending = { start, merged: target.commit };
+    this.#mergedTarget = target;
   }
 
   get hasLentFiles(): boolean {
@@ -104,7 +112,7 @@ export class WorkingTree {
     };
     const excludeChanges = async (lentFiles: readonly LentFile[]): Promise<void> => {
       await this.makeReadable();
-      this.setUpAtMs = Date.now();
+      this.#setUpAtMs = Date.now();
       this.#lentFiles = lentFiles;
       [this.#preexistingFiles] = await awaitAll([
         listUntrackedFiles({ ...request, gitDir: mirror.dir, commit: point.base }),
@@ -131,10 +139,10 @@ export class WorkingTree {
     );
   }
 
-  /** Returns the new source files among `paths` that git ignores. `commit` is in `publishDir`, or null for no change. */
+  /** Returns the new source files among `paths` that git ignores. `snapshot` is null for no change. */
   async findIgnoredSources(
     paths: readonly string[],
-    commit: CommitId | null,
+    snapshot: Snapshot | null,
     signal: AbortSignal,
   ): Promise<readonly string[]> {
     const { root, mirror } = this.#context;
@@ -142,9 +150,9 @@ export class WorkingTree {
       !this.#preexistingFiles.has(path) && !this.#lentFiles.some((file) => file.path === path);
     const candidates = [...new Set(paths)].filter((path) => isNew(path) && mayBeSource(path));
     if (candidates.length === 0) return [];
-    const gitDir = commit === null ? mirror.dir : attemptPaths(root).publishDir;
+    const { gitDir, commit } = snapshot ?? { gitDir: mirror.dir, commit: this.base.commit };
     return withTempDir(root, 'ignored-', (scratch) =>
-      keepIgnored(candidates, { clone: this.#clone, gitDir, commit: commit ?? this.base.commit, scratch, signal }),
+      keepIgnored(candidates, { clone: this.#clone, gitDir, commit, scratch, signal }),
     );
   }
 
@@ -166,11 +174,11 @@ export class WorkingTree {
       publishDir: join(scratch, 'repository.git'),
       scratch,
       base: this.base.commit,
-      remoteBase: this.remoteBase,
-      baseFiles: this.base.commit === point.base ? files : undefined,
+      remoteBase: point.remoteBase,
+      baseFiles: files,
       ...this.pending,
       submodules: submodules.mirrorDirsByPath,
-      review: this.reviewTrailer,
+      review: this.#context.restoredWork?.review ?? null,
       trustsCommits: this.#context.trustsCommits === true,
       artifacts: this.#artifacts,
       setUpAtMs: this.setUpAtMs,

@@ -108,18 +108,6 @@ export interface RestoredWork extends CommitChecks {
   readonly tree: string;
 }
 
-/** Describes how a commit was produced, for the text of its pull request. */
-export interface CommitProvenance extends CommittedWork {
-  readonly remoteBase: CommitId;
-  readonly commitConventions: CommitConventions;
-  /** The subject of commits that the agent gave no message. */
-  readonly title: string;
-  /** The base branch, if its history was rewritten while the agent worked. */
-  readonly rewrittenBranch: string | null;
-  /** Paths that were kept out of the commit because they look like the agent's scratch files. */
-  readonly excludedLeftovers: readonly string[];
-}
-
 export interface SaveOptions {
   /** Whether the checkpoint should include the agent's session. */
   readonly hasSession: boolean;

@@ -6,7 +6,8 @@ import type { AttemptPaths } from '../../sandbox/sandbox.ts';
 import type { View } from '../base/view.ts';
 import { cloneFolderName } from '../clone.ts';
 import { describeCloneLimitations } from '../clone-notes.ts';
-import type { SnapshotCommit } from '../commit/snapshot.ts';
+import type { CommitConventions } from '../commit/sign-off.ts';
+import type { Snapshot } from '../commit/work.ts';
 import { attemptPaths, sizeOnDisk, withTempDir } from '../folders.ts';
 import type { Base, MirrorHandle } from '../mirror.ts';
 import { type OtherRepository, otherFoldersOf } from '../other-repositories.ts';
@@ -21,7 +22,7 @@ import type { FetchResult, PackedWork, RestoredWork, SaveOptions, WorkspaceConte
 
 /**
  * The folder of one attempt. Contains the agent's clone and the files of the executor (the program that runs the
- * agent). After the agent has exited, also contains the bare repository from which the work is pushed.
+ * agent). Each snapshot of the work adds a bare repository.
  *
  * The workspace saves and closes the folder. `tree` reads the clone, `commits` makes commits from it, and `target`
  * merges them with the branch that they aim at.
@@ -43,8 +44,11 @@ export class Workspace {
   /** The folder with the agent's session (its saved conversation). */
   readonly sessionDir: string;
   readonly outputDir: string;
-  /** The bare repository from which the work is pushed. */
-  readonly publishDir: string;
+  /** The last commit below the work that the remote has. Equals the base, unless a person has handed over commits. */
+  readonly remoteBase: CommitId;
+  readonly commitConventions: CommitConventions;
+  /** The subject of commits that the agent gave no message. */
+  readonly title: string;
   readonly hasEarlierWork: boolean;
   readonly filesChangedSinceSession: WorkspaceContext['filesChangedSinceSession'];
   readonly restoredWork: RestoredWork | null;
@@ -53,14 +57,13 @@ export class Workspace {
   #savedTree: string | null;
 
   constructor(context: WorkspaceContext) {
-    const { clone, executorDir, sessionDir, outputDir, publishDir } = attemptPaths(context.root);
+    const { clone, executorDir, sessionDir, outputDir } = attemptPaths(context.root);
     this.#context = context;
     const { point, mirror } = context;
     const tree = new WorkingTree(context);
-    const commits = new WorkCommits(context, tree);
     this.tree = tree;
-    this.commits = commits;
-    this.target = new TargetBranch(context, { tree, commits, onMerged: () => this.writeMetadataFile() });
+    this.commits = new WorkCommits(context, tree);
+    this.target = new TargetBranch(context, { tree, onMerged: () => this.writeMetadataFile() });
     this.tipAtStart = mirror.base.commit;
     this.startCommit = point.start;
     this.view = context.view;
@@ -69,7 +72,9 @@ export class Workspace {
     this.executorDir = executorDir;
     this.sessionDir = sessionDir;
     this.outputDir = outputDir;
-    this.publishDir = publishDir;
+    this.remoteBase = point.remoteBase;
+    this.commitConventions = context.commitConventions;
+    this.title = context.title;
     this.hasEarlierWork = context.hasEarlierWork;
     this.filesChangedSinceSession = context.filesChangedSinceSession;
     this.restoredWork = context.restoredWork;
@@ -79,10 +84,6 @@ export class Workspace {
 
   get base(): Base {
     return this.tree.base;
-  }
-
-  get remoteBase(): CommitId {
-    return this.tree.remoteBase;
   }
 
   /** The folders that the sandbox must expose to the agent. */
@@ -136,12 +137,12 @@ export class Workspace {
 
   /** Runs `action` with a disposable clone of the commit. Changes in that clone do not affect the work. */
   async withDisposableClone<T>(
-    commit: SnapshotCommit,
+    { commit, gitDir: sourceGitDir }: Snapshot,
     action: (copy: DisposableClone) => Promise<T>,
     signal: AbortSignal,
   ): Promise<T> {
     const { repositoryName } = this.sandboxPaths;
-    const request = { repositoryName, mirrorDir: this.mirror.dir, sourceGitDir: this.publishDir, commit, signal };
+    const request = { repositoryName, mirrorDir: this.mirror.dir, sourceGitDir, commit, signal };
     return withTempDir(this.#context.root, 'copy-', async (root) =>
       action(await createDisposableClone({ ...request, root })),
     );
@@ -154,15 +155,9 @@ export class Workspace {
   async packWork(options: SaveOptions, signal: AbortSignal): Promise<PackedWork | null> {
     const folder = await mkdtemp(join(this.#context.root, 'checkpoint-'));
     const request = this.tree.snapshotRequest(join(folder, 'scratch'), signal);
-    const existingCommit = options.commit && {
-      ...this.commits.toCommittedWork(options.commit),
-      gitDir: this.publishDir,
-    };
+    const existingCommit = options.commit && this.commits.find({ commit: options.commit });
     const checked = options.progress?.checkedWork;
-    const earlierWork =
-      checked && checked.commit !== options.commit
-        ? { ...checked, gitDir: this.commits.gitDirOf(checked.commit) }
-        : undefined;
+    const earlierWork = checked && checked.commit !== options.commit ? this.commits.find(checked) : undefined;
     const syncMirror = () => this.tree.syncMirror(signal);
     // Whatever an agent changes before its plan is approved must reach no later attempt.
     const isSessionOnly = isPlanning(this.#context.task.body);

@@ -1,6 +1,6 @@
 // @module-tag slow
 
-import { lstatSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { globSync, lstatSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { CommandExecutor } from '../../../src/agents/executors/command.ts';
@@ -146,7 +146,7 @@ describe('a network error', () => {
     const { agents, reports, job } = pc.start(writes);
     const { commit } = await reports.wait('ready');
     pc.forge.beforePush = () => {
-      const clone = join(pc.home, 'work', pc.clones()[0] ?? '', 'publish.git');
+      const [clone = ''] = globSync(join(pc.home, 'work/*/snapshot-*.git'));
       person(clone, 'push', '--quiet', pc.origin, `${commit}:refs/heads/${resultBranchOf(job.task)}`);
       throw network;
     };

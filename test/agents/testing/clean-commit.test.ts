@@ -46,7 +46,7 @@ describe('the commit holds the agent’s work', () => {
   });
 
   test('whatever tests do to the repository that it is pushed from', async () => {
-    const evil = 'rm -rf ../publish.git/refs; git -C ../publish.git config url.file:///nowhere.insteadOf /; true';
+    const evil = `cd ${pc.home}/work/*/snapshot-*.git && git config url.file:///nowhere.insteadOf / && rm -rf refs`;
     const { job, published } = start({ executor: 'echo b > b.txt', body: { verify: evil } });
     expect(await published()).toMatchObject({ verified: true });
     expect(pc.filesOf(job.task)).toEqual(['a.txt', 'b.txt']);

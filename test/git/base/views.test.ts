@@ -12,6 +12,7 @@ import {
   requestFor,
   runAgent,
   signal,
+  snapshotOf,
   TestWorkspaces,
   useWorkspaces,
 } from '../support.ts';
@@ -32,7 +33,7 @@ test.each([false, true])('a view of the agent’s commit has the base’s output
     await setUp(second.paths.clone, second.view);
   }
   agent(workspace, 'echo new > a.txt; echo by the agent > built.pyc; mkdir junk; touch junk/x');
-  const at = await workspace.target.toViewTarget(await committed(workspace), signal);
+  const at = await workspace.target.toViewTarget(await snapshotOf(workspace), signal);
   for (const _ of ['first', 'again']) {
     await using opened = await openView(workspace, at);
     const { view, paths } = opened;

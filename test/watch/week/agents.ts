@@ -170,8 +170,8 @@ export class Attempt {
     commit.buildsOn = tipAtStart.id;
     const verdict = forge.check(commit, forge.overlap ? tipAtStart : this.#baseTip());
     const outcome = await publisher.publish({
-      commit: commit.id,
-      workspace: { publishDir: '', tipAtStart: start?.id } as PublishRequest['workspace'],
+      snapshot: { commit: commit.id, gitDir: '' } as PublishRequest['snapshot'],
+      workspace: { tipAtStart: start?.id } as PublishRequest['workspace'],
       fetchResult: { isCurrent: false } as PublishRequest['fetchResult'],
       description: Promise.resolve({ summary: words, verdict, files: ['a.ts'] }),
     });

@@ -1,5 +1,6 @@
+import type { Snapshot } from '../../../git/commit/work.ts';
 import { createWorkflowsOnlyError } from '../../../git/commit/workflows.ts';
-import { gitOutput } from '../../../git/git-queries.ts';
+import { readCommitField } from '../../../git/git-queries.ts';
 import type { Verdict } from '../../../project/judge/verdict.ts';
 import { existingBranchOf } from '../../../protocol/task/source.ts';
 import type { CommitId } from '../../../protocol/values/ids.ts';
@@ -36,14 +37,14 @@ export class Checker {
     const earlier = isRetest ? undefined : progress.work?.check;
     const project = await bench.getProject();
     if (project.checkout.pipeline.jobs.length > 0) await saveFirst();
-    const commit = await this.#excludeWorkflows(progress, change);
+    const snapshot = await this.#excludeWorkflows(progress, change);
 
     // Chasing a busy branch could starve the task, so one attempt's repairs keep the tip of its first checks.
     const base = await workspace.target.advanceBaseline(await bench.fetch(), signal, this.#baseCommit);
     this.#baseCommit = base.commit;
-    const merge = await workspace.target.mergeWithBaseline(commit, signal);
+    const merge = await workspace.target.mergeWithBaseline(snapshot, signal);
     if (merge.type === 'conflict') {
-      const mergedFiles = isRetest ? null : await this.#mergeRoutinely(commit, merge.paths);
+      const mergedFiles = isRetest ? null : await this.#mergeRoutinely(snapshot, merge.paths);
       if (mergedFiles !== null) return { mergedFiles };
       const verdict = createConflictVerdict(base, merge.paths);
       this.#log(verdict);
@@ -53,7 +54,7 @@ export class Checker {
       };
     }
 
-    const merged = await readChange(project, merge.commit, signal);
+    const merged = await readChange(project, { ...snapshot, commit: merge.commit }, signal);
     const isAlreadyOnBase = base.commit !== workspace.remoteBase && merged.changedPaths.length === 0;
     if (isAlreadyOnBase && existingBranchOf(task.body) === null && !isRetest) return { check: null, checkHistory };
     if (merge.type === 'clean' || isRetest)
@@ -78,15 +79,17 @@ export class Checker {
   }
 
   /** Commits the merge with the base branch, if its conflicts need no judgement. Returns null if they need the agent. */
-  async #mergeRoutinely(commit: CommitId, conflicts: readonly string[]): Promise<Files | null> {
+  async #mergeRoutinely(snapshot: Snapshot, conflicts: readonly string[]): Promise<Files | null> {
     const bench = this.#bench;
     const { workspace, reportProgress } = bench.context;
-    const resolved = this.#hasMerged ? null : await workspace.target.resolveRoutinely(commit, conflicts, bench.signal);
+    const resolved = this.#hasMerged
+      ? null
+      : await workspace.target.resolveRoutinely(snapshot, conflicts, bench.signal);
     if (resolved === null) return null;
     this.#hasMerged = true;
     // A later setup would take the merged files for its own changes, and leave them out of the commit.
     await bench.getAgentSetup();
-    if (!(await mergeBaseIntoFiles(await bench.getProject(), bench.createDeadline(), resolved))) return null;
+    if (!(await mergeBaseIntoFiles(await bench.getProject(), snapshot, bench.createDeadline(), resolved))) return null;
     reportProgress(routineMergeText);
     return toFiles(await workspace.commits.takeSnapshot(bench.signal));
   }
@@ -97,33 +100,31 @@ export class Checker {
   }
 
   /** Returns the commit as it will be published, which is what the checks must see. */
-  async #excludeWorkflows(progress: Progress, change: Change): Promise<CommitId> {
+  async #excludeWorkflows(progress: Progress, change: Change): Promise<Snapshot> {
     const { task, workspace, reportProgress, onEvent } = this.#bench.context;
     const { signal } = this.#bench;
-    const { commit, excludedChanges } = await workspace.commits.removeWorkflowChanges(
-      await workspace.commits.select(change, signal),
-      signal,
-    );
-    if (excludedChanges === null) return change.commit;
+    const whole = workspace.commits.find(change);
+    const { snapshot, excludedChanges } = await workspace.commits.removeWorkflowChanges(whole, signal);
+    if (excludedChanges === null) return whole;
     reportProgress(
       `changes to workflows are not published without --allow-workflows: ${excludedChanges.files.join(', ')}`,
     );
     for (const line of excludedChanges.patch.split('\n')) onEvent({ type: 'output', line });
-    if (commit !== null) return commit;
+    if (snapshot !== null) return snapshot;
     // The agent changed only workflows. A retry with `--allow-workflows` can publish them.
     await this.#checkpointer.save({ progress, change, finished: true, awaits: 'checks' });
     throw createWorkflowsOnlyError(task.id);
   }
 
   /** The repair of somebody else's pull request starts from a merge. Returns whether the agent has added nothing. */
-  async #onlyMergesBase({ commit }: Change): Promise<boolean> {
+  async #onlyMergesBase(change: Change): Promise<boolean> {
     const { task, workspace } = this.#bench.context;
     const target = existingBranchOf(task.body);
     if (!target?.isAdopted || target.followUp?.why !== 'checks') return false;
     // A merge commit contains only the merge (B3 in docs/internals/glossary.md).
-    const parents = (await gitOutput(['log', '-1', '--format=%P', commit], { gitDir: workspace.publishDir })).split(
-      ' ',
-    );
+    const parents = (
+      await readCommitField(change.commit, '%P', { gitDir: workspace.commits.find(change).gitDir })
+    ).split(' ');
     return parents.length === 2 && parents[0] === workspace.remoteBase;
   }
 }

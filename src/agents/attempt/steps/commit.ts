@@ -60,19 +60,15 @@ async function readClone(
   const signal = delayed(bench.signal, stopDelayMs);
   const needsChange = mayBePublished(progress, facts) && isNewWork && !hasNothingToDo(turn?.message ?? null);
   const snapshot = facts.isPlanning ? ({ type: 'unchanged' } as const) : await takeSnapshot(bench, needsChange, signal);
-  const {
-    commit = null,
-    strandedWork = [],
-    uncommittedPaths = [],
-    hasUncommittedChanges = false,
-  } = snapshot.type === 'commit' ? snapshot : {};
+  const committed = snapshot.type === 'commit' ? snapshot : null;
+  const { strandedWork = [], uncommittedPaths = [], hasUncommittedChanges = false } = committed ?? {};
   // No checkpoint holds these changes, so the log keeps them.
   for (const place of strandedWork) {
     reportProgress(`not in the commit: ${describeStrandedWork(place)}`);
     for (const line of place.patch.split('\n')) onEvent({ type: 'output', line });
   }
-  const hasPlaces = commit !== null && strandedWork.length + lost.strandedWork.length > 0;
-  const entries = hasPlaces ? await listTreeFiles(commit, { gitDir: workspace.publishDir, signal }) : [];
+  const hasPlaces = committed !== null && strandedWork.length + lost.strandedWork.length > 0;
+  const entries = hasPlaces ? await listTreeFiles(committed.commit, { gitDir: committed.gitDir, signal }) : [];
   const versionOf = (path: string): string => entries.find((entry) => entry.path === path)?.modeAndId ?? '';
   const isBack = ({ paths, versions = [], isSubmodule }: StrandedPaths): boolean =>
     hasPlaces &&
@@ -92,7 +88,7 @@ async function readClone(
       return { ...place, paths, versions: paths.map(versionOf) };
     }),
     stillLost: lost.strandedWork.filter((place) => !isBack(place)),
-    ignoredPaths: await workspace.tree.findIgnoredSources(createdPaths, commit, signal),
+    ignoredPaths: await workspace.tree.findIgnoredSources(createdPaths, committed, signal),
     hasEditedDescription: !isNewWork && (await readTextChange(workspace.outputDir)) !== null,
     // A program may ignore the request for a plan and do its usual work, so only the files that it names count.
     newTextFiles: textFiles.filter(({ path }) => executor.name !== 'command' || words.includes(path)),

@@ -46,13 +46,11 @@ export class Delivery {
     this.#attempt = attempt;
   }
 
-  /** The new commit goes into a fresh git directory, because the checks and the reviewer could write to the old one. */
   async addTrailers({ change, check: { verdict } }: Work, review: Review | null): Promise<Change> {
     const { workspace, signal } = this.#attempt.context;
-    const commit = await workspace.commits.select(change, signal);
-    workspace.tree.reviewTrailer = review;
-    if (verdict.checks.length === 0 && review === null && workspace.commits.isOfThisAttempt(commit)) return change;
-    return { ...change, commit: await workspace.commits.recreateCommit(commit, toVerifiedFlag(verdict), signal) };
+    const results = { verified: toVerifiedFlag(verdict), review, hasRun: verdict.checks.length > 0 || review !== null };
+    const { commit } = await workspace.commits.seal(workspace.commits.find(change), results, signal);
+    return { ...change, commit };
   }
 
   async publish({ work, review }: At<'ready'>, fetchResult: FetchResult): Promise<AttemptResult> {
@@ -60,15 +58,15 @@ export class Delivery {
     const { task, workspace, signal, reportProgress } = context;
     const { summary, omissions } = work;
     const verdict = withLastWords(work);
-    const commit = await workspace.commits.select(work.change, signal);
+    const snapshot = workspace.commits.findSealed(work.change.commit);
     await confirmReadAccess(context, forge, workspace.others);
     const outcome = await publishWork(
       { task, workspace, forge, publisher, preflight, signal, reportProgress },
-      { commit, summary, omissions, verdict, review, fetchResult },
+      { snapshot, summary, omissions, verdict, review, fetchResult },
     );
     // The branch may have got another commit, such as that of a duplicate task. Without a base, it gets a recheck.
     const { base: _, ...withoutBase } = verdict;
-    const isAsChecked = outcome.type === 'done' && outcome.result.commit === commit;
+    const isAsChecked = outcome.type === 'done' && outcome.result.commit === snapshot.commit;
     return this.#toResult(outcome, { summary, omissions, verdict: isAsChecked ? verdict : withoutBase });
   }
 

@@ -19,7 +19,7 @@ const maxListedPaths = 50;
 export async function setEditsAside(context: OpenAttempt['context'], { change }: Work): Promise<readonly string[]> {
   const { workspace, signal, reportProgress, onEvent } = context;
   try {
-    const { paths, patch } = await workspace.commits.readChangesSince(change.commit, signal);
+    const { paths, patch } = await workspace.commits.readChangesSince(workspace.commits.find(change), signal);
     const names = limitList(
       paths.filter((path) => !change.excludedPaths.includes(path)).map((path) => secrets.redact(path)),
       maxListedPaths,

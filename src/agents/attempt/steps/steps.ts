@@ -147,7 +147,7 @@ export class Steps {
     );
     const checkpoint = checkpointer.latestCheckpoint;
     const deps = { reviewer, workspace, openSandbox, askForReview, agentRuns: this.runs, checkpoint, taskText, signal };
-    const review = await reviewChange(deps, await workspace.commits.select(change, signal));
+    const review = await reviewChange(deps, workspace.commits.find(change));
     reportProgress(describeReview(review));
     return review;
   }

@@ -1,11 +1,11 @@
 import { awaitAll } from '../../../base/await-all.ts';
 import type { CommitId } from '../../../protocol/values/ids.ts';
+import type { Snapshot } from '../../commit/work.ts';
 import { type GitFileEntry, isGitlink, listTreeFiles } from '../../file-entries.ts';
-import { attemptPaths } from '../../folders.ts';
 import { findMergeBase, hasCommit, isAncestor } from '../../git-queries.ts';
 import { type Base, readBranchTip, readDefaultBase } from '../../mirror.ts';
 import type { ViewTarget } from '../views.ts';
-import type { WorkCommits } from '../work-commits.ts';
+import { withMergeContext } from '../work-commits.ts';
 import type { WorkingTree } from '../working-tree.ts';
 import type { FetchResult, WorkspaceContext } from '../workspace-context.ts';
 import { planRoutineMerge, storeResolvedFile } from './routine-merge.ts';
@@ -17,9 +17,11 @@ export interface PendingMerge extends Base {
   readonly newCommits: readonly string[];
 }
 
+/** A commit that only a snapshot's repository has. Its view never becomes the base. */
+export type ChangeTarget = Required<ViewTarget>;
+
 interface TargetBranchDeps {
   readonly tree: WorkingTree;
-  readonly commits: WorkCommits;
   /** Called when the clone holds a new merge, which must be known after a restart. */
   readonly onMerged: () => Promise<void>;
 }
@@ -95,25 +97,25 @@ export class TargetBranch {
     return { branch, commit: tip };
   }
 
-  /** Merges a commit in `publishDir` with the baseline. */
-  async mergeWithBaseline(commit: CommitId, signal: AbortSignal): Promise<TrialMerge> {
+  /** Merges a snapshot with the baseline, in the snapshot's repository. */
+  async mergeWithBaseline({ commit, parents, gitDir }: Snapshot, signal: AbortSignal): Promise<TrialMerge> {
     const { commit: tip } = await this.getBaseline(signal);
-    if (this.#deps.commits.buildsOn(tip)) return { type: 'needless', commit };
-    return this.#deps.commits.withMergeContext(signal, (context) => createTrialMerge(context, commit, tip));
+    if (parents.includes(tip)) return { type: 'needless', commit };
+    return withMergeContext(this.#context, gitDir, signal, (context) => createTrialMerge(context, commit, tip));
   }
 
   /**
-   * Resolves the conflicts of a commit in `publishDir` with the baseline, for `mergeIntoFiles`. Returns null unless all of
+   * Resolves the conflicts of a snapshot with the baseline, for `mergeIntoFiles`. Returns null unless all of
    * them are routine.
    */
   async resolveRoutinely(
-    commit: CommitId,
+    { commit, gitDir }: Snapshot,
     conflicts: readonly string[],
     signal: AbortSignal,
   ): Promise<readonly GitFileEntry[] | null> {
     const { commit: tip } = await this.getBaseline(signal);
-    const { files, isRoutine } = await this.#deps.commits.withMergeContext(signal, ({ publishDir, scratch }) =>
-      planRoutineMerge({ ours: commit, theirs: tip, conflicts }, { gitDir: publishDir, scratch, signal }),
+    const { files, isRoutine } = await withMergeContext(this.#context, gitDir, signal, ({ scratch }) =>
+      planRoutineMerge({ ours: commit, theirs: tip, conflicts }, { gitDir, scratch, signal }),
     );
     // The clone borrows the mirror's objects.
     const options = { gitDir: this.#context.mirror.dir, signal };
@@ -125,40 +127,41 @@ export class TargetBranch {
    * its script has succeeded. Returns false if the files are as before.
    */
   async mergeIntoFiles(
+    { excludedPaths }: Snapshot,
     runInSandbox: (script: string) => Promise<boolean>,
     signal: AbortSignal,
     resolved: readonly GitFileEntry[] = [],
   ): Promise<boolean> {
-    const { tree, commits, onMerged } = this.#deps;
+    const { tree, onMerged } = this.#deps;
     const { merged } = tree.pending;
     // The clone can hold only one merge, and the baseline does not contain a colleague's push.
     if (merged !== null && merged !== this.#context.point.target?.commit) return false;
     const { commit: tip } = await this.getBaseline(signal);
     const head = await tree.readHeadCommit();
-    const isMerged =
-      head !== null && (await runInSandbox(buildMergeScript(tip, merged, commits.excludedLeftovers, resolved)));
+    const isMerged = head !== null && (await runInSandbox(buildMergeScript(tip, merged, excludedPaths, resolved)));
     await tree.makeReadable();
     if (!isMerged) return false;
-    // `start` marks the agent's commits so far. If it has only fast-forwarded, HEAD is somebody else's.
+    // If the agent has only fast-forwarded, HEAD is somebody else's.
     const isOwnHead = !(await hasCommit(head, { gitDir: this.#context.mirror.dir, signal }));
-    tree.pending = { start: isOwnHead ? head : tree.pending.start, merged: tip };
-    tree.mergedTarget = { branch: await this.findName(signal), commit: tip };
+    tree.recordMerge({ branch: await this.findName(signal), commit: tip }, isOwnHead ? head : undefined);
     await onMerged();
     return true;
   }
 
   /** Returns the baseline with only some paths of a change. */
-  async withOnlyPaths(change: ViewTarget, paths: readonly string[], signal: AbortSignal): Promise<ViewTarget> {
+  async withOnlyPaths(change: ChangeTarget, paths: readonly string[], signal: AbortSignal): Promise<ChangeTarget> {
+    const { gitDir } = change.source;
     const { commit: start } = await this.getBaseline(signal);
-    const commit = await this.#deps.commits.withMergeContext(signal, (context) =>
+    const commit = await withMergeContext(this.#context, gitDir, signal, (context) =>
       commitOnlyPaths(context, start, change, paths),
     );
-    return this.toViewTarget(commit, signal);
+    return this.toViewTarget({ commit, gitDir }, signal);
   }
 
-  /** Describes a commit in `publishDir` as a target. Its view never becomes the base. */
-  async toViewTarget(commit: CommitId, signal: AbortSignal): Promise<ViewTarget> {
-    const gitDir = attemptPaths(this.#context.root).publishDir;
+  async toViewTarget(
+    { commit, gitDir }: Pick<Snapshot, 'commit' | 'gitDir'>,
+    signal: AbortSignal,
+  ): Promise<ChangeTarget> {
     const [files, baseline] = await awaitAll([listTreeFiles(commit, { gitDir, signal }), this.getBaseline(signal)]);
     // A view gets the submodules of this commit.
     const base =
