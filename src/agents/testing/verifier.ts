@@ -1,5 +1,3 @@
-import { setImmediate as nextTurn } from 'node:timers/promises';
-import { messageOf } from '../../base/exit.ts';
 import { createIdleCoresSampler } from '../../base/systems/idle-cores.ts';
 import { isInSideFolder } from '../../ecosystems/folders.ts';
 import { mayHoldTests } from '../../ecosystems/table.ts';
@@ -12,7 +10,7 @@ import type { Job, Pipeline } from '../../project/pipeline.ts';
 import { findCheckEdits, listEditedPaths } from '../../project/read/test-edits.ts';
 import type { AgentCheckout } from '../../project/run/checkouts/agent-checkout.ts';
 import type { Target } from '../../project/run/checkouts/target.ts';
-import { listUnknownJobs, rehearse } from '../../project/run/rehearse.ts';
+import { Rehearsal } from '../../project/run/rehearse.ts';
 import { createTestDeadline, type Deadline } from '../../project/run/shell/shell.ts';
 import { openStartingCommit, type StartingCommit } from '../../project/run/starting-commit.ts';
 import { verifyChange } from '../../project/run/verify.ts';
@@ -45,8 +43,7 @@ export class Verifier {
   readonly #context: TestContext;
   readonly #agentCheckout: AgentCheckout;
   readonly #reader: CommitReader;
-  readonly #rehearsalAbort = new AbortController();
-  #rehearsal = Promise.resolve();
+  #rehearsal: Rehearsal | null = null;
   #start: StartingCommit | null = null;
 
   constructor(context: TestContext, agentCheckout: AgentCheckout, reader: CommitReader) {
@@ -62,7 +59,7 @@ export class Verifier {
 
   /** Runs on the starting commit what is not known yet, in the background. */
   async startRehearsal(): Promise<void> {
-    const { task, workspace, checkouts, onEvent } = this.#context;
+    const { task, workspace, checkouts, signal, onEvent } = this.#context;
     const { pipeline: expected } = this.#agentCheckout;
     if (!this.#canRunBeside || task.body.verify !== null || isPlanning(task.body) || expected.jobs.length === 0) return;
     const [start, baseline] = [await this.getStart(), await this.#reader.readStart()];
@@ -71,26 +68,14 @@ export class Verifier {
     // A new warm checkout lacks the caches of earlier rehearsals.
     if (workspace.view.built === null && workspace.view.save !== null)
       for (const job of target.pipeline.jobs) start.remember(job, { isGreen: undefined });
-    const jobs = listUnknownJobs(target.pipeline, start);
-    if (jobs.length === 0) return;
-    const signal = AbortSignal.any([this.#context.signal, this.#rehearsalAbort.signal]);
-    const log = (line: string): void => onEvent(meshLogEvent(`the baseline run ${line}`));
-    const rehearseBesideAgent = async (): Promise<void> => {
-      // The attempt first prepares the view that the checks will use. The rehearsal uses the same one.
-      await nextTurn();
-      log('has started');
-      await rehearse(target, start, jobs, { checkouts, deadline: createTestDeadline(task.body.limits.idleMs, signal) });
-      log('has ended');
-    };
-    this.#rehearsal = rehearseBesideAgent().catch((error: unknown) => {
-      log(signal.aborted ? 'was stopped' : `has failed: ${messageOf(error)}`);
-    });
+    const request = { checkouts, deadline: createTestDeadline(task.body.limits.idleMs, signal) };
+    this.#rehearsal = new Rehearsal(target, start, request, (line) =>
+      onEvent(meshLogEvent(`the baseline run ${line}`)),
+    );
   }
 
-  /** No verdict waits for the rehearsal's checks. What it has learned so far stays. */
-  stopRehearsal(): Promise<void> {
-    this.#rehearsalAbort.abort();
-    return this.#rehearsal;
+  async stopRehearsal(): Promise<void> {
+    await this.#rehearsal?.stop();
   }
 
   /** Adds the suites that fail to `failedSuiteIds`. */
@@ -100,7 +85,6 @@ export class Verifier {
     failedSuiteIds: Set<string>,
     deadline: Deadline,
   ): Promise<Verdict> {
-    await this.stopRehearsal();
     const { target, tree, changedPaths } = change;
     const { task, workspace, checkouts, reportProgress } = this.#context;
     const baseline = await this.#reader.readStart();
@@ -120,6 +104,7 @@ export class Verifier {
     };
     const before = await open(baseline, 'without the change, ');
     if (task.body.writesChecks || changesOnlyChecksFile(changedPaths)) {
+      await this.stopRehearsal();
       const paths = tree.paths.filter((path) => !isInSideFolder(path));
       const withFile = this.#toTarget(target, await this.#reader.readPipeline(tree, paths, tree), changedPaths, '');
       const { isConfined } = this.#agentCheckout.shell;
@@ -130,6 +115,7 @@ export class Verifier {
       change: await open(target, '', before, change.pipeline),
       before,
       start: await this.getStart(),
+      rehearsal: this.#rehearsal,
       edits,
       // A recheck must not blame the change for a base branch that has turned red.
       mustPass: task.body.verify !== null && !isRecheck(task.body),

@@ -35,6 +35,8 @@ export interface JobRequest extends Pick<PlannedJob, 'testIds' | 'restMs'>, Pick
   readonly deadline: Deadline;
   /** Whether the warm checkout keeps what the job has downloaded and compiled, if the commit is trusted. */
   readonly keepsCaches?: boolean;
+  /** Once it is aborted, only the tests go on. */
+  readonly lastCall?: AbortSignal | undefined;
   readonly onSetUp?: () => void;
   /** An install without a lock file that is older than this runs again. */
   readonly renewedSince?: InstallTimes;
@@ -60,7 +62,7 @@ export async function runJob(target: Target, job: Job, request: JobRequest): Pro
 
 /** Goes on after a failed step, so that a broken one hides no later one. Only a change's failed tests end it early. */
 async function runInCheckout(target: Target, job: Job, request: JobRequest, isCold: boolean): Promise<JobRun> {
-  const { checkouts, testIds, deadline, label, base, renewedSince } = request;
+  const { checkouts, testIds, deadline, label, base, renewedSince, lastCall } = request;
   const setupDeadline = { ...deadline, remainingLimits: () => deadline.remainingLimits(setupTimeoutMs) };
   const needs = { ...job, renewedSince };
   await using opened = await checkouts.openForJob(target, needs, { isCold, label, deadline: setupDeadline });
@@ -90,12 +92,13 @@ async function runInCheckout(target: Target, job: Job, request: JobRequest, isCo
   const buildMs = () => rest.filter(hasOwnTime).reduce((sum, { id }) => sum + (durationsMs[id] ?? 0), checkout.buildMs);
   const restStartedAt = performance.now() - buildMs();
   const usedMs = (): number => performance.now() - buildMs() - restStartedAt;
+  const restDeadline = { ...deadline, signal: AbortSignal.any([deadline.signal, ...(lastCall ? [lastCall] : [])]) };
   const limited: Deadline = {
-    ...deadline,
+    ...restDeadline,
     remainingLimits: (timeoutMs) => limitDeadline(deadline, request.restMs - usedMs()).remainingLimits(timeoutMs),
   };
-  const isOver = (): boolean => rest.length > 0 && limited.remainingLimits().wallMs <= 1;
-  for (const step of rest) if (!isOver()) steps.push(await run(step, hasOwnTime(step) ? deadline : limited));
+  const isOver = (): boolean => rest.length > 0 && (lastCall?.aborted || limited.remainingLimits().wallMs <= 1);
+  for (const step of rest) if (!isOver()) steps.push(await run(step, hasOwnTime(step) ? restDeadline : limited));
   const cause = isOver() ? tooSlow : null;
   const restMs = rest.length === 0 ? null : usedMs();
   const install = installs.find(({ type }) => type !== 'lacks-program')?.command;

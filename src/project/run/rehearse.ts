@@ -1,5 +1,7 @@
 /** Runs jobs on the starting commit: to count the tests, to learn which jobs fit and work here, and to fill caches. */
 
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { messageOf } from '../../base/exit.ts';
 import { type JudgeInput, judge } from '../judge/judge.ts';
 import type { Verdict } from '../judge/verdict.ts';
 import { isBrowserStep, type Job, type Pipeline, stepIdsOf, usualWayOf } from '../pipeline.ts';
@@ -44,16 +46,17 @@ export function listUnknownJobs(pipeline: Pipeline, start: StartingCommit): read
 /** Called when a job's turn has come. The first has the number 1. */
 export type JobListener = (job: Job, number: number, count: number) => void;
 
-export interface RehearsalRequest extends Pick<JobRequest, 'checkouts' | 'deadline'> {
+export interface RehearsalRequest extends Pick<JobRequest, 'checkouts' | 'deadline' | 'lastCall'> {
   readonly onJob?: JobListener;
 }
 
 export async function rehearse(target: Target, start: StartingCommit, jobs: readonly Job[], request: RehearsalRequest) {
   const { pipeline } = target;
-  const { checkouts, deadline, onJob } = request;
+  const { checkouts, lastCall, onJob } = request;
   const downloader = createDownloader(target, checkouts);
   let [testsMs, usedMs] = [0, 0];
   for (const [index, job] of jobs.entries()) {
+    if (lastCall?.aborted) return;
     onJob?.(job, index + 1, jobs.length);
     const testIds = [...listTestIds(toJudgeInput(pipeline, start)), ...listStandInIds(pipeline)];
     const restMs = allowanceMsFor(testsMs);
@@ -61,12 +64,57 @@ export async function rehearse(target: Target, start: StartingCommit, jobs: read
       start.results[job.id] = createEmptyResult(tooSlow);
       continue;
     }
-    const run = await start.run(target, job, { checkouts, downloader, testIds, restMs, deadline, keepsCaches: true });
+    const signals = [request.deadline.signal, ...(lastCall && !hasAnyStep(job, testIds) ? [lastCall] : [])];
+    const deadline = { ...request.deadline, signal: AbortSignal.any(signals) };
+    const limits = { testIds, restMs, deadline, lastCall };
+    const run = await start.run(target, job, { ...limits, checkouts, downloader, keepsCaches: true });
+    if (lastCall?.aborted) return;
     [testsMs, usedMs] = [testsMs + run.testsMs, usedMs + (run.restMs ?? 0)];
     const { steps, cause } = run.result;
     const isGreen = steps.every((step) => step.type !== 'failed' || (cause !== null && isTimeout(step)));
     // This run is cold and has low priority, so a lack of time says nothing about the job.
     start.remember(job, { isGreen, ...(cause === null && { durationMs: run.restMs ?? 0, cutOffAtMs: undefined }) });
+  }
+}
+
+/** A rehearsal in the background. What it has learned stays, however it ends. */
+export class Rehearsal {
+  readonly start: StartingCommit;
+  readonly ended: Promise<void>;
+  isRunning = true;
+  readonly #stop = new AbortController();
+  readonly #lastCall = new AbortController();
+
+  constructor(target: Target, start: StartingCommit, request: RehearsalRequest, log: (line: string) => void) {
+    const signal = AbortSignal.any([request.deadline.signal, this.#stop.signal]);
+    const [deadline, lastCall] = [{ ...request.deadline, signal }, this.#lastCall.signal];
+    const jobs = listUnknownJobs(target.pipeline, start);
+    const run = async (): Promise<void> => {
+      if (jobs.length === 0) return;
+      // The attempt first prepares the view that the checks will use. The rehearsal uses the same one.
+      await nextTurn();
+      log('has started');
+      await rehearse(target, start, jobs, { ...request, deadline, lastCall });
+      log('has ended');
+    };
+    this.start = start;
+    this.ended = run()
+      .catch((error: unknown) =>
+        log(signal.aborted || lastCall.aborted ? 'was stopped' : `has failed: ${messageOf(error)}`),
+      )
+      .then(() => {
+        this.isRunning = false;
+      });
+  }
+
+  /** Lets the tests that are running come to their end, and starts nothing else. Only their pass is kept. */
+  finishTests(): void {
+    this.#lastCall.abort();
+  }
+
+  stop(): Promise<void> {
+    this.#stop.abort();
+    return this.ended;
   }
 }
 

@@ -14,6 +14,7 @@ import {
   isTimeout,
   type JobResult,
   type ProvidedTool,
+  type Results,
   runsTests,
   type StepResult,
 } from '../results.ts';
@@ -71,6 +72,8 @@ export async function openStartingCommit(
 export class StartingCommit {
   readonly commit: string;
   readonly results: Record<string, JobResult> = {};
+  /** The results of this attempt's proofs, by their tree and their jobs. */
+  readonly proofs = new Map<string, Results>();
   readonly #memory: CheckMemory;
   readonly #pcKey: string;
   readonly #manifestsHash: string;
@@ -187,6 +190,9 @@ export class StartingCommit {
     const [renewedSince, startedAtMs] = [this.#renewedSince, Date.now()];
     const run = await runJob(target, part, { ...request, base: this.commit, renewedSince });
     const { result } = run;
+    // Beside the change's tests, a failure may come from the lack of cores.
+    if (request.lastCall?.aborted && !result.steps.every((step) => hasPassed(step) || step.type === 'skipped'))
+      return run;
     const { unlockedInstalls = {} } = result;
     this.#hasRenewed ||= Object.keys(renewedSince).some((id) => (unlockedInstalls[id] ?? 0) >= startedAtMs);
     this.results[job.id] = mergeResults(this.results[job.id], result);

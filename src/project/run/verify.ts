@@ -1,20 +1,22 @@
 /** Performs the runs that `plan/plan.ts` asks for. */
 
+import { once } from 'node:events';
 import { memoize } from '../../base/memoize.ts';
 import type { IdleCoresMeter } from '../../base/systems/idle-cores.ts';
 import { isTestFile, mayHoldTests } from '../../ecosystems/table.ts';
 import type { Verdict } from '../judge/verdict.ts';
-import { withDependencyJobs } from '../pipeline.ts';
+import { jobsOf, withDependencyJobs } from '../pipeline.ts';
 import { learnDuration } from '../plan/allowance.ts';
 import { collectResult, hasAnyStep, needsComparison } from '../plan/jobs.ts';
 import { conclude, planRuns } from '../plan/plan.ts';
 import type { EndedRun, PlanInput, PlannedJob, PlannedWay, Run } from '../plan/state.ts';
 import type { CheckEdits, TestEdit } from '../read/test-edits.ts';
-import { isTimeout, type JobResult } from '../results.ts';
+import { hasPassed, isTimeout, type JobResult, lacksInstall, listSteps } from '../results.ts';
 import type { Checkouts } from './checkouts/checkouts.ts';
 import type { Target } from './checkouts/target.ts';
 import { createDownloader } from './downloads.ts';
 import { type JobRequest, runJob, runWay } from './job.ts';
+import type { Rehearsal } from './rehearse.ts';
 import { type ScheduledTask, schedule } from './scheduler.ts';
 import { type Deadline, limitDeadline } from './shell/shell.ts';
 import type { StartingCommit } from './starting-commit.ts';
@@ -27,6 +29,8 @@ export interface VerifyRequest extends Pick<PlanInput, 'mustPass'> {
   /** The base commit, with its pipeline for the same paths. */
   readonly before: Target;
   readonly start: StartingCommit;
+  /** The baseline run beside the agent. If it is testing the same base commit, its pass spares a count. */
+  readonly rehearsal: Rehearsal | null;
   readonly edits: CheckEdits;
   /** Returns the base commit with only these paths of the change. */
   readonly withOnlyPaths: (paths: readonly string[]) => Promise<Target>;
@@ -41,11 +45,15 @@ export interface VerifyRequest extends Pick<PlanInput, 'mustPass'> {
 }
 
 export async function verifyChange(request: VerifyRequest): Promise<Verdict> {
-  const { checkouts, before, change, edits, withoutEdits } = request;
+  const { checkouts, before, change, start, rehearsal, edits, withoutEdits } = request;
+  if (rehearsal?.start === start) rehearsal.finishTests();
+  else await rehearsal?.stop();
   const oldTests = edits.tests.length === 0 ? null : await withoutEdits(edits.tests).catch(() => null);
   const pipeline = withDependencyJobs(before.pipeline, change.pipeline);
   const runner = { checkouts, downloader: createDownloader(before, checkouts) };
-  return new Verification({ ...request, before: { ...before, pipeline } }, oldTests, runner).run();
+  return new Verification({ ...request, before: { ...before, pipeline } }, oldTests, runner)
+    .run()
+    .finally(() => rehearsal?.stop());
 }
 
 type Runner = Pick<JobRequest, 'checkouts' | 'downloader'>;
@@ -112,7 +120,13 @@ class Verification {
       slot: 'job' in run ? `${isOnBase(run) ? 'base' : 'change'} ${run.job.id}` : run.type,
       isExclusive: run.type === 'retry',
       run: async (signal, isBeside) => {
-        this.#hasOverlapped ||= isBeside;
+        const { rehearsal } = this.#request;
+        // The plan is asked again afterwards, and has the count by then, or asks for it once more.
+        if (rehearsal?.isRunning && run.type === 'count') {
+          await Promise.race([rehearsal.ended, once(signal, 'abort')]);
+          return;
+        }
+        this.#hasOverlapped ||= isBeside || rehearsal?.isRunning === true;
         const deadline = { ...this.#request.deadline, signal };
         this.#history.push(await ('job' in run ? this.#runJob(run, deadline) : this.#runWay(run, deadline)));
       },
@@ -139,7 +153,7 @@ class Verification {
   }
 
   async #runOnChange({ type, job, part, testIds, restMs }: PlannedJob, deadline: Deadline) {
-    const { change, start, mustPass, onNotice } = this.#request;
+    const { change, start, rehearsal, mustPass, onNotice } = this.#request;
     if (type === 'retry') {
       onNotice(`${job.name} failed; running ${job.name} again, to rule out a flaky failure`);
       start.remember(job, { whyUnable: undefined });
@@ -156,6 +170,8 @@ class Verification {
         this.#isInstalled = true;
       },
     });
+    // A comparison needs a run of its own, and a retry needs the whole PC.
+    if (!run.result.steps.every((step) => hasPassed(step) || step.type === 'skipped')) await rehearsal?.stop();
     const failed = run.result.steps.filter((step) => step.type === 'failed' && !isTimeout(step));
     if (failed.some((step) => needsComparison(step, mustPass))) this.#failures.set(job.id, run.result);
     else this.#failures.delete(job.id);
@@ -170,7 +186,13 @@ class Verification {
         run.type === 'proof' ? await withOnlyPaths(change.changedPaths.filter(isTestFile)) : this.#oldTests;
       const label = this.#toLabel(run.type === 'proof' ? 'proof' : 'old tests');
       const request = { checkouts, base: start.commit, deadline: limitDeadline(deadline, run.limitMs), label };
-      return target === null ? ended : { ...ended, results: await runWay(target, run.way, request) };
+      if (target === null) return ended;
+      // A repair that leaves the tests alone has the same proof.
+      const key = JSON.stringify([run.type, target.tree.hash(), run.way, jobsOf(target.pipeline, run.way)]);
+      const results = start.proofs.get(key) ?? (await runWay(target, run.way, request));
+      const isWhole = !listSteps(results).some((step) => isTimeout(step) || lacksInstall(step));
+      if (run.type === 'proof' && isWhole) start.proofs.set(key, results);
+      return { ...ended, results };
     } catch {
       // An error in such a view must not cost the verdict, which says that the run has no result.
       deadline.signal.throwIfAborted();

@@ -6,6 +6,7 @@ import {
   planCleaning,
   planSaves,
   planSetup,
+  planWarmUp,
   type SaveFacts,
   type Stage,
   type ViewFacts,
@@ -43,4 +44,15 @@ test.each(casesOf<SaveFacts>('saves'))('%s', (_, { given, expected }) => {
     maxBehindCount: 0,
   };
   expect(planSaves({ ...defaults, ...given })).toEqual(expected);
+});
+
+test.each([
+  ['before-clone', {}, 'agent'],
+  ['before-clone', { isNewWorkOnTip: true, isInPlace: true }, null],
+  ['before-check', {}, null],
+  ['before-check', { isInPlace: true, hasUserSetup: true }, 'checks'],
+  ['beside-agent', { isInPlace: true }, 'checks'],
+  ['beside-agent', { isInPlace: true, hasUserSetup: true }, null],
+] as const)('%s, with %o, the warm checkout is advanced for: %s', (moment, facts, purpose) => {
+  expect(planWarmUp(moment, { isNewWorkOnTip: false, isInPlace: false, hasUserSetup: false, ...facts })).toBe(purpose);
 });

@@ -27,3 +27,15 @@ test.each([
   const verdict = await repository.verify(project, { ...fix, ...edits });
   expect([verdict.type, verdict.proof ?? null]).toEqual(['passed', proof]);
 });
+
+test('a proof is repeated in an attempt only if its tests have changed', async () => {
+  const first = await repository.verify(project, { ...fix, 'tests.c': 'fixed' });
+  const { start } = first;
+  const repaired = await repository.verify(project, { 'a.c': 'sum sort fixed again', 'tests.c': 'fixed' }, { start });
+  const retested = await repository.verify(project, { ...fix, 'tests.c': 'sum' }, { start });
+  expect([first, repaired, retested].map(({ proof, ran }) => [proof, ran.includes('proof: make test')])).toEqual([
+    ['fails-without', true],
+    ['fails-without', false],
+    ['passes-without', true],
+  ]);
+});

@@ -1,5 +1,5 @@
 import { execSync } from 'node:child_process';
-import { mkdtempSync } from 'node:fs';
+import { existsSync, mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, vi } from 'vitest';
 import { formatVerdictSection, toCheckRows } from '../../../src/agents/testing/verdict-text.ts';
@@ -9,13 +9,13 @@ import { findCheckEdits, type TestEdit } from '../../../src/project/read/test-ed
 import { Checkouts } from '../../../src/project/run/checkouts/checkouts.ts';
 import type { Target } from '../../../src/project/run/checkouts/target.ts';
 import { CheckMemory } from '../../../src/project/run/memory.ts';
-import { listUnknownJobs, rehearse } from '../../../src/project/run/rehearse.ts';
+import { listUnknownJobs, Rehearsal, rehearse } from '../../../src/project/run/rehearse.ts';
 import { StartingCommit } from '../../../src/project/run/starting-commit.ts';
 import { verifyChange } from '../../../src/project/run/verify.ts';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import { noSandbox } from '../../../src/sandbox/sandbox.ts';
 import { useFolder } from '../../agents/support.ts';
-import { patientMs } from '../../support/wait.ts';
+import { patientMs, waitFor } from '../../support/wait.ts';
 import { applyEdits, type Edits, pcPrograms, pipelineOf, type Texts, treeOf, writeTree } from '../support.ts';
 
 /** Each file in `cases` is a test, which passes if it says so. */
@@ -31,6 +31,10 @@ export const lint = '! grep -Hn debugger *.c';
 interface VerifyOptions {
   readonly failedSuiteIds?: Set<string>;
   readonly mustPass?: boolean;
+  /** Starts a baseline run on these files, and checks the change once that has created `~/rehearsing`. */
+  readonly rehearses?: Texts;
+  /** The base commit of an earlier check in the same attempt. */
+  readonly start?: StartingCommit;
   /** What the PC has installed. */
   readonly tools?: string;
   readonly idleMeter?: () => IdleCoresMeter;
@@ -94,7 +98,13 @@ export function useRepository({ hasGit = false } = {}) {
     async verify(files: Texts, edits: Edits, options: VerifyOptions = {}) {
       const { tools, failedSuiteIds = new Set(), idleMeter = null, mustPass = false } = options;
       const [after, changedPaths] = [applyEdits(files, edits), Object.keys(edits)];
-      const { checkouts, ran, timeoutsMs, start, deadline, toTarget } = open(files, changedPaths, tools);
+      const opened = open(files, changedPaths, tools);
+      const { checkouts, ran, timeoutsMs, deadline, toTarget } = opened;
+      const { start = opened.start, rehearses } = options;
+      const rehearsed = rehearses === undefined || rehearses === files ? start : open(rehearses, null).start;
+      const baseline = rehearses && (await toTarget('baseline', rehearses));
+      const rehearsal = baseline ? new Rehearsal(baseline, rehearsed, { checkouts, deadline }, () => {}) : null;
+      if (rehearsal) await waitFor('the baseline run', () => existsSync(join(folder.path, 'rehearsing')));
       const [before, change] = [await toTarget('start', files), await toTarget('change', after)];
       const undo = ({ path, restoredText }: TestEdit) => [path, restoredText ?? files[path] ?? null];
       const verdict = await verifyChange({
@@ -102,6 +112,7 @@ export function useRepository({ hasGit = false } = {}) {
         change,
         before,
         start,
+        rehearsal,
         edits: {
           ...(await findCheckEdits(before.tree, change.tree, changedPaths)),
           // The files in `cases` have no name that the peer knows as a test's.
@@ -121,6 +132,7 @@ export function useRepository({ hasGit = false } = {}) {
       );
       return {
         ...verdict,
+        start,
         rows,
         ran,
         timeoutsMs,

@@ -1,0 +1,48 @@
+// @module-tag slow
+
+import { describe, expect, test } from 'vitest';
+import { job, workflow } from '../support.ts';
+import { lint, suite, useRepository } from './repository.ts';
+
+const { verify } = useRepository();
+
+/** The baseline run's tests end with `ending` once the change's tests have run. Later runs pass, unless `a.c` has a bug. */
+const projectWith = (ending: string) => ({
+  ...suite,
+  ...workflow({ lint: job([lint]) }),
+  'run.sh': `if mkdir "$HOME/rehearsing"; then until [ -e "$HOME/tested" ]; do sleep 0.05; done; ${ending}; fi
+    if grep -q bug a.c; then echo not ok 1; exit 1; fi; touch "$HOME/tested"; echo ok 1`,
+});
+const listTestRuns = (ran: readonly string[]) => ran.filter((line) => !line.startsWith('change: !'));
+
+describe('a baseline run that is still testing when the checks start', () => {
+  test('spares the count of the base commit, and starts no other job', async () => {
+    const files = projectWith(':');
+    const { type, ran } = await verify(files, { 'a.c': 'int a;' }, { rehearses: files });
+    expect([type, listTestRuns(ran)]).toEqual(['passed', ['baseline: make test', 'change: make test']]);
+  });
+
+  test('shows that the change has lost a test', async () => {
+    const files = projectWith('echo ok 0');
+    expect((await verify(files, { 'a.c': 'int a;' }, { rehearses: files })).problem?.code).toBe('removed');
+  });
+
+  test('is forgotten if it fails', async () => {
+    const files = projectWith('echo not ok 1; exit 1');
+    const { ran, start } = await verify(files, { 'a.c': 'int a;' }, { rehearses: files });
+    expect(listTestRuns(ran)).toEqual(['baseline: make test', 'change: make test', 'start: make test']);
+    expect(Object.values(start.results).flatMap(({ steps }) => steps.map(({ type }) => type))).toEqual(['passed']);
+  });
+
+  test("is stopped if the change's tests fail", async () => {
+    const files = projectWith(':');
+    const { type, ran } = await verify(files, { 'a.c': 'bug' }, { rehearses: files });
+    expect([type, ran.slice(1)]).toEqual(['failed', ['change: make test', 'start: make test', 'change: make test']]);
+  });
+
+  test('is stopped if the base branch has moved', async () => {
+    const files = projectWith('sleep 600');
+    const { ran } = await verify({ ...files, 'b.c': '' }, { 'a.c': 'int a;' }, { rehearses: files });
+    expect(listTestRuns(ran)).toEqual(['baseline: make test', 'change: make test', 'start: make test']);
+  });
+});
