@@ -48,12 +48,13 @@ export class ClockNotices {
     const { forge, mesh, timelines, watch } = this.#sources;
     const history = this.#histories.get(issue);
     const own = await this.#comments.filter(history.comments, markerPrefix);
-    if (own.some(({ body, at }) => body.startsWith(`${onceMarkerPrefix}clock `) && at >= this.#unpolledSince)) return;
+    const newest = own.toSorted((a, b) => a.editedAt - b.editedAt).at(-1);
+    if (newest?.body.startsWith(`${onceMarkerPrefix}clock `) && newest.at >= this.#unpolledSince) return;
     const round = mesh.rounds(issueKey(watch(), issue)).at(-1);
     const isAtWork = round?.endedAt === null;
     const { commands } = await timelines.read(history, { asked: round?.needsPerson ? round.askedLogin : undefined });
-    const handledUntil = Math.min(this.#unpolledSince, Math.max(0, ...own.map(({ editedAt }) => editedAt + 1)));
-    const request = commands.find(
+    const handledUntil = Math.min(this.#unpolledSince, (newest?.editedAt ?? 0) + 1);
+    const request = commands.findLast(
       ({ answer, at, source }) => answer === undefined && at >= handledUntil && (source !== 'closed' || isAtWork),
     );
     return request && (isAtWork || (await forge.tracker.fetchIssue(issue)).state === 'open') ? request : undefined;

@@ -49,6 +49,23 @@ describe.each([120 * minute, -120 * minute])("a poller whose clock is %i ms ahea
     expect([1, 2].map((issue) => noticesOn(world, issue).length)).toEqual([0, 1]);
   });
 
+  test('says so again if the clocks have agreed in between, however briefly', async () => {
+    await using world = await WatchedWorld.start();
+    const { github, clock } = world;
+    world.aheadMs = aheadMs;
+    const watcher = world.watcher('alpha');
+    github.label(1, 'peer', 'anna');
+    await clock.pass(31_000);
+    world.aheadMs = 0;
+    await clock.pass(30_000);
+    github.comment(1, 'mesh-bot', `${progressMarker}\nAt work.`);
+    world.aheadMs = aheadMs;
+    github.comment(1, 'anna', '/peer stop');
+    await clock.pass(2 * minute);
+    expect(noticesOn(world, 1)).toHaveLength(2);
+    watcher.close();
+  });
+
   test('leaves the requests to another PC that polls', async () => {
     await using world = await WatchedWorld.start();
     Object.assign(world, { aheadMs, poller: { name: 'beta' } });
