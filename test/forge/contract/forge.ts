@@ -14,15 +14,21 @@ const longAgo = wallMs(Date.parse('2020-01-01'));
 const inADay = () => wallMs(Date.now() + 24 * 3_600_000);
 const notFound = { name: 'ForgeError', code: 'not-found' };
 
+/** A simulated forge may be without the content of commits and uploads, or without statuses of other services. */
+interface Gaps {
+  readonly lacksFiles?: boolean;
+  readonly lacksStatuses?: boolean;
+}
+
 /** What the code host, the tracker and the reviews of every forge must do. */
-export function forgeContract(start: () => Promise<ForgeWorld>): void {
-  describe('the code host', () => codeHostContract(start));
+export function forgeContract(start: () => Promise<ForgeWorld>, gaps: Gaps = {}): void {
+  describe('the code host', () => codeHostContract(start, gaps));
   describe('the tracker', () => trackerContract(start));
-  describe('the reviews', () => reviewsContract(start));
+  describe('the reviews', () => reviewsContract(start, gaps));
   describe('a long-lived branch', () => longLivedContract(start));
 }
 
-function codeHostContract(start: () => Promise<ForgeWorld>): void {
+function codeHostContract(start: () => Promise<ForgeWorld>, { lacksFiles }: Gaps): void {
   test('describes the login and the repository, also by its id', async () => {
     await using world = await start();
     const { server, host, name } = world.forge;
@@ -37,12 +43,20 @@ function codeHostContract(start: () => Promise<ForgeWorld>): void {
     expect(server.loginProblem()).toBeNull();
   });
 
-  test('finds branches, folders and files, and lets git read them', async () => {
+  test('finds a branch only by its whole name', async () => {
     await using world = await start();
     const { host } = world.forge;
     const commit = await world.commit('peer/issue-1');
     expect(await host.findBranch('peer/issue-1')).toEqual({ name: 'peer/issue-1', commit });
     expect(await host.findBranch('peer')).toBeNull();
+  });
+
+  if (lacksFiles) return;
+
+  test('finds folders and files, and lets git read them', async () => {
+    await using world = await start();
+    const { host } = world.forge;
+    const commit = await world.commit('peer/issue-1');
     const types = await Promise.all(['docs', 'docs/a.txt', 'nothing'].map((path) => host.findEntryType(path, null)));
     expect(types).toEqual(['folder', 'file', null]);
     const blobIds = await Promise.all(['docs', 'docs/a.txt', 'nothing'].map((path) => host.findBlobId(path, commit)));
@@ -208,7 +222,7 @@ function trackerContract(start: () => Promise<ForgeWorld>): void {
   });
 }
 
-function reviewsContract(start: () => Promise<ForgeWorld>): void {
+function reviewsContract(start: () => Promise<ForgeWorld>, { lacksFiles, lacksStatuses }: Gaps): void {
   const branch = 'peer/issue-1';
   const newPull = { branch, base: 'main', title: 'Oil the door', body: 'Closes #1.', isDraft: false };
 
@@ -228,6 +242,7 @@ function reviewsContract(start: () => Promise<ForgeWorld>): void {
     const next = await reviews.createPull({ ...newPull, branch: 'next' });
     expect(await reviews.listPullsBy(world.logins.writer)).toEqual([]);
     expect(await reviews.listPullsBy(world.logins.mesh)).toMatchObject([next, { head }].map(({ head }) => ({ head })));
+    if (lacksFiles) return;
     const related = await new UpdateHistory(world.forge).listRelated(next, null);
     expect(related).toMatchObject([{ number: next.number }, { number, state: 'merged', isReverted: false }]);
   });
@@ -295,25 +310,26 @@ function reviewsContract(start: () => Promise<ForgeWorld>): void {
     ]);
   });
 
-  test('checks have states, and the base says which are required', async () => {
-    await using world = await start();
-    const { reviews, head } = await openPull(world);
-    expect(await reviews.listChecks(head)).toMatchObject({ checks: [], isComplete: true });
-    expect((await reviews.fetchMergeRules('main')).requiredChecks).toEqual(new Set());
-    await world.requireCheck('test');
-    expect((await reviews.fetchMergeRules('main')).requiredChecks).toEqual(new Set(['test']));
-    await world.setStatus(head, 'build', 'success');
-    await world.setStatus(head, 'lint', 'pending');
-    await world.setStatus(head, 'test', 'failure');
-    const checks = (await reviews.listChecks(head)).checks.toSorted((a, b) => a.name.localeCompare(b.name));
-    expect(checks).toMatchObject([
-      { name: 'build', state: 'passed' },
-      { name: 'lint', state: 'running', pendingSince: expect.any(Number) },
-      { name: 'test', state: 'failed', jobId: null },
-    ]);
-    const details = await Promise.all(checks.slice(-1).map((check) => reviews.fetchFailureDetails(check)));
-    expect(details).toMatchObject([{ log: null, annotations: [] }]);
-  });
+  if (!lacksStatuses)
+    test('checks have states, and the base says which are required', async () => {
+      await using world = await start();
+      const { reviews, head } = await openPull(world);
+      expect(await reviews.listChecks(head)).toMatchObject({ checks: [], isComplete: true });
+      expect((await reviews.fetchMergeRules('main')).requiredChecks).toEqual(new Set());
+      await world.requireCheck('test');
+      expect((await reviews.fetchMergeRules('main')).requiredChecks).toEqual(new Set(['test']));
+      await world.setStatus(head, 'build', 'success');
+      await world.setStatus(head, 'lint', 'pending');
+      await world.setStatus(head, 'test', 'failure');
+      const checks = (await reviews.listChecks(head)).checks.toSorted((a, b) => a.name.localeCompare(b.name));
+      expect(checks).toMatchObject([
+        { name: 'build', state: 'passed' },
+        { name: 'lint', state: 'running', pendingSince: expect.any(Number) },
+        { name: 'test', state: 'failed', jobId: null },
+      ]);
+      const details = await Promise.all(checks.slice(-1).map((check) => reviews.fetchFailureDetails(check)));
+      expect(details).toMatchObject([{ log: null, annotations: [] }]);
+    });
 
   test('the merge base stays when the base branch moves, and the branch can be deleted', async () => {
     await using world = await start();
@@ -353,22 +369,23 @@ function reviewsContract(start: () => Promise<ForgeWorld>): void {
     expect(await reviews.fetchPull(number)).toMatchObject({ title: newPull.title, body: 'New.' });
   });
 
-  test('a draft gets a picture and a new text, and stays a draft', async () => {
-    await using world = await start();
-    const { reviews, number } = await openPull(world);
-    await reviews.markDraft(number);
-    const forge = new PullRequestForge(world.forge);
-    const bytes = Buffer.from('\x89PNG\r\n\x1A\n\0\xFF', 'latin1');
-    const url = await forge.uploadPicture(number, { name: 'menü & bar.png', type: 'image/png', bytes });
-    expect(await forge.isPrivate()).toBe(false);
-    expect(await forge.fetchAttachment(url)).toEqual(bytes);
-    const text = { title: 'Show the menu', body: `![After](${url})` };
-    await forge.updatePullText(number, text);
-    expect(await forge.fetchPullText(number)).toEqual(text);
-    expect(await reviews.fetchPull(number)).toMatchObject({ isDraft: true });
-    await forge.removePicture(number, url);
-    expect(await forge.fetchAttachment(url)).toEqual(world.forge.host.removePicture ? null : bytes);
-  });
+  if (!lacksFiles)
+    test('a draft gets a picture and a new text, and stays a draft', async () => {
+      await using world = await start();
+      const { reviews, number } = await openPull(world);
+      await reviews.markDraft(number);
+      const forge = new PullRequestForge(world.forge);
+      const bytes = Buffer.from('\x89PNG\r\n\x1A\n\0\xFF', 'latin1');
+      const url = await forge.uploadPicture(number, { name: 'menü & bar.png', type: 'image/png', bytes });
+      expect(await forge.isPrivate()).toBe(false);
+      expect(await forge.fetchAttachment(url)).toEqual(bytes);
+      const text = { title: 'Show the menu', body: `![After](${url})` };
+      await forge.updatePullText(number, text);
+      expect(await forge.fetchPullText(number)).toEqual(text);
+      expect(await reviews.fetchPull(number)).toMatchObject({ isDraft: true });
+      await forge.removePicture(number, url);
+      expect(await forge.fetchAttachment(url)).toEqual(world.forge.host.removePicture ? null : bytes);
+    });
 
   test('says whether the rules are met, and then merges only the given head', async () => {
     await using world = await start();

@@ -1,16 +1,21 @@
+import { matchesGlob } from 'node:path';
 import type { CodeHost } from '../../../src/forge/code-host.ts';
 import { ForgeError } from '../../../src/forge/errors.ts';
+import { isSameRepository, type RepositoryName } from '../../../src/forge/names.ts';
 import type { Pull, PullCheck, PullFingerprint, Reviews } from '../../../src/forge/reviews.ts';
 import type { ForgeRepository, ForgeServer } from '../../../src/forge/server.ts';
 import type { Comment, Issue, IssueEvent, Tracker } from '../../../src/forge/tracker.ts';
 import {
   anna,
+  carol,
   historyOf,
   longLivedBranches,
   type MemoryForge,
+  mallory,
   meshAccount,
   repository,
   type StoredPull,
+  updater,
 } from './forge.ts';
 import { maxDelayMs, type Wire } from './network.ts';
 
@@ -23,6 +28,7 @@ interface Seen {
   readonly ruleWaits: Map<number, string | null>;
 }
 
+const repositoryId = 1;
 const url = 'https://github.com';
 const page = `${url}/${repository.owner}/${repository.name}`;
 
@@ -57,7 +63,7 @@ export function openMemoryForge(forge: MemoryForge, wire: Wire): ForgeServer {
     hasLogin: async () => true,
     loginProblem: () => null,
     fetchLoginName: async () => forge.meshLogin,
-    repository: () => opened,
+    repository: (name) => (isSameRepository(name, repository) ? opened : missing(name)),
     parseWebhook: () => null,
   };
   const opened: ForgeRepository = {
@@ -78,13 +84,24 @@ export function openMemoryForge(forge: MemoryForge, wire: Wire): ForgeServer {
     },
     reviews: overWire(reviewsOf(forge, seen)),
   };
+  const missing = (name: RepositoryName): ForgeRepository => {
+    const refuse = <Api extends object>(api: Api): Api =>
+      Object.fromEntries(Object.keys(api).map((method) => [method, async () => found(undefined)])) as Api;
+    const fetchInfo: CodeHost['fetchInfo'] = async (id) =>
+      found(id === repositoryId ? opened.host : undefined).fetchInfo();
+    const { host, tracker, reviews } = opened;
+    return { server, name, host: { ...refuse(host), fetchInfo }, tracker: refuse(tracker), reviews: refuse(reviews) };
+  };
   return server;
 }
+
+const hasBranch = (forge: MemoryForge, name: string): boolean =>
+  forge.branches.has(name) || longLivedBranches.includes(name);
 
 const hostOf = (forge: MemoryForge, seen: Seen): CodeHost => ({
   fetchInfo: async () => ({
     ...repository,
-    id: 1,
+    id: repositoryId,
     defaultBranch: 'main',
     isPrivate: false,
     isArchived: false,
@@ -97,22 +114,28 @@ const hostOf = (forge: MemoryForge, seen: Seen): CodeHost => ({
   }),
   gitAuthorization: async () => null,
   findBranch: async (name) => {
-    if (!forge.branches.has(name) && !longLivedBranches.includes(name)) return null;
+    if (!hasBranch(forge, name)) return null;
     const { id } = forge.tipOf(name);
     seen.tips.set(name, { id, at: performance.now() });
     return { name, commit: id };
   },
-  // CI never fails on main, so any of its commits will do.
-  findMergeBase: async () => forge.main.id,
-  findParent: async () => null,
-  listProtectionPatterns: async (branch) => longLivedBranches.filter((name) => name === branch),
+  // A person's commit does not record where it began. CI never fails on main, so any of its commits will do.
+  findMergeBase: async (base, head) =>
+    hasBranch(forge, base)
+      ? (historyOf(forge.commits.get(head) ?? null).find(({ buildsOn }) => buildsOn)?.buildsOn ?? forge.main.id)
+      : null,
+  findParent: async (id) => {
+    const { parent, buildsOn } = forge.commits.get(id) ?? {};
+    return parent?.id ?? buildsOn ?? null;
+  },
+  listProtectionPatterns: async (branch) => forge.protectionPatterns.filter((pattern) => matchesGlob(branch, pattern)),
   deleteBranch: async (name) => {
     forge.branches.delete(name);
     forge.noteWrite(`deletes the branch ${name}`);
   },
   // No commit of the week has a file with checks.
   findBlobId: async () => null,
-  checkPermissions: unused,
+  checkPermissions: async () => ({ missing: [], unknown: [] }),
   findEntryType: unused,
   listFolder: unused,
   findPullTemplate: unused,
@@ -155,7 +178,8 @@ function trackerOf(forge: MemoryForge): Omit<Tracker, 'react'> {
         .filter(({ editedAt }) => editedAt >= since)
         .sort((a, b) => a.editedAt - b.editedAt)
         .map(show),
-    listEditorsSince: async () => [],
+    listEditorsSince: async (number, since) =>
+      forge.issues.get(number)?.edits.flatMap(({ by, at }) => (at >= since ? by.login : [])) ?? [],
     hasWriteAccess: async (login) => [...forge.writers].some((account) => account.login === login),
     listBlockers: async (number) => forge.issues.get(number)?.blockedBy.map(toIssue) ?? [],
     listClosingPulls: async (number) =>
@@ -202,9 +226,12 @@ function trackerOf(forge: MemoryForge): Omit<Tracker, 'react'> {
       forge.onClosedByMesh(number);
       forge.closeIssue(issue, meshAccount);
     },
-    findAccount: unused,
-    createLabel: unused,
-    addLabels: unused,
+    findAccount: async (login) =>
+      [...forge.writers, mallory, updater, carol].find((one) => one.login === login) ?? null,
+    createLabel: async (name) => forge.labels.size < forge.labels.add(name).size,
+    addLabels: async (number, labels) => {
+      for (const label of labels) if (!forge.hasLabel(number, label)) forge.setLabel(number, label, true, meshAccount);
+    },
   };
 }
 
@@ -273,7 +300,11 @@ function reviewsOf(forge: MemoryForge, seen: Seen): Reviews {
       ),
     listReviews: async (number) => [...pullOf(number).reviews],
     listLineComments: async (number) => [...pullOf(number).lineComments],
-    fetchThreadStatus: async () => ({ resolvedThreadIds: new Set(), openCount: 0, isResolutionRequired: false }),
+    fetchThreadStatus: async (number) => ({
+      resolvedThreadIds: new Set(),
+      openCount: new Set(pullOf(number).lineComments.map(({ thread }) => thread)).size,
+      isResolutionRequired: false,
+    }),
     listChecks: async (commit) => {
       const { ci = 'passed', lint = null } = forge.commits.get(commit) ?? {};
       const common = { url: null, jobId: null, annotatedRunId: null, outputText: '' };
@@ -322,8 +353,9 @@ function reviewsOf(forge: MemoryForge, seen: Seen): Reviews {
       return state;
     },
     // Like an owner's token, this bypasses the rules.
-    merge: async (number, head) => {
+    merge: async (number, head, _, approvedBase) => {
       const pull = pullOf(number);
+      if (pull.base !== (approvedBase ?? pull.base)) return false;
       if (!forge.canMerge(pull) || pull.head.id !== head)
         throw new ForgeError('invalid', 'the pull request has changed', 'try again', 409);
       const seenTip = seen.tips.get(pull.base);
@@ -348,9 +380,10 @@ function reviewsOf(forge: MemoryForge, seen: Seen): Reviews {
       forge.end(pull, meshAccount);
       return true;
     },
-    disableAutoMerge: unused,
-    countMergesInto: async () => 0,
-    retitle: unused,
+    disableAutoMerge: async (number) => change(number, 'turns auto-merge off on', { autoMergeBy: null }),
+    countMergesInto: async (branch) =>
+      existing().filter(({ base, state }) => base === branch && state === 'merged').length,
+    retitle: async (number, title) => change(number, 'retitles', { title }),
     updateBranch: unused,
   };
 }

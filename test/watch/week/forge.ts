@@ -71,7 +71,8 @@ export interface StoredIssue {
   readonly blockedBy: number[];
   readonly author: Account;
   readonly title: string;
-  readonly body: string;
+  body: string;
+  readonly edits: { readonly by: Account; readonly at: WallMs }[];
   readonly openedAt: WallMs;
 }
 
@@ -146,6 +147,8 @@ export class MemoryForge {
   readonly comments = new Map<number, Comment>();
   readonly reactions = new Set<string>();
   readonly writers = new Set([anna, bert, meshAccount]);
+  readonly labels = new Set<string>();
+  protectionPatterns = [...longLivedBranches];
   /** Every write of the mesh, in words. */
   readonly writes: string[] = [];
   main: Tip = { id: 'a'.repeat(40) as CommitId, version: 1, isBroken: false };
@@ -289,8 +292,13 @@ export class MemoryForge {
     const number = this.nextNumber();
     const texts = { title: title ?? `Task ${number}`, body };
     const fresh = { state: 'open', labels: [], closer: null, openedAt: this.now() } as const;
-    this.issues.set(number, { number, author, ...texts, ...fresh, blockedBy: [] });
+    this.issues.set(number, { number, author, ...texts, ...fresh, blockedBy: [], edits: [] });
     return number;
+  }
+
+  editIssue(issue: StoredIssue, by: Account, body: string): void {
+    issue.body = body;
+    issue.edits.push({ by, at: this.now() });
   }
 
   openPull({ branch, base, title, body, isDraft }: NewPull, head: Commit, author: Account | null): StoredPull {
