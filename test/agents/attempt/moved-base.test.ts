@@ -88,7 +88,8 @@ describe('if the base branch moves while the agent works', () => {
     const done = await work({ first: callsAdd('add'), meanwhile: renamesAdd, later: 'echo "I give up, @anna."' });
     expect(done).toMatchObject({ verified: false, details: { lastWords: expect.stringContaining('I give up') } });
     expect(done.body).toMatch(/> \[!WARNING\]\n> The checks still fail.*I give up.*issue-mesh:text /s);
-    expect(done.body).not.toContain(' @anna');
+    expect(done.body).toContain('To ask the agent for a fix, comment `/peer`');
+    expect(done.body).not.toMatch(/ @anna|comment `\/peer merge`/);
   });
 
   const changeLog = (...lines: readonly string[]): Files => ({

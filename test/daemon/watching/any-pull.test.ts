@@ -63,7 +63,10 @@ describe('`/peer merge` on somebody else’s pull request', () => {
     await mesh.settle();
     mesh.endStep(findings);
     expect([await mesh.settle(), stepsOf(mesh), mesh.pull().draft]).toEqual([wait, ['recheck'], false]);
-    expect(mesh.notices().at(-1)).toContain('To start one, comment `/peer`.');
+    // These words must stay true after a repair.
+    expect(mesh.notices().at(-1)).toMatch(
+      /has not merged commit \w{7}\.(?!.*resolve the).*only after a `\/peer` comment/,
+    );
 
     await mesh.say('/peer');
     expect(await mesh.settle()).toBe('step');

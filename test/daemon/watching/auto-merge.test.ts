@@ -182,6 +182,25 @@ describe('a recheck', () => {
     expect(await mesh.settle()).toBe('merged');
   });
 
+  test('that fails leaves an approved pull request in line, also while it is a draft', async () => {
+    await using mesh = await start({}, false);
+    mesh.passCi();
+    mesh.push('main');
+    await mesh.say('/peer merge');
+    await mesh.settle();
+    mesh.endStep({ verified: false });
+    const places = [];
+    for (const step of ['hold', 'repair', 'work', 'ready']) {
+      if (step === 'ready') {
+        mesh.push(branch);
+        mesh.endStep();
+      }
+      await mesh.poll();
+      places.push([mesh.pull().draft, mesh.service.tasks()[0]?.pull?.place]);
+    }
+    expect(places).toEqual([true, true, true, false].map((isDraft) => [isDraft, 1]));
+  });
+
   test('that fails starts a follow-up with its output, and a person’s passing push ends the draft', async () => {
     await using mesh = await start();
     mesh.passCi();

@@ -2,6 +2,9 @@
 // @module-tag promise (a label becomes a merged pull request)
 
 import { expect, test, vi } from 'vitest';
+import { tasksJson } from '../../../../src/peer/control/json.ts';
+import { groupWork } from '../../../../src/view/groups.ts';
+import { piecesOfWork } from '../../../../src/view/work.ts';
 import type { StoredPull } from '../forge.ts';
 import { Steady } from '../scripts/script.ts';
 import type { Settings } from '../settings.ts';
@@ -102,6 +105,19 @@ test('the places follow the approvals, and move up with each merge', () =>
     await morning.pass(hourMs, () => third.state === 'merged');
     await morning.pass(minuteMs);
     expect(places()).toEqual([1, 2, undefined]);
+  }));
+
+test('approved work stays under "Merging" through its repairs', () =>
+  play(async (morning) => {
+    for (const pull of morning.pulls) morning.world.person.sayMerge(pull);
+    await morning.pass(minuteMs);
+    const groups = new Set<string>();
+    for (let second = 0; second < 3_600 && morning.world.forge.openPulls().length > 0; second += 2) {
+      const pieces = piecesOfWork(tasksJson(morning.world.mesh.view()));
+      for (const { name } of groupWork(pieces, Date.now())) groups.add(name);
+      await morning.pass(2_000);
+    }
+    expect([morning.cost.agents, [...groups].toSorted()]).toEqual([2, ['merged', 'merging']]);
   }));
 
 async function hangCheck(morning: Morning, pull: StoredPull, ci: 'passed' | 'failed' = 'passed'): Promise<void> {

@@ -32,7 +32,7 @@ export function* findLineEntry(input: PlanInput, decision: MergeDecision): Rule<
   const { pull, isStopped, queueState } = input;
   if (isStopped) return null;
   const repair = yield* findRepairProgress(input);
-  const state = yield* findSufficientApproval(beforeOpenRepair(input));
+  const state = yield* findSufficientApproval(beforeOpenRepair(withoutPassingDraft(input)));
   const approval = state === null ? undefined : (approvalOf(state) ?? findMergeCommand(input));
   const merge: MergeProgress | null =
     queueState.type === 'queued'
@@ -40,6 +40,15 @@ export function* findLineEntry(input: PlanInput, decision: MergeDecision): Rule<
       : state && (yield* findMergeProgress(input, decision, approval?.at ?? 0, repair));
   if (merge === null && repair === undefined) return null;
   return { number: pull.number, approval: toLineApproval(input, approval), merge: merge ?? undefined, repair };
+}
+
+/** The mesh makes a failing pull request a draft, repairs it, and marks it as ready. Its approval stands all the while. */
+function withoutPassingDraft(input: PlanInput): PlanInput {
+  const { pull, holds, tasks } = input;
+  const isAtWork = findFreshAction(input) !== undefined || tasks.some((task) => !task.hasEnded && !isRequested(task));
+  return pull.isDraft && holds.draftedAt !== undefined && isAtWork
+    ? { ...input, pull: { ...pull, isDraft: false } }
+    : input;
 }
 
 /** A repair pushes before it ends. Until its result arrives, its commit would seem to cancel the approval. */
@@ -91,6 +100,7 @@ function* findMergeProgress(
     // An agent repairs a failed check once the other checks have ended.
     (type === 'check-failed' && isCiRunning && !(yield* isCiOverdue(input)));
   if (!goesOn) return null;
+  if (input.pull.isDraft) return { stage: 'preparing' };
   const waitsForTurn = type === 'other-pull-first' || type === 'forge-pending' || repair?.stage === 'needed';
   const stage =
     (repair?.stage === 'started' ? 'repaired' : yield* findBegunStage(input, approvedAt)) ??
