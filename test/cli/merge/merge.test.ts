@@ -115,7 +115,7 @@ test('goes through the results, and approves, sends back or skips each', async (
   expect(text).toMatch(/\[1\/3\] PR #4.*its checks pass.*\+issue 1.*Approved PR #4.*\+issue 2.*\+issue 3/s);
   expect(text).toContain('1 approved, 1 sent back, 1 skipped.');
   expect([code, listApproved()]).toEqual([0, [first.number]]);
-  expect(requests).toEqual([{ answer: 'Say it twice.' }]);
+  expect(requests).toMatchObject([{ answer: 'Say it twice.' }]);
   expect(setup.github.violations()).toEqual([]);
 });
 

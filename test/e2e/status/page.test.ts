@@ -187,7 +187,7 @@ describe.skipIf(program === null)('the page, in Chromium if it is on the PATH', 
     const text = `## Why\n\n${'The order page did not say when a parcel arrives. '.repeat(6)}\n\n## What changes\n\n${'- One more point\n'.repeat(20)}`;
     const diff =
       'diff --git a/order.js b/order.js\n--- a/order.js\n+++ b/order.js\n@@ -1,4 +1,4 @@\n a\n b\n c\n-old();\n+showDate();\n';
-    await context.route(/\/diff$/, (route) =>
+    await context.route(/\/diff\b/, (route) =>
       route.fulfill({ json: { diff, truncated: false, description: { text, pictures: {} } } }),
     );
     const page = await signInWith(context, morningStatus(Date.now()).tasks);
