@@ -68,7 +68,7 @@ export async function rehearse(target: Target, start: StartingCommit, jobs: read
     const deadline = { ...request.deadline, signal: AbortSignal.any(signals) };
     const limits = { testIds, restMs, deadline, lastCall };
     const run = await start.run(target, job, { ...limits, checkouts, downloader, keepsCaches: true });
-    if (lastCall?.aborted) return;
+    if (lastCall?.aborted && (run.result.cause !== null || !(job.id in start.results))) return;
     [testsMs, usedMs] = [testsMs + run.testsMs, usedMs + (run.restMs ?? 0)];
     const { steps, cause } = run.result;
     const isGreen = steps.every((step) => step.type !== 'failed' || (cause !== null && isTimeout(step)));

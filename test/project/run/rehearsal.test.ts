@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { job, workflow } from '../support.ts';
 import { lint, suite, useRepository } from './repository.ts';
 
-const { verify } = useRepository();
+const { verify, rehearse } = useRepository();
 
 /** The baseline run's tests end with `ending` once the change's tests have run. Later runs pass, unless `a.c` has a bug. */
 const projectWith = (ending: string) => ({
@@ -20,6 +20,7 @@ describe('a baseline run that is still testing when the checks start', () => {
     const files = projectWith(':');
     const { type, ran } = await verify(files, { 'a.c': 'int a;' }, { rehearses: files });
     expect([type, listTestRuns(ran)]).toEqual(['passed', ['baseline: make test', 'change: make test']]);
+    expect(await rehearse(files)).toEqual([`start: ${lint}`]);
   });
 
   test('shows that the change has lost a test', async () => {
