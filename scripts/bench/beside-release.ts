@@ -108,6 +108,7 @@ export async function tenfoldFiles(runs: number, fileCount: number): Promise<rea
     figure(`${name}: its CPU, compared with a tenth`, more.cpuMs / fewer.cpuMs, '×', 12),
     figure(`${name}: the most memory`, large.peakMb, 'MB'),
     figure(`${name}: the most memory, compared with a tenth`, large.peakMb / small.peakMb, '×', 12),
+    figure(`${name}: lost attempts`, large.lostAttemptCount, '', 0),
   ];
 }
 

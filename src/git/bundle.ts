@@ -1,12 +1,13 @@
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
-import { lstat, mkdir, readdir, rm, stat, writeFile } from 'node:fs/promises';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdir, rm, stat, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { deflateSync } from 'node:zlib';
 import { awaitAll } from '../base/await-all.ts';
-import { type CommitId, commitIdSchema } from '../protocol/values/ids.ts';
+import type { CommitId } from '../protocol/values/ids.ts';
+import type { FolderRequest } from './commit/commit-folder.ts';
 import { WorkspaceError } from './errors.ts';
-import { type GitFileEntry, listIndexFiles, listTreeFiles, removeFromIndex, withWorkTree } from './file-entries.ts';
+import { type GitFileEntry, listTreeFiles, withWorkTree } from './file-entries.ts';
 import { GitError, type GitOptions, git } from './git.ts';
 import { gitOutput } from './git-queries.ts';
 import { initBare } from './mirror.ts';
@@ -158,47 +159,6 @@ async function readFingerprints(
   };
 }
 
-export interface FolderRequest {
-  /** The peer's private bare repository. Created if it does not exist. */
-  readonly gitDir: string;
-  readonly base: CommitId;
-  /** The agent's session or output. */
-  readonly folder: string;
-  /** A temporary folder that only the peer can access. Holds a git index. */
-  readonly scratch: string;
-  readonly signal: AbortSignal;
-}
-
-/**
- * Commits a folder's files deterministically: the same files give the same commit. Returns null if there are no
- * files. Omits symlinks and nested repositories, because a process could later write through them to a path outside the
- * folder.
- *
- * Call this before committing the work, so the saved session is never newer than the saved work. With an older session,
- * a resumed agent only repeats a step. With a newer session, it would rely on changes that were never saved.
- */
-export async function commitFolder(request: FolderRequest): Promise<CommitId | null> {
-  const names = await readdir(request.folder).catch(() => []);
-  if (names.length === 0 || !(await lstat(request.folder)).isDirectory()) return null;
-  if (!existsSync(request.gitDir)) await initBare(request.gitDir, request.base);
-  return withoutContentConversion(request.gitDir, () => commitFiles(request));
-}
-
-async function commitFiles(request: FolderRequest): Promise<CommitId | null> {
-  const options = folderGitOptions(request);
-  await rm(join(request.scratch, 'folder-index'), { force: true });
-  await git(['add', '--all', '--force', '--', '.'], options);
-  const entries = await listIndexFiles(options);
-  const otherPaths = entries.filter((entry) => !isRegularFile(entry)).map(({ path }) => path);
-  if (otherPaths.length === entries.length) return null;
-  await removeFromIndex(otherPaths, options);
-  const tree = await gitOutput(['write-tree'], options);
-  return commitIdSchema.parse(await gitOutput(['commit-tree', tree], { ...options, input: 'session\n' }));
-}
-
-const folderGitOptions = ({ gitDir, folder, scratch, signal }: Omit<FolderRequest, 'base'>): GitOptions =>
-  withWorkTree({ gitDir, signal, env: sessionAuthor }, folder, join(scratch, 'folder-index'));
-
 const isRegularFile = ({ modeAndId }: GitFileEntry): boolean => /^100(644|755) /.test(modeAndId);
 
 /**
@@ -215,16 +175,6 @@ export async function withoutContentConversion<T>(gitDir: string, action: () => 
     await rm(attributes, { force: true });
   }
 }
-
-/** A fixed author and date, so the same files give the same commit. */
-const sessionAuthor = {
-  GIT_AUTHOR_NAME: 'session',
-  GIT_AUTHOR_EMAIL: 'session@localhost',
-  GIT_AUTHOR_DATE: '@0 +0000',
-  GIT_COMMITTER_NAME: 'session',
-  GIT_COMMITTER_EMAIL: 'session@localhost',
-  GIT_COMMITTER_DATE: '@0 +0000',
-};
 
 export interface UnpackRequest {
   readonly file: string;
@@ -277,8 +227,8 @@ async function fetchBundle({ file, gitDir, mirrorDir, base, signal }: UnpackRequ
 }
 
 export async function restoreFolder(commit: string, request: Omit<FolderRequest, 'base'>): Promise<void> {
-  const { gitDir, folder } = request;
-  const options = folderGitOptions(request);
+  const { gitDir, folder, scratch, signal } = request;
+  const options = withWorkTree({ gitDir, signal }, folder, join(scratch, 'folder-index'));
   await mkdir(folder, { recursive: true });
   if (!(await listTreeFiles(commit, options)).every(isRegularFile))
     throw new WorkspaceError('bad-checkpoint', 'the checkpoint contains something other than plain files');

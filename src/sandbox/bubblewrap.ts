@@ -96,7 +96,7 @@ export class Bubblewrap implements Sandbox {
   readonly #onDenied: OnDenied;
   readonly #denials: DenialTracker;
   /** The system and Node mounts. The search starts eagerly, because it takes about 100 ms. */
-  readonly #commonMounts = nextTurn().then(findCommonMounts);
+  readonly #commonMounts = findRecentCommonMounts();
   /** The setup of each attempt, keyed by its `stateDir`. */
   readonly #setupsByStateDir = new Map<string, Promise<AttemptSetup>>();
   #gateway: Promise<Gateway> | null = null;
@@ -337,6 +337,22 @@ async function createUserShellMounts(shell: string, stateDir: string): Promise<r
     { type: 'read-only', path: innerUserShellPath, source: shell },
     { type: 'read-only', path: passwdFile, source: sandboxPasswd },
   ];
+}
+
+/**
+ * Sandboxes that open within this time share one scan of the system. An attempt's first command comes about as long after
+ * its own scan.
+ */
+const sharedScanMs = 1_000;
+let recentScan: Promise<readonly Mount[]> | null = null;
+
+function findRecentCommonMounts(): Promise<readonly Mount[]> {
+  if (recentScan !== null) return recentScan;
+  recentScan = nextTurn().then(findCommonMounts);
+  setTimeout(() => {
+    recentScan = null;
+  }, sharedScanMs).unref();
+  return recentScan;
 }
 
 const findCommonMounts = async (): Promise<readonly Mount[]> => [...(await systemMounts()), ...(await nodeMounts())];

@@ -2,10 +2,20 @@
 
 import { execFileSync, spawn } from 'node:child_process';
 import { randomBytes, randomUUID } from 'node:crypto';
-import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, test, vi } from 'vitest';
-import { commitFolder, packCheckpoint, unpackCheckpoint } from '../../src/git/bundle.ts';
+import { packCheckpoint, unpackCheckpoint } from '../../src/git/bundle.ts';
+import { commitFolder } from '../../src/git/commit/commit-folder.ts';
 import { Mirrors } from '../../src/git/mirror.ts';
 import type { Workspace } from '../../src/git/workspace/workspace.ts';
 import type { PackedWork } from '../../src/git/workspace/workspace-context.ts';
@@ -124,6 +134,18 @@ describe('a checkpoint', () => {
     const { session } = await unpack(await pack());
     expect(readFileSync(join(session, 'mixed.txt'), 'utf8')).toBe('one\r\ntwo\n');
     expect(readdirSync(session).sort()).toEqual(['.gitattributes', 'mixed.txt']);
+  });
+
+  test('keeps odd names, modes and large files of the session, and leaves out names that git would refuse', async () => {
+    const kept = ['"quoted\\', 'empty', 'large', 'line\nbreak', 'run.sh', 'ü ü'];
+    for (const name of [...kept, '.GIT', 'git~1', '.g\u200cit']) writeFileSync(join(sessionDir, name), '');
+    const large = randomBytes(2_500_000);
+    writeFileSync(join(sessionDir, 'large'), large);
+    chmodSync(join(sessionDir, 'run.sh'), 0o700);
+    const { session } = await unpack(await pack());
+    expect(readdirSync(session).sort()).toEqual(kept);
+    expect(readFileSync(join(session, 'large')).equals(large)).toBe(true);
+    expect(['run.sh', 'empty'].map((name) => statSync(join(session, name)).mode & 0o100)).toEqual([0o100, 0]);
   });
 
   test('leaves the session out if it would be too large', async () => {

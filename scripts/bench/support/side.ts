@@ -40,6 +40,8 @@ export interface Cost {
 /** The peers of one version, with a repository of their own. */
 export class Side implements AsyncDisposable {
   readonly peers: readonly [PeerProcess, ...PeerProcess[]];
+  /** For example, because a lease has lapsed while the peer was computing. */
+  lostAttemptCount = 0;
   readonly #folder = mkdtempSync(join(tmpdir(), 'beside-'));
   readonly #repository = join(this.#folder, 'widgets.git');
 
@@ -72,9 +74,7 @@ export class Side implements AsyncDisposable {
       const ids = await Promise.all(Array.from({ length: taskCount }, () => this.#submit('Greet')));
       for (const id of ids) await this.#waitForEnd(id);
       return async () => {
-        for (const id of ids)
-          if ((await this.peers[0].done(id)).attempt > 1)
-            throw new Error('a lease has lapsed, or an attempt has failed');
+        for (const id of ids) this.lostAttemptCount += (await this.peers[0].done(id)).attempt - 1;
       };
     });
 

@@ -94,7 +94,13 @@ export async function publishWork(
   const needsForkPoint = !(publisher.isNewWork && isOnItsBase);
   if (!needsForkPoint && pullRequest !== null) return outcome;
   const options = { gitDir: snapshot.gitDir, signal };
-  const forkPoint = await findForkPoint(workspace, head, baseBranch, options).catch(() => null);
+  const forkPoint = await findForkPoint(
+    workspace,
+    head,
+    isOnItsBase ? snapshot.parents[0] : null,
+    baseBranch,
+    options,
+  ).catch(() => null);
   if (forkPoint === null) return outcome;
   const size = pullRequest === null && (await countChangedLines(forkPoint, head, options).catch(() => null));
   return { ...outcome, result: { ...outcome.result, ...(needsForkPoint && { forkPoint }), ...(size && { size }) } };
@@ -104,9 +110,10 @@ export async function publishWork(
 async function findForkPoint(
   { mirror }: Workspace,
   commit: CommitId,
+  onlyParent: CommitId | null | undefined,
   branch: string,
   options: { gitDir: string; signal: AbortSignal },
 ) {
   const tip = await readBranchTip(mirror, branch, options.signal);
-  return tip && findMergeBase(commit, tip, options);
+  return tip === null || tip === onlyParent ? tip : findMergeBase(commit, tip, options);
 }

@@ -13,7 +13,7 @@ import { type Spare, Spares } from './spares.ts';
 /** More is quicker through a pipe of its own, because some shells read their script byte by byte. */
 const maxInputLength = 8_192;
 
-const spares = new Spares<Launcher>(4);
+const spares = new Spares<Launcher>();
 
 /**
  * Like `run`, for the short commands that each task needs by the dozen. `env` defaults to the PATH alone, and must not

@@ -10,14 +10,12 @@ export interface Spare {
   end(): void;
 }
 
-/** Keeps helper processes between two uses. One with another `key` does not fit. */
+/**
+ * Keeps helper processes between two uses. One with another `key` does not fit. Their number needs no limit: a helper is
+ * started only if none is waiting, so all of them were busy at the same time.
+ */
 export class Spares<Item extends Spare> {
-  readonly #maxCount: number;
   readonly #waiting = new Map<Item, { readonly key: string; readonly timer: NodeJS.Timeout }>();
-
-  constructor(maxCount: number) {
-    this.#maxCount = maxCount;
-  }
 
   has(key = ''): boolean {
     return [...this.#waiting].some(([item, { key: its }]) => its === key && item.isOpen);
@@ -34,7 +32,6 @@ export class Spares<Item extends Spare> {
   }
 
   put(item: Item, key = ''): void {
-    if (this.#waiting.size >= this.#maxCount) return item.end();
     item.setIdle(true);
     const timer = setTimeout(() => {
       if (this.#waiting.get(item)?.timer === timer && this.#waiting.delete(item)) item.end();

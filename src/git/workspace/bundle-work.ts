@@ -1,10 +1,10 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { cleanUp } from '../../base/files/remove.ts';
-import type { CommitId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
-import { commitFolder, packCheckpoint } from '../bundle.ts';
-import { describeLeak, findLeaks } from '../commit/checks/leaks.ts';
+import { packCheckpoint } from '../bundle.ts';
+import { describeLeak, findFirstLeaks } from '../commit/checks/leaks.ts';
+import { commitFolder } from '../commit/commit-folder.ts';
 import { borrowObjects } from '../commit/objects.ts';
 import { commitWorkInProgress, readWork } from '../commit/snapshot.ts';
 import type { Snapshot, SnapshotRequest } from '../commit/work.ts';
@@ -83,14 +83,11 @@ async function writeBundle(
   const { sessionCommit, outputCommit, commit, parents } =
     existingCommit === null ? await saveRunningAgent() : { ...existingCommit, ...(await saveFolders()) };
   const maxBytes = staysOnPc ? Infinity : isFinished ? Limits.finishedCheckpoint : Limits.checkpoint;
-  const findLeak = async (id: CommitId | null) =>
-    id === null || staysOnPc
-      ? undefined
-      : (await findLeaks({ gitDir, commit: id, remoteCommits: parents, lentFiles, signal }))[0];
   // An existing commit was scanned when it was created.
-  const leak = await findLeak(existingCommit === null ? commit : null);
+  const scannedCommits = [existingCommit === null ? commit : null, sessionCommit, outputCommit];
+  const search = { gitDir, remoteCommits: parents, lentFiles, signal };
+  const [leak, sessionLeak, outputLeak] = staysOnPc ? [] : await findFirstLeaks(scannedCommits, search);
   if (leak !== undefined) throw new WorkspaceError('has-secret', `the work contains ${describeLeak(leak)}`);
-  const sessionLeak = await findLeak(sessionCommit);
   const contents = {
     base,
     remoteCommits: [...parents.slice(1), ...(earlierWork?.parents.slice(1) ?? [])],
@@ -98,7 +95,7 @@ async function writeBundle(
     earlierWork: earlierWork && { commit: earlierWork.commit, env: await borrowObjects(earlierWork.gitDir, scratch) },
     commit,
     sessionCommit: sessionLeak ? null : sessionCommit,
-    outputCommit: (await findLeak(outputCommit)) ? null : outputCommit,
+    outputCommit: outputLeak ? null : outputCommit,
   };
   const bundle = await packCheckpoint({ ...contents, gitDir, file, maxBytes, signal });
   return bundle && { commit, file, sessionSecretName: sessionLeak?.secretName ?? null, ...bundle };

@@ -27,7 +27,7 @@ const namespaceFlags = [
 ];
 
 /** Each check of a task has a sandbox of its own, and starting Node for each would cost more than a small check. */
-const spares = new Spares<NetworkNamespace>(2);
+const spares = new Spares<NetworkNamespace>();
 let preparing: Promise<void> | null = null;
 
 /**

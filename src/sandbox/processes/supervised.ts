@@ -80,7 +80,7 @@ export function setPipesFolder(folder: string): void {
 const maxSupervisorAgeMs = 60_000;
 
 /** Starting Node for each command would cost more than a small command itself. */
-const spareSupervisors = new Spares<Supervisor>(2);
+const spareSupervisors = new Spares<Supervisor>();
 
 /** The peer's side of a supervisor process. */
 class Supervisor implements Spare {

@@ -7,6 +7,7 @@ import { type CommitId, type HostId, type PeerId, wallMs } from '../../../src/pr
 import { attentionPeriodMs } from '../../../src/view/groups.ts';
 import { World } from '../../cli/world.ts';
 import { alpha, beta, FakeService, makeView } from '../../peer/control/fake-service.ts';
+import { GitCalls } from '../../support/git/git-calls.ts';
 import { git } from '../../support/git/repository.ts';
 
 const branch = 'peer/task-1';
@@ -86,4 +87,19 @@ test('only the PC that has left the branch looks, and only while people are aske
   merge('--no-edit');
   expect(await told({ worker: beta })).toEqual([]);
   expect(await told({ now: wallMs(endedAt + attentionPeriodMs + 1) })).toEqual([]);
+});
+
+test('open results cost one git command while no branch moves, and a later merge is still seen', async () => {
+  const result = { branch, commit, pullRequest: null };
+  const state = endAttempt(assign(initialState, alpha as PeerId, wallMs(1)), { type: 'done', result }, endedAt, null);
+  const repository = { type: 'path', path: folder, host: 'x' as HostId } as const;
+  const service = new FakeService(...['a', 'b'].map((id) => makeView(id, { state }, { repository })));
+  const report = () => reportBranchStates(service, endedAt);
+  await report();
+  using calls = new GitCalls();
+  await report();
+  expect([calls.take().length, service.commands]).toEqual([1, []]);
+  merge('--no-edit');
+  await report();
+  expect(service.commands).toMatchObject([{ resolution: { state: 'merged' } }, { resolution: { state: 'merged' } }]);
 });

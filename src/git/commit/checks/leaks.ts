@@ -1,3 +1,4 @@
+import { awaitAll } from '../../../base/await-all.ts';
 import { findSecretTokens } from '../../../base/secrets/formats.ts';
 import { isTokenLike } from '../../../base/secrets/private-text.ts';
 import { SecretMatcher } from '../../../base/secrets/secret-matcher.ts';
@@ -45,18 +46,31 @@ export interface FindLeaksOptions {
  * names and commit messages. Ignores secrets that the repository already contains, such as test fixtures, because the
  * agent did not add them.
  */
-export async function findLeaks({
-  gitDir,
-  commit,
-  remoteCommits,
-  lentFiles = [],
-  isUsersWork = false,
-  signal,
-}: FindLeaksOptions): Promise<readonly Leak[]> {
+export const findLeaks = ({ commit, ...options }: FindLeaksOptions): Promise<readonly Leak[]> =>
+  searchCommits([commit], options);
+
+/** Returns the first leak of each commit. Leaks are rare, so one search of all commits usually answers. */
+export async function findFirstLeaks(
+  commits: readonly (CommitId | null)[],
+  options: Omit<FindLeaksOptions, 'commit'>,
+): Promise<readonly (Leak | undefined)[]> {
+  const existing = commits.filter((commit) => commit !== null);
+  // One search sees each content under only one of its paths, and a lent file is also recognized by its path.
+  const canSearchAtOnce = existing.length > 1 && !options.lentFiles?.length;
+  if (canSearchAtOnce && (await searchCommits(existing, options)).length === 0) return [];
+  return awaitAll(
+    commits.map(async (commit) => (commit === null ? undefined : (await searchCommits([commit], options))[0])),
+  );
+}
+
+async function searchCommits(
+  commits: readonly CommitId[],
+  { gitDir, remoteCommits, lentFiles = [], isUsersWork = false, signal }: Omit<FindLeaksOptions, 'commit'>,
+): Promise<readonly Leak[]> {
   if (secrets.isEmpty && lentFiles.length === 0 && !isUsersWork) return [];
   const options: GitOptions = { gitDir, signal };
   const { stdout } = await git(
-    ['rev-list', '--objects', commit, ...remoteCommits.map((remoteCommit) => `^${remoteCommit}`)],
+    ['rev-list', '--objects', ...commits, ...remoteCommits.map((remoteCommit) => `^${remoteCommit}`)],
     options,
   );
   if (stdout === '') return [];
