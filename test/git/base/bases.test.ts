@@ -28,7 +28,7 @@ let bases: Bases;
 /** Stands for a new process of the peer. */
 async function restart(freeBytes = 100 * gib): Promise<void> {
   await bases?.close();
-  bases = new Bases(folder.path, async () => freeBytes, true);
+  bases = new Bases(folder.path, async () => freeBytes, false);
 }
 beforeEach(() => restart());
 afterEach(async () => {

@@ -22,7 +22,7 @@ const { signal } = new AbortController();
 const key = JSON.parse(keyJson);
 const root = join(home, 'work', 'killed');
 const run = (script: string) => execFileSync('sh', ['-ec', script], { cwd: join(root, 'clone') });
-const lease = new Bases(home, async () => Infinity, true).lease(key);
+const lease = new Bases(home, async () => Infinity, false).lease(key);
 await lease.take(root, signal);
 run('echo newer > build/out.o; echo newer > build/more.o');
 await lease.save(root, { commit: key.tip, setup: 'newer', lentFiles: [], hasRunCommands: true, signal });
