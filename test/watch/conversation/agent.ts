@@ -35,7 +35,8 @@ interface Turn {
   readonly job: Job;
   readonly session: Session;
   readonly message: string;
-  readonly end: (fate: Fate) => void;
+  /** An agent that is `stopped` saves nothing. */
+  readonly end: (fate: Fate | 'stopped') => void;
 }
 
 /** Reads the real prompts and notes, writes one file in each turn, and works until the story ends its turn. */
@@ -83,10 +84,11 @@ export class Agent {
       notes.acknowledge(key);
     });
 
-    const fate = await new Promise<Fate>((end) => {
+    const fate = await new Promise<Fate | 'stopped'>((end) => {
       this.turn = { job, session, message, end };
     });
     this.turn = null;
+    if (fate === 'stopped') return 'quits';
     for (const { id, digest } of [...listNewVersions(task, session.heard), ...notes.heardVersions])
       session.heard.set(id, digest);
     const blob = hash('sha256', `${task.id} ${attempt}`) as BlobId;

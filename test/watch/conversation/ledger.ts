@@ -11,6 +11,8 @@ export interface Planted {
   standing: Standing;
   /** A request on a pull request is asked again until it has its reply. */
   awaitsReply?: boolean;
+  /** Set for a reply to work that was given up. New work still finds a comment, but no text from a terminal. */
+  isGivenUp?: boolean;
 }
 
 /** While all texts together are smaller than this, every prompt has room for them. */
@@ -29,6 +31,18 @@ export class Ledger {
     const planted = { text: `Mind ${words[0]}.${log}`, what, words, standing };
     this.#planted.push(planted);
     return planted;
+  }
+
+  /** From now on, an agent need not read any of the texts so far. */
+  release(): void {
+    for (const planted of this.#planted) if (planted.standing === 'due') planted.standing = 'free';
+  }
+
+  /** Lists what an agent must have read, and has. It is the same whichever channel has carried the texts. */
+  listHeard(session: string): readonly string[] {
+    return this.#planted.flatMap(({ words: [word = ''], standing, isGivenUp }) =>
+      standing === 'due' && !isGivenUp && session.includes(word) ? word : [],
+    );
   }
 
   /** Checks a message to an agent whose session already holds `session`. */

@@ -16,8 +16,8 @@ const [first = 1, last = first] = range.split('-').map(Number);
 const seeds = Array.from({ length: last - first + 1 }, (_, index) => first + index);
 
 test.each(seeds)('conversation %i loses no word and no file', async (seed) => {
-  const { ledger, story } = await simulateConversation(seed);
-  expect(ledger.violations, `${ledger.violations[0]}\n${story.join('\n')}\n`).toEqual([]);
+  const { violations, story } = await simulateConversation(seed);
+  expect(violations, `${violations[0]}\n${story.join('\n')}\n`).toEqual([]);
 });
 
 /** Changes the draft of each next round. */
@@ -52,6 +52,6 @@ const faults: readonly (readonly [string, RegExp, WorldOptions])[] = [
 test.each(faults)('the oracle catches %s', async (_, violation, options) => {
   const found: string[] = [];
   for (let seed = 1; seed <= 50 && !found.some((one) => violation.test(one)); seed += 1)
-    found.push(...(await simulateConversation(seed, options)).ledger.violations);
+    found.push(...(await simulateConversation(seed, options)).violations);
   expect(found).toContainEqual(expect.stringMatching(violation));
 });

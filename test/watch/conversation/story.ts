@@ -1,35 +1,66 @@
 /** Generates the conversation of one issue. Anna and Bert have write access. Mallory may be the author, and Carol passes by. */
 import type { Account } from '../../../src/forge/tracker.ts';
-import { isPlanning } from '../../../src/protocol/task/source.ts';
+import { existingBranchOf, isPlanning } from '../../../src/protocol/task/source.ts';
 import { Random } from '../../sim/random.ts';
-import { anna, bert, carol, mallory } from '../week/forge.ts';
+import { anna, bert, carol, mallory, type StoredPull } from '../week/forge.ts';
 import type { Planted, Standing } from './ledger.ts';
+import { Mistakes } from './mistakes.ts';
+import { type Channel, Replies } from './replies.ts';
 import { inWorld, type World, type WorldOptions } from './world.ts';
 
-export const simulateConversation = (seed: number, options?: WorldOptions): Promise<World> =>
+export interface Outcome {
+  readonly violations: readonly string[];
+  readonly story: readonly string[];
+  /** What each agent has got, and whether the work was merged. It must not depend on the channel. */
+  readonly trace: readonly string[];
+}
+
+const critic: Account = { login: 'critic[bot]', id: 9, isBot: true };
+
+const simulate = (seed: number, channel: Channel, options?: WorldOptions): Promise<Outcome> =>
   inWorld(async (world) => {
-    await new Story(world, new Random(seed)).live().catch(world.onBug);
-    return world;
+    const story = new Story(world, new Random(seed), channel);
+    await story.live().catch(world.onBug);
+    return { violations: world.ledger.violations, story: world.story, trace: story.trace };
   }, options);
 
+/** Tells the conversation with mixed channels, and then replays it through the others. */
+export async function simulateConversation(seed: number, options?: WorldOptions): Promise<Outcome> {
+  const first = await simulate(seed, 'mixed', options);
+  if (first.violations.length > 0) return first;
+  for (const channel of ['terminal', 'comment', 'issue'] as const) {
+    const replay = await simulate(seed, channel, options);
+    if (replay.violations.length > 0) return replay;
+    const index = first.trace.findIndex((line, at) => line !== replay.trace[at]);
+    if (index >= 0)
+      return { ...replay, violations: [`channel: ${channel} gives "${replay.trace[index]}", not "${first.trace[index]}"`] };
+  }
+  return first;
+}
+
 class Story {
+  readonly trace: string[] = [];
   readonly #world: World;
   readonly #random: Random;
+  readonly #replies: Replies;
+  readonly #mistakes: Mistakes;
   readonly #author: Account;
   /** The description on the forge, and the one that agents must get. */
   #description: Planted;
   #admitted: Planted;
   readonly #remarks = new Map<number, Planted>();
-  readonly #requests: Planted[] = [];
   readonly #outdated: Planted[] = [];
   readonly #byAuthor: Planted[] = [];
-  readonly #byTerminal: Planted[] = [];
+  readonly #byBot: Planted[] = [];
   readonly #editedTasks = new Set<string>();
   #approvedPlan: string | null = null;
+  #isOver = false;
 
-  constructor(world: World, random: Random) {
+  constructor(world: World, random: Random, channel: Channel) {
     this.#world = world;
     this.#random = random;
+    this.#replies = new Replies(world, channel, random.fork('channels'));
+    this.#mistakes = new Mistakes(world, this.#replies, random);
     this.#author = random.chance(0.35) ? mallory : anna;
     this.#description = this.#write('the description', 'due');
     this.#admitted = this.#description;
@@ -41,16 +72,24 @@ class Story {
     await this.#chat();
     this.#startAnew();
     world.forge.setLabel(1, random.chance(0.25) ? 'peer:plan' : 'peer', true, anna);
-    for (let turns = random.whole(3, 8); world.ledger.violations.length === 0; turns -= 1) {
+    for (let turns = random.whole(3, 8); world.ledger.violations.length === 0 && !this.#isOver; turns -= 1) {
       const session = await world.waitForAgent();
       if (session === null) return void world.ledger.violations.push('no agent has started');
       if (!session.includes(this.#approvedPlan ?? '')) world.ledger.violations.push('unheard: the approved plan');
+      this.#recordTurn(session);
       if (turns === 0) return;
       if (random.chance(0.4)) await this.#interrupt();
       if (random.chance(0.1)) await world.restartPoller();
       world.agent.losesSession = random.chance(0.25);
       await this.#endTurnAndGoOn();
     }
+  }
+
+  #recordTurn(session: string): void {
+    const { agent, ledger } = this.#world;
+    const body = agent.turn?.job.task.body;
+    const traits = [body && isPlanning(body) && 'plans', body && existingBranchOf(body)?.mergesTarget && 'merges main'];
+    this.trace.push([...traits, ...ledger.listHeard(session), ...agent.unpublishedFiles].filter(Boolean).join(' '));
   }
 
   #write(what: string, standing: Standing, mayBeLong = true): Planted {
@@ -60,29 +99,9 @@ class Story {
     return planted;
   }
 
-  #writeRequest(what: string): Planted {
-    const planted = this.#write(what, 'due');
-    planted.awaitsReply = this.#world.pull !== undefined;
-    this.#requests.push(planted);
-    return planted;
-  }
-
-  #request(what: string, place = this.#world.pull?.number ?? 1): Planted {
-    const planted = this.#writeRequest(what);
-    this.#world.forge.comment(place, anna, `/peer ${planted.text}`);
-    return planted;
-  }
-
   #command(text: string): void {
     this.#world.tell(`>> ${text}`);
     this.#world.forge.comment(this.#world.pull?.number ?? 1, anna, text);
-  }
-
-  async #type(what: string, mayBeLong = true): Promise<Planted> {
-    const planted = this.#write(`${what} in a terminal`, 'due', mayBeLong);
-    this.#byTerminal.push(planted);
-    await this.#world.useTerminal({ answer: planted.text });
-    return planted;
   }
 
   /** Once a stranger has changed the description, a writer's edit may contain the stranger's words. */
@@ -105,7 +124,11 @@ class Story {
   #startAnew(): void {
     this.#admitDescription();
     for (const planted of this.#byAuthor) planted.standing = 'due';
-    for (const planted of this.#byTerminal) planted.standing = 'free';
+    this.#giveUpWork();
+  }
+
+  #giveUpWork(): void {
+    this.#replies.giveUp();
     this.#world.agent.unpublishedFiles = [];
     this.#approvedPlan = null;
   }
@@ -114,7 +137,7 @@ class Story {
   async #chat(): Promise<void> {
     const [{ forge, pull }, random] = [this.#world, this.#random];
     const taskCount = this.#world.tasks.length;
-    const place = (): number => random.pick([1, pull?.number ?? 1]);
+    const place = (): number => (random.chance(0.5) ? 1 : (pull?.number ?? 1));
     if (random.chance(0.35)) this.#editDescription(random.pick([anna, this.#author]));
     if (random.chance(0.3)) forge.comment(place(), carol, this.#write("a stranger's comment", 'barred').text);
     if (random.chance(0.3) && this.#author === mallory) {
@@ -129,59 +152,67 @@ class Story {
     }
     await this.#world.pass(1);
     if (this.#world.tasks.length > taskCount) this.#world.ledger.violations.push('an agent has started unasked');
+    if (taskCount > 0 && random.chance(0.05)) await this.#mistakes.typeCommand();
   }
 
   #changeRemark(): void {
-    const { forge } = this.#world;
     const [id, old] = this.#random.pick([...this.#remarks]);
-    const comment = forge.comments.get(id);
-    if (comment === undefined) return;
+    if (!this.#world.forge.comments.has(id)) return;
     old.standing = 'barred';
-    if (this.#random.chance(0.4)) return forge.deleteComment(comment, bert);
+    if (this.#random.chance(0.4)) return this.#world.deleteComment(id);
     const planted = this.#write('an edited remark', 'due');
     this.#remarks.set(id, planted);
-    forge.editComment(comment, bert, planted.text);
+    this.#world.editComment(id, planted.text, bert);
   }
 
   /** What people write to a working agent. */
   async #interrupt(): Promise<void> {
     const { agent, pull, ledger } = this.#world;
     const task = agent.turn?.job.task.id ?? '';
-    const kind = this.#random.weighted({ comment: 2, terminal: 1, edit: pull || this.#editedTasks.has(task) ? 0 : 2 });
-    if (kind === 'edit') this.#editedTasks.add(task);
-    const earlier = this.#admitted;
-    // A comment on the pull request reaches only a follow-up at once, and otherwise the next agent.
-    const place = agent.turn?.job.task.body.source.type === 'pull' ? pull?.number : 1;
-    const planted =
-      kind === 'edit'
-        ? this.#editDescription(this.#random.pick([anna, this.#author]))
-        : kind === 'comment'
-          ? this.#request('a note', place)
-          : await this.#type('a note', false);
-    if (earlier !== this.#admitted) {
-      // Another attempt of this task gets its first text, and then the note.
-      earlier.standing = 'free';
-      this.#outdated.push(earlier);
+    const kind = this.#random.weighted({ note: 3, quote: 1, edit: pull || this.#editedTasks.has(task) ? 0 : 2 });
+    if (kind === 'quote') await this.#mistakes.quoteStranger();
+    if (kind === 'note') {
+      const planted = this.#write('a note', 'due');
+      await this.#replies.send(planted, planted.words.length === 1);
+    }
+    if (kind === 'edit') {
+      const earlier = this.#admitted;
+      this.#editedTasks.add(task);
+      this.#editDescription(this.#random.pick([anna, this.#author]));
+      if (earlier !== this.#admitted) {
+        // Another attempt of this task gets its first text, and then the note.
+        earlier.standing = 'free';
+        this.#outdated.push(earlier);
+      }
     }
     await this.#world.pass();
-    ledger.checkSession(agent.turn?.session.text ?? '', [planted]);
+    ledger.checkSession(agent.turn?.session.text ?? '');
   }
 
   async #endTurnAndGoOn(): Promise<void> {
-    const world = this.#world;
+    const [world, random] = [this.#world, this.#random];
     const { job } = world.agent.turn ?? {};
     const isFirstAttempt = job?.attempt === 1;
-    const fate = this.#random.weighted({ asks: 4, quits: 3, passed: 3, crashes: isFirstAttempt ? 1 : 0 });
+    const fate = random.weighted({ asks: 4, quits: 3, passed: 3, crashes: isFirstAttempt ? 1 : 0 });
     await world.endTurn(fate);
     if (fate === 'crashes') return;
     for (const planted of this.#outdated) planted.standing = 'barred';
     await this.#chat();
-    if (world.pull === undefined && this.#random.chance(0.1)) return this.#stopAndRestart();
+    if (world.pull === undefined && random.chance(0.1)) return this.#stopAndRestart();
     if (fate === 'quits') return this.#retry();
-    if (job && isPlanning(job.task.body) && this.#random.chance(0.7)) return this.#approve();
-    if (fate === 'passed' && world.pull !== undefined) return this.#askForMore();
-    if (this.#random.chance(0.35)) await this.#type('an answer');
-    else this.#request('an answer');
+    if (job && isPlanning(job.task.body))
+      return random.chance(0.7) ? this.#approve() : this.#replies.send(this.#write('feedback on the plan', 'due'));
+    return fate === 'passed' && world.pull !== undefined ? this.#review(world.pull) : this.#answer();
+  }
+
+  async #answer(): Promise<void> {
+    const edits = this.#world.pull === undefined ? 1 : 0;
+    const way = this.#random.weighted({ answers: 5, corrects: 2, replaces: 2, quotes: 1, edits });
+    if (way === 'answers') await this.#replies.send(this.#write('an answer', 'due'));
+    if (way === 'corrects') await this.#mistakes.correctAnswer();
+    if (way === 'replaces') await this.#mistakes.replaceReply(true);
+    if (way === 'quotes') await this.#mistakes.quoteStranger();
+    if (way === 'edits') await this.#mistakes.editAnswer();
   }
 
   async #stopAndRestart(): Promise<void> {
@@ -192,36 +223,81 @@ class Story {
   }
 
   async #retry(): Promise<void> {
-    const way = this.#random.pick(['bare comment', 'comment', 'bare terminal', 'terminal']);
-    if (way === 'bare comment') this.#command('/peer retry');
-    if (way === 'comment') this.#request('a hint');
-    if (way === 'bare terminal') await this.#world.useTerminal({});
-    if (way === 'terminal') await this.#type('a hint');
+    // On a pull request, the failed request is still open beside the deleted one.
+    const replaces = this.#world.pull === undefined ? 2 : 0;
+    const way = this.#random.weighted({ retries: 4, hints: 4, replaces, quotes: 1, mails: 1 });
+    if (way === 'retries') await this.#replies.command('retry');
+    if (way === 'hints') await this.#replies.send(this.#write('a hint', 'due'));
+    if (way === 'replaces') await this.#mistakes.replaceReply(false);
+    if (way === 'quotes') await this.#mistakes.quoteStranger();
+    if (way === 'mails') this.#mistakes.retryByMail();
   }
 
   async #approve(): Promise<void> {
     this.#approvedPlan = this.#world.tasks.at(-1)?.story.find(({ event }) => event === 'plan')?.detail ?? 'no plan';
-    if (this.#random.chance(0.5)) this.#command('/peer approve');
-    else await this.#world.useTerminal({ approve: true });
+    await this.#replies.command('approve');
   }
 
-  async #askForMore(): Promise<void> {
-    const world = this.#world;
-    const { forge, pull } = world;
+  async #review(pull: StoredPull): Promise<void> {
+    const [world, random] = [this.#world, this.#random];
     world.agent.unpublishedFiles = [];
     this.#approvedPlan = null;
-    for (const request of this.#requests) request.awaitsReply = false;
-    const way = this.#random.pick(['comment', 'issue', 'review', 'line', 'terminal', 'close']);
-    if (way === 'comment') this.#request('a request');
-    if (way === 'issue') this.#request('a request on the issue', 1);
-    if (way === 'review') world.review(anna, this.#writeRequest('a review').text);
-    if (way === 'line') world.commentOnLine(anna, this.#writeRequest('a line comment').text);
-    if (way === 'terminal') await this.#type('a request');
-    if (way !== 'close' || pull === undefined) return;
-    forge.comment(pull.number, anna, this.#write('the reason for closing', 'due').text);
-    forge.end(pull, null);
+    this.#replies.settle();
+    for (const planted of this.#byBot) planted.standing = 'free';
+    const way = random.weighted({ asks: 8, quotes: 1, replaces: 1, closes: 2, merges: 1, approves: 2 });
+    this.#isOver = way === 'merges' || way === 'approves';
+    if (way === 'asks') await this.#askForMore(pull);
+    if (way === 'quotes') await this.#mistakes.quoteStranger();
+    if (way === 'replaces') await this.#mistakes.replaceReply(false);
+    if (way === 'closes') await this.#closeAndRestart(pull);
+    if (way === 'merges') await this.#mistakes.mergeTooEarly();
+    if (way === 'approves') await this.#approveAndRetryRepair(pull);
+  }
+
+  async #askForMore(pull: StoredPull): Promise<void> {
+    const [world, random] = [this.#world, this.#random];
+    if (random.chance(0.4)) {
+      const planted = Object.assign(this.#write("a bot's line comment", 'due', false), { awaitsReply: true });
+      this.#byBot.push(planted);
+      world.commentOnLine(critic, planted.text);
+      await world.pass(0);
+    }
+    pull.hasConflict = random.chance(0.3);
+    await this.#replies.requestChange(this.#write('a request', 'due'));
+    await world.waitForAgent();
+    pull.hasConflict = false;
+  }
+
+  /** A retry admits nothing that a stranger has written since the first request. A new `/peer` does. */
+  async #closeAndRestart(pull: StoredPull): Promise<void> {
+    const world = this.#world;
+    world.forge.comment(pull.number, anna, this.#write('the reason for closing', 'due').text);
+    world.forge.end(pull, null);
     await world.pass();
-    this.#startAnew();
-    this.#command('/peer');
+    const isRetry = this.#random.chance(0.5);
+    if (isRetry) this.#giveUpWork();
+    else this.#startAnew();
+    this.#command(isRetry ? '/peer retry' : '/peer');
+  }
+
+  /** An approval covers a repair, unless its agent has got new words. */
+  async #approveAndRetryRepair(pull: StoredPull): Promise<void> {
+    const world = this.#world;
+    // A repair gets no newer text.
+    world.ledger.release();
+    pull.hasConflict = true;
+    this.#command('/peer merge');
+    await world.waitForAgent();
+    await world.endTurn('quits');
+    const isBare = this.#random.chance(0.6);
+    await (isBare ? this.#replies.command('retry') : this.#replies.send(this.#write('a hint for the repair', 'due')));
+    if ((await world.waitForAgent()) === null) world.ledger.violations.push('no agent has started');
+    world.agent.turn?.end('passed');
+    await world.pass(0);
+    pull.hasConflict = false;
+    await world.pass(12);
+    if ((pull.state === 'merged') !== isBare)
+      world.ledger.violations.push(isBare ? 'a bare retry has cancelled the approval' : 'merged after new words');
+    this.trace.push(pull.state);
   }
 }

@@ -13,7 +13,7 @@ import { type Watch, watchKeyOf } from '../../../src/protocol/watch.ts';
 import { alpha } from '../../peer/control/fake-service.ts';
 import { Random } from '../../sim/random.ts';
 import type { Fate } from '../week/agents.ts';
-import { anna, MemoryForge, repository, type StoredPull } from '../week/forge.ts';
+import { anna, MemoryForge, meshAccount, repository, type StoredPull } from '../week/forge.ts';
 import { openMemoryForge } from '../week/forge-client.ts';
 import { Mesh } from '../week/mesh.ts';
 import type { Wire } from '../week/network.ts';
@@ -167,7 +167,7 @@ export class World {
     return this.agent.turn?.message;
   }
 
-  async endTurn(fate: Fate): Promise<void> {
+  async endTurn(fate: Fate | 'stopped'): Promise<void> {
     this.agent.turn?.end(fate);
     await this.pass();
   }
@@ -175,6 +175,24 @@ export class World {
   editIssue(by: Account, texts: { readonly title?: string; readonly body?: string }): void {
     Object.assign(this.forge.issues.get(1) ?? {}, texts);
     this.#edits.push({ by: by.login, at: this.forge.now() });
+  }
+
+  deleteComment(id: number): void {
+    const comment = this.forge.comments.get(id);
+    if (comment?.by) this.forge.deleteComment(comment, comment.by);
+  }
+
+  editComment(id: number, body: string, by = anna): void {
+    const comment = this.forge.comments.get(id);
+    if (comment !== undefined) this.forge.editComment(comment, by, body);
+  }
+
+  /** What the mesh has written on an issue or a pull request. */
+  saidOn(place: number): string {
+    return this.forge
+      .commentsOn(place)
+      .flatMap(({ by, body }) => (by === meshAccount ? body : []))
+      .join('\n');
   }
 
   commentOnLine({ login: by }: Account, body: string, thread?: number): number {
