@@ -91,6 +91,7 @@ const deciders = [
   'src/watch/tasks',
   'src/watch/commands/syntax',
   ...['answers', 'command', 'horizon', 'timeline', 'wish'].map((name) => `src/watch/commands/${name}.ts`),
+  ...['decide', 'next-round', 'refusals', 'reply', 'work-state'].map((name) => `src/watch/replies/${name}.ts`),
   ...['decide', 'role'].map((name) => `src/watch/parts/${name}.ts`),
 ];
 
@@ -106,6 +107,7 @@ const watchRooms = [
   'tasks',
   'blocked',
   'conversation',
+  'replies',
   'report',
   'schedule',
   'parts',

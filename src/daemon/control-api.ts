@@ -9,10 +9,10 @@ import { socketPath } from '../peer/home/socket.ts';
 import { resumingLostWatches } from './checks/lost-store.ts';
 import { pageHandlers } from './http-api.ts';
 import { memberHandlers } from './mesh/routes.ts';
-import { Conversations } from './requests/conversations.ts';
 import { askForge, forgeHandlers } from './requests/forge.ts';
 import { createPauseSaver } from './requests/pause.ts';
 import { findReason } from './requests/reason.ts';
+import { createReplyService } from './requests/replies.ts';
 import { createDraftBuilder } from './requests/tasks.ts';
 import { findWaitingWork } from './requests/waiting-work.ts';
 import type { RunningPeer } from './running-peer.ts';
@@ -53,7 +53,7 @@ export async function serveControlApi(
       ...diffHandlers(context, new ControlClient(socketPath(home))),
     },
     completeDraft: (draft) => withServer(draft, context.env),
-    conversations: new Conversations(context.env, service, log),
+    replies: createReplyService(context.env, service, log),
     createDraft: createDraftBuilder(context, service),
     ...(watcher && { watchService: resumingLostWatches(watcher, home), persistPause: createPauseSaver(home, log) }),
   });

@@ -13,8 +13,8 @@ import { pollIntervalMs } from '../watch/intake/watcher.ts';
 import { ProgressComments } from '../watch/report/progress-comments.ts';
 import type { ReportedTask } from '../watch/report/progress-text.ts';
 import type { WantedComment } from '../watch/report/wanted-comments.ts';
+import { underCurrentNames } from '../watch/tasks/renamed.ts';
 import { ClaimedWork } from './watching/claimed-work.ts';
-import { underCurrentNames } from './watching/renamed-view.ts';
 import { supervisedClock } from './watching/start-watching.ts';
 
 /**

@@ -279,6 +279,10 @@ export function terminalPhaseOf({ phase, endedAt }: TaskState): TerminalPhase | 
   return phase.name === 'newer' && endedAt !== null ? { ...phase, name: 'failed', reason: unknownEndReason } : null;
 }
 
+/** Whether the task was cancelled in favour of another task of its round. */
+export const isDuplicate = (end: TerminalPhase | null): boolean =>
+  end?.name === 'cancelled' && end.duplicateOf !== null;
+
 /** Whether the task is in a non-terminal phase that only newer versions know. */
 export const isInUnknownPhase = (state: TaskState): boolean => state.phase.name === 'newer' && !isTerminal(state);
 

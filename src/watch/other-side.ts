@@ -1,5 +1,5 @@
 import type { RepositoryName } from '../forge/names.ts';
-import type { TaskId } from '../protocol/values/ids.ts';
+import type { TaskId, TaskKey } from '../protocol/values/ids.ts';
 
 /** What the poller knows about the PCs that are out of reach, and may be polling too (C6). */
 export interface OtherSide {
@@ -8,5 +8,7 @@ export interface OtherSide {
   readClaims(repository: RepositoryName, maxAgeMs?: number): Promise<void>;
   /** Returns the name of the PC that has claimed one of these issues or pull requests, or null. */
   findWorker(repository: RepositoryName, numbers: readonly (number | undefined)[]): string | null;
+  /** Returns the keys of the issues that the other side has claimed. */
+  listIssueKeys(repository: RepositoryName): readonly TaskKey[];
   knowsEndOf(task: TaskId): boolean;
 }

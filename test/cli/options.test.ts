@@ -6,7 +6,7 @@ import { parseSubfolderOption } from '../../src/cli/option-parsers.ts';
 import { formatTable } from '../../src/cli/output/table.ts';
 import { parseSubmitFlags, type SubmitFlags } from '../../src/cli/submit-flags.ts';
 import { parseLogLevel } from '../../src/daemon/log/log.ts';
-import { buildDraft, contentFromPrompt } from '../../src/daemon/requests/draft.ts';
+import { buildDraft } from '../../src/daemon/requests/draft.ts';
 import { resolveStartOptions, type StartFlags } from '../../src/daemon/startup/start-options.ts';
 import type { Config } from '../../src/peer/home/config.ts';
 import {
@@ -17,6 +17,7 @@ import {
 } from '../../src/peer/home/settings/flag-parsers.ts';
 import { draftSchema } from '../../src/protocol/task/draft.ts';
 import { defaultMaxThreads } from '../../src/sandbox/limits/limits.ts';
+import { contentFromPrompt } from '../../src/watch/conversation/content.ts';
 import { makeBareRepository } from '../support/git/repository.ts';
 import { World } from './world.ts';
 

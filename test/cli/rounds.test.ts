@@ -61,12 +61,14 @@ describe('a task that was retried', () => {
 
 it('`peer retry --allow-workflows` repeats the task, and allows changes to workflows', async () => {
   await world.run(['retry', old, '--allow-workflows']);
-  expect(service.commands).toEqual([{ type: 'retry', task: first.task.id, allowWorkflows: true }]);
+  expect(service.commands).toMatchObject([{ type: 'retry', task: first.task.id, draft: { allowWorkflows: true } }]);
 });
 
 it('`peer retry` passes on a new budget and time limit', async () => {
   await world.run(['retry', old, '--budget-usd', '10', '--timeout', '2h']);
-  expect(service.commands).toMatchObject([{ type: 'retry', task: first.task.id, budgetUsd: 10, timeoutMs: 7_200_000 }]);
+  expect(service.commands).toMatchObject([
+    { type: 'retry', task: first.task.id, draft: { limits: { budgetUsd: 10, wallMs: 7_200_000 } } },
+  ]);
 });
 
 it('`peer task` shows how the mesh stores a task only with --verbose', async () => {
@@ -149,7 +151,9 @@ describe('the work goes on', () => {
 
   it('from the saved work after `peer answer` to a failure', async () => {
     await world.run(['answer', old, 'Look in index.html.']);
-    expect(service.commands).toMatchObject([{ type: 'retry', task: first.task.id, words: 'Look in index.html.' }]);
+    expect(service.commands).toMatchObject([
+      { type: 'retry', task: first.task.id, draft: { answers: [{ answer: 'Look in index.html.' }] } },
+    ]);
   });
 
   it('with the agent that works on the pull request now, whichever task is named', async () => {
@@ -190,7 +194,9 @@ describe('a question that was answered', () => {
       return { type: 'submitted', task: second.task.id };
     };
     expect(await world.run(['answer', old, 'Yes.'])).toBe(0);
-    expect(service.commands).toMatchObject([{ type: 'retry', answer: 'Yes.' }]);
+    expect(service.commands).toMatchObject([
+      { type: 'retry', isAnswer: true, draft: { answers: [{ answer: 'Yes.' }] } },
+    ]);
     expect(world.stdout).toEqual([next]);
     expect(world.stderr[0]).toMatch(/^answered: Fix the greeting/);
     expect(world.stderr.at(-1)).toBe(

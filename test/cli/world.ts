@@ -4,7 +4,9 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import type { Context } from '../../src/cli/context.ts';
 import { run } from '../../src/cli/main.ts';
+import { createReplyService } from '../../src/daemon/requests/replies.ts';
 import type { ControlAppDeps } from '../../src/peer/control/app.ts';
+import { stubControlDeps } from '../../src/peer/control/app.ts';
 import { type ControlServer, serveControl } from '../../src/peer/control/server.ts';
 import { socketPath } from '../../src/peer/home/socket.ts';
 import type { PeerService } from '../../src/peer/service.ts';
@@ -58,7 +60,10 @@ export class World implements Disposable {
   async serve(service: PeerService, extras?: ControlAppDeps): Promise<void> {
     await this.stopPeer();
     mkdirSync(this.home, { recursive: true });
-    this.#peer = await serveControl(service, socketPath({ folder: this.home }), () => {}, extras);
+    this.#peer = await serveControl(service, socketPath({ folder: this.home }), () => {}, {
+      ...(extras ?? stubControlDeps),
+      replies: createReplyService(this.context().env, service, () => {}),
+    });
   }
 
   async stopPeer(): Promise<void> {

@@ -20,6 +20,7 @@ import type { Tombstone } from '../../src/protocol/tombstone.ts';
 import type { BlobId, CommandId, Now, PeerId, RunId, TaskId, TaskKey } from '../../src/protocol/values/ids.ts';
 import { promptKey } from '../../src/protocol/values/task-key.ts';
 import type { WatchKey } from '../../src/protocol/watch.ts';
+import type { TypedReply } from '../../src/watch/replies/reply.ts';
 import type { VirtualClaimRefs } from './forge/claim-refs.ts';
 import { membersText } from './network/doors.ts';
 import { type Conditions, type Cut, type CutKind, goodConditions, VirtualNetwork } from './network/network.ts';
@@ -36,6 +37,7 @@ import { today } from './pc/programs.ts';
 import { type AgentScript, draftOf, type PublishScript, type StopScript } from './pc/script.ts';
 import { EventQueue } from './queue.ts';
 import { Random } from './random.ts';
+import { toRetryCommand } from './retry-command.ts';
 
 export interface WorldOptions {
   readonly seed?: number;
@@ -247,6 +249,12 @@ export class World implements Records {
   submit(name: string, draft: Partial<Draft> = {}, again = false): string {
     const key = promptKey(`${this.#commands}`);
     return this.command(name, { type: 'submit', draft: draftOf({ key, ...draft }), again });
+  }
+
+  /** Asks for the next round, whether or not this PC has heard that the task has ended. */
+  retry(name: string, task: TaskId, typed: TypedReply = {}): string {
+    const known = [name, ...this.names].flatMap((one) => this.task(one, task) ?? []);
+    return this.command(name, toRetryCommand(task, known, typed));
   }
 
   /** Gives a command, and returns the key for finding its reply. */

@@ -11,7 +11,6 @@ import { decodeText, TextError } from '../../src/base/user-input/text-file.ts';
 import { normalizeEnv } from '../../src/base/user-input/variables.ts';
 import { parseTaskReference } from '../../src/cli/option-parsers.ts';
 import { splitIssueList } from '../../src/cli/submit-flags.ts';
-import { contentFromPrompt } from '../../src/daemon/requests/draft.ts';
 import { toMultiaddr } from '../../src/peer/home/address.ts';
 import { loadConfig } from '../../src/peer/home/config.ts';
 import { locateHome } from '../../src/peer/home/home.ts';
@@ -23,6 +22,7 @@ import {
   parseWordList,
 } from '../../src/peer/home/settings/flag-parsers.ts';
 import { parsePeerCommand } from '../../src/watch/commands/syntax/grammar.ts';
+import { contentFromPrompt } from '../../src/watch/conversation/content.ts';
 
 /** What `inputs.txt` writes as `\n`, `\xE9` or `\u200B`. */
 const meant = (written: string): string =>

@@ -5,5 +5,6 @@ export const noOtherSide: OtherSide = {
   exists: () => false,
   readClaims: async () => {},
   findWorker: () => null,
+  listIssueKeys: () => [],
   knowsEndOf: () => true,
 };

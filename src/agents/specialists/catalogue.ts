@@ -139,3 +139,6 @@ export const specialistWarningsOf = ({
 
 export const formatSpecialistOrigin = ({ origin, path }: LoadedSpecialist): string =>
   origin === 'built-in' ? 'built in' : path;
+
+export const listSpecialistNames = ({ specialists }: SpecialistCatalogue): ReadonlySet<string> =>
+  new Set(resolveSpecialists(specialists).keys());

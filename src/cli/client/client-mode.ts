@@ -5,7 +5,7 @@ import { sanitizeName } from '../../base/console-text.ts';
 import { CliError, ExitCodes } from '../../base/exit.ts';
 import { cleanUp } from '../../base/files/remove.ts';
 import { readCostLedger } from '../../daemon/costs/ledger-file.ts';
-import { Conversations } from '../../daemon/requests/conversations.ts';
+import { createReplyService } from '../../daemon/requests/replies.ts';
 import { importLegacyEndedPulls } from '../../daemon/watching/ended-pulls.ts';
 import { CheckpointFolder } from '../../peer/checkpoints/folder.ts';
 import { stubControlDeps } from '../../peer/control/app.ts';
@@ -104,8 +104,8 @@ export async function openClient(context: Context, origin: TaskOrigin): Promise<
   if (localProblems.length > 0) service.problems = () => localProblems;
   const socket = join(folder, 'peer.sock');
   const readCosts = await readCostLedger(service, locateHome(context.env).costs, 'mesh' in origin);
-  const conversations = new Conversations(context.env, service, stubControlDeps.log);
-  const controlServer = await serveControl(service, socket, () => {}, { ...stubControlDeps, readCosts, conversations });
+  const replies = createReplyService(context.env, service, stubControlDeps.log);
+  const controlServer = await serveControl(service, socket, () => {}, { ...stubControlDeps, readCosts, replies });
   const leave = async (): Promise<void> => {
     await controlServer.close();
     await cleanUp(folder);

@@ -1,15 +1,11 @@
-import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { stripVTControlCharacters } from 'node:util';
 import type { TargetCheckResult, TaskTarget } from '../../agents/intake/check-target.ts';
 import { explicitRequirements, inferRequirements } from '../../agents/intake/classify/requirements.ts';
 import { RepositoryError } from '../../agents/intake/errors.ts';
 import { parseIssue, parseRepository, readOriginRepository, settingFor } from '../../agents/intake/repository.ts';
 import { sanitizeLine } from '../../base/console-text.ts';
 import { usageError } from '../../base/exit.ts';
-import { stripInvisible } from '../../base/invisible.ts';
-import { clip } from '../../base/lines.ts';
 import type { OptionText } from '../../base/option-text.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { parseReference } from '../../base/user-input/reference.ts';
@@ -17,35 +13,27 @@ import { forgeAddress, formatOtherForgeHint, withServer } from '../../forge/http
 import { isSameRepository, slugOf } from '../../forge/names.ts';
 import { ControlError } from '../../peer/control/errors.ts';
 import { locateHome } from '../../peer/home/home.ts';
-import { type Conversation, withConversation } from '../../protocol/task/conversation.ts';
+import { withConversation } from '../../protocol/task/conversation.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
 import { describeOffForge, type Repository } from '../../protocol/task/repository.ts';
 import { withPlan } from '../../protocol/task/source.ts';
 import type { HostId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import type { Priority } from '../../protocol/values/names.ts';
-import { formatTaskKey, promptKey } from '../../protocol/values/task-key.ts';
+import { formatTaskKey } from '../../protocol/values/task-key.ts';
 import { defaultLabel, hasPlanLabel } from '../../protocol/watch.ts';
 import type { TaskJson } from '../../view/task-json.ts';
+import { contentFromIssue, contentFromPrompt } from '../../watch/conversation/content.ts';
 import type { IssueSnapshot } from '../../watch/conversation/read-issue.ts';
-import { priorityOfLabels } from '../../watch/intake/priority-labels.ts';
+import type { DraftOptions, TaskContent } from '../../watch/tasks/mesh.ts';
+import { priorityOfLabels } from '../../watch/tasks/priority-labels.ts';
 import { loadNormalizedConfig } from '../startup/config.ts';
 
 /** The options that a user can set when submitting a task. */
-export interface TaskOptions {
+export interface TaskOptions extends DraftOptions {
   readonly repo?: string;
-  /** The specialties that the task needs. */
-  readonly requires?: readonly string[];
-  /** If absent, the issue's labels decide. */
-  readonly priority?: Priority;
-  /** The priority to which the issue's previous task was changed. It applies if no label names one. */
-  readonly inheritedPriority?: Priority | undefined;
-  /** The branch to start from. */
-  readonly base?: string;
   /** The command that tests the change. */
   readonly verify?: string;
-  /** Whether the agent presents a plan first. */
-  readonly plan?: boolean;
   readonly allowWorkflows?: boolean;
   readonly writesChecks?: boolean;
   readonly model?: string;
@@ -55,7 +43,6 @@ export interface TaskOptions {
   readonly label?: readonly string[];
   /** The repository subfolder to work in. */
   readonly path?: string;
-  readonly budgetUsd?: number;
   /** In milliseconds. */
   readonly timeout?: number;
   /** Whether to submit an issue even if it is closed or its task has ended. */
@@ -75,7 +62,6 @@ export interface SubmissionContext extends RequestContext {
 
 export const defaultTaskTimeoutMs = 60 * 60_000;
 export const defaultIdleTimeoutMs = 10 * 60_000;
-const maxTitleLength = 100;
 /** Maximum number of (branch, folder) pairs to try for one `…/tree/…` URL. Each pair costs two GitHub requests. */
 const maxTargetCandidates = 5;
 
@@ -183,7 +169,7 @@ export async function buildCheckedDraft(
   const content =
     request.type === 'prompt'
       ? contentFromPrompt(request)
-      : contentFromIssue(context, await fetchSubmittableIssue(context, flags, request, lookups));
+      : contentWithWarnings(context, await fetchSubmittableIssue(context, flags, request, lookups));
   const issueName = flags.again === true ? formatTaskKey(content.key) : null;
   const inheritedPriority = issueName === null ? undefined : changedPriorityOf(await lookups.findTaskFor(issueName));
   const draft = await buildDraft(context, { ...flags, inheritedPriority }, content);
@@ -291,7 +277,11 @@ export async function buildDraft(
     base: flags.base ?? null,
     path: flags.path ?? null,
     verify: flags.verify ?? null,
-    allowWorkflows: flags.allowWorkflows ?? settingFor(content.repository, config.allowWorkflows ?? {}) ?? false,
+    allowWorkflows:
+      flags.allowWorkflows ??
+      settingFor(content.repository, config.allowWorkflows ?? {}) ??
+      flags.inheritedAllowWorkflows ??
+      false,
     requires: await withSpecialist(requires, locateHome(env).folder, (text) => warn(() => text)),
     priority: flags.priority ?? priorityOfLabels(labels) ?? flags.inheritedPriority ?? 'normal',
     limits: {
@@ -303,41 +293,16 @@ export async function buildDraft(
   return conversation === undefined ? draft : withConversation(draft, conversation);
 }
 
-type TaskContent = Pick<Draft, 'key' | 'title' | 'prompt' | 'source' | 'repository' | 'branch'> & {
-  readonly labels: readonly string[];
-  readonly conversation?: Conversation | undefined;
-};
-
-/** Builds a task's content from an issue. Embeds the issue's text, so all workers see the same version. */
-export function contentFromIssue({ warn }: SubmissionContext, issue: IssueSnapshot): TaskContent {
+function contentWithWarnings({ warn }: SubmissionContext, issue: IssueSnapshot): TaskContent {
   if (issue.truncated) warn(() => `issue #${issue.number} is too long, so a part of it is omitted`);
   if (issue.strangers > 0) warn(omittedCommentsWarning(issue));
-  const { key, title, number, url, author, labels, branch } = issue;
-  return {
-    ...(branch !== undefined && { branch }),
-    key,
-    title,
-    prompt: issue.text,
-    conversation: issue.conversation,
-    source: { type: 'issue', number, url, author, labels: [...labels], ...(issue.truncated && { truncated: true }) },
-    repository: { type: 'github', ...issue.repository },
-    labels,
-  };
+  return contentFromIssue(issue);
 }
 
 const omittedCommentsWarning =
   ({ number, strangers }: IssueSnapshot): OptionText =>
   (formatOption) =>
     `issue #${number}: ${strangers === 1 ? '1 comment is' : `${strangers} comments are`} left out, by people without write access: add ${formatOption('allComments')} to include them`;
-
-export const contentFromPrompt = ({ prompt, repository }: Pick<Draft, 'prompt' | 'repository'>): TaskContent => ({
-  key: promptKey(randomUUID()),
-  title: titleOf(prompt),
-  prompt,
-  source: { type: 'prompt' },
-  repository,
-  labels: [],
-});
 
 /** Placeholder host id. The peer that receives the draft replaces it with its own id. */
 const unassignedHost = 'unassigned' as HostId;
@@ -366,27 +331,6 @@ function checkPrompt(prompt: string): void {
   if (Buffer.byteLength(prompt) > Limits.prompt) {
     throw usageError(`the prompt is longer than ${Limits.prompt / 1_024} KiB: shorten it`);
   }
-}
-
-/** Matches YAML front matter: lines such as `title: …` between two `---` lines. */
-const frontMatterPattern = /^\s*---\n[\w-]+:.*\n(?:(?:[\w-]+:|[ \t-]).*\n)*---(?:\n|$)/;
-/** Matches an HTML comment, such as the instructions in a GitHub issue template. */
-const htmlCommentPattern = /<!--(?:(?!<!--)[\s\S])*?-->/g;
-
-/**
- * Derives a title from the prompt's first line that contains a word. Strips Markdown heading and list markers, and
- * truncates to fit a commit subject.
- */
-function titleOf(prompt: string): string {
-  const text = prompt
-    .replace(frontMatterPattern, (header) => /^title:(.*\n)/m.exec(header)?.[1] ?? '')
-    .replaceAll(htmlCommentPattern, '');
-  const line = /^.*[\p{L}\p{N}].*$/mu.exec(text)?.[0] ?? '';
-  const title = stripInvisible(stripVTControlCharacters(line))
-    .replace(/^(\s*#{1,6}\s.*\S)\s+#+\s*$/, '$1')
-    .replace(/^\s*(?:(?:#{1,6}|[-*+>•]|\d+[.)]|\[[ xX]\])\s+)*/, '')
-    .replace(/^(\*\*|["'])((?:(?!\1).)+)\1\s*$/, '$2');
-  return clip(title.trim(), maxTitleLength) || 'untitled';
 }
 
 /**

@@ -1,3 +1,4 @@
+import { listSpecialistNames } from '../../agents/specialists/catalogue.ts';
 import { parseReference } from '../../base/user-input/reference.ts';
 import { nullIfNotFound } from '../../forge/errors.ts';
 import { slugOf } from '../../forge/names.ts';
@@ -6,7 +7,7 @@ import type { RouteReply, RouteRequest } from '../../peer/control/routes.ts';
 import { wallMs } from '../../protocol/values/ids.ts';
 import { explainIssue } from '../../watch/intake/explain.ts';
 import type { RunningPeer } from '../running-peer.ts';
-import { WatchedIssues } from '../watching/watched-issues.ts';
+import { connectMesh } from '../watching/connect-mesh.ts';
 
 /** Says why the mesh does, or does not, work on the issue or pull request that `reference` names. @throws ForgeError */
 export async function findReason(
@@ -26,7 +27,7 @@ export async function findReason(
   if (match === undefined || number === null) return { type: 'not-watched' };
   if (matches.length > 1) return { type: 'several', repositories: matches.map(({ watch }) => slugOf(watch)) };
   const { watch, poller } = match;
-  const mesh = new WatchedIssues(context, service, offer.catalogue, log);
+  const mesh = connectMesh(context.env, service, log, { specialists: listSpecialistNames(offer.catalogue) });
   const forge = openForge(context.env, { retryDelaysMs: [] }).repository(watch);
   const explanation = await nullIfNotFound(explainIssue(forge, watch, mesh, number, () => wallMs(Date.now())));
   if (explanation === null) return { type: 'not-found', repository: slugOf(watch) };

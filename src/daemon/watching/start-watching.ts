@@ -1,4 +1,5 @@
 import type { SpecialistCatalogue } from '../../agents/specialists/catalogue.ts';
+import { listSpecialistNames } from '../../agents/specialists/catalogue.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { every, spawnJob } from '../../base/supervisor.ts';
 import { ForgeError, nullIfFailed } from '../../forge/errors.ts';
@@ -16,13 +17,16 @@ import { wallMs } from '../../protocol/values/ids.ts';
 import { excessBytesOf, serverHashOf, type Watch, type WatchKey, watchKeyOf } from '../../protocol/watch.ts';
 import { toIsoTime } from '../../view/text/cause-text.ts';
 import type { Clock } from '../../watch/clock.ts';
+import { PullTasks } from '../../watch/follow-up/pull-tasks.ts';
 import { submitBacklog } from '../../watch/intake/backlog.ts';
 import { prepareWatch } from '../../watch/intake/prepare-watch.ts';
+import { SkippedPlans } from '../../watch/intake/skipped-plans.ts';
 import { Watcher } from '../../watch/intake/watcher.ts';
+import { Replies } from '../../watch/replies/replies.ts';
+import { connectMesh } from './connect-mesh.ts';
 import { reportBranchStates } from './folder-branches.ts';
 import type { KnownPulls } from './known-pulls.ts';
 import { watchSchedules } from './schedules.ts';
-import { replaceSkippedPlans } from './skipped-plans.ts';
 import { unwatchedPullsPoll } from './unwatched-pulls.ts';
 import {
   requireAgentInMesh,
@@ -32,7 +36,6 @@ import {
   requireReviewBotSupport,
   warnOfUnmetRequirement,
 } from './watch-preconditions.ts';
-import { WatchedIssues } from './watched-issues.ts';
 
 /** Creates a clock whose timer callbacks run under the supervisor, which logs their errors under `name`. */
 export const supervisedClock = (name: string): Clock => ({
@@ -75,11 +78,13 @@ export function startWatching(
   const server = openForge(context.env, { isPolling: true, retryDelaysMs: [] });
   const hasLogin = (): boolean => server.loginProblem()?.code !== 'no-token';
   const clock = supervisedClock('watching repositories');
-  const watchedIssues = new WatchedIssues(context, service, catalogue, log, updatedAt, knownPulls);
+  const specialists = listSpecialistNames(catalogue);
+  const mesh = connectMesh(context.env, service, log, { specialists, updatedAt, knownPulls });
+  const skippedPlans = new SkippedPlans(mesh);
   const createWatcher = (): Watcher =>
     new Watcher({
       server,
-      mesh: watchedIssues,
+      mesh,
       clock,
       onTrigger: ({ owner, name }, { issue, source, by }, refusal) => {
         const description = `${owner}/${name}#${issue}: ${source} by ${by?.login ?? 'a deleted account'}`;
@@ -96,6 +101,7 @@ export function startWatching(
   let watcher = hasLogin() ? createWatcher() : null;
   const unsubscribe = service.subscribe((event) => {
     if (event.type === 'watches') watcher?.refresh();
+    if (event.type === 'task') spawnJob('checking that work has its plan', () => skippedPlans.onTaskChange(event.task));
     const view = watcher !== null && event.type === 'task' ? service.view().task(event.task) : null;
     if (view?.task.body.repository.type !== 'github') return;
     const endedAt = endTimeOf(view.task.body, view.state);
@@ -103,10 +109,14 @@ export function startWatching(
     if (endedAt !== null) watcher?.noteTaskEnd(key, endedAt);
     else if (view.task.body.order !== undefined) watcher?.noteOrder(key);
   });
-  const pollUnwatchedPulls = unwatchedPullsPoll(service, watchedIssues, server, clock.now);
-  const schedules = watchSchedules(context, service, server);
+  const pollUnwatchedPulls = unwatchedPullsPoll(
+    service,
+    new PullTasks(mesh, new Replies(mesh, () => server)),
+    server,
+    clock.now,
+  );
+  const schedules = watchSchedules(mesh, server);
   const stopFunctions = [
-    replaceSkippedPlans(service),
     every('starting schedules', scheduleCheckIntervalMs, schedules.poll),
     startPolling('looking at branches in folders', branchPollIntervalMs, () =>
       reportBranchStates(service, clock.now()),
@@ -160,7 +170,7 @@ export function startWatching(
         return { watch, notes: [...notes, ...warnOfUnmetRequirement(service, watch)] };
       }),
     submitBacklog: (watch) =>
-      withControlErrors(() => submitBacklog(openForge(context.env).repository(watch), watch, watchedIssues)),
+      withControlErrors(() => submitBacklog(openForge(context.env).repository(watch), watch, mesh)),
   };
 }
 

@@ -8,8 +8,8 @@ import { watchKeyOf } from '../../protocol/watch.ts';
 import { readOpenPull } from '../../watch/follow-up/open-pull.ts';
 import { isVerdictCurrent } from '../../watch/follow-up/plan/recheck.ts';
 import { PullPoller } from '../../watch/follow-up/pull-poller.ts';
-import { underCurrentNames } from './renamed-view.ts';
-import type { WatchedIssues } from './watched-issues.ts';
+import type { PullTasks } from '../../watch/follow-up/pull-tasks.ts';
+import { underCurrentNames } from '../../watch/tasks/renamed.ts';
 
 /**
  * Returns a function that polls the pull requests that this PC opened in unwatched repositories. Without it, users
@@ -17,25 +17,25 @@ import type { WatchedIssues } from './watched-issues.ts';
  */
 export function unwatchedPullsPoll(
   service: PeerService,
-  issues: Pick<WatchedIssues, 'listMeshPulls' | 'broadcastPulls' | 'findWork'>,
+  pullTasks: Pick<PullTasks, 'listMeshPulls' | 'broadcastPulls' | 'findWork'>,
   server: ForgeServer,
   now: () => WallMs,
 ): () => Promise<void> {
   const known = new Map<string, { readonly forge: ForgeRepository; readonly poller: PullPoller }>();
   return async () => {
     for (const [key, repository] of findUnwatchedRepositories(service, server)) {
-      const pulls = issues.listMeshPulls(repository).filter(({ task, lastStatus }) => {
+      const pulls = pullTasks.listMeshPulls(repository).filter(({ task, lastStatus }) => {
         const worker = task && service.view().task(task)?.state.attempts.at(-1)?.worker;
         return worker === service.self && lastStatus?.state !== 'merged';
       });
       if (pulls.length === 0) continue;
       const forge = known.get(key)?.forge ?? server.repository(repository);
-      const poller = known.get(key)?.poller ?? new PullPoller(forge, issues, now);
+      const poller = known.get(key)?.poller ?? new PullPoller(forge, pullTasks, now);
       known.set(key, { forge, poller });
       await poller.poll(pulls, ({ number }) => ({
         ownState: ({ head, baseTip }) => [
           'unwatched',
-          isVerdictCurrent(issues.findWork(repository, number, head), baseTip),
+          isVerdictCurrent(pullTasks.findWork(repository, number, head), baseTip),
         ],
         onOpen: async (read, fingerprint) => {
           const pull = await readOpenPull(forge, read, now());

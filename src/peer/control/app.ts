@@ -12,8 +12,8 @@ import { createEventStreamHandler } from './events.ts';
 import { nodeJson, peersJson, statusJson, tasksJson } from './json.ts';
 import { formatMetrics, metricsContentType } from './metrics.ts';
 import { type Handlers, patternOf, type Route, type RouteName, type RouteRequest, routes } from './routes.ts';
+import type { ReplyService } from './tasks/handlers.ts';
 import { taskHandlers } from './tasks/handlers.ts';
-import type { ConversationReader } from './tasks/retry.ts';
 import type { CreateDraft } from './tasks/submission.ts';
 import { workHandlers } from './tasks/work.ts';
 import { stubWatchService, type WatchService, watchHandlers } from './watches.ts';
@@ -26,7 +26,7 @@ export interface ControlAppDeps {
   readonly createDraft: CreateDraft;
   /** Completes a command's draft. The command's shell may not know which forge the peer uses. */
   readonly completeDraft?: (draft: Draft) => Draft;
-  readonly conversations?: ConversationReader;
+  readonly replies: ReplyService;
   readonly watchService: WatchService;
   /**
    * Reads the agent costs that this PC has recorded. If this dependency is null, the API derives the costs from the
@@ -45,6 +45,12 @@ export const stubControlDeps: ControlAppDeps = {
   handlers: {},
   createDraft: async () => {
     throw new ControlError('bad-request', 'only a running peer accepts issues and prompts: run `peer start`');
+  },
+  replies: {
+    send: async () => {
+      throw new ControlError('bad-request', 'only a running peer accepts replies: run `peer start`');
+    },
+    completeRestart: async (draft) => ({ draft, notices: [] }),
   },
   watchService: stubWatchService,
   readCosts: null,
@@ -93,7 +99,7 @@ export function createControlApp(service: PeerService, onStop: OnStop, deps: Con
     checksPassed: ({ body }) => service.sendCommand({ type: 'checks-passed', ...body }),
     stop: (_, c) => stop(c, false),
     restart: (_, c) => stop(c, true),
-    ...taskHandlers(service, createDraft, deps.completeDraft, deps.conversations),
+    ...taskHandlers(service, createDraft, deps.replies, deps.completeDraft),
     ...workHandlers(service),
     ...watchHandlers(service, watchService),
     ...deps.handlers,

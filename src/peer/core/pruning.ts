@@ -1,6 +1,6 @@
 import { liveLease } from '../../election/acceptor.ts';
 import { majorityOf } from '../../election/majority.ts';
-import { endTimeOf, isTerminal, terminalPhaseOf } from '../../protocol/state.ts';
+import { endTimeOf, isDuplicate, isTerminal, terminalPhaseOf } from '../../protocol/state.ts';
 import { compareNullableStamps } from '../../protocol/summary.ts';
 import { handoverOf } from '../../protocol/task/source.ts';
 import { type Tombstone, tombstoneOf } from '../../protocol/tombstone.ts';
@@ -13,7 +13,6 @@ import type { Leaders } from './leader/leaders.ts';
 import type { Step } from './step/step.ts';
 import { isAbandoned, isPrunable } from './tasks/age.ts';
 import type { CatalogueEntry } from './tasks/catalogue.ts';
-import { isDuplicate } from './tasks/rounds.ts';
 import { mayHaveSavedWork, shouldKeepWork } from './tasks/saved-work.ts';
 import { findKeptSessions } from './tasks/sessions.ts';
 import { findSurplusTasks } from './tasks/surplus.ts';

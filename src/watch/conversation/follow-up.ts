@@ -3,7 +3,6 @@ import { conversationOf, withConversation } from '../../protocol/task/conversati
 import type { Draft } from '../../protocol/task/draft.ts';
 import { isPost, joinPassages, type Passage } from '../../protocol/task/passages.ts';
 import { withAnswer } from '../../protocol/task/replies.ts';
-import { handoverOf } from '../../protocol/task/source.ts';
 import { toForgeNews } from '../../protocol/task/untrusted.ts';
 import type { KnownTask } from '../tasks/known-task.ts';
 import { historyOf } from './history.ts';
@@ -32,10 +31,9 @@ export function joinWithHistory(draft: Draft, news: readonly Passage[], earlier:
 
 const isRequest = ({ id }: Passage): boolean => /^(?:request|thread)-/.test(id);
 
-/** Lets the follow-up continue the saved work of a failed task. A person's commits stay with their own task. */
+/** Lets the follow-up continue the saved work of a failed task. */
 export function withWorkOf(draft: Draft, failed: KnownTask | null, news: readonly Passage[]): Draft {
-  if (failed?.state.phase.name !== 'failed' || failed.resolution !== null || handoverOf(failed.task.body) !== null)
-    return draft;
+  if (failed === null) return draft;
   const { id } = failed.task;
   // An older worker's agent reads only this excerpt, so it leaves out the context, such as linked issues.
   const words = joinPassages(news.filter((passage) => isRequest(passage) || isPost(passage)));

@@ -4,7 +4,7 @@ import type { ForgeRepository } from '../../forge/server.ts';
 import { isTerminal } from '../../protocol/state.ts';
 import { excerptOf } from '../../protocol/task/excerpt.ts';
 import { joinPassages, PassageIds, toPassage } from '../../protocol/task/passages.ts';
-import { commentKey, type Note } from '../../protocol/values/attempt/notes.ts';
+import type { Note } from '../../protocol/values/attempt/notes.ts';
 import { digestOf } from '../../protocol/values/attempt/passage-version.ts';
 import type { TaskId, TaskKey, WallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
@@ -13,6 +13,8 @@ import type { Command } from '../commands/command.ts';
 import { parseMessage } from '../commands/syntax/grammar.ts';
 import { listRounds } from '../tasks/issue-rounds.ts';
 import { type CommentNote, commentIdsToAnswer, listAgentTasks, type TaskLookup } from '../tasks/known-task.ts';
+import type { Mesh } from '../tasks/mesh.ts';
+import { lookupOf } from '../tasks/mesh-tasks.ts';
 import { isMissingFromPrompt } from '../tasks/rounds.ts';
 import { fitPassages } from './fit.ts';
 import { passagesWithNotes } from './history.ts';
@@ -71,25 +73,28 @@ async function fetchText(forge: ForgeRepository, { id, issue: number }: NonNulla
   return parseMessage(posts.find((post) => [idOfPost(post), `parent-${post.id}`].includes(id))?.body ?? '').text;
 }
 
-/** Returns the note for each open task that lacks the request. `keyOrPrefix` is an issue's key, or a pull request's prefix. */
-export function listNotesFor(lookup: TaskLookup, keyOrPrefix: string, { by, at, comment, text, issue }: Command) {
-  const message = parseMessage(text).text;
-  if (comment === null || message === '') return [];
-  const noteKey = commentKey(comment);
-  const note = withQuote({ key: noteKey, by: by?.login ?? 'ghost', at, text: message }, noteKey, issue, message);
-  return listAgentTasks(lookup, keyOrPrefix).flatMap(({ task, state }) => {
+/** Returns the open tasks that lack the request. `keyOrPrefix` is an issue's key, or a pull request's prefix. */
+export function listTasksLacking(lookup: TaskLookup, keyOrPrefix: string, { at, comment, text }: Command) {
+  if (comment === null || parseMessage(text).text === '') return [];
+  return listAgentTasks(lookup, keyOrPrefix).flatMap(({ task, state }): readonly TaskId[] => {
     const { key, source } = task.body;
     const isUnrelated = keyOrPrefix.endsWith(':')
       ? source.type !== 'pull' || commentIdsToAnswer(source).includes(comment)
       : key !== keyOrPrefix;
     if (isUnrelated || isTerminal(state)) return [];
     const round = listRounds(lookup, key).find((candidate) => candidate.task === task.id);
-    return round !== undefined && isMissingFromPrompt({ at, text }, round) ? { task: task.id, note } : [];
+    return round !== undefined && isMissingFromPrompt({ at, text }, round) ? [task.id] : [];
   });
 }
 
+/** Sends a remark to the agent of the open task with this key. Repeating it changes nothing. */
+export async function tellAgent(mesh: Mesh, key: TaskKey, remark: Note): Promise<void> {
+  for (const task of listTasksToTell(lookupOf(mesh), key, remark))
+    await mesh.send({ type: 'note', task, note: remark });
+}
+
 /** Returns the open tasks with this key that lack the remark. Requests must still find room, so two places stay free. */
-export const listTasksToTell = (lookup: TaskLookup, key: TaskKey, remark: Note): readonly TaskId[] =>
+const listTasksToTell = (lookup: TaskLookup, key: TaskKey, remark: Note): readonly TaskId[] =>
   listAgentTasks(lookup, key).flatMap(({ task, state }) => {
     const { notes = [] } = state;
     const isNew = task.body.key === key && !isTerminal(state) && !notes.some((note) => note.key === remark.key);

@@ -3,7 +3,7 @@ import { nullIfRefused } from '../../forge/errors.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
 import { unfollowedMarkerPrefix } from '../../forge/text/marker.ts';
 import { formatPullMarker } from '../../forge/text/pull-marker.ts';
-import type { ExpiredPull } from './pull-mesh.ts';
+import type { ExpiredPull } from './tracked-pull.ts';
 
 const text =
   '**issue-mesh** has stopped following this pull request, because two weeks have passed. To have agents respond to reviews and fix failing checks for two more weeks, comment `/peer`. To have the pull request tested and merged, comment `/peer merge`.';

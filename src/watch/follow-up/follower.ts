@@ -26,10 +26,10 @@ import { schedulerOf } from './plan/merge/actions.ts';
 import { toStatus } from './plan/merge/status.ts';
 import { findOpenRecheck, recheckStateOf } from './plan/recheck.ts';
 import type { ActionResult, PullAction } from './plan/steps.ts';
-import type { FollowedRepository, FollowUpDraft, FollowUpTask, TrackedPull } from './pull-mesh.ts';
 import { PullPlanner, type PullReading } from './pull-planner.ts';
 import { type PullHandler, PullPoller } from './pull-poller.ts';
 import { PullReader, type ReaderDeps, rulesTtlMs } from './pull-reader.ts';
+import type { FollowedRepository, FollowUpDraft, FollowUpTask, TrackedPull } from './tracked-pull.ts';
 
 export interface FollowerDeps extends ReaderDeps {
   /** Returns other users' pull requests that the mesh was asked to follow. */
@@ -77,7 +77,7 @@ export class Follower {
     this.#deps = deps;
     this.#comments = new MeshComments(deps.forge);
     this.#reader = new PullReader(deps, this.#comments);
-    this.#poller = new PullPoller(deps.forge, deps.mesh, deps.now);
+    this.#poller = new PullPoller(deps.forge, deps.pullTasks, deps.now);
   }
 
   /**
@@ -86,13 +86,13 @@ export class Follower {
    * @throws ForgeError if the forge is unreachable or rate-limits us.
    */
   async poll(repository: FollowedRepository): Promise<void> {
-    const { forge, mesh, listAdoptedPulls } = this.#deps;
+    const { forge, pullTasks, listAdoptedPulls } = this.#deps;
     const needsSetting = repository.autoMerge && !repository.anyBranch;
     const problem = needsSetting && !(await forge.host.fetchInfo()).allowsAutoMerge ? oldAutoMergeText : null;
-    if (problem !== null && problem !== this.autoMergeProblem) mesh.warnAutoMergeProblem(repository, problem);
+    if (problem !== null && problem !== this.autoMergeProblem) pullTasks.warnAutoMergeProblem(repository, problem);
     this.autoMergeProblem = problem;
-    const statuses = new Map(mesh.listPullStatuses?.(repository).map((status) => [status.number, status]));
-    const pulls = [...mesh.listMeshPulls(repository), ...listAdoptedPulls()]
+    const statuses = new Map(pullTasks.listPullStatuses(repository).map((status) => [status.number, status]));
+    const pulls = [...pullTasks.listMeshPulls(repository), ...listAdoptedPulls()]
       .map((pull) => ({ ...pull, lastStatus: pull.lastStatus ?? statuses.get(pull.number) ?? null }))
       .sort((a, b) => a.number - b.number);
     this.#reader.forgetTips();
@@ -100,7 +100,7 @@ export class Follower {
     for (const number of this.#states.keys())
       if (!pulls.some((pull) => pull.number === number)) this.#states.delete(number);
     const unclaimed = pulls.filter(
-      ({ number, issue }) => mesh.otherSide.findWorker(repository, [number, issue?.number]) === null,
+      ({ number, issue }) => pullTasks.otherSide.findWorker(repository, [number, issue?.number]) === null,
     );
     this.#lines.keepOnly(new Set(unclaimed.map(({ number }) => number)));
     this.#hasNewError = false;
@@ -113,14 +113,14 @@ export class Follower {
 
   /** Returns the pull requests that the lines need to have read. */
   #advanceLines(repository: FollowedRepository, pulls: readonly TrackedPull[]): readonly number[] {
-    const { mesh, now } = this.#deps;
+    const { pullTasks, now } = this.#deps;
     // The pull request that could not be read may have the turn.
     if (this.#hasNewError) return [];
     // A new poller skips a repaired pull request that waits for a person, although that one may be first in line.
     const mayBeFirst = ({ number, lastStatus }: TrackedPull): boolean =>
       lastStatus?.state === 'open' &&
       !this.#states.get(number)?.wasRead &&
-      mesh.listFollowUps(pullKeyPrefix(repository, number)).some(isConflictRepair);
+      pullTasks.listFollowUps(pullKeyPrefix(repository, number)).some(isConflictRepair);
     const unread = this.#lines.hasUnapprovedConflict ? pulls.filter(mayBeFirst) : [];
     return unread.length > 0 ? unread.map(({ number }) => number) : this.#lines.arrange(now());
   }
@@ -138,8 +138,8 @@ export class Follower {
    * post. Changes nothing. A request whose task has failed or was cancelled counts as unanswered.
    */
   async listWaiting(tracked: TrackedPull, read: Pull): Promise<{ followUps: FollowUpDraft[]; notes: string[] }> {
-    const { forge, mesh } = this.#deps;
-    const tasks = mesh.listFollowUps(pullKeyPrefix(forge.name, read.number)).filter(({ isDone }) => isDone);
+    const { forge, pullTasks } = this.#deps;
+    const tasks = pullTasks.listFollowUps(pullKeyPrefix(forge.name, read.number)).filter(({ isDone }) => isDone);
     const { snapshot, loaders } = await this.#read(tracked, read, tasks, undefined);
     const trackedPull = await this.#withAnswered(tracked, snapshot.pull);
     const followUps: FollowUpDraft[] = [];
@@ -167,19 +167,19 @@ export class Follower {
   }
 
   #handlerOf(repository: FollowedRepository, tracked: TrackedPull): PullHandler {
-    const { mesh, commands, now } = this.#deps;
+    const { pullTasks, commands, now } = this.#deps;
     const state = this.#states.get(tracked.number) ?? { planner: new PullPlanner(), lastError: null };
     this.#states.set(tracked.number, state);
     const { lastError } = state;
     state.lastError = null;
     const prefix = pullKeyPrefix(repository, tracked.number);
-    const tasks = mesh.listFollowUps(prefix);
+    const tasks = pullTasks.listFollowUps(prefix);
     return {
       ownState: ({ head, baseTip }) => [
         tasks.map(({ key, hasEnded, commit }) => `${key} ${hasEnded} ${commit}`).sort(),
         commands.versionOf(tracked),
         this.#autoMergeOf(tracked, repository),
-        recheckStateOf(mesh.findWork(repository, tracked.number, head), baseTip),
+        recheckStateOf(pullTasks.findWork(repository, tracked.number, head), baseTip),
         this.#wakeUpStateOf(tracked, state),
         ...(this.#deps.listIgnoredChecks?.() ?? []),
       ],
@@ -209,13 +209,13 @@ export class Follower {
         // targets this one's branch, its rules must notice that this one has ended.
         const stacked = [...this.#states.values()].filter(({ base }) => read !== undefined && base === read.branch);
         for (const one of [state, ...stacked]) one.planner.facts.forgetVolatile();
-        const work = read ? mesh.findWork(repository, read.number, read.head) : null;
+        const work = read ? pullTasks.findWork(repository, read.number, read.head) : null;
         if (tasks.some(({ hasEnded }) => !hasEnded) || findOpenRecheck(work))
-          await mesh.cancelFollowUps(prefix, `the pull request was ${end}`);
+          await pullTasks.cancelFollowUps(prefix, `the pull request was ${end}`);
         if (read === undefined) return true;
         // A task that is still publishing may be about to reply, so report unanswered requests only at a later poll.
         if (work?.steps.some((step) => step.state === 'publishing')) return false;
-        await nullIfRefused(this.#reportDroppedRequests(tracked, read, mesh.listFollowUps(prefix)));
+        await nullIfRefused(this.#reportDroppedRequests(tracked, read, pullTasks.listFollowUps(prefix)));
         if (end === 'merged' && state.mergedHead === read.head && (tracked.task !== null || state.isByBot))
           await nullIfRefused(deleteMergedBranch(this.#deps.forge, read, repository.base));
         return true;
@@ -228,7 +228,7 @@ export class Follower {
         if (lastError === null) this.#hasNewError = true;
         else this.#lines.leave(tracked.number);
         state.lastError = messageOf(error);
-        if (state.lastError !== lastError) mesh.warnFollowUpProblem(repository, tracked.number, state.lastError);
+        if (state.lastError !== lastError) pullTasks.warnFollowUpProblem(repository, tracked.number, state.lastError);
         return true;
       },
     };
@@ -247,7 +247,7 @@ export class Follower {
   #wakeUpStateOf({ number, lastStatus }: TrackedPull, { reason }: FollowState): unknown {
     const inLine = this.#lines.wakeUpStateOf(number);
     if (inLine) return inLine;
-    if ((reason ?? lastStatus?.reason) === 'unknown-task') return this.#deps.mesh.otherSide.exists();
+    if ((reason ?? lastStatus?.reason) === 'unknown-task') return this.#deps.pullTasks.otherSide.exists();
     const waits = [reason && rowOf(reason).wire, lastStatus?.merge];
     if (waits.includes('unprotected') || reason === 'bot-rebases')
       return Math.floor(this.#deps.now() / (2 * rulesTtlMs));
@@ -263,7 +263,7 @@ export class Follower {
     fingerprint: PullFingerprint | undefined,
     repository?: FollowedRepository,
   ): Promise<PullReading> {
-    const { forge, mesh } = this.#deps;
+    const { forge, pullTasks } = this.#deps;
     const facts = await this.#reader.read(trackedPull, read, tasks);
     const { pull, work, queueState } = facts;
     // Older versions turned on the forge's own auto-merge. It may still be on, even if `--auto-merge` is now off.
@@ -284,9 +284,9 @@ export class Follower {
         scheduler !== null &&
         ((isOwn && scheduler === pull.author) || scheduler === (await forge.server.fetchLoginName())),
       areChecksInFingerprint: fingerprint?.coversChecks === true,
-      isMeshFull: mesh.isFull(),
-      ...(mesh.otherSide.exists() && { knowsEndOf: (task: TaskId) => mesh.otherSide.knowsEndOf(task) }),
-      updatedAt: mesh.updatedAt,
+      isMeshFull: pullTasks.isFull(),
+      ...(pullTasks.otherSide.exists() && { knowsEndOf: (task: TaskId) => pullTasks.otherSide.knowsEndOf(task) }),
+      updatedAt: pullTasks.updatedAt,
       mayMerge: repository !== undefined && !trackedPull.needsPerson && read.fork === null,
       autoMerge: this.#autoMergeOf(trackedPull, repository),
       clearance: this.#lines.clearanceOf(pull.number, pull.base),
@@ -316,28 +316,28 @@ export class Follower {
     state: FollowState,
     action: PullAction,
   ): Promise<ActionResult> {
-    const { forge, mesh } = this.#deps;
+    const { forge, pullTasks } = this.#deps;
     const { number, head } = pull;
     try {
       switch (action.type) {
         case 'submit':
         case 'retry': {
           const outcome = await (action.type === 'submit'
-            ? mesh.submitFollowUp(trackedPull.task, action.draft, repository)
-            : mesh.retryFollowUp(trackedPull.task, action.key, action.post, repository));
+            ? pullTasks.submitFollowUp(trackedPull.task, action.draft, repository)
+            : pullTasks.retryFollowUp(trackedPull.task, action.key, action.post, repository));
           if (outcome === 'budget-spent') await this.#commentOnce(pull, { type: 'budget-spent' }, budgetSpentText);
           return outcome === 'later' ? 'later' : 'changed';
         }
         case 'cancel':
-          await mesh.cancelFollowUps(action.key ?? pullKeyPrefix(repository, number), action.reason);
+          await pullTasks.cancelFollowUps(action.key ?? pullKeyPrefix(repository, number), action.reason);
           // A task cannot be cancelled while it is publishing. Return `later`, so that the next poll cancels it if
           // needed.
           return 'later';
         case 'tell':
-          await mesh.tellAgent(action.key, action.note);
+          await pullTasks.tellAgent(action.key, action.note);
           return 'done';
         case 'warn':
-          mesh.warnFollowUpProblem(repository, number, action.problem);
+          pullTasks.warnFollowUpProblem(repository, number, action.problem);
           return 'done';
         case 'comment':
           await this.#commentOnce(pull, action.marker, action.text);
@@ -390,21 +390,21 @@ export class Follower {
       if (isMerging) {
         const cause = toMergeRefusal(error);
         if (state.planner.memory.refusal?.cause?.reason !== cause.reason)
-          mesh.warnAutoMergeProblem(repository, `#${number}: ${error.message}`);
+          pullTasks.warnAutoMergeProblem(repository, `#${number}: ${error.message}`);
         state.planner.recordRefusal({ action: type, head, cause, at: this.#deps.now() });
         return 'later';
       }
       // If the forge refuses an action, such as a comment in a locked conversation, warn and continue.
-      mesh.warnFollowUpProblem(repository, number, error.message);
+      pullTasks.warnFollowUpProblem(repository, number, error.message);
       return 'done';
     }
   }
 
   /** Reads the pull request once more, and merges it only if the rules still allow that. */
   async #merge(repository: FollowedRepository, tracked: TrackedPull, state: FollowState): Promise<void> {
-    const { forge, mesh, now, mayStillMerge } = this.#deps;
+    const { forge, pullTasks, now, mayStillMerge } = this.#deps;
     const { number } = tracked;
-    const tasks = mesh.listFollowUps(pullKeyPrefix(repository, number));
+    const tasks = pullTasks.listFollowUps(pullKeyPrefix(repository, number));
     forge.reviews.forgetAbsences?.();
     const read = await forge.reviews.fetchPull(number);
     if (read.state !== 'open') return;
@@ -415,7 +415,7 @@ export class Follower {
       if (!(await mayStillMerge?.([number, tracked.issue?.number ?? number], repository))) return null;
       this.#reader.forgetTips();
       const baseTip = (await forge.host.findBranch(read.base))?.commit ?? null;
-      return { baseTip, work: mesh.findWork(repository, number, head), now: now() };
+      return { baseTip, work: pullTasks.findWork(repository, number, head), now: now() };
     });
     if (!isConfirmed) return;
     if (await forge.reviews.merge(number, head, isLongLived, read.base)) state.mergedHead = head;

@@ -17,7 +17,7 @@ import type { Fork } from '../../protocol/task/source.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import { hasPeerCommand } from '../commands/syntax/grammar.ts';
 import type { Post } from '../conversation/posts.ts';
-import type { TrackedPull } from './pull-mesh.ts';
+import type { TrackedPull } from './tracked-pull.ts';
 
 /** A request for changes: either a review's body, without its inline comments, or a conversation comment. */
 export interface PullFeedback extends Omit<Review, 'verdict'> {

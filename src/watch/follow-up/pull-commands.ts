@@ -3,7 +3,7 @@ import type { ForgeRepository } from '../../forge/server.ts';
 import { isByMesh } from '../../forge/text/replies.ts';
 import type { Comment } from '../../forge/tracker.ts';
 import type { RelatedUpdate } from '../../forge/updates/history.ts';
-import type { TaskKey, WallMs } from '../../protocol/values/ids.ts';
+import type { WallMs } from '../../protocol/values/ids.ts';
 import { issueKey } from '../../protocol/values/task-key.ts';
 import { hasLabel, mergeLabelOf, type Watch } from '../../protocol/watch.ts';
 import { isClosedByOwnMerge } from '../blocked/blocked-issues.ts';
@@ -20,10 +20,12 @@ import { readUpdateDecisions } from '../commands/update-decisions.ts';
 import { findWish, joinWithParent, type Wish } from '../commands/wish.ts';
 import { listAllEntries } from '../parts/read-family.ts';
 import { findReplanTime, toCommands } from '../parts/role.ts';
-import { clarify, findPullFor, type IssueRound, isClosedByKnownMerge } from '../tasks/rounds.ts';
+import type { Mesh } from '../tasks/mesh.ts';
+import { isSpecialty, roundsOf } from '../tasks/mesh-tasks.ts';
+import { clarify, findPullFor, isClosedByKnownMerge } from '../tasks/rounds.ts';
 import type { OpenPull } from './open-pull.ts';
 import { type PullWish, runningWish, toPullWish } from './plan/wish.ts';
-import type { FollowUpTask, TrackedPull } from './pull-mesh.ts';
+import type { FollowUpTask, TrackedPull } from './tracked-pull.ts';
 
 /** The async methods throw ForgeError. */
 export interface CommandSource {
@@ -42,7 +44,7 @@ export interface CommandSource {
 interface RequestDeps {
   readonly forge: ForgeRepository;
   readonly writers: Writers;
-  readonly mesh: { rounds(key: TaskKey): readonly IssueRound[]; isSpecialty(name: string): boolean };
+  readonly mesh: Mesh;
 }
 
 interface WatchDeps extends RequestDeps {
@@ -58,8 +60,8 @@ export const requestsOnly = ({ forge, writers, mesh }: RequestDeps): CommandSour
   canRequestWork: async (login) => !login.endsWith('[bot]') && writers.has(login),
   isWorkRequest: ({ issue, at, body }, pull) =>
     !isByMesh(body) &&
-    parseCommand(body, { isSpecialty: (name) => mesh.isSpecialty(name) })?.hasInstructions === true &&
-    (issue === pull || findPullFor({ at, text: body }, mesh.rounds(issueKey(forge.name, issue))) === pull),
+    parseCommand(body, { isSpecialty: (name) => isSpecialty(mesh, name) })?.hasInstructions === true &&
+    (issue === pull || findPullFor({ at, text: body }, roundsOf(mesh, issueKey(forge.name, issue))) === pull),
   readWish: async () => runningWish,
   listUpdateDecisions: async () => [],
   versionOf: () => null,
@@ -124,7 +126,7 @@ async function readTimeline({ deps, pull, isOwnPull, from }: Reading, place: num
 /** Lists the issue's commands since the work began. Closing the issue is a stop, unless the mesh's merge closed it. */
 async function readIssueCommands(reading: Reading, issue: number, askedAt: WallMs): Promise<readonly Command[]> {
   const { forge, mesh } = reading.deps;
-  const rounds = mesh.rounds(issueKey(forge.name, issue));
+  const rounds = roundsOf(mesh, issueKey(forge.name, issue));
   const commands = (await readTimeline(reading, issue)).commands
     .filter(
       (command) => command.at > askedAt && !(command.source === 'closed' && isClosedByKnownMerge(command, rounds)),
@@ -173,6 +175,6 @@ async function readParentWish(reading: Reading, parent: number, askedAt: WallMs)
   ]
     .filter(({ at }) => at > askedAt)
     .sort((a, b) => a.at - b.at);
-  const replannedAt = findReplanTime(askedAt, commands, deps.mesh.rounds(issueKey(deps.forge.name, parent)));
+  const replannedAt = findReplanTime(askedAt, commands, roundsOf(deps.mesh, issueKey(deps.forge.name, parent)));
   return findWish(commands.filter(({ at }) => at <= (replannedAt ?? at)));
 }

@@ -5,7 +5,8 @@ import type { ForgeRepository } from '../../forge/server.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import { type PullRequestStatus, watchKeyOf } from '../../protocol/watch.ts';
 import type { OpenPull } from './open-pull.ts';
-import type { FollowUpMesh, TrackedPull } from './pull-mesh.ts';
+import type { PullTasks } from './pull-tasks.ts';
+import type { TrackedPull } from './tracked-pull.ts';
 
 export interface PullHandler {
   /** The caller's state, as JSON. When this value changes, the poller reads even an unchanged pull request again. */
@@ -58,14 +59,14 @@ interface PollState {
 /** Reads those pull requests of a repository that have changed, and tells the mesh their state. */
 export class PullPoller {
   readonly #forge: ForgeRepository;
-  readonly #mesh: Pick<FollowUpMesh, 'broadcastPulls'>;
+  readonly #pullTasks: Pick<PullTasks, 'broadcastPulls'>;
   readonly #now: () => WallMs;
   #states = new Map<number, PollState>();
   #fingerprintsFailSince: number | null = null;
 
-  constructor(forge: ForgeRepository, mesh: Pick<FollowUpMesh, 'broadcastPulls'>, now: () => WallMs) {
+  constructor(forge: ForgeRepository, pullTasks: Pick<PullTasks, 'broadcastPulls'>, now: () => WallMs) {
     this.#forge = forge;
-    this.#mesh = mesh;
+    this.#pullTasks = pullTasks;
     this.#now = now;
   }
 
@@ -118,7 +119,7 @@ export class PullPoller {
 
   async #broadcast(statuses: readonly (readonly [PollState, PullRequestStatus])[]): Promise<void> {
     const updates = statuses.filter(([state, status]) => this.#isNews(status, state));
-    if (updates.length > 0) await this.#mesh.broadcastPulls(updates.map(([, status]) => status));
+    if (updates.length > 0) await this.#pullTasks.broadcastPulls(updates.map(([, status]) => status));
     for (const [state, status] of updates) Object.assign(state, { lastBroadcast: status, broadcastAt: this.#now() });
   }
 

@@ -20,11 +20,12 @@ import { listAnswers } from './plan/posts.ts';
 import { endOf, hasFoundConflict, isVerdictCurrent } from './plan/recheck.ts';
 import type { PullWish } from './plan/wish.ts';
 import type { CommandSource } from './pull-commands.ts';
-import type { FollowUpMesh, FollowUpTask, TrackedPull } from './pull-mesh.ts';
+import type { PullTasks } from './pull-tasks.ts';
+import type { FollowUpTask, TrackedPull } from './tracked-pull.ts';
 
 export interface ReaderDeps {
   readonly forge: ForgeRepository;
-  readonly mesh: FollowUpMesh;
+  readonly pullTasks: Pick<PullTasks, Exclude<keyof PullTasks, 'completeFollowUp' | 'listExpiredPulls'>>;
   readonly now: () => WallMs;
   readonly commands: CommandSource;
   readonly listIgnoredChecks?: () => readonly string[];
@@ -54,7 +55,7 @@ export class PullReader {
   }
 
   async read(tracked: TrackedPull, listed: Pull, tasks: readonly FollowUpTask[]) {
-    const { forge, mesh, now, commands } = this.#deps;
+    const { forge, pullTasks, now, commands } = this.#deps;
     const read = await this.#withTrueHead(listed);
     const withCommands = await readOpenPull(
       forge,
@@ -66,7 +67,7 @@ export class PullReader {
     );
     const wish = await commands.readWish(tracked, withCommands, tasks);
     const said = withoutBareCommands(withCommands, wish);
-    const work = mesh.findWork(forge.name, read.number, read.head);
+    const work = pullTasks.findWork(forge.name, read.number, read.head);
     const answers = listAnswers(said, tasks).map(({ id, by, body, at, editedAt }) => ({
       id,
       by,
@@ -102,14 +103,14 @@ export class PullReader {
   }
 
   loadersFor({ pull, mergeRules }: PullSnapshot, watchBase: string | undefined): FactLoaders {
-    const { forge, mesh, now, commands } = this.#deps;
+    const { forge, pullTasks, now, commands } = this.#deps;
     return {
       forge,
       commands,
       updates: this.#updates,
       watchBase,
       checks: new BaseChecks(forge, pull.base, this.#checkSelectionOf(mergeRules), now),
-      warn: (problem) => mesh.warnAutoMergeProblem(forge.name, `#${pull.number}: ${problem}`),
+      warn: (problem) => pullTasks.warnAutoMergeProblem(forge.name, `#${pull.number}: ${problem}`),
     };
   }
 

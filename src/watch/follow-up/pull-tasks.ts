@@ -1,111 +1,187 @@
-/** Searches the mesh's tasks for the pull requests that the mesh has opened, and for the follow-ups of each. */
-import type { RepositoryName } from '../../forge/names.ts';
-import { endTimeOf, isTerminal, notesWithText } from '../../protocol/state.ts';
-import { discardedUsdOf } from '../../protocol/task/discarded-costs.ts';
+import { type RepositoryName, slugOf } from '../../forge/names.ts';
+import { isTerminal } from '../../protocol/state.ts';
+import { noAgentBudgetUsd, onlyResolvesConflict } from '../../protocol/task/conflict.ts';
+import type { Draft } from '../../protocol/task/draft.ts';
+import { draftSchema } from '../../protocol/task/draft.ts';
 import { existingBranchOf } from '../../protocol/task/source.ts';
-import { addUsd, remainingUsd } from '../../protocol/values/money.ts';
+import type { Note } from '../../protocol/values/attempt/notes.ts';
+import type { CommitId, TaskId, TaskKey } from '../../protocol/values/ids.ts';
+import { wallMs } from '../../protocol/values/ids.ts';
 import { isRecheck, pullKeyPrefix } from '../../protocol/values/task-key.ts';
+import type { PullRequestStatus } from '../../protocol/watch.ts';
 import { watchKeyOf } from '../../protocol/watch.ts';
-import { pullTrackingMs } from '../../view/groups.ts';
-import { listRounds } from '../tasks/issue-rounds.ts';
+import type { Work } from '../../view/work.ts';
+import { piecesOfWork, workWithStep } from '../../view/work.ts';
+import { contentFromPrompt } from '../conversation/content.ts';
+import { joinWithHistory, withWorkOf } from '../conversation/follow-up.ts';
+import { tellAgent } from '../conversation/notes.ts';
+import type { Post } from '../conversation/posts.ts';
+import { requestToRetry } from '../conversation/reader.ts';
+import type { OtherSide } from '../other-side.ts';
+import type { Replies } from '../replies/replies.ts';
+import { replyFromComment, replyFromReviews } from '../replies/reply.ts';
+import { findLatestTask } from '../tasks/known-task.ts';
+import type { Mesh } from '../tasks/mesh.ts';
+import { broadcastPulls, isFull, lookupOf } from '../tasks/mesh-tasks.ts';
 import {
-  commentIdsToAnswer,
-  commentNotesOf,
-  type KnownTask,
-  listAgentTasks,
-  noteCommentIds,
-  type TaskLookup,
-} from '../tasks/known-task.ts';
-import type { ExpiredPull, FollowUpTask, TrackedPull } from './pull-mesh.ts';
+  findUnspentBudget,
+  listAgentTasksOnPull,
+  listExpiredPulls,
+  listMeshPulls,
+  listTasksOnPull,
+  toFollowUpTask,
+} from './find-tasks.ts';
+import type { ExpiredPull, FollowedRepository, FollowUpDraft, FollowUpTask, TrackedPull } from './tracked-pull.ts';
 
-/** Lists the tasks that have opened a pull request, each with the time until which the mesh follows it. */
-function listOpeningTasks(lookup: TaskLookup, repository: RepositoryName): readonly (KnownTask & ExpiredPull)[] {
-  const key = watchKeyOf(repository);
-  return lookup.tasks().flatMap((known) => {
-    const [{ body }, { phase, attempts }] = [known.task, known.state];
-    if (phase.name !== 'done' || body.repository.type !== 'github' || existingBranchOf(body) !== null) return [];
-    const { pullRequest } = phase.result;
-    if (pullRequest === null || watchKeyOf(body.repository) !== key) return [];
-    return { ...known, number: pullRequest.number, expiredAt: (attempts.at(-1)?.endedAt ?? 0) + pullTrackingMs };
-  });
-}
+/** If the result is `later`, nothing was submitted, and the caller must try again. */
+export type SubmitResult = 'done' | 'later' | 'budget-spent';
 
-export function listMeshPulls(lookup: TaskLookup, repository: RepositoryName, now: number): readonly TrackedPull[] {
-  const pulls = new Map<number, TrackedPull>();
-  for (const { number, expiredAt, task, state, pull } of listOpeningTasks(lookup, repository)) {
-    if (now > expiredAt) continue;
-    const { body } = task;
-    const round = listRounds(lookup, body.key).find((candidate) => candidate.task === task.id);
-    const issue =
-      body.source.type === 'issue' && round !== undefined
-        ? { number: body.source.number, askedAt: round.requestedAt, ...(body.part && { parent: body.part.parent }) }
-        : null;
-    pulls.set(number, {
-      number,
-      task: task.id,
-      issue,
-      acknowledgedCommentIds: noteCommentIds(state),
-      ...(body.writesChecks === true && { needsPerson: true }),
-      lastStatus: pull,
-    });
+/** The follower's side of the mesh: the tasks of pull requests, and their statuses. Its async methods throw ForgeError. */
+export class PullTasks {
+  readonly otherSide: OtherSide;
+  /** When this PC was updated from a version before 0.3.0, or 0. */
+  readonly updatedAt: number;
+  readonly #mesh: Mesh;
+  readonly #replies: Replies;
+
+  constructor(mesh: Mesh, replies: Replies) {
+    this.#mesh = mesh;
+    this.#replies = replies;
+    this.otherSide = mesh.otherSide;
+    this.updatedAt = mesh.pc.updatedAt;
   }
-  return [...pulls.values()];
-}
 
-export function listExpiredPulls(lookup: TaskLookup, repository: RepositoryName, now: number): readonly ExpiredPull[] {
-  const all = listOpeningTasks(lookup, repository);
-  const followed = new Set(all.flatMap(({ number, expiredAt }) => (now > expiredAt ? [] : number)));
-  return all.filter(({ number, pull }) => !followed.has(number) && (pull?.state ?? 'open') === 'open');
-}
+  isFull(): boolean {
+    return isFull(this.#mesh);
+  }
 
-/** Returns a pull request's follow-ups, and the tasks that continue its branch, for example after `peer answer`. */
-export const listTasksOnPull = (lookup: TaskLookup, prefix: string): readonly KnownTask[] =>
-  lookup.tasks().filter(({ task: { body } }) => {
-    const pull = existingBranchOf(body)?.pull;
-    const isContinued =
-      pull && body.repository.type === 'github' && pullKeyPrefix(body.repository, pull.number) === prefix;
-    return isContinued || body.key.startsWith(prefix);
-  });
+  /** Returns the pull requests that the mesh opened in a repository and that may still be open. */
+  listMeshPulls(repository: RepositoryName): readonly TrackedPull[] {
+    return listMeshPulls(lookupOf(this.#mesh), repository, Date.now());
+  }
 
-export const listAgentTasksOnPull = (lookup: TaskLookup, prefix: string): readonly KnownTask[] =>
-  listTasksOnPull(lookup, prefix).filter(({ task }) => !isRecheck(task.body));
+  listExpiredPulls(repository: RepositoryName): readonly ExpiredPull[] {
+    return listExpiredPulls(lookupOf(this.#mesh), repository, Date.now());
+  }
 
-export const toFollowUpTask = ({ task: { body }, state }: KnownTask): FollowUpTask => ({
-  key: body.key,
-  hasEnded: isTerminal(state),
-  isDone: state.phase.name === 'done',
-  createdAt: body.createdAt,
-  startedAt: state.attempts.at(-1)?.startedAt,
-  hasAsked: state.phase.name === 'failed' && state.phase.question !== undefined,
-  hadNoAgent: state.attempts.at(-1)?.noAgent === true,
-  endedAt: endTimeOf(body, state),
-  ...(body.source.type === 'pull' && {
-    isFromBot: body.source.isFromBot === true,
-    threadIds: body.source.threads,
-    commentIds: body.source.comments ?? [],
-    readUntil: body.source.readUntil ?? body.createdAt,
-  }),
-  notes: commentNotesOf(state),
-  messages: [
-    ...(body.source.type === 'pull' ? [] : (body.answers ?? []).map(({ answer }) => answer)),
-    ...notesWithText(state).flatMap(({ by, text }) => (by === null ? text : [])),
-  ],
-  cancelledAt: state.phase.name === 'cancelled' ? endTimeOf(body, state) : null,
-  commit: state.phase.name === 'done' ? state.phase.result.commit : null,
-  answeredCommentIds:
-    state.phase.name === 'done'
-      ? [...(body.source.type === 'pull' ? commentIdsToAnswer(body.source) : []), ...noteCommentIds(state)]
-      : [],
-});
+  /** Returns the last known statuses, also of other people's pull requests, and from before this peer's start. */
+  listPullStatuses(repository: RepositoryName): readonly PullRequestStatus[] {
+    const key = watchKeyOf(repository);
+    return this.#mesh.listPullStatuses().filter((status) => status.repository === key);
+  }
 
-/** The task that opened a pull request and all its follow-ups share one budget. */
-export function findUnspentBudget(
-  lookup: TaskLookup,
-  original: KnownTask | null,
-  prefix: string,
-  budgetUsd: number | null,
-): number | null {
-  const tasks = [...(original === null ? [] : [original]), ...listAgentTasks(lookup, prefix)];
-  const spentUsd = tasks.flatMap((task) => [task.state.spentUsd, discardedUsdOf(task)]).reduce(addUsd, 0);
-  return budgetUsd === null ? null : remainingUsd(budgetUsd, spentUsd);
+  broadcastPulls(statuses: readonly PullRequestStatus[]): Promise<void> {
+    return broadcastPulls(this.#mesh, statuses);
+  }
+
+  /** Lists a pull request's tasks, except for rechecks. `prefix` is the start that their task keys share. */
+  listFollowUps(prefix: string): readonly FollowUpTask[] {
+    return listAgentTasksOnPull(lookupOf(this.#mesh), prefix).map(toFollowUpTask);
+  }
+
+  /** Returns the piece of work that a pull request belongs to, given its head commit. */
+  findWork(repository: RepositoryName, number: number, head: CommitId): Work | null {
+    const [key, all] = [watchKeyOf(repository), lookupOf(this.#mesh).tasks()];
+    const steps = all.filter(({ task: { body }, state: { phase } }) => {
+      const pull = existingBranchOf(body)?.pull ?? (phase.name === 'done' ? phase.result.pullRequest : null);
+      return pull?.number === number && body.repository.type === 'github' && watchKeyOf(body.repository) === key;
+    });
+    const facts = { repository: key, number, state: 'open', checks: null, review: null, isStopped: false } as const;
+    // The poller has just read this head, so no task has pushed later.
+    const pull = { ...facts, head, at: wallMs(Number.MAX_SAFE_INTEGER) };
+    const [work] = piecesOfWork(steps.map((step) => this.#mesh.toJson({ ...step, pull })));
+    if (work === undefined) return null;
+    // Earlier rounds, such as a question or a plan, have their share of the cost.
+    const keys = new Set(steps.map(({ task }) => task.body.key));
+    const rounds = all.filter(({ task }) => keys.has(task.body.key)).map((round) => this.#mesh.toJson(round));
+    return { ...work, costUsd: workWithStep(piecesOfWork(rounds), work.id)?.costUsd ?? work.costUsd };
+  }
+
+  /** Submits a follow-up with the limits, such as the budget, of `original`, or of `repository` if that task is null. */
+  async submitFollowUp(
+    original: TaskId | null,
+    followUp: FollowUpDraft,
+    repository: FollowedRepository,
+  ): Promise<SubmitResult> {
+    if (original !== null && lookupOf(this.#mesh).task(original) === null) return 'done';
+    const draft = await this.completeFollowUp(original, followUp, repository);
+    if (draft.limits.budgetUsd === 0) {
+      this.warnFollowUpProblem(repository, followUp.source.number, 'its budget is spent');
+      return 'budget-spent';
+    }
+    const { type } = await this.#mesh.send({ type: 'submit', draft: draftSchema.parse(draft), again: false });
+    return type === 'refused' ? 'later' : 'done';
+  }
+
+  /** Gives a follow-up the conversation and the options of the original task, and what is left of its budget. That may be 0. */
+  async completeFollowUp(
+    originalId: TaskId | null,
+    { passages = [], resumes, ...followUp }: FollowUpDraft,
+    repository: FollowedRepository,
+  ): Promise<Draft> {
+    const lookup = lookupOf(this.#mesh);
+    const original = originalId && lookup.task(originalId);
+    const base = original ? requestToRetry(original) : await this.#draftForExternalPull(followUp, repository);
+    if (isRecheck(followUp)) {
+      const { specialist, conversation, ...requires } = base.requires;
+      return { ...base, ...followUp, requires, answers: [], limits: { ...base.limits, budgetUsd: null } };
+    }
+    const prefix = pullKeyPrefix(repository, followUp.source.number);
+    const unspentUsd = findUnspentBudget(lookup, original, prefix, base.limits.budgetUsd);
+    const budgetUsd = unspentUsd === 0 && onlyResolvesConflict(followUp) ? noAgentBudgetUsd : unspentUsd;
+    const limits = { ...base.limits, budgetUsd };
+    const onPull = listAgentTasksOnPull(lookup, prefix).toSorted(
+      (a, b) => a.task.body.createdAt - b.task.body.createdAt,
+    );
+    const joined = joinWithHistory({ ...base, ...followUp, limits }, passages, [original ?? [], onPull].flat());
+    const { draft } = await this.#replies.reader.read(joined.draft, joined);
+    const failed = resumes === undefined ? null : findLatestTask(lookup, resumes);
+    const decision = this.#replies.decide(failed?.task.id ?? null, replyFromReviews(passages));
+    return decision.type === 'follow-up' ? withWorkOf(draft, decision.resumes, passages) : draft;
+  }
+
+  /** Carries out a comment that only asks for a retry of the failed task with this key. */
+  async retryFollowUp(
+    originalId: TaskId | null,
+    key: TaskKey,
+    post: Post,
+    repository: FollowedRepository,
+  ): Promise<SubmitResult> {
+    const lookup = lookupOf(this.#mesh);
+    const last = findLatestTask(lookup, key);
+    const pull = last && existingBranchOf(last.task.body)?.pull;
+    if (last?.state.phase.name !== 'failed' || !pull) return 'done';
+    const original = originalId && lookup.task(originalId);
+    const wholeBudgetUsd = original ? original.task.body.limits.budgetUsd : repository.budgetUsd;
+    const budgetUsd = findUnspentBudget(lookup, original, pullKeyPrefix(repository, pull.number), wholeBudgetUsd);
+    if (budgetUsd === 0) return 'budget-spent';
+    const comment = { ...post, issue: post.issue ?? pull.number };
+    const reply = { ...replyFromComment('pull', comment), options: budgetUsd === null ? {} : { budgetUsd } };
+    const outcome = await this.#replies.send(last.task.id, reply);
+    return outcome.type === 'sent' && outcome.result.type === 'refused' && outcome.result.full ? 'later' : 'done';
+  }
+
+  /** Sends a note to the agent of the open task with this key. Repeating it changes nothing. */
+  tellAgent(key: TaskKey, note: Note): Promise<void> {
+    return tellAgent(this.#mesh, key, note);
+  }
+
+  async cancelFollowUps(prefix: string, reason: string): Promise<void> {
+    for (const { task, state } of listTasksOnPull(lookupOf(this.#mesh), prefix))
+      if (!isTerminal(state)) await this.#mesh.send({ type: 'cancel', task: task.id, reason });
+  }
+
+  warnFollowUpProblem(repository: RepositoryName, number: number, problem: string): void {
+    this.#mesh.warn(`${slugOf(repository)}#${number} gets no follow-up: ${problem}`);
+  }
+
+  warnAutoMergeProblem(repository: RepositoryName, problem: string): void {
+    this.#mesh.warn(`${slugOf(repository)} cannot merge: ${problem}`);
+  }
+
+  /** Builds the default task draft for a follow-up on a pull request that the mesh did not open. */
+  #draftForExternalPull({ prompt }: FollowUpDraft, { owner, name, budgetUsd }: FollowedRepository): Promise<Draft> {
+    const content = contentFromPrompt({ prompt, repository: { type: 'github', owner, name } });
+    return this.#mesh.buildDraft(content, { priority: 'normal', ...(budgetUsd !== null && { budgetUsd }) });
+  }
 }

@@ -6,12 +6,14 @@ import { issueKey } from '../../protocol/values/task-key.ts';
 import type { Watch } from '../../protocol/watch.ts';
 import { formatBlockers } from '../blocked/wait-notice.ts';
 import { findLabelTime, listLabelledIssues } from '../labelled-issues.ts';
+import type { Mesh } from '../tasks/mesh.ts';
+import { roundsOf } from '../tasks/mesh-tasks.ts';
+import { priorityOfLabels } from '../tasks/priority-labels.ts';
 import { latestOf } from '../tasks/rounds.ts';
-import type { SubmitOutcome, WatcherMesh } from './mesh.ts';
 import { Performer } from './performer.ts';
-import { priorityOfLabels } from './priority-labels.ts';
 import { listPulls, type Reading, readDecision } from './read-facts.ts';
 import { openSources, type Sources } from './sources.ts';
+import type { SubmitOutcome } from './start-task.ts';
 
 /**
  * Starts the open issues that have one of the watch's labels, by priority and then oldest label first. The rules are
@@ -20,7 +22,7 @@ import { openSources, type Sources } from './sources.ts';
  *
  * @throws ForgeError
  */
-export async function submitBacklog(forge: ForgeRepository, watch: Watch, mesh: WatcherMesh) {
+export async function submitBacklog(forge: ForgeRepository, watch: Watch, mesh: Mesh) {
   const backlog: { readonly issue: number; readonly task: TaskId }[] = [];
   const notes: string[] = [];
   const sources = openSources(
@@ -65,7 +67,7 @@ async function startIssue(sources: Sources, performer: Performer, issue: number)
     const outcome = await performer.start(action.command);
     return 'task' in outcome ? outcome : outcome.isFull ? full : { refused: `#${issue}: ${outcome.refused}` };
   }
-  const { task } = latestOf(mesh.rounds(issueKey(watch(), issue))) ?? {};
+  const { task } = latestOf(roundsOf(mesh, issueKey(watch(), issue))) ?? {};
   const hasTask = task !== undefined && !['blocked', 'queued', 'parent'].includes(reason.type);
   return hasTask ? { task } : { refused: `#${issue}${describeSkip(sources, reading)}` };
 }

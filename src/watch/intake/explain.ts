@@ -5,8 +5,8 @@ import type { WallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { isRestricted, listedLoginsOf, type Watch } from '../../protocol/watch.ts';
 import type { Explanation } from '../../view/reason.ts';
+import type { Mesh } from '../tasks/mesh.ts';
 import { factsOf } from './decide/facts.ts';
-import type { WatcherMesh } from './mesh.ts';
 import { listPulls, readDecision, readPullState } from './read-facts.ts';
 import { openSources } from './sources.ts';
 
@@ -19,7 +19,7 @@ import { openSources } from './sources.ts';
 export async function explainIssue(
   forge: ForgeRepository,
   watch: Watch,
-  mesh: WatcherMesh,
+  mesh: Mesh,
   number: number,
   now: () => WallMs,
 ): Promise<Omit<Explanation, 'isPolled'>> {

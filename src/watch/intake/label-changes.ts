@@ -1,6 +1,11 @@
 import { nullIfNotFound } from '../../forge/errors.ts';
-import { issueKey } from '../../protocol/values/task-key.ts';
-import { priorityOfLabel, priorityOfLabels } from './priority-labels.ts';
+import type { TaskKey, WallMs } from '../../protocol/values/ids.ts';
+import type { Priority } from '../../protocol/values/names.ts';
+import { formatTaskKey, issueKey } from '../../protocol/values/task-key.ts';
+import type { Mesh } from '../tasks/mesh.ts';
+import { listIssuesWithOpenTask, lookupOf } from '../tasks/mesh-tasks.ts';
+import { findTaskToPrioritize } from '../tasks/priority.ts';
+import { priorityOfLabel, priorityOfLabels } from '../tasks/priority-labels.ts';
 import type { Sources } from './sources.ts';
 
 /** Gives an open task a new priority when somebody adds or removes a priority label on its issue. */
@@ -16,14 +21,15 @@ export class PriorityLabelChanges {
   /** @throws ForgeError */
   async apply(): Promise<void> {
     const { forge, mesh, watch, histories } = this.#sources;
-    const issues = mesh.listIssuesWithOpenTask(watch());
+    const issues = listIssuesWithOpenTask(mesh, watch());
     for (const issue of this.#applied.keys()) if (!issues.includes(issue)) this.#applied.delete(issue);
     for (const issue of issues) {
       const change = histories.get(issue).events.findLast((event) => 'label' in event && priorityOfLabel(event.label));
       if (change === undefined || this.#applied.get(issue) === change.id) continue;
       const { labels } = (await nullIfNotFound(forge.tracker.fetchIssue(issue))) ?? {};
       if (labels === undefined) continue;
-      const isSettled = await mesh.prioritize(
+      const isSettled = await prioritize(
+        mesh,
         issueKey(watch(), issue),
         priorityOfLabels(labels) ?? 'normal',
         change.at,
@@ -33,4 +39,13 @@ export class PriorityLabelChanges {
       this.#applied.set(issue, change.id);
     }
   }
+}
+
+/** Applies a label from `labelledAt` to the open task with this key. Returns false if the next poll must try again. */
+async function prioritize(mesh: Mesh, key: TaskKey, priority: Priority, labelledAt: WallMs): Promise<boolean> {
+  const task = findTaskToPrioritize(lookupOf(mesh), key, priority, labelledAt);
+  const result = task && (await mesh.send({ type: 'prioritize', task, priority }));
+  if (result?.type !== 'priority-unchanged') return true;
+  if (result.reason !== null) mesh.warn(`${formatTaskKey(key)} keeps its priority: ${result.reason}`);
+  return result.reason !== null;
 }

@@ -2,6 +2,7 @@ import { type MarkedComment, MeshComments } from '../../forge/comments.ts';
 import { nullIfFailed, nullIfRefused } from '../../forge/errors.ts';
 import type { RepositoryName } from '../../forge/names.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
+import { wallMs } from '../../protocol/values/ids.ts';
 import { setBounded } from '../../protocol/values/set-bounded.ts';
 import { issueKey, pullKeyPrefix } from '../../protocol/values/task-key.ts';
 import { endOfWaitNotice, toQueueNotice, toWaitNotice } from '../blocked/wait-notice.ts';
@@ -9,10 +10,15 @@ import { toAnswer, toStopRecord } from '../commands/answers.ts';
 import { type Command, keyOf } from '../commands/command.ts';
 import { formatStop } from '../commands/stop-text.ts';
 import type { ForbiddenCommand } from '../commands/timeline.ts';
+import { listTasksLacking } from '../conversation/notes.ts';
+import { replyFromCommand } from '../replies/reply.ts';
+import { planCancellation } from '../tasks/cancellation.ts';
+import { lookupOf, roundsOf } from '../tasks/mesh-tasks.ts';
 import { formatAnswer, formatRefusalReason } from './answer-text.ts';
 import type { Action, Answer, StartRequest } from './decide/facts.ts';
-import type { SubmitOutcome } from './mesh.ts';
 import type { Sources } from './sources.ts';
+import type { SubmitOutcome } from './start-task.ts';
+import { startTask } from './start-task.ts';
 
 const maxRefusals = 20;
 const maxRememberedActions = 10_000;
@@ -52,18 +58,21 @@ export class Performer {
 
   /** Returns false if the issue must be decided again, although nothing may have changed on the forge. */
   async perform(number: number, isPull: boolean, action: Action): Promise<boolean> {
-    const { mesh, watch, families } = this.#sources;
+    const { mesh, replies, watch, families } = this.#sources;
     switch (action.type) {
       case 'start':
         return this.#start(action.command);
       case 'stop':
-        await mesh.cancelTasks(issueKey(watch(), number), action.command);
+        await this.stop(number, action.command);
         await this.#react(action.command, null);
         break;
-      case 'note':
-        await mesh.sendNote((isPull ? pullKeyPrefix : issueKey)(watch(), number), action.command);
+      case 'note': {
+        const reply = { ...replyFromCommand(isPull ? 'pull' : 'issue', action.command), isDuringTask: true };
+        const place = (isPull ? pullKeyPrefix : issueKey)(watch(), number);
+        for (const task of listTasksLacking(lookupOf(mesh), place, action.command)) await replies.send(task, reply);
         await this.#react(action.command, null);
         break;
+      }
       case 'steer':
         await families.steer(action.command);
         await this.#react(action.command, null);
@@ -101,14 +110,19 @@ export class Performer {
     return true;
   }
 
+  /** Cancels the issue's tasks from before the stop, and dismisses their failures and questions. */
+  async stop(issue: number, stop: Command): Promise<void> {
+    const { forge, mesh, watch } = this.#sources;
+    const rounds = roundsOf(mesh, issueKey(watch(), issue));
+    for (const command of planCancellation(rounds, stop, forge.server.name, wallMs(Date.now())))
+      await mesh.send(command);
+  }
+
   /** Submits the task, and answers a refusal. */
   async start(request: StartRequest): Promise<SubmitOutcome> {
-    const { mesh, watch, families } = this.#sources;
-    const prepared = await families.prepare(request);
+    const prepared = await this.#sources.families.prepare(request);
     const outcome =
-      prepared !== null && 'refused' in prepared
-        ? prepared
-        : await mesh.startTask(watch(), request, prepared ?? undefined);
+      prepared !== null && 'refused' in prepared ? prepared : await startTask(this.#sources, request, prepared);
     if ('task' in outcome) await this.#react(request, null);
     else if (!isFull(outcome)) await this.#answer(request, { type: 'problem', problem: outcome.refused });
     return outcome;

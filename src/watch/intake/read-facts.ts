@@ -9,11 +9,13 @@ import { restrictedUntil } from '../commands/access/restriction.ts';
 import { afterExpiry } from '../commands/horizon.ts';
 import type { Timeline } from '../commands/timeline.ts';
 import { findPushObstacle } from '../follow-up/open-pull.ts';
-import type { ExpiredPull, TrackedPull } from '../follow-up/pull-mesh.ts';
+import type { ExpiredPull, TrackedPull } from '../follow-up/tracked-pull.ts';
+import { isFull, lookupOf, roundsOf } from '../tasks/mesh-tasks.ts';
 import { findOpenQuestion, type IssueRound, latestOf } from '../tasks/rounds.ts';
 import { type Decision, isQuery, type Lookups, type PullState, type Query, type Slots } from './decide/facts.ts';
 import { decideIssue } from './decide/issue.ts';
 import { decidePull } from './decide/pull.ts';
+import { listTakenSlots } from './slots.ts';
 import type { Sources } from './sources.ts';
 
 /** The mesh's pull requests in the repository. Listing them scans all tasks, so one list serves a whole poll. */
@@ -22,9 +24,9 @@ export interface MeshPulls {
   readonly expired: readonly ExpiredPull[];
 }
 
-export const listPulls = ({ mesh, watch }: Sources): MeshPulls => ({
-  followed: mesh.listMeshPulls(watch()),
-  expired: mesh.listExpiredPulls(watch()),
+export const listPulls = ({ pullTasks, watch }: Sources): MeshPulls => ({
+  followed: pullTasks.listMeshPulls(watch()),
+  expired: pullTasks.listExpiredPulls(watch()),
 });
 
 export const findExpiry = (expired: readonly ExpiredPull[], pull: number): number | undefined =>
@@ -33,17 +35,18 @@ export const findExpiry = (expired: readonly ExpiredPull[], pull: number): numbe
 const isOpen = ({ lastStatus }: TrackedPull): boolean => (lastStatus?.state ?? 'open') === 'open';
 
 /** What the mesh knows about an issue or a pull request. It is JSON, and costs no request. */
-export function readMeshFacts({ mesh, watch, families }: Sources, number: number, isPull: boolean, pulls: MeshPulls) {
+export function readMeshFacts(sources: Sources, number: number, isPull: boolean, pulls: MeshPulls) {
+  const { mesh, pullTasks, watch, families } = sources;
   if (isPull) {
     const own = pulls.followed.find((pull) => pull.number === number);
-    const keys = new Set(mesh.listFollowUps(pullKeyPrefix(watch(), number)).map(({ key }) => key));
-    const rounds = [...keys].flatMap((key) => mesh.rounds(key));
+    const keys = new Set(pullTasks.listFollowUps(pullKeyPrefix(watch(), number)).map(({ key }) => key));
+    const rounds = [...keys].flatMap((key) => roundsOf(mesh, key));
     const expiredAt = own === undefined ? findExpiry(pulls.expired, number) : undefined;
     const ownFacts = own === undefined ? null : { needsPerson: own.needsPerson === true };
     const claimedBy = mesh.otherSide.findWorker(watch(), [number, own?.issue?.number]);
     return { isPull, claimedBy, rounds, expiredAt, own: ownFacts } as const;
   }
-  const rounds = mesh.rounds(issueKey(watch(), number));
+  const rounds = roundsOf(mesh, issueKey(watch(), number));
   const hasOpened = (pull: { readonly number: number }): boolean => rounds.some((round) => round.pull === pull.number);
   const followedPulls = pulls.followed.filter((pull) => hasOpened(pull) && isOpen(pull)).map((pull) => pull.number);
   const expiredPulls = pulls.expired.filter(hasOpened).map(({ number, expiredAt }) => ({ number, expiredAt }));
@@ -56,7 +59,10 @@ export function readMeshFacts({ mesh, watch, families }: Sources, number: number
 export function readSlots({ mesh, watch, families }: Sources, issue?: number): Slots | undefined {
   const { maxOpen } = watch();
   if (!maxOpen) return undefined;
-  const taken = mesh.listTakenSlots(watch());
+  const taken = new Set([
+    ...listTakenSlots(lookupOf(mesh), watch(), Date.now()),
+    ...mesh.otherSide.listIssueKeys(watch()),
+  ]);
   const holders = issue === undefined ? [] : [issue, ...families.parentsOf([issue])];
   return holders.some((holder) => taken.has(issueKey(watch(), holder))) ? undefined : { taken: taken.size, maxOpen };
 }
@@ -103,7 +109,7 @@ export async function readDecision(sources: Sources, number: number, options: Re
           ...known,
           ...common,
           ...issueFacts,
-          isMeshFull: sources.mesh.isFull(),
+          isMeshFull: isFull(sources.mesh),
           slots: readSlots(sources, number),
           ...lookups,
         });
@@ -144,7 +150,7 @@ async function lookUp(
     case 'blockers':
       return { blockers: await blockers.list(issue) };
     case 'closer':
-      return { isClosedByOwnMerge: await isClosedByOwnMerge(forge, issue, mesh.rounds(issueKey(watch(), issue))) };
+      return { isClosedByOwnMerge: await isClosedByOwnMerge(forge, issue, roundsOf(mesh, issueKey(watch(), issue))) };
     case 'pull':
       return { pulls: { ...known.pulls, [query.pull]: await readPullState(sources, query.pull, pulls) } };
   }

@@ -16,8 +16,9 @@ import { pullKeyPrefix } from '../../protocol/values/task-key.ts';
 import { hasLabel, mergeLabelOf } from '../../protocol/watch.ts';
 import type { Reason } from '../../view/reason.ts';
 import { feedStartOf, maxCommandAgeMs } from '../commands/horizon.ts';
-import type { ExpiredPull, TrackedPull } from '../follow-up/pull-mesh.ts';
+import type { ExpiredPull, TrackedPull } from '../follow-up/tracked-pull.ts';
 import { findLabelTime, listLabelledIssues } from '../labelled-issues.ts';
+import { isFull, listIssuesWithOpenTask } from '../tasks/mesh-tasks.ts';
 import { type Action, hasFreeSlot } from './decide/facts.ts';
 import { IssuePriorities } from './issue-priorities.ts';
 import type { Performer } from './performer.ts';
@@ -85,7 +86,7 @@ export class Reconciler {
     const issuesOfPulls = pulls.followed.flatMap(({ number, issue }) =>
       issue && histories.has(number) ? issue.number : [],
     );
-    const numbers = new Set([...this.#looks.keys(), ...mesh.listIssuesWithOpenTask(watch()), ...issuesOfPulls]);
+    const numbers = new Set([...this.#looks.keys(), ...listIssuesWithOpenTask(mesh, watch()), ...issuesOfPulls]);
     let areAllSettled = true;
     for (const number of this.#sortByAge(numbers))
       if (this.#looks.get(number)?.version !== this.#versionOf(number, pulls))
@@ -106,12 +107,12 @@ export class Reconciler {
     let isSlotFree = hasFreeSlot(readSlots(this.#sources));
     const byAge = this.#sortByAge(waiting.map(([issue]) => issue));
     // The order matters only while there is a slot to hand out.
-    const isOrderNeeded = isSlotFree && !this.#sources.mesh.isFull();
+    const isOrderNeeded = isSlotFree && !isFull(this.#sources.mesh);
     for (const number of isOrderNeeded ? await this.#priorities.sort(byAge) : byAge) {
       const look = this.#looks.get(number);
       // A blocked issue is read in any case, so that its comment does not name a blocker that is closed.
       const staysQueued = !isSlotFree && look?.reason?.type === 'queued' && !look.wantsSlot;
-      if (this.#sources.mesh.isFull() || staysQueued) continue;
+      if (isFull(this.#sources.mesh) || staysQueued) continue;
       await this.#tryToLook(number, pulls, true);
       isSlotFree = hasFreeSlot(readSlots(this.#sources));
     }
@@ -128,11 +129,11 @@ export class Reconciler {
 
   /** Returns other people's pull requests that the mesh follows, including those that a person has since stopped. */
   listAdoptedPulls(): readonly TrackedPull[] {
-    const { mesh, watch, horizon } = this.#sources;
+    const { pullTasks, watch, horizon } = this.#sources;
     const adopted = [...this.#adoptedAt].filter(
       ([number, askedAt]) => askedAt >= horizon().at || this.#withMergeLabel.has(number),
     );
-    const expired = adopted.length === 0 ? [] : mesh.listExpiredPulls(watch());
+    const expired = adopted.length === 0 ? [] : pullTasks.listExpiredPulls(watch());
     return adopted.map(([number, askedAt]) => ({
       number,
       task: null,
@@ -144,17 +145,17 @@ export class Reconciler {
 
   /** Returns the mesh's own and the adopted pull requests whose time is over, unless a person has asked again. */
   listExpiredPulls(): readonly ExpiredPull[] {
-    const { mesh, watch, now } = this.#sources;
+    const { pullTasks, watch, now } = this.#sources;
     const adopted = [...this.#adoptedAt].map(([number, at]) => ({ number, expiredAt: at + maxCommandAgeMs }));
     const isFollowed = (pull: number) =>
       this.#withMergeLabel.has(pull) || adopted.some(({ number, expiredAt }) => number === pull && expiredAt >= now());
-    return [...mesh.listExpiredPulls(watch()), ...adopted].filter(({ number }) => !isFollowed(number));
+    return [...pullTasks.listExpiredPulls(watch()), ...adopted].filter(({ number }) => !isFollowed(number));
   }
 
   /** An issue may have waited, or have been in parts, for longer than the feeds go back. Only its comments show that. */
   async #scanLabelledIssues(): Promise<void> {
     const { forge, mesh, watch, histories, families } = this.#sources;
-    const atWork = mesh.listIssuesWithOpenTask(watch());
+    const atWork = listIssuesWithOpenTask(mesh, watch());
     for (const { number, commentCount } of await listLabelledIssues(forge.tracker, watch().label)) {
       const hasRecentProgress = histories.get(number).comments.some(({ body }) => body.startsWith(progressMarker));
       if (commentCount === 0 || hasRecentProgress || atWork.includes(number)) continue;
@@ -262,10 +263,10 @@ export class Reconciler {
 
   /** If its command is gone, a pull request is followed until the follower has cancelled its agent. */
   #updateAdoption(number: number, adoptedAt: WallMs | undefined): void {
-    const { mesh, watch, horizon } = this.#sources;
+    const { pullTasks, watch, horizon } = this.#sources;
     if (adoptedAt !== undefined) return void this.#adoptedAt.set(number, adoptedAt);
     if ((this.#adoptedAt.get(number) ?? 0) < horizon().at) return;
-    const tasks = mesh.listFollowUps(pullKeyPrefix(watch(), number));
+    const tasks = pullTasks.listFollowUps(pullKeyPrefix(watch(), number));
     if (tasks.every(({ hasEnded }) => hasEnded)) this.#adoptedAt.delete(number);
   }
 

@@ -8,20 +8,20 @@ import { isByMesh } from '../../forge/text/replies.ts';
 import type { Issue } from '../../forge/tracker.ts';
 import { encodeQueueLength } from '../../protocol/queue.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
-import { issueKey } from '../../protocol/values/task-key.ts';
 import { serverHashOf, type Watch, watchKeyOf } from '../../protocol/watch.ts';
 import { ignoredChecksOf } from '../commands/access/bots.ts';
 import { requireWriteAccess } from '../commands/access/writers.ts';
 import { withoutText } from '../commands/command.ts';
 import { feedStartOf } from '../commands/horizon.ts';
-import { LaterChanges } from '../conversation/later-changes.ts';
 import { ExpiredPulls } from '../follow-up/expired-pulls.ts';
 import { Follower } from '../follow-up/follower.ts';
 import { watchedCommands } from '../follow-up/pull-commands.ts';
-import type { FollowedRepository } from '../follow-up/pull-mesh.ts';
+import type { FollowedRepository } from '../follow-up/tracked-pull.ts';
+import { LaterChanges } from '../replies/later-changes.ts';
+import type { Mesh } from '../tasks/mesh.ts';
+import { broadcastPulls, listIssuesWithOpenTask } from '../tasks/mesh-tasks.ts';
 import { ClockNotices } from './clock-notices.ts';
 import { PriorityLabelChanges } from './label-changes.ts';
-import type { WatcherMesh } from './mesh.ts';
 import { Performer, type RejectedTrigger, type TriggerListener } from './performer.ts';
 import { Reconciler } from './reconciler.ts';
 import { openSources, type Sources } from './sources.ts';
@@ -32,7 +32,7 @@ const retellQueueMs = 5 * 60_000;
 /** Polls one repository: the commands on its issues, its pull requests, and its issues in parts. */
 export class RepositoryWatcher {
   readonly #forge: ForgeRepository;
-  readonly #mesh: WatcherMesh;
+  readonly #mesh: Mesh;
   readonly #now: () => WallMs;
   readonly #sources: Sources;
   readonly #performer: Performer;
@@ -48,7 +48,7 @@ export class RepositoryWatcher {
   watch: Watch;
   lastPollAt: WallMs | null = null;
 
-  constructor(watch: Watch, forge: ForgeRepository, mesh: WatcherMesh, now: () => WallMs, onTrigger: TriggerListener) {
+  constructor(watch: Watch, forge: ForgeRepository, mesh: Mesh, now: () => WallMs, onTrigger: TriggerListener) {
     this.watch = watch;
     this.#forge = forge;
     this.#mesh = mesh;
@@ -61,7 +61,7 @@ export class RepositoryWatcher {
     this.#laterChanges = new LaterChanges(forge, mesh, sources.writers);
     this.#pullRequestFollower = new Follower({
       forge: sources.forge,
-      mesh,
+      pullTasks: sources.pullTasks,
       now,
       commands: watchedCommands(sources),
       listIgnoredChecks: () => ignoredChecksOf(this.watch),
@@ -123,7 +123,10 @@ export class RepositoryWatcher {
    * @throws ForgeError
    */
   async standBack(aheadMs: number): Promise<void> {
-    const entry = this.#mesh.watches().find(({ watch }) => this.#isWatchedRepository(watch));
+    const entry = this.#mesh
+      .view()
+      .watches()
+      .find(({ watch }) => this.#isWatchedRepository(watch));
     if (entry?.poller && !entry.isOurs) this.#clockNotices = null;
     else if (this.#clockNotices === null) this.#clockNotices = new ClockNotices(this.#sources, aheadMs);
     else await this.#clockNotices.post(aheadMs);
@@ -202,7 +205,7 @@ export class RepositoryWatcher {
     const [length, at] = [this.#reconciler.countQueued(), this.#now()];
     const isKnown = length === this.#toldQueue?.length && Math.abs(at - this.#toldQueue.at) < retellQueueMs;
     if (!this.watch.maxOpen || isKnown) return;
-    await this.#mesh.broadcastPulls([encodeQueueLength(watchKeyOf(this.watch), length, at)]);
+    await broadcastPulls(this.#mesh, [encodeQueueLength(watchKeyOf(this.watch), length, at)]);
     this.#toldQueue = { length, at };
   }
 
@@ -215,6 +218,7 @@ export class RepositoryWatcher {
     await this.#mesh.otherSide.readClaims(this.watch);
     if (this.#mesh.otherSide.findWorker(this.watch, numbers) !== null) return false;
     return this.#mesh
+      .view()
       .watches()
       .some(({ watch, isOurs }) => isOurs && watch.autoMerge === autoMerge && this.#isWatchedRepository(watch));
   }
@@ -226,7 +230,7 @@ export class RepositoryWatcher {
   /** Stops work on issues that were deleted or transferred. Returns the others, or null if the repository was renamed. */
   async #readIssuesAtWork(): Promise<readonly Issue[] | null> {
     const issues: Issue[] = [];
-    for (const issue of this.#mesh.listIssuesWithOpenTask(this.watch)) {
+    for (const issue of listIssuesWithOpenTask(this.#mesh, this.watch)) {
       const found = await nullIfNotFound(this.#forge.tracker.fetchIssue(issue));
       if (found !== null && this.#isWatchedRepository(found.repository)) {
         issues.push(found);
@@ -234,7 +238,7 @@ export class RepositoryWatcher {
       }
       if (found !== null && !this.#isWatchedRepository(await this.checkAccess())) return null;
       const stop = { ...withoutText, type: 'stop', source: 'closed', issue, by: null, at: this.#now() } as const;
-      await this.#mesh.cancelTasks(issueKey(this.watch, issue), stop);
+      await this.#performer.stop(issue, stop);
     }
     return issues;
   }

@@ -1,98 +1,80 @@
-/** Says what an open request becomes: the next round of failed or waiting work, or work from nothing. */
+/** Gives an issue's open request to `replies/`, and starts the work from nothing if it says so. */
 
-import type { ForgeRepository } from '../../forge/server.ts';
-import { makesParts, plainApproval } from '../../protocol/parts/orders.ts';
-import type { Draft } from '../../protocol/task/draft.ts';
-import { isPost, passagesOf } from '../../protocol/task/passages.ts';
-import { findPlan } from '../../protocol/task/plan.ts';
-import { existingBranchOf } from '../../protocol/task/source.ts';
-import { commentKey } from '../../protocol/values/attempt/notes.ts';
-import { digestOf } from '../../protocol/values/attempt/passage-version.ts';
+import { isTransient } from '../../base/retry.ts';
+import { ForgeError } from '../../forge/errors.ts';
+import { failureOf } from '../../protocol/state.ts';
+import { draftSchema } from '../../protocol/task/draft.ts';
+import type { TaskId } from '../../protocol/values/ids.ts';
 import { Priorities } from '../../protocol/values/names.ts';
 import { issueKey } from '../../protocol/values/task-key.ts';
-import type { Watch } from '../../protocol/watch.ts';
-import { withOwnAccounts } from '../commands/access/restriction.ts';
-import { keyOf, toTrigger } from '../commands/command.ts';
-import { hasApprovalLine, isOnlyCommand, parseMessage } from '../commands/syntax/grammar.ts';
-import { passagesWithNotes } from '../conversation/history.ts';
-import { bodyOf } from '../conversation/posts.ts';
+import { toTrigger } from '../commands/command.ts';
+import { contentFromIssue } from '../conversation/content.ts';
 import { fetchIssue } from '../conversation/read-issue.ts';
-import { isAboutPlan, listRounds, needsPlan } from '../tasks/issue-rounds.ts';
-import { findLatestTask, type KnownTask, type TaskLookup } from '../tasks/known-task.ts';
+import type { PreparedTask } from '../parts/parts-tasks.ts';
+import type { ReplyRefusal } from '../replies/refusals.ts';
+import { formatReplyRefusal } from '../replies/refusals.ts';
+import type { ReplyOutcome } from '../replies/replies.ts';
+import { replyFromIssue } from '../replies/reply.ts';
+import { needsPlan } from '../tasks/issue-rounds.ts';
+import { findLatestTask } from '../tasks/known-task.ts';
+import { lookupOf, submitTask } from '../tasks/mesh-tasks.ts';
 import type { StartRequest } from './decide/facts.ts';
-import type { WatchedRepository } from './mesh.ts';
+import type { Sources } from './sources.ts';
 
-/** Returns the task whose saved work the request continues. Null if the work starts from nothing. */
-export function findTaskToContinue(
-  lookup: TaskLookup,
-  watch: WatchedRepository,
+/** The submitted task, or the reason for the refusal. If `isFull`, a retry can succeed once other tasks have ended. */
+export type SubmitOutcome = { readonly task: TaskId } | { readonly refused: string; readonly isFull?: boolean };
+
+/** `prepared` is the task of a part. @throws ForgeError */
+export async function startTask(
+  sources: Sources,
   request: StartRequest,
-): KnownTask | null {
-  const last = findLatestTask(lookup, issueKey(watch, request.issue));
-  if (last?.state.phase.name !== 'failed' || last.resolution !== null || request.startsAnew) return null;
-  const { body } = last.task;
-  const hasWords = [...request.earlierTexts, request.text].some((text) => text !== '');
-  const isAsking = listRounds(lookup, body.key).at(-1)?.hasAsked;
-  if (isAsking && hasWords && (last.pull?.state ?? 'open') === 'open') return last;
-  // A request reaches the issue, and not the pull request, only once that has ended.
-  if (request.type === 'plan' || existingBranchOf(body) !== null) return null;
-  // The watch's own label builds without a plan.
-  if (request.source === 'label' && isAboutPlan(last)) return null;
-  const hasOldBase = body.source.type === 'issue' && body.source.trigger && body.base !== (watch.base ?? null);
-  return hasOldBase ? null : last;
+  prepared: PreparedTask | null,
+): Promise<SubmitOutcome> {
+  try {
+    const result = (await continueWork(sources, request)) ?? (await startAnew(sources, request, prepared));
+    return result.type === 'refused' ? { refused: result.reason, isFull: result.full === true } : { task: result.task };
+  } catch (error) {
+    // A permanent error is a refusal. For example, a stranger may have edited the issue since the command.
+    if (error instanceof ForgeError && !isTransient(error)) return { refused: error.message };
+    throw error;
+  }
 }
 
-/** Returns what the request says to the agent of `last`. `draft` has the conversation as it is now. */
-export function toRetryOptions(
-  last: KnownTask,
-  draft: Draft,
-  watches: readonly { readonly watch: Watch }[],
-  request: StartRequest,
-) {
-  const { phase } = last.state;
-  const hasAsked = phase.name === 'failed' && phase.question !== undefined;
-  const bodies = [...request.earlierTexts, request.text];
-  const approve = hasAsked && isAboutPlan(last) && bodies.some(hasApprovalLine);
-  const inParts = approve && makesParts(last.task.body, findPlan(last), watches);
+type Result = Extract<ReplyOutcome, { type: 'sent' }>['result'];
+
+const toResult = (refusal: ReplyRefusal): Result => ({ type: 'refused', reason: formatReplyRefusal(refusal) });
+
+/** Returns null if the work must start from nothing. */
+async function continueWork({ mesh, replies, watch }: Sources, request: StartRequest): Promise<Result | null> {
+  const last = findLatestTask(lookupOf(mesh), issueKey(watch(), request.issue));
+  const { budgetUsd } = watch();
+  // After a failure, a person may have raised the watch's budget.
+  const options = last && failureOf(last.state) !== undefined && budgetUsd !== null ? { budgetUsd } : {};
+  const reply = { ...replyFromIssue([...request.earlier, request]), followsStop: request.startsAnew === true, options };
+  const outcome = await replies.send(last?.task.id ?? null, reply);
+  if (outcome.type === 'refusal') return toResult(outcome.refusal);
+  if (outcome.type !== 'sent') return null;
+  // The work that a person has handed over may no longer be kept.
+  return outcome.result.type === 'refused' && !outcome.result.full ? null : outcome.result;
+}
+
+async function startAnew(sources: Sources, request: StartRequest, prepared: PreparedTask | null): Promise<Result> {
+  const { forge, mesh, partsTasks, replies, watch } = sources;
   const trigger = toTrigger(request);
-  const options = { draft, trigger, ...(approve && { approve }), ...(inParts && { inParts }) };
-  // `/peer go ahead` can answer a question. After a failure, it only asks for a retry.
-  const textOf = (body: string): string => (hasAsked || !isOnlyCommand(body) ? parseMessage(body).text : '');
-  if (!approve && bodies.every((body) => textOf(body) === '')) return options;
-  const text = textOf(request.text);
-  const id = commentKey(keyOf(request));
-  const heard = passagesWithNotes(last);
-  const earlier = passagesOf(draft)
-    .filter((passage) => isPost(passage) && passage.id !== id && !heard.some((other) => other.id === passage.id))
-    .map((passage) => (inParts ? bodyOf(passage) : passage.text));
-  const said = [...earlier, text].filter(Boolean).join('\n\n') || bodies.map(textOf).join(' ').trim();
-  if (said === '') return options;
-  const comment = { id, digest: digestOf(text), by: trigger.by, text: text || (approve ? plainApproval : '') };
-  return { ...options, comment, ...(hasAsked ? { answer: said } : { words: said }) };
-}
-
-/** Returns null if the issue is closed. @throws ForgeError */
-export async function readNewTask(
-  forge: ForgeRepository,
-  lookup: TaskLookup,
-  watch: WatchedRepository,
-  request: StartRequest,
-) {
-  const { label, budgetUsd, base } = watch;
+  if (prepared !== null) return partsTasks.submit(watch(), prepared, trigger, request.isAfterStop);
+  const issue = await fetchIssue(forge, request.issue, { trigger, bots: watch() });
+  if (issue.state === 'closed') return toResult({ type: 'issue-closed' });
+  const { label, budgetUsd, base } = watch();
   const { type, source, specialties } = request;
-  const issue = await fetchIssue(
-    withOwnAccounts(forge, () => watch),
-    request.issue,
-    { trigger: toTrigger(request), bots: watch },
-  );
-  if (issue.state === 'closed') return null;
-  const lastTask = findLatestTask(lookup, issueKey(forge.name, request.issue));
-  const flags = {
-    inheritedPriority: Priorities.find((priority) => priority === lastTask?.state.priority),
-    plan: type === 'plan' || needsPlan(issue.labels, label, source === 'comment', lastTask),
+  const last = findLatestTask(lookupOf(mesh), issueKey(forge.name, request.issue));
+  const built = await mesh.buildDraft(contentFromIssue(issue), {
+    inheritedPriority: Priorities.find((priority) => priority === last?.state.priority),
+    plan: type === 'plan' || needsPlan(issue.labels, label, source === 'comment', last),
     ...(specialties.length > 0 && { requires: specialties }),
     ...(budgetUsd !== null && { budgetUsd }),
     ...(base !== undefined && { base }),
-  } as const;
-  return { issue, flags };
+  });
+  const triggered = draftSchema.parse({ ...built, source: { ...built.source, trigger } });
+  const draft = await replies.reader.withClosedPulls(triggered);
+  return submitTask(mesh, { type: 'submit', draft, again: request.isAfterStop });
 }

@@ -2,10 +2,12 @@ import { messageOf } from '../../base/exit.ts';
 import { ClockSkewError } from '../../forge/clock.ts';
 import { ForgeError, nullIfFailed } from '../../forge/errors.ts';
 import type { ForgeServer, WebhookDelivery } from '../../forge/server.ts';
+import type { Advert } from '../../protocol/mesh/hello.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import { type Watch, type WatchKey, watchKeyOf } from '../../protocol/watch.ts';
 import type { Clock } from '../clock.ts';
-import type { WatcherMesh } from './mesh.ts';
+import { PartsTasks } from '../parts/parts-tasks.ts';
+import type { Mesh, PolledWatch } from '../tasks/mesh.ts';
 import type { RejectedTrigger, TriggerListener } from './performer.ts';
 import { RepositoryWatcher } from './repository-watcher.ts';
 
@@ -27,7 +29,7 @@ const accessCheckIntervalMs = 6 * 3_600_000;
 
 export interface WatcherOptions {
   readonly server: ForgeServer;
-  readonly mesh: WatcherMesh;
+  readonly mesh: Mesh;
   readonly clock: Clock;
   readonly onTrigger: TriggerListener;
   /**
@@ -91,14 +93,14 @@ export class Watcher {
   refresh(): void {
     const { server, mesh, clock, onTrigger } = this.#options;
     if (this.#isClosed) return;
-    const watches = mesh.watches();
+    const watches = mesh.view().watches();
     for (const [key, state] of this.#states) {
       if (watches.some((entry) => entry.key === key)) continue;
       state.cancelTimer();
       this.#states.delete(key);
     }
     for (const { key, watch, ...entry } of watches) {
-      const isOurs = entry.isOurs || entry.keepsParts === true;
+      const isOurs = entry.isOurs || mustKeepParts(mesh, watch, entry.poller);
       const existingState = this.#states.get(key);
       if (existingState === undefined) {
         const state: WatchState = {
@@ -134,9 +136,9 @@ export class Watcher {
 
   /** A webhook starts a poll, and says which issue to look at. Returns false if this PC does not watch the repository. */
   handleWebhook({ issue, id, checkedCommit, ...name }: WebhookDelivery): boolean {
-    const matchesDelivery = ({ key, watch }: ReturnType<WatcherMesh['watches']>[number]): boolean =>
+    const matchesDelivery = ({ key, watch }: PolledWatch): boolean =>
       watch.id === undefined ? key === watchKeyOf(name) : watch.id === id;
-    const entry = this.#options.mesh.watches().find(matchesDelivery);
+    const entry = this.#options.mesh.view().watches().find(matchesDelivery);
     if (entry === undefined || entry.isLeft) return false;
     const state = this.#states.get(entry.key);
     if (state === undefined) return false;
@@ -271,6 +273,12 @@ export class Watcher {
     const keys = [...this.#states].filter(([, { canPoll }]) => canPoll).map(([key]) => key);
     if (keys.join() === this.#advertisedKeys) return;
     this.#advertisedKeys = keys.join();
-    await this.#options.mesh.advertisePollable(keys);
+    await this.#options.mesh.send({ type: 'polls', keys });
   }
+}
+
+/** This PC polls too if the poller is an older PC, which would leave parts waiting. */
+function mustKeepParts(mesh: Mesh, watch: Watch, poller: PolledWatch['poller']): boolean {
+  const isOlder = ({ advert }: { readonly advert: Advert }): boolean => advert.peer === poller?.peer && !advert.parts;
+  return poller !== null && mesh.view().peers().some(isOlder) && new PartsTasks(mesh).listParents(watch).length > 0;
 }

@@ -9,9 +9,10 @@ import { formatPartNames } from '../../view/text/parts-text.ts';
 import type { Work } from '../../view/work.ts';
 import type { Writers } from '../commands/access/writers.ts';
 import { type Command, toTrigger } from '../commands/command.ts';
+import { isFull } from '../tasks/mesh-tasks.ts';
 import { decideParts, isStopped, listBlockers } from './decide.ts';
 import { FamilyKeeper, type KeeperDeps } from './family-keeper.ts';
-import type { PreparedTask } from './mesh.ts';
+import type { PreparedTask } from './parts-tasks.ts';
 import { parentOfPart, parseRecord } from './record.ts';
 import { entryKeyOf, type PartsRole } from './role.ts';
 import { prepareTask } from './task-text.ts';
@@ -53,9 +54,9 @@ export class Families {
 
   /** Finds new parents, and notes which families the news are about. Call it before the news are handled. */
   async sync(comments: readonly Comment[], events: readonly IssueEvent[]): Promise<void> {
-    const { forge, mesh } = this.#deps;
+    const { forge } = this.#deps;
     for (const { issue } of comments.filter(isOpenRecord)) this.#found.add(issue);
-    for (const parent of [...mesh.parts.listParents(forge.name), ...this.#found]) await this.#track(parent);
+    for (const parent of [...this.#deps.partsTasks.listParents(forge.name), ...this.#found]) await this.#track(parent);
     this.#found.clear();
     const news = comments.filter(({ body }) => !isMeshComment(body) || body.startsWith(partsMarkerPrefix));
     for (const [parent, tracked] of this.#tracked) {
@@ -100,7 +101,7 @@ export class Families {
 
   /** Writes a stop or a resume into the parent's record. */
   async steer(command: Command): Promise<void> {
-    const { forge, mesh } = this.#deps;
+    const { forge } = this.#deps;
     const { issue, type, source, at, hasInstructions } = command;
     const tracked = await this.#track(issue);
     const family = await tracked.keeper.read();
@@ -113,7 +114,7 @@ export class Families {
       isBare: source === 'comment' && !hasInstructions,
     });
     await tracked.keeper.read();
-    if (type === 'start') await mesh.parts.markSeen(forge.name, issue, toTrigger(command));
+    if (type === 'start') await this.#deps.partsTasks.markSeen(forge.name, issue, toTrigger(command));
   }
 
   /** Returns what a request starts on a part, or on a parent after its parts. Returns null for any other task. */
@@ -140,8 +141,8 @@ export class Families {
 
   /** A PC that logs in as a GitHub App writes the record as a bot. An agent on the whole issue would do the parts again. */
   async #refuseForeignRecord(issue: number): Promise<{ refused: string } | null> {
-    const { forge, mesh } = this.#deps;
-    if (!mesh.parts.listParents(forge.name).includes(issue)) return null;
+    const { forge } = this.#deps;
+    if (!this.#deps.partsTasks.listParents(forge.name).includes(issue)) return null;
     const comments = (await nullIfNotFound(forge.tracker.listComments(issue))) ?? [];
     const login = comments.findLast((comment) => comment.by?.isBot && parseRecord(comment) !== null)?.by?.login;
     if (login === undefined || (await this.#deps.isTrusted(login))) return null;
@@ -151,8 +152,8 @@ export class Families {
 
   /** Writes the open orders into the records. Call it after the events, because a stop withdraws an approval. */
   async takeOrders(): Promise<void> {
-    const { forge, mesh } = this.#deps;
-    for (const order of mesh.parts.listOrders(forge.name)) {
+    const { forge } = this.#deps;
+    for (const order of this.#deps.partsTasks.listOrders(forge.name)) {
       const tracked = await this.#track(order.parent);
       tracked.version = null;
       await tracked.keeper.takeOrder(order);
@@ -167,10 +168,10 @@ export class Families {
       ([, { keeper }]) => keeper.family && !keeper.family.record.progress.isEnded,
     );
     if (active.length === 0) return;
-    const work = mesh.parts.listWork(forge.name);
+    const work = this.#deps.partsTasks.listWork(forge.name);
     for (const [parent, tracked] of active) {
       const { keeper } = tracked;
-      const version = versionOf(keeper, work, mesh.isFull());
+      const version = versionOf(keeper, work, isFull(mesh));
       const isOld = keeper.family?.isOpen && Math.abs(now() - tracked.readAt) >= rereadMs;
       if (version === tracked.version && !isOld) continue;
       tracked.version = null;
@@ -178,7 +179,7 @@ export class Families {
         await keeper.reconcile();
       } catch (error) {
         if (!(error instanceof ForgeError) || isTransient(error)) throw error;
-        mesh.parts.warn(forge.name, parent, error.message);
+        this.#deps.partsTasks.warn(forge.name, parent, error.message);
       }
       Object.assign(tracked, { version, readAt: now() });
     }
@@ -208,7 +209,7 @@ function isOpenRecord(comment: Comment): boolean {
   return record !== null && !record.progress.isEnded;
 }
 
-function versionOf(keeper: FamilyKeeper, work: ReadonlyMap<number, readonly Work[]>, isFull: boolean): string {
+function versionOf(keeper: FamilyKeeper, work: ReadonlyMap<number, readonly Work[]>, isMeshFull: boolean): string {
   const { family } = keeper;
   const issues = [family?.number, ...(family?.parts.map(({ issue }) => issue?.number) ?? [])];
   const pieces = issues.flatMap((issue) => work.get(issue ?? 0) ?? []);
@@ -216,5 +217,5 @@ function versionOf(keeper: FamilyKeeper, work: ReadonlyMap<number, readonly Work
     [status, waitsFor, current.worker, costUsd],
     steps.map(({ id, state }) => [id, state]),
   ]);
-  return JSON.stringify([isFull, states, keeper.findClaimedIssues()]);
+  return JSON.stringify([isMeshFull, states, keeper.findClaimedIssues()]);
 }

@@ -9,9 +9,10 @@ import { defaultTiming } from '../../protocol/timing.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
-import { type PullRequestStatus, type Watch, watchKeyOf } from '../../protocol/watch.ts';
+import { type Watch, watchKeyOf } from '../../protocol/watch.ts';
 import { isEnded } from '../../view/text/task-text.ts';
-import type { OtherSide } from '../other-side.ts';
+import type { Mesh } from '../tasks/mesh.ts';
+import { broadcastPulls, isFull } from '../tasks/mesh-tasks.ts';
 import {
   editText,
   formatAnswer,
@@ -31,18 +32,14 @@ import {
   listGivenUp,
   type PartsAction,
 } from './decide.ts';
-import type { OpenOrder, PartsMesh } from './mesh.ts';
+import type { OpenOrder, PartsTasks } from './parts-tasks.ts';
 import { type ReadDeps, type ReadFamily, readFamily } from './read-family.ts';
 import { type Entry, entryMarker, fitText, formatEntry, formatRecord, recordIdOf, recordMarker } from './record.ts';
 import { headingOf, listWords, prepareTask } from './task-text.ts';
 
 export interface KeeperDeps extends ReadDeps {
-  readonly mesh: {
-    readonly parts: PartsMesh;
-    readonly otherSide: OtherSide;
-    isFull(): boolean;
-    broadcastPulls(pulls: readonly PullRequestStatus[]): Promise<void>;
-  };
+  readonly mesh: Mesh;
+  readonly partsTasks: PartsTasks;
   readonly now: () => WallMs;
   watch(): Watch;
 }
@@ -75,10 +72,10 @@ export class FamilyKeeper {
   }
 
   async read(): Promise<ReadFamily | null> {
-    const { forge, mesh, watch } = this.#deps;
+    const { forge, watch } = this.#deps;
     const { defaultBranch, isPrivate } = await forge.host.fetchInfo();
     this.#isPrivate = isPrivate;
-    const work = mesh.parts.listWork(forge.name);
+    const work = this.#deps.partsTasks.listWork(forge.name);
     const [number, base] = [this.#number, watch().base ?? defaultBranch];
     const workOf = (issue: number) => work.get(issue) ?? [];
     const family = await readFamily(this.#deps, { number, base, restriction: watch(), workOf, created: this.#created });
@@ -111,18 +108,18 @@ export class FamilyKeeper {
       const command = { type: order.order, key: task.slice(0, 16), at: wallMs(Math.max(at, latestAt)) };
       await this.obey(family, { ...command, isBare: words === '', words });
     }
-    await this.#deps.mesh.parts.cancel(task, refusal ?? cancelReasons.recorded);
+    await this.#deps.partsTasks.cancel(task, refusal ?? cancelReasons.recorded);
   }
 
   /** Returns why no parts are made, or null. */
   async #writeRecord(order: OpenOrder, earlier: ReadFamily | null): Promise<string | null> {
-    const { forge, mesh } = this.#deps;
+    const { forge } = this.#deps;
     const { round, plan, words, title, at, by, pc, asker } = order;
     const id = recordIdOf(round, plan);
     if (earlier?.record.id === id) return null;
     if (earlier !== null && decideParts(earlier).phase === 'running')
       return 'the parts of an earlier plan are at work: stop them first';
-    const steps = (mesh.parts.listWork(forge.name).get(this.#number) ?? []).flatMap((work) => work.steps);
+    const steps = (this.#deps.partsTasks.listWork(forge.name).get(this.#number) ?? []).flatMap((work) => work.steps);
     const tasks = steps.filter((step) => step.key === steps[0]?.key);
     if (tasks.some((task) => isRival(order, task) && (!isEnded(task) || hasLivePull(task))))
       return 'another PC has started the whole plan';
@@ -172,7 +169,7 @@ export class FamilyKeeper {
   }
 
   async #perform(family: ReadFamily, decision: Decision, action: PartsAction): Promise<void> {
-    const { forge, mesh, now } = this.#deps;
+    const { forge, now } = this.#deps;
     switch (action.type) {
       case 'create':
         return this.#create(family, action.part);
@@ -181,7 +178,7 @@ export class FamilyKeeper {
       case 'close':
         return void (await nullIfRefused(forge.tracker.closeIssue(action.issue, action.reason)));
       case 'cancel':
-        return mesh.parts.cancel(action.task, action.reason);
+        return this.#deps.partsTasks.cancel(action.task, action.reason);
       case 'start':
         return this.#start(family, decision, action.part.number);
       case 'start-last':
@@ -220,10 +217,10 @@ export class FamilyKeeper {
     const { mesh, watch } = this.#deps;
     const part = family.parts.find((one) => one.number === number) ?? null;
     const issue = part === null ? family.parent : part.found;
-    if (issue === null || mesh.isFull()) return;
+    if (issue === null || isFull(mesh)) return;
     const { task, trigger } = await prepareTask(this.#deps, family, decision, issue, part);
     const knownTasks = (part?.work.flatMap(({ steps }) => steps) ?? family.tasks).map(({ id }) => id);
-    await mesh.parts.start(watch(), task, trigger, knownTasks);
+    await this.#deps.partsTasks.start(watch(), task, trigger, knownTasks);
   }
 
   async #writeEntry({ record, parent }: ReadFamily, entry: Entry, text: string): Promise<void> {
@@ -236,8 +233,9 @@ export class FamilyKeeper {
     const { phase, states, progress } = decision;
     const steps = family.parts.flatMap(({ work }) => work.flatMap((piece) => piece.steps));
     for (const step of steps.filter((one) => !isEnded(one) && !isRecheck(one)))
-      for (const note of listWords(family)) await mesh.parts.tell(step.id, note, headingOf(this.#number, note));
-    await mesh.broadcastPulls([
+      for (const note of listWords(family))
+        await this.#deps.partsTasks.tell(step.id, note, headingOf(this.#number, note));
+    await broadcastPulls(mesh, [
       {
         repository: watchKeyOf(forge.name),
         number: this.#number,
@@ -254,7 +252,7 @@ export class FamilyKeeper {
     const isShared = family.claimedIssues?.hasParent || (family.claimedIssues?.parts.length ?? 0) > 0;
     if (isShared && JSON.stringify(progress) === JSON.stringify(family.record.progress)) return;
     const record = { ...family.record, progress };
-    const list = formatList(family, decision, this.#isPrivate ? (peer) => mesh.parts.nameOf(peer) : null);
+    const list = formatList(family, decision, this.#isPrivate ? (peer) => this.#deps.partsTasks.nameOf(peer) : null);
     const body = formatRecord(record, list);
     await this.#comments.ensure(this.#number, { marker: recordMarker(record.id), body }, family.copies);
     this.family = { ...family, record, copies: family.copies.slice(0, 1).map((copy) => ({ ...copy, body })) };

@@ -12,7 +12,7 @@ import { issueKey } from '../../protocol/values/task-key.ts';
 import { hasInstructions, parseMessage, parsePeerCommand } from '../commands/syntax/grammar.ts';
 import { shortenTexts } from '../conversation/fit.ts';
 import type { Decision } from './decide.ts';
-import type { PreparedTask } from './mesh.ts';
+import type { PreparedTask } from './parts-tasks.ts';
 import { listWritersComments, type ReadDeps, type ReadFamily, type ReadPart } from './read-family.ts';
 
 const maxDescriptionLength = 2_500;

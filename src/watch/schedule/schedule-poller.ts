@@ -24,7 +24,7 @@ const pollIntervalMs = 5 * 60_000;
 /** Anybody with write access can add a schedule, and each colleague's mesh would run it. */
 const restrictedReason = 'a watch with --only-from runs no schedules';
 
-export interface ScheduleMesh {
+export interface ScheduledRuns {
   listRuns(keyPrefix: string): readonly KnownRun[];
   /** Does nothing if the key is known. */
   submitRun(watch: Watch, key: TaskKey, run: ScheduledRun, prompt: string): Promise<void>;
@@ -41,13 +41,13 @@ export type ScheduleStatus =
  */
 export class SchedulePoller {
   readonly #forge: Pick<ForgeRepository, 'host' | 'reviews'>;
-  readonly #mesh: ScheduleMesh;
+  readonly #runs: ScheduledRuns;
   #cache: { readonly version: string; readonly schedules: readonly (Schedule | BrokenSchedule)[] } | null = null;
   #polledAt = 0;
 
-  constructor(forge: Pick<ForgeRepository, 'host' | 'reviews'>, mesh: ScheduleMesh) {
+  constructor(forge: Pick<ForgeRepository, 'host' | 'reviews'>, runs: ScheduledRuns) {
     this.#forge = forge;
-    this.#mesh = mesh;
+    this.#runs = runs;
   }
 
   /** Submits the slots that are due. Call it often: it sends requests only once in each interval, and for a new slot. */
@@ -59,18 +59,18 @@ export class SchedulePoller {
     for (const schedule of await this.#read(watch)) {
       if ('mistake' in schedule) continue;
       const { name, prompt } = schedule;
-      const slot = findDueSlot(schedule, this.#mesh.listRuns(keyOf(watch, name)), now);
+      const slot = findDueSlot(schedule, this.#runs.listRuns(keyOf(watch, name)), now);
       // The forge also knows the pull requests of PCs that this one cannot reach, and of tasks that are long pruned.
       if (slot === null || (await this.#findOpenPull(name)) !== null) continue;
       if ((await this.#forge.reviews.listPullsFrom(scheduleBranchOf({ name, slot }))).length > 0) continue;
-      await this.#mesh.submitRun(watch, keyOf(watch, name, slot), { name, slot }, prompt);
+      await this.#runs.submitRun(watch, keyOf(watch, name, slot), { name, slot }, prompt);
     }
   }
 
   async list(watch: Watch, now: number): Promise<ScheduleStatus[]> {
     const describe = async (schedule: Schedule): Promise<ScheduleStatus> => {
       const { name, timezone } = schedule;
-      const runs = this.#mesh.listRuns(keyOf(watch, name));
+      const runs = this.#runs.listRuns(keyOf(watch, name));
       const mistake = isRestricted(watch) ? restrictedReason : findRestReason(schedule, runs);
       if (mistake !== null) return { name, mistake };
       return { name, next: formatNextSlot(schedule, runs, now), timezone, restsFor: await this.#findOpenPull(name) };

@@ -1,18 +1,12 @@
 /** Turns the tasks of an issue into its rounds. This file is pure. */
 
+import { isDuplicate } from '../../protocol/state.ts';
 import { conversationOf } from '../../protocol/task/conversation.ts';
 import { planLengthOf } from '../../protocol/task/plan.ts';
 import { existingBranchOf, isPlanning } from '../../protocol/task/source.ts';
 import { type TaskId, type TaskKey, type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { hasPlanLabel } from '../../protocol/watch.ts';
-import {
-  commentNotesOf,
-  isDuplicate,
-  type KnownRound,
-  type KnownTask,
-  noteCommentIds,
-  type TaskLookup,
-} from './known-task.ts';
+import { commentNotesOf, type KnownRound, type KnownTask, noteCommentIds, type TaskLookup } from './known-task.ts';
 import type { IssueRound } from './rounds.ts';
 
 /** Whether the task is to present a plan, or has presented one unasked. */

@@ -1,10 +1,10 @@
 import type { Task } from '../../protocol/record.ts';
 import type { Resolution } from '../../protocol/resolution.ts';
-import { notesWithText, type TaskState, type TerminalPhase } from '../../protocol/state.ts';
+import { isDuplicate, notesWithText, type TaskState, type TerminalPhase } from '../../protocol/state.ts';
 import type { TaskHistoryEvent } from '../../protocol/summary.ts';
 import type { TaskSource } from '../../protocol/task/source.ts';
 import { parseCommentKey } from '../../protocol/values/attempt/notes.ts';
-import type { TaskId, TaskKey, WallMs } from '../../protocol/values/ids.ts';
+import type { PeerId, TaskId, TaskKey, WallMs } from '../../protocol/values/ids.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
 import type { PullRequestStatus } from '../../protocol/watch.ts';
 
@@ -15,6 +15,8 @@ export interface KnownTask {
   readonly story: readonly TaskHistoryEvent[];
   readonly resolution: Resolution | null;
   readonly pull: PullRequestStatus | null;
+  readonly leader: PeerId | null;
+  readonly stalled: { readonly type: string } | null;
 }
 
 /** What is left of a task after it has been pruned. */
@@ -31,9 +33,6 @@ export interface TaskLookup<T extends KnownTask = KnownTask> {
   task(id: TaskId): T | null;
   rounds(key: TaskKey): readonly KnownRound[];
 }
-
-export const isDuplicate = (end: TerminalPhase | null): boolean =>
-  end?.name === 'cancelled' && end.duplicateOf !== null;
 
 export function findLatestTask<T extends KnownTask>(lookup: TaskLookup<T>, key: TaskKey, except?: TaskId): T | null {
   const rounds = lookup.rounds(key).filter(({ task, end }) => task !== except && !isDuplicate(end));

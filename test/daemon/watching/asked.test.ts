@@ -2,8 +2,7 @@
 // @module-tag ci
 
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { noSpecialists } from '../../../src/agents/specialists/specialist.ts';
-import { WatchedIssues } from '../../../src/daemon/watching/watched-issues.ts';
+import { connectMesh } from '../../../src/daemon/watching/connect-mesh.ts';
 import type { Command, Reply } from '../../../src/peer/core/step/io.ts';
 import { assign, cancel, endAttempt, initialState } from '../../../src/protocol/state.ts';
 import { type CommitId, type PeerId, type TaskKey, wallMs } from '../../../src/protocol/values/ids.ts';
@@ -70,7 +69,7 @@ function carryOut(command: Command): Reply {
 
 function watcher(bots: Watch['bots'] = []): RepositoryWatcher {
   const env = setup.env();
-  const issues = new WatchedIssues(world.context(env), service, noSpecialists, () => {});
+  const issues = connectMesh(world.context(env).env, service, () => {});
   return new RepositoryWatcher({ ...watch, bots }, pollingForge(env, now).repository(name), issues, now, () => {});
 }
 

@@ -5,8 +5,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { readCatalogue } from '../../../src/agents/specialists/catalogue.ts';
-import { WatchedIssues } from '../../../src/daemon/watching/watched-issues.ts';
+import { connectMesh } from '../../../src/daemon/watching/connect-mesh.ts';
 import { type TaskKey, wallMs } from '../../../src/protocol/values/ids.ts';
 import { submitBacklog } from '../../../src/watch/intake/backlog.ts';
 import { RepositoryWatcher } from '../../../src/watch/intake/repository-watcher.ts';
@@ -41,13 +40,12 @@ test('three webhooks, a poll and a backlog at the same moment start only one tas
   using world = new World();
   const { apiUrl, serverUrl } = github;
   const context = world.context({ GITHUB_API_URL: apiUrl, GITHUB_SERVER_URL: serverUrl, GITHUB_TOKEN: 'writer' });
-  const catalogue = await readCatalogue(world.home);
   const peers: LocalPeer[] = [];
   for (const name of ['a', 'b', 'c', 'd', 'e']) peers.push(await mesh.start(await mesh.pc(name)));
   const isWhole = () => peers.every(({ service }) => service.view().peers().length === peers.length);
   await mesh.alive(waitFor('the mesh is whole', isWhole));
 
-  const issues = peers.map(({ service }) => new WatchedIssues(context, service, catalogue, () => {}));
+  const issues = peers.map(({ service }) => connectMesh(context.env, service, () => {}));
   const client = pollingForge(context.env, now).repository(watch);
   const watchers = issues.map((one) => new RepositoryWatcher(watch, client, one, now, () => {}));
   const [first, second, third, poller] = watchers;

@@ -52,7 +52,7 @@ test('removing the plan label stops nothing after the approval, even within the 
   await mesh.presentPlan();
   const { reply } = service;
   service.reply = (command) => {
-    const body = command.type === 'retry' && command.approve ? service.task(command.task)?.task.body : undefined;
+    const body = command.type === 'retry' && command.isAnswer ? service.task(command.task)?.task.body : undefined;
     if (body === undefined) return reply(command);
     const view = makeView('Fix it', {}, { ...body, round: 2, source: withPlan(body.source, 'approved') }, clock.now());
     service.change(view);
@@ -101,5 +101,11 @@ test('a plan can be approved after two PCs have started it', async () => {
   await clock.pass(1_000);
   github.comment(7, 'anna', '/peer approve');
   await mesh.poll();
-  expect(service.commands).toContainEqual(expect.objectContaining({ type: 'retry', task: id, approve: true }));
+  expect(service.commands).toContainEqual(
+    expect.objectContaining({
+      type: 'retry',
+      task: id,
+      draft: expect.objectContaining({ source: expect.objectContaining({ plan: 'approved' }) }),
+    }),
+  );
 });

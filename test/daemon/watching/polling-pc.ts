@@ -1,11 +1,9 @@
-import { noSpecialists } from '../../../src/agents/specialists/specialist.ts';
 import { toReportedTask } from '../../../src/daemon/progress-reporter.ts';
+import { connectMesh } from '../../../src/daemon/watching/connect-mesh.ts';
 import type { KnownPulls } from '../../../src/daemon/watching/known-pulls.ts';
-import { WatchedIssues } from '../../../src/daemon/watching/watched-issues.ts';
 import { openForge } from '../../../src/forge/open.ts';
-import type { Command, Reply } from '../../../src/peer/core/step/io.ts';
 import { baseDigits } from '../../../src/protocol/checks.ts';
-import { assign, cancel, endAttempt, initialState } from '../../../src/protocol/state.ts';
+import { assign, endAttempt, initialState } from '../../../src/protocol/state.ts';
 import { type CommitId, wallMs } from '../../../src/protocol/values/ids.ts';
 import { issueKey } from '../../../src/protocol/values/task-key.ts';
 import { type Watch, watchKeyOf } from '../../../src/protocol/watch.ts';
@@ -14,10 +12,11 @@ import { ProgressComments } from '../../../src/watch/report/progress-comments.ts
 import { World } from '../../cli/world.ts';
 import { name, Setup } from '../../forge/github/setup.ts';
 import { pollingForge } from '../../forge/polling.ts';
-import { alpha, FakeService, makeView } from '../../peer/control/fake-service.ts';
+import { alpha, makeView } from '../../peer/control/fake-service.ts';
 import type { FakeIssue, FakeRepository } from '../../support/fake-github/given.ts';
 import { git } from '../../support/git/repository.ts';
 import { VirtualClock } from '../../watch/intake/virtual-clock.ts';
+import { ScriptedMesh } from '../../watch/scripted-mesh.ts';
 
 /** A watched repository in virtual time, and a mesh whose tasks a test ends by hand. `anna` may write. */
 export async function watchedMesh(
@@ -46,29 +45,9 @@ export async function watchedMesh(
   };
   if (base !== undefined) git(setup.bare, 'branch', base, 'main');
   const commit = git(setup.bare, 'commit-tree', 'main^{tree}', '-p', 'main', '-m', 'work') as CommitId;
-  const service = new FakeService();
+  const service = new ScriptedMesh(clock.now);
   service.watched = [{ key: watchKeyOf(watch), watch, poller: null, isOurs: true }];
   const tip = (): string => git(setup.bare, 'rev-parse', base ?? 'main').slice(0, baseDigits);
-  service.reply = (command: Command): Reply => {
-    if (command.type === 'submit') {
-      const view = makeView(command.draft.title, {}, command.draft, clock.now());
-      service.views.set(view.task.id, view);
-      return { type: 'submitted', task: view.task.id };
-    }
-    const view = 'task' in command && typeof command.task === 'string' ? service.views.get(command.task) : undefined;
-    if (view && command.type === 'cancel')
-      service.change({ ...view, state: cancel(view.state, command.reason, null, clock.now()) });
-    if (view && command.type === 'note')
-      service.change({ ...view, state: { ...view.state, notes: [...(view.state.notes ?? []), command.note] } });
-    for (const pull of command.type === 'pulls' ? command.pulls : []) {
-      for (const [id, view] of service.views) {
-        const { phase } = view.state;
-        if (phase.name === 'done' && phase.result.pullRequest?.number === pull.number)
-          service.views.set(id, { ...view, pull });
-      }
-    }
-    return command.type === 'retry' ? { type: 'submitted', task: command.task } : { type: 'pulls-noted' };
-  };
 
   /** The task of this issue ends with a pull request. Returns its number. */
   const publish = (issue: number, body = '', verified?: boolean): number => {
@@ -88,7 +67,7 @@ export async function watchedMesh(
   /** A peer that has just started on the PC of this name, after an update at `updatedAt`. Returns its poll, which takes 30 seconds. */
   const start = (pc: string, updatedAt = 0, knownPulls?: KnownPulls) => {
     const env = setup.env();
-    const mesh = new WatchedIssues(world.context(env), service, noSpecialists, () => {}, updatedAt, knownPulls);
+    const mesh = connectMesh(world.context(env).env, service, () => {}, { updatedAt, knownPulls });
     const watcher = new RepositoryWatcher(
       watch,
       pollingForge(env, clock.now).repository(watch),

@@ -1,6 +1,6 @@
 import { beforeEach, expect, test } from 'vitest';
-import { noSpecialists } from '../../../src/agents/specialists/specialist.ts';
-import { WatchedIssues } from '../../../src/daemon/watching/watched-issues.ts';
+import { connectMesh } from '../../../src/daemon/watching/connect-mesh.ts';
+import { openForge } from '../../../src/forge/open.ts';
 import type { TaskView } from '../../../src/peer/core/step/io.ts';
 import { assign, endAttempt, initialState } from '../../../src/protocol/state.ts';
 import type { Draft } from '../../../src/protocol/task/draft.ts';
@@ -9,6 +9,13 @@ import type { Tombstone } from '../../../src/protocol/tombstone.ts';
 import { type CommitId, type PeerId, type TaskKey, wallMs } from '../../../src/protocol/values/ids.ts';
 import { watchKeyOf } from '../../../src/protocol/watch.ts';
 import { type Command, withoutText } from '../../../src/watch/commands/command.ts';
+import { listTasksLacking } from '../../../src/watch/conversation/notes.ts';
+import { PullTasks } from '../../../src/watch/follow-up/pull-tasks.ts';
+import { Replies } from '../../../src/watch/replies/replies.ts';
+import { replyFromCommand } from '../../../src/watch/replies/reply.ts';
+import { planCancellation } from '../../../src/watch/tasks/cancellation.ts';
+import type { Mesh } from '../../../src/watch/tasks/mesh.ts';
+import { listIssuesWithOpenTask, lookupOf, roundsOf } from '../../../src/watch/tasks/mesh-tasks.ts';
 import { hasEndedBefore } from '../../../src/watch/tasks/rounds.ts';
 import { World } from '../../cli/world.ts';
 import { draft, endedAs, FakeService, makeView } from '../../peer/control/fake-service.ts';
@@ -51,11 +58,19 @@ beforeEach(() => {
   warnings = [];
 });
 
-function issuesOf(service: FakeService): WatchedIssues {
+function meshOf(service: FakeService): Mesh {
   using world = new World();
   service.reply = () => ({ type: 'submitted', task: followUp.task.id });
-  const catalogue = noSpecialists;
-  return new WatchedIssues(world.context(), service, catalogue, (_, __, facts) => void warnings.push(facts.reason));
+  return connectMesh(world.context().env, service, (_, __, facts) => void warnings.push(facts.reason));
+}
+
+const repliesOf = (service: FakeService): Replies => new Replies(meshOf(service), () => openForge({}));
+const issuesOf = (service: FakeService): PullTasks => new PullTasks(meshOf(service), repliesOf(service));
+
+async function cancelTasks(service: FakeService, key: TaskKey, stop: Command): Promise<void> {
+  const mesh = meshOf(service);
+  for (const command of planCancellation(roundsOf(mesh, key), stop, 'GitHub', wallMs(Date.now())))
+    await mesh.send(command);
 }
 
 test.each<[string, number | null, number | null]>([
@@ -91,8 +106,8 @@ test('a label starts no second task if the clock of the PC is late, as after a s
   const trigger = { event: 'label', by: 'ann', at } as const;
   const issue: TaskSource = { type: 'issue', number: 7, url, author: 'ada', labels: [], trigger };
   const key = 'github:acme/widgets#7' as TaskKey;
-  const issues = issuesOf(new FakeService(makeView('Fix it', { state: done(1) }, { repository, key, source: issue })));
-  const isNew = (ms: number): boolean => issues.rounds(key).every((round) => hasEndedBefore(wallMs(ms), round));
+  const mesh = meshOf(new FakeService(makeView('Fix it', { state: done(1) }, { repository, key, source: issue })));
+  const isNew = (ms: number): boolean => roundsOf(mesh, key).every((round) => hasEndedBefore(wallMs(ms), round));
   expect([isNew(at), isNew(at + 1_000)]).toEqual([false, true]);
 });
 
@@ -104,7 +119,7 @@ test('a stop on GitHub ends no work that a person has asked for later', async ()
   const asked = makeView('Fix it', { state: endedAs({ type: 'failed', reason: 'it asks', final: true }) }, draft);
   const retry = makeView('Fix it', {}, { ...draft, round: 2 }, 5_000);
   const service = new FakeService(asked, retry);
-  const stop = (at: number): Promise<void> => issuesOf(service).cancelTasks(key, closingAt(at));
+  const stop = (at: number): Promise<void> => cancelTasks(service, key, closingAt(at));
   await stop(4_000);
   expect(service.commands).toEqual([]);
   await stop(6_000);
@@ -116,12 +131,9 @@ test('nobody has to look at a failure after a stop on GitHub', async () => {
   const failed = makeView('Fix it', { state: endedAs({ type: 'failed', reason: 'no idea', final: true }) }, draft);
   const service = new FakeService(failed);
   const stop = closingAt(4_000);
-  const isUnsettled = (): boolean =>
-    issuesOf(service)
-      .rounds(draft.key)
-      .some(({ needsPerson }) => needsPerson);
+  const isUnsettled = (): boolean => roundsOf(meshOf(service), draft.key).some(({ needsPerson }) => needsPerson);
   expect(isUnsettled()).toBe(true);
-  await issuesOf(service).cancelTasks(draft.key, stop);
+  await cancelTasks(service, draft.key, stop);
   const [command] = service.commands;
   if (command?.type !== 'resolve') throw new Error('the mesh was told nothing');
   expect(command).toMatchObject({ task: failed.task.id, resolution: { state: 'dismissed' } });
@@ -136,11 +148,7 @@ test('a stop does not dismiss a failure again and again after its task was prune
   if (phase.name !== 'failed') throw new Error('it has not failed');
   const pruned = { task: followUp.task.id, key, round: 1, end: phase, endedAt: wallMs(2_000) } as Tombstone;
   service.tombstones = () => [pruned];
-  expect(
-    issuesOf(service)
-      .rounds(key)
-      .map(({ needsPerson }) => needsPerson),
-  ).toEqual([undefined]);
+  expect(roundsOf(meshOf(service), key).map(({ needsPerson }) => needsPerson)).toEqual([undefined]);
 });
 
 test('only the open follow-ups of a pull request are cancelled', async () => {
@@ -183,7 +191,7 @@ test('a follow-up on somebody else’s pull request gets what is left of the bud
 
 const renamed = { ...watched, name: 'gadgets' };
 
-function afterRenaming(service: FakeService): WatchedIssues {
+function afterRenaming(service: FakeService): PullTasks {
   const watch = { ...renamed, label: 'peer', since: wallMs(0), bots: [], formerly: watchKeyOf(repository) };
   service.watched = [{ key: watchKeyOf(watch), watch, poller: null, isOurs: true }];
   return issuesOf(service);
@@ -203,12 +211,12 @@ test('after a renaming, an issue keeps its rounds in their order, and its open t
   const open = makeView('New', {}, { repository: { ...repository, name: 'gadgets' }, key: newKey });
   const other = makeView('Other', {}, { repository, key: 'github:acme/widgets#8' as TaskKey });
   const service = new FakeService(ended, open, other);
-  const issues = afterRenaming(service);
-  const [before, after] = issues.rounds(newKey);
+  afterRenaming(service);
+  const [before, after] = roundsOf(meshOf(service), newKey);
   expect([before?.task, after?.task, after?.requestedAt]).toEqual([ended.task.id, open.task.id, before?.endedAt]);
-  expect(issues.listIssuesWithOpenTask(renamed)).toEqual([7, 8]);
+  expect(listIssuesWithOpenTask(meshOf(service), renamed)).toEqual([7, 8]);
   const stop = closingAt(5_000);
-  await issues.cancelTasks('github:acme/gadgets#8' as TaskKey, stop);
+  await cancelTasks(service, 'github:acme/gadgets#8' as TaskKey, stop);
   expect(service.commands).toMatchObject([{ type: 'cancel', task: other.task.id }]);
 });
 
@@ -251,13 +259,16 @@ test('a comment is passed on to the agent that works there, unless its task bega
   );
   const issue = makeView('Add a file', {}, { repository, key: 'github:acme/widgets#7' as TaskKey });
   const service = new FakeService(followUp, answering, issue);
-  const issues = issuesOf(service);
-  await issues.sendNote('github:acme/widgets!12:', comment(101));
-  await issues.sendNote('github:acme/widgets!12:', { ...comment(102), at: wallMs(500) });
-  await issues.sendNote('github:acme/widgets!12:', comment(103, '/peer'));
+  const sendNote = async (place: string, command: Command): Promise<void> => {
+    for (const task of listTasksLacking(lookupOf(meshOf(service)), place, command))
+      await repliesOf(service).send(task, { ...replyFromCommand('pull', command), isDuringTask: true });
+  };
+  await sendNote('github:acme/widgets!12:', comment(101));
+  await sendNote('github:acme/widgets!12:', { ...comment(102), at: wallMs(500) });
+  await sendNote('github:acme/widgets!12:', comment(103, '/peer'));
   expect(service.commands).toEqual([]);
-  await issues.sendNote('github:acme/widgets!12:', comment(104));
-  await issues.sendNote('github:acme/widgets#7', comment(105, 'Wait.\n\n/peer: <!-- hidden --> Take the right one.'));
+  await sendNote('github:acme/widgets!12:', comment(104));
+  await sendNote('github:acme/widgets#7', comment(105, 'Wait.\n\n/peer: <!-- hidden --> Take the right one.'));
   const about = { id: 'comment-104', digest: expect.any(String), issue: 12, isCut: false };
   expect(service.commands).toEqual([
     {

@@ -2,13 +2,16 @@ import { mkdirSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { noSpecialists } from '../../../src/agents/specialists/specialist.ts';
 import { onFailure } from '../../../src/base/supervisor.ts';
+import { connectMesh } from '../../../src/daemon/watching/connect-mesh.ts';
 import { startWatching } from '../../../src/daemon/watching/start-watching.ts';
 import { unwatchedPullsPoll } from '../../../src/daemon/watching/unwatched-pulls.ts';
-import { WatchedIssues } from '../../../src/daemon/watching/watched-issues.ts';
+import { openForge } from '../../../src/forge/open.ts';
 import type { TaskView } from '../../../src/peer/core/step/io.ts';
 import { assign, endAttempt, initialState } from '../../../src/protocol/state.ts';
 import { type CommitId, type PeerId, wallMs } from '../../../src/protocol/values/ids.ts';
 import { watchKeyOf } from '../../../src/protocol/watch.ts';
+import { PullTasks } from '../../../src/watch/follow-up/pull-tasks.ts';
+import { Replies } from '../../../src/watch/replies/replies.ts';
 import { World } from '../../cli/world.ts';
 import { Setup } from '../../forge/github/setup.ts';
 import { pollingForge } from '../../forge/polling.ts';
@@ -77,7 +80,9 @@ test.each([
     const watch = { owner: 'acme', label: 'peer', bots: [], budgetUsd: null, since: wallMs(0), ...watched };
     service.watched = [{ key: watchKeyOf(watch), watch, poller: null, isOurs: false }];
   }
-  const issues = new WatchedIssues(world.context(setup.env()), service, noSpecialists, () => {});
+  const { env } = world.context(setup.env());
+  const mesh = connectMesh(env, service, () => {});
+  const issues = new PullTasks(mesh, new Replies(mesh, () => openForge(env)));
   await unwatchedPullsPoll(service, issues, pollingForge(setup.env()), now)();
   expect(setup.github.requests).toHaveLength(requests);
   expect(service.commands).toEqual([]);

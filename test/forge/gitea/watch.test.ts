@@ -1,8 +1,7 @@
 // @module-tag slow
 
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { noSpecialists } from '../../../src/agents/specialists/specialist.ts';
-import { WatchedIssues } from '../../../src/daemon/watching/watched-issues.ts';
+import { connectMesh } from '../../../src/daemon/watching/connect-mesh.ts';
 import { openForge } from '../../../src/forge/open.ts';
 import { baseDigits } from '../../../src/protocol/checks.ts';
 import { assign, endAttempt, initialState } from '../../../src/protocol/state.ts';
@@ -39,7 +38,7 @@ describe.skipIf(lacksGitea)(onGitea('a watch on Gitea'), () => {
       return { type: 'submitted', task: view.task.id };
     };
     const logged: unknown[] = [];
-    const mesh = new WatchedIssues(world.context(env), service, noSpecialists, (...line) => void logged.push(line));
+    const mesh = connectMesh(world.context(env).env, service, (...line) => void logged.push(line));
     const watcher = new RepositoryWatcher(watch, server.repository(watch), mesh, clock.now, () => {});
     const pollFor = async (ms: number): Promise<void> => {
       for (let passedMs = 0; passedMs < ms; passedMs += pollIntervalMs) {

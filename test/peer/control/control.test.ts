@@ -3,6 +3,8 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { createReplyService } from '../../../src/daemon/requests/replies.ts';
+import { stubControlDeps } from '../../../src/peer/control/app.ts';
 import { ControlClient } from '../../../src/peer/control/client.ts';
 import { type ControlServer, serveControl } from '../../../src/peer/control/server.ts';
 import { assign, cancel, initialState } from '../../../src/protocol/state.ts';
@@ -24,9 +26,11 @@ beforeEach(async () => {
   socket = join(folder, 'peer.sock');
   stops = 0;
   service = new FakeService(open, ended);
-  server = await serveControl(service, socket, () => {
+  const replies = createReplyService({ PEER_HOME: folder }, service, () => {});
+  const onStop = (): void => {
     stops += 1;
-  });
+  };
+  server = await serveControl(service, socket, onStop, { ...stubControlDeps, replies });
   client = new ControlClient(socket);
 });
 
@@ -178,7 +182,7 @@ describe('the control API', () => {
     await expect(client.call('retry', { id: open.task.id })).rejects.toMatchObject({ code: 'conflict' });
     expect(service.commands).toEqual([]);
     await client.call('retry', { id: ended.task.id });
-    expect(service.commands).toEqual([{ type: 'retry', task: ended.task.id, allowWorkflows: false }]);
+    expect(service.commands).toMatchObject([{ type: 'retry', task: ended.task.id, isAnswer: false }]);
   });
 
   it('stops the peer, and then rejects new tasks', async () => {

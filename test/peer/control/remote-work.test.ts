@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
 import { describeStatus } from '../../../src/cli/output/describe-status.ts';
 import { emptyLedger, updateLedger } from '../../../src/daemon/costs/ledger.ts';
+import { createReplyService } from '../../../src/daemon/requests/replies.ts';
 import { formatNoWorkReason } from '../../../src/daemon/work/saved-work.ts';
 import { statusJson, taskJson } from '../../../src/peer/control/json.ts';
 import { adviseOnAbsentWork, describeClaimedIssue } from '../../../src/peer/control/tasks/remote-work.ts';
-import { retryTask } from '../../../src/peer/control/tasks/retry.ts';
 import { splitPlan } from '../../../src/protocol/task/plan.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { issueKey } from '../../../src/protocol/values/task-key.ts';
@@ -26,7 +26,9 @@ function awayFromDesktop() {
 
 it('refuses a note for a task that runs out of reach, and names the comment that reaches it', async () => {
   const { service, view } = awayFromDesktop();
-  await expect(retryTask(service, view, { words: 'In euros.', allowWorkflows: false })).rejects.toThrow(
+  await expect(
+    createReplyService({}, service, () => {}).send(view.task.id, { words: 'In euros.', allowWorkflows: false }),
+  ).rejects.toThrow(
     'desktop works on this, and cannot be reached from here: comment `/peer` with your message on acme/shop#7',
   );
   expect(service.commands).toEqual([]);

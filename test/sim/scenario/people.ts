@@ -6,9 +6,11 @@ import type { TaskSource } from '../../../src/protocol/task/source.ts';
 import { type TaskId, type TaskKey, wallMs } from '../../../src/protocol/values/ids.ts';
 import { Priorities, type Priority } from '../../../src/protocol/values/names.ts';
 import { promptKey, pullKey } from '../../../src/protocol/values/task-key.ts';
+import type { TypedReply } from '../../../src/watch/replies/reply.ts';
 import type { Observation, Observer } from '../observers/observation.ts';
 import type { Clockwork } from '../queue.ts';
 import type { Random } from '../random.ts';
+import { toRetryCommand } from '../retry-command.ts';
 import type { World } from '../world.ts';
 import type { PeopleTraits } from './profile.ts';
 
@@ -159,8 +161,13 @@ export class People implements Observer {
   }
 
   /** Nobody retries a task once the faults have ended. */
-  #retry(atMs: number, what: Omit<Extract<Command, { type: 'retry' }>, 'type'>): void {
-    if (atMs <= this.#plan.durationMs) this.#at(atMs, (name) => this.#world.command(name, { type: 'retry', ...what }));
+  #retry(atMs: number, { task, ...typed }: TypedReply & { readonly task: TaskId }): void {
+    if (atMs > this.#plan.durationMs) return;
+    this.#at(atMs, (name) => {
+      const views = [name, ...this.#world.names].flatMap((one) => this.#world.tasks(one));
+      const known = views.filter((view) => view.task.id === task);
+      this.#world.command(name, toRetryCommand(task, known, typed));
+    });
   }
 
   #at(atMs: number, act: (name: string) => void): void {

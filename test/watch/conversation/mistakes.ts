@@ -2,16 +2,16 @@
 import { isTerminal } from '../../../src/protocol/state.ts';
 import type { Random } from '../../sim/random.ts';
 import { anna, carol } from '../week/forge.ts';
+import type { Channels } from './channels.ts';
 import type { Planted, Standing } from './ledger.ts';
-import type { Replies } from './replies.ts';
 import type { World } from './world.ts';
 
 export class Mistakes {
   readonly #world: World;
-  readonly #replies: Replies;
+  readonly #replies: Channels;
   readonly #random: Random;
 
-  constructor(world: World, replies: Replies, random: Random) {
+  constructor(world: World, replies: Channels, random: Random) {
     this.#world = world;
     this.#replies = replies;
     this.#random = random;
@@ -66,13 +66,15 @@ export class Mistakes {
     world.deleteComment(id);
     if (this.#random.chance(0.6)) {
       await world.pass();
-      if (this.#isWorking() !== isAnswer) this.#fail(isAnswer ? 'a deleted answer has ended its round' : 'a deleted request goes on');
+      if (this.#isWorking() !== isAnswer)
+        this.#fail(isAnswer ? 'a deleted answer has ended its round' : 'a deleted request goes on');
       if (!this.#isWorking()) await world.endTurn('stopped');
     }
     const right = this.#write('the right reply');
     this.#replies.comment(right);
     await world.pass();
-    if (!this.#isWorking() || world.agent.turn?.job.task.id !== world.tasks.at(-1)?.task.id) await world.endTurn('stopped');
+    if (!this.#isWorking() || world.agent.turn?.job.task.id !== world.tasks.at(-1)?.task.id)
+      await world.endTurn('stopped');
     const session = (await world.waitForAgent()) ?? '';
     world.ledger.checkSession(session, [right]);
     const isStillValid = session.includes(wrong.text) && !/no longer counts/.test(session.slice(heardBefore));

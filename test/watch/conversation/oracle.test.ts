@@ -2,9 +2,7 @@
 // @module-tag promise (the next agent reads what people have written, and continues the saved work)
 
 import { expect, test } from 'vitest';
-import type { RetryCommand } from '../../../src/peer/core/requests/next-round.ts';
 import type { Command } from '../../../src/peer/core/step/io.ts';
-import type { Draft } from '../../../src/protocol/task/draft.ts';
 import { passagesOf, withPassages } from '../../../src/protocol/task/passages.ts';
 import { repository } from '../week/forge.ts';
 import { simulateConversation } from './story.ts';
@@ -21,15 +19,24 @@ test.each(seeds)('conversation %i loses no word and no file', async (seed) => {
 });
 
 /** Changes the draft of each next round. */
-const withRetries = (change: (command: RetryCommand & { draft: Draft }) => Command): WorldOptions => ({
+const withRetries = (change: (command: Extract<Command, { type: 'retry' }>) => Command): WorldOptions => ({
   service: ({ sendCommand }) => ({
-    sendCommand: (command) =>
-      sendCommand(command.type === 'retry' && command.draft ? change({ ...command, draft: command.draft }) : command),
+    sendCommand: (command) => sendCommand(command.type === 'retry' ? change(command) : command),
   }),
 });
 
 const faults: readonly (readonly [string, RegExp, WorldOptions])[] = [
-  ['a stale description', /^unheard: anna's edit/, withRetries(({ draft: _, ...command }) => command)],
+  [
+    'a stale description',
+    /^unheard: anna's edit/,
+    withRetries((command) => ({
+      ...command,
+      draft: withPassages(
+        command.draft,
+        passagesOf(command.draft).filter(({ id }) => id !== 'description'),
+      ),
+    })),
+  ],
   [
     'a silent cut',
     /^cut: /,

@@ -1,6 +1,5 @@
 import { expect, test, vi } from 'vitest';
 import { formatTaskText } from '../../../src/agents/prompt/prompt.ts';
-import { requestToRetry } from '../../../src/daemon/requests/conversations.ts';
 import { loadNormalizedConfig } from '../../../src/daemon/startup/config.ts';
 import { ForgeError } from '../../../src/forge/errors.ts';
 import { orderOf, toOrder } from '../../../src/protocol/parts/orders.ts';
@@ -10,6 +9,7 @@ import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { Limits } from '../../../src/protocol/values/limits.ts';
 import { Writers } from '../../../src/watch/commands/access/writers.ts';
 import { listClosedRuns, withClosedRuns } from '../../../src/watch/conversation/closed-runs.ts';
+import { requestToRetry } from '../../../src/watch/conversation/reader.ts';
 import { taskFor } from '../../agents/support.ts';
 import { anna, bert, mallory, repository } from '../week/forge.ts';
 import { inWorld, type World } from './world.ts';
@@ -156,7 +156,10 @@ test("a retry by comment keeps `--allow-workflows`, and the file of another PC's
     const requires = { ...earlier.requires, specialties: ['db'], explicit: false, specialist };
     world.forge.setLabel(1, 'specialty:db', true, anna);
     const draft = { ...earlier, requires, allowWorkflows: true };
-    await Promise.all([world.service.sendCommand({ type: 'retry', task: last.task.id, draft }), world.waitForAgent()]);
+    await Promise.all([
+      world.service.sendCommand({ type: 'retry', task: last.task.id, draft, isAnswer: false }),
+      world.waitForAgent(),
+    ]);
     await world.endTurn('quits');
     await world.ask('/peer retry');
     expect(world.tasks.at(-1)?.task.body).toMatchObject({ round: 3, allowWorkflows: true, requires: { specialist } });

@@ -3,9 +3,9 @@ import type { Account } from '../../../src/forge/tracker.ts';
 import { existingBranchOf, isPlanning } from '../../../src/protocol/task/source.ts';
 import { Random } from '../../sim/random.ts';
 import { anna, bert, carol, mallory, type StoredPull } from '../week/forge.ts';
+import { type Channel, Channels } from './channels.ts';
 import type { Planted, Standing } from './ledger.ts';
 import { Mistakes } from './mistakes.ts';
-import { type Channel, Replies } from './replies.ts';
 import { inWorld, type World, type WorldOptions } from './world.ts';
 
 export interface Outcome {
@@ -33,7 +33,10 @@ export async function simulateConversation(seed: number, options?: WorldOptions)
     if (replay.violations.length > 0) return replay;
     const index = first.trace.findIndex((line, at) => line !== replay.trace[at]);
     if (index >= 0)
-      return { ...replay, violations: [`channel: ${channel} gives "${replay.trace[index]}", not "${first.trace[index]}"`] };
+      return {
+        ...replay,
+        violations: [`channel: ${channel} gives "${replay.trace[index]}", not "${first.trace[index]}"`],
+      };
   }
   return first;
 }
@@ -42,7 +45,7 @@ class Story {
   readonly trace: string[] = [];
   readonly #world: World;
   readonly #random: Random;
-  readonly #replies: Replies;
+  readonly #replies: Channels;
   readonly #mistakes: Mistakes;
   readonly #author: Account;
   /** The description on the forge, and the one that agents must get. */
@@ -59,7 +62,7 @@ class Story {
   constructor(world: World, random: Random, channel: Channel) {
     this.#world = world;
     this.#random = random;
-    this.#replies = new Replies(world, channel, random.fork('channels'));
+    this.#replies = new Channels(world, channel, random.fork('channels'));
     this.#mistakes = new Mistakes(world, this.#replies, random);
     this.#author = random.chance(0.35) ? mallory : anna;
     this.#description = this.#write('the description', 'due');

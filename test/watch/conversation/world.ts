@@ -1,11 +1,10 @@
 /** The real poller, core and control API in virtual time, with the forge of the simulated week. */
 import { vi } from 'vitest';
 import { onFailure } from '../../../src/base/supervisor.ts';
-import { Conversations } from '../../../src/daemon/requests/conversations.ts';
+import { createReplyService } from '../../../src/daemon/requests/replies.ts';
 import type { ForgeServer } from '../../../src/forge/server.ts';
 import type { Account } from '../../../src/forge/tracker.ts';
 import { type RetryRequest, retryRequestSchema } from '../../../src/peer/control/schemas.ts';
-import { retryTask } from '../../../src/peer/control/tasks/retry.ts';
 import type { TaskView } from '../../../src/peer/core/step/io.ts';
 import type { PeerService } from '../../../src/peer/service.ts';
 import { isRecheck } from '../../../src/protocol/values/task-key.ts';
@@ -216,12 +215,12 @@ export class World {
   /** As `peer answer`, `peer retry` and the page do. */
   async useTerminal(request: RetryRequest): Promise<readonly string[]> {
     const view = this.tasks.at(-1) as TaskView;
-    const reader = new Conversations(envOf(this.server), this.service, (_level, _event, fields) =>
+    const replies = createReplyService(envOf(this.server), this.service, (_level, _event, fields) =>
       this.tell(`logs: ${fields?.reason}`),
     );
-    const result = retryTask(this.service, view, retryRequestSchema.parse(request), reader);
+    const result = replies.send(view.task.id, retryRequestSchema.parse(request));
     result.catch(() => {});
     await this.pass(1);
-    return (await result).notices ?? [];
+    return (await result).notices;
   }
 }

@@ -7,7 +7,7 @@ import type { PullRequestStatus } from '../../../src/protocol/watch.ts';
 import { piecesOfWork } from '../../../src/view/work.ts';
 import { Follower } from '../../../src/watch/follow-up/follower.ts';
 import type { PullWish } from '../../../src/watch/follow-up/plan/wish.ts';
-import type { FollowedRepository, FollowUpDraft, FollowUpTask } from '../../../src/watch/follow-up/pull-mesh.ts';
+import type { FollowedRepository, FollowUpDraft, FollowUpTask } from '../../../src/watch/follow-up/tracked-pull.ts';
 import { pollingForge } from '../../forge/polling.ts';
 import type { FakeRepository } from '../../support/fake-github/given.ts';
 import { type FakeGitHub, startFakeGitHub } from '../../support/fake-github/server.ts';
@@ -59,7 +59,9 @@ export class Followed implements AsyncDisposable {
       commands: commandsOf(['anna', 'mesh-bot'], () => this.wish),
       mayStillMerge: async () => true,
       listAdoptedPulls: () => [],
-      mesh: {
+      pullTasks: {
+        updatedAt: 0,
+        listPullStatuses: () => [],
         otherSide: noOtherSide,
         isFull: () => false,
         listMeshPulls: () => [{ number: this.pull, task: 'first' as TaskId, issue: null }],

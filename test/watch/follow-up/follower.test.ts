@@ -9,8 +9,9 @@ import { ForgeError } from '../../../src/forge/errors.ts';
 import type { ForgeRepository } from '../../../src/forge/server.ts';
 import { type CommitId, type TaskId, type WallMs, wallMs } from '../../../src/protocol/values/ids.ts';
 import type { PullRequestStatus } from '../../../src/protocol/watch.ts';
+import type { FollowerDeps } from '../../../src/watch/follow-up/follower.ts';
 import { Follower } from '../../../src/watch/follow-up/follower.ts';
-import type { FollowUpDraft, FollowUpMesh, FollowUpTask, TrackedPull } from '../../../src/watch/follow-up/pull-mesh.ts';
+import type { FollowUpDraft, FollowUpTask, TrackedPull } from '../../../src/watch/follow-up/tracked-pull.ts';
 import { pollingForge } from '../../forge/polling.ts';
 import { type FakeGitHub, startFakeGitHub } from '../../support/fake-github/server.ts';
 import { git, makeBareRepository } from '../../support/git/repository.ts';
@@ -58,7 +59,9 @@ beforeEach(async () => {
   [tasks, told, warnings, issue, others, heard] = [[], [], [], null, [], []];
   [isStopped, continuedAt] = [false, null];
   const env = { GITHUB_API_URL: github.apiUrl, GITHUB_SERVER_URL: github.serverUrl, GITHUB_TOKEN: 'writer' };
-  const mesh: FollowUpMesh = {
+  const pullTasks: FollowerDeps['pullTasks'] = {
+    updatedAt: 0,
+    listPullStatuses: () => [],
     otherSide: noOtherSide,
     isFull: () => false,
     findWork: () => null,
@@ -90,7 +93,7 @@ beforeEach(async () => {
     return found;
   };
   const commands = commandsOf(['anna'], () => ({ isStopped, resumedAt: continuedAt }));
-  follower = new Follower({ forge, mesh, now, commands, listAdoptedPulls: () => [] });
+  follower = new Follower({ forge, pullTasks, now, commands, listAdoptedPulls: () => [] });
 });
 afterEach(async () => {
   rmSync(folder, { recursive: true, force: true });

@@ -7,7 +7,7 @@ import { Mirrors } from '../../../src/git/mirror.ts';
 import { type CommitId, type WallMs, wallMs } from '../../../src/protocol/values/ids.ts';
 import { Follower } from '../../../src/watch/follow-up/follower.ts';
 import { findPushObstacle } from '../../../src/watch/follow-up/open-pull.ts';
-import type { FollowUpDraft, FollowUpTask } from '../../../src/watch/follow-up/pull-mesh.ts';
+import type { FollowUpDraft, FollowUpTask } from '../../../src/watch/follow-up/tracked-pull.ts';
 import { pollingForge } from '../../forge/polling.ts';
 import { type FakeGitHub, startFakeGitHub } from '../../support/fake-github/server.ts';
 import { git, makeBareRepository } from '../../support/git/repository.ts';
@@ -76,7 +76,9 @@ function followerOf(tasks: (FollowUpTask & FollowUpDraft)[], askedAt: () => Wall
   return new Follower({
     forge: pollingForge(env, now).repository(name),
     now,
-    mesh: {
+    pullTasks: {
+      updatedAt: 0,
+      listPullStatuses: () => [],
       otherSide: noOtherSide,
       isFull: () => false,
 

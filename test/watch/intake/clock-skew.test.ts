@@ -22,14 +22,14 @@ describe.each([120 * minute, -120 * minute])("a poller whose clock is %i ms ahea
     await clock.pass(minute);
     github.comment(2, 'anna', '/peer please');
     await clock.pass(10 * minute);
-    const [task] = world.tasks.get('github:acme/widgets#1') ?? [];
-    expect([world.started, task?.endedAt, world.polls.get('alpha')]).toEqual([{ '#1': 1 }, null, []]);
+    const findEnd = () => world.tasks.get('github:acme/widgets#1')?.[0]?.endedAt;
+    expect([world.started, findEnd(), world.polls.get('alpha')]).toEqual([{ '#1': 1 }, null, []]);
     expect([1, 2, 3, 4].map((issue) => noticesOn(world, issue).length)).toEqual([1, 1, 0, 0]);
     expect(noticesOn(world, 1)[0]).toMatch(/2 hours (ahead of|behind) GitHub's \(.* UTC on the PC, .* UTC on GitHub\)/);
 
     world.aheadMs = 0;
     await clock.pass(30_000);
-    expect([world.started, task?.endedAt]).toEqual([{ '#1': 1, '#2': 1 }, clock.now()]);
+    expect([world.started, findEnd()]).toEqual([{ '#1': 1, '#2': 1 }, clock.now()]);
     watcher.close();
   });
 

@@ -4,9 +4,9 @@ import { roundOf } from '../../../src/peer/core/tasks/rounds.ts';
 import { setPriority } from '../../../src/protocol/state.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { issueKey } from '../../../src/protocol/values/task-key.ts';
-import { priorityOfLabels } from '../../../src/watch/intake/priority-labels.ts';
 import type { TaskLookup } from '../../../src/watch/tasks/known-task.ts';
 import { findChosenPriority, findTaskToPrioritize } from '../../../src/watch/tasks/priority.ts';
+import { priorityOfLabels } from '../../../src/watch/tasks/priority-labels.ts';
 import { makeView } from '../../peer/control/fake-service.ts';
 import { WatchedWorld } from './watched-world.ts';
 
@@ -76,7 +76,7 @@ test('a changed priority label is applied to the open task, once, and again if n
   world.github.label(1, 'P0', 'anna');
   expect(await afterPolls()).toEqual([`${key} high`]);
   world.github.label(1, 'priority-low', 'anna');
-  expect(await afterPolls()).toEqual([`${key} high`]);
+  expect(await afterPolls()).toEqual([]);
 
   world.hasMajority = false;
   world.github.label(1, 'P0', 'anna', 'unlabeled');

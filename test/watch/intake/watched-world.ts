@@ -1,19 +1,21 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { connectMesh } from '../../../src/daemon/watching/connect-mesh.ts';
 import type { ForgeServer } from '../../../src/forge/server.ts';
-import { type TaskId, type TaskKey, type WallMs, wallMs } from '../../../src/protocol/values/ids.ts';
-import { issueKey, replaceKeyRepository } from '../../../src/protocol/values/task-key.ts';
+import type { Command, Reply } from '../../../src/peer/core/step/io.ts';
+import { assign, endAttempt, isTerminal } from '../../../src/protocol/state.ts';
+import { type TaskKey, type WallMs, wallMs } from '../../../src/protocol/values/ids.ts';
 import { type Watch, type WatchKey, watchKeyOf } from '../../../src/protocol/watch.ts';
-import type { WatcherMesh } from '../../../src/watch/intake/mesh.ts';
 import { Watcher } from '../../../src/watch/intake/watcher.ts';
-import type { IssueRound } from '../../../src/watch/tasks/rounds.ts';
+import type { Mesh } from '../../../src/watch/tasks/mesh.ts';
 import { pollingForge } from '../../forge/polling.ts';
+import { alpha, beta, FakeService } from '../../peer/control/fake-service.ts';
 import type { FakeRepository } from '../../support/fake-github/given.ts';
 import { type FakeGitHub, startFakeGitHub } from '../../support/fake-github/server.ts';
 import { git, makeBareRepository } from '../../support/git/repository.ts';
 import { noOtherSide } from '../complete-mesh.ts';
-import { noParts } from '../parts/no-parts.ts';
+import { ScriptedMesh } from '../scripted-mesh.ts';
 import { VirtualClock } from './virtual-clock.ts';
 
 /** A fake GitHub in virtual time, and a mesh whose tasks a test ends by hand. */
@@ -21,14 +23,14 @@ export class WatchedWorld implements AsyncDisposable {
   readonly clock = new VirtualClock();
   readonly github: FakeGitHub;
   readonly #folder: string;
-  /** By key. */
-  readonly tasks = new Map<string, { requestedAt: WallMs; endedAt: WallMs | null; pull: null }[]>();
+  readonly #mesh = new ScriptedMesh(() => this.clock.now());
   readonly polls = new Map<string, readonly WatchKey[]>();
   readonly told: string[] = [];
   watches: Watch[];
   readonly #refresh: (() => void)[] = [];
   /** Whether the repository is left to a newer program. */
   isLeft = false;
+  /** The keys of other work that holds a slot. */
   readonly takenSlots = new Set<TaskKey>();
   readonly prioritized: string[] = [];
   hasMajority = true;
@@ -78,53 +80,28 @@ export class WatchedWorld implements AsyncDisposable {
     const now = () => wallMs(this.clock.now() + this.aheadMs);
     this.server = pollingForge(env, now);
     let refresh = (): void => {};
-    const mesh: WatcherMesh = {
-      otherSide: noOtherSide,
-      watches: () =>
-        this.watches.map((watch) => {
-          const key = watchKeyOf(watch);
-          const canPoll = this.polls.get(name)?.includes(key) === true;
-          return { key, watch, poller: this.poller, isOurs: isOurs() && canPoll, ...(this.isLeft && { isLeft: true }) };
-        }),
-      advertisePollable: async (keys) => {
-        this.polls.set(name, keys);
-        refresh();
-      },
-      rounds: (key): readonly IssueRound[] => this.#keysOf(key).flatMap((stored) => this.tasks.get(stored) ?? []),
-      listIssuesWithOpenTask: (repository) =>
-        [...this.tasks].flatMap(([key, tasks]) => {
-          const issue = Number(key.slice(key.indexOf('#') + 1));
-          return key === issueKey(repository, issue) && tasks.some(({ endedAt }) => endedAt === null) ? issue : [];
-        }),
+    const watches = () =>
+      this.watches.map((watch) => {
+        const key = watchKeyOf(watch);
+        const canPoll = this.polls.get(name)?.includes(key) === true;
+        const poller = this.poller && { ...this.poller, peer: beta };
+        return { key, watch, poller, isOurs: isOurs() && canPoll, ...(this.isLeft && { isLeft: true as const }) };
+      });
+    const service = Object.assign(new FakeService(), {
+      views: this.#mesh.views,
+      watches,
       forgottenUntil: () => this.forgottenUntil,
-      parts: noParts,
-      isSpecialty: () => false,
-      isFull: () => this.isFull,
-      startTask: async (repository, { issue, at }) => {
-        const key = issueKey(repository, issue);
-        this.tasks.set(key, [...(this.tasks.get(key) ?? []), { requestedAt: at, endedAt: null, pull: null }]);
-        this.onStart(key);
-        return { task: `${key}` as TaskId };
+      peersAtTaskLimit: () => (this.isFull ? [alpha] : []),
+      reply: (command: Command): Reply => {
+        if (command.type !== 'polls') return this.#carryOut(command);
+        this.polls.set(name, command.keys);
+        refresh();
+        return { type: 'pulls-noted' };
       },
-      cancelTasks: async (key) => {
-        for (const stored of this.#keysOf(key)) this.end(stored);
-      },
-      prioritize: async (key, priority) => this.prioritized.push(`${key} ${priority}`) > 0 && this.hasMajority,
-      sendNote: async () => {},
-      tellAgent: async () => {},
-      withdrawTask: async () => {},
-      listTakenSlots: () => this.takenSlots,
-      listExpiredPulls: () => [],
-      listMeshPulls: () => [],
-      findWork: () => null,
-      listFollowUps: () => [],
-      submitFollowUp: async () => 'done',
-      broadcastPulls: async () => {},
-      retryFollowUp: async () => 'done',
-      findTask: () => null,
-      cancelFollowUps: async () => {},
-      warnFollowUpProblem: () => {},
-      warnAutoMergeProblem: () => {},
+    });
+    const mesh: Mesh = {
+      ...connectMesh({ ...env, PEER_HOME: this.#folder }, service, () => {}),
+      otherSide: { ...noOtherSide, listIssueKeys: () => [...this.takenSlots] },
     };
     const watcher = new Watcher({
       server: this.server,
@@ -144,12 +121,17 @@ export class WatchedWorld implements AsyncDisposable {
     return watcher;
   }
 
-  /** Like the real mesh, this one also finds a task under its repository's former name. */
-  #keysOf(key: TaskKey): readonly TaskKey[] {
-    const formerKeys = this.watches.flatMap(
-      (watch) => (watch.formerly && replaceKeyRepository(key, watchKeyOf(watch), watch.formerly)) ?? [],
-    );
-    return [...formerKeys, key];
+  #carryOut(command: Command): Reply {
+    if (command.type === 'submit') this.onStart(command.draft.key);
+    if (command.type !== 'prioritize') return this.#mesh.carryOut(command);
+    this.prioritized.push(`${this.#mesh.task(command.task)?.task.body.key} ${command.priority}`);
+    return this.hasMajority ? this.#mesh.carryOut(command) : { type: 'priority-unchanged', outdated: [] };
+  }
+
+  /** By key. */
+  get tasks(): ReadonlyMap<string, readonly { readonly endedAt: WallMs | null }[]> {
+    const byKey = Map.groupBy(this.#mesh.tasks(), ({ task }) => task.body.key);
+    return new Map([...byKey].map(([key, views]) => [key, views.map(({ state }) => state)]));
   }
 
   /** Anna opens a pull request. */
@@ -159,7 +141,11 @@ export class WatchedWorld implements AsyncDisposable {
   }
 
   end(key: string): void {
-    for (const task of this.tasks.get(key) ?? []) task.endedAt ??= this.clock.now();
+    const now = this.clock.now();
+    const result = { branch: 'work', commit: null, pullRequest: null };
+    for (const { task, state } of this.#mesh.tasks())
+      if (task.body.key === key && !isTerminal(state))
+        this.#mesh.update(task.id, () => endAttempt(assign(state, alpha, now), { type: 'done', result }, now));
   }
 
   /** How often each issue was started. */

@@ -2,17 +2,19 @@
 // @module-tag longest
 
 import { expect, test } from 'vitest';
-import { retryTask } from '../../../src/peer/control/tasks/retry.ts';
-import type { TaskView } from '../../../src/peer/core/step/io.ts';
 import { draftOf } from '../../../src/protocol/record.ts';
+import { planQuestion } from '../../../src/protocol/task/plan.ts';
 import { withPlan } from '../../../src/protocol/task/source.ts';
+import { requestToRetry } from '../../../src/watch/conversation/reader.ts';
 import { submitBacklog } from '../../../src/watch/intake/backlog.ts';
+import { draftNextRound } from '../../../src/watch/replies/next-round.ts';
+import { replyFromTerminal } from '../../../src/watch/replies/reply.ts';
 import { PartsWorld, plan } from './world.ts';
 
 const dayMs = 24 * 3_600_000;
 
 const onPage = (world: PartsWorld, request: object) =>
-  retryTask(world.service, world.service.view().task(world.parent.current.id) as TaskView, {
+  world.reply(world.parent.current.id, {
     allowWorkflows: false,
     ...request,
   });
@@ -223,7 +225,10 @@ test('no parts are made if an older PC has started the whole plan', async () => 
   await using world = await PartsWorld.start();
   await world.propose();
   // An older PC approves without asking whether the plan has parts.
-  await world.service.sendCommand({ type: 'retry', task: world.jobOf(1).task.id, approve: true });
+  const task = world.service.view().task(world.jobOf(1).task.id) ?? expect.unreachable();
+  const round = { type: 'next-round', task, text: '', question: planQuestion, approval: 'plan' } as const;
+  const draft = draftNextRound(round, requestToRetry(task), replyFromTerminal({ approve: true }));
+  await world.service.sendCommand({ type: 'retry', task: task.task.id, draft, isAnswer: true });
   await world.say(1, '/peer approve');
   await world.publishes(1);
   expect([world.github.issues().length, world.started]).toEqual([1, [1, 1]]);

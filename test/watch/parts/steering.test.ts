@@ -6,8 +6,7 @@ import { describeGroups } from '../../../src/cli/output/describe-groups.ts';
 import { describeTask } from '../../../src/cli/output/describe-task.ts';
 import { newsOf } from '../../../src/daemon/notify/notice.ts';
 import { tasksJson } from '../../../src/peer/control/json.ts';
-import { sendOrder } from '../../../src/peer/control/tasks/parts.ts';
-import { retryTask } from '../../../src/peer/control/tasks/retry.ts';
+import { stopParts } from '../../../src/peer/control/tasks/parts.ts';
 import type { TaskView } from '../../../src/peer/core/step/io.ts';
 import { notesWithText } from '../../../src/protocol/state.ts';
 import { PartsWorld } from './world.ts';
@@ -29,7 +28,7 @@ test.each<[string, (world: PartsWorld) => unknown]>([
   ['/peer stop', ({ github }) => github.comment(1, 'anna', '/peer stop')],
   ['taking the label off', ({ github }) => github.label(1, 'peer', 'anna', 'unlabeled')],
   ['closing the parent', ({ github }) => github.change('closed', 1, 'anna')],
-  ['peer cancel', (world) => sendOrder(world.service, viewOf(world), 'stop')],
+  ['peer cancel', (world) => stopParts(world.service, viewOf(world))],
 ])('%s stops all parts, also for the next poller, and /peer resumes them', async (_how, stop) => {
   await using world = await PartsWorld.start();
   await world.approve();
@@ -65,7 +64,7 @@ test('words on the parent reach each agent once, and start none', async () => {
   await world.approve();
   await world.say(1, '/peer use cents');
   await world.say(1, '/peer mine coins', 'mallory');
-  await retryTask(world.service, viewOf(world, world.jobOf(1).task.id), {
+  await world.reply(viewOf(world, world.jobOf(1).task.id).task.id, {
     answer: 'Round down.',
     allowWorkflows: false,
   });
@@ -251,10 +250,10 @@ test('a part that was stopped starts again, also after its task is pruned', asyn
 test('words for an approval that was withdrawn are refused', async () => {
   await using world = await PartsWorld.start();
   await world.propose();
-  await retryTask(world.service, viewOf(world), { approve: true, allowWorkflows: false });
+  await world.reply(viewOf(world).task.id, { approve: true, allowWorkflows: false });
   world.pass();
   await world.say(1, '/peer stop');
-  const { reply } = await retryTask(world.service, viewOf(world), { answer: 'Use cents.', allowWorkflows: false });
+  const { reply } = await world.reply(viewOf(world).task.id, { answer: 'Use cents.', allowWorkflows: false });
   expect(reply).toEqual({ type: 'refused', reason: expect.stringContaining('approval was withdrawn') });
   await world.say(1, '/peer use cents');
   expect(world.working).toEqual([1]);

@@ -1,21 +1,27 @@
 import { vi } from 'vitest';
 import { formatPullRequest } from '../../../src/agents/publish/pull-request-text.ts';
+import { listSpecialistNames } from '../../../src/agents/specialists/catalogue.ts';
 import { noSpecialists } from '../../../src/agents/specialists/specialist.ts';
 import { toReportedTask } from '../../../src/daemon/progress-reporter.ts';
-import { WatchedIssues } from '../../../src/daemon/watching/watched-issues.ts';
+import { createReplyService } from '../../../src/daemon/requests/replies.ts';
+import { connectMesh } from '../../../src/daemon/watching/connect-mesh.ts';
 import { openForge } from '../../../src/forge/open.ts';
 import { tasksJson } from '../../../src/peer/control/json.ts';
+import type { RetryRequest } from '../../../src/peer/control/schemas.ts';
+import { retryRequestSchema } from '../../../src/peer/control/schemas.ts';
 import type { PeerService } from '../../../src/peer/service.ts';
 import { createVerdict } from '../../../src/project/judge/verdict.ts';
 import type { AgentReport, Job } from '../../../src/protocol/agent.ts';
 import { resultBranchOf } from '../../../src/protocol/task/branch-names.ts';
 import { planQuestion } from '../../../src/protocol/task/plan.ts';
+import type { TaskId } from '../../../src/protocol/values/ids.ts';
 import { type CommitId, type RunId, wallMs } from '../../../src/protocol/values/ids.ts';
 import { parseIssueKey } from '../../../src/protocol/values/task-key.ts';
 import type { Watch } from '../../../src/protocol/watch.ts';
 import { piecesOfWork, type Work } from '../../../src/view/work.ts';
 import { RepositoryWatcher } from '../../../src/watch/intake/repository-watcher.ts';
 import { ProgressComments } from '../../../src/watch/report/progress-comments.ts';
+import type { Mesh } from '../../../src/watch/tasks/mesh.ts';
 import { World } from '../../cli/world.ts';
 import { name, Setup } from '../../forge/github/setup.ts';
 import { pollingForge } from '../../forge/polling.ts';
@@ -108,8 +114,17 @@ export class PartsWorld implements AsyncDisposable {
     this.restartPoller();
   }
 
-  connect(): WatchedIssues {
-    return new WatchedIssues(this.#world.context(this.#setup.env()), this.service, noSpecialists, () => {});
+  connect(): Mesh {
+    return connectMesh(this.#env, this.service, () => {}, { specialists: listSpecialistNames(noSpecialists) });
+  }
+
+  get #env() {
+    return this.#world.context(this.#setup.env()).env;
+  }
+
+  /** As `peer answer`, `peer retry` and the page do. */
+  reply(task: TaskId, request: RetryRequest) {
+    return createReplyService(this.#env, this.service, () => {}).send(task, retryRequestSchema.parse(request));
   }
 
   /** The poller forgets all that it has read. */

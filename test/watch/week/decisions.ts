@@ -1,9 +1,8 @@
 /** What matters of a week, without wording and requests, so that two runs of one seed can be compared. */
 import { formatTaskText } from '../../../src/agents/prompt/prompt.ts';
 import type { TaskView } from '../../../src/peer/core/step/io.ts';
-import { isDuplicate } from '../../../src/peer/core/tasks/rounds.ts';
 import type { Task } from '../../../src/protocol/record.ts';
-import { notesWithText } from '../../../src/protocol/state.ts';
+import { isDuplicate, notesWithText } from '../../../src/protocol/state.ts';
 import { existingBranchOf, isPlanning } from '../../../src/protocol/task/source.ts';
 import { isRecheck, parseIssueKey, parsePullKey } from '../../../src/protocol/values/task-key.ts';
 import { nameOf, wishesIn } from './agents.ts';

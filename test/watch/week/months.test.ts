@@ -2,10 +2,8 @@
 
 /** Three real cores live through three months, with the real rules for labels and the real ledger of costs. */
 import { expect, test } from 'vitest';
-import { noSpecialists } from '../../../src/agents/specialists/specialist.ts';
-import type { ProcessContext } from '../../../src/base/process-context.ts';
 import { emptyLedger, listCosts, updateLedger } from '../../../src/daemon/costs/ledger.ts';
-import { WatchedIssues } from '../../../src/daemon/watching/watched-issues.ts';
+import { connectMesh } from '../../../src/daemon/watching/connect-mesh.ts';
 import type { IssueEvent } from '../../../src/forge/tracker.ts';
 import type { View } from '../../../src/peer/core/view.ts';
 import type { PeerService } from '../../../src/peer/service.ts';
@@ -17,6 +15,7 @@ import { watchKeyOf } from '../../../src/protocol/watch.ts';
 import { dayText } from '../../../src/view/costs.ts';
 import type { Command } from '../../../src/watch/commands/command.ts';
 import { findHorizon } from '../../../src/watch/commands/horizon.ts';
+import { roundsOf } from '../../../src/watch/tasks/mesh-tasks.ts';
 import { type AgentScript, someCommit } from '../../sim/pc/script.ts';
 import { World } from '../../sim/world.ts';
 import { isLongRun, leftToLongRun } from '../../support/vitest/long-run.ts';
@@ -94,12 +93,12 @@ class Months {
 
   async #poll(events: readonly IssueEvent[]): Promise<void> {
     const service = { view: () => this.#view('desktop') } as PeerService;
-    const mesh = new WatchedIssues({ env: {} } as ProcessContext, service, noSpecialists, () => {});
+    const mesh = connectMesh({}, service, () => {});
     const now = this.#now();
-    const horizon = findHorizon({ since: wallMs(0) }, now, mesh.forgottenUntil());
+    const horizon = findHorizon({ since: wallMs(0) }, now, mesh.view().forgottenUntil());
     const started: Command[] = [];
     for (const event of events) {
-      const facts = { number: event.issue, now, horizon, rounds: mesh.rounds(issueKey(repository, event.issue)) };
+      const facts = { number: event.issue, now, horizon, rounds: roundsOf(mesh, issueKey(repository, event.issue)) };
       for (const action of (await onIssue([event], facts)).actions)
         if (action.type === 'start') started.push(action.command);
     }

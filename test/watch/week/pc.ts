@@ -1,12 +1,14 @@
 /** A peer's process. Only this file knows how the poller is put together. */
+
+import { listSpecialistNames } from '../../../src/agents/specialists/catalogue.ts';
 import { noSpecialists } from '../../../src/agents/specialists/specialist.ts';
 import type { ProcessContext } from '../../../src/base/process-context.ts';
 import { spawnJob } from '../../../src/base/supervisor.ts';
 import type { Notice } from '../../../src/daemon/notify/notice.ts';
 import { startNotifier } from '../../../src/daemon/notify/notifier.ts';
 import { startProgressReporter } from '../../../src/daemon/progress-reporter.ts';
+import { connectMesh } from '../../../src/daemon/watching/connect-mesh.ts';
 import { supervisedClock } from '../../../src/daemon/watching/start-watching.ts';
-import { WatchedIssues } from '../../../src/daemon/watching/watched-issues.ts';
 import type { ForgeServer, WebhookDelivery } from '../../../src/forge/server.ts';
 import type { PeerEvent } from '../../../src/peer/core/step/io.ts';
 import type { PeerService } from '../../../src/peer/service.ts';
@@ -62,7 +64,7 @@ export async function startPc({ name, pollMs, wire, onNotice, onBug, tell, ...op
     ms < minPollDelayMs || ms > maxPollDelayMs ? ms : pollMs - (performance.now() % pollMs);
   const watcher = new Watcher({
     server,
-    mesh: new WatchedIssues(context, service, noSpecialists, log),
+    mesh: connectMesh(context.env, service, log, { specialists: listSpecialistNames(noSpecialists) }),
     clock: { now: clock.now, after: (ms, run) => clock.after(onGrid(ms), run) },
     onTrigger: () => {},
     updateWatch: async () => true,

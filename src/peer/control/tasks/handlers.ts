@@ -1,10 +1,13 @@
 import type { Context } from 'hono';
+import type { z } from 'zod';
 import { asField } from '../../../base/option-text.ts';
 import { type Draft, localDraftSchema } from '../../../protocol/task/draft.ts';
 import { handoverOf } from '../../../protocol/task/source.ts';
 import { type TaskId, wallMs } from '../../../protocol/values/ids.ts';
+import { followOrder } from '../../../view/lineage.ts';
 import type { TaskJson } from '../../../view/task-json.ts';
 import { toIsoTime } from '../../../view/text/cause-text.ts';
+import type { Reply } from '../../core/step/io.ts';
 import type { PeerService } from '../../service.ts';
 import { ControlError, validateRequest } from '../errors.ts';
 import { foundTaskJson, tasksJson } from '../json.ts';
@@ -17,23 +20,37 @@ import {
   findTaskToRetry,
 } from '../lookup.ts';
 import type { Handlers } from '../routes.ts';
-import type { TaskRequest } from '../schemas.ts';
+import type { retryRequestSchema, TaskRequest } from '../schemas.ts';
 import { describeIgnoredOptions, listDifferingOptions } from './ignored-options.ts';
-import { followOrder, sendOrder } from './parts.ts';
+import { stopParts } from './parts.ts';
 import { changePriority, hasPriority } from './priority.ts';
 import { adviseOnAbsentWork, describeClaimedIssue, readClaims, requireWithinReach } from './remote-work.ts';
-import { type ConversationReader, type RetryResult, retryTask } from './retry.ts';
+import type { NoteSentReply } from './submission.ts';
 import { bindLocalPathToThisPc, type CreateDraft, submitReplyJson, waitForTask } from './submission.ts';
 
 const logChunkBytes = 256 * 1024;
 
+interface NoticedReply {
+  readonly reply: Reply | NoteSentReply;
+  /** What the user should know. */
+  readonly notices: readonly string[];
+}
+
+/** What needs the conversation on the forge. */
+export interface ReplyService {
+  /** Lets the work go on, in whatever state it is (B4 in docs/internals/glossary.md). @throws ControlError */
+  send(task: TaskId, request: z.output<typeof retryRequestSchema>): Promise<NoticedReply>;
+  /** Adds the closed pull requests of an issue that starts from nothing. */
+  completeRestart(draft: Draft): Promise<{ readonly draft: Draft; readonly notices: readonly string[] }>;
+}
+
 export function taskHandlers(
   service: PeerService,
   createDraft: CreateDraft,
+  replies: ReplyService,
   completeDraft = (draft: Draft): Draft => draft,
-  reader?: ConversationReader,
 ): Handlers {
-  const respond = async (c: Context, { reply, notices = [] }: RetryResult, requestedTask?: FoundTask) => {
+  const respond = async (c: Context, { reply, notices }: NoticedReply, requestedTask?: FoundTask) => {
     if (reply.type === 'submitted') c.status(201);
     return { ...(await submitReplyJson(service, reply, requestedTask)), ...(notices.length > 0 && { notes: notices }) };
   };
@@ -52,7 +69,7 @@ export function taskHandlers(
       const draft = completeDraft(bindLocalPathToThisPc(validateRequest(built.draft, localDraftSchema), service.self));
       if (handoverOf(draft) !== null) throw new ControlError('bad-request', 'use `peer submit --here` for a handover');
       await readClaims(service, draft.repository);
-      const restart = body.again ? await reader?.forRestart(draft) : undefined;
+      const restart = body.again ? await replies.completeRestart(draft) : undefined;
       const reply = await service.sendCommand({ type: 'submit', draft: restart?.draft ?? draft, again: body.again });
       const open = reply.type === 'existing' && !reply.ended ? await waitForTask(service, reply.task) : null;
       if (open?.type !== 'found') return respond(c, { reply, notices: [...built.notes, ...(restart?.notices ?? [])] });
@@ -71,7 +88,7 @@ export function taskHandlers(
       await readClaimsOf(service, id);
       const found = requireTask(service, id, body.answer === undefined && !body.approve ? findTaskToRetry : findTask);
       if (found.type === 'found') {
-        const { reply, notices = [] } = await retryTask(service, found.view, body, reader);
+        const { reply, notices } = await replies.send(found.view.task.id, body);
         const advice = reply.type === 'submitted' ? adviseOnAbsentWork(service, reply.task, body) : [];
         return respond(c, { reply, notices: [...notices, ...advice] }, found);
       }
@@ -83,8 +100,7 @@ export function taskHandlers(
       const found = requireTask(service, id, findTaskToCancel);
       const { task, title } = identify(found);
       requireWithinReach(service, task, '/peer stop');
-      const order =
-        found.type === 'found' && (await sendOrder(service, followOrder(service.view(), found.view), 'stop'));
+      const order = found.type === 'found' && (await stopParts(service, followOrder(service.view(), found.view)));
       if (order) return { type: order.type === 'submitted' ? 'cancelled' : 'cancel-pending', task, title };
       return { ...(await service.sendCommand({ type: 'cancel', task, reason: 'cancelled by a person' })), task, title };
     },

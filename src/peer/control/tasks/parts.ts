@@ -1,5 +1,5 @@
-/** What the control API says about parts, and how a command on their parent becomes an order to the poller. */
-import { makesParts, type Order, orderOf, toOrder } from '../../../protocol/parts/orders.ts';
+/** What the control API says about parts, and how a stop of their parent becomes an order to the poller. */
+import { makesParts, orderOf, toOrder } from '../../../protocol/parts/orders.ts';
 import { parseParts } from '../../../protocol/parts/sections.ts';
 import { draftOf } from '../../../protocol/record.ts';
 import { isTerminal } from '../../../protocol/state.ts';
@@ -7,8 +7,6 @@ import { findPlan } from '../../../protocol/task/plan.ts';
 import { type Watch, watchKeyOf } from '../../../protocol/watch.ts';
 import type { PartsJson, TaskJson } from '../../../view/task-json.ts';
 import type { Reply, TaskView } from '../../core/step/io.ts';
-import { isDuplicate } from '../../core/tasks/rounds.ts';
-import type { View } from '../../core/view.ts';
 import type { PeerService } from '../../service.ts';
 import { ControlError } from '../errors.ts';
 
@@ -44,29 +42,18 @@ function partsJson(view: TaskView, watches: Watches): PartsJson | null {
   return { state: status?.state === 'closed' ? 'closed' : status?.isStopped ? 'stopped' : 'running', list };
 }
 
-/** Once an issue has parts, a command for any of its tasks is for the newest. Repeating the plan would do them twice. */
-export function followOrder(view: Pick<View, 'rounds' | 'task'>, found: TaskView): TaskView {
-  const { key, round } = found.task.body;
-  const rounds = view.rounds(key).filter((other) => other.round >= round && !isDuplicate(other.end));
-  if (found.state.phase.name === 'done' || rounds.every(({ task }) => !view.task(task)?.task.body.order)) return found;
-  const newest = rounds.toSorted((a, b) => a.round - b.round).at(-1);
-  return (newest && view.task(newest.task)) ?? found;
-}
-
 /** Returns null unless the task stands for parts that a poller has recorded. @throws ControlError */
-export async function sendOrder(
+export async function stopParts(
   service: Pick<PeerService, 'sendCommand'>,
   { task, state }: TaskView,
-  order: Order,
-  words?: string,
 ): Promise<Reply | null> {
   const earlier = orderOf(task.body, state);
-  if (earlier === null || (earlier.order === 'approve' && order === 'stop' && !isTerminal(state))) return null;
+  if (earlier === null || (earlier.order === 'approve' && !isTerminal(state))) return null;
   if (!isTerminal(state))
     throw new ControlError('conflict', 'the PC that polls has not read your last command yet: try again in a moment');
   return service.sendCommand({
     type: 'submit',
-    draft: toOrder(draftOf(task), order, earlier.plan, words),
+    draft: toOrder(draftOf(task), 'stop', earlier.plan),
     again: true,
   });
 }

@@ -12,6 +12,8 @@ import {
   taskIdSchema,
   wallMs,
 } from '../../../protocol/values/ids.ts';
+import type { Lineage } from '../../../view/lineage.ts';
+import { findLineage } from '../../../view/lineage.ts';
 import { joinWords, toIsoTime } from '../../../view/text/cause-text.ts';
 import { CheckpointError } from '../../checkpoints/folder.ts';
 import type { TaskView } from '../../core/step/io.ts';
@@ -21,7 +23,6 @@ import { waitUntil } from '../../wait-until.ts';
 import { ControlError, validateRequest } from '../errors.ts';
 import type { Handlers, RouteRequest } from '../routes.ts';
 import type { LineageJson, TakeOverReply, WorkJson } from '../work-schemas.ts';
-import { findLineage, type Lineage } from './lineage.ts';
 import { readClaims, requireWithinReach } from './remote-work.ts';
 import { bindLocalPathToThisPc, submitReplyJson, waitForTask } from './submission.ts';
 
@@ -47,10 +48,10 @@ function requireTaskView(service: PeerService, id: string): TaskView {
   throw new ControlError('conflict', 'only a newer version of issue-mesh knows this kind of task: run `peer update`');
 }
 
-const requireLineage = (service: PeerService, id: string): Lineage =>
+const requireLineage = (service: PeerService, id: string): Lineage<TaskView> =>
   findLineage(service.view(), requireTaskView(service, id));
 
-function lineageJson({ tasks, newest, openBranch }: Lineage): LineageJson {
+function lineageJson({ tasks, newest, openBranch }: Lineage<TaskView>): LineageJson {
   // A round that started afresh has none of the earlier commits.
   const startIndex = tasks.findLastIndex(({ task }) => existingBranchOf(task.body) === null);
   const handovers = tasks.slice(Math.max(0, startIndex)).flatMap(({ task }) => {
@@ -84,7 +85,7 @@ async function loadNewestWork(service: PeerService, id: string, retries = 2): Pr
 }
 
 /** Returns the newest work that any of the tasks has saved or published. */
-async function loadWork(service: PeerService, { tasks }: Lineage): Promise<WorkJson['work']> {
+async function loadWork(service: PeerService, { tasks }: Lineage<TaskView>): Promise<WorkJson['work']> {
   const findStoredWork = (view: TaskView): SavedWork | null => {
     const savedWork = newestWorkOf(view);
     return savedWork !== null && service.view().needsCheckpoints(savedWork.task) ? savedWork : null;

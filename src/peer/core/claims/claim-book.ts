@@ -3,7 +3,7 @@ import type { Cause } from '../../../protocol/causes.ts';
 import { type ClaimHolder, claimNameOf, claimSubjectOf } from '../../../protocol/coordination/claim.ts';
 import { predatesClaims } from '../../../protocol/mesh/hello.ts';
 import type { Task } from '../../../protocol/record.ts';
-import { terminalPhaseOf } from '../../../protocol/state.ts';
+import { isDuplicate, terminalPhaseOf } from '../../../protocol/state.ts';
 import { formatRepository, type Repository } from '../../../protocol/task/repository.ts';
 import { type MonoMs, type Now, type PeerId, type RunId, runIdOf } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
@@ -14,7 +14,6 @@ import type { Claimant, ClaimQueries, RunQueries } from '../step/claim-events.ts
 import type { CoreConfig } from '../step/io.ts';
 import type { Step } from '../step/step.ts';
 import type { Catalogue } from '../tasks/catalogue.ts';
-import { isDuplicate } from '../tasks/rounds.ts';
 import type { Absences } from './absences.ts';
 import { type CachedClaim, ClaimCache } from './claim-cache.ts';
 import type { WorkLocator } from './work-locator.ts';

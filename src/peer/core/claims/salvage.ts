@@ -4,6 +4,7 @@ import { requestOf, type Task } from '../../../protocol/record.ts';
 import {
   type AttemptRecord,
   hasNote,
+  isDuplicate,
   isTerminal,
   notesWithText,
   type TaskState,
@@ -21,7 +22,6 @@ import type { ClosedRun, RunCost, SalvageQueries } from '../step/claim-events.ts
 import type { CoreConfig } from '../step/io.ts';
 import type { Step } from '../step/step.ts';
 import type { Catalogue, CatalogueEntry } from '../tasks/catalogue.ts';
-import { isDuplicate } from '../tasks/rounds.ts';
 import { salvagedWorkOf } from '../tasks/saved-work.ts';
 
 type Offer = Omit<MessageOf<'salvaged'>, 'type'>;

@@ -5,7 +5,6 @@ import { signTask, type Task, type TaskBody } from '../../../protocol/record.ts'
 import { endTimeOf, isTerminal } from '../../../protocol/state.ts';
 import { conversationOf } from '../../../protocol/task/conversation.ts';
 import type { Draft } from '../../../protocol/task/draft.ts';
-import { findPlan } from '../../../protocol/task/plan.ts';
 import { handoverOf, sourceSuffixOf } from '../../../protocol/task/source.ts';
 import type { Tombstone } from '../../../protocol/tombstone.ts';
 import type { CommandId, PeerId, TaskId, TaskKey, WallMs } from '../../../protocol/values/ids.ts';
@@ -13,7 +12,7 @@ import { Limits } from '../../../protocol/values/limits.ts';
 import { isRecheck } from '../../../protocol/values/task-key.ts';
 import { findWatchOf, watchKeyOf } from '../../../protocol/watch.ts';
 import type { Membership } from '../mesh/membership.ts';
-import type { CoreConfig } from '../step/io.ts';
+import type { Command, CoreConfig } from '../step/io.ts';
 import { randomHex } from '../step/random.ts';
 import type { Step } from '../step/step.ts';
 import type { StoredState } from '../step/stored.ts';
@@ -25,7 +24,6 @@ import { findSessionFor } from '../tasks/sessions.ts';
 import { taskTimeOf } from '../tasks/task-time.ts';
 import type { Watches } from '../watches/watches.ts';
 import type { Bidder } from '../worker/bidder.ts';
-import { createRetryDraft, type RetryCommand } from './next-round.ts';
 
 /** The recipient of the reply: a local command, or a client on another PC. */
 export type Requester =
@@ -112,33 +110,14 @@ export class Submissions {
     for (const id of this.#submissions.keys()) this.onResendTimer(id, step);
   }
 
-  /**
-   * Starts the next round of an ended task. If the last round failed, the new round continues from its saved work and
-   * receives the notes that users have sent.
-   */
-  retry(command: RetryCommand, requester: Requester, step: Step): void {
-    const { task, answer, words: freeText, approve } = command;
+  /** Starts the next round of an ended task. If the last round failed, the new round continues from its saved work. */
+  retry({ task, draft, isAnswer }: Extract<Command, { type: 'retry' }>, requester: Requester, step: Step): void {
+    const refuse = (reason: string): void => this.#reply([requester], { type: 'refused', reason }, step);
     const entry = this.#catalogue.get(task);
-    if (entry === undefined) {
-      return this.#reply(
-        [requester],
-        { type: 'refused', reason: 'the task is not known here: `peer tasks` lists the tasks' },
-        step,
-      );
-    }
-    const question = approve || (answer ?? freeText) !== undefined ? this.#findOpenQuestion(entry) : null;
-    if (approve && (question === null || findPlan(entry) === null)) {
-      const reason = 'no plan of this task waits for approval here: `peer tasks` shows what does';
-      return this.#reply([requester], { type: 'refused', reason }, step);
-    }
-    if (answer !== undefined && question === null) {
-      return this.#reply(
-        [requester],
-        { type: 'refused', reason: 'the task has no open question: there is nothing to answer' },
-        step,
-      );
-    }
-    this.submit(createRetryDraft(entry, command, question), true, requester, step, true);
+    if (entry === undefined) return refuse('the task is not known here: `peer tasks` lists the tasks');
+    if (isAnswer && this.#findOpenQuestion(entry) === null)
+      return refuse('the task has no open question: there is nothing to answer');
+    this.submit(draft, true, requester, step, true);
   }
 
   /** Returns the refusal for a PC with too many open tasks. The limit keeps a runaway script from flooding the mesh. */

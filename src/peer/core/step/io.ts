@@ -13,10 +13,8 @@ import type { TaskState } from '../../../protocol/state.ts';
 import type { Progress, RankedAnswer, TaskHistoryEvent } from '../../../protocol/summary.ts';
 import type { Draft } from '../../../protocol/task/draft.ts';
 import type { Repository } from '../../../protocol/task/repository.ts';
-import type { Trigger } from '../../../protocol/task/source.ts';
 import type { Timing } from '../../../protocol/timing.ts';
 import type { Note } from '../../../protocol/values/attempt/notes.ts';
-import type { PassageVersion } from '../../../protocol/values/attempt/passage-version.ts';
 import type {
   BlobId,
   CommandId,
@@ -150,29 +148,11 @@ export type Timer =
 export type Command =
   /** Submit a task. `again` asks for a new round if a task with the same key has already ended. */
   | { readonly type: 'submit'; readonly draft: Draft; readonly again: boolean }
-  /** Start the next round of an ended task. After a failure, the round continues from the saved work. */
-  | {
-      readonly type: 'retry';
-      readonly task: TaskId;
-      readonly allowWorkflows?: boolean;
-      readonly model?: string;
-      readonly budgetUsd?: number;
-      readonly timeoutMs?: number;
-      /** The user's reply to the agent's question. */
-      readonly answer?: string;
-      /** Free-form text from the user for the agent. */
-      readonly words?: string;
-      /** Approves the task's plan. */
-      readonly approve?: boolean;
-      /** Set if the approval makes parts. The next round is then an order to the poller, and starts no agent. */
-      readonly inParts?: boolean;
-      /** The comment on the issue that has the answer. */
-      readonly trigger?: Trigger;
-      /** That comment alone. `answer` and `words` also have the comments before it, for older peers. */
-      readonly comment?: PassageVersion & { readonly by: string; readonly text: string };
-      /** The task's request, with its conversation as it is now. */
-      readonly draft?: Draft;
-    }
+  /**
+   * Start the next round of an ended task. After a failure, the round continues from the saved work. Only one command
+   * with `isAnswer` is accepted for each question.
+   */
+  | { readonly type: 'retry'; readonly task: TaskId; readonly draft: Draft; readonly isAnswer: boolean }
   /** Send a note to the task's current agent, or to its next agent. */
   | { readonly type: 'note'; readonly task: TaskId; readonly note: Note }
   | { readonly type: 'cancel'; readonly task: TaskId; readonly reason: string }

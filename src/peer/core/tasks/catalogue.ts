@@ -7,6 +7,7 @@ import {
   activePhase,
   endTimeOf,
   initialState,
+  isDuplicate,
   isTerminal,
   ProgressRank,
   type TaskState,
@@ -36,7 +37,7 @@ import type { Step } from '../step/step.ts';
 import type { DurableRecord, StoredState, TaskAnnotations } from '../step/stored.ts';
 import { isAbandoned } from './age.ts';
 import { OpenTasks } from './open-tasks.ts';
-import { hasOwnEnd, isDuplicate } from './rounds.ts';
+import { hasOwnEnd } from './rounds.ts';
 import { Tombstones } from './tombstones.ts';
 
 /** What this peer knows about one task from its leader's summaries. Elector state and leases are stored elsewhere. */

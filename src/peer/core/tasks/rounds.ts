@@ -1,6 +1,13 @@
 import type { RetentionStatus } from '../../../protocol/agent.ts';
 import type { Task } from '../../../protocol/record.ts';
-import { endTimeOf, isTerminal, type TaskState, type TerminalPhase, terminalPhaseOf } from '../../../protocol/state.ts';
+import {
+  endTimeOf,
+  isDuplicate,
+  isTerminal,
+  type TaskState,
+  type TerminalPhase,
+  terminalPhaseOf,
+} from '../../../protocol/state.ts';
 import type { TaskId, WallMs } from '../../../protocol/values/ids.ts';
 
 /** One round of a task. Each retry creates a new task with the same task key and the next round number. */
@@ -59,9 +66,6 @@ export function retentionStatusOf(taskRound: Round | null, allRounds: readonly R
 /** Whether this end makes further rounds unnecessary: the task is done, or a user cancelled it. */
 const isDoneOrUserCancelled = (end: TerminalPhase | null): boolean =>
   end !== null && end.name !== 'failed' && !isDuplicate(end);
-
-export const isDuplicate = (end: TerminalPhase | null): boolean =>
-  end?.name === 'cancelled' && end.duplicateOf !== null;
 
 /** Whether the task has ended, and not as the duplicate of another task. */
 export const hasOwnEnd = (state: TaskState): boolean => isTerminal(state) && !isDuplicate(terminalPhaseOf(state));

@@ -1,12 +1,12 @@
 import type { SalvagedWork, SavedWork, UnsavedWork } from '../../../protocol/checkpoint.ts';
 import { generationOf } from '../../../protocol/coordination/generation.ts';
-import { isTerminal, type TaskState, terminalPhaseOf } from '../../../protocol/state.ts';
+import { isDuplicate, isTerminal, type TaskState, terminalPhaseOf } from '../../../protocol/state.ts';
 import { handoverOf } from '../../../protocol/task/source.ts';
 import type { Timing } from '../../../protocol/timing.ts';
 import { type TaskId, type WallMs, wallMs } from '../../../protocol/values/ids.ts';
 import type { Step } from '../step/step.ts';
 import { type Catalogue, type CatalogueEntry, hasResumableSession } from './catalogue.ts';
-import { hasOwnEnd, isDuplicate, retentionStatusOf, roundOf } from './rounds.ts';
+import { hasOwnEnd, retentionStatusOf, roundOf } from './rounds.ts';
 
 type WorkSources = Pick<CatalogueEntry, 'task' | 'state' | 'salvaged'>;
 

@@ -1,8 +1,6 @@
 import type { SavedWork } from '../../../protocol/checkpoint.ts';
-import type { TaskState } from '../../../protocol/state.ts';
 import type { Draft } from '../../../protocol/task/draft.ts';
-import { formatRepository } from '../../../protocol/task/repository.ts';
-import { existingBranchOf } from '../../../protocol/task/source.ts';
+import { workIdOf } from '../../../protocol/task/work-id.ts';
 import type { Timing } from '../../../protocol/timing.ts';
 import { isRecheck } from '../../../protocol/values/task-key.ts';
 import type { Step } from '../step/step.ts';
@@ -10,16 +8,6 @@ import { type Catalogue, type CatalogueEntry, hasResumableSession } from './cata
 import { savedWorkOf, workExpiryOf } from './saved-work.ts';
 
 type Now = Pick<Step, 'wallMs'>;
-
-/**
- * Identifies the published work that a task made or adds to: its pull request, or else its branch. Returns null for new
- * work that is not published.
- */
-export function workIdOf(draft: Pick<Draft, 'source' | 'repository'>, state?: TaskState): string | null {
-  const result = state?.phase.name === 'done' && !state.phase.result.nothingToDo ? state.phase.result : null;
-  const place = existingBranchOf(draft) ?? (result && { branch: result.branch, pull: result.pullRequest });
-  return place && `${formatRepository(draft.repository).toLowerCase()} ${place.pull?.number ?? `:${place.branch}`}`;
-}
 
 /**
  * Maps each published work to the task with its newest agent session. That session is kept for `savedWorkRetentionMs`

@@ -5,8 +5,8 @@ import { addTimestampToKey, parsePullKey } from '../../../protocol/values/task-k
 import { isRequested } from '../../../view/work.ts';
 import { hasPeerCommand } from '../../commands/syntax/grammar.ts';
 import type { OpenPull } from '../open-pull.ts';
-import type { FollowUpTask } from '../pull-mesh.ts';
 import { type FollowUpContext, type FollowUpNeed, findNeed } from '../pull-to-task.ts';
+import type { FollowUpTask } from '../tracked-pull.ts';
 import { isAdmitted } from './admission.ts';
 import { findRetryTime } from './empty-repairs.ts';
 import { findNotice, type PlanInput } from './input.ts';

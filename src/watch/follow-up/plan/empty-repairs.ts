@@ -2,7 +2,7 @@
 import type { TaskKey, WallMs } from '../../../protocol/values/ids.ts';
 import { parsePullKey } from '../../../protocol/values/task-key.ts';
 import { isRequested } from '../../../view/work.ts';
-import type { FollowUpTask } from '../pull-mesh.ts';
+import type { FollowUpTask } from '../tracked-pull.ts';
 import type { PlanInput } from './input.ts';
 
 /** Whether a repair task pushed nothing: its result has no commit, or a commit that existed before the task. */

@@ -9,7 +9,7 @@ import type { Work } from '../../../view/work.ts';
 import type { Rule } from '../facts/fact.ts';
 import { facts } from '../facts/table.ts';
 import type { OpenPull } from '../open-pull.ts';
-import type { FollowUpTask, TrackedPull } from '../pull-mesh.ts';
+import type { FollowUpTask, TrackedPull } from '../tracked-pull.ts';
 import type { Clearance } from './line/arrange.ts';
 import type { PullWish } from './wish.ts';
 

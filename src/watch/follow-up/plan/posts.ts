@@ -4,7 +4,7 @@ import { isNonActionable } from '../../commands/syntax/courtesy.ts';
 import { hasPeerCommand, isOnlyCommand } from '../../commands/syntax/grammar.ts';
 import { isNoteOutdated } from '../../conversation/notes.ts';
 import { isComment, type OpenPull, type Post } from '../open-pull.ts';
-import type { FollowUpTask } from '../pull-mesh.ts';
+import type { FollowUpTask } from '../tracked-pull.ts';
 import { isAdmitted } from './admission.ts';
 import type { PullSnapshot } from './input.ts';
 

@@ -7,7 +7,7 @@ import type { Note } from '../../../protocol/values/attempt/notes.ts';
 import type { TaskKey } from '../../../protocol/values/ids.ts';
 import type { Command } from '../../commands/command.ts';
 import type { Post } from '../open-pull.ts';
-import type { FollowUpDraft } from '../pull-mesh.ts';
+import type { FollowUpDraft } from '../tracked-pull.ts';
 import type { PollInput } from './input.ts';
 
 /** A side effect on the forge or the mesh. Actions are deduplicated by `id`. */

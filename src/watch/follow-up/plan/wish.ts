@@ -5,7 +5,7 @@ import { type Command, isMergeLabel } from '../../commands/command.ts';
 import type { Horizon } from '../../commands/horizon.ts';
 import type { ForbiddenCommand } from '../../commands/timeline.ts';
 import { isStart, type Wish } from '../../commands/wish.ts';
-import type { TrackedPull } from '../pull-mesh.ts';
+import type { TrackedPull } from '../tracked-pull.ts';
 
 export interface PullWish {
   /** If set, the mesh starts nothing and merges nothing. */

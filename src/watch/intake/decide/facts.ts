@@ -4,7 +4,7 @@ import type { Reason } from '../../../view/reason.ts';
 import { type Command, isMergeLabel } from '../../commands/command.ts';
 import type { Horizon } from '../../commands/horizon.ts';
 import type { ForbiddenCommand, Timeline } from '../../commands/timeline.ts';
-import type { ExpiredPull, TrackedPull } from '../../follow-up/pull-mesh.ts';
+import type { ExpiredPull, TrackedPull } from '../../follow-up/tracked-pull.ts';
 import type { PartsRole } from '../../parts/role.ts';
 import type { IssueRound } from '../../tasks/rounds.ts';
 
@@ -86,9 +86,9 @@ export type Answer =
   /** A problem that only the attempt to start has shown. */
   | { readonly type: 'problem'; readonly problem: string };
 
-/** The last of the open requests. The texts of the earlier ones add up. */
+/** The last of the open requests. The words of the `earlier` ones add up. */
 export interface StartRequest extends Command {
-  readonly earlierTexts: readonly string[];
+  readonly earlier: readonly Command[];
   /** Set if the command came while a stop was still cancelling the last task, whose end is therefore later. */
   readonly isAfterStop: boolean;
   /** Set if `/peer stop` or a closing has ended the last round, even if no poll came between it and this request. */

@@ -75,7 +75,7 @@ function decideWork(wish: Wish, given: IssueFacts): Decision | Query {
   }
   const command = {
     ...last,
-    earlierTexts: routed.open.slice(0, -1).flatMap(({ text }) => text || []),
+    earlier: routed.open.slice(0, -1),
     isAfterStop: given.rounds.some((round) => !hasEndedBefore(last.at, round)),
     ...(hasStoppedLastRound(wish, facts) && { startsAnew: true as const }),
   };

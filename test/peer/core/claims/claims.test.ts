@@ -183,7 +183,7 @@ describe('a laptop that is away', () => {
     home.wait(1);
     expect(home.agents).toBe('desktop');
     expect(stateAt(home.world, 'laptop', twin)?.phase).toMatchObject({ duplicateOf: asked });
-    home.world.command('laptop', { type: 'retry', task: asked, answer: 'Euros.' });
+    home.world.retry('laptop', asked, { answer: 'Euros.' });
     home.wait(5.3);
     expect(home.agents).toBe('desktop laptop');
   });

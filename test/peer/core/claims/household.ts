@@ -1,5 +1,4 @@
-import { isDuplicate } from '../../../../src/peer/core/tasks/rounds.ts';
-import { terminalPhaseOf } from '../../../../src/protocol/state.ts';
+import { isDuplicate, terminalPhaseOf } from '../../../../src/protocol/state.ts';
 import type { TaskSource } from '../../../../src/protocol/task/source.ts';
 import type { TaskId } from '../../../../src/protocol/values/ids.ts';
 import { addUsd } from '../../../../src/protocol/values/money.ts';

@@ -13,7 +13,7 @@ import { Household, minuteMs, repository } from './household.ts';
 const jsonAt = ({ world }: Household, name: string, task: TaskId) =>
   taskJson(world.task(name, task) ?? expect.unreachable());
 const answer = ({ world }: Household, name: string, task: TaskId): TaskId =>
-  submitted(world, world.command(name, { type: 'retry', task, answer: 'Euros.' }));
+  submitted(world, world.retry(name, task, { answer: 'Euros.' }));
 
 function createHome(workMinutes: number, atHome = ['desktop']): Household {
   const workMs = [workMinutes * minuteMs, workMinutes * minuteMs] as const;
@@ -103,7 +103,7 @@ describe('a busy PC with the saved work', () => {
   function answerWhileBusy(workMinutes: number) {
     const { home, asked } = askAtHome(workMinutes);
     for (const number of [8, 9]) home.submit('desktop', number);
-    const task = submitted(home.world, home.world.command('desktop', { type: 'retry', task: asked }));
+    const task = submitted(home.world, home.world.retry('desktop', asked));
     answer(home, 'laptop', asked);
     return { home, task };
   }

@@ -115,7 +115,7 @@ describe('a task that has failed', () => {
     workerOf(world, task);
     world.reply(say(world, 'beta', task, noteOf('first')), 3_000);
     untilPhase(world, task, 'failed');
-    const next = submitted(world, world.command('gamma', { type: 'retry', task, words: 'second' }));
+    const next = submitted(world, world.retry('gamma', task, { words: 'second' }));
     expect(world.task('gamma', next)?.task.body.answers).toEqual([{ question: '', answer: 'ann: first\n\nsecond' }]);
   });
 });

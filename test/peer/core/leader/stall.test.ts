@@ -229,7 +229,7 @@ describe('an agent that ends within seconds', () => {
     const world = new World(five.slice(0, 1), { agent: () => [[100, dies]] });
     const task = firstTask(world);
     untilPhase(world, task, 'failed');
-    untilPhase(world, submitted(world, world.command('alpha', { type: 'retry', task })), 'failed');
+    untilPhase(world, submitted(world, world.retry('alpha', task)), 'failed');
     untilPhase(world, submitted(world, world.submit('alpha', { title: 'another' })), 'failed', 60_000);
   });
 

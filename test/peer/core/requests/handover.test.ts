@@ -75,13 +75,13 @@ describe("a task that begins with a person's work", () => {
     const world = new World(five, { agent: ({ task }) => (task.body.round === 1 ? [[5, fails]] : []) });
     const task = handOver(world);
     untilPhase(world, task, 'failed');
-    const next = submitted(world, world.command('beta', { type: 'retry', task, budgetUsd: 9, timeoutMs: 7_000 }));
+    const next = submitted(world, world.retry('beta', task, { budgetUsd: 9, timeoutMs: 7_000 }));
     workerOf(world, next);
     const limits = { budgetUsd: 9, wallMs: 7_000 };
     expect(world.started[1]?.job).toMatchObject({ saved: { task, checkpoint: handover }, task: { body: { limits } } });
     world.command('beta', { type: 'cancel', task: next, reason: 'enough' });
     untilPhase(world, next, 'cancelled');
-    expect(world.reply(world.command('beta', { type: 'retry', task: next }))).toMatchObject({ type: 'refused' });
+    expect(world.reply(world.retry('beta', next))).toMatchObject({ type: 'refused' });
   });
 });
 

@@ -47,8 +47,7 @@ function failed(later?: AgentScript) {
   return { world, task };
 }
 
-const retried = (world: World, name: string, task: TaskId): TaskId =>
-  submitted(world, world.command(name, { type: 'retry', task }));
+const retried = (world: World, name: string, task: TaskId): TaskId => submitted(world, world.retry(name, task));
 const jobsOf = (world: World, task: TaskId): readonly Job[] =>
   world.started.map(({ job }) => job).filter((job) => job.task.id === task);
 const keepersOf = (world: World, task: TaskId): readonly string[] =>
@@ -136,13 +135,13 @@ describe('a retry of a failed task', () => {
 
   it('may publish changes to workflows if a person allows that', () => {
     const { world, task } = failed();
-    const next = submitted(world, world.command('beta', { type: 'retry', task, allowWorkflows: true }));
+    const next = submitted(world, world.retry('beta', task, { allowWorkflows: true }));
     expect(world.task('beta', next)?.task.body).toMatchObject({ allowWorkflows: true, title: 'Fix the greeting' });
   });
 
   it('continues with the model that a person names', () => {
     const { world, task } = failed();
-    const next = submitted(world, world.command('beta', { type: 'retry', task, model: 'opus' }));
+    const next = submitted(world, world.retry('beta', task, { model: 'opus' }));
     expect(world.task('beta', next)?.task.body.model).toBe('opus');
   });
 
@@ -172,7 +171,7 @@ describe('an agent that asks a question', () => {
         ]
       : [[100, readyToPush]];
   const answer = (world: World, name: string, task: TaskId, text: string): string =>
-    world.command(name, { type: 'retry', task, answer: text });
+    world.retry(name, task, { answer: text });
 
   function asked() {
     const world = new World(five, { agent: asking });
@@ -211,7 +210,7 @@ describe('an agent that asks a question', () => {
       world.runFor(100);
       const task = submitted(world, world.submit('alpha', { key }));
       world.runFor(minutes);
-      const next = submitted(world, world.command('gamma', { type: 'retry', task, words: 'The last one.' }));
+      const next = submitted(world, world.retry('gamma', task, { words: 'The last one.' }));
       untilPhase(world, next, 'done');
       expect(jobsOf(world, next)[0]?.task.body.answers).toMatchObject([{ message: summary, answer: 'The last one.' }]);
     },

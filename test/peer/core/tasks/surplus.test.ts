@@ -56,7 +56,7 @@ describe('with more ended tasks than a peer keeps in full', () => {
         : quickAgent(job, peer);
     const { world, tasks } = afterTasks(8, fails);
     const [failed = '' as TaskId] = tasks;
-    const next = submitted(world, world.command('gamma', { type: 'retry', task: failed }));
+    const next = submitted(world, world.retry('gamma', failed));
     untilPhase(world, next, 'failed');
     expect(world.task('gamma', next)?.task.body.round).toBe(2);
   });

@@ -94,7 +94,7 @@ describe('a follow-up on a pull request', () => {
     const { world, task } = published({ script: fails });
     const first = followUp(world, 1);
     untilPhase(world, first, 'failed');
-    const next = submitted(world, world.command('beta', { type: 'retry', task: first }));
+    const next = submitted(world, world.retry('beta', first));
     expect(world.task('alpha', next)?.task.body).toMatchObject({ round: 2, savedSession: { task } });
   });
 

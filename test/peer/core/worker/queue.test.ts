@@ -125,7 +125,7 @@ describe("a waiting task's priority", () => {
     expect(world.reply(world.command('alpha', { type: 'prioritize', task, priority: 'low' }))).toEqual({
       type: 'ended',
     });
-    const next = submitted(world, world.command('alpha', { type: 'retry', task }));
+    const next = submitted(world, world.retry('alpha', task));
     expect(world.task('alpha', next)?.task.body.priority).toBe('high');
   });
 

@@ -31,7 +31,13 @@ const ends = (shown?: string): Observation => {
 const next = (round: number, answer: string): Task =>
   signTask({ ...task.body, round, answers: [{ question, answer }] }, () => new Uint8Array(64));
 const answered = (answer: string, by: Task): readonly Observation[] => [
-  { at: 7, peer: 'beta', type: 'asked', id: answer, command: { type: 'retry', task: task.id, answer } },
+  {
+    at: 7,
+    peer: 'beta',
+    type: 'asked',
+    id: answer,
+    command: { type: 'retry', task: task.id, draft: next(2, answer).body, isAnswer: true },
+  },
   recorded(by),
   { at: 8, peer: 'beta', type: 'replied', id: answer as CommandId, reply: { type: 'submitted', task: by.id } },
 ];

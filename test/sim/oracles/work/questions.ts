@@ -42,8 +42,8 @@ export class AnsweredQuestions implements Observer {
         return this.#onEnd(observation);
       case 'asked': {
         const { id, command } = observation;
-        if (command.type === 'retry' && command.answer !== undefined)
-          this.#answers.set(id, { task: command.task, answer: command.answer });
+        if (command.type === 'retry' && command.isAnswer)
+          this.#answers.set(id, { task: command.task, answer: command.draft.answers?.at(-1)?.answer ?? '' });
         return;
       }
       case 'replied':

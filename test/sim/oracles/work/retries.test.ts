@@ -74,7 +74,13 @@ describe('I13 (the work of a failed task is kept for a retry)', () => {
   });
 
   const retried = (next: Task, peer = 'alpha'): readonly Observation[] => [
-    { at: 20, peer, type: 'asked', id: '1', command: { type: 'retry', task: task.id } },
+    {
+      at: 20,
+      peer,
+      type: 'asked',
+      id: '1',
+      command: { type: 'retry', task: task.id, draft: task.body, isAnswer: false },
+    },
     recorded(next),
     { at: 21, peer, type: 'replied', id: '1' as CommandId, reply: { type: 'submitted', task: next.id } },
   ];

@@ -1,6 +1,6 @@
-import { isDuplicate } from '../../../../src/peer/core/tasks/rounds.ts';
 import { claimSubjectOf } from '../../../../src/protocol/coordination/claim.ts';
 import { requestOf, type Task } from '../../../../src/protocol/record.ts';
+import { isDuplicate } from '../../../../src/protocol/state.ts';
 import type { Draft } from '../../../../src/protocol/task/draft.ts';
 import type { TaskSource } from '../../../../src/protocol/task/source.ts';
 import { type TaskId, type TaskKey, wallMs } from '../../../../src/protocol/values/ids.ts';
@@ -77,8 +77,7 @@ export class CommuterRepository implements Observer {
       if (latest === undefined) this.#world.submit(name, draft);
       if (latest?.end?.name !== 'failed') continue;
       const answeredAt = this.#answeredAt.get(requestOf({ ...draft, round: latest.round })) ?? Infinity;
-      if (answeredAt <= this.#world.nowMs)
-        this.#world.command(name, { type: 'retry', task: latest.task, words: 'The left one.' });
+      if (answeredAt <= this.#world.nowMs) this.#world.retry(name, latest.task, { words: 'The left one.' });
     }
     this.#followUps.poll(name, watchKey);
   }

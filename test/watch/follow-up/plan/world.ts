@@ -7,8 +7,8 @@ import { type CommitId, type TaskId, wallMs } from '../../../../src/protocol/val
 import type { OpenPull, PullFeedback } from '../../../../src/watch/follow-up/open-pull.ts';
 import type { ActionResult, PullAction } from '../../../../src/watch/follow-up/plan/steps.ts';
 import { runningWish } from '../../../../src/watch/follow-up/plan/wish.ts';
-import type { FollowUpDraft, FollowUpTask } from '../../../../src/watch/follow-up/pull-mesh.ts';
 import { PullPlanner } from '../../../../src/watch/follow-up/pull-planner.ts';
+import type { FollowUpDraft, FollowUpTask } from '../../../../src/watch/follow-up/tracked-pull.ts';
 import { commandsOf } from '../commands.ts';
 
 /** What happens to the next write or question. `lost`: GitHub carries it out, and its answer does not arrive. */

@@ -246,7 +246,10 @@ describe('a request', () => {
   test('takes the texts of the earlier open requests along', async () => {
     const items = [said(day(12.5), '/peer in cents'), said(day(14), '/peer and round'), said(day(15), '/peer down')];
     expect((await onIssue(items, { rounds: [asked] })).actions).toMatchObject([
-      { type: 'start', command: { text: '/peer down', earlierTexts: ['/peer in cents', '/peer and round'] } },
+      {
+        type: 'start',
+        command: { text: '/peer down', earlier: [{ text: '/peer in cents' }, { text: '/peer and round' }] },
+      },
     ]);
   });
 

@@ -1,7 +1,5 @@
 import { hash } from 'node:crypto';
-import { noSpecialists } from '../../../../src/agents/specialists/specialist.ts';
-import type { ProcessContext } from '../../../../src/base/process-context.ts';
-import { WatchedIssues } from '../../../../src/daemon/watching/watched-issues.ts';
+import { connectMesh } from '../../../../src/daemon/watching/connect-mesh.ts';
 import type { Account } from '../../../../src/forge/tracker.ts';
 import type { PeerService } from '../../../../src/peer/service.ts';
 import { mayHaveParts } from '../../../../src/protocol/parts/orders.ts';
@@ -106,7 +104,7 @@ export class OwnedMesh {
   /** What `peer task` shows. */
   explain(number: number) {
     const server = this.#openForge(this.#world.wire);
-    const mesh = new WatchedIssues({ env: envOf(server) } as ProcessContext, this.#service(), noSpecialists, () => {});
+    const mesh = connectMesh(envOf(server), this.#service(), () => {});
     return explainIssue(server.repository(repository), this.#watch, mesh, number, this.#world.forge.now);
   }
 

@@ -1,7 +1,6 @@
 import { ControlError } from '../../../../src/peer/control/errors.ts';
 import { tasksJson } from '../../../../src/peer/control/json.ts';
-import { sendOrder } from '../../../../src/peer/control/tasks/parts.ts';
-import { retryTask } from '../../../../src/peer/control/tasks/retry.ts';
+import { stopParts } from '../../../../src/peer/control/tasks/parts.ts';
 import type { TaskView } from '../../../../src/peer/core/step/io.ts';
 import type { PeerService } from '../../../../src/peer/service.ts';
 import { parseIssueKey } from '../../../../src/protocol/values/task-key.ts';
@@ -11,6 +10,7 @@ import { anna, type MemoryForge, mallory, meshAccount, type StoredIssue, type St
 import { type Deeds, doOne, onOneOf } from '../people/choice.ts';
 import type { Consent } from '../people/consent.ts';
 import type { Person } from '../people/person.ts';
+import { typeReply } from '../terminal.ts';
 import type { Plans } from './plans.ts';
 
 interface Surroundings {
@@ -147,7 +147,7 @@ export class Planner {
 
   #onPage(issue: number, work: Work, request: object) {
     this.#tell(issue, `sends ${JSON.stringify(request)} on the page`);
-    return retryTask(this.#world.service, this.#viewOf(work), { allowWorkflows: false, ...request });
+    return typeReply(this.#world.service, this.#world.forge, this.#viewOf(work).task.id, request);
   }
 
   #approve({ current }: Work, how: () => unknown): unknown {
@@ -168,7 +168,7 @@ export class Planner {
   }
 
   async #cancel(parent: StoredIssue, work: Work): Promise<void> {
-    const reply = await sendOrder(this.#world.service, this.#viewOf(work), 'stop');
+    const reply = await stopParts(this.#world.service, this.#viewOf(work));
     if (reply?.type === 'submitted')
       this.#stop(parent, () => this.#tell(parent.number, 'has used a terminal for that'));
   }

@@ -1,7 +1,6 @@
 /** The plans of a week, and the rules for their parts. It judges from the forge and the tasks, without the mesh's code. */
 import type { TaskView } from '../../../../src/peer/core/step/io.ts';
-import { isDuplicate } from '../../../../src/peer/core/tasks/rounds.ts';
-import { terminalPhaseOf } from '../../../../src/protocol/state.ts';
+import { isDuplicate, terminalPhaseOf } from '../../../../src/protocol/state.ts';
 import { parseIssueKey } from '../../../../src/protocol/values/task-key.ts';
 import type { Random } from '../../../sim/random.ts';
 import { type MemoryForge, meshAccount } from '../forge.ts';

@@ -2,13 +2,13 @@ import type { Review } from '../../../../src/forge/reviews.ts';
 import type { Comment } from '../../../../src/forge/tracker.ts';
 import { ControlError } from '../../../../src/peer/control/errors.ts';
 import { tasksJson } from '../../../../src/peer/control/json.ts';
-import { retryTask } from '../../../../src/peer/control/tasks/retry.ts';
 import type { PeerService } from '../../../../src/peer/service.ts';
 import { parseIssueKey } from '../../../../src/protocol/values/task-key.ts';
 import { piecesOfWork } from '../../../../src/view/work.ts';
 import type { Random } from '../../../sim/random.ts';
 import { anna, type Commit, type MemoryForge, meshAccount, type StoredIssue, type StoredPull } from '../forge.ts';
 import type { Settings } from '../settings.ts';
+import { typeReply } from '../terminal.ts';
 import { type Deeds, onOneOf } from './choice.ts';
 import type { Consent } from './consent.ts';
 import { asEmail, ownWordsOf } from './email.ts';
@@ -380,12 +380,10 @@ export class Person {
     const wish = this.#wish(issue, `could act on[^]*${this.#nextWord()}\\b`);
     const answer = `Add ${wish.word}`;
     this.#tell(issue, `answers #${issue} on the page: ${answer}`);
-    const { reply } = await retryTask(this.#service, task, { answer, allowWorkflows: false }).catch(
-      (error: unknown) => {
-        if (error instanceof ControlError) return { reply: { type: 'refused' } };
-        throw error;
-      },
-    );
+    const { reply } = await typeReply(this.#service, this.#forge, task.task.id, { answer }).catch((error: unknown) => {
+      if (error instanceof ControlError) return { reply: { type: 'refused' } };
+      throw error;
+    });
     if (reply.type !== 'refused') return;
     this.#tell(issue, `sees that ${wish.word} is refused`);
     wish.isWithdrawn = true;

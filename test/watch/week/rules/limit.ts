@@ -1,7 +1,6 @@
 import { isBlockedComment } from '../../../../src/forge/text/marker.ts';
 import type { TaskView } from '../../../../src/peer/core/step/io.ts';
-import { isDuplicate } from '../../../../src/peer/core/tasks/rounds.ts';
-import { isTerminal, terminalPhaseOf } from '../../../../src/protocol/state.ts';
+import { isDuplicate, isTerminal, terminalPhaseOf } from '../../../../src/protocol/state.ts';
 import { parseIssueKey } from '../../../../src/protocol/values/task-key.ts';
 import type { Work } from '../../../../src/view/work.ts';
 import { nameOf } from '../agents.ts';

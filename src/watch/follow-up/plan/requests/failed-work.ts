@@ -2,7 +2,7 @@
 import { parsePullKey } from '../../../../protocol/values/task-key.ts';
 import { isRequested } from '../../../../view/work.ts';
 import { isOnlyCommand } from '../../../commands/syntax/grammar.ts';
-import type { FollowUpTask } from '../../pull-mesh.ts';
+import type { FollowUpTask } from '../../tracked-pull.ts';
 import type { PlanInput } from '../input.ts';
 import { hasDeletedRequest } from '../posts.ts';
 import { type PullAction, unlessPerformed } from '../steps.ts';

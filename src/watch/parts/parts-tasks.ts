@@ -1,46 +1,68 @@
 import type { RepositoryName } from '../../forge/names.ts';
-import { taskJson } from '../../peer/control/json.ts';
-import type { Reply, TaskView } from '../../peer/core/step/io.ts';
-import { findRoundLinks } from '../../peer/core/tasks/rounds.ts';
-import type { Log } from '../../peer/driver.ts';
-import type { PeerService } from '../../peer/service.ts';
+import type { SubmitReply } from '../../protocol/messages.ts';
+import type { Order } from '../../protocol/parts/orders.ts';
 import { orderOf, toOrder } from '../../protocol/parts/orders.ts';
 import { draftOf } from '../../protocol/record.ts';
 import { endTimeOf, isTerminal } from '../../protocol/state.ts';
+import type { Draft } from '../../protocol/task/draft.ts';
 import { draftSchema } from '../../protocol/task/draft.ts';
 import { excerptOf } from '../../protocol/task/excerpt.ts';
 import { type Trigger, withPlan } from '../../protocol/task/source.ts';
 import type { Note } from '../../protocol/values/attempt/notes.ts';
-import type { TaskId } from '../../protocol/values/ids.ts';
+import type { TaskId, WallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import type { Priority } from '../../protocol/values/names.ts';
 import { issueKey, parseIssueKey } from '../../protocol/values/task-key.ts';
 import { type Watch, watchKeyOf } from '../../protocol/watch.ts';
 import { piecesOfWork, type Work } from '../../view/work.ts';
-import { withQuote } from '../../watch/conversation/notes.ts';
-import { issueNumberOf } from '../../watch/conversation/reread.ts';
-import type { WatchedRepository } from '../../watch/intake/mesh.ts';
-import { priorityOfLabels } from '../../watch/intake/priority-labels.ts';
-import type { OpenOrder, PartsMesh, PreparedTask } from '../../watch/parts/mesh.ts';
-import { findLatestTask } from '../../watch/tasks/known-task.ts';
-import { findChosenPriority } from '../../watch/tasks/priority.ts';
-import { buildDraft, contentFromIssue, type SubmissionContext } from '../requests/draft.ts';
-import type { TaskLookup } from './renamed-view.ts';
+import { contentFromIssue } from '../conversation/content.ts';
+import { withQuote } from '../conversation/notes.ts';
+import type { IssueSnapshot } from '../conversation/read-issue.ts';
+import { issueNumberOf } from '../conversation/reread.ts';
+import type { KnownTask } from '../tasks/known-task.ts';
+import { findLatestTask } from '../tasks/known-task.ts';
+import type { Mesh } from '../tasks/mesh.ts';
+import { lookupOf, submitTask } from '../tasks/mesh-tasks.ts';
+import { findChosenPriority } from '../tasks/priority.ts';
+import { priorityOfLabels } from '../tasks/priority-labels.ts';
+
+/** An order that no poller has written down yet: see `protocol/parts/orders.ts`. */
+export interface OpenOrder {
+  readonly task: TaskId;
+  readonly round: number;
+  readonly parent: number;
+  readonly order: Order;
+  readonly plan: string;
+  readonly words: string;
+  /** The parent's title and text, as the plan's agent has read them. */
+  readonly title: string;
+  readonly text: string;
+  readonly at: WallMs;
+  /** Who gave the order on the forge. Null for the page or a terminal, on the PC `pc`. */
+  readonly by: string | null;
+  readonly pc: string;
+  /** Who last asked for work on the forge. */
+  readonly asker: string | null;
+}
+
+/** The task of a part or of the last agent. Its text comes from the record. */
+export interface PreparedTask {
+  readonly issue: IssueSnapshot;
+  readonly role: Pick<Draft, 'part' | 'afterParts'>;
+  readonly specialties: readonly string[];
+  /** The task's text without its context. */
+  readonly ownText: string;
+}
 
 /** Connects the issues that are built in parts to the tasks of the mesh. */
-export class PartsTasks implements PartsMesh {
-  readonly #service: PeerService;
-  readonly #origin: SubmissionContext;
-  readonly #lookup: () => TaskLookup;
-  readonly #log: Log;
+export class PartsTasks {
+  readonly #mesh: Mesh;
 
-  constructor(service: PeerService, origin: SubmissionContext, lookup: () => TaskLookup, log: Log) {
-    this.#log = log;
-    this.#service = service;
-    this.#origin = origin;
-    this.#lookup = lookup;
+  constructor(mesh: Mesh) {
+    this.#mesh = mesh;
   }
 
+  /** Lists the issues that the tasks show to be built in parts, and not yet closed. */
   listParents(repository: RepositoryName): readonly number[] {
     const parents = this.#tasksOf(repository).flatMap(({ task: { body }, resolution }) => {
       if (resolution !== null || body.source.type !== 'issue') return [];
@@ -57,7 +79,7 @@ export class PartsTasks implements PartsMesh {
       const order = isTerminal(state) || !isKnown ? null : orderOf(body, state);
       if (order === null || source.type !== 'issue') return [];
       // An order from the page or a terminal inherits the trigger of an earlier round.
-      const earlier = this.#lookup()
+      const earlier = lookupOf(this.#mesh)
         .rounds(body.key)
         .filter((other) => other.round < round);
       const trigger = earlier.every(({ endedAt }) => (endedAt ?? 0) < (source.trigger?.at ?? 0))
@@ -68,35 +90,37 @@ export class PartsTasks implements PartsMesh {
     });
   }
 
+  /** Returns the repository's pieces of work by issue, oldest first. Without live progress. */
   listWork(repository: RepositoryName): ReadonlyMap<number, readonly Work[]> {
-    const lookup = this.#lookup();
-    const tasks = this.#tasksOf(repository).map((view) => {
-      const { round, key } = view.task.body;
-      return taskJson({ ...view, progress: null }, findRoundLinks(round, lookup.rounds(key)));
-    });
+    const lookup = lookupOf(this.#mesh);
+    const tasks = this.#tasksOf(repository).map((known) =>
+      this.#mesh.toJson(known, lookup.rounds(known.task.body.key)),
+    );
     return Map.groupBy(piecesOfWork(tasks), ({ origin }) => parseIssueKey(origin.key)?.number ?? 0);
   }
 
+  /** Starts a new round, unless the issue has got a task beside the `knownTasks`. */
   async start(watch: Watch, task: PreparedTask, trigger: Trigger, knownTasks: readonly TaskId[]): Promise<void> {
     const draft = await this.#buildDraft(watch, task, trigger);
-    const isNew = ({ task: { id, body }, state: { phase } }: TaskView): boolean =>
+    const isNew = ({ task: { id, body }, state: { phase } }: KnownTask): boolean =>
       body.key === draft.key && !knownTasks.includes(id) && !(phase.name === 'cancelled' && phase.duplicateOf !== null);
     // Another poller may have started it, and it may even have ended, while this one read the forge.
-    if (!this.#tasksOf(watch).some(isNew)) await this.#service.sendCommand({ type: 'submit', draft, again: true });
+    if (!this.#tasksOf(watch).some(isNew)) await this.#mesh.send({ type: 'submit', draft, again: true });
   }
 
   /** For a person's trigger, which without `again` starts a round only if it is newer than the last one. */
-  async submit(repository: WatchedRepository, task: PreparedTask, trigger: Trigger, again: boolean): Promise<Reply> {
-    const draft = await this.#buildDraft(repository, task, trigger);
-    return this.#service.sendCommand({ type: 'submit', draft, again });
+  async submit(watch: Watch, task: PreparedTask, trigger: Trigger, again: boolean): Promise<SubmitReply> {
+    const draft = await this.#buildDraft(watch, task, trigger);
+    return submitTask(this.#mesh, { type: 'submit', draft, again });
   }
 
   async cancel(task: TaskId, reason: string): Promise<void> {
-    await this.#service.sendCommand({ type: 'cancel', task, reason: reason.slice(0, Limits.reason) });
+    await this.#mesh.send({ type: 'cancel', task, reason: reason.slice(0, Limits.reason) });
   }
 
+  /** Sends the note, unless the task has it, or its prompt has the `heading` of these words. */
   async tell(id: TaskId, note: Note, heading: string): Promise<void> {
-    const view = this.#lookup().task(id);
+    const view = lookupOf(this.#mesh).task(id);
     if (view === null || view.state.notes?.some(({ key }) => key === note.key)) return;
     const { prompt, source, part } = view.task.body;
     if (prompt.includes(heading) || (source.type === 'pull' && source.origin?.includes(heading))) return;
@@ -105,21 +129,22 @@ export class PartsTasks implements PartsMesh {
     const fitted = isLongComment
       ? withQuote(note, note.key, parent, note.text)
       : { ...note, text: excerptOf(note.text) };
-    await this.#service.sendCommand({ type: 'note', task: id, note: fitted });
+    await this.#mesh.send({ type: 'note', task: id, note: fitted });
   }
 
+  /** Keeps an older PC from starting the whole issue when it reads this trigger on the parent. */
   async markSeen(repository: RepositoryName, parent: number, trigger: Trigger): Promise<void> {
-    const view = this.#service.view();
+    const view = this.#mesh.view();
     const upToDate = view.peers().flatMap(({ advert }) => (advert.parts ? [advert.version] : []));
     // A PC that is off may be an older one.
     const hasOlder =
       view.peers().some(({ advert }) => !advert.parts) ||
       view.versions().some(([, version]) => !upToDate.includes(version));
-    const latest = findLatestTask(this.#lookup(), issueKey(repository, parent));
+    const latest = findLatestTask(lookupOf(this.#mesh), issueKey(repository, parent));
     const { plan } = (latest && orderOf(latest.task.body, latest.state)) ?? {};
     if (!hasOlder || latest === null || plan === undefined) return;
     if ((endTimeOf(latest.task.body, latest.state) ?? Infinity) >= trigger.at) return;
-    await this.#service.sendCommand({
+    await this.#mesh.send({
       type: 'submit',
       draft: toOrder(draftOf(latest.task), 'seen', plan),
       again: true,
@@ -127,36 +152,32 @@ export class PartsTasks implements PartsMesh {
   }
 
   warn({ owner, name }: RepositoryName, parent: number, problem: string): void {
-    this.#log('warn', 'watch', { reason: `the parts of ${owner}/${name}#${parent} wait: ${problem}` });
+    this.#mesh.warn(`the parts of ${owner}/${name}#${parent} wait: ${problem}`);
   }
 
   nameOf(peer: string | null): string {
-    return new Map<string | null, string>(this.#service.view().names()).get(peer) ?? 'another PC';
+    return new Map<string | null, string>(this.#mesh.view().names()).get(peer) ?? 'another PC';
   }
 
-  async #buildDraft(
-    { budgetUsd, base }: WatchedRepository,
-    { issue, role, specialties, ownText }: PreparedTask,
-    trigger: Trigger,
-  ) {
+  async #buildDraft({ budgetUsd, base }: Watch, { issue, role, specialties, ownText }: PreparedTask, trigger: Trigger) {
     const priority = priorityOfLabels(issue.labels) ?? this.#findParentPriority(issue.repository, role) ?? 'normal';
     const flags = { priority, ...(budgetUsd !== null && { budgetUsd }), ...(base && { base }) } as const;
-    const content = contentFromIssue(this.#origin, issue);
+    const content = contentFromIssue(issue);
     const labels = specialties.length > 0 ? specialties.map((name) => `specialty:${name}`) : content.labels;
     // The keywords of the other parts must not choose the specialist.
-    const { source, ...draft } = await buildDraft(this.#origin, flags, { ...content, labels, prompt: ownText });
+    const { source, ...draft } = await this.#mesh.buildDraft({ ...content, labels, prompt: ownText }, flags);
     const approved = { ...withPlan(source, 'approved'), trigger };
     return draftSchema.parse({ ...draft, ...role, prompt: content.prompt, source: approved });
   }
 
   /** The mesh opens the issue of a part without the labels of its parent. */
   #findParentPriority(repository: RepositoryName, { part }: PreparedTask['role']): Priority | null {
-    return part === undefined ? null : findChosenPriority(this.#lookup(), issueKey(repository, part.parent));
+    return part === undefined ? null : findChosenPriority(lookupOf(this.#mesh), issueKey(repository, part.parent));
   }
 
-  #tasksOf(repository: RepositoryName): readonly TaskView[] {
+  #tasksOf(repository: RepositoryName): readonly KnownTask[] {
     const key = watchKeyOf(repository);
-    return this.#lookup()
+    return lookupOf(this.#mesh)
       .tasks()
       .filter(({ task: { body } }) => body.repository.type === 'github' && watchKeyOf(body.repository) === key);
   }

@@ -1,12 +1,7 @@
-import type { RepositoryName } from '../../forge/names.ts';
 import type { Passage } from '../../protocol/task/passages.ts';
 import type { TaskSource } from '../../protocol/task/source.ts';
-import type { Note } from '../../protocol/values/attempt/notes.ts';
 import type { CommitId, TaskId, TaskKey, WallMs } from '../../protocol/values/ids.ts';
 import type { PullRequestStatus, Watch } from '../../protocol/watch.ts';
-import type { Work } from '../../view/work.ts';
-import type { Post } from '../conversation/posts.ts';
-import type { OtherSide } from '../other-side.ts';
 import type { CommentNote } from '../tasks/known-task.ts';
 
 /**
@@ -82,41 +77,3 @@ export interface FollowUpDraft {
 }
 
 export type FollowedRepository = Pick<Watch, 'owner' | 'name' | 'budgetUsd' | 'autoMerge' | 'anyBranch' | 'base'>;
-
-export interface FollowUpMesh {
-  readonly otherSide: OtherSide;
-  /** When this PC was updated from a version before 0.3.0. */
-  readonly updatedAt?: number;
-  /** Returns the pull requests that the mesh opened in a repository and that may still be open. */
-  listMeshPulls(repository: RepositoryName): readonly TrackedPull[];
-  /** Returns the last known statuses, also of other people's pull requests, and from before this peer's start. */
-  listPullStatuses?(repository: RepositoryName): readonly PullRequestStatus[];
-  /** Whether the mesh has reached its limit of open tasks. */
-  isFull(): boolean;
-  /** Lists a pull request's tasks, except for rechecks. `prefix` is the start that their task keys share. */
-  listFollowUps(prefix: string): readonly FollowUpTask[];
-  /** Returns the piece of work that a pull request belongs to, given its head commit. */
-  findWork(repository: RepositoryName, pull: number, head: CommitId): Work | null;
-  /**
-   * Submits a follow-up with the limits, such as the budget, of `originalTask`, or of `repository` if that task is
-   * null. If the result is `later`, nothing was submitted, and the caller must try again.
-   */
-  submitFollowUp(
-    originalTask: TaskId | null,
-    draft: FollowUpDraft,
-    repository: FollowedRepository,
-  ): Promise<'done' | 'later' | 'budget-spent'>;
-  /** Starts the next round of a failed task for the comment `post`, with what is left of the budget. */
-  retryFollowUp(
-    originalTask: TaskId | null,
-    key: TaskKey,
-    post: Post,
-    repository: FollowedRepository,
-  ): Promise<'done' | 'later' | 'budget-spent'>;
-  /** Sends a note to the agent of the open task with this key. Repeating it changes nothing. */
-  tellAgent(key: TaskKey, note: Note): Promise<void>;
-  cancelFollowUps(prefix: string, reason: string): Promise<void>;
-  warnFollowUpProblem(repository: RepositoryName, number: number, problem: string): void;
-  warnAutoMergeProblem(repository: RepositoryName, problem: string): void;
-  broadcastPulls(pulls: readonly PullRequestStatus[]): Promise<void>;
-}

@@ -8,7 +8,7 @@ import type { World } from './world.ts';
 export const channels = ['mixed', 'comment', 'issue', 'terminal'] as const;
 export type Channel = (typeof channels)[number];
 
-export class Replies {
+export class Channels {
   readonly #world: World;
   readonly #channel: Channel;
   /** Apart from the story's own, so that the channel changes nothing else in the story. */
@@ -33,7 +33,8 @@ export class Replies {
   /** A terminal takes only short notes. */
   async send(planted: Planted, mayBeTyped = true): Promise<void> {
     const channel = this.#draw();
-    if (channel !== 'terminal' || !mayBeTyped) return void this.comment(planted, '/peer ', channel === 'issue' ? 1 : undefined);
+    if (channel !== 'terminal' || !mayBeTyped)
+      return void this.comment(planted, '/peer ', channel === 'issue' ? 1 : undefined);
     this.#sent.push(planted);
     this.#typed.push(planted);
     await this.#world.useTerminal({ answer: planted.text });

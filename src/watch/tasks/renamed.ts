@@ -1,10 +1,8 @@
-import type { TaskView } from '../../peer/core/step/io.ts';
-import type { View } from '../../peer/core/view.ts';
 import type { TaskKey } from '../../protocol/values/ids.ts';
 import { replaceKeyRepository } from '../../protocol/values/task-key.ts';
 import { type PullRequestStatus, watchKeyOf } from '../../protocol/watch.ts';
-
-export type TaskLookup = Pick<View, 'tasks' | 'task' | 'rounds'>;
+import type { KnownTask, TaskLookup } from './known-task.ts';
+import type { MeshView } from './mesh.ts';
 
 /**
  * Looks up tasks as if each watched repository had always had its current name. A stored task keeps the name that it
@@ -12,7 +10,10 @@ export type TaskLookup = Pick<View, 'tasks' | 'task' | 'rounds'>;
  *
  * Leaves out the tasks of other forges than `server`, whose repositories may have the same names.
  */
-export function underCurrentNames(view: View, server: string | undefined): TaskLookup {
+export function underCurrentNames<T extends KnownTask>(
+  view: TaskLookup<T> & Pick<MeshView, 'watches'>,
+  server: string | undefined,
+): TaskLookup<T> {
   const watches = view.watches();
   const renames = watches.flatMap(({ key, watch }) => {
     if (watch.formerly === undefined) return [];
@@ -20,15 +21,14 @@ export function underCurrentNames(view: View, server: string | undefined): TaskL
     const until = watches.find((other) => other.key === watch.formerly)?.watch.since ?? Infinity;
     return { from: watch.formerly, to: key, until, owner: watch.owner, name: watch.name };
   });
-  const isOnServer = ({ task: { body } }: TaskView) =>
-    body.repository.type !== 'github' || body.repository.server === server;
+  const isOnServer = ({ task: { body } }: T) => body.repository.type !== 'github' || body.repository.server === server;
   const formerRoundsOf = (key: TaskKey) =>
     renames
       .flatMap(({ from, to }) => replaceKeyRepository(key, to, from) ?? [])
       .flatMap((formerKey) => view.rounds(formerKey));
   // Round numbers start again under the new name.
   const roundOffsetOf = (key: TaskKey): number => Math.max(0, ...formerRoundsOf(key).map(({ round }) => round));
-  const translate = (taskView: TaskView): TaskView => {
+  const translate = (taskView: T): T => {
     if (renames.length === 0) return taskView;
     const { task, pull } = taskView;
     const { body } = task;
@@ -58,7 +58,10 @@ export function underCurrentNames(view: View, server: string | undefined): TaskL
 }
 
 /** The way back: the core matches a pull request to its tasks by the repository's name as a task has stored it. */
-export function alsoUnderFormerNames(view: View, pulls: readonly PullRequestStatus[]): readonly PullRequestStatus[] {
+export function alsoUnderFormerNames(
+  view: MeshView,
+  pulls: readonly PullRequestStatus[],
+): readonly PullRequestStatus[] {
   const formerNames = new Map(view.watches().map(({ key, watch }) => [key, watch.formerly]));
   return pulls.flatMap((pull) => {
     const repository = formerNames.get(pull.repository);

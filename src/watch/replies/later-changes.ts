@@ -8,25 +8,20 @@ import { conversationOf } from '../../protocol/task/conversation.ts';
 import { PassageIds } from '../../protocol/task/passages.ts';
 import { commentKey, type Note } from '../../protocol/values/attempt/notes.ts';
 import { digestOf } from '../../protocol/values/attempt/passage-version.ts';
-import type { TaskId, TaskKey, WallMs } from '../../protocol/values/ids.ts';
+import type { TaskId, WallMs } from '../../protocol/values/ids.ts';
 import { setBounded } from '../../protocol/values/set-bounded.ts';
 import { issueKey } from '../../protocol/values/task-key.ts';
 import type { Writers } from '../commands/access/writers.ts';
 import { hasPeerCommand, isOnlyCommand } from '../commands/syntax/grammar.ts';
+import { findTrustedEditor } from '../conversation/approval.ts';
+import { passagesWithNotes } from '../conversation/history.ts';
+import { isNoteOutdated, tellAgent, toPostNote, toRemarkNote, withQuote } from '../conversation/notes.ts';
+import { formatDescription, toPost } from '../conversation/posts.ts';
+import { hasOtherDescription } from '../conversation/reread.ts';
 import type { KnownTask } from '../tasks/known-task.ts';
+import type { Mesh } from '../tasks/mesh.ts';
+import { lookupOf, roundsOf } from '../tasks/mesh-tasks.ts';
 import { type IssueRound, isMissingFromPrompt } from '../tasks/rounds.ts';
-import { findTrustedEditor } from './approval.ts';
-import { passagesWithNotes } from './history.ts';
-import { isNoteOutdated, toPostNote, toRemarkNote, withQuote } from './notes.ts';
-import { formatDescription, toPost } from './posts.ts';
-import { hasOtherDescription } from './reread.ts';
-
-export interface NoteMesh {
-  rounds(key: TaskKey): readonly IssueRound[];
-  findTask(id: TaskId): KnownTask | null;
-  tellAgent(key: TaskKey, note: Note): Promise<void>;
-  withdrawTask(key: TaskKey): Promise<void>;
-}
 
 /** A task is made a moment after its issue was read, and by another clock. */
 const readingMs = 10_000;
@@ -36,12 +31,12 @@ const maxRememberedIssues = 1_000;
 /** Its async methods throw ForgeError. */
 export class LaterChanges {
   readonly #forge: ForgeRepository;
-  readonly #mesh: NoteMesh;
+  readonly #mesh: Mesh;
   readonly #writers: Writers;
   /** The last text of each task's issue that needs no note. Asking who has edited it would cost a request at each poll. */
   readonly #settledDigests = new Map<TaskId, string>();
 
-  constructor(forge: ForgeRepository, mesh: NoteMesh, writers: Writers) {
+  constructor(forge: ForgeRepository, mesh: Mesh, writers: Writers) {
     this.#forge = forge;
     this.#mesh = mesh;
     this.#writers = writers;
@@ -50,8 +45,8 @@ export class LaterChanges {
   /** `heardAt` is when somebody last wrote a comment on the issue. */
   async follow(issue: Issue, now: WallMs, heardAt: number): Promise<void> {
     const key = issueKey(this.#forge.name, issue.number);
-    const round = this.#mesh.rounds(key).find(({ endedAt }) => endedAt === null);
-    const task = round?.task === undefined ? null : this.#mesh.findTask(round.task);
+    const round = roundsOf(this.#mesh, key).find(({ endedAt }) => endedAt === null);
+    const task = round?.task === undefined ? null : lookupOf(this.#mesh).task(round.task);
     if (task !== null) await this.#tellEdit(task, issue, now);
     // The follower of a pull request sends the comments to the tasks on its branch.
     if (round?.pull !== null) return;
@@ -62,14 +57,18 @@ export class LaterChanges {
     const isGone = (id: number): boolean => !comments.some((comment) => comment.id === id);
     // A webhook may bring a comment before the forge lists it.
     if (request !== undefined && isGone(request.comment) && now - request.readAt > readingMs)
-      return this.#mesh.withdrawTask(key);
+      return void (await this.#mesh.send({ type: 'cancel', task: round.task, reason: 'its request was deleted' }));
     for (const { id, text } of notes.filter((note) => isGone(note.id)))
-      await this.#mesh.tellAgent(key, toRemarkNote(id, 'Somebody', requestedAt, `I withdraw this request:\n\n${text}`));
+      await tellAgent(
+        this.#mesh,
+        key,
+        toRemarkNote(id, 'Somebody', requestedAt, `I withdraw this request:\n\n${text}`),
+      );
     for (const comment of comments) {
       const note = findNote(comment, round, task, now);
       if (note === null || !(await this.#writers.has(note.by ?? ''))) continue;
       const isEditorUnknown = comment.editedAt > comment.at && (await this.#forge.tracker.hasUnseenEditors?.());
-      if (!isEditorUnknown) await this.#mesh.tellAgent(key, note);
+      if (!isEditorUnknown) await tellAgent(this.#mesh, key, note);
     }
   }
 
@@ -92,7 +91,7 @@ export class LaterChanges {
       formatDescription(issue),
       intro,
     );
-    if (notesWithText(known.state).at(-1)?.text !== note.text) await this.#mesh.tellAgent(body.key, note);
+    if (notesWithText(known.state).at(-1)?.text !== note.text) await tellAgent(this.#mesh, body.key, note);
     setBounded(this.#settledDigests, id, rawDigest, maxRememberedIssues);
   }
 }

@@ -1,43 +1,44 @@
-import { spawnJob } from '../../base/supervisor.ts';
-import type { View } from '../../peer/core/view.ts';
-import type { PeerService } from '../../peer/service.ts';
 import { draftOf, type Task } from '../../protocol/record.ts';
 import { isTerminal } from '../../protocol/state.ts';
 import { buildsOnEarlierWork, withPlan } from '../../protocol/task/source.ts';
 import type { TaskId } from '../../protocol/values/ids.ts';
 import { defaultLabel, watchKeyOf } from '../../protocol/watch.ts';
-import { needsPlan } from '../../watch/tasks/issue-rounds.ts';
-import { findLatestTask } from '../../watch/tasks/known-task.ts';
+import { needsPlan } from '../tasks/issue-rounds.ts';
+import { findLatestTask } from '../tasks/known-task.ts';
+import type { Mesh, MeshView } from '../tasks/mesh.ts';
 
 const reason = 'an older PC started it without a plan';
 
 /**
- * An older PC knows no plans, and submits ordinary work instead. Cancels that work, and submits it again with a plan.
- * If several PCs do so, their tasks are duplicates. Returns a function that stops this.
+ * An older PC knows no plans, and submits ordinary work instead. This class cancels that work, and submits it again with
+ * a plan. If several PCs do so, their tasks are duplicates.
  */
-export function replaceSkippedPlans(service: PeerService): () => void {
-  const cancelling = new Set<TaskId>();
-  const check = async (id: TaskId): Promise<void> => {
-    const view = service.view();
+export class SkippedPlans {
+  readonly #mesh: Mesh;
+  readonly #cancelling = new Set<TaskId>();
+
+  constructor(mesh: Mesh) {
+    this.#mesh = mesh;
+  }
+
+  async onTaskChange(id: TaskId): Promise<void> {
+    const view = this.#mesh.view();
     const { task, state, leader } = view.task(id) ?? {};
     if (task === undefined || state === undefined) return;
     if (!isTerminal(state)) {
       // Without a leader, the state may not have arrived yet, and the task may be long over.
-      if (leader === null || cancelling.has(id) || !skipsPlan(view, task)) return;
-      cancelling.add(id);
-      await service.sendCommand({ type: 'cancel', task: id, reason });
-    } else if (cancelling.delete(id) && state.phase.name === 'cancelled' && state.phase.reason === reason) {
+      if (leader === null || this.#cancelling.has(id) || !skipsPlan(view, task)) return;
+      this.#cancelling.add(id);
+      await this.#mesh.send({ type: 'cancel', task: id, reason });
+    } else if (this.#cancelling.delete(id) && state.phase.name === 'cancelled' && state.phase.reason === reason) {
       if (view.rounds(task.body.key).some(({ round }) => round > task.body.round)) return;
       const draft = { ...draftOf(task), source: withPlan(task.body.source, 'wanted') };
-      await service.sendCommand({ type: 'submit', draft, again: true });
+      await this.#mesh.send({ type: 'submit', draft, again: true });
     }
-  };
-  return service.subscribe((event) => {
-    if (event.type === 'task') spawnJob('checking that work has its plan', () => check(event.task));
-  });
+  }
 }
 
-function skipsPlan(view: View, { id, body }: Task): boolean {
+function skipsPlan(view: MeshView, { id, body }: Task): boolean {
   const { source, repository, key } = body;
   if (source.type !== 'issue' || source.plan || repository.type !== 'github' || buildsOnEarlierWork(body)) return false;
   const label = view.watches().find((entry) => entry.key === watchKeyOf(repository))?.watch.label ?? defaultLabel;

@@ -1,0 +1,52 @@
+/** Connects `peer answer`, `peer retry` and the web page to `watch/replies/`. */
+import type { Environment } from '../../base/process-context.ts';
+import { openForge } from '../../forge/open.ts';
+import { ControlError } from '../../peer/control/errors.ts';
+import { foundTaskJson } from '../../peer/control/json.ts';
+import type { ReplyService } from '../../peer/control/tasks/handlers.ts';
+import { requireWithinReach } from '../../peer/control/tasks/remote-work.ts';
+import type { Log } from '../../peer/driver.ts';
+import type { PeerService } from '../../peer/service.ts';
+import type { TaskId } from '../../protocol/values/ids.ts';
+import { warnAboutRepeating } from '../../view/follow-ups.ts';
+import { formatReplyRefusal, type ReplyRefusal } from '../../watch/replies/refusals.ts';
+import { Replies } from '../../watch/replies/replies.ts';
+import { replyFromTerminal } from '../../watch/replies/reply.ts';
+import { connectMesh } from '../watching/connect-mesh.ts';
+
+/** The API has released these as errors. Any other refusal is a response of the type `refused`. */
+const errorCodes: Partial<Record<ReplyRefusal['type'], ControlError['code']>> = {
+  'order-unread': 'conflict',
+  'not-ended': 'conflict',
+  'just-ended': 'conflict',
+  publishing: 'conflict',
+  full: 'conflict',
+  outdated: 'conflict',
+  'long-note': 'bad-request',
+};
+
+export function createReplyService(env: Environment, service: PeerService, log: Log): ReplyService {
+  const replies = new Replies(connectMesh(env, service, log), () => openForge(env));
+  const findRepeatWarning = (id: TaskId): string | null => {
+    const view = service.view().task(id);
+    return view && warnAboutRepeating(foundTaskJson(service.view(), { type: 'found', view }));
+  };
+  return {
+    send: async (task, request) => {
+      const reply = replyFromTerminal(request);
+      const decision = replies.decide(task, reply);
+      if (decision.type === 'note') requireWithinReach(service, decision.task.task.id, '/peer');
+      const warning = decision.type === 'next-round' ? findRepeatWarning(decision.task.task.id) : null;
+      const outcome = await replies.carryOut(decision, reply);
+      if (outcome.type === 'sent') {
+        const { result, notices } = outcome;
+        return { reply: result, notices: result.type === 'submitted' && warning ? [...notices, warning] : notices };
+      }
+      if (outcome.type !== 'refusal') throw new ControlError('not-found', 'the task is not known here');
+      const [code, reason] = [errorCodes[outcome.refusal.type], formatReplyRefusal(outcome.refusal)];
+      if (code !== undefined) throw new ControlError(code, reason);
+      return { reply: { type: 'refused', reason }, notices: [] };
+    },
+    completeRestart: (draft) => replies.reader.withClosedPullsOrKeep(draft),
+  };
+}

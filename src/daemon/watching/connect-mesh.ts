@@ -1,0 +1,64 @@
+import type { Environment } from '../../base/process-context.ts';
+import { forgeAddress } from '../../forge/http/address.ts';
+import { taskJson } from '../../peer/control/json.ts';
+import { explainUnchangedPriority } from '../../peer/control/tasks/priority.ts';
+import type { Reply } from '../../peer/core/step/io.ts';
+import { findRoundLinks } from '../../peer/core/tasks/rounds.ts';
+import type { Log } from '../../peer/driver.ts';
+import type { PeerService } from '../../peer/service.ts';
+import type { CommandResult, LocalPc, Mesh } from '../../watch/tasks/mesh.ts';
+import { buildDraft } from '../requests/draft.ts';
+import { ClaimedWork } from './claimed-work.ts';
+import type { KnownPulls } from './known-pulls.ts';
+
+/** What only a PC that polls needs. */
+export interface PollerFacts extends Partial<Pick<LocalPc, 'specialists' | 'updatedAt'>> {
+  readonly knownPulls?: KnownPulls | undefined;
+}
+
+/** Connects `src/watch` to this peer. It decides nothing. */
+export function connectMesh(env: Environment, service: PeerService, log: Log, facts: PollerFacts = {}): Mesh {
+  const { knownPulls, specialists = new Set(), updatedAt = 0 } = facts;
+  const server = forgeAddress(env).id;
+  return {
+    pc: { id: service.self, server, specialists, updatedAt },
+    otherSide: new ClaimedWork(service, server),
+    view: () => service.view(),
+    toJson: (known, rounds) => {
+      const stored = service.view().task(known.task.id);
+      if (stored === null) throw new Error(`bug: task ${known.task.id} is not stored`);
+      const view = { ...stored, task: known.task, pull: known.pull };
+      return rounds
+        ? taskJson({ ...view, progress: null }, findRoundLinks(view.task.body.round, rounds))
+        : taskJson(view);
+    },
+    listPullStatuses: () => knownPulls?.list() ?? [],
+    // A task that starts in the background has no terminal for its warnings.
+    buildDraft: (content, options) => buildDraft({ env, cwd: '/', warn: () => {} }, options, content),
+    send: async (command) => toResult(service, await service.sendCommand(command)),
+    warn: (reason) => log('warn', 'watch', { reason }),
+  };
+}
+
+function toResult(service: PeerService, reply: Reply): CommandResult {
+  switch (reply.type) {
+    case 'submitted':
+    case 'existing':
+    case 'pending':
+    case 'refused':
+      return reply;
+    case 'noted':
+    case 'note-pending':
+    case 'publishing':
+    case 'full':
+    case 'outdated':
+      return { type: reply.type };
+    case 'priority-unchanged':
+      return {
+        type: reply.type,
+        reason: reply.outdated.length === 0 ? null : explainUnchangedPriority(service, reply),
+      };
+    default:
+      return { type: 'other' };
+  }
+}

@@ -1,0 +1,106 @@
+import { ForgeError } from '../../forge/errors.ts';
+import type { ForgeServer } from '../../forge/server.ts';
+import { draftOf } from '../../protocol/record.ts';
+import { priorityOf } from '../../protocol/state.ts';
+import { conversationOf } from '../../protocol/task/conversation.ts';
+import type { Draft } from '../../protocol/task/draft.ts';
+import { passagesOf } from '../../protocol/task/passages.ts';
+import { formatTaskKey } from '../../protocol/values/task-key.ts';
+import { findWatchOf } from '../../protocol/watch.ts';
+import { withOwnAccounts } from '../commands/access/restriction.ts';
+import { writersOf } from '../commands/access/writers.ts';
+import type { KnownTask } from '../tasks/known-task.ts';
+import type { Mesh } from '../tasks/mesh.ts';
+import { withFittedPassages } from './fit.ts';
+import { type Rereading, type RereadRequest, rereadConversation } from './reread.ts';
+
+/** A person waits for the command, whose own request times out after 30 s. */
+const readTimeoutMs = 15_000;
+
+/** Returns an ended task's request, as the start of its next round. */
+export const requestToRetry = ({ task, state }: KnownTask): Draft => ({
+  ...draftOf(task),
+  priority: priorityOf(task.body, state),
+});
+
+/** `notices` say what the person should know about the reading. */
+export interface NoticedReading extends Rereading {
+  readonly notices: readonly string[];
+}
+
+/** Reads conversations with this PC's login, for comments, terminals and the page alike. */
+export class ConversationReader {
+  readonly #mesh: Mesh;
+  readonly #openForge: () => ForgeServer;
+
+  constructor(mesh: Mesh, openForge: () => ForgeServer) {
+    this.#mesh = mesh;
+    this.#openForge = openForge;
+  }
+
+  /** A repair gets no newer text, because an earlier approval to merge covers its commit. @throws ForgeError */
+  async read(draft: Draft, request: RereadRequest): Promise<Rereading> {
+    const { source, repository } = draft;
+    const isRequest = source.type === 'issue' || (source.type === 'pull' && source.why === 'reviews');
+    if (!isRequest || repository.type !== 'github') return keep(draft, request);
+    if (repository.server !== this.#mesh.pc.server)
+      throw new ForgeError('invalid', 'this PC uses another forge', 'answer on a PC that uses the same one', null);
+    const watch = findWatchOf(repository, this.#mesh.view().watches());
+    const forge = withOwnAccounts(this.#openForge().repository(watch ?? repository), () => watch ?? {});
+    return rereadConversation(
+      forge,
+      writersOf(forge, () => watch),
+      draft,
+      { ...request, restriction: watch ?? undefined, earlierPulls: this.#listPulls(draft) },
+    );
+  }
+
+  /** For a person at a terminal, who cannot wait for the next poll. If the forge fails, the draft has the last text. */
+  async readOrKeep(earlier: Draft, request: RereadRequest): Promise<NoticedReading> {
+    const name = formatTaskKey(earlier.key) ?? 'the conversation';
+    const timeout = Promise.withResolvers<never>();
+    const lateError = new ForgeError('network', 'the forge does not answer', 'check the network', null);
+    const timer = setTimeout(() => timeout.reject(lateError), readTimeoutMs);
+    try {
+      const reading = await Promise.race([this.read(earlier, request), timeout.promise]);
+      return { ...reading, notices: listUnreadNotices(reading.draft, name) };
+    } catch (error) {
+      if (!(error instanceof ForgeError)) throw error;
+      const problem = `the agent gets the earlier text of ${name}, which could not be read again: ${error.message}`;
+      this.#mesh.warn(problem);
+      return { ...keep(earlier, request), notices: [problem] };
+    } finally {
+      clearTimeout(timer);
+    }
+  }
+
+  /** Adds the closed pull requests of an issue that starts from nothing. @throws ForgeError */
+  async withClosedPulls(draft: Draft): Promise<Draft> {
+    return this.#listPulls(draft).length === 0 ? draft : (await this.read(draft, { known: passagesOf(draft) })).draft;
+  }
+
+  /** Like `withClosedPulls`, for `peer submit --again`. */
+  async withClosedPullsOrKeep(draft: Draft): Promise<Pick<NoticedReading, 'draft' | 'notices'>> {
+    const hasPulls = this.#listPulls(draft).length > 0;
+    return hasPulls ? this.readOrKeep(draft, { known: passagesOf(draft) }) : { draft, notices: [] };
+  }
+
+  #listPulls({ key, source }: Draft): readonly number[] {
+    const rounds = source.type === 'issue' ? this.#mesh.view().rounds(key) : [];
+    const pulls = rounds.flatMap(({ end }) => (end?.name === 'done' ? (end.result.pullRequest?.number ?? []) : []));
+    return [...new Set(pulls)].sort((a, b) => a - b);
+  }
+}
+
+const keep = (draft: Draft, { known }: RereadRequest): Rereading => ({
+  draft: withFittedPassages(draft, known),
+  issue: null,
+  isRewritten: false,
+});
+
+function listUnreadNotices(draft: Draft, name: string): readonly string[] {
+  const { hasUnreadEdit, hasUnreadReply } = conversationOf(draft);
+  const edit = `somebody without write access may have edited ${name}, so the agent keeps the earlier description: to pass the new text on, send it yourself`;
+  const reply = `the author of ${name} has no write access, so the agent does not get their later comments: to pass one on, send it yourself`;
+  return [...(hasUnreadEdit ? [edit] : []), ...(hasUnreadReply ? [reply] : [])];
+}

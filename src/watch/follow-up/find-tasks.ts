@@ -1,0 +1,111 @@
+/** Searches the mesh's tasks for the pull requests that the mesh has opened, and for the follow-ups of each. */
+import type { RepositoryName } from '../../forge/names.ts';
+import { endTimeOf, isTerminal, notesWithText } from '../../protocol/state.ts';
+import { discardedUsdOf } from '../../protocol/task/discarded-costs.ts';
+import { existingBranchOf } from '../../protocol/task/source.ts';
+import { addUsd, remainingUsd } from '../../protocol/values/money.ts';
+import { isRecheck, pullKeyPrefix } from '../../protocol/values/task-key.ts';
+import { watchKeyOf } from '../../protocol/watch.ts';
+import { pullTrackingMs } from '../../view/groups.ts';
+import { listRounds } from '../tasks/issue-rounds.ts';
+import {
+  commentIdsToAnswer,
+  commentNotesOf,
+  type KnownTask,
+  listAgentTasks,
+  noteCommentIds,
+  type TaskLookup,
+} from '../tasks/known-task.ts';
+import type { ExpiredPull, FollowUpTask, TrackedPull } from './tracked-pull.ts';
+
+/** Lists the tasks that have opened a pull request, each with the time until which the mesh follows it. */
+function listOpeningTasks(lookup: TaskLookup, repository: RepositoryName): readonly (KnownTask & ExpiredPull)[] {
+  const key = watchKeyOf(repository);
+  return lookup.tasks().flatMap((known) => {
+    const [{ body }, { phase, attempts }] = [known.task, known.state];
+    if (phase.name !== 'done' || body.repository.type !== 'github' || existingBranchOf(body) !== null) return [];
+    const { pullRequest } = phase.result;
+    if (pullRequest === null || watchKeyOf(body.repository) !== key) return [];
+    return { ...known, number: pullRequest.number, expiredAt: (attempts.at(-1)?.endedAt ?? 0) + pullTrackingMs };
+  });
+}
+
+export function listMeshPulls(lookup: TaskLookup, repository: RepositoryName, now: number): readonly TrackedPull[] {
+  const pulls = new Map<number, TrackedPull>();
+  for (const { number, expiredAt, task, state, pull } of listOpeningTasks(lookup, repository)) {
+    if (now > expiredAt) continue;
+    const { body } = task;
+    const round = listRounds(lookup, body.key).find((candidate) => candidate.task === task.id);
+    const issue =
+      body.source.type === 'issue' && round !== undefined
+        ? { number: body.source.number, askedAt: round.requestedAt, ...(body.part && { parent: body.part.parent }) }
+        : null;
+    pulls.set(number, {
+      number,
+      task: task.id,
+      issue,
+      acknowledgedCommentIds: noteCommentIds(state),
+      ...(body.writesChecks === true && { needsPerson: true }),
+      lastStatus: pull,
+    });
+  }
+  return [...pulls.values()];
+}
+
+export function listExpiredPulls(lookup: TaskLookup, repository: RepositoryName, now: number): readonly ExpiredPull[] {
+  const all = listOpeningTasks(lookup, repository);
+  const followed = new Set(all.flatMap(({ number, expiredAt }) => (now > expiredAt ? [] : number)));
+  return all.filter(({ number, pull }) => !followed.has(number) && (pull?.state ?? 'open') === 'open');
+}
+
+/** Returns a pull request's follow-ups, and the tasks that continue its branch, for example after `peer answer`. */
+export const listTasksOnPull = (lookup: TaskLookup, prefix: string): readonly KnownTask[] =>
+  lookup.tasks().filter(({ task: { body } }) => {
+    const pull = existingBranchOf(body)?.pull;
+    const isContinued =
+      pull && body.repository.type === 'github' && pullKeyPrefix(body.repository, pull.number) === prefix;
+    return isContinued || body.key.startsWith(prefix);
+  });
+
+export const listAgentTasksOnPull = (lookup: TaskLookup, prefix: string): readonly KnownTask[] =>
+  listTasksOnPull(lookup, prefix).filter(({ task }) => !isRecheck(task.body));
+
+export const toFollowUpTask = ({ task: { body }, state }: KnownTask): FollowUpTask => ({
+  key: body.key,
+  hasEnded: isTerminal(state),
+  isDone: state.phase.name === 'done',
+  createdAt: body.createdAt,
+  startedAt: state.attempts.at(-1)?.startedAt,
+  hasAsked: state.phase.name === 'failed' && state.phase.question !== undefined,
+  hadNoAgent: state.attempts.at(-1)?.noAgent === true,
+  endedAt: endTimeOf(body, state),
+  ...(body.source.type === 'pull' && {
+    isFromBot: body.source.isFromBot === true,
+    threadIds: body.source.threads,
+    commentIds: body.source.comments ?? [],
+    readUntil: body.source.readUntil ?? body.createdAt,
+  }),
+  notes: commentNotesOf(state),
+  messages: [
+    ...(body.source.type === 'pull' ? [] : (body.answers ?? []).map(({ answer }) => answer)),
+    ...notesWithText(state).flatMap(({ by, text }) => (by === null ? text : [])),
+  ],
+  cancelledAt: state.phase.name === 'cancelled' ? endTimeOf(body, state) : null,
+  commit: state.phase.name === 'done' ? state.phase.result.commit : null,
+  answeredCommentIds:
+    state.phase.name === 'done'
+      ? [...(body.source.type === 'pull' ? commentIdsToAnswer(body.source) : []), ...noteCommentIds(state)]
+      : [],
+});
+
+/** The task that opened a pull request and all its follow-ups share one budget. */
+export function findUnspentBudget(
+  lookup: TaskLookup,
+  original: KnownTask | null,
+  prefix: string,
+  budgetUsd: number | null,
+): number | null {
+  const tasks = [...(original === null ? [] : [original]), ...listAgentTasks(lookup, prefix)];
+  const spentUsd = tasks.flatMap((task) => [task.state.spentUsd, discardedUsdOf(task)]).reduce(addUsd, 0);
+  return budgetUsd === null ? null : remainingUsd(budgetUsd, spentUsd);
+}

@@ -1,0 +1,131 @@
+/** Writes a reply into the draft of the next task. This file is pure. */
+import { plainApproval, toOrder } from '../../protocol/parts/orders.ts';
+import { failureOf, notesWithText } from '../../protocol/state.ts';
+import { withConversation } from '../../protocol/task/conversation.ts';
+import { type Draft, withEarlierWork } from '../../protocol/task/draft.ts';
+import { isPost, joinPassages, PassageIds, passagesOf } from '../../protocol/task/passages.ts';
+import { findPlan, findSummary, planLengthOf } from '../../protocol/task/plan.ts';
+import { replyOfNote, toReply, withAnswer, withReply } from '../../protocol/task/replies.ts';
+import { buildsOnEarlierWork, handoverOf, withPlan } from '../../protocol/task/source.ts';
+import { toForgeNews } from '../../protocol/task/untrusted.ts';
+import { versionOfNote } from '../../protocol/values/attempt/notes.ts';
+import { shortTaskId, type TaskId } from '../../protocol/values/ids.ts';
+import { Limits } from '../../protocol/values/limits.ts';
+import { raisePriority } from '../../protocol/values/names.ts';
+import { passagesWithNotes } from '../conversation/history.ts';
+import { bodyOf } from '../conversation/posts.ts';
+import type { KnownTask } from '../tasks/known-task.ts';
+import type { NextRound } from './decide.ts';
+import type { PersonReply } from './reply.ts';
+
+/** `current` is the request of the ended task, with its conversation as it is now. */
+export function draftNextRound(round: NextRound, current: Draft, reply: PersonReply): Draft {
+  const { task: last, question, approval } = round;
+  const { phase } = last.state;
+  const request = withOptions(withOutcome(current, last, reply), reply);
+  const words = toWords(round, request, reply);
+  const plan = question === null ? null : findPlan(last);
+  if (plan !== null && words !== null) {
+    if (approval === 'parts') return toOrder(request, 'approve', plan, words.excerpt);
+    const next = withWords(request, words, { question, plan });
+    // Unless the person approves the plan, the round only presents a new one.
+    return approval === 'plan' ? { ...next, source: withPlan(next.source, 'approved') } : next;
+  }
+  if (phase.name === 'failed' || (phase.name === 'done' && phase.result.nothingToDo))
+    return words === null
+      ? withoutAnswer(request, last)
+      : withWords(request, words, { question, message: findSummary(last) });
+  // Repeating finished work is new work, so it leaves the branch that it had added to.
+  const isRepeat = phase.name === 'done' && handoverOf(request) === null && buildsOnEarlierWork(request);
+  const next = isRepeat ? withEarlierWork(request, {}) : request;
+  return words === null ? next : withWords(next, words);
+}
+
+/** `current` adds to the branch that `last` has published. */
+export function draftMoreWork(current: Draft, last: KnownTask, reply: PersonReply): Draft {
+  const { text } = reply;
+  const request = withOptions(current, reply);
+  const words = { reply: toReply(replyIdOf(last.task.id), text), excerpt: text };
+  return text === '' ? request : withWords(request, words, { message: findSummary(last) });
+}
+
+/** Adds what has happened while the task ran: its plan, its failure and its notes. */
+function withOutcome(draft: Draft, { state }: KnownTask, { trigger }: PersonReply): Draft {
+  // Also an agent that was not asked for a plan may present one. Its work then waits for an approval too.
+  const source = planLengthOf(state) === null ? draft.source : withPlan(draft.source, 'wanted');
+  let request = withConversation(
+    { ...draft, source: trigger && source.type === 'issue' ? { ...source, trigger } : source },
+    { lastFailure: failureOf(state) },
+  );
+  for (const note of state.phase.name === 'failed' ? notesWithText(state) : []) {
+    const isPassage = source.type !== 'prompt' && note.about !== undefined;
+    const answer = note.by === null ? note.text : `${note.by}: ${note.text}`;
+    request = withAnswer(isPassage ? request : withReply(request, replyOfNote(note)), { question: '', answer });
+  }
+  return request;
+}
+
+function withOptions(draft: Draft, { options = {} }: PersonReply): Draft {
+  const { allowWorkflows, model, budgetUsd, timeoutMs } = options;
+  const { limits } = draft;
+  return {
+    ...draft,
+    limits: { ...limits, budgetUsd: budgetUsd ?? limits.budgetUsd, wallMs: timeoutMs ?? limits.wallMs },
+    ...(allowWorkflows && { allowWorkflows }),
+    ...(model !== undefined && { model }),
+  };
+}
+
+interface Words {
+  readonly reply: ReturnType<typeof toReply>;
+  /** For older peers, whose agents read only `answers`. It also has the comments before the reply. */
+  readonly excerpt: string;
+}
+
+function toWords({ task: last, text, approval }: NextRound, draft: Draft, { comment }: PersonReply): Words | null {
+  if (text === '' && approval === undefined) return null;
+  const said = text || plainApproval;
+  if (comment === undefined) return { reply: toReply(replyIdOf(last.task.id), said), excerpt: said };
+  const heard = passagesWithNotes(last);
+  const earlier = passagesOf(draft)
+    .filter((passage) => isPost(passage) && passage.id !== comment.id && !heard.some(({ id }) => id === passage.id))
+    .map((passage) => (approval === 'parts' ? bodyOf(passage) : passage.text));
+  const excerpt = [...earlier, text].filter(Boolean).join('\n\n');
+  if (excerpt === '') return { reply: toReply(replyIdOf(last.task.id), said), excerpt: said };
+  return { reply: { ...toReply(comment.id, said), digest: comment.digest, by: comment.by }, excerpt };
+}
+
+/** What the person replies to. The task keeps it, because the next agent may not have the session. */
+interface AgentWords {
+  readonly question?: string | null;
+  readonly message?: string | null;
+  readonly plan?: string;
+}
+
+function withWords(draft: Draft, { reply, excerpt }: Words, agentWords: AgentWords = {}): Draft {
+  const { question = null, message = null, plan } = agentWords;
+  // Raise the priority on the first answer, because a user is now waiting. Later answers leave it unchanged, so that
+  // the task does not end up above all other work.
+  const isFirstAnswer = question !== null && !draft.answers?.some((entry) => entry.question !== '');
+  const next = isFirstAnswer ? { ...draft, priority: raisePriority(draft.priority) } : draft;
+  const repliesTo = plan !== undefined ? 'plan' : message !== null ? 'message' : undefined;
+  return withAnswer(withReply(next, { ...reply, question: question ?? '', repliesTo }), {
+    question: question ?? '',
+    answer: excerpt,
+    ...(plan !== undefined && { plan }),
+    ...(message !== null && { message: message.slice(0, Limits.plan) }),
+  });
+}
+
+/** After a bare retry, the agent must still hear what people have written meanwhile, even if its work was finished. */
+function withoutAnswer(draft: Draft, { task, state }: KnownTask): Draft {
+  const heard = [...passagesOf(task.body), ...notesWithText(state).map(versionOfNote)];
+  const news = passagesOf(draft)
+    .filter((passage) => isPost(passage) || passage.id === PassageIds.description)
+    .filter(({ id, digest }) => !heard.some((other) => other.id === id && other.digest === digest));
+  const told = news.length === 0 ? draft : withAnswer(draft, toForgeNews(joinPassages(news), task.id));
+  const question = state.phase.name === 'failed' ? state.phase.question : undefined;
+  return question === undefined ? told : withReply(told, toReply(replyIdOf(task.id), '', question));
+}
+
+const replyIdOf = (task: TaskId): string => `reply-${shortTaskId(task)}`;

@@ -1,0 +1,35 @@
+/** Why a reply reaches no agent, and what to do instead. This file is pure. */
+import { shortTaskId, type TaskId } from '../../protocol/values/ids.ts';
+import { Limits } from '../../protocol/values/limits.ts';
+
+const reasons = {
+  'approval-withdrawn': 'its approval was withdrawn: comment `/peer` and your words on the issue, to get a new plan',
+  'order-unread': 'the PC that polls has not read your last command yet: try again in a moment',
+  'no-plan': 'no plan of this task waits for approval here: `peer tasks` shows what does',
+  'only-tested': 'no agent has worked on this pull request yet: comment `/peer` and your request on it',
+  'no-branch': 'its work was merged or closed, or its branch is in a fork: submit a new task',
+  'not-ended': 'the task has not ended: there is nothing to retry',
+  'just-ended': 'the task has just ended: try again',
+  'issue-closed': 'the issue is closed: reopen it first',
+  'long-note': `a message to a working agent may have ${Limits.answer} characters: shorten it, send it when the task has ended, or write it as a \`/peer\` comment`,
+  publishing: 'the agent has finished, and its result is being published: answer again in a moment',
+  full: `the task has ${Limits.notes} notes, the limit: answer again when it has ended`,
+  outdated: 'one of the PCs that store the task runs an older version: update it, or answer when the task has ended',
+} as const;
+
+export type PlainRefusal = keyof typeof reasons;
+
+export type ReplyRefusal =
+  | { readonly type: PlainRefusal }
+  | { readonly type: 'persons-commits' | 'same-request'; readonly task: TaskId };
+
+export function formatReplyRefusal(refusal: ReplyRefusal): string {
+  if (!('task' in refusal)) return reasons[refusal.type];
+  const id = shortTaskId(refusal.task);
+  switch (refusal.type) {
+    case 'persons-commits':
+      return `it builds on your own work, so it cannot start afresh: \`peer answer ${id} TEXT\` adds to it`;
+    case 'same-request':
+      return `task ${id} works on the same request: answer that task`;
+  }
+}

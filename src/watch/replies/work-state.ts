@@ -1,0 +1,47 @@
+/** Sums up the piece of work that a reply is about. This file is pure. */
+import { makesParts } from '../../protocol/parts/orders.ts';
+import { isDuplicate } from '../../protocol/state.ts';
+import { findPlan } from '../../protocol/task/plan.ts';
+import { handoverOf } from '../../protocol/task/source.ts';
+import type { TaskId } from '../../protocol/values/ids.ts';
+import { findWatchOf, type Watch } from '../../protocol/watch.ts';
+import { findLineage, findRoundToRetry, followOrder, type Lineage } from '../../view/lineage.ts';
+import type { KnownTask } from '../tasks/known-task.ts';
+import type { MeshView } from '../tasks/mesh.ts';
+
+export interface WorkState extends Lineage<KnownTask> {
+  /** The task that the person has named. For a comment, that is the task on which the comment follows. */
+  readonly named: KnownTask;
+  /** The last ended round of that task, which has every answer so far. */
+  readonly last: KnownTask;
+  /** The tasks whose question or plan still waits for a person. */
+  readonly asking: readonly TaskId[];
+  /** Whether approving the plan of `named` makes parts. */
+  readonly isPlanInParts: boolean;
+  /** Whether the open branch has commits by a person, which new work would leave behind. */
+  readonly hasPersonsCommits: boolean;
+  readonly watch: Watch | null;
+  /** Known once the forge has been read. `isRewritten`: the description has changed, or a comment is gone. */
+  readonly issue?: { readonly isClosed: boolean; readonly isRewritten: boolean } | undefined;
+}
+
+export function describeWork(view: MeshView, named: KnownTask): WorkState {
+  const last = findRoundToRetry(view, followOrder(view, named));
+  const lineage = findLineage(view, last);
+  const { tasks, newest, openBranch } = lineage;
+  const watches = view.watches();
+  const isAsking = ({ task: { body }, state: { phase } }: KnownTask): boolean =>
+    phase.name === 'failed' &&
+    phase.question !== undefined &&
+    view.rounds(body.key).every(({ round, end }) => round <= body.round || isDuplicate(end));
+  const isHandedOver = tasks.some(({ task }) => handoverOf(task.body) !== null);
+  return {
+    ...lineage,
+    named,
+    last,
+    asking: [named, last, newest].filter(isAsking).map(({ task }) => task.id),
+    isPlanInParts: makesParts(named.task.body, findPlan(named), watches),
+    hasPersonsCommits: openBranch !== null && (openBranch.adopted === true || isHandedOver),
+    watch: findWatchOf(named.task.body.repository, watches),
+  };
+}

@@ -1,0 +1,13 @@
+import { createReplyService } from '../../../src/daemon/requests/replies.ts';
+import { type RetryRequest, retryRequestSchema } from '../../../src/peer/control/schemas.ts';
+import type { PeerService } from '../../../src/peer/service.ts';
+import type { TaskId } from '../../../src/protocol/values/ids.ts';
+import type { MemoryForge } from './forge.ts';
+import { openMemoryForge } from './forge-client.ts';
+import { envOf } from './seams.ts';
+
+/** As `peer answer`, `peer retry` and the page do, on a PC whose requests to the forge never fail. */
+export function typeReply(service: PeerService, forge: MemoryForge, task: TaskId, request: RetryRequest) {
+  const env = envOf(openMemoryForge(forge, async (_method, send) => send()));
+  return createReplyService(env, service, () => {}).send(task, retryRequestSchema.parse(request));
+}
