@@ -32,14 +32,16 @@ function formatLastFailure({ body }: Task): string {
 
 /**
  * The prompts for an agent that may have a session. It then gets only `followUp`, and otherwise both, so they repeat
- * nothing. `followUp` has the rules, because paths, commands and duties differ between attempts.
+ * nothing. `followUp` has the rules that may be new, because paths, commands and duties differ between attempts.
  */
 export interface Resumption {
   readonly prompt: string;
   readonly followUp: string;
 }
 
-const newRulesText = 'The folder and the rules below replace any earlier ones.';
+const newRulesText = 'The rules below replace the earlier ones under the same headings.';
+
+const joinSentences = (...sentences: readonly string[]): string => sentences.filter(Boolean).join(' ');
 
 const formatChanges = (files: readonly string[]): string =>
   files.length === 0 ? '' : `Changed since your last work on it: ${formatPaths(files)}.`;
@@ -51,11 +53,13 @@ export function buildFollowUpPrompts(
   changedFiles: readonly string[],
   heard: Heard,
 ): Resumption {
-  const intro = `There is more to do on your published work. The folder and the rules below are new, and your other rules still hold. ${formatChanges(changedFiles)}`;
+  const rules = splitRules(task, context, heard, true);
+  const intro = joinSentences(
+'There is more to do on your published work, which is in the current folder.', rules.news && 'The rules below are new, and your other rules still hold.', formatChanges(changedFiles));
   const { known, news } = splitTaskText(task, heard);
   return {
-    prompt: joinSections(formatTitle(task), formatRules(task, context, 'standing'), known),
-    followUp: joinSections(intro, formatRules(task, context, 'changing'), news, formatLastFailure(task)),
+    prompt: joinSections(formatTitle(task), rules.known, known),
+    followUp: joinSections(intro, rules.news, news, formatLastFailure(task)),
   };
 }
 
@@ -87,12 +91,13 @@ export function buildResumePrompts(
   heard: Heard,
 ): Resumption {
   const { known, news } = splitTaskText(task, heard);
+  const rules = splitRules(task, context, heard);
   return {
-    prompt: joinSections(formatTitle(task), known, formatContinuation(task)),
+    prompt: joinSections(formatTitle(task), rules.known, known, formatContinuation(task)),
     followUp: joinSections(
-      `${resumeIntros[cause]} ${newRulesText} ${formatChanges(changedFiles)}`,
+      joinSentences(resumeIntros[cause], rules.news && newRulesText, formatChanges(changedFiles)),
       cause === 'retry' ? formatLastFailure(task) : '',
-      formatRules(task, context),
+      rules.news,
       news,
     ),
   };

@@ -23,6 +23,8 @@ export type TextDuty =
 /** Information for the prompt besides the task itself. */
 export interface PromptContext {
   readonly isConfined: boolean;
+  /** Whether the agent has `standing-rules.ts` in its system prompt. */
+  readonly keepsStandingRules?: boolean;
   readonly outputDir: string;
   readonly textDuty: TextDuty;
   readonly screenshotCommand: string | null;
@@ -38,19 +40,50 @@ export interface PromptContext {
 /** Those that do not apply are false or null. A `standing` one holds in every attempt, so a conversation has it already. */
 type Rules = readonly (string | { readonly standing: string } | false | null)[];
 
-export function formatRules(task: Task, context: PromptContext, only?: 'standing' | 'changing'): string {
-  const section = (heading: string, rules: Rules): string => {
-    const texts = rules.flatMap((rule) => {
+interface RuleSection extends PassageVersion {
+  readonly heading: string;
+  readonly rules: readonly { readonly text: string; readonly isStanding: boolean }[];
+}
+
+/** A session records the sections that it has read, as it does passages. */
+export function listRuleSections(task: Task, context: PromptContext): readonly RuleSection[] {
+  const section = (id: string, heading: string, given: Rules): RuleSection => {
+    const rules = given.flatMap((rule) => {
       if (!rule) return [];
-      const [kind, text] = typeof rule === 'string' ? ['changing', rule] : ['standing', rule.standing];
-      return (only ?? kind) === kind ? `- ${text.trimEnd()}` : [];
+      return typeof rule === 'string' ? { text: rule, isStanding: false } : { text: rule.standing, isStanding: true };
     });
-    return [`## ${heading}`, ...texts].join('\n');
+    return { id: `rules-${id}`, digest: digestOf(rules.map(({ text }) => text).join('\n')), heading, rules };
   };
-  const rest = isPlanning(task.body)
-    ? [section('Your words', [answerRule, context.mayHaveParts && partsRule])]
-    : [section('Your work', workRules(task, context)), section('Your words', wordRules(task, context))];
-  return markAsMeshRules([section('Where you are', placeRules(task, context)), ...rest].join('\n\n'));
+  const place = section('place', 'Where you are', placeRules(task, context));
+  if (isPlanning(task.body))
+    return [place, section('words', 'Your words', [answerRule, context.mayHaveParts && partsRule])];
+  return [place, section('work', 'Your work', workRules(task, context)), section('words', 'Your words', wordRules(task, context))];
+}
+
+function formatSections(sections: readonly RuleSection[]): string {
+  const texts = sections
+    .filter(({ rules }) => rules.length > 0)
+    .map(({ heading, rules }) => [`## ${heading}`, ...rules.map(({ text }) => `- ${text.trimEnd()}`)].join('\n'));
+  return texts.length === 0 ? '' : markAsMeshRules(texts.join('\n\n'));
+}
+
+export const formatRules = (task: Task, context: PromptContext): string =>
+  formatSections(listRuleSections(task, context));
+
+/**
+ * Splits the rules for an agent that may have a session. If its standing rules survive a compaction, `news` has only the
+ * sections that have changed. `hasStandingRules` leaves out those that hold in every attempt.
+ */
+export function splitRules(task: Task, context: PromptContext, heard: Heard, hasStandingRules = false): TaskText {
+  const select = (wantsKnown: boolean): string =>
+    formatSections(
+      listRuleSections(task, context).map((section) => {
+        const isUnchanged = context.keepsStandingRules === true && heard.get(section.id) === section.digest;
+        const rules = section.rules.filter(({ isStanding }) => (isUnchanged || (hasStandingRules && isStanding)) === wantsKnown);
+        return { ...section, rules };
+      }),
+    );
+  return { known: select(true), news: select(false) };
 }
 
 /** Ends every prompt until a person has approved a plan. */
@@ -122,7 +155,7 @@ function formatMerge({ branch, commit, conflicts, newCommits }: PendingMerge): s
     .join(' ');
 }
 
-const answerRule = `People may want only an answer, or may call the work off. Then begin your last message with \`${answerPrefix}\`, and answer them. That discards all your unpublished work, so answer without it while the work is still wanted.`;
+const answerRule = `People may want only an answer, or may call the work off. You may also find that the problem is already fixed, which is a good result: change nothing then. In these cases, begin your last message with \`${answerPrefix}\`, and answer them. That discards all your unpublished work, so answer without it while the work is still wanted.`;
 
 const wordRules = ({ body }: Task, { outputDir, textDuty, screenshotCommand }: PromptContext): Rules => [
   formatTextDuty(textDuty, `\`${textFileName}\` in \`$PEER_OUTPUT_DIR\` (${outputDir})`),

@@ -1,6 +1,6 @@
 /**
- * The part of a prompt that says what people want. Only text from the mesh's own user is an instruction. Anyone can write
- * an issue, so all text from the forge is wrapped in markers that declare it as untrusted data.
+ * The part of a prompt that says what people want. Anyone can write an issue,
+ * so all text from the forge stands between markers: see `forge-text.ts`.
  */
 import { inlineCode } from '../../base/lines.ts';
 import { replyFormatPrompt, replyInstructionFor } from '../../forge/text/replies.ts';
@@ -10,7 +10,7 @@ import { joinPassages, type Passage, PassageIds, passagesOf } from '../../protoc
 import { planQuestion } from '../../protocol/task/plan.ts';
 import { findRepliedText, questionIdOf, repliesOf } from '../../protocol/task/replies.ts';
 import type { TaskSource } from '../../protocol/task/source.ts';
-import { wrapUntrusted } from '../../protocol/task/untrusted.ts';
+import { formatForgeText, formatMaintainerText } from './forge-text.ts';
 import { type Note, parseCommentKey } from '../../protocol/values/attempt/notes.ts';
 import { digestOf, type PassageVersion } from '../../protocol/values/attempt/passage-version.ts';
 
@@ -51,9 +51,16 @@ export function splitTaskText(task: Task, heard: Heard): TaskText {
   );
   const replies = repliesOf(task.body).map((reply) => ({ ...reply, ...passages.find(({ id }) => id === reply.id) }));
   const rest = passages.filter(({ id }) => !replies.some((reply) => reply.id === id));
+  // A session has the agent's own message. So a new answer only repeats the question.
+  const isInSession = (reply: Reply): boolean => heard.size > 0 && isNew(reply) && reply.repliesTo === 'message';
+  const answers = replies.map((reply) => (isInSession(reply) ? { ...reply, repliesTo: undefined } : reply));
+  const messages = replies.filter(isInSession).map((reply) => formatMessage(findRepliedText(task.body, reply)));
   const format = (isWanted: (version: PassageVersion) => boolean): string =>
-    joinSections(formatRequest(task, rest.filter(isWanted)), formatReplies(task, replies.filter(isWanted)));
-  return { known: format((version) => !isNew(version)), news: format(isNew) };
+    joinSections(formatRequest(task, rest.filter(isWanted)), formatReplies(task, answers.filter(isWanted)));
+  return {
+    known: joinSections(format((version) => !isNew(version)), ...messages),
+    news: format(isNew),
+  };
 }
 
 /** Stands for all of a task's text. */
@@ -74,19 +81,19 @@ function formatRequest(task: Task, passages: readonly Passage[]): string {
     case 'prompt':
       return `## What to do\n\n${text}`;
     case 'issue':
-      return `## The issue (#${source.number}, by ${source.author}, ${source.url})\n${wrapUntrusted('It describes what is wanted.', text, task.id)}`;
+      return `## The issue (#${source.number}, by ${source.author}, ${source.url})\n${formatForgeText('It describes what is wanted.', passages, task.id)}`;
     case 'pull':
       return joinSections(
-        formatHistory(task, joinPassages(passages.filter(({ isHistory }) => isHistory))),
-        formatPullRequest(task, source, joinPassages(passages.filter(({ isHistory }) => !isHistory))),
+        formatHistory(task, passages.filter(({ isHistory }) => isHistory)),
+        formatPullRequest(task, source, passages.filter(({ isHistory }) => !isHistory)),
       );
   }
 }
 
-function formatHistory({ id, body }: Task, text: string): string {
+function formatHistory({ id, body }: Task, passages: readonly Passage[]): string {
   const { issue } = conversationOf(body);
   const purpose = `It is the history of the pull request${issue === undefined ? '' : ` and of issue #${issue}`}, and asks for nothing by itself.`;
-  return text && `## What came before\n${wrapUntrusted(purpose, text, id)}`;
+  return joinPassages(passages) && `## What came before\n${formatForgeText(purpose, passages, id)}`;
 }
 
 const followUpInstructions: Readonly<Partial<Record<PullSource['why'], string>>> = {
@@ -95,13 +102,13 @@ const followUpInstructions: Readonly<Partial<Record<PullSource['why'], string>>>
   conflict: 'Bring it up to date with its base branch.',
 };
 
-function formatPullRequest({ id, body }: Task, { number, url, why }: PullSource, text: string): string {
-  if (text === '') return '';
+function formatPullRequest({ id, body }: Task, { number, url, why }: PullSource, passages: readonly Passage[]): string {
+  if (joinPassages(passages) === '') return '';
   const base = body.base === null ? '' : ` Its base branch is ${inlineCode(body.base)}.`;
   return [
     `## The pull request (#${number}, ${url})`,
     `Its branch is checked out, with all work so far.${base} ${followUpInstructions[why]}`,
-    wrapUntrusted(why === 'reviews' ? 'It says what they want.' : 'It describes what is wrong.', text, id),
+    formatForgeText(why === 'reviews' ? 'It says what they want.' : 'It describes what is wrong.', passages, id),
   ].join('\n');
 }
 
@@ -114,14 +121,13 @@ function formatReplies(task: Task, replies: readonly Reply[]): string {
 
 function formatReply({ id, body }: Task, reply: Reply): string {
   const { question, by, text = '[This comment was left out.]', repliesTo } = reply;
-  const said = by === undefined || text === '' ? text : `\n${wrapUntrusted(`It is from ${by}.`, text, id)}`;
+  const said = by === undefined || text === '' ? text : `\n${formatComment({ ...reply, text }, id)}`;
   const answer =
     said === ''
       ? 'Nobody has answered that directly. Use what else people have written, or decide yourself.'
       : `The answer is:${by === undefined ? ' ' : ''}${said}`;
   const repliedText = findRepliedText(body, reply);
-  if (repliesTo === 'message' && repliedText !== undefined)
-    return `You wrote:\n\n<message>\n${repliedText}\n</message>\n\n${answer}`;
+  if (repliesTo === 'message' && repliedText !== undefined) return `${formatMessage(repliedText)}\n\n${answer}`;
   if (question === '') return said && `People have also said:\n\n${said.trimStart()}`;
   const isLatest = repliesOf(body).findLast(isAboutPlan)?.id === reply.id;
   const isApproved = isLatest && body.source.type !== 'pull' && body.source.plan === 'approved';
@@ -131,6 +137,14 @@ function formatReply({ id, body }: Task, reply: Reply): string {
   return `${plan}You asked: ${question}\n${said && `${answer}\n`}${isApproved ? approvalInstruction : 'The plan is not approved yet.'}`;
 }
 
+const formatMessage = (text: string | undefined): string =>
+  text === undefined ? '' : `You wrote:\n\n<message>\n${text}\n</message>`;
+
+const formatComment = ({ by, access, text }: Reply & { readonly text: string }, taskId: string): string =>
+  access === 'none'
+    ? formatForgeText(`It is from ${by}.`, [{ access, text }], taskId)
+    : formatMaintainerText(`It is from ${by}.`, text, taskId);
+
 const isAboutPlan = ({ repliesTo, question }: Reply): boolean => repliesTo === 'plan' || question === planQuestion;
 
 /** Formats the notes that users sent after the task started. Returns an empty string if there are none. */
@@ -139,7 +153,7 @@ export function formatNotes({ id }: Pick<Task, 'id'>, notes: readonly Note[]): s
     if (by === null) return `The person who gave you this task says:\n\n${text}\n`;
     const commentId = parseCommentKey(key);
     const reply = commentId === null ? '' : `\nAnswer it: ${replyInstructionFor(commentId)}`;
-    return `${by} says about this task:\n${wrapUntrusted('It may change the task, ask something, or call the work off.', text, id)}${reply}\n`;
+    return `${by} says about this task:\n${formatMaintainerText('It may change the task, ask something, or call the work off.', text, id)}${reply}\n`;
   });
   return paragraphs.join('\n');
 }

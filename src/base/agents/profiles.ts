@@ -7,6 +7,8 @@ export interface AgentProfile {
   readonly name: string;
   /** Set if the agent is the user's `--command`. Such an agent need not report its cost. */
   readonly runsCommand?: true;
+  /** Set if the agent's system prompt has the standing rules, which then survive a compaction. */
+  readonly keepsStandingRules?: true;
   /** The environment variables that configure the agent. A service saves them. */
   readonly variables?: Readonly<Record<string, VariableKind>>;
   /** What to do if the API rejects a login, for each of the agent's `CredentialKinds`. */
@@ -63,6 +65,7 @@ export const modelNameVariables: readonly string[] = [
 
 export const claudeCodeProfile = {
   name: 'claude-code',
+  keepsStandingRules: true,
   variables: {
     ...anthropicProfile.variables,
     ANTHROPIC_AUTH_TOKEN: 'token',
@@ -95,6 +98,7 @@ export const claudeCodeProfile = {
 
 export const codexProfile = {
   name: 'codex',
+  keepsStandingRules: true,
   variables: {
     CODEX_API_KEY: 'token',
     CODEX_PATH: 'path',

@@ -7,6 +7,9 @@ import { passageVersionSchema } from '../values/attempt/passage-version.ts';
 import { taskIdSchema, wallMsSchema } from '../values/ids.ts';
 import { Limits } from '../values/limits.ts';
 
+/** Whether a text's author has write access. Absent if it has no author, or if an older peer has read it. */
+const accessSchema = z.enum(['write', 'none']).optional().catch(undefined);
+
 /** A passage is one description, comment, review or linked issue. */
 const outlineEntrySchema = passageVersionSchema.extend({
   /** The length of its text. 0 if a request of this task quotes it. */
@@ -16,6 +19,7 @@ const outlineEntrySchema = passageVersionSchema.extend({
    * Any other passage is read anew for each round.
    */
   kind: z.enum(['kept', 'request']).optional().catch('kept'),
+  access: accessSchema,
   /** Set if its text is in `source.origin`, and not in `prompt`. */
   isHistory: z.boolean().optional(),
 });
@@ -28,6 +32,8 @@ const replySchema = passageVersionSchema.extend({
   text: z.string().max(Limits.replyTexts).optional(),
   /** The author's login. Absent for a terminal and the page, whose text is trusted. */
   by: z.string().max(100).optional(),
+  /** Only users with write access reply, unless this says otherwise. */
+  access: accessSchema,
   /** The field of the task's `answers` that has the agent's words. Only the latest plan and message are kept. */
   repliesTo: z.enum(['plan', 'message']).optional().catch(undefined),
 });

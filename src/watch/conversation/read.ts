@@ -64,7 +64,7 @@ export async function readConversation(
   const plainText = known.find(({ id }) => id === PassageIds.plain)?.text;
   const isInPlainText = (passage: Passage): boolean => `${plainText}\n`.includes(`---\n${bodyOf(passage)}\n`);
   const read = newest
-    .map(({ post, isKept }): Passage => ({ ...passageOfPost(post), ...(isKept && { kind: 'kept' }) }))
+    .map(({ post, isKept }): Passage => ({ ...passageOfPost(post), ...(!isMeshComment(post.body) && { access: isKept ? 'none' : 'write' }), ...(isKept && { kind: 'kept' }) }))
     .filter((passage) => passage.text !== '' && !isInPlainText(passage));
 
   const listedIds = new Set(posts.map(idOfPost));
@@ -77,7 +77,10 @@ export async function readConversation(
     (passage): Passage => (strangerIds.has(passage.id) ? { ...passage, kind: 'kept' } : passage),
   );
   const vetted = await withoutUnseenEdits(forge, read, known);
-  const current = merge(frozen, [...unchanged, ...vetted, ...deleted.map(toDeletion)]);
+  const authorAccess = issue && ((await writers.hasKnown(issue.author)) ? 'write' : 'none');
+  const current = merge(frozen, [...unchanged, ...vetted, ...deleted.map(toDeletion)]).map(
+    (passage): Passage => (authorAccess && isDescription(passage) ? { ...passage, access: authorAccess } : passage),
+  );
   const links = await readLinks(forge, writers, issue, current, known);
 
   const notes = [...remarks, ...(strangers.length === 0 ? [] : [formatStrangers(strangers.length)])];
@@ -92,6 +95,8 @@ export async function readConversation(
 
 const formatStrangers = (count: number): string =>
   `${pluralize(count, 'comment')} by people without write access left out.`;
+
+const isDescription = ({ id }: Passage): boolean => id === PassageIds.description;
 
 const isHead = ({ id }: Passage): boolean =>
   id === PassageIds.title || id === PassageIds.description || id === PassageIds.plain;
@@ -165,7 +170,7 @@ function merge(known: readonly Passage[], read: readonly Passage[]): readonly Pa
     const current = read.find(({ id }) => id === passage.id);
     // It keeps its heading, unless there is more text to give. A request of the task quotes a passage without text.
     const isAsRead = passage.digest === current?.digest && (passage.text === '' || bodyOf(passage) === bodyOf(current));
-    return isAsRead ? passage : (current ?? []);
+    return isAsRead ? { ...passage, access: current.access } : (current ?? []);
   });
   let index = merged.length;
   for (const passage of read.filter(({ digest }) => digest !== deletedDigest).toReversed()) {

@@ -42,7 +42,7 @@ export interface FollowUpFacts {
 export function listFollowUpPassages(pull: OpenPull, need: FollowUpNeed, facts: FollowUpFacts): readonly Passage[] {
   const { question, lastReply, remarks = [], opinions = [], unadmittedCount = 0, isWriter = () => true } = facts;
   // A request that a failed task has left open is asked again, so its digest is that of this task.
-  const toRequest = (id: string, text: string): Passage => ({ id, digest: digestOf(need.key), text, kind: 'request' });
+  const toRequest = (id: string, text: string, access?: Passage['access']): Passage => ({ id, digest: digestOf(need.key), text, kind: 'request', ...(access && { access }) });
   if (need.kind !== 'reviews') {
     const texts = [
       ...(facts.isAdopted ? [keepTheChange] : []),
@@ -57,13 +57,13 @@ export function listFollowUpPassages(pull: OpenPull, need: FollowUpNeed, facts: 
       at,
       passage: toRequest(
         `request-${id}`,
-        `Comment ${id} on the whole pull request:\n${by}: ${visibleText(body).trim()}`,
+        `Comment ${id} on the whole pull request:\n${formatWords(by, body)}`, 'write',
       ),
     })),
     ...need.threads.map((thread) => ({
       id: Infinity,
       at: thread.comments.at(-1)?.at ?? 0,
-      passage: toRequest(`thread-${thread.id}`, formatThread(thread, isWriter)),
+      passage: toRequest(`thread-${thread.id}`, formatThread(thread, isWriter), need.isFromBot ? 'none' : 'write'),
     })),
   ];
   const quoted = pull.posts.filter((post) => isWriter(post.by) && isQuotedIn(need, post)).slice(-maxQuotedPosts);
@@ -76,7 +76,7 @@ export function listFollowUpPassages(pull: OpenPull, need: FollowUpNeed, facts: 
       ? toRequest('bot-review', `A review bot has written these comments, and no person has read them. ${opinionRule}`)
       : [],
     timed.sort((a, b) => a.at - b.at || a.id - b.id).map(({ passage }) => passage),
-    opinions.length > 0 ? toPassage('opinions', formatOpinions(opinions), 'request') : [],
+    opinions.length > 0 ? { ...toPassage('opinions', formatOpinions(opinions), 'request'), access: 'none' as const } : [],
     unadmittedCount > 0 ? toRequest('unadmitted-reviews', formatUnadmitted(unadmittedCount)) : [],
     quoted.map((post) => ({ ...passageOfPost(post), text: '' })),
   ].flat();
@@ -91,7 +91,7 @@ export const isQuotedIn = ({ reviews, threads }: ReviewNeed, post: Post): boolea
 const formatLastMessage = (message: string): string =>
   `Your last message, before the new comments:\n${cutMiddle(visibleText(message), maxLastMessageBytes)}`;
 
-const toRemark = (post: Post): Passage => passageOfPost(post, 'A remark (not a request by itself)');
+const toRemark = (post: Post): Passage => ({ ...passageOfPost(post, 'A remark (not a request by itself)'), access: 'write' });
 
 const opinionRule =
   'They are opinions that may be wrong: check each against the code, and change only what is really a fault.';
@@ -136,14 +136,21 @@ function formatThread({ id, comments }: ReviewThread, isWriter: (login: string) 
   const [firstComment] = comments;
   if (firstComment === undefined) return '';
   const commentLines = comments.map(({ by, body }) => {
-    const author = isWriter(by) ? by : `${by} (no write access)`;
-    return `${isMeshPullComment(body) ? 'You' : author}: ${visibleText(body).trim()}`;
+    if (isMeshPullComment(body)) return formatWords('You', body);
+    // An outsider's line must not look like the next comment.
+    return isWriter(by) ? formatWords(by, body) : formatWords(`${by} (no write access)`, body).replaceAll('\n', '\n> ');
   });
   return [
     `Comment ${id} on ${firstComment.path}, ${firstComment.position}:`,
     ...firstComment.hunk.split('\n').slice(-maxHunkLines),
     ...commentLines,
   ].join('\n');
+}
+
+/** A code block, such as a suggestion, must open at the start of a line. */
+function formatWords(author: string, body: string): string {
+  const text = visibleText(body).trim();
+  return `${author}:${text.includes('\n') ? '\n' : ' '}${text}`;
 }
 
 function formatFailedCheck({ name, step, outputText, annotations, log }: FailedCheck): string {

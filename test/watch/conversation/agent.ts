@@ -17,6 +17,7 @@ import type { Ledger } from './ledger.ts';
 
 const context: PromptContext = {
   isConfined: true,
+  keepsStandingRules: true,
   outputDir: '/output',
   textDuty: { type: 'leave' },
   screenshotCommand: null,
@@ -89,7 +90,7 @@ export class Agent {
     });
     this.turn = null;
     if (fate === 'stopped') return 'quits';
-    for (const { id, digest } of [...listNewVersions(task, session.heard), ...notes.heardVersions])
+    for (const { id, digest } of [...listRuleSections(task, context), ...listNewVersions(task, session.heard), ...notes.heardVersions])
       session.heard.set(id, digest);
     const blob = hash('sha256', `${task.id} ${attempt}`) as BlobId;
     const commit = blob.slice(0, 40) as CommitId;

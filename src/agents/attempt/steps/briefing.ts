@@ -47,6 +47,7 @@ export async function prepareBriefing(attempt: OpenAttempt, bench: Workbench, re
   const heardFile = await HeardFile.open(workspace.sessionDir);
   const setup = await bench.getAgentSetup();
   const promptContext = {
+    keepsStandingRules: findAgentProfile(executor.name)?.keepsStandingRules === true,
     isConfined: sandbox.name !== noSandbox.name,
     outputDir: sandbox.toSandboxPath(workspace.outputDir, workspace.sandboxPaths),
     textDuty: await prepareTextDuty(attempt),

@@ -127,10 +127,10 @@ export class Conversation {
     return { type: 'ended', turn: this.#toTurn(outcome, progress.request) };
   }
 
-  #recordHeard({ heardFile }: Briefing): void {
+  #recordHeard({ heardFile, promptContext }: Briefing): void {
     const { job, executor, notes } = this.#components;
     if (executor.sessionFormat !== null)
-      heardFile.add([...listNewVersions(job.task, heardFile.heard), ...notes.heardVersions]);
+      heardFile.add([...listRuleSections(job.task, promptContext), ...listNewVersions(job.task, heardFile.heard), ...notes.heardVersions]);
   }
 
   async #getBriefing(request: TurnRequest): Promise<Briefing> {
