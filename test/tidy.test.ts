@@ -91,7 +91,9 @@ const deciders = [
   'src/watch/tasks',
   'src/watch/commands/syntax',
   ...['answers', 'command', 'horizon', 'timeline', 'wish'].map((name) => `src/watch/commands/${name}.ts`),
-  ...['decide', 'next-round', 'refusals', 'reply', 'work-state'].map((name) => `src/watch/replies/${name}.ts`),
+  ...['decide', 'deletion', 'next-round', 'refusals', 'reply', 'work-state'].map(
+    (name) => `src/watch/replies/${name}.ts`,
+  ),
   ...['decide', 'role'].map((name) => `src/watch/parts/${name}.ts`),
 ];
 
@@ -105,6 +107,7 @@ const decidesOnly: Rule = ({ path, code }) =>
 const watchRooms = [
   'commands',
   'tasks',
+  'mesh',
   'blocked',
   'conversation',
   'replies',

@@ -10,10 +10,10 @@ import { terminalPhaseOf } from '../protocol/state.ts';
 import { conversationOf } from '../protocol/task/conversation.ts';
 import { wallMs } from '../protocol/values/ids.ts';
 import { pollIntervalMs } from '../watch/intake/watcher.ts';
+import { underCurrentNames } from '../watch/mesh/renamed.ts';
 import { ProgressComments } from '../watch/report/progress-comments.ts';
 import type { ReportedTask } from '../watch/report/progress-text.ts';
 import type { WantedComment } from '../watch/report/wanted-comments.ts';
-import { underCurrentNames } from '../watch/tasks/renamed.ts';
 import { ClaimedWork } from './watching/claimed-work.ts';
 import { supervisedClock } from './watching/start-watching.ts';
 
@@ -110,7 +110,7 @@ export function toReportedTask(view: TaskView, watches: Watches = []): ReportedT
   const isApproved = order === 'approve' || (source.type !== 'pull' && source.plan === 'approved');
   const phase = terminalPhaseOf(view.state);
   const question = phase?.name === 'failed' ? phase.question : null;
-  const { hasUnreadEdit, hasUnreadReply } = conversationOf(view.task.body);
+  const { hasUnreadEdit, hasUnreadReply, unreadDigest } = conversationOf(view.task.body);
   const task = taskJson({ ...view, progress: null }, noRoundLinks, watches);
-  return { task, base, answers, isApproved, question, hasUnreadEdit, hasUnreadReply };
+  return { task, base, answers, isApproved, question, hasUnreadEdit, hasUnreadReply, unreadDigest };
 }

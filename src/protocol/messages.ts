@@ -222,7 +222,13 @@ export const messageSchema = z.discriminatedUnion('type', [
   }),
   messageVariant('outcome-ack', { task, attempt }),
 
-  messageVariant('cancel', { task, request: z.string().max(64), reason: z.string().max(Limits.reason) }),
+  messageVariant('cancel', {
+    task,
+    request: z.string().max(64),
+    reason: z.string().max(Limits.reason),
+    /** Asks the leader to end the task as failed, which keeps saved work. A leader before 0.7.0 cancels it. */
+    keepsWork: z.boolean().optional(),
+  }),
   messageVariant('cancel-answer', {
     task,
     request: z.string().max(64),

@@ -71,6 +71,7 @@ type OtherReason =
       | 'in-queue'
       | 'left-queue'
       | 'not-approved'
+      | 'bot-findings'
       | 'unprotected'
       | 'unapproved-behind'
       | 'unapproved-old-result'

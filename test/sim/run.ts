@@ -237,6 +237,7 @@ class Run {
       mix: pcs !== undefined ? 'even' : specialties !== undefined ? 'some required' : 'random',
       ...(isBacklog === true && { backlogAtMs: metMs }),
       traits: this.#traits.people,
+      withdrawals: this.#options.beside === undefined ? this.#traits.people.cancels : 0,
       priorityChanges: this.#options.peers === 0 ? 0.2 : 0,
     });
     this.#observers.add(people);

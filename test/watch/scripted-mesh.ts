@@ -1,6 +1,7 @@
 import type { Command, Reply } from '../../src/peer/core/step/io.ts';
 import { appendNote, cancel, setPriority, type TaskState } from '../../src/protocol/state.ts';
-import type { TaskId, WallMs } from '../../src/protocol/values/ids.ts';
+import type { PeerId, TaskId, WallMs } from '../../src/protocol/values/ids.ts';
+import type { LocalPc } from '../../src/watch/mesh/mesh.ts';
 import { FakeService, makeView } from '../peer/control/fake-service.ts';
 
 /** A peer without agents: it stores what a watch tells it, and a test ends the tasks by hand. */
@@ -50,3 +51,12 @@ export class ScriptedMesh extends FakeService {
     if (view !== undefined) this.change({ ...view, state: change(view.state) });
   }
 }
+
+/** A PC that has never run an older version. */
+export const localPc: LocalPc = {
+  id: 'alpha' as PeerId,
+  server: undefined,
+  specialists: new Set(),
+  updatedAt: 0,
+  replyRulesSince: 0,
+};

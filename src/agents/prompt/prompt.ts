@@ -4,7 +4,7 @@ import type { Task } from '../../protocol/record.ts';
 import { conversationOf } from '../../protocol/task/conversation.ts';
 import { existingBranchOf } from '../../protocol/task/source.ts';
 import { Limits } from '../../protocol/values/limits.ts';
-import { formatPaths, formatRules, type PromptContext } from './rules.ts';
+import { formatPaths, formatRules, type PromptContext, splitRules } from './rules.ts';
 import { type Heard, joinSections, splitTaskText } from './task-text.ts';
 
 /** For an agent that starts a new session. */
@@ -55,7 +55,10 @@ export function buildFollowUpPrompts(
 ): Resumption {
   const rules = splitRules(task, context, heard, true);
   const intro = joinSentences(
-'There is more to do on your published work, which is in the current folder.', rules.news && 'The rules below are new, and your other rules still hold.', formatChanges(changedFiles));
+    'There is more to do on your published work, which is in the current folder.',
+    rules.news && 'The rules below are new, and your other rules still hold.',
+    formatChanges(changedFiles),
+  );
   const { known, news } = splitTaskText(task, heard);
   return {
     prompt: joinSections(formatTitle(task), rules.known, known),

@@ -5,12 +5,15 @@ import { toCodeBlock } from '../../forge/text/markdown/code-block.ts';
 import type { PendingMerge } from '../../git/workspace/merging/target-branch.ts';
 import type { Task } from '../../protocol/record.ts';
 import { existingBranchOf, isPlanning, scheduledRunOf } from '../../protocol/task/source.ts';
+import type { PassageVersion } from '../../protocol/values/attempt/passage-version.ts';
+import { digestOf } from '../../protocol/values/attempt/passage-version.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { maxPictures, textFileName } from '../description/output.ts';
 import { answerPrefix, questionPrefix } from './last-message.ts';
 import { markAsMeshRules } from './mesh-rules.ts';
 import { formatRole, partsRule, proposalRule } from './parts.ts';
 import type { PullTemplate } from './pull-template.ts';
+import type { Heard, TaskText } from './task-text.ts';
 
 /** What the agent does about the text of its pull request. */
 export type TextDuty =
@@ -57,7 +60,11 @@ export function listRuleSections(task: Task, context: PromptContext): readonly R
   const place = section('place', 'Where you are', placeRules(task, context));
   if (isPlanning(task.body))
     return [place, section('words', 'Your words', [answerRule, context.mayHaveParts && partsRule])];
-  return [place, section('work', 'Your work', workRules(task, context)), section('words', 'Your words', wordRules(task, context))];
+  return [
+    place,
+    section('work', 'Your work', workRules(task, context)),
+    section('words', 'Your words', wordRules(task, context)),
+  ];
 }
 
 function formatSections(sections: readonly RuleSection[]): string {
@@ -79,7 +86,9 @@ export function splitRules(task: Task, context: PromptContext, heard: Heard, has
     formatSections(
       listRuleSections(task, context).map((section) => {
         const isUnchanged = context.keepsStandingRules === true && heard.get(section.id) === section.digest;
-        const rules = section.rules.filter(({ isStanding }) => (isUnchanged || (hasStandingRules && isStanding)) === wantsKnown);
+        const rules = section.rules.filter(
+          ({ isStanding }) => (isUnchanged || (hasStandingRules && isStanding)) === wantsKnown,
+        );
         return { ...section, rules };
       }),
     );

@@ -10,9 +10,9 @@ import { joinPassages, type Passage, PassageIds, passagesOf } from '../../protoc
 import { planQuestion } from '../../protocol/task/plan.ts';
 import { findRepliedText, questionIdOf, repliesOf } from '../../protocol/task/replies.ts';
 import type { TaskSource } from '../../protocol/task/source.ts';
-import { formatForgeText, formatMaintainerText } from './forge-text.ts';
 import { type Note, parseCommentKey } from '../../protocol/values/attempt/notes.ts';
 import { digestOf, type PassageVersion } from '../../protocol/values/attempt/passage-version.ts';
+import { formatForgeText, formatMaintainerText } from './forge-text.ts';
 
 type PullSource = Extract<TaskSource, { type: 'pull' }>;
 
@@ -58,7 +58,10 @@ export function splitTaskText(task: Task, heard: Heard): TaskText {
   const format = (isWanted: (version: PassageVersion) => boolean): string =>
     joinSections(formatRequest(task, rest.filter(isWanted)), formatReplies(task, answers.filter(isWanted)));
   return {
-    known: joinSections(format((version) => !isNew(version)), ...messages),
+    known: joinSections(
+      format((version) => !isNew(version)),
+      ...messages,
+    ),
     news: format(isNew),
   };
 }
@@ -84,8 +87,15 @@ function formatRequest(task: Task, passages: readonly Passage[]): string {
       return `## The issue (#${source.number}, by ${source.author}, ${source.url})\n${formatForgeText('It describes what is wanted.', passages, task.id)}`;
     case 'pull':
       return joinSections(
-        formatHistory(task, passages.filter(({ isHistory }) => isHistory)),
-        formatPullRequest(task, source, passages.filter(({ isHistory }) => !isHistory)),
+        formatHistory(
+          task,
+          passages.filter(({ isHistory }) => isHistory),
+        ),
+        formatPullRequest(
+          task,
+          source,
+          passages.filter(({ isHistory }) => !isHistory),
+        ),
       );
   }
 }

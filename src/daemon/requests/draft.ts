@@ -23,9 +23,11 @@ import type { Priority } from '../../protocol/values/names.ts';
 import { formatTaskKey } from '../../protocol/values/task-key.ts';
 import { defaultLabel, hasPlanLabel } from '../../protocol/watch.ts';
 import type { TaskJson } from '../../view/task-json.ts';
+import { parseLoneCommand } from '../../watch/commands/syntax/grammar.ts';
 import { contentFromIssue, contentFromPrompt } from '../../watch/conversation/content.ts';
 import type { IssueSnapshot } from '../../watch/conversation/read-issue.ts';
-import type { DraftOptions, TaskContent } from '../../watch/tasks/mesh.ts';
+import type { DraftOptions, TaskContent } from '../../watch/mesh/mesh.ts';
+import { formatLoneCommand } from '../../watch/replies/refusals.ts';
 import { priorityOfLabels } from '../../watch/tasks/priority-labels.ts';
 import { loadNormalizedConfig } from '../startup/config.ts';
 
@@ -328,6 +330,8 @@ export async function resolveRepository(
 
 function checkPrompt(prompt: string): void {
   if (prompt.trim() === '') throw usageError('the prompt is empty: say what to do');
+  const command = parseLoneCommand(prompt);
+  if (command !== null) throw usageError(formatLoneCommand(command));
   if (Buffer.byteLength(prompt) > Limits.prompt) {
     throw usageError(`the prompt is longer than ${Limits.prompt / 1_024} KiB: shorten it`);
   }

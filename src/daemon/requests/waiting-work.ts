@@ -17,8 +17,8 @@ import { Follower } from '../../watch/follow-up/follower.ts';
 import { findPushObstacle } from '../../watch/follow-up/open-pull.ts';
 import { requestsOnly } from '../../watch/follow-up/pull-commands.ts';
 import { PullTasks } from '../../watch/follow-up/pull-tasks.ts';
+import { lookupOf } from '../../watch/mesh/mesh-tasks.ts';
 import { Replies } from '../../watch/replies/replies.ts';
-import { lookupOf } from '../../watch/tasks/mesh-tasks.ts';
 import type { RunningPeer } from '../running-peer.ts';
 import { connectMesh } from '../watching/connect-mesh.ts';
 

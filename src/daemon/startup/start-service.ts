@@ -14,6 +14,7 @@ import type { Identity } from '../../peer/home/identity.ts';
 import { allKeysOf, commitSecretOf, firstKeyOf } from '../../peer/home/mesh.ts';
 import { listLeftovers } from '../../peer/home/scratch.ts';
 import { readStoreLoss } from '../../peer/home/store-loss.ts';
+import type { UpdateTimes } from '../../peer/home/update-time.ts';
 import { recordStart } from '../../peer/home/update-time.ts';
 import { createLibp2pNetwork } from '../../peer/network/libp2p.ts';
 import type { Network } from '../../peer/network/network.ts';
@@ -22,7 +23,7 @@ import type { PeerService } from '../../peer/service.ts';
 import { startPeer } from '../../peer/start.ts';
 import type { Store } from '../../peer/store/store.ts';
 import { mayHaveParts } from '../../protocol/parts/orders.ts';
-import { hostIdSchema, type WallMs } from '../../protocol/values/ids.ts';
+import { hostIdSchema } from '../../protocol/values/ids.ts';
 import { findWatchOf, watchKeyOf } from '../../protocol/watch.ts';
 import { keepAwake } from '../../sandbox/processes/keep-awake.ts';
 import { setPipesFolder } from '../../sandbox/processes/supervised.ts';
@@ -41,8 +42,7 @@ export interface StartedService {
   readonly service: PeerService;
   readonly store: Store;
   readonly isFirstStart: boolean;
-  /** When this PC was updated from a version before 0.3.0, or 0. */
-  readonly updatedAt: WallMs;
+  readonly updateTimes: UpdateTimes;
   readonly rollout: Rollout | null;
 }
 
@@ -62,7 +62,7 @@ export async function startService(
   secrets.register('the key of this peer', identity.privateKey.raw.subarray(0, 32));
   // The store is now locked, so no other peer uses this state folder.
   const { incarnation, stored } = restoredState;
-  const updatedAt = await recordStart(home, { incarnation, hasWatches: stored.watches.length > 0 });
+  const updateTimes = await recordStart(home, { incarnation, hasWatches: stored.watches.length > 0 });
   setUndeletableFolder(home.undeletable);
   for (const path of await listLeftovers(home)) await cleanUp(path);
   setTraceFolder(home.scratch);
@@ -164,7 +164,7 @@ export async function startService(
       log(isJson ? 'info' : 'debug', 'executor', { executor: agent.executor.name, why: agent.choiceReason });
     for (const { reason } of agentChoice.unavailable) log(isJson ? 'warn' : 'debug', 'no-executor', { reason });
   }
-  return { service, store, isFirstStart: incarnation === 1, updatedAt, rollout };
+  return { service, store, isFirstStart: incarnation === 1, updateTimes, rollout };
 }
 
 const createNetwork = (

@@ -6,22 +6,22 @@ import type { Reply } from '../../peer/core/step/io.ts';
 import { findRoundLinks } from '../../peer/core/tasks/rounds.ts';
 import type { Log } from '../../peer/driver.ts';
 import type { PeerService } from '../../peer/service.ts';
-import type { CommandResult, LocalPc, Mesh } from '../../watch/tasks/mesh.ts';
+import type { CommandResult, LocalPc, Mesh } from '../../watch/mesh/mesh.ts';
 import { buildDraft } from '../requests/draft.ts';
 import { ClaimedWork } from './claimed-work.ts';
 import type { KnownPulls } from './known-pulls.ts';
 
 /** What only a PC that polls needs. */
-export interface PollerFacts extends Partial<Pick<LocalPc, 'specialists' | 'updatedAt'>> {
+export interface PollerFacts extends Partial<Pick<LocalPc, 'specialists' | 'updatedAt' | 'replyRulesSince'>> {
   readonly knownPulls?: KnownPulls | undefined;
 }
 
 /** Connects `src/watch` to this peer. It decides nothing. */
 export function connectMesh(env: Environment, service: PeerService, log: Log, facts: PollerFacts = {}): Mesh {
-  const { knownPulls, specialists = new Set(), updatedAt = 0 } = facts;
+  const { knownPulls, specialists = new Set(), updatedAt = 0, replyRulesSince = 0 } = facts;
   const server = forgeAddress(env).id;
   return {
-    pc: { id: service.self, server, specialists, updatedAt },
+    pc: { id: service.self, server, specialists, updatedAt, replyRulesSince },
     otherSide: new ClaimedWork(service, server),
     view: () => service.view(),
     toJson: (known, rounds) => {

@@ -3,9 +3,9 @@ import { messageOf } from '../../base/exit.ts';
 import { nullIfFailed } from '../../forge/errors.ts';
 import type { ForgeServer } from '../../forge/server.ts';
 import { type Watch, watchKeyOf } from '../../protocol/watch.ts';
+import type { Mesh } from '../../watch/mesh/mesh.ts';
 import { connectRuns } from '../../watch/schedule/runs.ts';
 import { SchedulePoller } from '../../watch/schedule/schedule-poller.ts';
-import type { Mesh } from '../../watch/tasks/mesh.ts';
 
 /** `peer watch` must answer even if the forge does not. */
 const listTimeoutMs = 5_000;

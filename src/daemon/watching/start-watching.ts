@@ -11,6 +11,7 @@ import type { WatchJson } from '../../peer/control/watch-schemas.ts';
 import type { WatchService } from '../../peer/control/watches.ts';
 import type { Reply } from '../../peer/core/step/io.ts';
 import type { Log } from '../../peer/driver.ts';
+import type { UpdateTimes } from '../../peer/home/update-time.ts';
 import type { PeerService } from '../../peer/service.ts';
 import { endTimeOf } from '../../protocol/state.ts';
 import { wallMs } from '../../protocol/values/ids.ts';
@@ -71,7 +72,7 @@ export function startWatching(
   service: PeerService,
   catalogue: SpecialistCatalogue,
   log: Log,
-  updatedAt = wallMs(0),
+  updateTimes?: UpdateTimes,
   knownPulls?: KnownPulls,
 ): RunningWatcher {
   // Failed polls are not retried: the next one follows soon.
@@ -79,7 +80,7 @@ export function startWatching(
   const hasLogin = (): boolean => server.loginProblem()?.code !== 'no-token';
   const clock = supervisedClock('watching repositories');
   const specialists = listSpecialistNames(catalogue);
-  const mesh = connectMesh(context.env, service, log, { specialists, updatedAt, knownPulls });
+  const mesh = connectMesh(context.env, service, log, { specialists, ...updateTimes, knownPulls });
   const skippedPlans = new SkippedPlans(mesh);
   const createWatcher = (): Watcher =>
     new Watcher({

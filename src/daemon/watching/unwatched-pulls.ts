@@ -9,7 +9,7 @@ import { readOpenPull } from '../../watch/follow-up/open-pull.ts';
 import { isVerdictCurrent } from '../../watch/follow-up/plan/recheck.ts';
 import { PullPoller } from '../../watch/follow-up/pull-poller.ts';
 import type { PullTasks } from '../../watch/follow-up/pull-tasks.ts';
-import { underCurrentNames } from '../../watch/tasks/renamed.ts';
+import { underCurrentNames } from '../../watch/mesh/renamed.ts';
 
 /**
  * Returns a function that polls the pull requests that this PC opened in unwatched repositories. Without it, users

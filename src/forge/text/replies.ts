@@ -22,13 +22,13 @@ export interface ReviewReply {
 
 /** Prompt text that tells an agent how to answer review comments in its final message. */
 export const replyFormatPrompt = [
-  'Answer every comment: say what you changed, or why you did not. End your last message with one block for each comment,',
-  'a line `REPLY <number of the comment>` and your answer below it.',
+  'Answer every comment: say what you changed, or why you did not. Unless you stop with a question, end your last message',
+  'with one block for each comment, a line `REPLY <number of the comment>` and your answer below it.',
 ].join(' ');
 
 /** Like `replyFormatPrompt`, for a comment that arrived while the agent was working. */
 export const replyInstructionFor = (commentId: number): string =>
-  `end your last message with a line \`REPLY ${commentId}\` and your answer below it.`;
+  `unless you stop with a question, end your last message with a line \`REPLY ${commentId}\` and your answer below it.`;
 
 /** What an agent has written for people: its replies by comment id, and the text before them. */
 export interface AgentText {

@@ -176,7 +176,7 @@ export class Core {
       case 'retry':
         return submissions.retry(command, { type: 'command', id }, step);
       case 'cancel':
-        return requests.cancel(id, command.task, command.reason, step);
+        return requests.cancel(id, command, step);
       case 'note':
         return requests.sendNote(id, command.task, command.note, step);
       case 'prioritize':

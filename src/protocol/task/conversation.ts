@@ -51,6 +51,10 @@ export const conversationSchema = z.object({
   hasUnreadEdit: z.boolean().optional(),
   /** Set if the author is a stranger, and has commented since then. The task lacks those comments. */
   hasUnreadReply: z.boolean().optional(),
+  /** A digest of those texts. People are told once about each. */
+  unreadDigest: z.string().max(64).optional(),
+  /** The login of the person whose comment has started a follow-up. */
+  requestedBy: z.string().max(100).optional(),
   /** The failed task on the same pull request whose saved work a follow-up continues. */
   resumes: taskIdSchema.optional(),
   /** Why the round before this one has failed. */

@@ -51,8 +51,13 @@ export function passagesOf(draft: Draft): readonly Passage[] {
   switch (source.type) {
     case 'prompt':
       return [plain(prompt)];
-    case 'issue':
-      return [toPassage(PassageIds.title, title), ...(split(prompt, rest) ?? [plain(prompt)])];
+    case 'issue': {
+      const { access } = rest.find(({ id }) => id === PassageIds.description) ?? {};
+      return [
+        { ...toPassage(PassageIds.title, title), ...(access && { access }) },
+        ...(split(prompt, rest) ?? [plain(prompt)]),
+      ];
+    }
     case 'pull': {
       const { origin = '' } = source;
       return [

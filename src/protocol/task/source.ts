@@ -8,6 +8,8 @@ import { openEnum, openUnion } from '../values/newer.ts';
 import { utf8StringSchema } from '../values/schemas.ts';
 import { hasType } from './repository.ts';
 
+export const maxEarlierRequests = 10;
+
 /** The GitHub event (a label or a comment) that started a task. */
 export const triggerSchema = extensible({
   event: openEnum(TriggerEvents),
@@ -17,6 +19,8 @@ export const triggerSchema = extensible({
   at: wallMsSchema,
   /** The id of the triggering comment, if the event is a comment. */
   comment: z.int().positive().optional(),
+  /** The comments of the other requests that the same poll has found. Null stands for a label. */
+  earlier: z.array(z.int().positive().nullable()).max(maxEarlierRequests).optional().catch(undefined),
 });
 export type Trigger = z.infer<typeof triggerSchema>;
 
@@ -40,6 +44,8 @@ export const continuedBranchSchema = z.object({
   adopted: z.literal(true).optional(),
   /** Set if the branch is a draft through no fault of the change. No agent starts if its checks pass now. */
   testsFirst: z.literal(true).optional(),
+  /** Set if the agent must also resolve a conflict with the task's `base`. An older peer leaves that to a repair. */
+  hasConflict: z.literal(true).optional(),
 });
 export type ContinuedBranch = z.infer<typeof continuedBranchSchema>;
 
@@ -171,8 +177,8 @@ export function existingBranchOf({ source }: { readonly source: TaskSource }): E
     return { branch, pull: { number, url }, isAdopted: adopted, mergesTarget, followUp: source };
   }
   if (source.continues === undefined) return null;
-  const { branch, pull, adopted = false } = source.continues;
-  return { branch, pull, isAdopted: adopted, mergesTarget: false, followUp: null };
+  const { branch, pull, adopted = false, hasConflict = false } = source.continues;
+  return { branch, pull, isAdopted: adopted, mergesTarget: hasConflict, followUp: null };
 }
 
 /** Whether the task starts from a person's commits, or from a branch that a person chose. */

@@ -1,6 +1,7 @@
 import { isByMesh } from '../../forge/text/replies.ts';
 import type { Account, Comment, IssueEvent } from '../../forge/tracker.ts';
 import type { Trigger } from '../../protocol/task/source.ts';
+import { maxEarlierRequests } from '../../protocol/task/source.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import { hasLabel, hasPlanLabel, mergeLabelOf } from '../../protocol/watch.ts';
 import {
@@ -86,15 +87,19 @@ export function commandOfEvent(event: IssueEvent, { label }: Grammar, isPull: bo
   return { ...common, type: isAdded ? 'plan' : 'drop-plan', source: 'label' };
 }
 
-/** `asked` is the login of the person whom an agent has asked. */
-export function commandOfComment(comment: Comment, grammar: Grammar, asked?: string): GivenCommand | null {
+/** `asked` are the logins of the people whom an agent has asked. */
+export function commandOfComment(
+  comment: Comment,
+  grammar: Grammar,
+  asked: readonly string[] = [],
+): GivenCommand | null {
   const { id, issue, by, at, body: text } = comment;
   // The mesh's own comments may quote a `/peer` line.
   if (isByMesh(text)) return null;
   const common = { ...withoutText, source: 'comment', issue, by, at, comment: id, text } as const;
   const meaning = parseCommand(text, grammar);
   if (meaning !== null) return { ...common, ...meaning };
-  const isReply = by !== null && by.login === asked && !by.isBot && parseMessage(text).text !== '';
+  const isReply = by !== null && asked.includes(by.login) && !by.isBot && parseMessage(text).text !== '';
   if (isReply) return { ...common, type: 'reply', hasInstructions: true };
   return hasCommandBelowMail(text) ? { ...common, type: 'below-mail' } : null;
 }
@@ -109,10 +114,11 @@ export function parseCommand(text: string, { isSpecialty }: Pick<Grammar, 'isSpe
   return { type: hasApprovalLine(text) ? 'approve' : `unclear-${type}`, specialties };
 }
 
-/** Returns what a task stores about the command that has started it. */
-export const toTrigger = ({ by, at, comment }: Command): Trigger => ({
+/** Returns what a task stores about the command that has started it, and about the `earlier` ones that it also serves. */
+export const toTrigger = ({ by, at, comment }: Command, earlier: readonly Command[] = []): Trigger => ({
   event: comment === null ? 'label' : 'comment',
   by: by?.login ?? 'ghost',
   at,
   ...(comment !== null && { comment }),
+  ...(earlier.length > 0 && { earlier: earlier.slice(-maxEarlierRequests).map((one) => one.comment) }),
 });

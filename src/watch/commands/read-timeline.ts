@@ -1,6 +1,7 @@
 import { MeshComments } from '../../forge/comments.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
 import { markerPrefix } from '../../forge/text/marker.ts';
+import { isByMesh } from '../../forge/text/replies.ts';
 import type { Comment } from '../../forge/tracker.ts';
 import type { Watch } from '../../protocol/watch.ts';
 import { findRefusal, type Refusal } from './access/authorization.ts';
@@ -9,17 +10,23 @@ import { Refusals } from './access/refusals.ts';
 import type { Writers } from './access/writers.ts';
 import { readAnswers } from './answers.ts';
 import { type Command, type GivenCommand, type Grammar, isMergeLabel } from './command.ts';
+import { startsWithMention } from './syntax/mention.ts';
+import { dropUnmeantQuotes } from './syntax/quotes.ts';
 import { buildTimeline, type ForbiddenCommand, type History, listCommands, type Timeline } from './timeline.ts';
 
 export interface TimelineDeps extends Pick<Grammar, 'isSpecialty'> {
   readonly forge: ForgeRepository;
   readonly writers: Pick<Writers, 'has'>;
+  /** See `LocalPc`. */
+  readonly replyRulesSince: number;
   watch(): Watch;
 }
 
-interface ReadContext {
-  /** The login of the person whom an agent has asked. */
-  readonly asked?: string | undefined;
+export interface ReadContext {
+  /** The logins of the people whom an agent has asked. */
+  readonly asked?: readonly string[];
+  /** Who has opened the issue. */
+  readonly author?: string | undefined;
   /** Whether the history is that of a pull request that this mesh has opened. */
   readonly isOwnPull?: boolean;
 }
@@ -37,8 +44,9 @@ export class TimelineReader {
   }
 
   /** @throws ForgeError */
-  async read(history: History, { asked, isOwnPull = false }: ReadContext = {}): Promise<Timeline> {
-    const { watch, writers, isSpecialty } = this.#deps;
+  async read(read: History, { asked, author, isOwnPull = false }: ReadContext = {}): Promise<Timeline> {
+    const { watch, writers, isSpecialty, replyRulesSince } = this.#deps;
+    const history = { ...read, comments: dropUnmeantQuotes(read.comments, read.comments, replyRulesSince) };
     const meshComments = await this.#meshComments.filter(history.comments, markerPrefix);
     const answers = readAnswers(meshComments);
     const allowed: Command[] = [];
@@ -46,6 +54,7 @@ export class TimelineReader {
     for (const given of listCommands(history, { label: watch().label, isSpecialty }, asked)) {
       // The merge label has no horizon, so the start of the watch is its only limit.
       if (isMergeLabel(given) && given.at < watch().since) continue;
+      if (given.type === 'reply' && given.at >= replyRulesSince && isForOther(given, history, author)) continue;
       const command = markBot(given, watch());
       const comment = history.comments.find(({ id }) => id === command.comment && !answers.has(id));
       const refusal = await this.#withEarlierRefusal(
@@ -72,4 +81,13 @@ export class TimelineReader {
       ? { refusal: `the mesh has refused this comment before: ${by?.login} can post it again` }
       : refusal;
   }
+}
+
+/** Whether a plain comment starts by mentioning somebody else who takes part in the issue. */
+function isForOther({ by, text }: GivenCommand, { comments }: History, author: string | undefined): boolean {
+  const participants = [author, ...comments.map((one) => (isByMesh(one.body) ? undefined : one.by?.login))];
+  return startsWithMention(
+    text,
+    participants.flatMap((login) => (login === undefined || login === by?.login ? [] : login)),
+  );
 }

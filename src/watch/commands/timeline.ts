@@ -36,7 +36,11 @@ export interface Timeline {
   readonly waitNotice: Pick<Comment, 'body' | 'editedAt'> | null;
 }
 
-export const listCommands = (history: History, grammar: Grammar, asked?: string): readonly GivenCommand[] => [
+export const listCommands = (
+  history: History,
+  grammar: Grammar,
+  asked?: readonly string[],
+): readonly GivenCommand[] => [
   ...history.comments.flatMap((comment) => commandOfComment(comment, grammar, asked) ?? []),
   ...history.events.flatMap((event) => commandOfEvent(event, grammar, history.isPull) ?? []),
 ];

@@ -5,7 +5,7 @@ import { stripInvisible } from '../../base/invisible.ts';
 import { clip } from '../../base/lines.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
 import { promptKey } from '../../protocol/values/task-key.ts';
-import type { TaskContent } from '../tasks/mesh.ts';
+import type { TaskContent } from '../mesh/mesh.ts';
 import type { IssueSnapshot } from './read-issue.ts';
 
 const maxTitleLength = 100;

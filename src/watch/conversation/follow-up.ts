@@ -1,10 +1,11 @@
 import { failureOf } from '../../protocol/state.ts';
 import { conversationOf, withConversation } from '../../protocol/task/conversation.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
-import { isPost, joinPassages, type Passage } from '../../protocol/task/passages.ts';
+import { isPost, joinPassages, type Passage, passagesOf } from '../../protocol/task/passages.ts';
 import { withAnswer } from '../../protocol/task/replies.ts';
 import { toForgeNews } from '../../protocol/task/untrusted.ts';
 import type { KnownTask } from '../tasks/known-task.ts';
+import { toWithdrawnRequest } from './deleted.ts';
 import { historyOf } from './history.ts';
 import { issueNumberOf } from './reread.ts';
 
@@ -14,13 +15,15 @@ export function joinWithHistory(draft: Draft, news: readonly Passage[], earlier:
   // An older peer's follow-up has no outline, so it cannot tell which description was admitted.
   const last = earlier.findLast(({ task }) => task.body.requires.conversation !== undefined) ?? first;
   const history = last === undefined ? [] : historyOf(last).filter(({ id }) => !news.some((one) => one.id === id));
-  const { admittedAt, pulls, hasUnreadEdit, hasUnreadReply } = last === undefined ? {} : conversationOf(last.task.body);
+  const { admittedAt, pulls, hasUnreadEdit, hasUnreadReply, unreadDigest } =
+    last === undefined ? {} : conversationOf(last.task.body);
   const conversation = {
     issue: first && issueNumberOf(first.task.body),
     pulls,
     admittedAt,
     hasUnreadEdit,
     hasUnreadReply,
+    unreadDigest,
     replies: [],
   };
   return {
@@ -29,14 +32,24 @@ export function joinWithHistory(draft: Draft, news: readonly Passage[], earlier:
   };
 }
 
-const isRequest = ({ id }: Passage): boolean => /^(?:request|thread)-/.test(id);
+/** Whether the passage quotes a review, a comment or a thread that a follow-up is to answer. */
+export const isRequestPassage = ({ id }: Passage): boolean => /^(?:request|thread)-/.test(id);
+
+/** Lists the requests of a failed follow-up that are not among the `news` of the one that continues its work. */
+export function listWithdrawnRequests(failed: KnownTask | null, news: readonly Passage[]): readonly Passage[] {
+  const { source } = failed?.task.body ?? {};
+  if (failed === null || source?.type !== 'pull' || source.why !== 'reviews' || source.isFromBot) return [];
+  return passagesOf(failed.task.body)
+    .filter((passage) => isRequestPassage(passage) && !news.some(({ id }) => id === passage.id))
+    .map(toWithdrawnRequest);
+}
 
 /** Lets the follow-up continue the saved work of a failed task. */
 export function withWorkOf(draft: Draft, failed: KnownTask | null, news: readonly Passage[]): Draft {
   if (failed === null) return draft;
   const { id } = failed.task;
   // An older worker's agent reads only this excerpt, so it leaves out the context, such as linked issues.
-  const words = joinPassages(news.filter((passage) => isRequest(passage) || isPost(passage)));
+  const words = joinPassages(news.filter((passage) => isRequestPassage(passage) || isPost(passage)));
   return withConversation(withAnswer(draft, toForgeNews(words, id)), {
     resumes: id,
     lastFailure: failureOf(failed.state),

@@ -9,13 +9,10 @@ import { digestOf } from '../../protocol/values/attempt/passage-version.ts';
 import type { TaskId, TaskKey, WallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { Writers } from '../commands/access/writers.ts';
-import type { Command } from '../commands/command.ts';
 import { parseMessage } from '../commands/syntax/grammar.ts';
-import { listRounds } from '../tasks/issue-rounds.ts';
-import { type CommentNote, commentIdsToAnswer, listAgentTasks, type TaskLookup } from '../tasks/known-task.ts';
-import type { Mesh } from '../tasks/mesh.ts';
-import { lookupOf } from '../tasks/mesh-tasks.ts';
-import { isMissingFromPrompt } from '../tasks/rounds.ts';
+import type { Mesh } from '../mesh/mesh.ts';
+import { lookupOf } from '../mesh/mesh-tasks.ts';
+import { type CommentNote, listAgentTasks, type TaskLookup } from '../tasks/known-task.ts';
 import { fitPassages } from './fit.ts';
 import { passagesWithNotes } from './history.ts';
 import { readLinks } from './linked-issues.ts';
@@ -71,20 +68,6 @@ async function fetchText(forge: ForgeRepository, { id, issue: number }: NonNulla
     : (await forge.tracker.listComments(number, issue.commentCount)).map((comment) => toPost(comment, 'issue'));
   // A part knows a comment on its parent issue under another id.
   return parseMessage(posts.find((post) => [idOfPost(post), `parent-${post.id}`].includes(id))?.body ?? '').text;
-}
-
-/** Returns the open tasks that lack the request. `keyOrPrefix` is an issue's key, or a pull request's prefix. */
-export function listTasksLacking(lookup: TaskLookup, keyOrPrefix: string, { at, comment, text }: Command) {
-  if (comment === null || parseMessage(text).text === '') return [];
-  return listAgentTasks(lookup, keyOrPrefix).flatMap(({ task, state }): readonly TaskId[] => {
-    const { key, source } = task.body;
-    const isUnrelated = keyOrPrefix.endsWith(':')
-      ? source.type !== 'pull' || commentIdsToAnswer(source).includes(comment)
-      : key !== keyOrPrefix;
-    if (isUnrelated || isTerminal(state)) return [];
-    const round = listRounds(lookup, key).find((candidate) => candidate.task === task.id);
-    return round !== undefined && isMissingFromPrompt({ at, text }, round) ? [task.id] : [];
-  });
 }
 
 /** Sends a remark to the agent of the open task with this key. Repeating it changes nothing. */

@@ -9,6 +9,7 @@ import { type Passage, PassageIds, toPassage } from '../../protocol/task/passage
 import { digestOf } from '../../protocol/values/attempt/passage-version.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { parseMessage } from '../commands/syntax/grammar.ts';
+import { dropUnmeantQuotes } from '../commands/syntax/quotes.ts';
 
 /** A comment or a review, on a pull request or on an issue. */
 export interface Post
@@ -41,7 +42,9 @@ export async function listPullPosts({ tracker, reviews }: ForgeRepository, pull:
     ...summaries.map((review) => ({ ...review, editedAt: review.at, place: 'review' as const })),
     ...lineComments.map((comment) => ({ ...comment, place: 'line' as const })),
   ];
-  return posts.flatMap((post) => (isByMesh(post.body) ? [] : { ...post, issue: pull })).sort((a, b) => a.at - b.at);
+  return dropUnmeantQuotes(posts, posts)
+    .flatMap((post) => (isByMesh(post.body) ? [] : { ...post, issue: pull }))
+    .sort((a, b) => a.at - b.at);
 }
 
 /** The first line of the passage is its heading. */
@@ -56,7 +59,7 @@ export function passageOfPost(post: Post, label = post.place === 'review' ? 'Rev
 }
 
 /** Returns the text of a post's passage without its heading. */
-export const bodyOf = ({ text }: Passage): string => text.slice(text.indexOf('\n') + 1);
+export const bodyOf = ({ text }: Pick<Passage, 'text'>): string => text.slice(text.indexOf('\n') + 1);
 
 export const titleOf = ({ title, number }: Issue): string => visibleTitle(title, Limits.title) || `Issue ${number}`;
 

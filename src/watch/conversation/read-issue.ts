@@ -3,6 +3,7 @@ import { clip } from '../../base/lines.ts';
 import { ForgeError, nullIfFailed } from '../../forge/errors.ts';
 import { type RepositoryName, slugOf } from '../../forge/names.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
+import type { Issue } from '../../forge/tracker.ts';
 import type { Conversation } from '../../protocol/task/conversation.ts';
 import { joinPassages, PassageIds, toOutline } from '../../protocol/task/passages.ts';
 import type { Trigger } from '../../protocol/task/source.ts';
@@ -103,15 +104,19 @@ export async function fetchIssue(
     conversation: { outline: toOutline(passages), issue: issue.number, admittedAt: trigger?.at ?? wallMs(Date.now()) },
     truncated: text !== joinPassages(whole),
     strangers: reading.strangers.length,
-    labels: issue.labels
-      .map((label) => clip(stripInvisible(label), 100))
-      .filter((name) => name !== '')
-      .slice(0, 100),
+    labels: toLabels(issue),
     url: issue.url,
     author: clip(issue.author ?? 'ghost', 100),
     state: issue.state,
   };
 }
+
+/** Returns the labels as a task stores them. */
+export const toLabels = ({ labels }: Issue): string[] =>
+  labels
+    .map((label) => clip(stripInvisible(label), 100))
+    .filter((name) => name !== '')
+    .slice(0, 100);
 
 /** Fetches an issue that a user submits by hand. Its blockers only inform the user, so their lookup may fail. */
 export async function fetchIssueWithBlockers(

@@ -15,7 +15,9 @@ import { Limits } from '../../protocol/values/limits.ts';
 import { isListedAt, isPassedOn, type Restriction } from '../commands/access/restriction.ts';
 import type { Writers } from '../commands/access/writers.ts';
 import { hasPeerCommand, isOnlyCommand } from '../commands/syntax/grammar.ts';
+import { dropUnmeantQuotes } from '../commands/syntax/quotes.ts';
 import { withoutUnseenEdits } from './approval.ts';
+import { deletedDigest, isDeletedRequest, toDeletion, toWithdrawnRequest } from './deleted.ts';
 import { maxComments, unadmittedId } from './fit.ts';
 import { readLinks } from './linked-issues.ts';
 import { bodyOf, idOfPost, listPullPosts, type Post, passageOfPost, toPost } from './posts.ts';
@@ -47,8 +49,6 @@ export interface Reading {
   readonly hasLostComment: boolean;
 }
 
-const deletedDigest = 'deleted';
-
 /** @throws ForgeError */
 export async function readConversation(
   forge: ForgeRepository,
@@ -64,7 +64,13 @@ export async function readConversation(
   const plainText = known.find(({ id }) => id === PassageIds.plain)?.text;
   const isInPlainText = (passage: Passage): boolean => `${plainText}\n`.includes(`---\n${bodyOf(passage)}\n`);
   const read = newest
-    .map(({ post, isKept }): Passage => ({ ...passageOfPost(post), ...(!isMeshComment(post.body) && { access: isKept ? 'none' : 'write' }), ...(isKept && { kind: 'kept' }) }))
+    .map(
+      ({ post, isKept }): Passage => ({
+        ...passageOfPost(post),
+        ...(!isMeshComment(post.body) && { access: isKept ? 'none' : 'write' }),
+        ...(isKept && { kind: 'kept' }),
+      }),
+    )
     .filter((passage) => passage.text !== '' && !isInPlainText(passage));
 
   const listedIds = new Set(posts.map(idOfPost));
@@ -73,9 +79,10 @@ export async function readConversation(
   const unchanged = [...(request.isIssueGone ? missing : []), ...known.filter(({ id }) => waitingIds.has(id))];
   // What somebody wrote before they lost write access stays as it was.
   const strangerIds = new Set(strangers.map(idOfPost));
-  const frozen = known.map(
-    (passage): Passage => (strangerIds.has(passage.id) ? { ...passage, kind: 'kept' } : passage),
-  );
+  const frozen = known.map((passage): Passage => {
+    if (isDeletedRequest(passage, deleted, posts)) return toWithdrawnRequest(passage);
+    return strangerIds.has(passage.id) ? { ...passage, kind: 'kept' } : passage;
+  });
   const vetted = await withoutUnseenEdits(forge, read, known);
   const authorAccess = issue && ((await writers.hasKnown(issue.author)) ? 'write' : 'none');
   const current = merge(frozen, [...unchanged, ...vetted, ...deleted.map(toDeletion)]).map(
@@ -108,7 +115,9 @@ async function listPosts(forge: ForgeRepository, { issue, pulls }: ReadRequest) 
     comments.filter(({ body }) => isMeshComment(body)),
     findingsMarkerPrefix,
   );
-  const onIssue = comments.filter((comment) => !isByMesh(comment.body) || findings.includes(comment));
+  const onIssue = dropUnmeantQuotes(comments, comments).filter(
+    (comment) => !isByMesh(comment.body) || findings.includes(comment),
+  );
   const onPulls = await Promise.all(pulls.map((pull) => nullIfNotFound(listPullPosts(forge, pull))));
   const posts = [...onIssue.map((comment) => toPost(comment, 'issue')), ...onPulls.flatMap((some) => some ?? [])];
   return {
@@ -155,13 +164,6 @@ function selectNewest(admitted: readonly Admitted[]): readonly Admitted[] {
   });
   return admitted.slice(start + 1).slice(-maxComments);
 }
-
-/** An agent's session may still have the comment. */
-const toDeletion = ({ id, text }: Passage): Passage => ({
-  id,
-  digest: deletedDigest,
-  text: text && `${text.split('\n', 1)[0]}\n[This comment was deleted, and no longer counts.]`,
-});
 
 /** Updates the known passages in their places. A new one goes before the next known one, so the order of time holds. */
 function merge(known: readonly Passage[], read: readonly Passage[]): readonly Passage[] {

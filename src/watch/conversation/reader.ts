@@ -5,13 +5,16 @@ import { priorityOf } from '../../protocol/state.ts';
 import { conversationOf } from '../../protocol/task/conversation.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
 import { passagesOf } from '../../protocol/task/passages.ts';
+import { existingBranchOf } from '../../protocol/task/source.ts';
 import { formatTaskKey } from '../../protocol/values/task-key.ts';
 import { findWatchOf } from '../../protocol/watch.ts';
 import { withOwnAccounts } from '../commands/access/restriction.ts';
 import { writersOf } from '../commands/access/writers.ts';
+import type { Mesh } from '../mesh/mesh.ts';
 import type { KnownTask } from '../tasks/known-task.ts';
-import type { Mesh } from '../tasks/mesh.ts';
 import { withFittedPassages } from './fit.ts';
+import { isOpinionPassage } from './opinions.ts';
+import { readPullContext, withOpinionsAsReply } from './read-pull.ts';
 import { type Rereading, type RereadRequest, rereadConversation } from './reread.ts';
 
 /** A person waits for the command, whose own request times out after 30 s. */
@@ -38,21 +41,30 @@ export class ConversationReader {
     this.#openForge = openForge;
   }
 
-  /** A repair gets no newer text, because an earlier approval to merge covers its commit. @throws ForgeError */
+  /** A repair without a person's words gets no newer text, because an earlier approval to merge covers its commit. @throws ForgeError */
   async read(draft: Draft, request: RereadRequest): Promise<Rereading> {
     const { source, repository } = draft;
-    const isRequest = source.type === 'issue' || (source.type === 'pull' && source.why === 'reviews');
+    const { requestedAt, hasWords } = request;
+    const isOnPull = requestedAt !== undefined && Boolean(existingBranchOf(draft)?.pull);
+    const isRequest =
+      source.type === 'pull' ? source.why === 'reviews' || hasWords : source.type === 'issue' || isOnPull;
     if (!isRequest || repository.type !== 'github') return keep(draft, request);
     if (repository.server !== this.#mesh.pc.server)
       throw new ForgeError('invalid', 'this PC uses another forge', 'answer on a PC that uses the same one', null);
     const watch = findWatchOf(repository, this.#mesh.view().watches());
     const forge = withOwnAccounts(this.#openForge().repository(watch ?? repository), () => watch ?? {});
-    return rereadConversation(
-      forge,
-      writersOf(forge, () => watch),
-      draft,
-      { ...request, restriction: watch ?? undefined, earlierPulls: this.#listPulls(draft) },
-    );
+    const writers = writersOf(forge, () => watch);
+    const context = isOnPull ? await readPullContext(forge, writers, watch ?? {}, draft, requestedAt) : null;
+    if (source.type === 'prompt')
+      return keep(context ? withOpinionsAsReply(context.draft, context.opinions) : draft, request);
+    return rereadConversation(forge, writers, context?.draft ?? draft, {
+      ...request,
+      ...(context && {
+        known: [...request.known.filter((passage) => !isOpinionPassage(passage)), ...context.opinions],
+      }),
+      restriction: watch ?? undefined,
+      earlierPulls: this.#listPulls(draft),
+    });
   }
 
   /** For a person at a terminal, who cannot wait for the next poll. If the forge fails, the draft has the last text. */

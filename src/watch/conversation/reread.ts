@@ -9,11 +9,16 @@ import { conversationOf, withConversation } from '../../protocol/task/conversati
 import type { Draft } from '../../protocol/task/draft.ts';
 import { isPost, type Passage, PassageIds, toPassage } from '../../protocol/task/passages.ts';
 import { existingBranchOf } from '../../protocol/task/source.ts';
+import { digestOf } from '../../protocol/values/attempt/passage-version.ts';
+import type { TaskId } from '../../protocol/values/ids.ts';
 import { wallMs } from '../../protocol/values/ids.ts';
 import type { Writers } from '../commands/access/writers.ts';
+import { isQuoting } from '../commands/syntax/quotes.ts';
 import { findTrustedEditor } from './approval.ts';
+import type { EditedPlan } from './edited-plan.ts';
+import { readEditedPlan } from './edited-plan.ts';
 import { withFittedPassages } from './fit.ts';
-import { passagesOfIssue } from './posts.ts';
+import { formatDescription, passagesOfIssue } from './posts.ts';
 import { type ReadRequest, readConversation } from './read.ts';
 
 export const maxClosedPulls = 3;
@@ -21,6 +26,12 @@ export const maxClosedPulls = 3;
 export interface RereadRequest extends Pick<ReadRequest, 'known' | 'trigger' | 'admits' | 'restriction'> {
   /** The pull requests of earlier rounds, oldest first. The agent reads why they were closed. */
   readonly earlierPulls?: readonly number[];
+  /** Set for a request on a pull request that the follower has not read: when it was made. */
+  readonly requestedAt?: number;
+  /** Whether a person has added words. They make a request of a repair. */
+  readonly hasWords?: boolean;
+  /** The plan to which the request replies. */
+  readonly plan?: { readonly task: TaskId; readonly text: string };
 }
 
 export interface Rereading {
@@ -28,6 +39,7 @@ export interface Rereading {
   readonly issue: Issue | null;
   /** Whether the title or the description has changed, or an admitted comment is gone. */
   readonly isRewritten: boolean;
+  readonly editedPlan?: EditedPlan | null | undefined;
 }
 
 const unreadEditRemark =
@@ -70,7 +82,18 @@ export async function rereadConversation(
   const remarks = hasUnreadEdit ? [unreadEditRemark] : [];
   const isIssueGone = number !== undefined && issue === null;
   const reading = await readConversation(forge, writers, { ...request, issue, isIssueGone, pulls, known, remarks });
-  const hasUnreadReply = reading.strangers.some(({ by, at }) => by === issue?.author && at >= admittedAt);
+  const isPassedOn = (text: string): boolean =>
+    reading.passages.some((one) => one.access === 'write' && isQuoting(one.text, text));
+  const unreadReply = reading.strangers.findLast(
+    ({ by, at, body }) => by === issue?.author && at >= admittedAt && !isPassedOn(body),
+  );
+  const unreadEdit = issue !== null && hasUnreadEdit && !isPassedOn(issue.body) ? formatDescription(issue) : undefined;
+  const unread = {
+    hasUnreadEdit: unreadEdit !== undefined,
+    hasUnreadReply: unreadReply !== undefined,
+    unreadDigest: (unreadEdit ?? unreadReply) && digestOf(`${unreadReply?.id} ${unreadEdit}`),
+  };
+  const { plan } = request;
 
   const passages = reading.passages.map((passage) => ({
     ...passage,
@@ -78,9 +101,10 @@ export async function rereadConversation(
   }));
   const fitted = withFittedPassages(draft, passages, reading.unreadCount);
   return {
-    draft: withConversation(fitted, { issue: number, pulls, hasUnreadEdit, hasUnreadReply }),
+    draft: withConversation(fitted, { issue: number, pulls, ...unread }),
     issue,
     isRewritten: isEdited || reading.hasLostComment,
+    editedPlan: issue && plan && (await readEditedPlan(forge, issue.number, plan.task, plan.text)),
   };
 }
 

@@ -2,11 +2,16 @@
 import type { RepositoryName } from '../../forge/names.ts';
 import { endTimeOf, isTerminal, notesWithText } from '../../protocol/state.ts';
 import { discardedUsdOf } from '../../protocol/task/discarded-costs.ts';
+import { passagesOf } from '../../protocol/task/passages.ts';
 import { existingBranchOf } from '../../protocol/task/source.ts';
 import { addUsd, remainingUsd } from '../../protocol/values/money.ts';
 import { isRecheck, pullKeyPrefix } from '../../protocol/values/task-key.ts';
 import { watchKeyOf } from '../../protocol/watch.ts';
 import { pullTrackingMs } from '../../view/groups.ts';
+import { isRequestPassage } from '../conversation/follow-up.ts';
+import type { MeshView } from '../mesh/mesh.ts';
+import { outlivesItsComments } from '../replies/deletion.ts';
+import { findAnsweredTask, requesterOf } from '../tasks/answered-task.ts';
 import { listRounds } from '../tasks/issue-rounds.ts';
 import {
   commentIdsToAnswer,
@@ -38,7 +43,12 @@ export function listMeshPulls(lookup: TaskLookup, repository: RepositoryName, no
     const round = listRounds(lookup, body.key).find((candidate) => candidate.task === task.id);
     const issue =
       body.source.type === 'issue' && round !== undefined
-        ? { number: body.source.number, askedAt: round.requestedAt, ...(body.part && { parent: body.part.parent }) }
+        ? {
+            number: body.source.number,
+            askedAt: round.requestedAt,
+            author: body.source.author,
+            ...(body.part && { parent: body.part.parent }),
+          }
         : null;
     pulls.set(number, {
       number,
@@ -70,13 +80,29 @@ export const listTasksOnPull = (lookup: TaskLookup, prefix: string): readonly Kn
 export const listAgentTasksOnPull = (lookup: TaskLookup, prefix: string): readonly KnownTask[] =>
   listTasksOnPull(lookup, prefix).filter(({ task }) => !isRecheck(task.body));
 
-export const toFollowUpTask = ({ task: { body }, state }: KnownTask): FollowUpTask => ({
+export const toFollowUpTask = (
+  lookup: TaskLookup,
+  versions: ReturnType<MeshView['versions']>,
+  known: KnownTask,
+): FollowUpTask => ({
+  ...describeTask(known),
+  askedLogin: requesterOf(known),
+  isAnswer: findAnsweredTask(lookup, known) !== null,
+  ...(!isTerminal(known.state) && {
+    hasEarlierWork: known.task.body.savedWork !== undefined,
+    outlivesItsComments: outlivesItsComments(lookup, versions, known),
+    requests: passagesOf(known.task.body).filter(isRequestPassage),
+  }),
+});
+
+const describeTask = ({ task: { body }, state }: KnownTask): FollowUpTask => ({
   key: body.key,
   hasEnded: isTerminal(state),
   isDone: state.phase.name === 'done',
   createdAt: body.createdAt,
   startedAt: state.attempts.at(-1)?.startedAt,
   hasAsked: state.phase.name === 'failed' && state.phase.question !== undefined,
+  hasReplies: (body.answers ?? []).length > 0,
   hadNoAgent: state.attempts.at(-1)?.noAgent === true,
   endedAt: endTimeOf(body, state),
   ...(body.source.type === 'pull' && {

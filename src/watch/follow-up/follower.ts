@@ -286,7 +286,8 @@ export class Follower {
       areChecksInFingerprint: fingerprint?.coversChecks === true,
       isMeshFull: pullTasks.isFull(),
       ...(pullTasks.otherSide.exists() && { knowsEndOf: (task: TaskId) => pullTasks.otherSide.knowsEndOf(task) }),
-      updatedAt: pullTasks.updatedAt,
+      updatedAt: pullTasks.pc.updatedAt,
+      replyRulesSince: pullTasks.pc.replyRulesSince,
       mayMerge: repository !== undefined && !trackedPull.needsPerson && read.fork === null,
       autoMerge: this.#autoMergeOf(trackedPull, repository),
       clearance: this.#lines.clearanceOf(pull.number, pull.base),
@@ -329,7 +330,10 @@ export class Follower {
           return outcome === 'later' ? 'later' : 'changed';
         }
         case 'cancel':
-          await pullTasks.cancelFollowUps(action.key ?? pullKeyPrefix(repository, number), action.reason);
+        case 'withdraw':
+          await (action.type === 'cancel'
+            ? pullTasks.cancelFollowUps(action.key ?? pullKeyPrefix(repository, number), action.reason)
+            : pullTasks.withdrawFollowUp(action.key, action.reason));
           // A task cannot be cancelled while it is publishing. Return `later`, so that the next poll cancels it if
           // needed.
           return 'later';

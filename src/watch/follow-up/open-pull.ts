@@ -16,6 +16,7 @@ import { type Comment, loginOf } from '../../forge/tracker.ts';
 import type { Fork } from '../../protocol/task/source.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import { hasPeerCommand } from '../commands/syntax/grammar.ts';
+import { dropUnmeantQuotes } from '../commands/syntax/quotes.ts';
 import type { Post } from '../conversation/posts.ts';
 import type { TrackedPull } from './tracked-pull.ts';
 
@@ -79,12 +80,19 @@ export async function readOpenPull(
   isWorkRequest: (comment: Comment) => boolean = () => false,
   issue: TrackedPull['issue'] = null,
   selection = defaultCheckSelection,
+  replyRulesSince = 0,
 ): Promise<OpenPull> {
   const { number, fork } = pull;
-  const allReviews = await reviews.listReviews(number);
-  const issueComments = issue === null ? [] : await tracker.listComments(issue.number);
+  const rawReviews = await reviews.listReviews(number);
+  const onIssue = issue === null ? [] : await tracker.listComments(issue.number);
   const parentComments = (issue?.parent && (await nullIfNotFound(tracker.listComments(issue.parent)))) || [];
-  const conversation = await tracker.listComments(number);
+  const onPull = await tracker.listComments(number);
+  const onLines = await reviews.listLineComments(number);
+  const quotable = [pull, ...onPull, ...rawReviews, ...onLines];
+  const issueComments = dropUnmeantQuotes(onIssue, onIssue, replyRulesSince);
+  const conversation = dropUnmeantQuotes(onPull, quotable, replyRulesSince);
+  const allReviews = dropUnmeantQuotes(rawReviews, quotable, replyRulesSince);
+  const lineComments = dropUnmeantQuotes(onLines, quotable, replyRulesSince);
   const requests = [...issueComments, ...conversation]
     .filter(isWorkRequest)
     .sort((a, b) => a.at - b.at)
@@ -99,7 +107,6 @@ export async function readOpenPull(
         ...(issue !== number && { issue }),
       }),
     );
-  const lineComments = await reviews.listLineComments(number);
   const posts: Post[] = [
     ...[...parentComments, ...issueComments].map((one) => ({ ...one, by: loginOf(one.by), place: 'issue' as const })),
     ...conversation.map((one) => ({ ...one, by: loginOf(one.by), place: 'conversation' as const })),

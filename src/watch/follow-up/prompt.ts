@@ -1,20 +1,17 @@
-import { pluralize } from '../../base/console-text.ts';
 import { stripInvisible } from '../../base/invisible.ts';
 import { oneLine } from '../../base/lines.ts';
 import { visibleText } from '../../forge/text/issue-text.ts';
 import { isMeshPullComment } from '../../forge/text/replies.ts';
 import { cutMiddle } from '../../protocol/task/excerpt.ts';
-import { type Passage, PassageIds, toPassage } from '../../protocol/task/passages.ts';
+import { type Passage, PassageIds } from '../../protocol/task/passages.ts';
 import { digestOf } from '../../protocol/values/attempt/passage-version.ts';
 import { Limits } from '../../protocol/values/limits.ts';
-import { shortenTexts } from '../conversation/fit.ts';
+import { opinionRule } from '../conversation/opinions.ts';
 import { passageOfPost } from '../conversation/posts.ts';
 import type { FailedCheck, OpenPull, Post } from './open-pull.ts';
 import type { FollowUpNeed, ReviewNeed, ReviewThread } from './pull-to-task.ts';
 
 const maxHunkLines = 12;
-/** Review bots write a lot, and must leave room for the people's requests. */
-export const maxOpinionBytes = 20 * 1024;
 const maxQuotedPosts = 400;
 const maxLastMessageBytes = 16 * 1024;
 
@@ -30,19 +27,23 @@ export interface FollowUpFacts {
   readonly lastReply?: string | undefined;
   /** The comments by users with write access that ask for nothing. */
   readonly remarks?: readonly Post[];
-  /** What review bots have written. */
-  readonly opinions?: readonly Post[];
-  /** How many comments by others the agent does not get. */
-  readonly unadmittedCount?: number;
+  /** See `conversation/opinions.ts`. */
+  readonly opinions?: readonly Passage[];
   readonly isWriter?: (login: string) => boolean;
   readonly isAdopted?: boolean;
 }
 
 /** Returns what is new in a follow-up. `watch/conversation/` adds the history, and fits both into the task. */
 export function listFollowUpPassages(pull: OpenPull, need: FollowUpNeed, facts: FollowUpFacts): readonly Passage[] {
-  const { question, lastReply, remarks = [], opinions = [], unadmittedCount = 0, isWriter = () => true } = facts;
+  const { question, lastReply, remarks = [], opinions = [], isWriter = () => true } = facts;
   // A request that a failed task has left open is asked again, so its digest is that of this task.
-  const toRequest = (id: string, text: string, access?: Passage['access']): Passage => ({ id, digest: digestOf(need.key), text, kind: 'request', ...(access && { access }) });
+  const toRequest = (id: string, text: string, access?: Passage['access']): Passage => ({
+    id,
+    digest: digestOf(need.key),
+    text,
+    kind: 'request',
+    ...(access && { access }),
+  });
   if (need.kind !== 'reviews') {
     const texts = [
       ...(facts.isAdopted ? [keepTheChange] : []),
@@ -57,7 +58,8 @@ export function listFollowUpPassages(pull: OpenPull, need: FollowUpNeed, facts: 
       at,
       passage: toRequest(
         `request-${id}`,
-        `Comment ${id} on the whole pull request:\n${formatWords(by, body)}`, 'write',
+        `Comment ${id} on the whole pull request:\n${formatWords(by, body)}`,
+        'write',
       ),
     })),
     ...need.threads.map((thread) => ({
@@ -76,8 +78,7 @@ export function listFollowUpPassages(pull: OpenPull, need: FollowUpNeed, facts: 
       ? toRequest('bot-review', `A review bot has written these comments, and no person has read them. ${opinionRule}`)
       : [],
     timed.sort((a, b) => a.at - b.at || a.id - b.id).map(({ passage }) => passage),
-    opinions.length > 0 ? { ...toPassage('opinions', formatOpinions(opinions), 'request'), access: 'none' as const } : [],
-    unadmittedCount > 0 ? toRequest('unadmitted-reviews', formatUnadmitted(unadmittedCount)) : [],
+    opinions,
     quoted.map((post) => ({ ...passageOfPost(post), text: '' })),
   ].flat();
 }
@@ -91,24 +92,10 @@ export const isQuotedIn = ({ reviews, threads }: ReviewNeed, post: Post): boolea
 const formatLastMessage = (message: string): string =>
   `Your last message, before the new comments:\n${cutMiddle(visibleText(message), maxLastMessageBytes)}`;
 
-const toRemark = (post: Post): Passage => ({ ...passageOfPost(post, 'A remark (not a request by itself)'), access: 'write' });
-
-const opinionRule =
-  'They are opinions that may be wrong: check each against the code, and change only what is really a fault.';
-
-function formatOpinions(opinions: readonly Post[]): string {
-  const texts = shortenTexts(
-    opinions.map((post) => passageOfPost(post).text),
-    maxOpinionBytes,
-  );
-  return [
-    `Bots without write access have written the next comments, which need no reply. ${opinionRule}`,
-    ...texts,
-  ].join('\n\n');
-}
-
-const formatUnadmitted = (count: number): string =>
-  `[${pluralize(count, 'comment')} on this pull request by people or bots without write access ${count === 1 ? 'was' : 'were'} left out. If a request refers to one, do not guess: answer that you cannot see it, and that a user with write access can pass it on, by replying in its thread or by quoting it.]`;
+const toRemark = (post: Post): Passage => ({
+  ...passageOfPost(post, 'A remark (not a request by itself)'),
+  access: 'write',
+});
 
 function describeRepair(
   pull: OpenPull,

@@ -16,8 +16,8 @@ import type { FactLoaders } from './facts/fact.ts';
 import { type OpenPull, readOpenPull } from './open-pull.ts';
 import type { Notice, PullSnapshot } from './plan/input.ts';
 import { isConflictRepair } from './plan/line/repairs.ts';
-import { listAnswers } from './plan/posts.ts';
 import { endOf, hasFoundConflict, isVerdictCurrent } from './plan/recheck.ts';
+import { listAnswers } from './plan/requests/answers.ts';
 import type { PullWish } from './plan/wish.ts';
 import type { CommandSource } from './pull-commands.ts';
 import type { PullTasks } from './pull-tasks.ts';
@@ -64,18 +64,22 @@ export class PullReader {
       (one) => commands.isWorkRequest(one, read.number),
       tracked.issue,
       this.#checkSelectionOf(await this.#mergeRulesOf(read.base)),
+      pullTasks.pc.replyRulesSince,
     );
     const wish = await commands.readWish(tracked, withCommands, tasks);
     const said = withoutBareCommands(withCommands, wish);
     const work = pullTasks.findWork(forge.name, read.number, read.head);
-    const answers = listAnswers(said, tasks).map(({ id, by, body, at, editedAt }) => ({
-      id,
-      by,
-      body,
-      at,
-      editedAt,
-      isComment: true as const,
-    }));
+    const answers = listAnswers(said, tasks, tracked.issue, pullTasks.pc.replyRulesSince).map(
+      ({ id, by, body, at, editedAt, issue }) => ({
+        id,
+        by,
+        body,
+        at,
+        editedAt,
+        isComment: true as const,
+        ...(issue !== read.number && { issue }),
+      }),
+    );
     const baseTip = await this.#tipOf(read.base);
     const mayBeResolved = read.isMergeable === false && now() - resolutionTimeOf(work, baseTip) < conflictLagMs;
     const isMergeable = hasFoundConflict({ pull: read, work, baseTip })

@@ -1,6 +1,7 @@
 import { type RepositoryName, slugOf } from '../../forge/names.ts';
 import { isTerminal } from '../../protocol/state.ts';
 import { noAgentBudgetUsd, onlyResolvesConflict } from '../../protocol/task/conflict.ts';
+import { withConversation } from '../../protocol/task/conversation.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
 import { draftSchema } from '../../protocol/task/draft.ts';
 import { existingBranchOf } from '../../protocol/task/source.ts';
@@ -13,16 +14,18 @@ import { watchKeyOf } from '../../protocol/watch.ts';
 import type { Work } from '../../view/work.ts';
 import { piecesOfWork, workWithStep } from '../../view/work.ts';
 import { contentFromPrompt } from '../conversation/content.ts';
-import { joinWithHistory, withWorkOf } from '../conversation/follow-up.ts';
+import { joinWithHistory, listWithdrawnRequests, withWorkOf } from '../conversation/follow-up.ts';
 import { tellAgent } from '../conversation/notes.ts';
 import type { Post } from '../conversation/posts.ts';
 import { requestToRetry } from '../conversation/reader.ts';
+import type { LocalPc, Mesh } from '../mesh/mesh.ts';
+import { broadcastPulls, isFull, lookupOf } from '../mesh/mesh-tasks.ts';
 import type { OtherSide } from '../other-side.ts';
+import { toWithdrawal } from '../replies/deletion.ts';
+import { withPresentOptions } from '../replies/present-options.ts';
 import type { Replies } from '../replies/replies.ts';
 import { replyFromComment, replyFromReviews } from '../replies/reply.ts';
 import { findLatestTask } from '../tasks/known-task.ts';
-import type { Mesh } from '../tasks/mesh.ts';
-import { broadcastPulls, isFull, lookupOf } from '../tasks/mesh-tasks.ts';
 import {
   findUnspentBudget,
   listAgentTasksOnPull,
@@ -39,8 +42,7 @@ export type SubmitResult = 'done' | 'later' | 'budget-spent';
 /** The follower's side of the mesh: the tasks of pull requests, and their statuses. Its async methods throw ForgeError. */
 export class PullTasks {
   readonly otherSide: OtherSide;
-  /** When this PC was updated from a version before 0.3.0, or 0. */
-  readonly updatedAt: number;
+  readonly pc: LocalPc;
   readonly #mesh: Mesh;
   readonly #replies: Replies;
 
@@ -48,7 +50,7 @@ export class PullTasks {
     this.#mesh = mesh;
     this.#replies = replies;
     this.otherSide = mesh.otherSide;
-    this.updatedAt = mesh.pc.updatedAt;
+    this.pc = mesh.pc;
   }
 
   isFull(): boolean {
@@ -76,7 +78,8 @@ export class PullTasks {
 
   /** Lists a pull request's tasks, except for rechecks. `prefix` is the start that their task keys share. */
   listFollowUps(prefix: string): readonly FollowUpTask[] {
-    return listAgentTasksOnPull(lookupOf(this.#mesh), prefix).map(toFollowUpTask);
+    const [lookup, versions] = [lookupOf(this.#mesh), this.#mesh.view().versions()];
+    return listAgentTasksOnPull(lookup, prefix).map((known) => toFollowUpTask(lookup, versions, known));
   }
 
   /** Returns the piece of work that a pull request belongs to, given its head commit. */
@@ -116,7 +119,7 @@ export class PullTasks {
   /** Gives a follow-up the conversation and the options of the original task, and what is left of its budget. That may be 0. */
   async completeFollowUp(
     originalId: TaskId | null,
-    { passages = [], resumes, ...followUp }: FollowUpDraft,
+    { passages = [], resumes, requestedBy, ...followUp }: FollowUpDraft,
     repository: FollowedRepository,
   ): Promise<Draft> {
     const lookup = lookupOf(this.#mesh);
@@ -133,11 +136,17 @@ export class PullTasks {
     const onPull = listAgentTasksOnPull(lookup, prefix).toSorted(
       (a, b) => a.task.body.createdAt - b.task.body.createdAt,
     );
-    const joined = joinWithHistory({ ...base, ...followUp, limits }, passages, [original ?? [], onPull].flat());
-    const { draft } = await this.#replies.reader.read(joined.draft, joined);
     const failed = resumes === undefined ? null : findLatestTask(lookup, resumes);
     const decision = this.#replies.decide(failed?.task.id ?? null, replyFromReviews(passages));
-    return decision.type === 'follow-up' ? withWorkOf(draft, decision.resumes, passages) : draft;
+    const resumed = decision.type === 'follow-up' ? decision.resumes : null;
+    const news = [...listWithdrawnRequests(resumed, passages), ...passages];
+    const joined = joinWithHistory({ ...base, ...followUp, limits }, news, [original ?? [], onPull].flat());
+    const reading = await this.#replies.reader.read(withConversation(joined.draft, { requestedBy }), joined);
+    const draft =
+      original && followUp.source.why === 'reviews'
+        ? await withPresentOptions(this.#mesh, reading.draft, { origin: base, labels: reading.issue?.labels })
+        : reading.draft;
+    return withWorkOf(draft, resumed, passages);
   }
 
   /** Carries out a comment that only asks for a retry of the failed task with this key. */
@@ -169,6 +178,12 @@ export class PullTasks {
   async cancelFollowUps(prefix: string, reason: string): Promise<void> {
     for (const { task, state } of listTasksOnPull(lookupOf(this.#mesh), prefix))
       if (!isTerminal(state)) await this.#mesh.send({ type: 'cancel', task: task.id, reason });
+  }
+
+  /** Ends the open task with this key, and keeps the saved work of earlier tasks. */
+  async withdrawFollowUp(key: TaskKey, reason: string): Promise<void> {
+    const known = findLatestTask(lookupOf(this.#mesh), key);
+    if (known !== null) await this.#mesh.send(toWithdrawal(known, reason));
   }
 
   warnFollowUpProblem(repository: RepositoryName, number: number, problem: string): void {

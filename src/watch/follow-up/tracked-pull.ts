@@ -13,7 +13,12 @@ export interface TrackedPull {
   /** The task that opened the pull request. Null if someone else opened it. */
   readonly task: TaskId | null;
   /** The issue that the pull request addresses. `askedAt` is when a user requested the task for that issue. */
-  readonly issue: { readonly number: number; readonly askedAt: WallMs; readonly parent?: number } | null;
+  readonly issue: {
+    readonly number: number;
+    readonly askedAt: WallMs;
+    readonly author?: string;
+    readonly parent?: number;
+  } | null;
   /** The ids of the comments that the agent already received while it worked on the issue. */
   readonly acknowledgedCommentIds?: readonly number[];
   /** For an adopted pull request: when a user last asked the mesh to follow it. */
@@ -58,6 +63,18 @@ export interface FollowUpTask {
   readonly isFromBot?: boolean;
   /** Whether the agent has stopped to ask a question. */
   readonly hasAsked?: boolean;
+  /** The person whom its question is for. Absent if an older peer has made a follow-up. */
+  readonly askedLogin?: string | undefined;
+  /** Whether it has got an answer, a hint or a note from an earlier round of its key. */
+  readonly hasReplies?: boolean;
+  /** Whether it carries the answer to an earlier task's question. */
+  readonly isAnswer?: boolean;
+  /** Whether it continues the saved work of an earlier task. */
+  readonly hasEarlierWork?: boolean;
+  /** Whether it goes on even if all of its comments are deleted. */
+  readonly outlivesItsComments?: boolean;
+  /** The requests in an open task's prompt. */
+  readonly requests?: readonly Passage[];
   /** Whether the peer has resolved the task's conflict by itself. */
   readonly hadNoAgent?: boolean;
 }
@@ -70,6 +87,8 @@ export interface FollowUpDraft {
   readonly passages?: readonly Passage[];
   /** The key of the failed task whose saved work the follow-up continues. */
   readonly resumes?: TaskKey;
+  /** The login of the person whose request is the newest. */
+  readonly requestedBy?: string | undefined;
   readonly source: Extract<TaskSource, { type: 'pull' }>;
   readonly base: string;
   /** If absent, the follow-up has the priority of the task that opened the pull request. */

@@ -43,6 +43,10 @@ function wordingOf(answer: Answer, label: string): Wording {
       return {
         hint: 'The task ended before the agent received this comment. To have an agent act on it, post the comment again.',
       };
+    case 'missed-correction':
+      return {
+        hint: 'The task ended before the agent received this comment. To have an agent act on it, post it again with `/peer` at its start.',
+      };
     case 'at-work':
       return {
         hint: '**issue-mesh** already has a task for this issue. To guide the agent, comment `/peer` followed by your instructions.',

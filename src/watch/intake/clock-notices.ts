@@ -7,7 +7,7 @@ import { formatBothTimes, formatSkew } from '../../view/text/clock-text.ts';
 import { type Command, keyOf } from '../commands/command.ts';
 import { Histories } from '../commands/histories.ts';
 import { feedStartOf } from '../commands/horizon.ts';
-import { roundsOf } from '../tasks/mesh-tasks.ts';
+import { roundsOf } from '../mesh/mesh-tasks.ts';
 import type { Sources } from './sources.ts';
 
 /** The last poll of the repository may have been this long before a PC found that nobody polls. */
@@ -53,7 +53,9 @@ export class ClockNotices {
     if (newest?.body.startsWith(`${onceMarkerPrefix}clock `) && newest.at >= this.#unpolledSince) return;
     const round = roundsOf(mesh, issueKey(watch(), issue)).at(-1);
     const isAtWork = round?.endedAt === null;
-    const { commands } = await timelines.read(history, { asked: round?.needsPerson ? round.askedLogin : undefined });
+    const { commands } = await timelines.read(history, {
+      asked: round?.needsPerson && round.askedLogin ? [round.askedLogin] : [],
+    });
     const handledUntil = Math.min(this.#unpolledSince, (newest?.editedAt ?? 0) + 1);
     const request = commands.findLast(
       ({ answer, at, source }) => answer === undefined && at >= handledUntil && (source !== 'closed' || isAtWork),

@@ -5,7 +5,7 @@ import type { WallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { isRestricted, listedLoginsOf, type Watch } from '../../protocol/watch.ts';
 import type { Explanation } from '../../view/reason.ts';
-import type { Mesh } from '../tasks/mesh.ts';
+import type { Mesh } from '../mesh/mesh.ts';
 import { factsOf } from './decide/facts.ts';
 import { listPulls, readDecision, readPullState } from './read-facts.ts';
 import { openSources } from './sources.ts';

@@ -4,16 +4,15 @@ import type { RepositoryName } from '../../forge/names.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import { wallMs } from '../../protocol/values/ids.ts';
 import { setBounded } from '../../protocol/values/set-bounded.ts';
-import { issueKey, pullKeyPrefix } from '../../protocol/values/task-key.ts';
+import { issueKey } from '../../protocol/values/task-key.ts';
 import { endOfWaitNotice, toQueueNotice, toWaitNotice } from '../blocked/wait-notice.ts';
 import { toAnswer, toStopRecord } from '../commands/answers.ts';
 import { type Command, keyOf } from '../commands/command.ts';
 import { formatStop } from '../commands/stop-text.ts';
 import type { ForbiddenCommand } from '../commands/timeline.ts';
-import { listTasksLacking } from '../conversation/notes.ts';
+import { roundsOf } from '../mesh/mesh-tasks.ts';
 import { replyFromCommand } from '../replies/reply.ts';
 import { planCancellation } from '../tasks/cancellation.ts';
-import { lookupOf, roundsOf } from '../tasks/mesh-tasks.ts';
 import { formatAnswer, formatRefusalReason } from './answer-text.ts';
 import type { Action, Answer, StartRequest } from './decide/facts.ts';
 import type { Sources } from './sources.ts';
@@ -58,7 +57,7 @@ export class Performer {
 
   /** Returns false if the issue must be decided again, although nothing may have changed on the forge. */
   async perform(number: number, isPull: boolean, action: Action): Promise<boolean> {
-    const { mesh, replies, watch, families } = this.#sources;
+    const { replies, families } = this.#sources;
     switch (action.type) {
       case 'start':
         return this.#start(action.command);
@@ -68,8 +67,7 @@ export class Performer {
         break;
       case 'note': {
         const reply = { ...replyFromCommand(isPull ? 'pull' : 'issue', action.command), isDuringTask: true };
-        const place = (isPull ? pullKeyPrefix : issueKey)(watch(), number);
-        for (const task of listTasksLacking(lookupOf(mesh), place, action.command)) await replies.send(task, reply);
+        if (action.task !== undefined && reply.text !== '') await replies.send(action.task, reply);
         await this.#react(action.command, null);
         break;
       }

@@ -7,10 +7,11 @@ import { isClosedByOwnMerge } from '../blocked/blocked-issues.ts';
 import { findBotAuthor } from '../commands/access/bots.ts';
 import { restrictedUntil } from '../commands/access/restriction.ts';
 import { afterExpiry } from '../commands/horizon.ts';
+import type { ReadContext } from '../commands/read-timeline.ts';
 import type { Timeline } from '../commands/timeline.ts';
 import { findPushObstacle } from '../follow-up/open-pull.ts';
 import type { ExpiredPull, TrackedPull } from '../follow-up/tracked-pull.ts';
-import { isFull, lookupOf, roundsOf } from '../tasks/mesh-tasks.ts';
+import { isFull, lookupOf, roundsOf } from '../mesh/mesh-tasks.ts';
 import { findOpenQuestion, type IssueRound, latestOf } from '../tasks/rounds.ts';
 import { type Decision, isQuery, type Lookups, type PullState, type Query, type Slots } from './decide/facts.ts';
 import { decideIssue } from './decide/issue.ts';
@@ -37,10 +38,13 @@ const isOpen = ({ lastStatus }: TrackedPull): boolean => (lastStatus?.state ?? '
 /** What the mesh knows about an issue or a pull request. It is JSON, and costs no request. */
 export function readMeshFacts(sources: Sources, number: number, isPull: boolean, pulls: MeshPulls) {
   const { mesh, pullTasks, watch, families } = sources;
+  const listPullRounds = (pull: number) => {
+    const keys = new Set(pullTasks.listFollowUps(pullKeyPrefix(watch(), pull)).map(({ key }) => key));
+    return [...keys].flatMap((key) => roundsOf(mesh, key));
+  };
   if (isPull) {
     const own = pulls.followed.find((pull) => pull.number === number);
-    const keys = new Set(pullTasks.listFollowUps(pullKeyPrefix(watch(), number)).map(({ key }) => key));
-    const rounds = [...keys].flatMap((key) => roundsOf(mesh, key));
+    const rounds = listPullRounds(number);
     const expiredAt = own === undefined ? findExpiry(pulls.expired, number) : undefined;
     const ownFacts = own === undefined ? null : { needsPerson: own.needsPerson === true };
     const claimedBy = mesh.otherSide.findWorker(watch(), [number, own?.issue?.number]);
@@ -52,7 +56,17 @@ export function readMeshFacts(sources: Sources, number: number, isPull: boolean,
   const expiredPulls = pulls.expired.filter(hasOpened).map(({ number, expiredAt }) => ({ number, expiredAt }));
   const sharedPull = followedPulls.find((pull) => pull === latestOf(rounds)?.pull);
   const claimedBy = mesh.otherSide.findWorker(watch(), [number, ...followedPulls]);
-  return { isPull, claimedBy, rounds, followedPulls, expiredPulls, sharedPull, role: families.roleOf(number) } as const;
+  const pullRounds = followedPulls.flatMap(listPullRounds);
+  return {
+    isPull,
+    claimedBy,
+    rounds,
+    pullRounds,
+    followedPulls,
+    expiredPulls,
+    sharedPull,
+    role: families.roleOf(number),
+  } as const;
 }
 
 /** Returns undefined if no limit applies: the watch has none, or the issue or its parent holds a slot already. */
@@ -86,7 +100,7 @@ export async function readDecision(sources: Sources, number: number, options: Re
   const { isPull, pulls, isBacklog = false } = options;
   const known = readMeshFacts(sources, number, isPull, pulls);
   const isOwnPull = known.isPull && (known.own !== null || known.expiredAt !== undefined);
-  const timeline = await readTimeline(sources, number, { isPull, isOwnPull }, known.rounds);
+  const timeline = await readTimeline(sources, number, { isPull, isOwnPull, ...findPeople(known) }, known.rounds);
   // The poller of the other side has the task, and answers.
   if (known.claimedBy !== null)
     return { decision: { actions: [], reason: { type: 'claimed', by: known.claimedBy } }, timeline, lookups: {} };
@@ -100,6 +114,7 @@ export async function readDecision(sources: Sources, number: number, options: Re
     now: sources.now(),
     horizon: afterExpiry(sources.horizon(), known.expiredAt),
     restrictedUntil: restrictedUntil(sources.watch()),
+    replyRulesSince: sources.mesh.pc.replyRulesSince,
   };
   const issueFacts = { label: sources.watch().label, pullCommands: shared?.commands ?? [], isBacklog };
   for (let { lookups = {} } = options; ; ) {
@@ -118,17 +133,23 @@ export async function readDecision(sources: Sources, number: number, options: Re
   }
 }
 
+/** Returns whose plain comments may answer a question or correct an answer, and who has opened the issue. */
+function findPeople({ isPull, rounds, pullRounds = [] }: ReturnType<typeof readMeshFacts>) {
+  // The follower finds the answers on a pull request.
+  const askedLogin = isPull ? undefined : findOpenQuestion(rounds)?.askedLogin;
+  const { answerers = [] } = latestOf([...rounds, ...pullRounds]) ?? {};
+  return { asked: [askedLogin ?? [], answerers].flat(), author: rounds.find(({ author }) => author)?.author };
+}
+
 /** What is older than the feeds matters only to a task that was there then, and to a label that has waited since. */
 async function readTimeline(
   { histories, timelines }: Sources,
   number: number,
-  { isPull, isOwnPull }: { readonly isPull: boolean; readonly isOwnPull: boolean },
+  { isPull, ...context }: ReadContext & { readonly isPull: boolean },
   rounds: readonly IssueRound[],
 ): Promise<Timeline> {
   const alive = rounds.filter(({ endedAt, needsPerson }) => endedAt === null || needsPerson);
-  const asked = isPull ? undefined : findOpenQuestion(rounds)?.askedLogin;
-  const read = async (from: number) =>
-    timelines.read({ ...(await histories.read(number, from)), isPull }, { asked, isOwnPull });
+  const read = async (from: number) => timelines.read({ ...(await histories.read(number, from)), isPull }, context);
   const timeline = await read(Math.min(...alive.map(({ requestedAt, createdAt = requestedAt }) => createdAt)));
   return timeline.waitNotice !== null &&
     !timeline.commands.some(({ type, source }) => type === 'start' && source === 'label')

@@ -18,7 +18,7 @@ import type { Reason } from '../../view/reason.ts';
 import { feedStartOf, maxCommandAgeMs } from '../commands/horizon.ts';
 import type { ExpiredPull, TrackedPull } from '../follow-up/tracked-pull.ts';
 import { findLabelTime, listLabelledIssues } from '../labelled-issues.ts';
-import { isFull, listIssuesWithOpenTask } from '../tasks/mesh-tasks.ts';
+import { isFull, listIssuesWithOpenTask } from '../mesh/mesh-tasks.ts';
 import { type Action, hasFreeSlot } from './decide/facts.ts';
 import { IssuePriorities } from './issue-priorities.ts';
 import type { Performer } from './performer.ts';

@@ -3,9 +3,9 @@ import { isTerminal } from '../../protocol/state.ts';
 import { buildsOnEarlierWork, withPlan } from '../../protocol/task/source.ts';
 import type { TaskId } from '../../protocol/values/ids.ts';
 import { defaultLabel, watchKeyOf } from '../../protocol/watch.ts';
+import type { Mesh, MeshView } from '../mesh/mesh.ts';
 import { needsPlan } from '../tasks/issue-rounds.ts';
 import { findLatestTask } from '../tasks/known-task.ts';
-import type { Mesh, MeshView } from '../tasks/mesh.ts';
 
 const reason = 'an older PC started it without a plan';
 

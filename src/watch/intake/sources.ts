@@ -8,11 +8,11 @@ import { Histories } from '../commands/histories.ts';
 import { findHorizon, type Horizon } from '../commands/horizon.ts';
 import { TimelineReader } from '../commands/read-timeline.ts';
 import { PullTasks } from '../follow-up/pull-tasks.ts';
+import type { Mesh } from '../mesh/mesh.ts';
+import { isSpecialty, roundsOf } from '../mesh/mesh-tasks.ts';
 import { Families, trustOf } from '../parts/families.ts';
 import { PartsTasks } from '../parts/parts-tasks.ts';
 import { Replies } from '../replies/replies.ts';
-import type { Mesh } from '../tasks/mesh.ts';
-import { isSpecialty, roundsOf } from '../tasks/mesh-tasks.ts';
 
 /** All that the decisions about one watched repository are read from. Each part may keep a cache, and nothing else. */
 export interface Sources {
@@ -46,7 +46,13 @@ export function openSources(repository: ForgeRepository, mesh: Mesh, now: () => 
     partsTasks,
     writers,
     histories: new Histories(forge.tracker, now),
-    timelines: new TimelineReader({ forge, writers, watch, isSpecialty: (name) => isSpecialty(mesh, name) }),
+    timelines: new TimelineReader({
+      forge,
+      writers,
+      watch,
+      isSpecialty: (name) => isSpecialty(mesh, name),
+      replyRulesSince: mesh.pc.replyRulesSince,
+    }),
     blockers: new Blockers(forge, { rounds: (key) => roundsOf(mesh, key) }, now),
     families: new Families({ forge, mesh, partsTasks, now, isTrusted, watch }),
     isTrusted,

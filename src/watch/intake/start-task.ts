@@ -3,21 +3,27 @@
 import { isTransient } from '../../base/retry.ts';
 import { ForgeError } from '../../forge/errors.ts';
 import { failureOf } from '../../protocol/state.ts';
-import { draftSchema } from '../../protocol/task/draft.ts';
+import { conversationOf } from '../../protocol/task/conversation.ts';
+import { draftSchema, withEarlierWork } from '../../protocol/task/draft.ts';
+import type { Trigger } from '../../protocol/task/source.ts';
 import type { TaskId } from '../../protocol/values/ids.ts';
 import { Priorities } from '../../protocol/values/names.ts';
 import { issueKey } from '../../protocol/values/task-key.ts';
 import { toTrigger } from '../commands/command.ts';
 import { contentFromIssue } from '../conversation/content.ts';
-import { fetchIssue } from '../conversation/read-issue.ts';
+import { passagesWithNotes } from '../conversation/history.ts';
+import { fetchIssue, toLabels } from '../conversation/read-issue.ts';
+import type { TaskContent } from '../mesh/mesh.ts';
+import { lookupOf, submitTask } from '../mesh/mesh-tasks.ts';
 import type { PreparedTask } from '../parts/parts-tasks.ts';
 import type { ReplyRefusal } from '../replies/refusals.ts';
 import { formatReplyRefusal } from '../replies/refusals.ts';
 import type { ReplyOutcome } from '../replies/replies.ts';
+import { admitsRequestsOf } from '../replies/replies.ts';
 import { replyFromIssue } from '../replies/reply.ts';
 import { needsPlan } from '../tasks/issue-rounds.ts';
+import type { KnownTask } from '../tasks/known-task.ts';
 import { findLatestTask } from '../tasks/known-task.ts';
-import { lookupOf, submitTask } from '../tasks/mesh-tasks.ts';
 import type { StartRequest } from './decide/facts.ts';
 import type { Sources } from './sources.ts';
 
@@ -31,7 +37,9 @@ export async function startTask(
   prepared: PreparedTask | null,
 ): Promise<SubmitOutcome> {
   try {
-    const result = (await continueWork(sources, request)) ?? (await startAnew(sources, request, prepared));
+    const outcome = await sendReply(sources, request);
+    const result =
+      outcome.type === 'new-start' ? await startAnew(sources, request, prepared, outcome.repeats) : outcome;
     return result.type === 'refused' ? { refused: result.reason, isFull: result.full === true } : { task: result.task };
   } catch (error) {
     // A permanent error is a refusal. For example, a stranger may have edited the issue since the command.
@@ -42,10 +50,11 @@ export async function startTask(
 
 type Result = Extract<ReplyOutcome, { type: 'sent' }>['result'];
 
+type NewStart = Extract<ReplyOutcome, { type: 'new-start' }>;
+
 const toResult = (refusal: ReplyRefusal): Result => ({ type: 'refused', reason: formatReplyRefusal(refusal) });
 
-/** Returns null if the work must start from nothing. */
-async function continueWork({ mesh, replies, watch }: Sources, request: StartRequest): Promise<Result | null> {
+async function sendReply({ mesh, replies, watch }: Sources, request: StartRequest): Promise<Result | NewStart> {
   const last = findLatestTask(lookupOf(mesh), issueKey(watch(), request.issue));
   const { budgetUsd } = watch();
   // After a failure, a person may have raised the watch's budget.
@@ -53,28 +62,69 @@ async function continueWork({ mesh, replies, watch }: Sources, request: StartReq
   const reply = { ...replyFromIssue([...request.earlier, request]), followsStop: request.startsAnew === true, options };
   const outcome = await replies.send(last?.task.id ?? null, reply);
   if (outcome.type === 'refusal') return toResult(outcome.refusal);
-  if (outcome.type !== 'sent') return null;
+  if (outcome.type === 'new-start') return outcome;
   // The work that a person has handed over may no longer be kept.
-  return outcome.result.type === 'refused' && !outcome.result.full ? null : outcome.result;
+  const isLost = outcome.type !== 'sent' || (outcome.result.type === 'refused' && !outcome.result.full);
+  return isLost ? { type: 'new-start', repeats: reply.intent === 'retry' ? last : null } : outcome.result;
 }
 
-async function startAnew(sources: Sources, request: StartRequest, prepared: PreparedTask | null): Promise<Result> {
+async function startAnew(
+  sources: Sources,
+  request: StartRequest,
+  prepared: PreparedTask | null,
+  repeats: KnownTask | null,
+): Promise<Result> {
   const { forge, mesh, partsTasks, replies, watch } = sources;
-  const trigger = toTrigger(request);
+  const trigger = toTrigger(request, request.earlier);
   if (prepared !== null) return partsTasks.submit(watch(), prepared, trigger, request.isAfterStop);
-  const issue = await fetchIssue(forge, request.issue, { trigger, bots: watch() });
-  if (issue.state === 'closed') return toResult({ type: 'issue-closed' });
+  const content = await (repeats === null
+    ? readAnew(sources, request.issue, trigger)
+    : readAgain(sources, repeats, request));
+  if (content === null) return toResult({ type: 'issue-closed' });
   const { label, budgetUsd, base } = watch();
   const { type, source, specialties } = request;
   const last = findLatestTask(lookupOf(mesh), issueKey(forge.name, request.issue));
-  const built = await mesh.buildDraft(contentFromIssue(issue), {
+  const built = await mesh.buildDraft(content, {
     inheritedPriority: Priorities.find((priority) => priority === last?.state.priority),
-    plan: type === 'plan' || needsPlan(issue.labels, label, source === 'comment', last),
+    plan: type === 'plan' || needsPlan(content.labels, label, source === 'comment', last),
     ...(specialties.length > 0 && { requires: specialties }),
     ...(budgetUsd !== null && { budgetUsd }),
     ...(base !== undefined && { base }),
   });
   const triggered = draftSchema.parse({ ...built, source: { ...built.source, trigger } });
-  const draft = await replies.reader.withClosedPulls(triggered);
+  const draft = repeats === null ? await replies.reader.withClosedPulls(triggered) : triggered;
   return submitTask(mesh, { type: 'submit', draft, again: request.isAfterStop });
+}
+
+/** The trigger admits the text of the issue's author as it is now. Returns null for a closed issue. */
+async function readAnew({ forge, watch }: Sources, number: number, trigger: Trigger): Promise<TaskContent | null> {
+  const issue = await fetchIssue(forge, number, { trigger, bots: watch() });
+  return issue.state === 'closed' ? null : contentFromIssue(issue);
+}
+
+/** A retry admits nothing that a stranger has written or edited since the first request. Returns null for a closed issue. */
+async function readAgain({ replies }: Sources, earlier: KnownTask, request: StartRequest): Promise<TaskContent | null> {
+  const { body } = earlier.task;
+  const { admittedAt, outline } = conversationOf(body);
+  const reply = replyFromIssue([...request.earlier, request]);
+  const start = withEarlierWork({ ...body, requires: { ...body.requires, conversation: { admittedAt, outline } } }, {});
+  const known = passagesWithNotes(earlier).filter(({ kind }) => kind !== 'request');
+  const { draft, issue } = await replies.reader.read(start, {
+    known,
+    trigger: reply.trigger,
+    admits: admitsRequestsOf(reply),
+  });
+  const { title, prompt, source, branch } = draft;
+  if (issue?.state !== 'open' || source.type !== 'issue') return null;
+  const labels = toLabels(issue);
+  return {
+    ...(branch !== undefined && { branch }),
+    key: issueKey(issue.repository, issue.number),
+    title,
+    prompt,
+    conversation: conversationOf(draft),
+    source: { type: 'issue', number: issue.number, url: issue.url, author: source.author, labels },
+    repository: { type: 'github', ...issue.repository },
+    labels,
+  };
 }

@@ -6,8 +6,8 @@ import type { Advert } from '../../protocol/mesh/hello.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import { type Watch, type WatchKey, watchKeyOf } from '../../protocol/watch.ts';
 import type { Clock } from '../clock.ts';
+import type { Mesh, PolledWatch } from '../mesh/mesh.ts';
 import { PartsTasks } from '../parts/parts-tasks.ts';
-import type { Mesh, PolledWatch } from '../tasks/mesh.ts';
 import type { RejectedTrigger, TriggerListener } from './performer.ts';
 import { RepositoryWatcher } from './repository-watcher.ts';
 

@@ -9,7 +9,7 @@ import { formatPartNames } from '../../view/text/parts-text.ts';
 import type { Work } from '../../view/work.ts';
 import type { Writers } from '../commands/access/writers.ts';
 import { type Command, toTrigger } from '../commands/command.ts';
-import { isFull } from '../tasks/mesh-tasks.ts';
+import { isFull } from '../mesh/mesh-tasks.ts';
 import { decideParts, isStopped, listBlockers } from './decide.ts';
 import { FamilyKeeper, type KeeperDeps } from './family-keeper.ts';
 import type { PreparedTask } from './parts-tasks.ts';

@@ -11,8 +11,8 @@ import { Limits } from '../../protocol/values/limits.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
 import { type Watch, watchKeyOf } from '../../protocol/watch.ts';
 import { isEnded } from '../../view/text/task-text.ts';
-import type { Mesh } from '../tasks/mesh.ts';
-import { broadcastPulls, isFull } from '../tasks/mesh-tasks.ts';
+import type { Mesh } from '../mesh/mesh.ts';
+import { broadcastPulls, isFull } from '../mesh/mesh-tasks.ts';
 import {
   editText,
   formatAnswer,

@@ -19,10 +19,10 @@ import { contentFromIssue } from '../conversation/content.ts';
 import { withQuote } from '../conversation/notes.ts';
 import type { IssueSnapshot } from '../conversation/read-issue.ts';
 import { issueNumberOf } from '../conversation/reread.ts';
+import type { Mesh } from '../mesh/mesh.ts';
+import { lookupOf, submitTask } from '../mesh/mesh-tasks.ts';
 import type { KnownTask } from '../tasks/known-task.ts';
 import { findLatestTask } from '../tasks/known-task.ts';
-import type { Mesh } from '../tasks/mesh.ts';
-import { lookupOf, submitTask } from '../tasks/mesh-tasks.ts';
 import { findChosenPriority } from '../tasks/priority.ts';
 import { priorityOfLabels } from '../tasks/priority-labels.ts';
 

@@ -5,26 +5,29 @@ import { isByMesh } from '../../forge/text/replies.ts';
 import type { Comment, Issue } from '../../forge/tracker.ts';
 import { notesWithText } from '../../protocol/state.ts';
 import { conversationOf } from '../../protocol/task/conversation.ts';
-import { PassageIds } from '../../protocol/task/passages.ts';
+import { PassageIds, passagesOf } from '../../protocol/task/passages.ts';
 import { commentKey, type Note } from '../../protocol/values/attempt/notes.ts';
 import { digestOf } from '../../protocol/values/attempt/passage-version.ts';
 import type { TaskId, WallMs } from '../../protocol/values/ids.ts';
 import { setBounded } from '../../protocol/values/set-bounded.ts';
 import { issueKey } from '../../protocol/values/task-key.ts';
 import type { Writers } from '../commands/access/writers.ts';
-import { hasPeerCommand, isOnlyCommand } from '../commands/syntax/grammar.ts';
+import { hasPeerCommand, isOnlyCommand, parsePeerCommand } from '../commands/syntax/grammar.ts';
+import { dropUnmeantQuotes } from '../commands/syntax/quotes.ts';
 import { findTrustedEditor } from '../conversation/approval.ts';
 import { passagesWithNotes } from '../conversation/history.ts';
-import { isNoteOutdated, tellAgent, toPostNote, toRemarkNote, withQuote } from '../conversation/notes.ts';
-import { formatDescription, toPost } from '../conversation/posts.ts';
+import { isNoteOutdated, tellAgent, toPostNote, withQuote } from '../conversation/notes.ts';
+import { bodyOf, formatDescription, toPost } from '../conversation/posts.ts';
 import { hasOtherDescription } from '../conversation/reread.ts';
+import type { Mesh } from '../mesh/mesh.ts';
+import { lookupOf, roundsOf } from '../mesh/mesh-tasks.ts';
+import { requesterOf } from '../tasks/answered-task.ts';
 import type { KnownTask } from '../tasks/known-task.ts';
-import type { Mesh } from '../tasks/mesh.ts';
-import { lookupOf, roundsOf } from '../tasks/mesh-tasks.ts';
-import { type IssueRound, isMissingFromPrompt } from '../tasks/rounds.ts';
+import { noteCommentIds } from '../tasks/known-task.ts';
+import { type IssueRound, isMissingFromPrompt, readingMs } from '../tasks/rounds.ts';
+import type { ReceivedComment } from './deletion.ts';
+import { decideDeletion, deletedRequestReason, outlivesItsComments, toDeletionNote, toWithdrawal } from './deletion.ts';
 
-/** A task is made a moment after its issue was read, and by another clock. */
-const readingMs = 10_000;
 export const maxEditNotes = 2;
 const maxRememberedIssues = 1_000;
 
@@ -48,28 +51,63 @@ export class LaterChanges {
     const round = roundsOf(this.#mesh, key).find(({ endedAt }) => endedAt === null);
     const task = round?.task === undefined ? null : lookupOf(this.#mesh).task(round.task);
     if (task !== null) await this.#tellEdit(task, issue, now);
-    // The follower of a pull request sends the comments to the tasks on its branch.
-    if (round?.pull !== null) return;
-    const { request, notes = [], requestedAt, readUntil = requestedAt } = round;
-    if (request === undefined && notes.length === 0 && heardAt <= readUntil) return;
-    const comments = await nullIfNotFound(this.#forge.tracker.listComments(issue.number));
-    if (comments === null) return;
-    const isGone = (id: number): boolean => !comments.some((comment) => comment.id === id);
-    // A webhook may bring a comment before the forge lists it.
-    if (request !== undefined && isGone(request.comment) && now - request.readAt > readingMs)
-      return void (await this.#mesh.send({ type: 'cancel', task: round.task, reason: 'its request was deleted' }));
-    for (const { id, text } of notes.filter((note) => isGone(note.id)))
-      await tellAgent(
-        this.#mesh,
-        key,
-        toRemarkNote(id, 'Somebody', requestedAt, `I withdraw this request:\n\n${text}`),
-      );
+    if (round === undefined || task === null) return;
+    const { requestIds = [], notes = [], requestedAt, readUntil = requestedAt } = round;
+    // The follower of a pull request looks after the other comments of the tasks on its branch.
+    const hasNews = round.pull === null && (heardAt > readUntil || notes.length > 0);
+    if (!hasNews && requestIds.every((id) => id === null)) return;
+    const listed = await nullIfNotFound(this.#forge.tracker.listComments(issue.number));
+    if (listed === null) return;
+    const comments = dropUnmeantQuotes(listed, listed);
+    if ((await this.#followDeletions(task, round, issue.number, comments, now)) === 'ended' || round.pull !== null)
+      return;
     for (const comment of comments) {
       const note = findNote(comment, round, task, now);
       if (note === null || !(await this.#writers.has(note.by ?? ''))) continue;
       const isEditorUnknown = comment.editedAt > comment.at && (await this.#forge.tracker.hasUnseenEditors?.());
       if (!isEditorUnknown) await tellAgent(this.#mesh, key, note);
     }
+  }
+
+  async #followDeletions(task: KnownTask, round: IssueRound, issue: number, comments: readonly Comment[], now: WallMs) {
+    const { requestIds = [], requestedAt, createdAt = requestedAt } = round;
+    const passages = passagesOf(task.task.body);
+    const receive = (id: number, text: string): ReceivedComment => ({
+      id: commentKey(id),
+      text,
+      // A webhook may bring a comment before the forge lists it.
+      isDeleted: now - createdAt > readingMs && !comments.some((comment) => comment.id === id),
+    });
+    const textOf = (id: number): string =>
+      bodyOf(passages.find((passage) => passage.id === commentKey(id)) ?? { text: '' });
+    const requests = requestIds.flatMap((id) => (id === null ? [] : receive(id, textOf(id))));
+    const notes = (round.notes ?? []).flatMap(({ id, text, issue: place = issue }) =>
+      place === issue ? receive(id, text) : [],
+    );
+    if (![...requests, ...notes].some(({ isDeleted }) => isDeleted)) return 'open';
+    // A bot that may start work has no write access. It may delete its comment in order to post a new one.
+    const isByBot = !(await this.#writers.hasKnown(requesterOf(task) ?? null));
+    const goesOn =
+      requestIds.includes(null) ||
+      notes.length < (round.notes?.length ?? 0) ||
+      outlivesItsComments(lookupOf(this.#mesh), this.#mesh.view().versions(), task) ||
+      (await this.#hasLaterRequest(comments, requestedAt));
+    const decision = decideDeletion({ requests: isByBot ? [] : requests, notes, goesOn });
+    if (decision === 'end') await this.#mesh.send(toWithdrawal(task, deletedRequestReason));
+    // A bare command has no words to withdraw.
+    else
+      for (const comment of decision.filter(({ text }) => text !== ''))
+        await tellAgent(this.#mesh, task.task.body.key, toDeletionNote(comment, issue, requestedAt));
+    return decision === 'end' ? 'ended' : 'open';
+  }
+
+  /** The comment that replaces a deleted one may not have become a note yet. */
+  async #hasLaterRequest(comments: readonly Comment[], since: WallMs): Promise<boolean> {
+    for (const { by, at, body } of comments) {
+      const isRequest = at >= since && !isByMesh(body) && parsePeerCommand(body, () => false)?.type === 'start';
+      if (isRequest && (await this.#writers.hasKnown(by?.login ?? null))) return true;
+    }
+    return false;
   }
 
   async #tellEdit(known: KnownTask, issue: Issue, now: WallMs): Promise<void> {
@@ -97,19 +135,19 @@ export class LaterChanges {
 }
 
 /** Returns a note for a comment that was edited, or for a remark from before the agent's start that its prompt lacks. */
-function findNote(comment: Comment, round: IssueRound, task: KnownTask | null, now: WallMs): Note | null {
+function findNote(comment: Comment, round: IssueRound, task: KnownTask, now: WallMs): Note | null {
   const { id, issue, by, at, editedAt, body } = comment;
-  const { request, notes = [], notedCommentIds = [], createdAt = 0, startedAt = now } = round;
+  const { requestIds = [], notes = [], createdAt = 0, startedAt = now } = round;
   if (by === null || by.isBot || isByMesh(body)) return null;
-  const { outline = [] } = task === null ? {} : conversationOf(task.task.body);
-  const isInPrompt = id === request?.comment || outline.some((passage) => passage.id === commentKey(id));
+  const { outline = [] } = conversationOf(task.task.body);
+  const isInPrompt = requestIds.includes(id) || outline.some((passage) => passage.id === commentKey(id));
   const isCorrected =
     (isInPrompt && editedAt > Math.max(at, createdAt - readingMs)) ||
     notes.some((note) => note.id === id && isNoteOutdated(note, body));
   const isLeftOut =
     at <= startedAt &&
     !isInPrompt &&
-    !notedCommentIds.includes(id) &&
+    !noteCommentIds(task.state).includes(id) &&
     isMissingFromPrompt({ at, text: body }, round) &&
     !hasPeerCommand(body);
   if (!(isCorrected || isLeftOut) || isOnlyCommand(body)) return null;

@@ -3,6 +3,7 @@ import { plainApproval, toOrder } from '../../protocol/parts/orders.ts';
 import { failureOf, notesWithText } from '../../protocol/state.ts';
 import { withConversation } from '../../protocol/task/conversation.ts';
 import { type Draft, withEarlierWork } from '../../protocol/task/draft.ts';
+import { cutMiddle } from '../../protocol/task/excerpt.ts';
 import { isPost, joinPassages, PassageIds, passagesOf } from '../../protocol/task/passages.ts';
 import { findPlan, findSummary, planLengthOf } from '../../protocol/task/plan.ts';
 import { replyOfNote, toReply, withAnswer, withReply } from '../../protocol/task/replies.ts';
@@ -20,11 +21,11 @@ import type { PersonReply } from './reply.ts';
 
 /** `current` is the request of the ended task, with its conversation as it is now. */
 export function draftNextRound(round: NextRound, current: Draft, reply: PersonReply): Draft {
-  const { task: last, question, approval } = round;
+  const { task: last, question, approval, editedPlan } = round;
   const { phase } = last.state;
-  const request = withOptions(withOutcome(current, last, reply), reply);
+  const request = withEditNotice(withOptions(withOutcome(current, last, reply), reply), round);
   const words = toWords(round, request, reply);
-  const plan = question === null ? null : findPlan(last);
+  const plan = question === null ? null : (editedPlan && cutMiddle(editedPlan, Limits.plan)) || findPlan(last);
   if (plan !== null && words !== null) {
     if (approval === 'parts') return toOrder(request, 'approve', plan, words.excerpt);
     const next = withWords(request, words, { question, plan });
@@ -63,6 +64,14 @@ function withOutcome(draft: Draft, { state }: KnownTask, { trigger }: PersonRepl
     request = withAnswer(isPassage ? request : withReply(request, replyOfNote(note)), { question: '', answer });
   }
   return request;
+}
+
+const editNotice = 'I have edited your plan. The plan below is my version, and replaces the one that you have written.';
+
+function withEditNotice(draft: Draft, { task: { task }, question, editedPlan }: NextRound): Draft {
+  if (!editedPlan || question === null) return draft;
+  const reply = { ...toReply(`edit-${shortTaskId(task.id)}`, editNotice), by: 'a user with write access' };
+  return withAnswer(withReply(draft, reply), { question: '', answer: editNotice });
 }
 
 function withOptions(draft: Draft, { options = {} }: PersonReply): Draft {

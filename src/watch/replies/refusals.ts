@@ -1,6 +1,7 @@
 /** Why a reply reaches no agent, and what to do instead. This file is pure. */
 import { shortTaskId, type TaskId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
+import type { LoneCommand } from '../commands/syntax/grammar.ts';
 
 const reasons = {
   'approval-withdrawn': 'its approval was withdrawn: comment `/peer` and your words on the issue, to get a new plan',
@@ -11,6 +12,10 @@ const reasons = {
   'not-ended': 'the task has not ended: there is nothing to retry',
   'just-ended': 'the task has just ended: try again',
   'issue-closed': 'the issue is closed: reopen it first',
+  'parts-edited':
+    "the plan was edited in its comment, and parts are made only from the agent's own text: comment `/peer use my edits` to get a new plan, or undo the edit",
+  'plan-editor-unknown':
+    'the plan was edited in its comment, possibly by somebody without write access: comment `/peer` and your changes to get a new plan, or undo the edit',
   'long-note': `a message to a working agent may have ${Limits.answer} characters: shorten it, send it when the task has ended, or write it as a \`/peer\` comment`,
   publishing: 'the agent has finished, and its result is being published: answer again in a moment',
   full: `the task has ${Limits.notes} notes, the limit: answer again when it has ended`,
@@ -21,15 +26,29 @@ export type PlainRefusal = keyof typeof reasons;
 
 export type ReplyRefusal =
   | { readonly type: PlainRefusal }
+  | { readonly type: 'lone-command'; readonly command: LoneCommand; readonly task: TaskId }
   | { readonly type: 'persons-commits' | 'same-request'; readonly task: TaskId };
 
 export function formatReplyRefusal(refusal: ReplyRefusal): string {
   if (!('task' in refusal)) return reasons[refusal.type];
   const id = shortTaskId(refusal.task);
   switch (refusal.type) {
+    case 'lone-command':
+      return formatLoneCommand(refusal.command, id);
     case 'persons-commits':
       return `it builds on your own work, so it cannot start afresh: \`peer answer ${id} TEXT\` adds to it`;
     case 'same-request':
       return `task ${id} works on the same request: answer that task`;
   }
+}
+
+/** Says which command does what a `/peer` line in a terminal or on the web page was meant to do. */
+export function formatLoneCommand(command: LoneCommand, id = 'TASK'): string {
+  const advice = {
+    merge: `to approve the merge, run \`peer merge ${id}\`, or comment \`/peer merge\` on the pull request`,
+    stop: `to end the task, run \`peer cancel ${id}\`. An approval to merge stands until you comment \`/peer stop\` on the pull request`,
+    approve: `to approve a plan, run \`peer answer ${id} --approve\``,
+    retry: `to go on without new words, run \`peer retry ${id}\``,
+  }[command];
+  return `\`/peer\` commands work only in comments, and this text would go to an agent: ${advice}`;
 }

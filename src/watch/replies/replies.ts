@@ -7,17 +7,19 @@ import { failureOf, priorityOf } from '../../protocol/state.ts';
 import { withConversation } from '../../protocol/task/conversation.ts';
 import { type Draft, withEarlierWork } from '../../protocol/task/draft.ts';
 import { passagesOf } from '../../protocol/task/passages.ts';
+import { findPlan } from '../../protocol/task/plan.ts';
 import type { ContinuedBranch } from '../../protocol/task/source.ts';
 import { type TaskId, wallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { promptKey } from '../../protocol/values/task-key.ts';
 import { historyOf, passagesWithNotes } from '../conversation/history.ts';
 import { withQuote } from '../conversation/notes.ts';
+import type { Post } from '../conversation/posts.ts';
 import { ConversationReader, type NoticedReading, requestToRetry } from '../conversation/reader.ts';
 import type { RereadRequest } from '../conversation/reread.ts';
+import type { Mesh, MeshCommand } from '../mesh/mesh.ts';
+import { submitTask } from '../mesh/mesh-tasks.ts';
 import { findLatestTask, type KnownTask } from '../tasks/known-task.ts';
-import type { Mesh, MeshCommand } from '../tasks/mesh.ts';
-import { submitTask } from '../tasks/mesh-tasks.ts';
 import { decideReply, type NextRound, type ReplyDecision } from './decide.ts';
 import { draftMoreWork, draftNextRound } from './next-round.ts';
 import { withPresentOptions } from './present-options.ts';
@@ -49,10 +51,10 @@ export class Replies {
   }
 
   /** `task` is the task that the reply names or follows, if there is one. */
-  decide(task: TaskId | null, reply: PersonReply, issue?: WorkState['issue']): ReplyDecision {
+  decide(task: TaskId | null, reply: PersonReply): ReplyDecision {
     const view = this.#mesh.view();
     const named = task && view.task(task);
-    return decideReply(named && { ...describeWork(view, named), issue }, reply);
+    return decideReply(named && describeWork(view, named), reply);
   }
 
   send(task: TaskId | null, reply: PersonReply): Promise<ReplyOutcome> {
@@ -88,28 +90,37 @@ export class Replies {
   }
 
   async #startNextRound(round: NextRound, reply: PersonReply): Promise<ReplyOutcome> {
-    const { task, state } = round.task;
+    const { task } = round.task;
     const findLatest = () => findLatestTask(this.#mesh.view(), task.body.key)?.task.id ?? task.id;
     const latest = findLatest();
-    const { draft, issue, isRewritten, notices } = await this.#read(requestToRetry(round.task), reply, {
+    const plan = round.question === null ? null : findPlan(round.task);
+    const { draft, issue, isRewritten, editedPlan, notices } = await this.#read(requestToRetry(round.task), reply, {
       known: passagesWithNotes(round.task),
       trigger: reply.trigger,
-      // A bot that may start work has no write access.
-      admits: ({ id, place }) => place === 'issue' && reply.commentIds?.includes(id) === true,
+      admits: admitsRequestsOf(reply),
+      hasWords: round.text !== '',
+      ...(plan !== null && { plan: { task: task.id, text: plan } }),
     });
-    let current = draft;
-    if (reply.channel === 'issue') {
-      const decision = this.decide(task.id, reply, { isClosed: issue?.state === 'closed', isRewritten });
-      if (decision.type !== 'next-round') return this.carryOut(decision, reply);
-      if (failureOf(state) !== undefined)
-        current = await withPresentOptions(this.#mesh, draft, issue?.labels ?? [], reply.specialties);
-      // Somebody may have answered while the forge was read. The next poll then makes a note of the comment.
-      if (findLatest() !== latest)
-        return { type: 'sent', result: { type: 'existing', task: findLatest(), ended: false }, notices: [] };
-    }
-    const isAnswer = round.question !== null;
+    // What the forge shows may change the decision.
+    const work = {
+      ...describeWork(this.#mesh.view(), round.task),
+      issue: { isClosed: issue?.state === 'closed', isRewritten, editedPlan },
+    };
+    const decision = reply.channel === 'issue' || editedPlan ? decideReply(work, reply) : round;
+    if (decision.type !== 'next-round') return this.carryOut(decision, reply);
+    const origin = findOrigin(work);
+    const facts = {
+      origin: task.body.source.type === 'pull' ? origin : undefined,
+      labels: issue?.labels,
+      requested: reply.specialties,
+    };
+    const current = takesPresentOptions(decision) ? await withPresentOptions(this.#mesh, draft, facts) : draft;
+    // Somebody may have answered while the forge was read. The next poll then makes a note of the comment.
+    if (reply.channel === 'issue' && findLatest() !== latest)
+      return { type: 'sent', result: { type: 'existing', task: findLatest(), ended: false }, notices: [] };
+    const isAnswer = decision.question !== null;
     return this.#submit(
-      { type: 'retry', task: task.id, draft: draftNextRound(round, current, reply), isAnswer },
+      { type: 'retry', task: task.id, draft: draftNextRound(decision, current, reply), isAnswer },
       notices,
     );
   }
@@ -127,10 +138,10 @@ export class Replies {
     // A follow-up has had less room for the passages that cannot be read again.
     const kept = passagesOf(onBranch).filter(({ kind }) => kind === 'kept');
     const known = [...new Map([...historyOf(newest), ...kept].map((passage) => [passage.id, passage])).values()];
-    const { draft, notices } =
-      onBranch.source.type === 'issue'
-        ? await this.#read(withConversation(onBranch, { replies: [] }), reply, { known })
-        : { draft: onBranch, notices: [] };
+    const request = onBranch.source.type === 'issue' ? withConversation(onBranch, { replies: [] }) : onBranch;
+    const { draft: read, issue, notices } = await this.#read(request, reply, { known });
+    const facts = { origin: findOrigin(work), labels: issue?.labels };
+    const draft = continues.pull === null ? read : await withPresentOptions(this.#mesh, read, facts);
     const outcome = await this.#submit(
       { type: 'submit', draft: draftMoreWork(draft, newest, reply), again: true },
       notices,
@@ -139,7 +150,11 @@ export class Replies {
     return { type: 'refusal', refusal: { type: 'same-request', task: outcome.result.task } };
   }
 
-  async #read(draft: Draft, { channel }: PersonReply, request: RereadRequest): Promise<NoticedReading> {
+  async #read(draft: Draft, { channel, comment }: PersonReply, rest: RereadRequest): Promise<NoticedReading> {
+    // If the checks pass now, such a task starts no agent.
+    const onlyTests = draft.source.type !== 'pull' && draft.source.continues?.testsFirst;
+    // A person at a terminal may have read all that is there now, whatever this PC's clock says.
+    const request = onlyTests ? rest : { ...rest, requestedAt: comment?.at ?? Number.POSITIVE_INFINITY };
     if (channel === 'terminal') return this.reader.readOrKeep(draft, request);
     return { ...(await this.reader.read(draft, request)), notices: [] };
   }
@@ -151,6 +166,22 @@ export class Replies {
     const result = await submitTask(this.#mesh, command);
     return { type: 'sent', result, notices: result.type === 'submitted' ? notices : [] };
   }
+}
+
+/** A bot that may start work has no write access. */
+export const admitsRequestsOf =
+  ({ commentIds = [] }: PersonReply) =>
+  ({ id, place }: Post): boolean =>
+    place === 'issue' && commentIds.includes(id);
+
+const findOrigin = ({ tasks }: WorkState): Draft | undefined =>
+  tasks.find(({ task }) => task.body.source.type !== 'pull')?.task.body;
+
+/** A person may have fixed the cause of a failure in the options. A bare retry of a repair keeps them, because an approval covers it. */
+function takesPresentOptions({ task: { task, state }, text }: NextRound): boolean {
+  const { source } = task.body;
+  if (source.type === 'pull') return source.why === 'reviews' || text !== '';
+  return Boolean(source.continues?.pull) || (source.type === 'issue' && failureOf(state) !== undefined);
 }
 
 /** Builds a request for a pull request that a person opened, and on which the mesh has only followed up. */

@@ -2,7 +2,6 @@
 
 import type { Passage } from '../../protocol/task/passages.ts';
 import { joinPassages } from '../../protocol/task/passages.ts';
-import { isApproval } from '../../protocol/task/plan.ts';
 import type { Trigger } from '../../protocol/task/source.ts';
 import { commentKey } from '../../protocol/values/attempt/notes.ts';
 import type { PassageVersion } from '../../protocol/values/attempt/passage-version.ts';
@@ -10,7 +9,8 @@ import { digestOf } from '../../protocol/values/attempt/passage-version.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import type { Command } from '../commands/command.ts';
 import { keyOf, toTrigger } from '../commands/command.ts';
-import { isOnlyCommand, parseMessage } from '../commands/syntax/grammar.ts';
+import type { LoneCommand } from '../commands/syntax/grammar.ts';
+import { hasRetryLine, isOnlyCommand, parseLoneCommand, parseMessage } from '../commands/syntax/grammar.ts';
 
 export interface PersonReply {
   /** The web page and the HTTP API count as a terminal. */
@@ -24,8 +24,10 @@ export interface PersonReply {
   readonly intent: 'request' | 'retry' | 'approve' | 'label' | 'plan-label';
   /** The words for the agent, without the command. Empty if there are none. */
   readonly text: string;
-  /** Set if the words are only those of a command, as in `/peer go ahead`. They can still answer a question. */
+  /** Set if the words are only those of a command, as in `/peer continue`. They can still answer a question. */
   readonly isBare?: boolean;
+  /** Set if somebody has typed only a `/peer` command into a terminal or the web page. */
+  readonly loneCommand?: LoneCommand | null;
   /** The comment that has the words. */
   readonly comment?: PassageVersion & { readonly by: string; readonly at: WallMs; readonly issue: number };
   /** All comments that make up the reply, if several have come between two polls. */
@@ -58,12 +60,11 @@ export interface TypedReply extends RetryOptions {
 
 export function replyFromTerminal({ answer, words, approve, ...options }: TypedReply): PersonReply {
   const intent = approve ? 'approve' : answer === undefined ? 'retry' : 'request';
-  return { channel: 'terminal', intent, text: answer ?? words ?? '', options };
+  const typed = answer ?? words ?? '';
+  // People who are used to comments type `/peer` before their words.
+  const text = typed.replace(/^\s*\/peer:?\s+(?=\S)/i, '');
+  return { channel: 'terminal', intent, text, loneCommand: parseLoneCommand(typed), options };
 }
-
-/** In a terminal, the single word "approve" is an approval too, provided that a plan waits. */
-export const saysApprove = ({ channel, intent, text }: PersonReply): boolean =>
-  channel === 'terminal' && intent === 'request' && isApproval(text);
 
 interface WrittenComment {
   readonly id: number;
@@ -76,7 +77,10 @@ interface WrittenComment {
 export function replyFromComment(channel: 'issue' | 'pull', { id, issue, by, at, body }: WrittenComment): PersonReply {
   const { text, approves } = parseMessage(body);
   const comment = { id: commentKey(id), digest: digestOf(text), by, at, issue };
-  return { channel, intent: approves ? 'approve' : 'request', text, isBare: isOnlyCommand(body), comment };
+  const intent = approves ? 'approve' : hasRetryLine(body) ? 'retry' : 'request';
+  const isBare = isOnlyCommand(body);
+  // As in `peer retry`, the word itself is nothing for the agent.
+  return { channel, intent, text: isBare && intent === 'retry' ? '' : text, isBare, comment };
 }
 
 export const replyFromCommand = (channel: 'issue' | 'pull', command: Command): PersonReply =>
@@ -89,11 +93,12 @@ export function replyFromIssue(requests: readonly [...Command[], Command]): Pers
   const replies = comments.map((command) => replyFromCommand('issue', command));
   const spoken =
     replies.findLast(({ isBare }) => !isBare) ?? replies.findLast(({ text }) => text !== '') ?? replies.at(-1);
+  const intent = (['approve', 'retry'] as const).find((one) => replies.some((reply) => reply.intent === one));
   const label = { channel: 'issue', intent: last.type === 'plan' ? 'plan-label' : 'label', text: '' } as const;
   return {
     ...(spoken ?? label),
-    ...(replies.some(({ intent }) => intent === 'approve') && { intent: 'approve' }),
-    trigger: toTrigger(last),
+    ...(intent !== undefined && { intent }),
+    trigger: toTrigger(last, requests.slice(0, -1)),
     specialties: last.specialties,
     commentIds: comments.map(keyOf),
   };

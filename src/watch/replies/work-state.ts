@@ -6,8 +6,9 @@ import { handoverOf } from '../../protocol/task/source.ts';
 import type { TaskId } from '../../protocol/values/ids.ts';
 import { findWatchOf, type Watch } from '../../protocol/watch.ts';
 import { findLineage, findRoundToRetry, followOrder, type Lineage } from '../../view/lineage.ts';
+import type { EditedPlan } from '../conversation/edited-plan.ts';
+import type { MeshView } from '../mesh/mesh.ts';
 import type { KnownTask } from '../tasks/known-task.ts';
-import type { MeshView } from '../tasks/mesh.ts';
 
 export interface WorkState extends Lineage<KnownTask> {
   /** The task that the person has named. For a comment, that is the task on which the comment follows. */
@@ -21,8 +22,15 @@ export interface WorkState extends Lineage<KnownTask> {
   /** Whether the open branch has commits by a person, which new work would leave behind. */
   readonly hasPersonsCommits: boolean;
   readonly watch: Watch | null;
-  /** Known once the forge has been read. `isRewritten`: the description has changed, or a comment is gone. */
-  readonly issue?: { readonly isClosed: boolean; readonly isRewritten: boolean } | undefined;
+  /** Known once the forge has been read. */
+  readonly issue?: IssueState | undefined;
+}
+
+export interface IssueState {
+  readonly isClosed: boolean;
+  /** Whether the description has changed, or a comment is gone. */
+  readonly isRewritten: boolean;
+  readonly editedPlan?: EditedPlan | null | undefined;
 }
 
 export function describeWork(view: MeshView, named: KnownTask): WorkState {

@@ -161,7 +161,7 @@ export class ProgressComments {
         isEnded(work.current) &&
         isBlockedComment(comment?.body) &&
         Date.parse(work.changedAt) < (comment?.editedAt ?? 0);
-      const isWanted = !isBlocked && !(isOptional && comment === undefined);
+      const isWanted = !isBlocked && (comment === undefined ? !isOptional : !wanted.mustStay?.(comment));
       if (isWanted && (await state.comments.ensure(issue, { marker, body: wanted.formatBody(info) }, posted)))
         writtenAt = this.#clock.now();
     } catch (error) {

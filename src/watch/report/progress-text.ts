@@ -14,6 +14,7 @@ import { mergeWaitText, polledReasonOf } from '../../view/text/merge/merge-text.
 import { describeProposal } from '../../view/text/parts-text.ts';
 import { isEnded, modelsText, unchangedText } from '../../view/text/task-text.ts';
 import { isBad, removesTests, type Work } from '../../view/work.ts';
+import { planSeparator } from '../conversation/edited-plan.ts';
 
 /** A task, with what the comments need from its record. */
 export interface ReportedTask {
@@ -28,6 +29,8 @@ export interface ReportedTask {
   readonly hasUnreadEdit?: boolean | undefined;
   /** Whether its agent lacks a comment by the issue's author, who is a stranger. */
   readonly hasUnreadReply?: boolean | undefined;
+  /** Stands for those texts. Absent if an older peer has made the task. */
+  readonly unreadDigest?: string | undefined;
   /** What the agent has asked. `task` loses that when a person dismisses it. */
   readonly question?: string | null | undefined;
 }
@@ -137,7 +140,7 @@ const formatProposal = ({ parts }: TaskJson): string =>
         .map((sentence) => `- ${sentence.replaceAll('$', '\\$')}`)
         .join('\n')}`;
 
-const formatPlan = ({ plan }: TaskJson): string => (plan === undefined ? '' : `\n\n---\n\n${sanitizePlan(plan)}`);
+const formatPlan = ({ plan }: TaskJson): string => (plan === undefined ? '' : planSeparator + sanitizePlan(plan));
 
 function formatProblem(task: TaskJson): string {
   const { key, plan, question, summary, reason } = task;

@@ -1,11 +1,12 @@
 /**
  * Says which comments a repository should have about the mesh's work. Each issue has one progress comment. A forge
  * notifies nobody of an edit, so a question or a failure also gets a comment of its own, called a notice. So do the
- * findings of an agent that has changed nothing, which must outlast the next progress.
+ * findings of an agent that has changed nothing, which must outlast the next progress, and a text that the agent lacks.
  */
 import type { RepositoryInfo } from '../../forge/code-host.ts';
 import type { RepositoryName } from '../../forge/names.ts';
 import { findingsMarkerPrefix, onceMarker, progressMarker } from '../../forge/text/marker.ts';
+import type { Comment } from '../../forge/tracker.ts';
 import { isRecheck, parseIssueKey, parseTaskKey } from '../../protocol/values/task-key.ts';
 import { type Watch, watchKeyOf } from '../../protocol/watch.ts';
 import type { TaskJson } from '../../view/task-json.ts';
@@ -13,9 +14,11 @@ import { isEnded } from '../../view/text/task-text.ts';
 import { lastChangeTimeOf, piecesOfWork, type Work } from '../../view/work.ts';
 import type { Restriction } from '../commands/access/restriction.ts';
 import { maxCommandAgeMs } from '../commands/horizon.ts';
+import { findEditedPlan, noticeMarker } from '../conversation/edited-plan.ts';
 import {
   type Answer,
   formatFindings,
+  formatMention,
   formatNotice,
   formatPastNotice,
   formatProgress,
@@ -31,6 +34,8 @@ export interface WantedComment {
   readonly work: Work;
   /** Set if the comment is only corrected, and not posted. */
   readonly isOptional?: boolean;
+  /** Whether the posted comment is left as it is. */
+  mustStay?(posted: Comment): boolean;
   formatBody(repository: Pick<RepositoryInfo, 'isPrivate' | 'defaultBranch'>): string;
 }
 
@@ -56,12 +61,22 @@ export function listWantedComments(
     if (issue?.repository !== watchKeyOf(repository) || !isAsked || !isActive) return [];
     // The mesh closes a part on any base branch.
     const base = origin.part ? null : byId.get(origin.id)?.base;
-    const unread = work.status === 'merged' || work.status === 'closed' ? [] : listUnreadTexts(byId.get(current.id));
     const formatBody: WantedComment['formatBody'] = ({ isPrivate, defaultBranch }) => {
       const progress = formatProgress(work, isPrivate ? nameOf : null, base === defaultBranch ? null : base);
-      return [`${progressMarker}\n${progress}`, ...unread].join('\n\n');
+      return `${progressMarker}\n${progress}`;
     };
-    return [{ issue: issue.number, marker: progressMarker, work, formatBody }];
+    return [{ issue: issue.number, marker: progressMarker, work, formatBody }, ...unreadOf(work, issue.number)];
+  };
+
+  const unreadOf = (work: Work, issue: number): readonly WantedComment[] => {
+    const { current, status, origin } = work;
+    const reported = byId.get(current.id);
+    const texts = listUnreadTexts(reported);
+    const digest = reported?.unreadDigest ?? (isEnded(current) ? undefined : origin.id);
+    if (texts.length === 0 || digest === undefined || status === 'merged' || status === 'closed') return [];
+    const marker = onceMarker(`unread ${digest}`);
+    const body = `${marker}\n${texts.join('\n\n')}${formatMention((current.trigger ?? origin.trigger)?.by)}`;
+    return [{ issue, marker, work, formatBody: () => body, mustStay: () => true }];
   };
 
   const noticeOf = (work: Work, step: TaskJson): readonly WantedComment[] => {
@@ -71,11 +86,13 @@ export function listWantedComments(
     const isOpen = work.failures.includes(step);
     const next = work.steps.find(({ key, round }) => key === step.key && round === step.round + 1);
     const answer = findAnswer(byId.get(step.id), next && byId.get(next.id));
-    const marker = onceMarker(`notice ${step.id}`);
+    const marker = noticeMarker(step.id);
     const past = { ...step, question: byId.get(step.id)?.question || step.question };
     const formatBody = () => `${marker}\n${isOpen ? formatNotice(step) : formatPastNotice(past, answer)}`;
     const isNews = isOpen ? isRecent(lastChangeTimeOf(step)) : answer !== null && isRecent(next?.createdAt ?? '');
-    return [{ issue: place.number, marker, work, formatBody, isOptional: !isNews }];
+    const mustStay = (posted: Comment): boolean =>
+      step.plan !== undefined && findEditedPlan(posted, step.plan) !== null;
+    return [{ issue: place.number, marker, work, formatBody, isOptional: !isNews, mustStay }];
   };
 
   const findingsOf = (work: Work, step: TaskJson): readonly WantedComment[] => {

@@ -5,7 +5,7 @@ import { scheduledRunOf } from '../../protocol/task/source.ts';
 import { writersOf } from '../commands/access/writers.ts';
 import { listClosedRuns, withClosedRuns } from '../conversation/closed-runs.ts';
 import { contentFromPrompt } from '../conversation/content.ts';
-import type { Mesh } from '../tasks/mesh.ts';
+import type { Mesh } from '../mesh/mesh.ts';
 import type { ScheduledRuns } from './schedule-poller.ts';
 
 /** Finds and submits the tasks of schedules. */

@@ -1,12 +1,21 @@
 /** Turns the tasks of an issue into its rounds. This file is pure. */
 
-import { isDuplicate } from '../../protocol/state.ts';
+import { isDuplicate, notesWithText } from '../../protocol/state.ts';
 import { conversationOf } from '../../protocol/task/conversation.ts';
 import { planLengthOf } from '../../protocol/task/plan.ts';
 import { existingBranchOf, isPlanning } from '../../protocol/task/source.ts';
+import { parseCommentKey, versionOfNote } from '../../protocol/values/attempt/notes.ts';
 import { type TaskId, type TaskKey, type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { hasPlanLabel } from '../../protocol/watch.ts';
-import { commentNotesOf, type KnownRound, type KnownTask, noteCommentIds, type TaskLookup } from './known-task.ts';
+import { findAnsweredTask, requesterOf } from './answered-task.ts';
+import {
+  commentIdsToAnswer,
+  commentNotesOf,
+  type KnownRound,
+  type KnownTask,
+  noteCommentIds,
+  type TaskLookup,
+} from './known-task.ts';
 import type { IssueRound } from './rounds.ts';
 
 /** Whether the task is to present a plan, or has presented one unasked. */
@@ -56,7 +65,7 @@ export function listRounds(lookup: TaskLookup, key: TaskKey): readonly (IssueRou
       task: round.task,
       ...request.facts,
       ...(continued !== null && { readUntil: continued.readUntil, answers }),
-      ...(known?.state.notes && { notedCommentIds: noteCommentIds(known.state), notes: commentNotesOf(known.state) }),
+      ...(known !== null && wordsOf(lookup, known)),
       ...(known !== null && isAboutPlan(known) && { isPlanning: true }),
       ...endOf(round, known, request.facts.requestedAt),
       ...(!isResumedOnPull(lookup, known) &&
@@ -69,11 +78,31 @@ export function listRounds(lookup: TaskLookup, key: TaskKey): readonly (IssueRou
   });
 }
 
+function wordsOf(lookup: TaskLookup, known: KnownTask) {
+  const { source } = known.task.body;
+  const { outline = [] } = conversationOf(known.task.body);
+  const passageIds = [...outline, ...notesWithText(known.state).map(versionOfNote)].map(({ id }) => id);
+  const requestIds = source.type === 'pull' ? commentIdsToAnswer(source) : [triggerOf(known)?.comment ?? []].flat();
+  const asking = findAnsweredTask(lookup, known);
+  return {
+    heardCommentIds: [
+      ...passageIds.flatMap((id) => parseCommentKey(id) ?? []),
+      ...noteCommentIds(known.state),
+      ...requestIds,
+    ],
+    ...(known.state.notes && { notes: commentNotesOf(known.state) }),
+    ...(asking !== null && { answerers: [asking, known].flatMap((one) => requesterOf(one) ?? []) }),
+    ...(source.type === 'issue' && { author: source.author }),
+  };
+}
+
 /** A comment on the pull request may have answered the round's question, with a task that has another key. */
 const isResumedOnPull = (lookup: TaskLookup, known: KnownTask | null): boolean =>
   known?.state.phase.name === 'failed' &&
   existingBranchOf(known.task.body) !== null &&
-  lookup.tasks().some(({ task }) => conversationOf(task.body).resumes === known.task.id);
+  lookup
+    .tasks()
+    .some(({ task, state }) => conversationOf(task.body).resumes === known.task.id && state.phase.name !== 'cancelled');
 
 function triggerOf(known: KnownTask | null) {
   const { source } = known?.task.body ?? {};
@@ -89,7 +118,7 @@ function requestOf(known: KnownTask | null, previousEnd: WallMs, earlierTriggers
   const facts = {
     requestedAt: wallMs(Math.max(previousEnd, isRetry ? createdAt : trigger.at)),
     createdAt,
-    ...(!isRetry && trigger.comment !== undefined && { request: { comment: trigger.comment, readAt: createdAt } }),
+    ...(!isRetry && { requestIds: [...(trigger.earlier ?? []), trigger.comment ?? null] }),
   };
   return { isRetry, facts };
 }

@@ -57,10 +57,12 @@ export interface CommentNote {
   readonly id: number;
   readonly text: string;
   readonly digest?: string | undefined;
+  /** The issue or pull request that has the comment. */
+  readonly issue?: number | undefined;
 }
 
 export const commentNotesOf = (state: TaskState): readonly CommentNote[] =>
   notesWithText(state).flatMap(({ key, text, about }) => {
     const id = parseCommentKey(key);
-    return id === null ? [] : { id, text, digest: about?.digest };
+    return id === null ? [] : { id, text, digest: about?.digest, issue: about?.issue };
   });

@@ -15,12 +15,16 @@ export interface IssueRound {
   readonly readUntil?: WallMs;
   /** The answers and notes that its prompt has from earlier rounds. */
   readonly answers?: readonly string[];
-  /** The comments that were sent to its agent. */
-  readonly notedCommentIds?: readonly number[];
-  /** The same, with the texts that they had then. */
+  /** The comments that its agent has, in the prompt or as notes. */
+  readonly heardCommentIds?: readonly number[];
+  /** The comments that were sent to its agent, with the texts that they had then. */
   readonly notes?: readonly CommentNote[];
-  /** The comment that started it, and when the mesh read that. */
-  readonly request?: { readonly comment: number; readonly readAt: WallMs };
+  /** The comments that have started it. Null stands for a label. */
+  readonly requestIds?: readonly (number | null)[];
+  /** Set if it carries an answer: who was asked, and who has answered. They may correct that without `/peer`. */
+  readonly answerers?: readonly string[];
+  /** Who has opened the issue. */
+  readonly author?: string;
   /** When the last attempt of an open task began. */
   readonly startedAt?: WallMs | undefined;
   /** The person whom its question mentions. */
@@ -86,14 +90,21 @@ export const isMissingFromPrompt = ({ at, text }: Said, { requestedAt, readUntil
 export const isInstructionDuring = (command: Command, round: IssueRound): boolean =>
   command.hasInstructions && !hasEndedBefore(command.at, round) && isMissingFromPrompt(command, round);
 
-export const hasNote = ({ notedCommentIds = [] }: IssueRound, { comment }: Command): boolean =>
-  comment !== null && notedCommentIds.includes(comment);
+export const hasHeard = ({ heardCommentIds = [] }: IssueRound, { comment }: Command): boolean =>
+  comment !== null && heardCommentIds.includes(comment);
+
+/** Returns the open round whose agent lacks the command's instructions. */
+export const findRoundToTell = (command: Command, rounds: readonly IssueRound[]): IssueRound | undefined =>
+  rounds.find((round) => round.endedAt === null && isInstructionDuring(command, round) && !hasHeard(round, command));
+
+/** A task is made a moment after its issue was read, and by another clock. */
+export const readingMs = 10_000;
 
 /** Whether the last round has ended without the comment, and without a pull request on which it could follow. */
 export function wasMissed(command: Command, rounds: readonly IssueRound[]): boolean {
   const last = latestOf(rounds);
   if (last?.pull !== null || !(last.needsPerson || last.hadNothingToDo || last.wasCancelled)) return false;
-  return !hasNote(last, command) && isInstructionDuring(command, last);
+  return !hasHeard(last, command) && isInstructionDuring(command, last);
 }
 
 /**

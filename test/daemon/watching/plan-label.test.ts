@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { assign, cancel, endAttempt, initialState } from '../../../src/protocol/state.ts';
-import { planQuestion } from '../../../src/protocol/task/plan.ts';
+import { planQuestion, splitPlan } from '../../../src/protocol/task/plan.ts';
 import { withPlan } from '../../../src/protocol/task/source.ts';
 import { alpha, makeView } from '../../peer/control/fake-service.ts';
 import { watchedMesh } from './polling-pc.ts';
@@ -17,9 +17,17 @@ async function labelled(labels: readonly string[], blockedBy: readonly number[] 
   const poll = mesh.start('alpha');
   await poll();
   const presentPlan = async (): Promise<void> => {
-    const outcome = { type: 'failed', reason: 'the agent has a plan', final: true, question: planQuestion } as const;
+    const plan = 'Fix it.';
+    const story = splitPlan(plan, { at: clock.now(), by: alpha, attempt: 1 });
+    const outcome = {
+      type: 'failed',
+      reason: 'the agent has a plan',
+      final: true,
+      question: planQuestion,
+      planLength: plan.length,
+    } as const;
     const state = endAttempt(assign(initialState, alpha, clock.now()), outcome, clock.now());
-    for (const view of service.tasks()) service.change({ ...view, state });
+    for (const view of service.tasks()) service.change({ ...view, state, story });
     await clock.pass(1_000);
   };
   /** Removes the plan label, and returns what the mesh does about it. */

@@ -9,14 +9,13 @@ import type { Tombstone } from '../../../src/protocol/tombstone.ts';
 import { type CommitId, type PeerId, type TaskKey, wallMs } from '../../../src/protocol/values/ids.ts';
 import { watchKeyOf } from '../../../src/protocol/watch.ts';
 import { type Command, withoutText } from '../../../src/watch/commands/command.ts';
-import { listTasksLacking } from '../../../src/watch/conversation/notes.ts';
 import { PullTasks } from '../../../src/watch/follow-up/pull-tasks.ts';
+import type { Mesh } from '../../../src/watch/mesh/mesh.ts';
+import { listIssuesWithOpenTask, roundsOf } from '../../../src/watch/mesh/mesh-tasks.ts';
 import { Replies } from '../../../src/watch/replies/replies.ts';
 import { replyFromCommand } from '../../../src/watch/replies/reply.ts';
 import { planCancellation } from '../../../src/watch/tasks/cancellation.ts';
-import type { Mesh } from '../../../src/watch/tasks/mesh.ts';
-import { listIssuesWithOpenTask, lookupOf, roundsOf } from '../../../src/watch/tasks/mesh-tasks.ts';
-import { hasEndedBefore } from '../../../src/watch/tasks/rounds.ts';
+import { findRoundToTell, hasEndedBefore } from '../../../src/watch/tasks/rounds.ts';
 import { World } from '../../cli/world.ts';
 import { draft, endedAs, FakeService, makeView } from '../../peer/control/fake-service.ts';
 
@@ -259,16 +258,17 @@ test('a comment is passed on to the agent that works there, unless its task bega
   );
   const issue = makeView('Add a file', {}, { repository, key: 'github:acme/widgets#7' as TaskKey });
   const service = new FakeService(followUp, answering, issue);
-  const sendNote = async (place: string, command: Command): Promise<void> => {
-    for (const task of listTasksLacking(lookupOf(meshOf(service)), place, command))
-      await repliesOf(service).send(task, { ...replyFromCommand('pull', command), isDuringTask: true });
+  const sendNote = async ({ task }: TaskView, command: Command): Promise<void> => {
+    const round = findRoundToTell(command, roundsOf(meshOf(service), task.body.key));
+    if (round?.task)
+      await repliesOf(service).send(round.task, { ...replyFromCommand('pull', command), isDuringTask: true });
   };
-  await sendNote('github:acme/widgets!12:', comment(101));
-  await sendNote('github:acme/widgets!12:', { ...comment(102), at: wallMs(500) });
-  await sendNote('github:acme/widgets!12:', comment(103, '/peer'));
+  await sendNote(answering, comment(101));
+  await sendNote(answering, { ...comment(102), at: wallMs(500) });
+  await sendNote(answering, { ...comment(103, '/peer'), hasInstructions: false });
   expect(service.commands).toEqual([]);
-  await sendNote('github:acme/widgets!12:', comment(104));
-  await sendNote('github:acme/widgets#7', comment(105, 'Wait.\n\n/peer: <!-- hidden --> Take the right one.'));
+  await sendNote(answering, comment(104));
+  await sendNote(issue, comment(105, 'Wait.\n\n/peer: <!-- hidden --> Take the right one.'));
   const about = { id: 'comment-104', digest: expect.any(String), issue: 12, isCut: false };
   expect(service.commands).toEqual([
     {

@@ -6,6 +6,7 @@ import type { TaskSource } from '../../../src/protocol/task/source.ts';
 import { type TaskId, type TaskKey, wallMs } from '../../../src/protocol/values/ids.ts';
 import { Priorities, type Priority } from '../../../src/protocol/values/names.ts';
 import { promptKey, pullKey } from '../../../src/protocol/values/task-key.ts';
+import { deletedRequestReason } from '../../../src/watch/replies/deletion.ts';
 import type { TypedReply } from '../../../src/watch/replies/reply.ts';
 import type { Observation, Observer } from '../observers/observation.ts';
 import type { Clockwork } from '../queue.ts';
@@ -31,6 +32,8 @@ export interface Plan {
   readonly mix: 'even' | 'random' | 'some required';
   /** The share of tasks whose priority somebody changes. */
   readonly priorityChanges?: number;
+  /** The share of the rounds with earlier work whose request somebody deletes. An older leader would cancel them. */
+  readonly withdrawals?: number;
   /** If set, all tasks are submitted at this time. */
   readonly backlogAtMs?: number;
   readonly traits: PeopleTraits;
@@ -117,7 +120,10 @@ export class People implements Observer {
   see(observation: Observation): void {
     if (observation.type === 'record' && !this.#tasks.includes(observation.task.id))
       this.#tasks.push(observation.task.id);
-    if (observation.type === 'agent-started') this.#onWork(observation.job);
+    if (observation.type === 'agent-started') {
+      this.#onWork(observation.job);
+      this.#mayWithdraw(observation.job);
+    }
     if (observation.type !== 'told-end' || observation.state.phase.name !== 'failed') return;
     const { task, state } = observation;
     if (this.#failed.has(task)) return;
@@ -139,6 +145,13 @@ export class People implements Observer {
     };
     for (let tellers = Math.ceil(random.next() * mostTellers); tellers > 0; tellers -= 1)
       this.#at(atMs, (name) => this.#world.command(name, { type: 'note', task: task.id, note }));
+  }
+
+  #mayWithdraw({ run, task }: Job): void {
+    const random = this.#random.fork(`withdrawal ${run}`);
+    if (task.body.savedWork === undefined || !random.chance(this.#plan.withdrawals ?? 0)) return;
+    const command = { type: 'cancel', task: task.id, reason: deletedRequestReason, keepsWork: true } as const;
+    this.#at(this.#world.nowMs + random.magnitude(...noteMs), (name) => this.#world.command(name, command));
   }
 
   /** Some people fix the cause and retry the task. */

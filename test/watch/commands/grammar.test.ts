@@ -111,7 +111,8 @@ describe('a comment on a plan', () => {
     ['/peer Approve.', ''],
     ['> Step 1\r\n\r\n/peer approve', ''],
     ['> Step 1\r\n/peer approve\r\n', ''],
-    ['/peer approve\r\n\r\nSent from my phone\r\n\r\n> On Monday, the mesh wrote:\r\n> Step 1', 'Sent from my phone'],
+    ['/peer approve\r\n\r\nSent from my phone\r\n\r\n> On Monday, the mesh wrote:\r\n> Step 1', ''],
+    ['> Step 2\n\nLeave this out.\n\n/peer approve', '> Step 2\n\nLeave this out.'],
     ['/peer keep the importer\n/peer approve\nAnd be quick.', 'keep the importer\nAnd be quick.'],
   ])('approves it, and the rest is a note: %j', (comment, text) => {
     expect(parseMessage(comment)).toEqual({ approves: true, text });

@@ -7,6 +7,7 @@ import {
   findResumeCause,
 } from '../../../src/agents/prompt/prompt.ts';
 import type { PromptContext } from '../../../src/agents/prompt/rules.ts';
+import { listRuleSections } from '../../../src/agents/prompt/rules.ts';
 import { type Heard, listNewVersions } from '../../../src/agents/prompt/task-text.ts';
 import type { ForgeRepository } from '../../../src/forge/server.ts';
 import type { AgentReport, Job } from '../../../src/protocol/agent.ts';
@@ -15,7 +16,7 @@ import { readWholeNote } from '../../../src/watch/conversation/notes.ts';
 import type { Fate } from '../week/agents.ts';
 import type { Ledger } from './ledger.ts';
 
-const context: PromptContext = {
+export const promptContext: PromptContext = {
   isConfined: true,
   keepsStandingRules: true,
   outputDir: '/output',
@@ -72,10 +73,10 @@ export class Agent {
     notes.open(restored && saved?.checkpoint.heard);
     const { prompt, followUp } =
       saved !== null
-        ? buildResumePrompts(task, context, findResumeCause(job), [], session.heard)
+        ? buildResumePrompts(task, promptContext, findResumeCause(job), [], session.heard)
         : earlier !== undefined
-          ? buildFollowUpPrompts(task, context, [], session.heard)
-          : { prompt: buildPrompt(task, context), followUp: '' };
+          ? buildFollowUpPrompts(task, promptContext, [], session.heard)
+          : { prompt: buildPrompt(task, promptContext), followUp: '' };
     const { pendingText } = await notes.takePromptText();
     const message = (restored ? '' : prompt) + followUp + pendingText;
     read(message);
@@ -90,7 +91,11 @@ export class Agent {
     });
     this.turn = null;
     if (fate === 'stopped') return 'quits';
-    for (const { id, digest } of [...listRuleSections(task, context), ...listNewVersions(task, session.heard), ...notes.heardVersions])
+    for (const { id, digest } of [
+      ...listRuleSections(task, promptContext),
+      ...listNewVersions(task, session.heard),
+      ...notes.heardVersions,
+    ])
       session.heard.set(id, digest);
     const blob = hash('sha256', `${task.id} ${attempt}`) as BlobId;
     const commit = blob.slice(0, 40) as CommitId;

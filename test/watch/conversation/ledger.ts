@@ -21,6 +21,7 @@ const uncutLength = 20_000;
 export class Ledger {
   readonly violations: string[] = [];
   readonly #planted: Planted[] = [];
+  readonly #read = new Set<Planted>();
 
   plant(what: string, standing: Standing, logLength = 0): Planted {
     const word = `word${this.#planted.length}`;
@@ -33,9 +34,10 @@ export class Ledger {
     return planted;
   }
 
-  /** From now on, an agent need not read any of the texts so far. */
+  /** From now on, an agent need not read any of the texts so far, and may get those again that one has read. */
   release(): void {
-    for (const planted of this.#planted) if (planted.standing === 'due') planted.standing = 'free';
+    for (const planted of this.#planted)
+      if (planted.standing === 'due' || this.#read.has(planted)) planted.standing = 'free';
   }
 
   /** Lists what an agent must have read, and has. It is the same whichever channel has carried the texts. */
@@ -47,8 +49,10 @@ export class Ledger {
 
   /** Checks a message to an agent whose session already holds `session`. */
   checkMessage(session: string, message: string): void {
-    for (const { what, words, standing, awaitsReply } of this.#planted) {
+    for (const planted of this.#planted) {
+      const { what, words, standing, awaitsReply } = planted;
       const [word = ''] = words;
+      if (message.includes(word)) this.#read.add(planted);
       // The mesh's reply on a pull request quotes a request from a terminal.
       const count = message.split(word).length - message.split(`> Mind ${word}`).length;
       if (standing === 'barred' && message.includes(word)) this.violations.push(`leaked: ${what} (${word})`);

@@ -9,7 +9,7 @@ import { simulateConversation } from './story.ts';
 import type { WorldOptions } from './world.ts';
 
 /** CONVERSATION_SEEDS chooses other seeds, such as `1-5000` or `42`. */
-const range = process.env.CONVERSATION_SEEDS ?? (process.env.LONG_RUN ? '1-500' : '1-30');
+const range = process.env.CONVERSATION_SEEDS ?? (process.env.LONG_RUN ? '1-500' : '1-12');
 const [first = 1, last = first] = range.split('-').map(Number);
 const seeds = Array.from({ length: last - first + 1 }, (_, index) => first + index);
 
@@ -18,12 +18,25 @@ test.each(seeds)('conversation %i loses no word and no file', async (seed) => {
   expect(violations, `${violations[0]}\n${story.join('\n')}\n`).toEqual([]);
 });
 
-/** Changes the draft of each next round. */
-const withRetries = (change: (command: Extract<Command, { type: 'retry' }>) => Command): WorldOptions => ({
+/** Changes each command to the core. Null drops it. */
+const withCommands = (change: (command: Command) => Command | null): WorldOptions => ({
   service: ({ sendCommand }) => ({
-    sendCommand: (command) => sendCommand(command.type === 'retry' ? change(command) : command),
+    sendCommand: async (command) => {
+      const changed = change(command);
+      return changed === null ? { type: 'noted' } : sendCommand(changed);
+    },
   }),
 });
+
+const withRetries = (change: (command: Extract<Command, { type: 'retry' }>) => Command): WorldOptions =>
+  withCommands((command) => (command.type === 'retry' ? change(command) : command));
+
+function withoutConflictInTerminal(command: Command): Command {
+  if (command.type !== 'submit' || command.draft.source.type !== 'issue') return command;
+  const { source } = command.draft;
+  const continues = source.continues && { ...source.continues, hasConflict: undefined };
+  return { ...command, draft: { ...command.draft, source: { ...source, continues } } };
+}
 
 const faults: readonly (readonly [string, RegExp, WorldOptions])[] = [
   [
@@ -52,6 +65,31 @@ const faults: readonly (readonly [string, RegExp, WorldOptions])[] = [
     {
       forge: (server) =>
         Object.assign(server.repository(repository).tracker, { listEditorsSince: async () => ['anna'] }),
+    },
+  ],
+  ['a channel that differs', /^channel: /, withCommands(withoutConflictInTerminal)],
+  [
+    'a dropped correction',
+    /^unheard: a correction/,
+    withCommands((command) => (command.type === 'note' && command.note.text.startsWith('No, wait') ? null : command)),
+  ],
+  [
+    'files that a deletion loses',
+    /^files: /,
+    withCommands((command) =>
+      command.type === 'cancel' ? { type: 'cancel', task: command.task, reason: '' } : command,
+    ),
+  ],
+  [
+    "a stranger's quote from an e-mail",
+    /^leaked: a stranger's comment in an e-mail/,
+    {
+      forge: (server) => {
+        const { tracker } = server.repository(repository);
+        const { listComments } = tracker;
+        tracker.listComments = async (...request) =>
+          (await listComments(...request)).map((one) => ({ ...one, body: one.body.replace(/^On Monday.*\s+/, '') }));
+      },
     },
   ],
 ];

@@ -95,3 +95,20 @@ test("a bot's review leaves a conflict to the line", () =>
     },
     { watch },
   ));
+
+test('a third review starts no agent, and the status says that findings are open', () =>
+  inWorld(
+    async (world) => {
+      await openPull(world);
+      for (let round = 1; round <= 3; round += 1) {
+        world.commentOnLine(critic, `Point ${round}.`);
+        world.review(critic, `Summary ${round}.`);
+        await world.waitForAgent();
+        await world.endTurn('passed');
+      }
+      await world.pass(6);
+      expect(world.tasks.map(({ pull }) => pull?.reason)).toEqual(Array(3).fill('bot-findings'));
+      expect(await world.ask('/peer fix what the bot found')).toMatch(/Point 3/);
+    },
+    { watch },
+  ));

@@ -256,7 +256,7 @@ test('an issue with 1,000 comments of 10 KB gives a bounded prompt that says wha
     const prompt = (await world.ask('/peer')) ?? '';
     const omitted = 1_000 - (prompt.match(/Start \d+/g)?.length ?? 0);
     expect(Buffer.byteLength(prompt)).toBeLessThan(Limits.prompt + 4_000);
-    expect(prompt).toContain(`Round the sum.\n\n[${omitted} earlier comments were left out.]`);
+    expect(prompt).toMatch(new RegExp(`Round the sum.\\n\\n.*\\n.${omitted} earlier comments were left out`));
     expect(prompt).toContain(textOf(1_000));
   }));
 

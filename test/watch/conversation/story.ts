@@ -265,7 +265,10 @@ class Story {
       world.commentOnLine(critic, planted.text);
       await world.pass(0);
     }
-    pull.hasConflict = random.chance(0.3);
+    const hasConflict = random.chance(0.3);
+    // Right after a push, the mesh does not believe the forge about a conflict.
+    if (hasConflict) await world.pass(5);
+    pull.hasConflict = hasConflict;
     await this.#replies.requestChange(this.#write('a request', 'due'));
     await world.waitForAgent();
     pull.hasConflict = false;

@@ -30,6 +30,8 @@ export interface WorldOptions extends Tampering {
   readonly watch?: Partial<Watch>;
   /** What the rules of main demand. */
   readonly demand?: MemoryForge['demand'];
+  /** The plan with parts that the agent proposes. */
+  readonly proposal?: string;
 }
 
 export async function inWorld<T>(live: (world: World) => Promise<T>, options: WorldOptions = {}): Promise<T> {
@@ -78,7 +80,12 @@ export class World {
     } as const;
     reviews.listChecks = async () => ({ checks: [check], isComplete: true });
     options.forge?.(server);
-    const dice = { random: new Random(1), fates: [], heard: new Set<string>(), propose: () => null };
+    const dice = {
+      random: new Random(1),
+      fates: [],
+      heard: new Set<string>(),
+      propose: () => options.proposal ?? null,
+    };
     const mesh = new Mesh(
       { ...dice, forge, server, tell, takeTurn: this.agent.takeTurn },
       new Random(1),
@@ -127,7 +134,8 @@ export class World {
     return this.forge.openPulls()[0];
   }
 
-  async restartPoller(): Promise<void> {
+  /** The poller reads earlier comments than `replyRulesSince` as 0.6.0 did. */
+  async restartPoller(replyRulesSince = 0): Promise<void> {
     const { service, onBug, tell } = this;
     this.#pc?.kill();
     this.#pc = await startPc({
@@ -137,6 +145,7 @@ export class World {
       wire,
       openForge: () => this.server,
       onNotice: null,
+      replyRulesSince,
       onBug,
       tell,
     });
@@ -212,7 +221,7 @@ export class World {
     });
   }
 
-  /** As `peer answer`, `peer retry` and the page do. */
+  /** As `peer answer`, `peer retry` and the page do. Returns the notices, or the refusal. */
   async useTerminal(request: RetryRequest): Promise<readonly string[]> {
     const view = this.tasks.at(-1) as TaskView;
     const replies = createReplyService(envOf(this.server), this.service, (_level, _event, fields) =>
@@ -221,6 +230,7 @@ export class World {
     const result = replies.send(view.task.id, retryRequestSchema.parse(request));
     result.catch(() => {});
     await this.pass(1);
-    return (await result).notices;
+    const { reply, notices } = await result;
+    return reply.type === 'refused' ? [reply.reason] : notices;
   }
 }

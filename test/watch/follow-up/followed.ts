@@ -14,6 +14,7 @@ import { type FakeGitHub, startFakeGitHub } from '../../support/fake-github/serv
 import { git, makeBareRepository } from '../../support/git/repository.ts';
 import { pushed, step } from '../../view/steps.ts';
 import { noOtherSide } from '../complete-mesh.ts';
+import { localPc } from '../scripted-mesh.ts';
 import { commandsOf } from './commands.ts';
 
 const name = { owner: 'acme', name: 'widgets' };
@@ -60,7 +61,8 @@ export class Followed implements AsyncDisposable {
       mayStillMerge: async () => true,
       listAdoptedPulls: () => [],
       pullTasks: {
-        updatedAt: 0,
+        pc: localPc,
+        withdrawFollowUp: async () => {},
         listPullStatuses: () => [],
         otherSide: noOtherSide,
         isFull: () => false,

@@ -16,6 +16,7 @@ import { pollingForge } from '../../forge/polling.ts';
 import { type FakeGitHub, startFakeGitHub } from '../../support/fake-github/server.ts';
 import { git, makeBareRepository } from '../../support/git/repository.ts';
 import { noOtherSide } from '../complete-mesh.ts';
+import { localPc } from '../scripted-mesh.ts';
 import { commandsOf } from './commands.ts';
 
 const name = { owner: 'acme', name: 'widgets', budgetUsd: null };
@@ -60,7 +61,8 @@ beforeEach(async () => {
   [isStopped, continuedAt] = [false, null];
   const env = { GITHUB_API_URL: github.apiUrl, GITHUB_SERVER_URL: github.serverUrl, GITHUB_TOKEN: 'writer' };
   const pullTasks: FollowerDeps['pullTasks'] = {
-    updatedAt: 0,
+    pc: localPc,
+    withdrawFollowUp: async () => {},
     listPullStatuses: () => [],
     otherSide: noOtherSide,
     isFull: () => false,

@@ -12,6 +12,7 @@ import { pollingForge } from '../../forge/polling.ts';
 import { type FakeGitHub, startFakeGitHub } from '../../support/fake-github/server.ts';
 import { git, makeBareRepository } from '../../support/git/repository.ts';
 import { noOtherSide } from '../complete-mesh.ts';
+import { localPc } from '../scripted-mesh.ts';
 import { commandsOf } from './commands.ts';
 
 const name = { owner: 'acme', name: 'widgets' };
@@ -77,7 +78,8 @@ function followerOf(tasks: (FollowUpTask & FollowUpDraft)[], askedAt: () => Wall
     forge: pollingForge(env, now).repository(name),
     now,
     pullTasks: {
-      updatedAt: 0,
+      pc: localPc,
+      withdrawFollowUp: async () => {},
       listPullStatuses: () => [],
       otherSide: noOtherSide,
       isFull: () => false,

@@ -49,9 +49,9 @@ test('issues get a free slot by priority, and then by the age of their label', a
   await world.clock.pass(minuteMs);
   const freeSlot = async (): Promise<void> => {
     world.takenSlots.clear();
+    for (const key of world.tasks.keys()) world.end(key);
     await world.clock.pass(2 * minuteMs);
   };
-  world.onStart = (key) => world.takenSlots.add(key);
 
   await freeSlot();
   await freeSlot();

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { underCurrentNames } from '../../../src/watch/tasks/renamed.ts';
+import { underCurrentNames } from '../../../src/watch/mesh/renamed.ts';
 import { FakeService, makeView } from '../../peer/control/fake-service.ts';
 
 test('a task of another forge is not taken for one of the repository with the same name', () => {

@@ -8,7 +8,7 @@ import { assign, endAttempt, isTerminal } from '../../../src/protocol/state.ts';
 import { type TaskKey, type WallMs, wallMs } from '../../../src/protocol/values/ids.ts';
 import { type Watch, type WatchKey, watchKeyOf } from '../../../src/protocol/watch.ts';
 import { Watcher } from '../../../src/watch/intake/watcher.ts';
-import type { Mesh } from '../../../src/watch/tasks/mesh.ts';
+import type { Mesh } from '../../../src/watch/mesh/mesh.ts';
 import { pollingForge } from '../../forge/polling.ts';
 import { alpha, beta, FakeService } from '../../peer/control/fake-service.ts';
 import type { FakeRepository } from '../../support/fake-github/given.ts';

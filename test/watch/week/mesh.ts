@@ -75,7 +75,7 @@ export class Mesh {
       name: side?.name ?? 'alpha',
       ...(side && { claimSecret: 'secret' }),
       host: 'here' as HostId,
-      version: '0.0.0',
+      version: '0.7.0',
       specialties: ['general'],
       capacity: 2,
       executor: { name: 'dice' },

@@ -15,7 +15,7 @@ import { watchKeyOf } from '../../../src/protocol/watch.ts';
 import { dayText } from '../../../src/view/costs.ts';
 import type { Command } from '../../../src/watch/commands/command.ts';
 import { findHorizon } from '../../../src/watch/commands/horizon.ts';
-import { roundsOf } from '../../../src/watch/tasks/mesh-tasks.ts';
+import { roundsOf } from '../../../src/watch/mesh/mesh-tasks.ts';
 import { type AgentScript, someCommit } from '../../sim/pc/script.ts';
 import { World } from '../../sim/world.ts';
 import { isLongRun, leftToLongRun } from '../../support/vitest/long-run.ts';

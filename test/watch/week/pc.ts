@@ -33,6 +33,7 @@ export interface PcOptions {
   readonly onNotice: ((notice: Notice) => void) | null;
   readonly onBug: (error: unknown) => void;
   readonly tell: (line: string) => void;
+  readonly replyRulesSince?: number;
 }
 
 /** The watcher's delays in this range are those between two regular polls. */
@@ -64,7 +65,10 @@ export async function startPc({ name, pollMs, wire, onNotice, onBug, tell, ...op
     ms < minPollDelayMs || ms > maxPollDelayMs ? ms : pollMs - (performance.now() % pollMs);
   const watcher = new Watcher({
     server,
-    mesh: connectMesh(context.env, service, log, { specialists: listSpecialistNames(noSpecialists) }),
+    mesh: connectMesh(context.env, service, log, {
+      specialists: listSpecialistNames(noSpecialists),
+      replyRulesSince: options.replyRulesSince ?? 0,
+    }),
     clock: { now: clock.now, after: (ms, run) => clock.after(onGrid(ms), run) },
     onTrigger: () => {},
     updateWatch: async () => true,

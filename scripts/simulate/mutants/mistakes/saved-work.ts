@@ -15,6 +15,15 @@ export const savedWorkMutants: readonly Mutant[] = [
     ],
   },
   {
+    id: 'withdrawal-cancels',
+    mistake:
+      'Saved work: the leader cancels a round whose request was deleted, which deletes the work of earlier rounds',
+    breaks: ['I13'],
+    edits: [
+      { file: 'src/peer/core/leader/leadership.ts', find: 'cancelRequest?.keepsWork === true', replace: 'false' },
+    ],
+  },
+  {
     id: 'session-removed',
     mistake: 'Saved work: a peer removes the session of published work, so that nobody can go on with it',
     breaks: ['I13'],

@@ -1,4 +1,5 @@
 import { dirname, join } from 'node:path';
+import { findAgentProfile } from '../../../base/agents/profiles.ts';
 import { messageOf } from '../../../base/exit.ts';
 import { nullIfFailed } from '../../../forge/errors.ts';
 import { isHandover } from '../../../protocol/agent.ts';

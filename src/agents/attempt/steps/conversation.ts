@@ -14,7 +14,7 @@ import {
   formatTaskText,
   type Resumption,
 } from '../../prompt/prompt.ts';
-import { planInstruction } from '../../prompt/rules.ts';
+import { listRuleSections, planInstruction } from '../../prompt/rules.ts';
 import { standingRules } from '../../prompt/standing-rules.ts';
 import { listNewVersions } from '../../prompt/task-text.ts';
 import { buildRemarksPrompt } from '../../review/remarks.ts';
@@ -130,7 +130,11 @@ export class Conversation {
   #recordHeard({ heardFile, promptContext }: Briefing): void {
     const { job, executor, notes } = this.#components;
     if (executor.sessionFormat !== null)
-      heardFile.add([...listRuleSections(job.task, promptContext), ...listNewVersions(job.task, heardFile.heard), ...notes.heardVersions]);
+      heardFile.add([
+        ...listRuleSections(job.task, promptContext),
+        ...listNewVersions(job.task, heardFile.heard),
+        ...notes.heardVersions,
+      ]);
   }
 
   async #getBriefing(request: TurnRequest): Promise<Briefing> {

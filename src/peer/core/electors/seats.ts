@@ -43,6 +43,7 @@ interface UserRequest {
 
 export interface CancelRequest extends UserRequest {
   readonly reason: string;
+  readonly keepsWork: boolean;
 }
 
 export interface NoteRequest extends UserRequest {
@@ -229,11 +230,12 @@ export class Seats {
     const seat = this.#seats.get(message.task);
     if (seat === undefined) return;
     if (this.#isSuperseded(message.task)) return this.#deps.registers.sendSummary(from, message.task, step);
-    const { request, reason } = message;
+    const { request, reason, keepsWork = false } = message;
     seat.cancelRequests = upsertRequest(seat.cancelRequests, {
       from,
       requestId: request,
       reason,
+      keepsWork,
       receivedAt: step.monoMs,
     });
     this.scheduleTurn(message.task, step);

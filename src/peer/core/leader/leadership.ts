@@ -176,9 +176,13 @@ export class Leadership {
     if (isPublishing || (duplicateOf === null && cancelRequest === undefined)) return false;
     const reason =
       duplicateOf === null ? (cancelRequest?.reason ?? '') : `duplicate of task ${duplicateOf.slice(0, 8)}`;
-    announcer.recordEvent('cancelled', reason, step);
+    const keepsWork = duplicateOf === null && cancelRequest?.keepsWork === true;
+    announcer.recordEvent(keepsWork ? 'failed' : 'cancelled', reason, step);
     const costUsd = this.#supervision.reportedCostUsd();
-    this.#tenure.write((previous) => cancel(previous, reason, duplicateOf, this.#tenure.timeAt(step), costUsd), step);
+    this.#tenure.write((previous) => {
+      const cancelled = cancel(previous, reason, duplicateOf, this.#tenure.timeAt(step), costUsd);
+      return keepsWork ? { ...cancelled, phase: { name: 'failed', reason } } : cancelled;
+    }, step);
     return true;
   }
 

@@ -5,13 +5,15 @@ import type { Note } from '../../../protocol/values/attempt/notes.ts';
 import type { CommandId, PeerId, TaskId } from '../../../protocol/values/ids.ts';
 import type { Priority } from '../../../protocol/values/names.ts';
 import type { Membership } from '../mesh/membership.ts';
-import type { CoreConfig, Reply } from '../step/io.ts';
+import type { Command, CoreConfig, Reply } from '../step/io.ts';
 import { randomHex } from '../step/random.ts';
 import type { Step } from '../step/step.ts';
 import type { Catalogue } from '../tasks/catalogue.ts';
 
+type CancelCommand = Extract<Command, { type: 'cancel' }>;
+
 type ElectorCommand =
-  | { readonly type: 'cancel'; readonly id: CommandId; readonly task: TaskId; readonly reason: string }
+  | (CancelCommand & { readonly id: CommandId })
   | { readonly type: 'note'; readonly id: CommandId | null; readonly task: TaskId; readonly note: Note }
   | { readonly type: 'prioritize'; readonly id: CommandId; readonly task: TaskId; readonly priority: Priority };
 
@@ -66,8 +68,8 @@ export class Requests {
     for (const requestId of this.#pendingCancelIds(task)) this.#requests.delete(requestId);
   }
 
-  cancel(id: CommandId, task: TaskId, reason: string, step: Step): void {
-    this.#sendToElectors({ type: 'cancel', id, task, reason }, step);
+  cancel(id: CommandId, command: CancelCommand, step: Step): void {
+    this.#sendToElectors({ ...command, id }, step);
   }
 
   sendNote(id: CommandId, task: TaskId, note: Note, step: Step): void {
@@ -208,6 +210,7 @@ export class Requests {
           task: command.task,
           request: requestId,
           reason: command.reason,
+          ...(command.keepsWork && { keepsWork: true }),
         });
       }
       case 'note':

@@ -113,6 +113,16 @@ export const mergeTable: MergeTable = {
     text: 'an agent has acted on a bot’s review, so read the result and comment `/peer merge` (or run `peer merge`)',
     needs: () => 'a `/peer merge` after the work on a bot’s review',
   },
+  'bot-findings': {
+    ...unapproved,
+    ...onHold,
+    label: 'Open findings',
+    inRow: 'last',
+    text: 'a review bot has open findings and may start no more agents, so comment `/peer fix what the bot found`, or `/peer merge` to merge as it is',
+    needs: () => 'your decision on a review bot’s open findings',
+    explain: () =>
+      'A review bot has open findings, and may start no more agents here. Comment `/peer fix what the bot found`, or `/peer merge` to merge the pull request as it is.',
+  },
   'newer-commit': {
     ...cancelled,
     text: 'a new commit has cancelled the approval, so comment `/peer merge` again (or run `peer merge`)',

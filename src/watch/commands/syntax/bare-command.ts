@@ -35,6 +35,10 @@ export function parseBareCommand(text: string): 'start' | 'stop' | null {
   return isOnly(startPattern) ? 'start' : null;
 }
 
+/** Whether the text after `/peer` asks for the same work again. `go` and `start` ask for work as `/peer` alone does. */
+export const asksToRetry = (text: string): boolean =>
+  /^retry\b/i.test(text) || (parseBareCommand(text) === 'start' && /\b(?:retry|rerun|redo|again)\b/i.test(text));
+
 const mergeWordPattern =
   /^(?:merge|squash|rebase|auto|pr|pull|request|changes?|branch|one|in|away|asap|already|anyway|go|ahead|lgtm|thanks?|thx|\d+)$/;
 const conditionPattern = /^(?:when|once|if|after|as|unless|before|tomorrow|later)$/;

@@ -2,8 +2,9 @@ import MarkdownIt from 'markdown-it';
 import { stripInvisible } from '../../../base/invisible.ts';
 import { visibleText } from '../../../forge/text/issue-text.ts';
 import { isApproval } from '../../../protocol/task/plan.ts';
-import { asksOnlyToMerge, parseBareCommand } from './bare-command.ts';
+import { asksOnlyToMerge, asksToRetry, parseBareCommand } from './bare-command.ts';
 import { findPastedMail, listOwnLines, withoutOriginalMessage } from './mail.ts';
+import { findPassedQuote } from './quotes.ts';
 
 /** A parsed `/peer` line that starts or stops work. */
 export interface PeerCommand {
@@ -71,7 +72,10 @@ export const isOnlyAboutMerging = (comment: string): boolean => hasMergeLine(com
 export const hasCommandBelowMail = (comment: string): boolean =>
   /^ {0,3}\/peer(?![\w/-])/im.test(findPastedMail(comment));
 
-const hasOtherLines = (comment: string): boolean => listOwnLines(stripInvisible(comment)).length > 1;
+function hasOtherLines(comment: string): boolean {
+  const text = stripInvisible(comment);
+  return listOwnLines(text).length > 1 || findPassedQuote(text) !== null;
+}
 
 /** Whether the comment is only a command, and says nothing else. */
 export function isOnlyCommand(comment: string): boolean {
@@ -91,11 +95,27 @@ export const hasApprovalLine = (comment: string): boolean =>
 
 export const hasPeerCommand = (comment: string): boolean => parsePeerCommand(comment, () => false)?.isVague === false;
 
+/** Whether a comment asks to repeat earlier work, as `/peer retry` and `/peer try again` do. It may add a hint. */
+export const hasRetryLine = (comment: string): boolean =>
+  findCandidateLines(comment).some(({ line }) => commandPattern.test(line) && asksToRetry(argumentOf(line)));
+
+export type LoneCommand = 'merge' | 'approve' | 'stop' | 'retry';
+
+/** Returns the command if a text from a terminal or the web page is only a `/peer` command. */
+export function parseLoneCommand(text: string): LoneCommand | null {
+  const line = codeSpanPattern.exec(text.trim())?.[1] ?? text.trim();
+  if (isOnlyAboutMerging(line)) return 'merge';
+  if (!isOnlyCommand(line)) return null;
+  if (hasApprovalLine(line)) return 'approve';
+  return parsePeerCommand(line, () => false)?.type === 'stop' ? 'stop' : 'retry';
+}
+
 /** Reads a comment for an agent: whether it has the line `/peer approve`, and its visible text without the command. */
 export function parseMessage(comment: string): { readonly approves: boolean; readonly text: string } {
   const approves = hasApprovalLine(comment);
-  // "Quote reply" and mail programs quote the plan, which the agent gets anyway.
-  const ownLines = comment.split('\n').filter((line) => !approves || !(isApprovalLine(line) || /^ {0,3}>/.test(line)));
+  // Only words of its own show that a comment means its quotes. A mail program adds them to any reply.
+  const lines = isOnlyCommand(comment) ? listOwnLines(stripInvisible(comment)) : comment.split('\n');
+  const ownLines = lines.filter((line) => !approves || !isApprovalLine(line));
   return {
     approves,
     text: visibleText(ownLines.join('\n'))

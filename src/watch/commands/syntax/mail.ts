@@ -36,10 +36,12 @@ export function withoutOriginalMessage(comment: string): string {
 /** GitHub and Gitea end each notification with one of these. */
 const notificationFooterPattern = /reply to this email directly|^\W*view it on /im;
 
+export const hasNotificationFooter = (text: string): boolean => notificationFooterPattern.test(text);
+
 /** Returns what `withoutOriginalMessage` removes, unless it is a notification of the forge. A person may have pasted it. */
 export function findPastedMail(comment: string): string {
   const mail = comment.replaceAll('\r\n', '\n').slice(withoutOriginalMessage(comment).length);
-  return notificationFooterPattern.test(mail) ? '' : mail;
+  return hasNotificationFooter(mail) ? '' : mail;
 }
 
 /** Returns the lines that the author has typed: no quotes, no "wrote:" line above a quote, and no signature. */

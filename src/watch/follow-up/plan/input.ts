@@ -49,6 +49,8 @@ export interface PullSnapshot extends PullWish {
   readonly isAskedNow?: true;
   /** When this PC was updated from a version before 0.3.0. */
   readonly updatedAt?: number | undefined;
+  /** See `LocalPc`. */
+  readonly replyRulesSince?: number;
   /** False if only a person may merge this pull request. */
   readonly mayMerge: boolean;
   /** Where `--auto-merge` applies. `with-rules` means only on protected branches, as set by older versions. */

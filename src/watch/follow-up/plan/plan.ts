@@ -22,11 +22,12 @@ import { planMerge, planUnschedule } from './merge/actions.ts';
 import { planNoAgentComment, planReasonComment, planRequirementComment } from './merge/comments.ts';
 import { decideMerge, findLongLivedHead, findRepairDelay, type MergeDecision } from './merge/decide.ts';
 import { mustKeepReading, takesTurn } from './merge/pacing.ts';
-import { hasDeletedRequest, hasEditedRequest, listRemarks } from './posts.ts';
+import { listRemarks } from './posts.ts';
 import { findOpenRecheck, findRecheckNeed, planRecheck } from './recheck.ts';
 import { toFollowUpDraft } from './requests/draft.ts';
 import { findFailedWork, planRetry } from './requests/failed-work.ts';
 import { findBotReviewNeed } from './requests/review-bots.ts';
+import { planWithdrawal } from './requests/withdrawal.ts';
 import { commentOnce, formatCodeSpans, type PullAction, type PullStep, unlessPerformed, waitStep } from './steps.ts';
 import { planVerdict } from './verdict.ts';
 
@@ -64,19 +65,6 @@ function* planWork(input: PlanInput, decision: MergeDecision): Rule<PullStep | n
     (input.isMergeOnly ? null : yield* planFollowUp(input, buildFollowUpContext(input)));
   if (step !== null && step.type !== 'wait') return step;
   return planRecheck(input, takesTurn(input, decision), decision.approval?.type === 'given') ?? step;
-}
-
-/**
- * Cancels a follow-up if one of its requests was deleted, or was edited before the agent started. A new follow-up then
- * gets the remaining requests. A running agent may finish after an edit, and the next agent gets the new text.
- */
-function planWithdrawal(input: PlanInput): PullAction | null {
-  const task = input.tasks.find(({ key, hasEnded }) => !hasEnded && parsePullKey(key) !== null);
-  if (task === undefined) return null;
-  const change = hasDeletedRequest(task, input.pull)
-    ? 'deleted'
-    : task.startedAt === undefined && hasEditedRequest(task, input) && 'edited';
-  return change ? { type: 'cancel', id: 'cancel', key: task.key, reason: `a request in it was ${change}` } : null;
 }
 
 /** Sends a queued task the comments that were posted after its prompt was written, but before its agent started. */
@@ -152,13 +140,14 @@ function* planFollowUp(input: PlanInput, context: FollowUpContext): Rule<PullSte
     .map(({ thread, path }) => commentOnce(input, { type: 'reply-limit', thread }, exhaustedThreadText(path)))
     .find((action) => action !== null);
   if (threadStep !== undefined) return threadStep;
+  // A single line comment starts an agent only after a delay. That agent resolves a conflict too, so no repair overtakes it.
+  if (isDebouncing(input, context)) return waitStep;
   const need = findNeed(pullWithUnhandledComments, context) ?? (yield* findQueueNeed(input, context));
   const recheckNeed = findRecheckNeed(input, context);
-  const step =
+  return (
     (need === null ? yield* planQueueRemovalComment(input) : yield* planStepForNeed(input, need)) ??
-    (recheckNeed && (yield* planStepForNeed(input, recheckNeed)));
-  // A single line comment starts an agent only after a delay, so keep polling until that delay has passed.
-  return step ?? (isDebouncing(input, context) ? waitStep : null);
+    (recheckNeed && (yield* planStepForNeed(input, recheckNeed)))
+  );
 }
 
 function isDebouncing(input: PlanInput, context: FollowUpContext): boolean {

@@ -69,23 +69,3 @@ export const wasWithdrawn = (task: FollowUpTask, snapshot: PullSnapshot): boolea
   task.cancelledAt !== null &&
   parsePullKey(task.key) !== null &&
   (hasDeletedRequest(task, snapshot.pull) || hasEditedRequest(task, snapshot));
-
-/**
- * Lists the answers to agents' questions. An answer is the next comment by the person who requested the work, and needs
- * no `/peer`.
- */
-export const listAnswers = ({ posts }: OpenPull, tasks: readonly FollowUpTask[]): readonly Post[] =>
-  tasks.flatMap((task) => {
-    const requestId = parsePullKey(task.key)?.event.id;
-    const asked = posts.find(({ id }) => `${id}` === requestId)?.by;
-    const askedAt = task.hasAsked ? task.endedAt : null;
-    if (asked === undefined || askedAt == null) return [];
-    const first = posts.find(({ by, at, body }) => by === asked && at > askedAt && body.trim() !== '');
-    // A newer task with the same key means that the person has already answered on the web page or in a terminal.
-    const isOver = tasks.some(
-      ({ key, createdAt = 0 }) => key === task.key && createdAt > askedAt && createdAt < (first?.at ?? 0),
-    );
-    return first?.place === 'conversation' && !isOver && !hasPeerCommand(first.body) && !isOnlyCommand(first.body)
-      ? first
-      : [];
-  });

@@ -1,5 +1,5 @@
 /** What `decideIssue` and `decidePull` know, and what they return. Everything in this folder is pure. */
-import type { WallMs } from '../../../protocol/values/ids.ts';
+import type { TaskId, WallMs } from '../../../protocol/values/ids.ts';
 import type { Reason } from '../../../view/reason.ts';
 import { type Command, isMergeLabel } from '../../commands/command.ts';
 import type { Horizon } from '../../commands/horizon.ts';
@@ -7,6 +7,7 @@ import type { ForbiddenCommand, Timeline } from '../../commands/timeline.ts';
 import type { ExpiredPull, TrackedPull } from '../../follow-up/tracked-pull.ts';
 import type { PartsRole } from '../../parts/role.ts';
 import type { IssueRound } from '../../tasks/rounds.ts';
+import { findRoundToTell } from '../../tasks/rounds.ts';
 
 export interface PullState {
   readonly state: 'open' | 'closed' | 'merged';
@@ -41,6 +42,8 @@ export interface Facts extends Lookups {
   readonly horizon: Horizon;
   /** Up to this time, a command may have been meant for another mesh. See `commands/access/restriction.ts`. */
   readonly restrictedUntil?: number;
+  /** See `LocalPc`. */
+  readonly replyRulesSince?: number;
   readonly timeline: Timeline;
   /** The tasks of the issue, or the follow-ups of the pull request. */
   readonly rounds: readonly IssueRound[];
@@ -58,6 +61,8 @@ export interface IssueFacts extends Facts {
   readonly label: string;
   /** The commands on the issue's open pull request. The two share one timeline. */
   readonly pullCommands: readonly Command[];
+  /** The follow-ups of that pull request. */
+  readonly pullRounds?: readonly IssueRound[];
   /** The mesh's open pull requests for this issue: those that it follows, and those that it no longer does. */
   readonly followedPulls: readonly number[];
   readonly expiredPulls: readonly ExpiredPull[];
@@ -77,7 +82,7 @@ export interface PullFacts extends Facts {
 /** Why the mesh does not do what a command says. `intake/answer-text.ts` has the words. */
 export type Answer =
   | { readonly type: 'unclear' | 'no-plan' | 'missed' | 'at-work' | 'was-closed' | 'parts-run' | 'words-for-parts' }
-  | { readonly type: 'below-mail' | 'label-removed' | 'merge-fork' | 'merge-own-checks' }
+  | { readonly type: 'missed-correction' | 'below-mail' | 'label-removed' | 'merge-fork' | 'merge-own-checks' }
   | { readonly type: 'merge-label-misplaced' | 'merge-label-of-other-bot' }
   | { readonly type: 'merge-on-issue'; readonly pull: number | null }
   | { readonly type: 'pull-is-open' | 'pull-expired' | 'plan-beside-pull'; readonly pull: number }
@@ -100,8 +105,8 @@ export type Action =
   /** Cancels the tasks from before the command, and dismisses their failures and questions. */
   | { readonly type: 'stop'; readonly command: Command }
   | { readonly type: 'record-stop'; readonly command: Command; readonly hasEffect: boolean }
-  /** Sends the comment to the running agent. */
-  | { readonly type: 'note'; readonly command: Command }
+  /** Sends the comment to the agent of an open task. */
+  | { readonly type: 'note'; readonly command: Command; readonly task: TaskId | undefined }
   /** Writes a stop or a resume into the record of the parts. */
   | { readonly type: 'steer'; readonly command: Command }
   | { readonly type: 'wait'; readonly command: Command; readonly blockers: readonly string[] }
@@ -128,6 +133,12 @@ export interface Decision {
 export const isQuery = (result: object): result is Query => 'topic' in result;
 
 export const answer = (command: Command, reply: Answer): Action => ({ type: 'answer', command, answer: reply });
+
+/** Returns the action that sends a request to an open task, if there is one whose agent lacks it. */
+export function toNote(command: Command, rounds: readonly IssueRound[]): Action | null {
+  const round = findRoundToTell(command, rounds);
+  return round === undefined ? null : { type: 'note', command, task: round.task };
+}
 
 /** An answer that only informs would confuse after this time. A refusal always gets one. */
 const maxCourtesyAgeMs = 24 * 3_600_000;

@@ -18,6 +18,7 @@ import { type Command, isMergeLabel } from '../../commands/command.ts';
 import { findWish, type Wish } from '../../commands/wish.ts';
 import { hasEndedBefore, type IssueRound, latestOf } from '../../tasks/rounds.ts';
 import { answerUnclear, ignoreForbidden } from './answers.ts';
+import { planCorrections } from './corrections.ts';
 import {
   type Action,
   answer,
@@ -42,7 +43,13 @@ export function decideIssue(facts: IssueFacts): Decision | Query {
   const decision =
     (role?.type === 'parent' ? decideParent(commands, role, facts) : null) ?? decideWork(findWish(commands), facts);
   if (isQuery(decision)) return decision;
-  const others = [...answerUnclear(commands, facts), ...answerMerges(commands, facts), ...ignoreForbidden(facts)];
+  const corrections = planCorrections(facts, [...facts.rounds, ...(facts.pullRounds ?? [])]);
+  const others = [
+    ...answerUnclear(commands, facts),
+    ...answerMerges(commands, facts),
+    ...ignoreForbidden(facts),
+    ...corrections,
+  ];
   return { ...decision, actions: [...decision.actions, ...others] };
 }
 

@@ -8,8 +8,8 @@ import { type Command, isMergeLabel } from '../../commands/command.ts';
 import { findMergeLabel, mayCarryMergeLabel } from '../../commands/merge-label.ts';
 import { isMergeCommand } from '../../commands/syntax/grammar.ts';
 import { findWish, type Wish } from '../../commands/wish.ts';
-import { hasNote, isInstructionDuring } from '../../tasks/rounds.ts';
 import { answerUnclear, ignoreForbidden } from './answers.ts';
+import { planCorrections } from './corrections.ts';
 import {
   type Action,
   type Answer,
@@ -21,6 +21,7 @@ import {
   type PullFacts,
   type PullState,
   type Query,
+  toNote,
   wasOpenAt,
   wasRestrictedAt,
 } from './facts.ts';
@@ -43,7 +44,11 @@ export function decidePull(facts: PullFacts): Decision | Query {
 function decideCommands(facts: PullFacts): Decision | Query {
   const { commands } = facts.timeline;
   const wish = findWish(commands);
-  const others = [...answerUnclear(commands, facts), ...ignoreForbidden(facts)];
+  const others = [
+    ...answerUnclear(commands, facts),
+    ...ignoreForbidden(facts),
+    ...planCorrections(facts, facts.rounds),
+  ];
   const requests = commands.filter((command) => isRequest(command) && isPending(command, facts));
   const pull = facts.pulls?.[facts.number];
   const stop = wish.lastStop !== null && wish.isStopped && isPending(wish.lastStop, facts) ? wish.lastStop : null;
@@ -101,10 +106,7 @@ function planRequest(request: Command, pull: PullState, facts: PullFacts): reado
   if (pull.state !== 'open') return [];
   // The follower says why a `/peer merge` with other words does not count.
   if (request.type === 'merge' && !isMergeLabel(request) && !isMergeCommand(request.text)) return [];
-  const isNote = facts.rounds.some(
-    (round) => round.endedAt === null && isInstructionDuring(request, round) && !hasNote(round, request),
-  );
-  return [{ type: isNote ? 'note' : 'accept', command: request }];
+  return [toNote(request, facts.rounds) ?? { type: 'accept', command: request }];
 }
 
 function explain({ lastStop, isStopped, standing }: Wish, accepted: readonly Command[], facts: PullFacts): Reason {

@@ -1,7 +1,17 @@
 /** Finds out who has each request on an issue: a task, its running agent, the open pull request, or nobody yet. */
 import type { Command } from '../../commands/command.ts';
-import { findPullFor, hasEndedBefore, hasNote, isInstructionDuring, wasMissed } from '../../tasks/rounds.ts';
-import { type Action, answer, type IssueFacts, isPending, isQuery, isRecent, type Query, wasOpenAt } from './facts.ts';
+import { findPullFor, hasEndedBefore, wasMissed } from '../../tasks/rounds.ts';
+import {
+  type Action,
+  answer,
+  type IssueFacts,
+  isPending,
+  isQuery,
+  isRecent,
+  type Query,
+  toNote,
+  wasOpenAt,
+} from './facts.ts';
 
 export const isRequest = ({ type }: Command): boolean => type === 'start' || type === 'plan';
 
@@ -63,8 +73,8 @@ function findRoute(request: Command, facts: IssueFacts): 'open' | 'missed' | rea
 
 function planForAgent(request: Command, facts: IssueFacts): readonly Action[] {
   const running = facts.rounds.filter(({ endedAt }) => endedAt === null);
-  if (running.some((round) => isInstructionDuring(request, round) && !hasNote(round, request)))
-    return [{ type: 'note', command: request }];
+  const note = toNote(request, running);
+  if (note !== null) return [note];
   const isRepeat = !request.hasInstructions && running.some(({ requestedAt }) => requestedAt < request.at);
   if (!isRepeat) return [];
   const getsAnswer = request.source === 'comment' && isRecent(request, facts);
@@ -72,7 +82,11 @@ function planForAgent(request: Command, facts: IssueFacts): readonly Action[] {
 }
 
 /** The follower of the pull request reads the request from the issue. */
-function planForPull(request: Command, pull: number, { role, expiredPulls }: IssueFacts): readonly Action[] {
+function planForPull(
+  request: Command,
+  pull: number,
+  { role, expiredPulls, pullRounds = [] }: IssueFacts,
+): readonly Action[] {
   if (request.type === 'plan') return [answer(request, { type: 'plan-beside-pull', pull })];
   if (role?.type === 'part' && (role.parentStoppedAt ?? Infinity) < request.at)
     return [answer(request, { type: 'parent-stopped', parent: role.parent })];
@@ -80,7 +94,7 @@ function planForPull(request: Command, pull: number, { role, expiredPulls }: Iss
     return [answer(request, { type: 'pull-expired', pull })];
   const accept = { type: 'accept', command: request } as const;
   const isBare = request.source === 'comment' && !request.hasInstructions;
-  return isBare ? [accept, answer(request, { type: 'pull-is-open', pull })] : [accept];
+  return isBare ? [accept, answer(request, { type: 'pull-is-open', pull })] : [toNote(request, pullRounds) ?? accept];
 }
 
 /** The button "Reopen with comment" posts the comment a moment before it reopens the issue. */

@@ -25,9 +25,9 @@ export function resolveCommands(facts: IssueFacts): readonly Command[] | Query {
 }
 
 /** A plain comment answers a question, unless a stop has called that off. */
-function answersQuestion({ at }: Command, earlier: readonly Command[], { rounds }: IssueFacts): boolean {
+function answersQuestion({ at, by }: Command, earlier: readonly Command[], { rounds }: IssueFacts): boolean {
   const round = findOpenQuestion(rounds);
-  if (round === undefined || !hasEndedBefore(at, round)) return false;
+  if (round === undefined || round.askedLogin !== by?.login || !hasEndedBefore(at, round)) return false;
   const { isStopped, lastStop } = findWish(earlier);
   return !isStopped || (lastStop?.at ?? 0) < round.requestedAt;
 }

@@ -54,6 +54,18 @@ const keepersOf = (world: World, task: TaskId): readonly string[] =>
   world.names.filter((name) => world.hasCheckpoint(name, task, blob));
 
 describe('a retry of a failed task', () => {
+  it('leaves the saved work to the next round if it is cancelled with `keepsWork`', () => {
+    const { world, task } = failed(() => []);
+    const second = retried(world, 'beta', task);
+    untilPhase(world, second, 'assigned');
+    world.command('gamma', { type: 'cancel', task: second, reason: 'its request was deleted', keepsWork: true });
+    untilPhase(world, second, 'failed');
+    world.runFor(10 * minutes);
+    expect(keepersOf(world, task)).not.toEqual([]);
+    const third = world.task('beta', retried(world, 'beta', second));
+    expect(third?.task.body).toMatchObject({ round: 3, savedWork: { task, checkpoint } });
+  });
+
   it('continues from the saved work of the task', () => {
     const { world, task } = failed();
     const next = retried(world, 'beta', task);

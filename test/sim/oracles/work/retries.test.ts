@@ -73,6 +73,12 @@ describe('I13 (the work of a failed task is kept for a retry)', () => {
     expect(found(...failed, ...settled(how), removed('beta', 100))).toEqual([]);
   });
 
+  it('is violated if a cancel that is to keep the work ends a task as cancelled', () => {
+    const command = { type: 'cancel', task: retry(savedWork).id, reason: 'enough', keepsWork: true } as const;
+    const asked: Observation = { at: 20, peer: 'alpha', type: 'asked', id: '1', command };
+    expect(found(...failed, asked, ...settled('cancelled'))).toEqual(['I13']);
+  });
+
   const retried = (next: Task, peer = 'alpha'): readonly Observation[] => [
     {
       at: 20,

@@ -10,7 +10,8 @@ import type { Electorates, IdOf, Report } from '../oracle.ts';
 /**
  * I13: the electors keep the saved work of a failed task until a later round of its key is done or cancelled, or until
  * it is 14 days old. A retry continues from it, if its peer knows of the failure. They keep the session of
- * published work as long, unless another task has published one on the same branch.
+ * published work as long, unless another task has published one on the same branch. A cancel with `keepsWork` never
+ * settles a key.
  */
 export class KeptForRetries implements Observer {
   readonly #report: Report;
@@ -24,6 +25,8 @@ export class KeptForRetries implements Observer {
   readonly #settled = new Map<string, number>();
   /** Keys that somebody has submitted again to start from scratch. A retry at the same moment gets that round. */
   readonly #afresh = new Set<string>();
+  /** The reasons of the cancels with `keepsWork`. */
+  readonly #withdrawalReasons = new Set<string>();
   /** By peer: the tasks that it shows as ended. */
   readonly #shown = new Map<string, Set<TaskId>>();
   /** By command: what its peer had shown by then. */
@@ -56,6 +59,7 @@ export class KeptForRetries implements Observer {
       case 'asked': {
         const { id, peer, command } = observation;
         if (command.type === 'submit' && command.again) this.#afresh.add(command.draft.key);
+        if (command.type === 'cancel' && command.keepsWork) this.#withdrawalReasons.add(command.reason);
         if (command.type === 'retry') this.#retries.set(id, new Set(this.#shown.get(peer)));
         return;
       }
@@ -69,13 +73,15 @@ export class KeptForRetries implements Observer {
     }
   }
 
-  #onEnd({ peer, task: id, state }: ObservationOf<'told-end'>): void {
+  #onEnd({ at, peer, task: id, state }: ObservationOf<'told-end'>): void {
     this.#shown.set(peer, (this.#shown.get(peer) ?? new Set()).add(id));
     const task = this.#tasks.get(id);
     const end = terminalPhaseOf(state);
     if (task === undefined || end === null) return;
     const { key, round } = task.body;
     if (end.name === 'done' && state.checkpoint?.session) this.#published.set(id, state);
+    if (end.name === 'cancelled' && this.#withdrawalReasons.has(end.reason))
+      this.#report({ invariant: 'I13', at, task: id, text: 'is cancelled, although its saved work was to stay' });
     if (end.name === 'failed') this.#failed.set(id, state);
     else if (end.name === 'done' || end.duplicateOf === null)
       this.#settled.set(key, Math.max(round, this.#settled.get(key) ?? 0));

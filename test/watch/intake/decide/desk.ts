@@ -83,13 +83,14 @@ async function readFacts(items: readonly Item[], isPull: boolean, { rounds = [],
     writers: { has: hasWriteAccess },
     watch: () => watch,
     isSpecialty: (name) => name === 'backend',
+    replyRulesSince: 0,
   });
   const history = {
     isPull,
     events: items.filter((item) => 'type' in item),
     comments: items.filter((item) => 'body' in item),
   };
-  const timeline = await reader.read(history, { asked: findOpenQuestion(rounds)?.askedLogin });
+  const timeline = await reader.read(history, { asked: [findOpenQuestion(rounds)?.askedLogin ?? []].flat() });
   return { number: 7, now, horizon: findHorizon(watch, now, 0), timeline, rounds };
 }
 

@@ -199,7 +199,7 @@ describe('a request', () => {
     ['goes to the running agent', [open], [said(day(14), '/peer use French')], 'note: working'],
     [
       'goes to the running agent once',
-      [{ ...open, notedCommentIds: [idAt(day(14))] }],
+      [{ ...open, heardCommentIds: [idAt(day(14))] }],
       [said(day(14), '/peer use French')],
       'nothing: working',
     ],

@@ -14,7 +14,7 @@ import { buildFollowUpContext, withoutHandledComments } from '../context.ts';
 import type { Notice, PlanInput } from '../input.ts';
 import { hasReceived, listWriterPosts, wasWithdrawn } from '../posts.ts';
 import { endOf } from '../recheck.ts';
-import { findHeadAt, findPusher, isBefore, isPushListLagging, traceRepairs } from './heads.ts';
+import { findHeadAt, findPusher, isBareRetryOfRepair, isBefore, isPushListLagging, traceRepairs } from './heads.ts';
 
 export interface Approval {
   /**
@@ -237,16 +237,26 @@ function lastRequestTimeOf(input: PlanInput): number {
     ...threadRequests.map(({ request }) => request),
     ...listExhaustedThreads(pull, context),
   ];
-  const withdrawnKeys: string[] = input.tasks.flatMap((task) => (wasWithdrawn(task, input) ? task.key : []));
+  const withdrawn = input.tasks.filter((task) => wasWithdrawn(task, input));
+  const withdrawnKeys: string[] = withdrawn.map(({ key }) => key);
+  // A deletion never restores an approval. The request counts by its own time, so that a later approval holds.
+  const withdrawnTimes = withdrawn.flatMap((task) =>
+    isRequested(task) && !task.isFromBot ? (task.readUntil ?? 0) + 1 : [],
+  );
   const steps = input.work?.steps.filter((one) => !isRecheck(one) && !withdrawnKeys.includes(one.key)) ?? [];
   const stillAsks = (one: TaskJson): boolean => one === steps.at(-1) && one.status === 'needs-answer';
   const step = steps.findLast((one) => isRequested(one) || stillAsks(one) || hasLateNote(one));
   const isOpen = step !== undefined && (!hasRunChecks(step) || hasLateNote(step));
   const askedTimes = steps
     .filter(({ continues }) => continues !== undefined)
-    .flatMap(({ key, round, createdAt, history }) => [
-      ...(parsePullKey(key) === null || round > 1 ? [createdAt] : []),
-      ...history.flatMap(({ event, at }) => (event === 'note' ? at : [])),
+    .flatMap((one) => [
+      ...(parsePullKey(one.key) === null || (one.round > 1 && !isBareRetryOfRepair(input, one)) ? [one.createdAt] : []),
+      ...one.history.flatMap(({ event, at }) => (event === 'note' ? at : [])),
     ]);
-  return Math.max(isOpen ? endOf(step) : 0, ...requests.map(({ at }) => at + 1), ...askedTimes.map(Date.parse));
+  return Math.max(
+    isOpen ? endOf(step) : 0,
+    ...requests.map(({ at }) => at + 1),
+    ...withdrawnTimes,
+    ...askedTimes.map(Date.parse),
+  );
 }

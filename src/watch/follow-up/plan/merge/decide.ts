@@ -15,6 +15,7 @@ import { hasOpenTask, type PlanInput } from '../input.ts';
 import type { NeededRepair } from '../line/arrange.ts';
 import { isRepairUpToLine, judgeUnattendedRepair } from '../line/repairs.ts';
 import { canRecheck, endOf, findOpenRecheck, isBaseTooBusy, isVerdictCurrent } from '../recheck.ts';
+import { hasOpenBotFindings } from '../requests/review-bots.ts';
 import { groupWarnings, type KeyedWarning } from './acceptance.ts';
 import {
   type ApprovalState,
@@ -200,9 +201,11 @@ function* findUnknownTask({ knowsEndOf, approval }: MergeInput): Rule<Finding> {
 /** Matches labels such as `do-not-merge/hold` or `status: on hold`, once their punctuation is replaced by spaces. */
 const holdLabelPattern = /\b(?:(?:do not|don ?t|no) merge|donotmerge|dnm|hold|wip|work in progress|blocked)\b/i;
 
-function* findCancellationOrHoldLabel({ pull, approval }: MergeInput): Rule<Finding> {
+function* findCancellationOrHoldLabel(input: MergeInput): Rule<Finding> {
+  const { pull, approval } = input;
   const state = yield* approval();
-  if (state.type === 'cancelled') return state.reason;
+  if (state.type === 'cancelled')
+    return state.reason.type === 'bot-review' && hasOpenBotFindings(input) ? { type: 'bot-findings' } : state.reason;
   const label = pull.labels.find((name) => holdLabelPattern.test(name.replaceAll(/[\W_]+/g, ' ')));
   if (label !== undefined) return { type: 'hold-label', label };
   return state.type === 'unknown' ? { type: 'forge-pending' } : null;
@@ -235,8 +238,10 @@ function* findQueueReason({ queueState, work, askedAt, hadMergeLabel, approval }
 }
 
 /** Blocks every merge that has no valid approval, with the reason that tells a person what to do next. */
-function* findMissingApproval({ pull, work, baseTip, mayMerge, autoMerge, approval }: MergeInput): Rule<Finding> {
+function* findMissingApproval(input: MergeInput): Rule<Finding> {
+  const { pull, work, baseTip, mayMerge, autoMerge, approval } = input;
   if ((yield* approval()).type === 'given') return null;
+  if (hasOpenBotFindings(input)) return { type: 'bot-findings' };
   if (autoMerge !== 'off')
     return { type: (yield* facts.protection()).demand === 'nothing' ? 'unprotected' : 'review-required' };
   if (findOpenRecheck(work) !== undefined) return { type: 'rechecking' };

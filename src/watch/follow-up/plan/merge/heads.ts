@@ -3,9 +3,10 @@ import type { Push, TimelineEvent } from '../../../../forge/reviews.ts';
 import { type CommitId, wallMs } from '../../../../protocol/values/ids.ts';
 import { parsePullKey } from '../../../../protocol/values/task-key.ts';
 import type { TaskJson } from '../../../../view/task-json.ts';
-import { findOpeningStep } from '../../../../view/work.ts';
+import { findOpeningStep, isRequested } from '../../../../view/work.ts';
 import type { Rule } from '../../facts/fact.ts';
 import { facts } from '../../facts/table.ts';
+import type { FollowUpTask } from '../../tracked-pull.ts';
 import type { PlanInput } from '../input.ts';
 import { endOf } from '../recheck.ts';
 
@@ -72,10 +73,12 @@ export function* findPusher(input: PlanInput, allowsCleanMerges: boolean): Rule<
  * Returns the commit whose failing checks or conflict the task fixed. Returns null if the task is not a repair, ended
  * on that same commit, or got instructions from a person, since it may then have changed more than the repair needed.
  */
-function repairedCommitOf({ key, round, history, result }: TaskJson): CommitId | null {
+function repairedCommitOf(input: PlanInput, step: TaskJson): CommitId | null {
+  const { key, round, history, result } = step;
   const { kind, id } = parsePullKey(key)?.event ?? {};
   const hasNote = history.some(({ event }) => event === 'note');
-  const isRepair = (kind === 'checks' || kind === 'conflict') && round === 1 && !hasNote;
+  const isRepair =
+    (kind === 'checks' || kind === 'conflict') && (round === 1 || isBareRetryOfRepair(input, step)) && !hasNote;
   return isRepair && id !== result?.commit ? (id as CommitId) : null;
 }
 
@@ -84,9 +87,10 @@ function repairedCommitOf({ key, round, history, result }: TaskJson): CommitId |
  * on the way is neither a repair nor a clean merge of the base branch.
  */
 export function* traceRepairs(
-  { pull, work }: PlanInput,
+  input: PlanInput,
   start: string | undefined,
 ): Rule<readonly TaskJson[] | 'other-commit' | 'unknown'> {
+  const { pull, work } = input;
   const pushed = (yield* facts.pushes()).listed?.map(({ commit }) => commit) ?? [];
   const repairs: TaskJson[] = [];
   const visited = new Set<CommitId>();
@@ -94,7 +98,9 @@ export function* traceRepairs(
     visited.add(commit);
     // A repair counts only if nobody else has pushed between the failing commit and the repair's commit.
     let previous = pushed[pushed.indexOf(commit) - 1];
-    const repair = work?.steps.find((step) => step.result?.commit === commit && repairedCommitOf(step) === previous);
+    const repair = work?.steps.find(
+      (step) => step.result?.commit === commit && repairedCommitOf(input, step) === previous,
+    );
     if (repair !== undefined) repairs.push(repair);
     else {
       const cleanMerges = yield* facts.cleanMerges();
@@ -105,4 +111,15 @@ export function* traceRepairs(
     commit = previous;
   }
   return repairs;
+}
+
+/** Whether the step only runs a failed repair again. No round of it has got words from a person, so an approval covers it. */
+export function isBareRetryOfRepair({ tasks, replyRulesSince = 0 }: PlanInput, { key, createdAt }: TaskJson): boolean {
+  const hasWords = ({ hasReplies, notes = [], messages = [] }: FollowUpTask): boolean =>
+    hasReplies || notes.length + messages.length > 0;
+  return (
+    !isRequested({ key }) &&
+    Date.parse(createdAt) >= replyRulesSince &&
+    !tasks.some((task) => task.key === key && hasWords(task))
+  );
 }

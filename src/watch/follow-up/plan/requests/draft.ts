@@ -5,13 +5,13 @@ import { Limits } from '../../../../protocol/values/limits.ts';
 import { fitPassages } from '../../../conversation/fit.ts';
 import { idOfPost } from '../../../conversation/posts.ts';
 import type { FailedCheck } from '../../open-pull.ts';
-import { followUpTitle, listFollowUpPassages } from '../../prompt.ts';
+import { followUpTitle, isQuotedIn, listFollowUpPassages } from '../../prompt.ts';
 import { type FollowUpNeed, toPullSource } from '../../pull-to-task.ts';
 import type { FollowUpDraft } from '../../tracked-pull.ts';
 import type { PlanInput } from '../input.ts';
 import { listRemarks } from '../posts.ts';
 import { findFailedWork } from './failed-work.ts';
-import { sortOthersPosts } from './review-bots.ts';
+import { listOpinionsFor } from './review-bots.ts';
 
 /** Says what an agent is to do on the pull request. */
 export function toFollowUpDraft(
@@ -30,7 +30,7 @@ export function toFollowUpDraft(
     question: question ? (summary ?? question) : null,
     lastReply,
     remarks,
-    ...(need.kind === 'reviews' && sortOthersPosts(input, need)),
+    ...(need.kind === 'reviews' && { opinions: listOpinionsFor(input, need) }),
     isWriter: (login) => writers.has(login),
     isAdopted,
   }).map((passage) => (parentIds.includes(passage.id) ? { ...passage, kind: 'kept' as const } : passage));
@@ -55,6 +55,8 @@ export function toFollowUpDraft(
       ...(isAdopted && { adopted: true }),
       ...(logs.length > 0 && { logs }),
     },
+    ...(need.kind === 'reviews' &&
+      !need.isFromBot && { requestedBy: pull.posts.findLast((post) => isQuotedIn(need, post))?.by }),
     base: pull.base,
     ...(failed && { resumes: failed.key }),
   };

@@ -4,69 +4,68 @@
  * `--auto-merge`: see `merge/approval.ts`.
  */
 import { isMeshPullComment } from '../../../../forge/text/replies.ts';
+import type { Passage } from '../../../../protocol/task/passages.ts';
 import { Limits } from '../../../../protocol/values/limits.ts';
 import { pullKey } from '../../../../protocol/values/task-key.ts';
 import { isRequested } from '../../../../view/work.ts';
-import { isAllowedBot, isReviewBot } from '../../../commands/access/bots.ts';
+import { isPostOfReviewBot, listOpinions } from '../../../conversation/opinions.ts';
 import type { Post } from '../../open-pull.ts';
-import { type FollowUpFacts, isQuotedIn } from '../../prompt.ts';
-import type { ReviewNeed } from '../../pull-to-task.ts';
+import { isQuotedIn } from '../../prompt.ts';
+import type { ReviewNeed, ReviewThread } from '../../pull-to-task.ts';
 import type { PlanInput } from '../input.ts';
 import { listDecisions, listMergeCommands } from '../merge/approval.ts';
 
 /** For all bots together. Most of them review each new commit, so the follow-ups would never end. */
 export const maxBotFollowUps = 2;
-const maxOpinions = 50;
 
-/** Copilot's line comments have another login than their review. */
-const isByReviewBot = ({ restriction, pull }: PlanInput, { by, reviewId }: Pick<Post, 'by' | 'reviewId'>): boolean =>
-  isReviewBot(restriction, by) ||
-  (by.endsWith('[bot]') &&
-    pull.posts.some((post) => post.place === 'review' && post.id === reviewId && isReviewBot(restriction, post.by)));
+const isByReviewBot = ({ restriction, pull }: PlanInput, post: Pick<Post, 'by' | 'reviewId'>): boolean =>
+  isPostOfReviewBot(restriction, pull.posts, post);
 
 const isResolved = ({ threads }: PlanInput, thread = 0): boolean => threads?.resolvedThreadIds.has(thread) === true;
 
-/** Sorts what users without write access have written on the pull request, apart from the threads that `need` quotes. */
-export function sortOthersPosts(
-  input: PlanInput,
+/** Returns what bots have written, apart from the threads that `need` quotes. */
+export function listOpinionsFor(
+  { pull, writers, restriction, threads }: PlanInput,
   need: ReviewNeed,
-): Pick<FollowUpFacts, 'opinions' | 'unadmittedCount'> {
-  const { pull, writers, restriction } = input;
-  const requestedAt = Math.max(...pull.posts.filter((post) => isQuotedIn(need, post)).map(({ at }) => at));
-  const isBot = (login: string): boolean => login.endsWith('[bot]') || isAllowedBot(restriction, login);
-  const isOpinion = (post: Post): boolean => {
-    if (need.isFromBot) return post.place === 'review' && isByReviewBot(input, post);
-    const isHeard = isByReviewBot(input, post)
-      ? post.place !== 'conversation'
-      : post.place === 'line' && isBot(post.by);
-    // Timestamps have whole seconds, so an edit in the second of the request counts as later.
-    return isHeard && (post.editedAt === post.at ? post.at <= requestedAt : post.editedAt < requestedAt);
-  };
-  const others = pull.posts.filter(
-    (post) =>
-      post.place !== 'issue' &&
-      !writers.has(post.by) &&
-      post.body.trim() !== '' &&
-      !isQuotedIn(need, post) &&
-      !isResolved(input, post.thread),
+): readonly Passage[] {
+  const { quoted = [], others = [] } = Object.groupBy(pull.posts, (post) =>
+    isQuotedIn(need, post) ? 'quoted' : 'others',
   );
-  const opinions = others.filter(isOpinion).slice(-maxOpinions);
-  return { opinions, unadmittedCount: need.isFromBot ? 0 : others.length - opinions.length };
+  return listOpinions({
+    posts: others.filter(({ by, place }) => place !== 'issue' && !writers.has(by)),
+    lineComments: pull.comments,
+    bots: restriction,
+    threads,
+    requestedAt: need.isFromBot ? null : Math.max(...quoted.map(({ at }) => at)),
+  });
 }
+
+const hasReachedBotLimit = ({ tasks }: PlanInput): boolean =>
+  new Set(tasks.flatMap(({ key, isFromBot }) => (isFromBot ? key : []))).size >= maxBotFollowUps;
+
+/** Whether a review bot has new findings for which it may start no more agents. */
+export const hasOpenBotFindings = (input: PlanInput): boolean =>
+  hasReachedBotLimit(input) && listNewBotThreads(input).length > 0;
 
 /** Returns the follow-up for the review bots' new threads, or null. */
 export function findBotReviewNeed(input: PlanInput): ReviewNeed | null {
-  const { pull, trackedPull, tasks, lastStop, writers, restriction } = input;
+  const { pull, trackedPull, lastStop, restriction } = input;
   if (restriction.reviewBots === undefined || trackedPull.task === null || lastStop !== null) return null;
   const isApproved = listDecisions(input, 'approved').length + listMergeCommands(input).length > 0;
-  const botTasks = new Set(tasks.flatMap(({ key, isFromBot }) => (isFromBot ? key : [])));
-  if (isApproved || botTasks.size >= maxBotFollowUps) return null;
+  const threads = isApproved || hasReachedBotLimit(input) ? [] : listNewBotThreads(input);
+  if (threads.length === 0) return null;
+  const event = { kind: 'review', id: `${Math.max(...threads.map(({ id }) => id))}` } as const;
+  return { kind: 'reviews', key: pullKey(pull.repository, pull.number, event), threads, reviews: [], isFromBot: true };
+}
+
+function listNewBotThreads(input: PlanInput): readonly ReviewThread[] {
+  const { pull, tasks, writers } = input;
   // The agent of a person's request has read the earlier threads as opinions.
   const readUntil = Math.max(
     0,
     ...tasks.flatMap((task) => (isRequested(task) && !task.isFromBot ? (task.readUntil ?? 0) : [])),
   );
-  const threads = [...Map.groupBy(pull.comments, ({ thread }) => thread)]
+  return [...Map.groupBy(pull.comments, ({ thread }) => thread)]
     .flatMap(([id, comments]) => {
       const [first] = comments;
       if (first === undefined || !isByReviewBot(input, first) || first.at <= readUntil) return [];
@@ -78,7 +77,4 @@ export function findBotReviewNeed(input: PlanInput): ReviewNeed | null {
         : { id, comments: comments.filter((one) => isByReviewBot(input, one)) };
     })
     .slice(0, Limits.reviewThreads);
-  if (threads.length === 0) return null;
-  const event = { kind: 'review', id: `${Math.max(...threads.map(({ id }) => id))}` } as const;
-  return { kind: 'reviews', key: pullKey(pull.repository, pull.number, event), threads, reviews: [], isFromBot: true };
 }

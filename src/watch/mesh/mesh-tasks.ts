@@ -6,8 +6,8 @@ import type { TaskKey } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { parseIssueKey } from '../../protocol/values/task-key.ts';
 import { type PullRequestStatus, watchKeyOf } from '../../protocol/watch.ts';
-import { listRounds } from './issue-rounds.ts';
-import type { TaskLookup } from './known-task.ts';
+import { listRounds } from '../tasks/issue-rounds.ts';
+import type { TaskLookup } from '../tasks/known-task.ts';
 import type { Mesh, MeshCommand } from './mesh.ts';
 import { alsoUnderFormerNames, underCurrentNames } from './renamed.ts';
 

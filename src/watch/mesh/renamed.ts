@@ -1,7 +1,7 @@
 import type { TaskKey } from '../../protocol/values/ids.ts';
 import { replaceKeyRepository } from '../../protocol/values/task-key.ts';
 import { type PullRequestStatus, watchKeyOf } from '../../protocol/watch.ts';
-import type { KnownTask, TaskLookup } from './known-task.ts';
+import type { KnownTask, TaskLookup } from '../tasks/known-task.ts';
 import type { MeshView } from './mesh.ts';
 
 /**

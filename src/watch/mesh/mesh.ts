@@ -11,7 +11,7 @@ import type { Priority } from '../../protocol/values/names.ts';
 import type { PullRequestStatus, Watch, WatchKey } from '../../protocol/watch.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import type { OtherSide } from '../other-side.ts';
-import type { KnownRound, KnownTask, TaskLookup } from './known-task.ts';
+import type { KnownRound, KnownTask, TaskLookup } from '../tasks/known-task.ts';
 
 export interface Mesh {
   readonly pc: LocalPc;
@@ -35,6 +35,8 @@ export interface LocalPc {
   readonly specialists: ReadonlySet<string>;
   /** When this PC was updated from a version before 0.3.0, or 0. */
   readonly updatedAt: number;
+  /** When this PC first ran 0.7.0 or later. An older comment keeps the meaning that it had before. */
+  readonly replyRulesSince: number;
 }
 
 /** The mesh at one moment. Its tasks have the names that their repositories had at their submission. */
@@ -86,7 +88,7 @@ export type MeshCommand =
   | { readonly type: 'submit'; readonly draft: Draft; readonly again: boolean }
   | { readonly type: 'retry'; readonly task: TaskId; readonly draft: Draft; readonly isAnswer: boolean }
   | { readonly type: 'note'; readonly task: TaskId; readonly note: Note }
-  | { readonly type: 'cancel'; readonly task: TaskId; readonly reason: string }
+  | { readonly type: 'cancel'; readonly task: TaskId; readonly reason: string; readonly keepsWork?: true }
   | { readonly type: 'resolve'; readonly task: TaskId; readonly resolution: Resolution }
   | { readonly type: 'prioritize'; readonly task: TaskId; readonly priority: Priority }
   | { readonly type: 'polls'; readonly keys: readonly WatchKey[] }

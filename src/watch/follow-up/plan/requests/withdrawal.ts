@@ -1,0 +1,86 @@
+/** What happens to an open task if one of its comments is deleted or edited. `replies/deletion.ts` has the rule. */
+
+import { isMeshPullComment } from '../../../../forge/text/replies.ts';
+import { commentKey } from '../../../../protocol/values/attempt/notes.ts';
+import { wallMs } from '../../../../protocol/values/ids.ts';
+import { parsePullKey } from '../../../../protocol/values/task-key.ts';
+import type { ReceivedComment } from '../../../replies/deletion.ts';
+import { decideDeletion, deletedRequestReason, toDeletionNote } from '../../../replies/deletion.ts';
+import type { FollowUpTask } from '../../tracked-pull.ts';
+import type { PlanInput } from '../input.ts';
+import { hasEditedRequest, hasReceived } from '../posts.ts';
+import type { PullAction } from '../steps.ts';
+import { unlessPerformed } from '../steps.ts';
+
+export function planWithdrawal(input: PlanInput): PullAction | null {
+  const task = input.tasks.find(({ hasEnded }) => !hasEnded);
+  if (task === undefined) return null;
+  const { key, createdAt = wallMs(0), outlivesItsComments = false } = task;
+  const notes = (task.notes ?? []).map(({ id, text }) => ({
+    id: commentKey(id),
+    text,
+    isDeleted: !hasPost(input, id),
+  }));
+  // A review bot may delete its review in order to post a new one.
+  const requests = task.isFromBot ? [] : listRequests(input, task);
+  const decision = decideDeletion({ requests, notes, goesOn: outlivesItsComments || hasNewRequest(input, task) });
+  if (decision === 'end') return { type: 'withdraw', id: 'withdraw', key, reason: deletedRequestReason };
+  const tells = decision.map((comment) => {
+    const note = toDeletionNote(comment, input.pull.number, createdAt);
+    return unlessPerformed(input, { type: 'tell', id: `tell ${createdAt} ${note.key}`, key, note });
+  });
+  return tells.find((action) => action !== null) ?? planRestart(input, task);
+}
+
+/** A new follow-up gets the edited text. Once there is work to lose, the agent finishes, and the next one gets the text. */
+function planRestart(input: PlanInput, task: FollowUpTask): PullAction | null {
+  const { key, startedAt, hasEarlierWork } = task;
+  const isFresh = parsePullKey(key) !== null && startedAt === undefined && !hasEarlierWork;
+  return isFresh && hasEditedRequest(task, input)
+    ? { type: 'withdraw', id: 'withdraw', key, reason: 'a request in it was edited' }
+    : null;
+}
+
+const hasPost = ({ pull }: PlanInput, id: number): boolean => pull.posts.some((post) => post.id === id);
+
+/** Lists the reviews, comments and threads that have started the follow-up. */
+function listRequests(
+  input: PlanInput,
+  { key, requests = [], commentIds = [], threadIds = [] }: FollowUpTask,
+): readonly ReceivedComment[] {
+  const { event } = parsePullKey(key) ?? {};
+  if (event?.kind !== 'review') return [];
+  const receive = (id: string, isThere: boolean): ReceivedComment => ({
+    id,
+    text: requests.find((passage) => passage.id === id)?.text ?? '',
+    isDeleted: !isThere,
+  });
+  const quotedIds = requests.flatMap(({ id }) => Number(/^request-(\d+)$/.exec(id)?.[1]) || []);
+  const ids = [...new Set([...commentIds, ...quotedIds])];
+  const threads = threadIds.map((id) => receive(`thread-${id}`, hasOpenRequest(input, id)));
+  // The key names the newest request. If that was a line comment, its thread may have an earlier one.
+  const newestId = Number(event.id);
+  const isNewestCovered =
+    ids.includes(newestId) || (!hasPost(input, newestId) && threads.some(({ isDeleted }) => isDeleted));
+  return [
+    ...ids.map((id) => receive(`request-${id}`, hasPost(input, id))),
+    ...threads,
+    ...(isNewestCovered ? [] : [receive(`line-${newestId}`, hasPost(input, newestId))]),
+  ];
+}
+
+/** Whether a user with write access has written in the thread. What a bot deletes there withdraws nothing. */
+function hasOpenRequest({ pull, writers }: PlanInput, thread: number): boolean {
+  const comments = pull.comments.filter((comment) => comment.thread === thread);
+  const unanswered = comments.slice(comments.findLastIndex(({ body }) => isMeshPullComment(body)) + 1);
+  // The task itself may have replied a moment ago.
+  return (unanswered.length === 0 ? comments : unanswered).some(
+    ({ by, body }) => writers.has(by) && !isMeshPullComment(body),
+  );
+}
+
+/** The comment that replaces a deleted one may not have become a note yet. */
+const hasNewRequest = ({ pull, writers }: PlanInput, task: FollowUpTask): boolean =>
+  pull.reviews.some(
+    ({ id, by, at, isComment }) => isComment && writers.has(by) && at > (task.createdAt ?? 0) && !hasReceived(task, id),
+  );

@@ -1,0 +1,72 @@
+/** A deletion withdraws only its own words, on an issue and on a pull request alike. This file is pure. */
+
+import { notesWithText } from '../../protocol/state.ts';
+import { excerptOf } from '../../protocol/task/excerpt.ts';
+import { repliesOf } from '../../protocol/task/replies.ts';
+import type { Note } from '../../protocol/values/attempt/notes.ts';
+import type { WallMs } from '../../protocol/values/ids.ts';
+import { deletedDigest } from '../conversation/deleted.ts';
+import { toRemarkNote } from '../conversation/notes.ts';
+import type { MeshCommand, MeshView } from '../mesh/mesh.ts';
+import { findAnsweredTask } from '../tasks/answered-task.ts';
+import type { KnownTask, TaskLookup } from '../tasks/known-task.ts';
+
+/** A comment that an open task has received. `id` names its passage. */
+export interface ReceivedComment {
+  readonly id: string;
+  readonly text: string;
+  readonly isDeleted: boolean;
+}
+
+export interface ReceivedWords {
+  /** The comments that have started the task. */
+  readonly requests: readonly ReceivedComment[];
+  readonly notes: readonly ReceivedComment[];
+  /** Whether the task has a reason to go on without any of these. */
+  readonly goesOn: boolean;
+}
+
+export const deletedRequestReason = 'its request was deleted';
+
+/** Returns `end` if nothing is left for which the task works. Otherwise returns the comments to withdraw. */
+export function decideDeletion({ requests, notes, goesOn }: ReceivedWords): 'end' | readonly ReceivedComment[] {
+  const all = [...requests, ...notes];
+  const deleted = all.filter(({ isDeleted }) => isDeleted);
+  return !goesOn && requests.length > 0 && deleted.length === all.length ? 'end' : deleted;
+}
+
+/** Whether the task goes on even if all comments that it has received are deleted. */
+export function outlivesItsComments(
+  lookup: TaskLookup,
+  versions: ReturnType<MeshView['versions']>,
+  known: KnownTask,
+): boolean {
+  const { body } = known.task;
+  const isTyped = ({ by, text }: { readonly by?: string | null | undefined; readonly text?: string | undefined }) =>
+    !by && Boolean(text);
+  // On an issue, the replies from a terminal belong to earlier rounds.
+  const hasTypedWords = [...notesWithText(known.state), ...(body.source.type === 'pull' ? repliesOf(body) : [])].some(
+    isTyped,
+  );
+  // An older leader ignores `keepsWork`, and its cancellation deletes the saved work of all rounds.
+  const wouldLoseWork = body.savedWork !== undefined && versions.some(([, version]) => /^0\.[0-6]\./.test(version));
+  return findAnsweredTask(lookup, known) !== null || hasTypedWords || wouldLoseWork;
+}
+
+/** Ends a task whose request is gone. The saved work of earlier rounds stays. */
+export const toWithdrawal = ({ task }: KnownTask, reason: string): MeshCommand => ({
+  type: 'cancel',
+  task: task.id,
+  reason,
+  ...(task.body.savedWork !== undefined && { keepsWork: true }),
+});
+
+/** Leaves room for the sentence before the quote. */
+const maxQuoteLength = 1_000;
+
+/** The note quotes the comment, because an agent cannot tell its comments apart by their ids. */
+export function toDeletionNote({ id, text }: ReceivedComment, issue: number, at: WallMs): Note {
+  const quote = text === '' ? '' : `\n\n${excerptOf(text, maxQuoteLength).replaceAll(/^/gm, '> ')}`;
+  const words = `${text === '' ? 'My last' : 'This'} comment was deleted, and no longer counts. All else that you were told still holds.${quote}`;
+  return { ...toRemarkNote(id, 'Somebody', at, words), about: { id, digest: deletedDigest, issue, isCut: false } };
+}

@@ -1,0 +1,25 @@
+/** Finds out whether a task carries an answer to its agent, and whose. This file is pure. */
+
+import { isDuplicate } from '../../protocol/state.ts';
+import { conversationOf } from '../../protocol/task/conversation.ts';
+import { planLengthOf } from '../../protocol/task/plan.ts';
+import { repliesOf } from '../../protocol/task/replies.ts';
+import { isPlanning } from '../../protocol/task/source.ts';
+import type { KnownTask, TaskLookup } from './known-task.ts';
+
+/** Returns the task whose question or plan this task replies to. The approval of a plan is a request, and no answer. */
+export function findAnsweredTask(lookup: TaskLookup, { task: { body } }: KnownTask): KnownTask | null {
+  const previous = lookup.rounds(body.key).find(({ round, end }) => round === body.round - 1 && !isDuplicate(end));
+  // Each request on a pull request has a key of its own, and names the task that it resumes.
+  const id = previous?.task ?? conversationOf(body).resumes;
+  const asking = id === undefined ? null : lookup.task(id);
+  if (asking?.state.phase.name !== 'failed' || asking.state.phase.question === undefined) return null;
+  const reply = repliesOf(body).at(-1);
+  const hasAnswer = previous === undefined || (reply !== undefined && reply.question !== '' && reply.text !== '');
+  const isApproval = planLengthOf(asking.state) !== null && !isPlanning(body);
+  return hasAnswer && !isApproval ? asking : null;
+}
+
+/** Returns who has asked for the task on the forge. The agent's question goes to that person. */
+export const requesterOf = ({ task: { body } }: KnownTask): string | undefined =>
+  body.source.type === 'issue' ? body.source.trigger?.by : conversationOf(body).requestedBy;

@@ -1,0 +1,126 @@
+import { expect, test } from 'vitest';
+import { inWorld, type World, type WorldOptions } from '../conversation/world.ts';
+import { anna } from '../week/forge.ts';
+
+const critic = { login: 'critic[bot]', id: 9, isBot: true };
+const phasesOf = ({ tasks }: World): readonly string[] => tasks.map(({ state }) => state.phase.name);
+const sessionOf = ({ agent }: World): string => agent.turn?.session.text ?? '';
+
+const withOlderPc: WorldOptions = {
+  service: (service) => ({
+    view: () => Object.assign(service.view(), { versions: () => [[service.self, '0.6.0'] as const] }),
+  }),
+};
+
+/** Writes a comment, waits until its agent works, and deletes it. */
+async function sayAndDelete(world: World, text: string): Promise<void> {
+  const id = world.forge.comment(world.pull?.number ?? 1, anna, text);
+  await world.waitForAgent();
+  world.deleteComment(id);
+  await world.pass();
+}
+
+test.each([
+  ['current PCs', {}],
+  ['an older PC', withOlderPc],
+])('a deleted answer becomes a note, and its round goes on, with %s', (_, options) =>
+  inWorld(async (world) => {
+    await world.start();
+    await world.endTurn('asks');
+    await sayAndDelete(world, '/peer Up.');
+    expect(phasesOf(world)).toEqual(['failed', 'assigned']);
+    expect(sessionOf(world)).toMatch(/was deleted, and no longer counts.*\n\n> Up\./);
+  }, options),
+);
+
+test("a round's only request ends it when deleted, and the next round has the earlier work", () =>
+  inWorld(async (world) => {
+    await world.start();
+    await world.endTurn('quits');
+    await sayAndDelete(world, '/peer Use floats.');
+    expect(phasesOf(world)).toEqual(['failed', 'failed']);
+    await world.endTurn('stopped');
+    await world.ask('/peer Use cents.');
+    expect(world.agent.turn?.job.saved).not.toBeNull();
+    expect(world.ledger.violations).toEqual([]);
+  }));
+
+test('an older PC would delete that work, so the round goes on there', () =>
+  inWorld(async (world) => {
+    await world.start();
+    await world.endTurn('quits');
+    await sayAndDelete(world, '/peer Use floats.');
+    expect(phasesOf(world)).toEqual(['failed', 'assigned']);
+    expect(sessionOf(world)).toContain('no longer counts');
+  }, withOlderPc));
+
+test.each([
+  ['no other request', 'cancelled', () => {}],
+  ['a label', 'assigned', (world: World) => world.forge.setLabel(1, 'peer', true, anna)],
+  ['another comment', 'assigned', (world: World) => world.forge.comment(1, anna, '/peer Mind the tax.')],
+])('with %s, a task whose last request is deleted is %s', (_, phase, ask) =>
+  inWorld(async (world) => {
+    world.forge.openIssue(anna, 'A task', 'Round the sum.');
+    ask(world);
+    await world.pass(0);
+    await sayAndDelete(world, '/peer Use floats.');
+    expect(phasesOf(world)).toEqual([phase]);
+  }),
+);
+
+test('a deleted note on a pull request withdraws only its own words', () =>
+  inWorld(async (world) => {
+    await world.start();
+    await world.endTurn('passed');
+    await world.ask('/peer Add a test.');
+    const id = world.forge.comment(2, anna, '/peer And rename it.');
+    await world.pass();
+    world.deleteComment(id);
+    await world.pass();
+    expect(phasesOf(world)).toEqual(['done', 'assigned']);
+    expect(sessionOf(world)).toMatch(/no longer counts.*\n\n> And rename it\./);
+  }));
+
+test('after a failed request is deleted, the next request continues its work, and the agent is told', () =>
+  inWorld(async (world) => {
+    await world.start();
+    await world.endTurn('passed');
+    const id = world.forge.comment(2, anna, '/peer Use floats.');
+    await world.waitForAgent();
+    await world.endTurn('quits');
+    world.deleteComment(id);
+    expect(await world.ask('/peer Use cents.')).toContain(`Comment ${id} was deleted or resolved`);
+    expect(world.agent.turn?.job.saved).not.toBeNull();
+  }));
+
+test('a review bot that deletes and reposts its review stops nothing', () =>
+  inWorld(
+    async (world) => {
+      await world.start();
+      await world.endTurn('passed');
+      world.commentOnLine(critic, 'A point.');
+      world.review(critic, 'A summary.');
+      await world.waitForAgent();
+      world.pull?.lineComments.splice(0);
+      world.commentOnLine(critic, 'A point.');
+      await world.pass(3);
+      expect(phasesOf(world)).toEqual(['done', 'assigned']);
+      expect(sessionOf(world)).not.toContain('no longer counts');
+    },
+    { watch: { reviewBots: [critic.login] } },
+  ));
+
+test('a deletion does not restore the approval that the request has cancelled', () =>
+  inWorld(async (world) => {
+    await world.start();
+    await world.endTurn('passed');
+    world.forge.comment(2, anna, '/peer merge');
+    await world.pass(0);
+    await sayAndDelete(world, '/peer Use floats.');
+    await world.endTurn('stopped');
+    await world.pass(10);
+    expect([phasesOf(world), world.pull?.state]).toEqual([['done', 'cancelled'], 'open']);
+    world.forge.comment(2, anna, '/peer merge');
+    await world.pass(10);
+    expect(world.forge.pulls.get(2)?.state).toBe('merged');
+  }));

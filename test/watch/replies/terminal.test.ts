@@ -1,0 +1,83 @@
+import { expect, test } from 'vitest';
+import { existingBranchOf } from '../../../src/protocol/task/source.ts';
+import { inWorld, type World } from '../conversation/world.ts';
+import { anna, meshAccount } from '../week/forge.ts';
+
+const critic = { login: 'critic[bot]', id: 9, isBot: true };
+
+async function openPull(world: World) {
+  await world.start();
+  await world.endTurn('passed');
+  return world.pull ?? expect.unreachable();
+}
+
+test.each([
+  ['/peer merge', 'run `peer merge '],
+  ['`/peer merge`', 'run `peer merge '],
+  ['/peer merge when CI is green', 'run `peer merge '],
+  [' /peer stop\n', 'An approval to merge stands until you comment `/peer stop`'],
+  ['/peer approve', '--approve'],
+  ['/peer retry', 'run `peer retry '],
+  ['/peer', 'run `peer retry '],
+])('%j is refused, and starts no agent', (answer, advice) =>
+  inWorld(async (world) => {
+    await openPull(world);
+    expect(await world.useTerminal({ answer })).toEqual([expect.stringContaining(advice)]);
+    expect(world.tasks).toHaveLength(1);
+  }),
+);
+
+test('`/peer` before words is left out', () =>
+  inWorld(async (world) => {
+    await openPull(world);
+    await world.useTerminal({ answer: '/peer merge the two functions' });
+    expect(world.agent.turn?.message).toMatch(/(?<!\/peer )merge the two functions/);
+  }));
+
+test.each(['comment', 'terminal'])(
+  'a request by %s gets the conflict, and the threads of bots that have no reply',
+  (channel) =>
+    inWorld(async (world) => {
+      const pull = await openPull(world);
+      world.commentOnLine(
+        meshAccount,
+        'Done.\n\n<!-- issue-mesh: event 1 -->',
+        world.commentOnLine(critic, 'Answered point.'),
+      );
+      world.commentOnLine(critic, 'Open point.');
+      await world.pass(1);
+      pull.hasConflict = true;
+      if (channel === 'terminal') await world.useTerminal({ answer: 'Fix what the bot has found.' });
+      else await world.ask('/peer Fix what the bot has found.');
+      const { job, message } = world.agent.turn ?? expect.unreachable();
+      expect(message.match(/\w+ point\./g)).toEqual(['Open point.']);
+      expect([existingBranchOf(job.task.body)?.mergesTarget, job.task.body.base]).toEqual([true, 'main']);
+    }),
+);
+
+test.each(['comment', 'terminal'])('a request by %s follows the labels as they are now', (channel) =>
+  inWorld(async (world) => {
+    await openPull(world);
+    for (const label of ['frontend', 'priority: high']) world.forge.setLabel(1, label, true, anna);
+    if (channel === 'terminal') await world.useTerminal({ answer: 'Add a test.' });
+    else await world.ask('/peer Add a test.');
+    expect(world.tasks.at(-1)?.task.body).toMatchObject({ priority: 'high', requires: { specialties: ['frontend'] } });
+  }),
+);
+
+test.each([
+  ['a bare retry', {}, 'merged'],
+  ['a retry with a hint', { words: 'Keep both.' }, 'open'],
+])('%s of a repair decides about the approval', (_, request, state) =>
+  inWorld(async (world) => {
+    const pull = await openPull(world);
+    pull.hasConflict = true;
+    await world.ask('/peer merge');
+    await world.endTurn('quits');
+    await world.useTerminal(request);
+    pull.hasConflict = false;
+    await world.endTurn('passed');
+    await world.pass(12);
+    expect(pull.state).toBe(state);
+  }),
+);
