@@ -6,8 +6,11 @@
  *    commit of the agent then gets the packages of the trusted branch.
  * 3. `Views` opens a copy of the warm checkout at the target's commit, or else a fresh clone.
  * 4. The view gets a sandbox of its own, and the tools that the repository asks for.
- * 5. `JobCheckout` removes all that was built from the repository's own code, and lends the user's files. It installs the
- *    missing packages and browsers, saves those for later jobs, and then runs the repository's own install scripts.
+ * 5. `JobCheckout` sets the view up:
+ *    - It removes all that was built from the repository's own code.
+ *    - It lends the user's files, gets the programs of the services, and links the other repositories.
+ *    - It runs the user's setup command, or installs the missing packages. It installs browsers, and saves all that.
+ *    - It runs the repository's own install scripts, and reports the changed files that the setup has rewritten.
  * 6. `runJob` installs the job's other projects, starts its services, and runs its first step.
  *
  * If a setup cannot build on the warm checkout, even during a step, `retryCold` repeats the whole job in a fresh clone.
