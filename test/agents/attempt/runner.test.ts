@@ -57,6 +57,7 @@ describe('a job', () => {
         size: [1, 0],
         base: expect.any(String),
       },
+      resultDetails: { changedFiles: { count: 1, paths: ['b.txt'] } },
       costUsd: null,
       summary: 'working',
     });
