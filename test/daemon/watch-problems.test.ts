@@ -25,3 +25,18 @@ it('if two PCs have the same identity, the later one stops with the reason, and 
   const first = minuteWith({ ...copied, mustStop: false });
   expect(first).toEqual({ logged: [['warn', 'copied-identity', { reason }]], ended: [] });
 });
+
+it('a peer that has run for a while looks for problems only every five seconds', async () => {
+  const problems = vi.fn(() => []);
+  const stop = watchProblems(
+    { problems },
+    () => {},
+    () => {},
+  );
+  await vi.advanceTimersByTimeAsync(30_000);
+  expect(problems.mock.calls.length).toBeGreaterThanOrEqual(29);
+  problems.mockClear();
+  await vi.advanceTimersByTimeAsync(60_000);
+  stop();
+  expect(problems).toHaveBeenCalledTimes(12);
+});

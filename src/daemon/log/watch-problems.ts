@@ -4,7 +4,9 @@ import type { Log } from '../../peer/driver.ts';
 import { formatProblem, type Problem } from '../../peer/problems.ts';
 import type { PeerService } from '../../peer/service.ts';
 
-const pollIntervalMs = 1_000;
+const pollIntervalMs = 5_000;
+/** A copy of a state folder is nearly always found right after its start, and must then stop at once. */
+const startup = { pollIntervalMs: 1_000, durationMs: 30_000 };
 
 /** A text with the present time changes each minute, and is still the same problem. */
 const keyOf = (problem: Problem): string => ('now' in problem ? problem.type : formatProblem(problem));
@@ -21,14 +23,23 @@ export function watchProblems(
   onFatal: (error: CliError) => void,
 ): () => void {
   let loggedKeys: readonly string[] = [];
-  return every('checking for problems', pollIntervalMs, () => {
+  const check = (): void => {
     const problems = service.problems().map((problem) => ({ problem, reason: formatProblem(problem) }));
     for (const { problem, reason } of problems) {
       if (problem.type === 'copied-identity' && problem.mustStop) onFatal(failedError(reason));
       else if (!loggedKeys.includes(keyOf(problem))) log('warn', problem.type, { reason });
     }
     loggedKeys = problems.map(({ problem }) => keyOf(problem));
-  });
+  };
+  let stop = every('checking for problems', startup.pollIntervalMs, check);
+  const slowDown = setTimeout(() => {
+    stop();
+    stop = every('checking for problems', pollIntervalMs, check);
+  }, startup.durationMs).unref();
+  return () => {
+    clearTimeout(slowDown);
+    stop();
+  };
 }
 
 /**

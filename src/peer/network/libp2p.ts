@@ -419,6 +419,7 @@ class Libp2pNetwork implements Network {
   private checkAddresses(lanConnector: LanConnector | null): void {
     this.ticksUntilAddressCheck = idleTicksPerAddressCheck;
     const interfaces = networkInterfaces();
+    this.runningState?.node.services.transports.updateInterfaces(interfaces);
     lanConnector?.tick(interfaces);
     const addresses = interfaceAddresses(interfaces);
     this.dialer.redialIfAddressesChanged(addresses);

@@ -1,11 +1,18 @@
 // @module-tag slow
+// @module-tag ci
 
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import { launch } from '../../../src/base/processes/launcher.ts';
+import { run } from '../../../src/base/processes/run.ts';
 import { secrets } from '../../../src/base/secrets/secrets.ts';
 import { name, Setup } from '../../forge/github/setup.ts';
+import { sandboxesFor, whyNoSandbox } from '../../sandbox/support.ts';
 import { GitCalls } from '../../support/git/git-calls.ts';
 import { usePc } from '../pc.ts';
 import { jobFor } from '../support.ts';
+
+vi.mock('../../../src/base/processes/launcher.ts', { spy: true });
+vi.mock('../../../src/base/processes/run.ts', { spy: true });
 
 const pc = usePc();
 
@@ -46,4 +53,24 @@ test('a small change costs no more git commands and questions than before', asyn
   for (const { all, ...cost } of [first, next]) expect(cost, all.join('\n')).toMatchObject({ remote, api });
   expect(first.commands, first.all.join('\n')).toBe(28);
   expect(next.commands, next.all.join('\n')).toBe(24);
+});
+
+test('a task in a sandbox, with a session and an output, starts no more programs than before', async ({ skip }) => {
+  skip((await whyNoSandbox()) !== null);
+  secrets.register('the key of this peer', 'k3y'.repeat(12));
+  const sandboxes = await sandboxesFor(pc.home);
+  const starters = [vi.mocked(launch), vi.mocked(run)];
+  for (const starter of starters) starter.mockClear();
+  const agent = 'echo b > b.txt; echo said > "$PEER_SESSION_DIR/log"; echo seen > "$PEER_OUTPUT_DIR/notes.txt"';
+  await pc.start(agent, jobFor(pc.task()), { sandboxes }).published();
+  const commands = starters
+    .flatMap(({ mock }) => mock.calls.map(([file, args]) => `${file} ${args.join(' ')}`))
+    // Some programs run once for each peer, and folders are removed in the background.
+    .filter((command) => !/^(?:git --version|docker |podman |nice )/.test(command));
+  const counts = Object.entries(Object.groupBy(commands, (command) => command.split(' ', 1).join()));
+  expect(Object.fromEntries(counts.map(([name, all = []]) => [name, all.length])), commands.join('\n')).toEqual({
+    git: 32,
+    find: 3,
+    mkfifo: 1,
+  });
 });
