@@ -310,7 +310,7 @@ export class Attempt {
       job: this.#job,
       event: this.#eventId,
       forge,
-      getNewCommentIds: () => this.notes.commentIds,
+      getNewComments: () => this.notes.comments,
       getOutputDir: () => this.#workspace?.outputDir ?? null,
       hadSecrets: () => this.#hadSecrets,
       grants: this.#grants,

@@ -1,5 +1,6 @@
 import { spawnJob } from '../../base/supervisor.ts';
 import type { Task } from '../../protocol/record.ts';
+import type { NotedComment } from '../../protocol/values/attempt/notes.ts';
 import { type Note, parseCommentKey, versionOfNote } from '../../protocol/values/attempt/notes.ts';
 import type { PassageVersion } from '../../protocol/values/attempt/passage-version.ts';
 import type { NoteChannel } from '../executors/executor.ts';
@@ -106,10 +107,13 @@ export class Notes implements NoteChannel {
     return this.#acknowledged.filter((_, index) => !notes[index]?.about?.isCut).map(versionOfNote);
   }
 
-  /** The ids of the GitHub comments that the notes came from. */
-  get commentIds(): readonly number[] {
+  /** The comments on the forge that the notes came from. */
+  get comments(): readonly NotedComment[] {
     const notes = this.#state === 'queuing' ? this.#initialNotes : this.#acknowledged;
-    return notes.flatMap(({ key }) => parseCommentKey(key) ?? []);
+    return notes.flatMap(({ key, about }) => {
+      const id = parseCommentKey(key);
+      return id === null ? [] : { id, issue: about?.issue };
+    });
   }
 
   /** The acknowledged notes, formatted for a prompt. */

@@ -149,18 +149,22 @@ export class ExistingBranchPublisher implements Publisher {
     description: WorkDescription & { readonly isUnchanged?: boolean },
     hasVerdict = true,
   ): Promise<PublishOutcome> {
-    const { job, event, forge, getNewCommentIds, backoffMs, signal } = this.#deps;
+    const { job, event, forge, getNewComments, backoffMs, signal } = this.#deps;
     const { branch, pull, followUp, isAdopted } = this.#target;
     const verified = toVerifiedFlag(description.verdict);
     const pullRequest = pull && { ...pull, state: 'open' as const };
     const result = { branch, commit, pullRequest, ...(hasSameTests(description) && { sameTests: true as const }) };
     const outcome = { type: 'done', result: verified === null ? result : { ...result, verified } } as const;
     if (pull === null) return outcome;
-    const comments = [...(followUp?.comments ?? []), ...getNewCommentIds()];
+    const comments = [...(followUp?.comments ?? []), ...getNewComments().map(({ id }) => id)];
+    const fromIssue = getNewComments().filter(({ issue = pull.number }) => issue !== pull.number);
+    const issue = followUp?.onIssue?.number ?? fromIssue[0]?.issue;
+    const issueIds = [...(followUp?.onIssue?.comments ?? []), ...fromIssue.map(({ id }) => id)];
+    const onIssue = issue === undefined ? undefined : { number: issue, comments: issueIds };
     const pictures = await attachToReplies(this.#deps, pull.number, this.#deps.getOutputDir(), description.summary);
     const { files = null, isUnchanged = false } = description;
     const changes = { commit, files, isUnchanged, failsChecks: verified === false, pictures };
-    const requests = { threads: [], url: pull.url, ...followUp, comments };
+    const requests = { threads: [], url: pull.url, ...followUp, comments, onIssue };
     const requestIds = [...requests.threads, ...(followUp?.reviews ?? []), ...comments];
     const agentText = matchReplies(readLastMessage(description.summary), requestIds);
     const replies = buildReplies(requests, agentText, event, changes);

@@ -231,7 +231,7 @@ export class NewBranchPublisher implements Publisher {
   }
 
   get #issueCommentIds(): readonly number[] {
-    return this.#deps.job.task.body.source.type === 'issue' ? this.#deps.getNewCommentIds() : [];
+    return this.#deps.job.task.body.source.type === 'issue' ? this.#deps.getNewComments().map(({ id }) => id) : [];
   }
 
   /**

@@ -8,6 +8,7 @@ import type { FetchResult } from '../../git/workspace/workspace-context.ts';
 import { createVerdict } from '../../project/judge/verdict.ts';
 import type { AgentReport, Job, PublishStep } from '../../protocol/agent.ts';
 import type { TaskResult } from '../../protocol/state.ts';
+import type { NotedComment } from '../../protocol/values/attempt/notes.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import type { AttemptResult } from '../attempt-result.ts';
 import type { UpdateDeps } from '../description/update-text.ts';
@@ -45,8 +46,8 @@ export interface PublisherDeps extends UpdateDeps {
   readonly forge: Forge;
   readonly grants: Grants;
   readonly report: (report: AgentReport) => void;
-  /** Returns the ids of the GitHub comments that arrived while the agent worked. Each of them gets a reply. */
-  readonly getNewCommentIds: () => readonly number[];
+  /** Returns the comments that arrived while the agent worked. Each of them gets a reply. */
+  readonly getNewComments: () => readonly NotedComment[];
   /** Returns the cost of this attempt so far. */
   readonly getCostUsd: () => number | null;
   /** Returns the models used across all attempts. */

@@ -1,6 +1,8 @@
 import { limitList } from '../../base/console-text.ts';
 import { clip, inlineCode } from '../../base/lines.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
+import { excerptOf } from '../../protocol/task/excerpt.ts';
+import { repliesOf } from '../../protocol/task/replies.ts';
 import type { TaskSource } from '../../protocol/task/source.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
@@ -143,15 +145,17 @@ const purposes: Readonly<Record<string, string>> = {
 
 /** Explains a commit that no reviewer gets a reply for. A request from the page or a terminal is quoted. */
 export function buildExplanation(
-  { source, answers }: Pick<Draft, 'source' | 'answers'>,
+  draft: Draft,
   summary: string | null,
   eventId: string,
   changes: ChangeSummary,
   notices: readonly string[],
 ): ReviewReply {
   const marker = eventMarker(`${eventId} commit`);
-  // A retry inherits the answer to a question, which is not its request.
-  const request = answers?.at(-1)?.question === '' ? answers.at(-1)?.answer : undefined;
+  const { source, answers = [] } = draft;
+  // A comment is on the forge already. A retry inherits the answer to a question, which is not its request.
+  const typed = answers.length === 0 ? undefined : repliesOf(draft).findLast(({ by }) => by === undefined);
+  const request = typed?.question === '' && typed.text ? excerptOf(typed.text) : undefined;
   const forPerson = request === undefined ? 'continues the work.' : `answers this request:\n\n${toQuote(request)}`;
   const [subject, verb] =
     changes.files?.length === 0

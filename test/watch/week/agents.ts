@@ -185,7 +185,7 @@ export class Attempt {
       forge: new PullRequestForge(this.#world.server.repository(repository)),
       grants: this.grants,
       report: this.#report,
-      getNewCommentIds: () => this.notes.commentIds,
+      getNewComments: () => this.notes.comments,
       getOutputDir: () => null,
       hadSecrets: () => false,
       getCostUsd: () => null,

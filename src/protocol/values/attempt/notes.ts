@@ -40,3 +40,9 @@ export const versionOfNote = ({ key, text, about }: Note): PassageVersion => ({
   id: about?.id ?? key,
   digest: about?.digest ?? digestOf(text),
 });
+
+/** A comment that has reached an agent as a note. An older peer does not say on which issue or pull request it is. */
+export interface NotedComment {
+  readonly id: number;
+  readonly issue: number | undefined;
+}
