@@ -77,6 +77,8 @@ export interface LineComment {
   readonly body: string;
   readonly at: WallMs;
   readonly editedAt: WallMs;
+  /** Set if it was written before its review was submitted. */
+  readonly draftedAt?: WallMs;
   readonly path: string;
   /** The position in the file, such as `lines 3 to 5`. */
   readonly position: string;
@@ -93,7 +95,12 @@ export function withReviewTimes(comments: readonly LineComment[], reviews: reado
   return comments
     .map((comment) => {
       const at = wallMs(Math.max(comment.at, times.get(comment.reviewId) ?? 0));
-      return { ...comment, at, editedAt: wallMs(Math.max(at, comment.editedAt)) };
+      return {
+        ...comment,
+        at,
+        editedAt: wallMs(Math.max(at, comment.editedAt)),
+        ...(at > comment.at && { draftedAt: comment.at }),
+      };
     })
     .sort((a, b) => a.at - b.at || a.id - b.id);
 }

@@ -87,7 +87,7 @@ export async function readOpenPull(
   const onIssue = issue === null ? [] : await tracker.listComments(issue.number);
   const parentComments = (issue?.parent && (await nullIfNotFound(tracker.listComments(issue.parent)))) || [];
   const onPull = await tracker.listComments(number);
-  const onLines = await reviews.listLineComments(number);
+  const onLines = withEarlierTimes(await reviews.listLineComments(number), replyRulesSince);
   const quotable = [pull, ...onPull, ...rawReviews, ...onLines];
   const issueComments = dropUnmeantQuotes(onIssue, onIssue, replyRulesSince);
   const conversation = dropUnmeantQuotes(onPull, quotable, replyRulesSince);
@@ -138,6 +138,12 @@ export async function readOpenPull(
     ...(haveChecksExpired && { haveChecksExpired }),
   };
 }
+
+/** Versions up to 0.6.0 have dated a line comment by its draft. One that they took as answered stays so. */
+const withEarlierTimes = (comments: readonly LineComment[], since: number): readonly LineComment[] =>
+  comments
+    .map((one) => (one.at < since ? { ...one, at: one.draftedAt ?? one.at } : one))
+    .sort((a, b) => a.at - b.at || a.id - b.id);
 
 export function findPushObstacle({ number, fork }: Pull): string | null {
   if (fork === 'deleted') return `the fork of #${number} was deleted`;

@@ -4,11 +4,12 @@
  * in the named cases below. This file is pure.
  *
  * A comment on an issue whose pull request is open has the channel `pull`, unless it answers the issue's own question.
- * `/peer stop` and `/peer merge` in a comment are commands, and no replies.
+ * `/peer stop` and `/peer merge` in a comment are commands, and no replies. `intake/decide/` answers those, and also a
+ * `/peer approve` for which neither a plan nor a question waits.
  *
  * The named cases:
  *
- * - A terminal gets a refusal at once where a comment makes do: a retry of a working agent, or an approval without a plan.
+ * - `/peer approve` answers a question with yes. `peer answer --approve` needs a plan, because a script may run it.
  * - Without saved work, `peer retry` repeats the task with its options. A comment starts from nothing.
  * - A closed issue takes no comment, but `peer answer` and `peer retry` still work.
  * - The budget of a retry is the same as before in a terminal, the watch's for a comment on an issue, and what is left of
@@ -72,24 +73,25 @@ export function decideReply(work: WorkState | null, reply: PersonReply): ReplyDe
   const forParts = channel === 'terminal' ? decideForParts(work, reply) : null;
   if (forParts !== null) return forParts;
 
-  // 3. A working agent gets the words as a note.
+  // 3. A plan that waits is carried out after an approval. Without a plan, a terminal's approval is refused.
   const task = findTarget(work, reply);
-  if (reply.isDuringTask) return isTerminal(task.state) ? refuse('just-ended') : { type: 'note', task };
   if (channel === 'terminal' && approves(work, reply)) return approvePlan(work, reply);
+
+  // 4. A working agent gets the words as a note. A comment is for the task that was open when it was written.
+  const hasEnded = isTerminal(task.state);
+  if (reply.isDuringTask) return hasEnded ? refuse('just-ended') : { type: 'note', task };
+  // No agent has worked on a person's pull request that the mesh has only tested.
   if (channel === 'terminal' && addsToBranch(work, reply) && work.tasks.length === 0) return refuse('only-tested');
-  if (channel === 'terminal' && !isTerminal(task.state))
-    return hasOnlyWords(reply) ? { type: 'note', task } : refuse('not-ended');
+  if (channel === 'terminal' && !hasEnded) return hasOnlyWords(reply) ? { type: 'note', task } : refuse('not-ended');
 
-  // 4. On an issue, the work starts from nothing if there is nothing to continue.
-  if (channel === 'issue' && work.issue?.isClosed) return refuse('issue-closed');
-  if (channel === 'issue' && startsFromNothing(work, reply))
-    return { type: 'new-start', repeats: reply.intent === 'retry' ? task : null };
+  // 5. On an issue, the work starts from nothing if there is nothing to continue. Otherwise rule 3 holds there too.
+  if (channel === 'issue') {
+    if (work.issue?.isClosed) return refuse('issue-closed');
+    if (startsFromNothing(work, reply)) return { type: 'new-start', repeats: reply.intent === 'retry' ? task : null };
+    if (approves(work, reply) && isAsking(work, task) && isAboutPlan(task)) return approvePlan(work, reply);
+  }
 
-  // 5. A plan that waits is carried out after an approval.
-  if (channel === 'issue' && approves(work, reply) && isAsking(work, task) && isAboutPlan(task))
-    return approvePlan(work, reply);
-
-  // 6. Published work gets more commits on its branch.
+  // 6. Published work gets more commits on its branch, from an agent that has its earlier session.
   if (channel === 'pull' && !reply.isBare) return { type: 'follow-up', resumes: canBeResumed(task) ? task : null };
   const forBranch = channel === 'terminal' ? decideForBranch(work, task, reply) : null;
   if (forBranch !== null) return forBranch;
@@ -98,7 +100,10 @@ export function decideReply(work: WorkState | null, reply: PersonReply): ReplyDe
   return nextRound(work, task, reply);
 }
 
-/** A comment follows on one task. In a terminal, any task of the work stands for its newest, or for its last ended round. */
+/**
+ * A comment follows on one task, which is `named`. In a terminal, any task stands for its whole work: new words go to the
+ * `newest` task, such as a follow-up, and a retry repeats the `last` ended round of the named one.
+ */
 function findTarget(work: WorkState, reply: PersonReply): KnownTask {
   const { named, last, newest } = work;
   if (reply.channel !== 'terminal') return named;
@@ -125,16 +130,22 @@ function decideForParts(work: WorkState, reply: PersonReply): ReplyDecision | nu
   return isTerminal(state) ? { type: 'resume-parts', task: work.last, plan: order.plan } : refuse('order-unread');
 }
 
-/** Only a task that has failed or asked has saved work, and a stop or a dismissal gives that up. */
-function startsFromNothing({ named, watch, issue }: WorkState, { intent, followsStop }: PersonReply): boolean {
+/** Only a task that has failed has saved work. A question and a plan count as failures too. */
+function startsFromNothing(work: WorkState, { intent, followsStop }: PersonReply): boolean {
+  const { named, openBranch, watch, issue } = work;
   const { task, state, resolution, pull } = named;
-  if (state.phase.name !== 'failed' || resolution !== null || followsStop) return true;
+  const wasGivenUp = resolution !== null || followsStop === true;
+  if (state.phase.name !== 'failed' || wasGivenUp) return true;
+  const isOnBranch = existingBranchOf(task.body) !== null;
+  const hasPullEnded = (pull?.state ?? 'open') !== 'open' || (isOnBranch && openBranch === null);
   const isLabel = intent === 'label' || intent === 'plan-label';
   // Any comment answers an open question.
-  if (state.phase.question !== undefined && !isLabel && (pull?.state ?? 'open') === 'open') return false;
-  // The saved work does not fit a new plan, a branch whose pull request has ended, a new text, or another base.
-  if (intent === 'plan-label' || existingBranchOf(task.body) !== null) return true;
-  if (intent === 'label' && (isAboutPlan(named) || issue?.isRewritten)) return true;
+  if (isAsking(work, named) && !isLabel && !hasPullEnded) return false;
+  // While its pull request is open, the comment has the channel `pull`. So this task's pull request has ended.
+  if (isOnBranch) return true;
+  // A label asks for a new plan, for work without the plan, or for work on a new text.
+  if (intent === 'plan-label' || (intent === 'label' && (isAboutPlan(named) || issue?.isRewritten))) return true;
+  // The saved work does not fit if the watch has got another base branch.
   const { source, base } = task.body;
   return source.type === 'issue' && source.trigger !== undefined && base !== (watch?.base ?? null);
 }

@@ -1,6 +1,7 @@
 /** Sums up the piece of work that a reply is about. This file is pure. */
 import { makesParts } from '../../protocol/parts/orders.ts';
 import { isDuplicate } from '../../protocol/state.ts';
+import { conversationOf } from '../../protocol/task/conversation.ts';
 import { findPlan } from '../../protocol/task/plan.ts';
 import { handoverOf } from '../../protocol/task/source.ts';
 import type { TaskId } from '../../protocol/values/ids.ts';
@@ -38,9 +39,12 @@ export function describeWork(view: MeshView, named: KnownTask): WorkState {
   const lineage = findLineage(view, last);
   const { tasks, newest, openBranch } = lineage;
   const watches = view.watches();
-  const isAsking = ({ task: { body }, state: { phase } }: KnownTask): boolean =>
+  // A comment on the pull request answers with a task of another key.
+  const resumedIds = tasks.flatMap(({ task }) => conversationOf(task.body).resumes ?? []);
+  const isAsking = ({ task: { id, body }, state: { phase } }: KnownTask): boolean =>
     phase.name === 'failed' &&
     phase.question !== undefined &&
+    !resumedIds.includes(id) &&
     view.rounds(body.key).every(({ round, end }) => round <= body.round || isDuplicate(end));
   const isHandedOver = tasks.some(({ task }) => handoverOf(task.body) !== null);
   return {

@@ -58,6 +58,8 @@ test("a plain comment on the issue answers a follow-up's question, and `/peer` t
     world.forge.comment(1, anna, '/peer And mind the tax.');
     await world.pass();
     expect(sessionOf(world)).toContain('And mind the tax.');
+    await world.endTurn('passed');
+    expect(world.saidOn(2).match(/issues\/1#issuecomment/g)).toHaveLength(2);
   }));
 
 test.each([
@@ -221,6 +223,21 @@ describe('a comment from before the update', () => {
       await world.ask('/peer Round the tax too.');
       await world.endTurn('asks');
       world.forge.comment(1, anna, 'Up.');
+      await update(world);
+      expect(world.tasks).toHaveLength(2);
+    }));
+
+  test('starts no agent for a line comment that was drafted before the reply in its thread', () =>
+    inWorld(async (world) => {
+      await world.restartPoller(beforeUpdate);
+      await world.start();
+      await world.endTurn('passed');
+      const thread = world.commentOnLine(anna, 'Why?');
+      const draftedAt = world.forge.now();
+      await world.waitForAgent();
+      await world.endTurn('passed');
+      world.commentOnLine(anna, 'Rename it, too.', thread);
+      Object.assign(world.pull?.lineComments.at(-1) ?? {}, { draftedAt });
       await update(world);
       expect(world.tasks).toHaveLength(2);
     }));

@@ -58,7 +58,7 @@ test('a resumed agent gets only the rules that have changed, if its standing rul
     ) ?? [];
   expect(listHeadings({ keepsStandingRules: true })).toEqual([]);
   expect(listHeadings({ keepsStandingRules: true, checkCommands: ['make test'] })).toEqual(['## Your work']);
-  expect(listHeadings({})).toHaveLength(3);
+  expect(listHeadings({ keepsStandingRules: false })).toHaveLength(3);
 });
 
 test('the second agent is asked about changes that nobody has wanted', () => {

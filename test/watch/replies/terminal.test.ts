@@ -81,3 +81,29 @@ test.each([
     expect(pull.state).toBe(state);
   }),
 );
+
+test('a question that a comment on the pull request has answered is not open after the closing', () =>
+  inWorld(async (world) => {
+    const pull = await openPull(world);
+    await world.useTerminal({ answer: 'Add a test.' });
+    await world.endTurn('asks');
+    await world.ask('/peer The left one.');
+    await world.endTurn('passed');
+    world.forge.end(pull, null);
+    await world.pass();
+    await world.ask('/peer');
+    await world.pass();
+    const { task, state } = world.tasks.at(-1) ?? expect.unreachable();
+    expect([existingBranchOf(task.body), state.phase.name]).toEqual([null, 'assigned']);
+  }));
+
+test('the reply on the pull request quotes the request from the terminal, and nothing that a retry has added', () =>
+  inWorld(async (world) => {
+    await openPull(world);
+    await world.useTerminal({ answer: 'Add a test.' });
+    await world.endTurn('quits');
+    world.forge.comment(1, anna, 'A remark.');
+    await world.useTerminal({});
+    await world.endTurn('passed');
+    expect(world.saidOn(2)).toMatch(/answers this request:\n\n> Add a test\.\n\nThought/);
+  }));
