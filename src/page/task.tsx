@@ -120,9 +120,10 @@ type Description = RouteReply<'diff'>['description'];
 function Messages({ work, rows, description }: { work: Work; rows: readonly ReportRow[]; description: Description }) {
   // Only the report says what the agent has left out.
   const whole = description?.text && !work.steps.some(({ result }) => result?.incomplete) ? description : null;
+  // On somebody else's pull request, the agent's own change is the news, so it stays first.
   const missing =
     whole && work.published && !rows.some(({ label }) => label === 'summary') ? [{ label: 'summary', text: '' }] : [];
-  const cards = [...missing, ...rows].map(({ label, text }) => (
+  const cards = [...rows, ...missing].map(({ label, text }) => (
     <AgentText
       key={label}
       title={messageTitles[label] ?? label}

@@ -120,9 +120,11 @@ describe('peer run', () => {
   it('prints the description of a branch, and so does `peer task`', async () => {
     const describes = String.raw`printf '# Greet\n\nIt is polite.' > "$PEER_OUTPUT_DIR/pull-request.md"`;
     const { stdout } = await runCli(work(`echo hello > greeting; ${describes}; echo Done.`), env);
-    const text = '| # Greet\n|\n| It is polite.\n|\n| Done.\n';
-    expect(stdout).toContain(text);
-    expect((await runCli(['task', idIn(stdout)], env)).stdout).toContain(text);
+    const text = '| # Greet\n|\n| It is polite.\n';
+    expect(stdout).toContain(`${text}|\n| Done.\n`);
+    expect((await runCli(['task', idIn(stdout)], env)).stdout).toMatch(
+      /\| It is polite\.\n\nhead .*\nfiles +greeting\n/s,
+    );
   });
 
   it('leaves a task whose next commands work as typed', async () => {

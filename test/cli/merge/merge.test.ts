@@ -213,6 +213,14 @@ test("an earlier approval and a stranger's comment are no obstacle", async () =>
   expect([(await merge([id])).code, listApproved()]).toEqual([0, [number]]);
 });
 
+test('completes the results that are in review', async () => {
+  publish(1);
+  const waiting = makeView('Waits', {}, { key: issueKey(name, 2) });
+  service.views.set(waiting.task.id, waiting);
+  await world.run(['__complete', 'merge', '']);
+  expect(world.stdout.join('\n').match(/^\d+(?=\t)/gm)).toEqual(['1']);
+});
+
 test('neither the API nor the skill offers a merge', async () => {
   expect(Object.values(routes).filter(({ path }) => /merge|approv/.test(path))).toEqual([]);
   await world.run(['skill']);

@@ -136,9 +136,10 @@ export class Delivery {
     const output = await readOutput(workspace.outputDir);
     // If no pull request shows the agent's description, the summary does.
     const { title, body } = result.pullRequest === null ? output : noOutput;
-    const text = [...leftOut, title && `# ${title}`, body, summary].filter(Boolean).join('\n\n');
+    const heading = title && `# ${title}`;
+    const text = [...leftOut, heading, body, summary].filter(Boolean).join('\n\n');
     const isNew = this.#attempt.publisher.isNewWork || (await readTextChange(workspace.outputDir))?.body;
-    const description = isNew && output.body ? [...leftOut, output.body].join('\n\n') : null;
+    const description = isNew && output.body ? [...leftOut, heading, output.body].filter(Boolean).join('\n\n') : null;
     const checked = withVerdict(this.#withCost({ ...outcome, result }), verdict);
     return withSummary(withDescription(checked, description), text || null);
   }
