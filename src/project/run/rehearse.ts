@@ -112,6 +112,10 @@ export class Rehearsal {
     this.#lastCall.abort();
   }
 
+  stopAfter(delayMs: number): void {
+    setTimeout(() => this.#stop.abort(), delayMs).unref();
+  }
+
   stop(): Promise<void> {
     this.#stop.abort();
     return this.ended;

@@ -158,6 +158,7 @@ class Verification {
       onNotice(`${job.name} failed; running ${job.name} again, to rule out a flaky failure`);
       start.remember(job, { whyUnable: undefined });
     }
+    const startedAt = performance.now();
     const run = await runJob(change, part, {
       ...this.#runner,
       testIds,
@@ -170,6 +171,8 @@ class Verification {
         this.#isInstalled = true;
       },
     });
+    // With its low priority, it would starve on a busy PC. So it gets only as long as a new count would take.
+    if (hasAnyStep(job, testIds)) rehearsal?.stopAfter(performance.now() - startedAt);
     // A comparison needs a run of its own, and a retry needs the whole PC.
     if (!run.result.steps.every((step) => hasPassed(step) || step.type === 'skipped')) await rehearsal?.stop();
     const failed = run.result.steps.filter((step) => step.type === 'failed' && !isTimeout(step));

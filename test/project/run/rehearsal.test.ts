@@ -1,6 +1,7 @@
 // @module-tag slow
 
-import { describe, expect, test } from 'vitest';
+import { beforeEach, describe, expect, test, vi } from 'vitest';
+import { Rehearsal } from '../../../src/project/run/rehearse.ts';
 import { job, workflow } from '../support.ts';
 import { lint, suite, useRepository } from './repository.ts';
 
@@ -16,6 +17,12 @@ const projectWith = (ending: string) => ({
 const listTestRuns = (ran: readonly string[]) => ran.filter((line) => !line.startsWith('change: !'));
 
 describe('a baseline run that is still testing when the checks start', () => {
+  // A slow machine must not end the wait.
+  beforeEach(() => {
+    vi.spyOn(Rehearsal.prototype, 'stopAfter').mockReturnValue();
+    return () => void vi.restoreAllMocks();
+  });
+
   test('spares the count of the base commit, and starts no other job', async () => {
     const files = projectWith(':');
     const { type, ran } = await verify(files, { 'a.c': 'int a;' }, { rehearses: files });
@@ -46,4 +53,13 @@ describe('a baseline run that is still testing when the checks start', () => {
     const { ran } = await verify({ ...files, 'b.c': '' }, { 'a.c': 'int a;' }, { rehearses: files });
     expect(listTestRuns(ran)).toEqual(['baseline: make test', 'change: make test', 'start: make test']);
   });
+});
+
+test('a baseline run that takes longer than a new count gives way to that count', async () => {
+  const files = projectWith('sleep 6000');
+  const { type, ran } = await verify(files, { 'a.c': 'int a;' }, { rehearses: files });
+  expect([type, listTestRuns(ran)]).toEqual([
+    'passed',
+    ['baseline: make test', 'change: make test', 'start: make test'],
+  ]);
 });
