@@ -163,7 +163,11 @@ export function formatNotes({ id }: Pick<Task, 'id'>, notes: readonly Note[]): s
     if (by === null) return `The person who gave you this task says:\n\n${text}\n`;
     const commentId = parseCommentKey(key);
     const reply = commentId === null ? '' : `\nAnswer it: ${replyInstructionFor(commentId)}`;
-    return `${by} says about this task:\n${formatMaintainerText('It may change the task, ask something, or call the work off.', text, id)}${reply}\n`;
+    const purpose = 'It may change the task, ask something, or call the work off.';
+    const words = by.endsWith('[bot]')
+      ? formatForgeText(purpose, [{ text, access: 'none' }], id)
+      : formatMaintainerText(purpose, text, id);
+    return `${by} says about this task:\n${words}${reply}\n`;
   });
   return paragraphs.join('\n');
 }

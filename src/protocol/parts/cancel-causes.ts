@@ -1,5 +1,5 @@
 /**
- * Two causes of a cancellation decide what happens next. Released versions store them as the sentence that people read,
+ * Some causes of a cancellation decide what happens next. Released versions store them as the sentence that people read,
  * so these texts must never change, and only `decodeCancelCause` may compare them.
  */
 export const cancelReasons = {
@@ -7,6 +7,8 @@ export const cancelReasons = {
   recorded: 'its parts are issues of their own',
   /** The part is to start again when its parent is resumed. */
   parentStopped: 'its parent issue is stopped',
+  /** The only request of a round was deleted. A round with saved work ends as failed, with this reason. */
+  requestDeleted: 'its request was deleted',
 } as const;
 
 export type CancelCause = keyof typeof cancelReasons;

@@ -8,6 +8,9 @@ import { sanitizePlan } from '../../forge/text/summary.ts';
 import type { Comment } from '../../forge/tracker.ts';
 import type { TaskId } from '../../protocol/values/ids.ts';
 
+export const planIntro = 'has a plan.';
+export const planHint =
+  'To approve the plan, comment `/peer approve`. To change the plan, comment `/peer` followed by your feedback.';
 /** The plan follows this in its comment. */
 export const planSeparator = '\n\n---\n\n';
 
@@ -20,9 +23,12 @@ export function findEditedPlan({ body, at, editedAt }: Comment, plan: string): s
   if (editedAt === at) return null;
   // A browser saves CRLF.
   const text = body.replaceAll('\r\n', '\n');
-  const start = text.indexOf(planSeparator);
-  const shown = text.slice(start < 0 ? text.indexOf('\n') : start + planSeparator.length).replace(/\n@[\w.-]+\s*$/, '');
-  return withoutSpaces(shown) === withoutSpaces(sanitizePlan(plan)) ? null : visibleText(shown).trim();
+  const [head = '', ...rest] = text.replace(/\n@[\w.-]+\s*$/, '').split(planSeparator);
+  // Above the plan, the mesh has written its marker, two sentences, and a list if the plan has parts.
+  const added = visibleText(head).replace(`**issue-mesh** ${planIntro}`, '').replace(planHint, '');
+  const shown = rest.join(planSeparator);
+  const isSame = withoutSpaces(added.replaceAll(/^- .*/gm, '') + shown) === withoutSpaces(sanitizePlan(plan));
+  return isSame ? null : `${added.trim()}\n\n${visibleText(shown)}`.trim() || '(The plan was deleted.)';
 }
 
 export interface EditedPlan {

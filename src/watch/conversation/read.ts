@@ -45,8 +45,6 @@ export interface Reading {
   readonly unreadCount: number;
   /** The comments on the issue that were left out, because their authors have no write access. */
   readonly strangers: readonly Post[];
-  /** Whether a comment of the last round has been deleted since. */
-  readonly hasLostComment: boolean;
 }
 
 /** @throws ForgeError */
@@ -96,7 +94,6 @@ export async function readConversation(
     passages: [...current.toSpliced(current.findLastIndex(isHead) + 1, 0, ...unadmitted), ...links],
     unreadCount: unlistedCount + admitted.length - newest.length,
     strangers,
-    hasLostComment: deleted.some(({ digest }) => digest !== deletedDigest),
   };
 }
 

@@ -37,7 +37,7 @@ export interface RereadRequest extends Pick<ReadRequest, 'known' | 'trigger' | '
 export interface Rereading {
   readonly draft: Draft;
   readonly issue: Issue | null;
-  /** Whether the title or the description has changed, or an admitted comment is gone. */
+  /** Whether the title or the description has changed. */
   readonly isRewritten: boolean;
   readonly editedPlan?: EditedPlan | null | undefined;
 }
@@ -82,8 +82,9 @@ export async function rereadConversation(
   const remarks = hasUnreadEdit ? [unreadEditRemark] : [];
   const isIssueGone = number !== undefined && issue === null;
   const reading = await readConversation(forge, writers, { ...request, issue, isIssueGone, pulls, known, remarks });
+  const admittedText = request.known.find(({ id }) => id === PassageIds.description)?.text ?? '';
   const isPassedOn = (text: string): boolean =>
-    reading.passages.some((one) => one.access === 'write' && isQuoting(one.text, text));
+    reading.passages.some((one) => one.access === 'write' && isQuoting(one.text, text, admittedText));
   const unreadReply = reading.strangers.findLast(
     ({ by, at, body }) => by === issue?.author && at >= admittedAt && !isPassedOn(body),
   );
@@ -103,7 +104,7 @@ export async function rereadConversation(
   return {
     draft: withConversation(fitted, { issue: number, pulls, ...unread }),
     issue,
-    isRewritten: isEdited || reading.hasLostComment,
+    isRewritten: isEdited,
     editedPlan: issue && plan && (await readEditedPlan(forge, issue.number, plan.task, plan.text)),
   };
 }

@@ -9,7 +9,7 @@
  *
  * The named cases:
  *
- * - `/peer approve` answers a question with yes. `peer answer --approve` needs a plan, because a script may run it.
+ * - On an issue, `/peer approve` answers a question with yes. `peer answer --approve` needs a plan, because a script may run it.
  * - Without saved work, `peer retry` repeats the task with its options. A comment starts from nothing.
  * - A closed issue takes no comment, but `peer answer` and `peer retry` still work.
  * - The budget of a retry is the same as before in a terminal, the watch's for a comment on an issue, and what is left of
@@ -53,13 +53,18 @@ export interface NextRound {
   readonly question: string | null;
   /** Set if the agent is to carry out its plan. Any other reply to a plan gets a new plan. */
   readonly approval?: 'plan' | 'parts';
+  /** Set if the approval of the plan was deleted. The agent then presents a plan again, and builds nothing. */
+  readonly plansAgain?: boolean;
   /** The plan as a person has edited it in the mesh's comment. It replaces the agent's. */
   readonly editedPlan?: string | undefined;
 }
 
 const refuse = (type: PlainRefusal): ReplyDecision => ({ type: 'refusal', refusal: { type } });
 
-/** `work` is null if the issue or pull request has no task that the reply could continue. The first rule that fits decides. */
+/**
+ * `work` is null if the issue or pull request has no task that the reply could continue. The first rule that fits decides.
+ * `Replies` asks once more when the forge has been read, and `work.issue` is known.
+ */
 export function decideReply(work: WorkState | null, reply: PersonReply): ReplyDecision {
   const { channel, loneCommand } = reply;
   if (work === null)
@@ -189,10 +194,11 @@ function decideForBranch(
 
 /** The words of a bare command, such as `/peer continue`, count only as an answer. `/peer approve` then says yes. */
 function nextRound(work: WorkState, task: KnownTask, { intent, text: words, isBare }: PersonReply): NextRound {
-  if (!isAsking(work, task)) return { type: 'next-round', task, text: isBare ? '' : words, question: null };
-  const text = words || (intent === 'approve' ? 'Yes.' : '');
+  if (!isAsking(work, task))
+    return { type: 'next-round', task, text: isBare ? '' : words, question: null, plansAgain: work.hasLostApproval };
   const edit = work.issue?.editedPlan;
   const editedPlan = edit?.isTrusted ? edit.text : undefined;
+  const text = words || (intent === 'approve' ? 'Yes.' : editedPlan ? 'Use my edits.' : '');
   return { type: 'next-round', task, text, question: text === '' ? null : questionOf(task), editedPlan };
 }
 

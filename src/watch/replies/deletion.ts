@@ -1,5 +1,6 @@
 /** A deletion withdraws only its own words, on an issue and on a pull request alike. This file is pure. */
 
+import { cancelReasons } from '../../protocol/parts/cancel-causes.ts';
 import { notesWithText } from '../../protocol/state.ts';
 import { excerptOf } from '../../protocol/task/excerpt.ts';
 import { repliesOf } from '../../protocol/task/replies.ts';
@@ -8,7 +9,7 @@ import type { WallMs } from '../../protocol/values/ids.ts';
 import { deletedDigest } from '../conversation/deleted.ts';
 import { toRemarkNote } from '../conversation/notes.ts';
 import type { MeshCommand, MeshView } from '../mesh/mesh.ts';
-import { findAnsweredTask } from '../tasks/answered-task.ts';
+import { carriesApproval, findAnsweredTask } from '../tasks/answered-task.ts';
 import type { KnownTask, TaskLookup } from '../tasks/known-task.ts';
 
 /** A comment that an open task has received. `id` names its passage. */
@@ -26,7 +27,7 @@ export interface ReceivedWords {
   readonly goesOn: boolean;
 }
 
-export const deletedRequestReason = 'its request was deleted';
+export const deletedRequestReason = cancelReasons.requestDeleted;
 
 /** Returns `end` if nothing is left for which the task works. Otherwise returns the comments to withdraw. */
 export function decideDeletion({ requests, notes, goesOn }: ReceivedWords): 'end' | readonly ReceivedComment[] {
@@ -50,6 +51,8 @@ export function outlivesItsComments(
   );
   // An older leader ignores `keepsWork`, and its cancellation deletes the saved work of all rounds.
   const wouldLoseWork = body.savedWork !== undefined && versions.some(([, version]) => /^0\.[0-6]\./.test(version));
+  // The approval of a plan is a request. Without it, no agent may build the plan.
+  if (carriesApproval(lookup, known)) return hasTypedWords;
   return findAnsweredTask(lookup, known) !== null || hasTypedWords || wouldLoseWork;
 }
 

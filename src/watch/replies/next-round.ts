@@ -23,7 +23,7 @@ import type { PersonReply } from './reply.ts';
 export function draftNextRound(round: NextRound, current: Draft, reply: PersonReply): Draft {
   const { task: last, question, approval, editedPlan } = round;
   const { phase } = last.state;
-  const request = withEditNotice(withOptions(withOutcome(current, last, reply), reply), round);
+  const request = withPlanNotice(withOptions(withOutcome(current, last, reply), reply), round);
   const words = toWords(round, request, reply);
   const plan = question === null ? null : (editedPlan && cutMiddle(editedPlan, Limits.plan)) || findPlan(last);
   if (plan !== null && words !== null) {
@@ -68,10 +68,15 @@ function withOutcome(draft: Draft, { state }: KnownTask, { trigger }: PersonRepl
 
 const editNotice = 'I have edited your plan. The plan below is my version, and replaces the one that you have written.';
 
-function withEditNotice(draft: Draft, { task: { task }, question, editedPlan }: NextRound): Draft {
-  if (!editedPlan || question === null) return draft;
-  const reply = { ...toReply(`edit-${shortTaskId(task.id)}`, editNotice), by: 'a user with write access' };
-  return withAnswer(withReply(draft, reply), { question: '', answer: editNotice });
+const withdrawalNotice = 'I have withdrawn my approval of your plan. Build nothing, and present the plan again.';
+
+/** Tells the agent what a person has done to its plan, other than replying. */
+function withPlanNotice(draft: Draft, { task: { task }, editedPlan, plansAgain }: NextRound): Draft {
+  const notice = plansAgain ? withdrawalNotice : editedPlan && editNotice;
+  if (!notice) return draft;
+  const reply = { ...toReply(`plan-${shortTaskId(task.id)}`, notice), by: 'a user with write access' };
+  const next = plansAgain ? { ...draft, source: withPlan(draft.source, 'wanted') } : draft;
+  return withAnswer(withReply(next, reply), { question: '', answer: notice });
 }
 
 function withOptions(draft: Draft, { options = {} }: PersonReply): Draft {

@@ -93,7 +93,7 @@ export class Replies {
     const { task } = round.task;
     const findLatest = () => findLatestTask(this.#mesh.view(), task.body.key)?.task.id ?? task.id;
     const latest = findLatest();
-    const plan = round.question === null ? null : findPlan(round.task);
+    const plan = findPlan(round.task);
     const { draft, issue, isRewritten, editedPlan, notices } = await this.#read(requestToRetry(round.task), reply, {
       known: passagesWithNotes(round.task),
       trigger: reply.trigger,

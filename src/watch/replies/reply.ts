@@ -93,8 +93,10 @@ export function replyFromIssue(requests: readonly [...Command[], Command]): Pers
   const replies = comments.map((command) => replyFromCommand('issue', command));
   const spoken =
     replies.findLast(({ isBare }) => !isBare) ?? replies.findLast(({ text }) => text !== '') ?? replies.at(-1);
-  const intent = (['approve', 'retry'] as const).find((one) => replies.some((reply) => reply.intent === one));
-  const label = { channel: 'issue', intent: last.type === 'plan' ? 'plan-label' : 'label', text: '' } as const;
+  const has = (intent: PersonReply['intent']): boolean => replies.some((reply) => reply.intent === intent);
+  // The plan label never lets an agent change code, whatever words come with it.
+  const intent = has('approve') ? 'approve' : last.type === 'plan' ? 'plan-label' : has('retry') ? 'retry' : undefined;
+  const label = { channel: 'issue', intent: 'label', text: '' } as const;
   return {
     ...(spoken ?? label),
     ...(intent !== undefined && { intent }),

@@ -1,6 +1,8 @@
 /** Sums up the piece of work that a reply is about. This file is pure. */
+
+import { decodeCancelCause } from '../../protocol/parts/cancel-causes.ts';
 import { makesParts } from '../../protocol/parts/orders.ts';
-import { isDuplicate } from '../../protocol/state.ts';
+import { failureOf, isDuplicate } from '../../protocol/state.ts';
 import { conversationOf } from '../../protocol/task/conversation.ts';
 import { findPlan } from '../../protocol/task/plan.ts';
 import { handoverOf } from '../../protocol/task/source.ts';
@@ -9,6 +11,7 @@ import { findWatchOf, type Watch } from '../../protocol/watch.ts';
 import { findLineage, findRoundToRetry, followOrder, type Lineage } from '../../view/lineage.ts';
 import type { EditedPlan } from '../conversation/edited-plan.ts';
 import type { MeshView } from '../mesh/mesh.ts';
+import { carriesApproval } from '../tasks/answered-task.ts';
 import type { KnownTask } from '../tasks/known-task.ts';
 
 export interface WorkState extends Lineage<KnownTask> {
@@ -20,6 +23,8 @@ export interface WorkState extends Lineage<KnownTask> {
   readonly asking: readonly TaskId[];
   /** Whether approving the plan of `named` makes parts. */
   readonly isPlanInParts: boolean;
+  /** Whether `last` has ended because the approval of its plan was deleted. */
+  readonly hasLostApproval: boolean;
   /** Whether the open branch has commits by a person, which new work would leave behind. */
   readonly hasPersonsCommits: boolean;
   readonly watch: Watch | null;
@@ -29,7 +34,7 @@ export interface WorkState extends Lineage<KnownTask> {
 
 export interface IssueState {
   readonly isClosed: boolean;
-  /** Whether the description has changed, or a comment is gone. */
+  /** Whether the title or the description has changed. */
   readonly isRewritten: boolean;
   readonly editedPlan?: EditedPlan | null | undefined;
 }
@@ -53,6 +58,7 @@ export function describeWork(view: MeshView, named: KnownTask): WorkState {
     last,
     asking: [named, last, newest].filter(isAsking).map(({ task }) => task.id),
     isPlanInParts: makesParts(named.task.body, findPlan(named), watches),
+    hasLostApproval: carriesApproval(view, last) && decodeCancelCause(failureOf(last.state)) === 'requestDeleted',
     hasPersonsCommits: openBranch !== null && (openBranch.adopted === true || isHandedOver),
     watch: findWatchOf(named.task.body.repository, watches),
   };

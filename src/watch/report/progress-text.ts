@@ -14,7 +14,7 @@ import { mergeWaitText, polledReasonOf } from '../../view/text/merge/merge-text.
 import { describeProposal } from '../../view/text/parts-text.ts';
 import { isEnded, modelsText, unchangedText } from '../../view/text/task-text.ts';
 import { isBad, removesTests, type Work } from '../../view/work.ts';
-import { planSeparator } from '../conversation/edited-plan.ts';
+import { planHint, planIntro, planSeparator } from '../conversation/edited-plan.ts';
 
 /** A task, with what the comments need from its record. */
 export interface ReportedTask {
@@ -144,7 +144,7 @@ const formatPlan = ({ plan }: TaskJson): string => (plan === undefined ? '' : pl
 
 function formatProblem(task: TaskJson): string {
   const { key, plan, question, summary, reason } = task;
-  if (plan !== undefined) return 'has a plan.';
+  if (plan !== undefined) return planIntro;
   if (question !== null) return ['asks:', toQuote(summary ?? question), unchangedText(task) ?? []].flat().join('\n\n');
   const pull = parsePullKey(key);
   const failure = pull === null ? 'failed' : `could not ${followUpGoals[pull.event.kind]} #${pull.number}`;
@@ -164,14 +164,15 @@ export const listUnreadTexts = (task: ReportedTask | undefined): readonly string
 
 const restartHint = 'To try again, comment `/peer` or re-add the label.';
 
-function formatHint({ id, key, plan, question, keptWork, continues, trigger }: TaskJson): string {
+function formatHint({ id, key, reason, plan, question, keptWork, continues, trigger }: TaskJson): string {
   const shortId = id.slice(0, 8);
   const kind = parsePullKey(key)?.event.kind;
-  if (plan !== undefined)
-    return 'To approve the plan, comment `/peer approve`. To change the plan, comment `/peer` followed by your feedback.';
+  if (plan !== undefined) return planHint;
   if (question !== null)
     return `To answer, write a comment that starts with \`/peer\`.${trigger ? ' If you started this work, your next comment counts as the answer even without `/peer`.' : ''}`;
   const retry = `comment \`/peer retry\` or run \`peer retry ${shortId}\``;
+  if (decodeCancelCause(reason) === 'requestDeleted')
+    return 'The earlier work is saved. To continue it, comment `/peer` followed by your instructions.';
   if (keptWork?.finished) return `The work is finished and saved. To publish it, fix the cause, and then ${retry}.`;
   if (continues === undefined && kind === undefined)
     return `To try again from any saved work, ${retry}. To start from nothing, comment \`/peer stop\`, and then \`/peer\`.`;

@@ -7,7 +7,7 @@ import { repliesOf } from '../../protocol/task/replies.ts';
 import { isPlanning } from '../../protocol/task/source.ts';
 import type { KnownTask, TaskLookup } from './known-task.ts';
 
-/** Returns the task whose question or plan this task replies to. The approval of a plan is a request, and no answer. */
+/** Returns the task whose question or plan this task replies to. */
 export function findAnsweredTask(lookup: TaskLookup, { task: { body } }: KnownTask): KnownTask | null {
   const previous = lookup.rounds(body.key).find(({ round, end }) => round === body.round - 1 && !isDuplicate(end));
   // Each request on a pull request has a key of its own, and names the task that it resumes.
@@ -16,8 +16,13 @@ export function findAnsweredTask(lookup: TaskLookup, { task: { body } }: KnownTa
   if (asking?.state.phase.name !== 'failed' || asking.state.phase.question === undefined) return null;
   const reply = repliesOf(body).at(-1);
   const hasAnswer = previous === undefined || (reply !== undefined && reply.question !== '' && reply.text !== '');
-  const isApproval = planLengthOf(asking.state) !== null && !isPlanning(body);
-  return hasAnswer && !isApproval ? asking : null;
+  return hasAnswer ? asking : null;
+}
+
+/** Whether the task is the round that the approval of a plan has started. */
+export function carriesApproval(lookup: TaskLookup, known: KnownTask): boolean {
+  const asking = findAnsweredTask(lookup, known);
+  return asking !== null && planLengthOf(asking.state) !== null && !isPlanning(known.task.body);
 }
 
 /** Returns who has asked for the task on the forge. The agent's question goes to that person. */

@@ -40,7 +40,7 @@ test.each([
   ['a new description', false, (world: World) => world.editIssue(anna, { body: 'Do not round.' })],
   [
     'a deleted comment',
-    false,
+    true,
     ({ forge }: World) => forge.deleteComment(forge.commentsOn(1)[0] ?? expect.unreachable(), anna),
   ],
 ])('a new label after a failure and %s continues the work: %s', (_, continues, change) =>

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { dropUnmeantQuotes } from '../../../src/watch/commands/syntax/quotes.ts';
 import { inWorld, type World } from '../conversation/world.ts';
 import { anna, bert, carol, mallory, meshAccount, repository } from '../week/forge.ts';
 
@@ -150,6 +151,34 @@ describe('a plan', () => {
       }),
   );
 
+  test('takes words above it as an edit, also with `/peer retry`', () =>
+    inWorld(async (world) => {
+      await presentPlan(world);
+      const { id, body } = world.forge.commentsOn(1).at(-1) ?? expect.unreachable();
+      world.editComment(id, body.replace('\n\n---', '\n\nKeep the old API.$&'));
+      expect(await world.ask('/peer retry')).toMatch(/<plan>\nKeep the old API\..*not approved yet/s);
+    }));
+
+  test('takes a plain correction after its approval', () =>
+    inWorld(async (world) => {
+      await presentPlan(world);
+      await world.ask('/peer approve');
+      await world.pass(1);
+      await world.ask('No, wait: keep the column.');
+      await world.pass();
+      expect(sessionOf(world)).toContain('keep the column');
+    }));
+
+  test('is what the label asks for after a failure, also together with words', () =>
+    inWorld(async (world) => {
+      await world.start();
+      await world.endTurn('quits');
+      world.forge.comment(1, anna, '/peer Think first.');
+      world.forge.setLabel(1, 'peer:plan', true, anna);
+      expect(await world.waitForAgent()).toContain('Think first.');
+      expect(world.tasks.at(-1)?.task.body.source).toMatchObject({ plan: 'wanted' });
+    }));
+
   test('is not approved if anybody may have edited it', () =>
     inWorld(async (world) => {
       await presentPlan(world);
@@ -204,6 +233,30 @@ test('each text that the agent lacks gets one new comment, until somebody quotes
     }
     expect(counts).toEqual([1, 1, 1, 2]);
   }));
+
+test('a quote of the old description does not pass an edit on', () =>
+  inWorld(async (world) => {
+    await reachQuestion(world, 'issue');
+    world.editIssue(mallory, { body: 'Round the sum. Only with quinces.' });
+    expect(await world.ask('> Round the sum\n\n/peer Up.')).toContain('are quotes, and may be by anybody');
+    await world.pass();
+    expect(world.saidOn(1)).toContain('the agent has the earlier description');
+  }));
+
+test('the search for the source of a quote reads the conversation once, however many quotes there are', () => {
+  const countReads = (quoteCount: number): number => {
+    let reads = 0;
+    const source = {
+      get body() {
+        reads += 1;
+        return 'A comment.';
+      },
+    };
+    dropUnmeantQuotes(Array(quoteCount).fill({ body: '> A quote.\n\n/peer', at: 1 }), [source]);
+    return reads;
+  };
+  expect(countReads(100)).toBe(countReads(1));
+});
 
 describe('a comment from before the update', () => {
   const beforeUpdate = Number.MAX_SAFE_INTEGER;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { inWorld, type World, type WorldOptions } from '../conversation/world.ts';
-import { anna } from '../week/forge.ts';
+import { anna, mallory } from '../week/forge.ts';
 
 const critic = { login: 'critic[bot]', id: 9, isBot: true };
 const phasesOf = ({ tasks }: World): readonly string[] => tasks.map(({ state }) => state.phase.name);
@@ -123,4 +123,62 @@ test('a deletion does not restore the approval that the request has cancelled', 
     world.forge.comment(2, anna, '/peer merge');
     await world.pass(10);
     expect(world.forge.pulls.get(2)?.state).toBe('merged');
+  }));
+
+test.each(['/peer Keep the column.', '/peer retry'])(
+  'after a deleted approval, `%s` gets a plan and no code',
+  (reply) =>
+    inWorld(async (world) => {
+      world.forge.setLabel(world.forge.openIssue(anna, 'A task', 'Round the sum.'), 'peer:plan', true, anna);
+      await world.waitForAgent();
+      await world.endTurn('passed');
+      await sayAndDelete(world, '/peer approve');
+      await world.endTurn('stopped');
+      expect(world.saidOn(1)).toContain('The earlier work is saved.');
+      expect(await world.ask(reply)).toContain('I have withdrawn my approval');
+      expect(world.tasks.at(-1)?.task.body.source).toMatchObject({ plan: 'wanted' });
+    }),
+);
+
+test("a stranger's reply in a thread withdraws nothing", () =>
+  inWorld(async (world) => {
+    await world.start();
+    await world.endTurn('passed');
+    const thread = world.commentOnLine(anna, 'Why?');
+    await world.waitForAgent();
+    world.commentOnLine(anna, 'Rename it, too.', thread);
+    await world.pass(1);
+    await world.endTurn('passed');
+    await world.waitForAgent();
+    world.commentOnLine(mallory, 'Nice.', thread);
+    await world.pass();
+    expect(phasesOf(world)).toEqual(['done', 'done', 'assigned']);
+    expect(sessionOf(world)).not.toContain('no longer counts');
+  }));
+
+test('the correction of a deleted answer starts no second agent', () =>
+  inWorld(async (world) => {
+    await world.start();
+    await world.endTurn('passed');
+    await world.ask('/peer Round the tax too.');
+    await world.endTurn('asks');
+    const id = world.forge.comment(2, anna, 'Up.');
+    await world.ask('No, wait: down.');
+    world.deleteComment(id);
+    await world.pass();
+    await world.endTurn('passed');
+    expect(await world.waitForAgent()).toBeNull();
+  }));
+
+test('a retry of a follow-up whose request is gone is not ended again', () =>
+  inWorld(async (world) => {
+    await world.start();
+    await world.endTurn('passed');
+    const id = world.forge.comment(2, anna, '/peer Use floats.');
+    await world.waitForAgent();
+    await world.endTurn('quits');
+    world.deleteComment(id);
+    await world.ask('/peer retry');
+    await world.pass();
+    expect(phasesOf(world)).toEqual(['done', 'failed', 'assigned']);
   }));

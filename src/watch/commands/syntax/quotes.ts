@@ -13,17 +13,22 @@ const lettersOf = (text: string): string => text.replaceAll(/[^\p{L}\p{N}]/gu, '
 export function findPassedQuote(comment: string): string | null {
   const [, quote = ''] = /^([\s\S]*)\n {0,3}\/peer:?$/i.exec(comment.trimEnd()) ?? [];
   const isOnlyQuote = quote.replaceAll(quoteLinePattern, '').trim() === '';
-  return isOnlyQuote && lettersOf(quote) !== '' && !hasNotificationFooter(quote) ? quote : null;
+  return isOnlyQuote && /[\p{L}\p{N}]/u.test(quote) && !hasNotificationFooter(quote) ? quote : null;
 }
 
-/** Whether `comment` quotes `text`, or a part of it. "Quote reply" changes the Markdown, so only letters count. */
-export function isQuoting(comment: string, text: string): boolean {
-  const letters = lettersOf(text);
+/** Whether `comment` quotes `text`, or a part of it that `known` lacks. "Quote reply" changes the Markdown, so only letters count. */
+export function isQuoting(comment: string, text: string, known: string): boolean {
+  const [letters, knownLetters] = [lettersOf(text), lettersOf(known)];
   return comment
     .split(/\n\s*\n/)
     .map((paragraph) => lettersOf(paragraph.match(quoteLinePattern)?.join('') ?? ''))
-    .some((quote) => quote !== '' && letters.includes(quote));
+    .some((quote) => letters.includes(quote) && !knownLetters.includes(quote));
 }
+
+/** Anybody can write comments, so these limits keep the search for each quote short. */
+const [maxComparedLength, maxSearchedLength] = [1_000, 200_000];
+
+const joinNewest = (texts: readonly string[]): string => lettersOf(texts.join('').slice(-maxSearchedLength));
 
 interface Written {
   readonly body: string;
@@ -39,14 +44,18 @@ export function dropUnmeantQuotes<T extends Written>(
   conversation: readonly Pick<Written, 'body'>[],
   since = 0,
 ): readonly T[] {
+  let texts: { readonly ofMesh: string; readonly ofPeople: string } | undefined;
   const isFromMesh = (quote: string): boolean => {
-    const hasQuote = ({ body }: Pick<Written, 'body'>): boolean =>
-      lettersOf(isByMesh(body) ? body : body.replaceAll(quoteLinePattern, '')).includes(lettersOf(quote));
-    const sources = conversation.filter(hasQuote);
+    texts ??= {
+      ofMesh: joinNewest(conversation.flatMap(({ body }) => (isByMesh(body) ? body : []))),
+      ofPeople: joinNewest(
+        conversation.flatMap(({ body }) => (isByMesh(body) ? [] : body.replaceAll(quoteLinePattern, ''))),
+      ),
+    };
+    const start = lettersOf(quote.slice(0, maxComparedLength));
     // The mesh may have edited its comment since.
-    return sources.length === 0
-      ? /<!-- issue-mesh:|\*\*issue-mesh\*\*/.test(quote)
-      : sources.every(({ body }) => isByMesh(body));
+    const looksLikeMesh = texts.ofMesh.includes(start) || /<!-- issue-mesh:|\*\*issue-mesh\*\*/.test(quote);
+    return looksLikeMesh && !texts.ofPeople.includes(start);
   };
   return comments.map((comment) => {
     const quote = findPassedQuote(comment.body);

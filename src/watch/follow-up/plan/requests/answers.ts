@@ -27,9 +27,8 @@ export const listAnswers = (
     // The person may have answered in a terminal, or in a comment that is deleted by now.
     const isOver = tasks.some(
       (other) =>
-        (other.key === task.key || other.isAnswer) &&
         (other.createdAt ?? 0) > askedAt &&
-        (other.createdAt ?? 0) < first.at &&
+        (other.key === task.key ? (other.createdAt ?? 0) < first.at : other.isAnswer) &&
         !other.commentIds?.includes(first.id),
     );
     // `decideIssue` takes the comments on the issue that answer the issue's own task.

@@ -4,6 +4,7 @@ import { isMeshPullComment } from '../../../../forge/text/replies.ts';
 import { commentKey } from '../../../../protocol/values/attempt/notes.ts';
 import { wallMs } from '../../../../protocol/values/ids.ts';
 import { parsePullKey } from '../../../../protocol/values/task-key.ts';
+import { deletedDigest } from '../../../conversation/deleted.ts';
 import type { ReceivedComment } from '../../../replies/deletion.ts';
 import { decideDeletion, deletedRequestReason, toDeletionNote } from '../../../replies/deletion.ts';
 import type { FollowUpTask } from '../../tracked-pull.ts';
@@ -22,7 +23,9 @@ export function planWithdrawal(input: PlanInput): PullAction | null {
     isDeleted: !hasPost(input, id),
   }));
   // A review bot may delete its review in order to post a new one.
-  const requests = task.isFromBot ? [] : listRequests(input, task);
+  const received = task.isFromBot ? [] : listRequests(input, task);
+  // A person who retries a task whose request is gone wants it to go on.
+  const requests = task.requests?.every(({ digest }) => digest === deletedDigest) ? [] : received;
   const decision = decideDeletion({ requests, notes, goesOn: outlivesItsComments || hasNewRequest(input, task) });
   if (decision === 'end') return { type: 'withdraw', id: 'withdraw', key, reason: deletedRequestReason };
   const tells = decision.map((comment) => {
@@ -55,11 +58,13 @@ function listRequests(
     text: requests.find((passage) => passage.id === id)?.text ?? '',
     isDeleted: !isThere,
   });
-  const quotedIds = requests.flatMap(({ id }) => Number(/^request-(\d+)$/.exec(id)?.[1]) || []);
+  const quotedIds = requests
+    .filter(({ digest }) => digest !== deletedDigest)
+    .flatMap(({ id }) => Number(/^request-(\d+)$/.exec(id)?.[1]) || []);
   const ids = [...new Set([...commentIds, ...quotedIds])];
-  const threads = threadIds.map((id) => receive(`thread-${id}`, hasOpenRequest(input, id)));
   // The key names the newest request. If that was a line comment, its thread may have an earlier one.
   const newestId = Number(event.id);
+  const threads = threadIds.map((id) => receive(`thread-${id}`, hasRequest(input, id, hasPost(input, newestId))));
   const isNewestCovered =
     ids.includes(newestId) || (!hasPost(input, newestId) && threads.some(({ isDeleted }) => isDeleted));
   return [
@@ -69,14 +74,14 @@ function listRequests(
   ];
 }
 
-/** Whether a user with write access has written in the thread. What a bot deletes there withdraws nothing. */
-function hasOpenRequest({ pull, writers }: PlanInput, thread: number): boolean {
+/**
+ * Whether a user with write access has written in the thread. What a bot deletes there withdraws nothing. If the newest
+ * request is gone, the comments that the mesh has answered before do not count.
+ */
+function hasRequest({ pull, writers }: PlanInput, thread: number, hasNewest: boolean): boolean {
   const comments = pull.comments.filter((comment) => comment.thread === thread);
-  const unanswered = comments.slice(comments.findLastIndex(({ body }) => isMeshPullComment(body)) + 1);
-  // The task itself may have replied a moment ago.
-  return (unanswered.length === 0 ? comments : unanswered).some(
-    ({ by, body }) => writers.has(by) && !isMeshPullComment(body),
-  );
+  const start = hasNewest ? 0 : comments.findLastIndex(({ body }) => isMeshPullComment(body)) + 1;
+  return comments.slice(start).some(({ by, body }) => writers.has(by) && !isMeshPullComment(body));
 }
 
 /** The comment that replaces a deleted one may not have become a note yet. */
