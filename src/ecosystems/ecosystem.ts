@@ -81,6 +81,7 @@ export interface Ecosystem {
   readonly includePattern?: RegExp;
   /** Whether a file of the clone has only the name of a manifest. */
   readonly isLookalike?: (root: Tree, path: string) => Promise<boolean>;
+  /** Matches only paths with `test` or `spec` in them, in any case: `isTestFile` relies on that. */
   readonly testFiles: RegExp;
   /** Set if tests usually stand inside the sources too. */
   readonly hasInlineTests?: true;

@@ -398,6 +398,8 @@ const documentPattern = /\.(?:mdx?|rst|adoc|pdf)$|(?:^|[/._-])specs?\.(?:json|ya
 const testDataPattern = /(?:^|\/)(?:tests?|__tests__|testdata|fixtures)\//;
 
 export function isTestFile(path: string): boolean {
+  // Every `testFiles` pattern has one of these words. Trying all patterns would block a peer in a large repository.
+  if (!/test|spec/i.test(path)) return false;
   if (documentPattern.test(path) && !testDataPattern.test(path)) return false;
   const name = path.replace(specificationFolderPattern, '$1');
   return ecosystems.some(({ testFiles }) => testFiles.test(name));
