@@ -17,13 +17,16 @@ const widePattern =
   /[\u1100-\u115f\u2329\u232a\u2630-\u2637\u268a-\u268f\u2e80-\u303e\u3041-\u3247\u3250-\ua4c6\ua960-\ua97c\uac00-\ud7a3\uf900-\ufaff\ufe10-\ufe6b\uff01-\uff60\uffe0-\uffe6\u{16fe0}-\u{1b2fb}\u{1d300}-\u{1d376}\u{1f200}-\u{1f265}\u{20000}-\u{3fffd}]/u;
 const emojiPattern = /\p{Emoji_Presentation}|\p{Emoji}[\ufe0f\u20e3]|\p{Emoji}\u200d\p{Emoji}/u;
 const zeroWidthPattern = /[\p{Default_Ignorable_Code_Point}\p{Cc}\p{Cf}\p{Mn}\p{Me}\p{Cs}]/gu;
-/** Marks that take a column of their own, such as Devanagari vowel signs and half-width Japanese voicing marks. */
-const spacingMarkPattern = /[\p{Mc}\uff00-\uffef]/u;
+/**
+ * What takes a column of its own inside a grapheme: spacing marks such as Devanagari vowel signs, the further consonants
+ * of an Indic conjunct, and half-width Japanese voicing marks.
+ */
+const spacingPattern = /[\p{Mc}\u0904-\u0dff\uff00-\uffef]/u;
 
 function graphemeWidth(grapheme: string): number {
   if (emojiPattern.test(grapheme)) return 2;
   return [...grapheme.replaceAll(zeroWidthPattern, '')]
-    .filter((character, index) => index === 0 || spacingMarkPattern.test(character))
+    .filter((character, index) => index === 0 || spacingPattern.test(character))
     .reduce((sum, character) => sum + (widePattern.test(character) ? 2 : 1), 0);
 }
 
