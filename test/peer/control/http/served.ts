@@ -2,7 +2,9 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { TokenBucket } from '../../../../src/base/token-bucket.ts';
+import { createReplyService } from '../../../../src/daemon/requests/replies.ts';
 import type { ControlAppDeps } from '../../../../src/peer/control/app.ts';
+import { stubControlDeps } from '../../../../src/peer/control/app.ts';
 import type { HttpRateLimiters } from '../../../../src/peer/control/http/guard.ts';
 import { type HttpApi, openHttpApi } from '../../../../src/peer/control/http/server.ts';
 import type { PageAccess } from '../../../../src/peer/control/http/sign-in.ts';
@@ -47,7 +49,9 @@ export class Served implements AsyncDisposable {
       pageUrl,
     });
     const folder = mkdtempSync(join(tmpdir(), 'http-'));
-    const control = await serveControl(service, join(folder, 'socket'), onStop, extras);
+    const replies = createReplyService({ PEER_HOME: folder }, service, () => {});
+    const deps = { ...(extras ?? stubControlDeps), replies };
+    const control = await serveControl(service, join(folder, 'socket'), onStop, deps);
     api.serve(control.fetch);
     return new Served(folder, api, control);
   }
