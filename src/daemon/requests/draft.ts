@@ -23,7 +23,6 @@ import type { Priority } from '../../protocol/values/names.ts';
 import { formatTaskKey } from '../../protocol/values/task-key.ts';
 import { defaultLabel, hasPlanLabel } from '../../protocol/watch.ts';
 import type { TaskJson } from '../../view/task-json.ts';
-import { parseLoneCommand } from '../../watch/commands/syntax/grammar.ts';
 import { contentFromIssue, contentFromPrompt } from '../../watch/conversation/content.ts';
 import type { IssueSnapshot } from '../../watch/conversation/read-issue.ts';
 import type { DraftOptions, TaskContent } from '../../watch/mesh/mesh.ts';
@@ -87,6 +86,7 @@ export async function createPromptRequest(
   flags: TaskOptions,
 ): Promise<SubmitRequest> {
   checkPrompt(prompt);
+  await refuseLoneCommand(prompt);
   const repository = await resolveRepository(context, flags, {
     'not-a-repository': (formatOption) =>
       `a prompt needs a repository: go to your clone, or add ${formatOption('repo')} OWNER/NAME`,
@@ -328,10 +328,16 @@ export async function resolveRepository(
   }
 }
 
-function checkPrompt(prompt: string): void {
-  if (prompt.trim() === '') throw usageError('the prompt is empty: say what to do');
+/** The grammar needs a Markdown parser, which is slow to load. */
+async function refuseLoneCommand(prompt: string): Promise<void> {
+  if (!/^\s*`?\/peer/i.test(prompt)) return;
+  const { parseLoneCommand } = await import('../../watch/commands/syntax/grammar.ts');
   const command = parseLoneCommand(prompt);
   if (command !== null) throw usageError(formatLoneCommand(command));
+}
+
+function checkPrompt(prompt: string): void {
+  if (prompt.trim() === '') throw usageError('the prompt is empty: say what to do');
   if (Buffer.byteLength(prompt) > Limits.prompt) {
     throw usageError(`the prompt is longer than ${Limits.prompt / 1_024} KiB: shorten it`);
   }

@@ -1,4 +1,5 @@
 /** Tells the agent of an open task what users with write access have changed on its issue. It starts no agent. */
+
 import { nullIfNotFound } from '../../forge/errors.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
 import { isByMesh } from '../../forge/text/replies.ts';
@@ -15,6 +16,7 @@ import type { Writers } from '../commands/access/writers.ts';
 import { hasPeerCommand, isOnlyCommand, parsePeerCommand } from '../commands/syntax/grammar.ts';
 import { dropUnmeantQuotes } from '../commands/syntax/quotes.ts';
 import { findTrustedEditor } from '../conversation/approval.ts';
+import { deletedDigest } from '../conversation/deleted.ts';
 import { passagesWithNotes } from '../conversation/history.ts';
 import { isNoteOutdated, tellAgent, toPostNote, withQuote } from '../conversation/notes.ts';
 import { bodyOf, formatDescription, toPost } from '../conversation/posts.ts';
@@ -74,7 +76,7 @@ export class LaterChanges {
     const passages = passagesOf(task.task.body);
     const receive = (id: number, text: string): ReceivedComment => ({
       id: commentKey(id),
-      text,
+      text: [text, ...listCorrections(task, commentKey(id))].join('\n\n'),
       // A webhook may bring a comment before the forge lists it.
       isDeleted: now - createdAt > readingMs && !comments.some((comment) => comment.id === id),
     });
@@ -133,6 +135,12 @@ export class LaterChanges {
     setBounded(this.#settledDigests, id, rawDigest, maxRememberedIssues);
   }
 }
+
+/** Lists the notes that have told the agent of the comment's edits. A deletion withdraws those too. */
+const listCorrections = ({ state }: KnownTask, id: string): readonly string[] =>
+  notesWithText(state).flatMap(({ key, about, text }) =>
+    key !== id && about?.id === id && about.digest !== deletedDigest ? text : [],
+  );
 
 /** Returns a note for a comment that was edited, or for a remark from before the agent's start that its prompt lacks. */
 function findNote(comment: Comment, round: IssueRound, task: KnownTask, now: WallMs): Note | null {

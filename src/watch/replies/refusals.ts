@@ -45,7 +45,7 @@ export function formatReplyRefusal(refusal: ReplyRefusal): string {
 /** Says which command does what a `/peer` line in a terminal or on the web page was meant to do. */
 export function formatLoneCommand(command: LoneCommand, id = 'TASK'): string {
   const advice = {
-    merge: `to approve the merge, run \`peer merge ${id}\`, or comment \`/peer merge\` on the pull request`,
+    merge: `to approve the merge of a finished pull request, run \`peer merge ${id}\`, or comment \`/peer merge\` there`,
     stop: `to end the task, run \`peer cancel ${id}\`. An approval to merge stands until you comment \`/peer stop\` on the pull request`,
     approve: `to approve a plan, run \`peer answer ${id} --approve\``,
     retry: `to go on without new words, run \`peer retry ${id}\``,

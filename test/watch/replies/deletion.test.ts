@@ -182,3 +182,18 @@ test('a retry of a follow-up whose request is gone is not ended again', () =>
     await world.pass();
     expect(phasesOf(world)).toEqual(['done', 'failed', 'assigned']);
   }));
+
+test('the deletion of an edited answer withdraws its new text too, once', () =>
+  inWorld(async (world) => {
+    await world.start();
+    await world.endTurn('asks');
+    const id = world.forge.comment(1, anna, 'Dollars.');
+    await world.waitForAgent();
+    world.editComment(id, 'Pounds.');
+    await world.pass();
+    world.deleteComment(id);
+    await world.pass(4);
+    expect(sessionOf(world).split('no longer counts').slice(1)).toEqual([
+      expect.stringMatching(/> Dollars.*> Pounds/s),
+    ]);
+  }));

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { createPromptRequest } from '../../../src/daemon/requests/draft.ts';
 import { existingBranchOf } from '../../../src/protocol/task/source.ts';
 import { inWorld, type World } from '../conversation/world.ts';
 import { anna, meshAccount } from '../week/forge.ts';
@@ -107,3 +108,7 @@ test('the reply on the pull request quotes the request from the terminal, and no
     await world.endTurn('passed');
     expect(world.saidOn(2)).toMatch(/answers this request:\n\n> Add a test\.\n\nThought/);
   }));
+
+test('a command is no prompt for a new task either', async () => {
+  await expect(createPromptRequest({ env: {}, cwd: '/' }, '/peer merge', {})).rejects.toThrow('run `peer merge TASK`');
+});
