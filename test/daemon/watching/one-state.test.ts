@@ -234,9 +234,21 @@ describe('after a question', () => {
     github.label(7, label, 'anna');
     const poll = mesh.start('alpha');
     await poll();
-    const outcome: Outcome = { type: 'failed', reason: 'asks', final: true, question };
+    const plan = question === planQuestion ? 'A step of the plan' : '';
+    const outcome: Outcome = {
+      type: 'failed',
+      reason: 'asks',
+      final: true,
+      question,
+      ...(plan && { planLength: plan.length }),
+    };
+    const story = splitPlan(plan, { at: clock.now(), by: alpha, attempt: 1 });
     const first = service.tasks()[0] ?? expect.unreachable();
-    service.change({ ...first, state: endAttempt(assign(initialState, alpha, clock.now()), outcome, clock.now()) });
+    service.change({
+      ...first,
+      story,
+      state: endAttempt(assign(initialState, alpha, clock.now()), outcome, clock.now()),
+    });
     await poll();
     const { reply } = service;
     service.reply = (command) =>
@@ -257,11 +269,7 @@ describe('after a question', () => {
     const comment = mesh.github.comment(7, 'anna', '/peer approve');
     await mesh.poll();
     expect(mesh.commands('retry')).toMatchObject([
-      {
-        approve: true,
-        answer: expect.stringMatching(/^--- Comment by anna, .* ---\nkeep the importer$/),
-        trigger: { comment },
-      },
+      { draft: { source: { plan: 'approved', trigger: { comment } }, answers: [{ answer: 'keep the importer' }] } },
     ]);
   });
 
@@ -269,7 +277,11 @@ describe('after a question', () => {
     await using mesh = await asked('peer:plan', planQuestion);
     mesh.github.comment(7, 'anna', `/peer approve\r\n\r\nBe quick.\r\n\r\n${'> A step of the plan\r\n'.repeat(200)}`);
     await mesh.poll();
-    expect(mesh.commands('retry')).toMatchObject([{ approve: true, answer: 'Be quick.' }]);
+    expect(mesh.commands('retry')).toMatchObject([
+      {
+        draft: { source: { plan: 'approved' }, answers: [{ answer: expect.stringMatching(/^Be quick\.\s+> A step/) }] },
+      },
+    ]);
   });
 
   test('the issue shows it once, with its list, and then an answer from the page', async () => {
