@@ -174,9 +174,15 @@ describe('on an issue,', () => {
     await mesh.poll();
     expect(mesh.retries()).toMatchObject([
       {
-        answer: expect.stringMatching(
-          /^.* by anna.*\nThey are in sum\.js\.\n\n.* by bob.*\nI would hide them\.\n\nHide them after a fortnight\.$/,
-        ),
+        draft: {
+          answers: [
+            {
+              answer: expect.stringMatching(
+                /^.* by anna.*\nThey are in sum\.js\.\n\n.* by bob.*\nI would hide them\.\n\nHide them after a fortnight\.$/,
+              ),
+            },
+          ],
+        },
       },
     ]);
   });
@@ -234,7 +240,7 @@ describe('on an issue,', () => {
     expect(noteTextsOf(mesh)).toEqual([
       'and sort them',
       'I have corrected my request. It now says:\n\nkeep 500 sums',
-      'I withdraw this request:\n\nand sort them',
+      'This comment was deleted, and no longer counts. All else that you were told still holds.\n\n> and sort them',
     ]);
   });
 });

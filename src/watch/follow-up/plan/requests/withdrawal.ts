@@ -27,7 +27,9 @@ export function planWithdrawal(input: PlanInput): PullAction | null {
   // A person who retries a task whose request is gone wants it to go on.
   const requests = task.requests?.every(({ digest }) => digest === deletedDigest) ? [] : received;
   const decision = decideDeletion({ requests, notes, goesOn: outlivesItsComments || hasNewRequest(input, task) });
-  if (decision === 'end') return { type: 'withdraw', id: 'withdraw', key, reason: deletedRequestReason };
+  // A new follow-up gets the remaining requests, so that no agent reads the deleted one.
+  const restarts = isFresh(task) && !outlivesItsComments && requests.some(({ isDeleted }) => isDeleted);
+  if (decision === 'end' || restarts) return { type: 'withdraw', id: 'withdraw', key, reason: deletedRequestReason };
   const tells = decision.map((comment) => {
     const note = toDeletionNote(comment, input.pull.number, createdAt);
     return unlessPerformed(input, { type: 'tell', id: `tell ${createdAt} ${note.key}`, key, note });
@@ -35,14 +37,15 @@ export function planWithdrawal(input: PlanInput): PullAction | null {
   return tells.find((action) => action !== null) ?? planRestart(input, task);
 }
 
+/** Whether a follow-up has no work that a cancellation would lose. */
+const isFresh = ({ key, startedAt, hasEarlierWork }: FollowUpTask): boolean =>
+  parsePullKey(key) !== null && startedAt === undefined && !hasEarlierWork;
+
 /** A new follow-up gets the edited text. Once there is work to lose, the agent finishes, and the next one gets the text. */
-function planRestart(input: PlanInput, task: FollowUpTask): PullAction | null {
-  const { key, startedAt, hasEarlierWork } = task;
-  const isFresh = parsePullKey(key) !== null && startedAt === undefined && !hasEarlierWork;
-  return isFresh && hasEditedRequest(task, input)
-    ? { type: 'withdraw', id: 'withdraw', key, reason: 'a request in it was edited' }
+const planRestart = (input: PlanInput, task: FollowUpTask): PullAction | null =>
+  isFresh(task) && hasEditedRequest(task, input)
+    ? { type: 'withdraw', id: 'withdraw', key: task.key, reason: 'a request in it was edited' }
     : null;
-}
 
 const hasPost = ({ pull }: PlanInput, id: number): boolean => pull.posts.some((post) => post.id === id);
 
