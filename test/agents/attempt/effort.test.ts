@@ -11,6 +11,8 @@ import { GitCalls } from '../../support/git/git-calls.ts';
 import { usePc } from '../pc.ts';
 import { jobFor } from '../support.ts';
 
+// Test files share their modules, and those that an earlier file has loaded would bypass the spies.
+vi.hoisted(() => vi.resetModules());
 vi.mock('../../../src/base/processes/launcher.ts', { spy: true });
 vi.mock('../../../src/base/processes/run.ts', { spy: true });
 
