@@ -26,8 +26,8 @@ const branch = `peer/issue-${issue}`;
 const picture = '0c0d-1a2b';
 const screenshot = 'GIF89a, and the pixels';
 
-/** The mesh answers line comments that are 30 s old. GitHub's clock is late, so all of them are older. */
-let lateByMs = 10 * 60_000;
+/** The mesh answers line comments that are 30 s old. GitHub's clock is late, but too little for a warning. */
+let lateByMs = 50_000;
 const clock = (): number => Date.now() - lateByMs;
 
 let scene: Scene;
