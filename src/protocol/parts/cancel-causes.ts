@@ -9,6 +9,8 @@ export const cancelReasons = {
   parentStopped: 'its parent issue is stopped',
   /** The only request of a round was deleted. A round with saved work ends as failed, with this reason. */
   requestDeleted: 'its request was deleted',
+  /** A follow-up with saved work ends as failed, with this reason, and otherwise counts as cancelled. */
+  pullEnded: 'its pull request was merged or closed',
 } as const;
 
 export type CancelCause = keyof typeof cancelReasons;

@@ -1,6 +1,7 @@
 /** Searches the mesh's tasks for the pull requests that the mesh has opened, and for the follow-ups of each. */
 import type { RepositoryName } from '../../forge/names.ts';
-import { endTimeOf, isTerminal, notesWithText } from '../../protocol/state.ts';
+import { decodeCancelCause } from '../../protocol/parts/cancel-causes.ts';
+import { endTimeOf, isTerminal, notesWithText, type TaskState } from '../../protocol/state.ts';
 import { discardedUsdOf } from '../../protocol/task/discarded-costs.ts';
 import { passagesOf } from '../../protocol/task/passages.ts';
 import { existingBranchOf } from '../../protocol/task/source.ts';
@@ -8,6 +9,7 @@ import { addUsd, remainingUsd } from '../../protocol/values/money.ts';
 import { isRecheck, pullKeyPrefix } from '../../protocol/values/task-key.ts';
 import { watchKeyOf } from '../../protocol/watch.ts';
 import { pullTrackingMs } from '../../view/groups.ts';
+import { isRequested } from '../../view/work.ts';
 import { isRequestPassage } from '../conversation/follow-up.ts';
 import type { MeshView } from '../mesh/mesh.ts';
 import { outlivesItsComments } from '../replies/deletion.ts';
@@ -88,12 +90,20 @@ export const toFollowUpTask = (
   ...describeTask(known),
   askedLogin: requesterOf(known),
   isAnswer: findAnsweredTask(lookup, known) !== null,
+  ...(hasWorkToKeep(known) && known.state.phase.name !== 'cancelled' && { savedWorkOf: known.task.id }),
   ...(!isTerminal(known.state) && {
     hasEarlierWork: known.task.body.savedWork !== undefined,
     outlivesItsComments: outlivesItsComments(lookup, versions, known),
     requests: passagesOf(known.task.body).filter(isRequestPassage),
   }),
 });
+
+/** Whether the end of the pull request must not delete the task's work. A repair is of no use by then. */
+export const hasWorkToKeep = ({ task: { body }, state }: KnownTask): boolean =>
+  isRequested(body) && (state.checkpoint !== null || body.savedWork !== undefined);
+
+const isCancelled = ({ phase }: TaskState): boolean =>
+  phase.name === 'cancelled' || (phase.name === 'failed' && decodeCancelCause(phase.reason) === 'pullEnded');
 
 const describeTask = ({ task: { body }, state }: KnownTask): FollowUpTask => ({
   key: body.key,
@@ -116,7 +126,7 @@ const describeTask = ({ task: { body }, state }: KnownTask): FollowUpTask => ({
     ...(body.source.type === 'pull' ? [] : (body.answers ?? []).map(({ answer }) => answer)),
     ...notesWithText(state).flatMap(({ by, text }) => (by === null ? text : [])),
   ],
-  cancelledAt: state.phase.name === 'cancelled' ? endTimeOf(body, state) : null,
+  cancelledAt: isCancelled(state) ? endTimeOf(body, state) : null,
   commit: state.phase.name === 'done' ? state.phase.result.commit : null,
   answeredCommentIds:
     state.phase.name === 'done'

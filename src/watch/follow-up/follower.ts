@@ -210,8 +210,7 @@ export class Follower {
         const stacked = [...this.#states.values()].filter(({ base }) => read !== undefined && base === read.branch);
         for (const one of [state, ...stacked]) one.planner.facts.forgetVolatile();
         const work = read ? pullTasks.findWork(repository, read.number, read.head) : null;
-        if (tasks.some(({ hasEnded }) => !hasEnded) || findOpenRecheck(work))
-          await pullTasks.cancelFollowUps(prefix, `the pull request was ${end}`);
+        if (tasks.some(({ hasEnded }) => !hasEnded) || findOpenRecheck(work)) await pullTasks.endFollowUps(prefix, end);
         if (read === undefined) return true;
         // A task that is still publishing may be about to reply, so report unanswered requests only at a later poll.
         if (work?.steps.some((step) => step.state === 'publishing')) return false;

@@ -1,4 +1,5 @@
 import { type RepositoryName, slugOf } from '../../forge/names.ts';
+import { cancelReasons } from '../../protocol/parts/cancel-causes.ts';
 import { isTerminal } from '../../protocol/state.ts';
 import { noAgentBudgetUsd, onlyResolvesConflict } from '../../protocol/task/conflict.ts';
 import { withConversation } from '../../protocol/task/conversation.ts';
@@ -28,6 +29,7 @@ import { replyFromComment, replyFromReviews } from '../replies/reply.ts';
 import { findLatestTask } from '../tasks/known-task.ts';
 import {
   findUnspentBudget,
+  hasWorkToKeep,
   listAgentTasksOnPull,
   listExpiredPulls,
   listMeshPulls,
@@ -178,6 +180,16 @@ export class PullTasks {
   async cancelFollowUps(prefix: string, reason: string): Promise<void> {
     for (const { task, state } of listTasksOnPull(lookupOf(this.#mesh), prefix))
       if (!isTerminal(state)) await this.#mesh.send({ type: 'cancel', task: task.id, reason });
+  }
+
+  /** Cancels the open tasks of a pull request that has ended. `peer checkout` can still get what a person has asked for. */
+  async endFollowUps(prefix: string, end: 'merged' | 'closed'): Promise<void> {
+    for (const known of listTasksOnPull(lookupOf(this.#mesh), prefix).filter(({ state }) => !isTerminal(state))) {
+      const cause = hasWorkToKeep(known)
+        ? ({ reason: cancelReasons.pullEnded, keepsWork: true } as const)
+        : { reason: `the pull request was ${end}` };
+      await this.#mesh.send({ type: 'cancel', task: known.task.id, ...cause });
+    }
   }
 
   /** Ends the open task with this key, and keeps the saved work of earlier tasks. */

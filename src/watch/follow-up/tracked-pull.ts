@@ -42,6 +42,8 @@ export interface FollowUpTask {
   /** Whether the task has finished successfully. */
   readonly isDone?: boolean;
   readonly cancelledAt: WallMs | null;
+  /** The task's id, if it has saved work that outlives the pull request. */
+  readonly savedWorkOf?: TaskId;
   readonly commit: CommitId | null;
   /** The ids of the reviews and top-level comments that the task answered. */
   readonly answeredCommentIds: readonly number[];

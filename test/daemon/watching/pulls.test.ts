@@ -2,6 +2,8 @@ import { beforeEach, expect, test } from 'vitest';
 import { connectMesh } from '../../../src/daemon/watching/connect-mesh.ts';
 import { openForge } from '../../../src/forge/open.ts';
 import type { TaskView } from '../../../src/peer/core/step/io.ts';
+import type { Checkpoint } from '../../../src/protocol/checkpoint.ts';
+import { cancelReasons } from '../../../src/protocol/parts/cancel-causes.ts';
 import { assign, endAttempt, initialState } from '../../../src/protocol/state.ts';
 import type { Draft } from '../../../src/protocol/task/draft.ts';
 import type { TaskSource } from '../../../src/protocol/task/source.ts';
@@ -96,8 +98,27 @@ test('a person’s request for more holds back the follow-ups of its pull reques
   const more = makeView('One more thing', {}, { repository, round: 2, source: { type: 'prompt', continues } });
   const service = new FakeService(firstWith(null), more);
   expect(issuesOf(service).listFollowUps('github:acme/widgets!12:')).toMatchObject([{ hasEnded: false }]);
-  await issuesOf(service).cancelFollowUps('github:acme/widgets!12:', 'the pull request was merged');
+  await issuesOf(service).endFollowUps('github:acme/widgets!12:', 'merged');
   expect(service.commands).toMatchObject([{ type: 'cancel', task: more.task.id }]);
+});
+
+test('a merge ends a follow-up, but keeps the work that a person has asked for, and says how to get it', async () => {
+  const checkpoint = { commit } as Checkpoint;
+  const state = { ...assign(initialState, 'w' as PeerId, wallMs(1)), checkpoint };
+  const requested = makeView('Answer', { state }, { repository, key: running.task.body.key, source });
+  const repair = makeView('Fix the checks', { state }, { repository, key, source });
+  const service = new FakeService(firstWith(null), requested, repair);
+  const prefix = 'github:acme/widgets!12:';
+  await issuesOf(service).endFollowUps(prefix, 'merged');
+  expect(service.commands).toEqual([
+    { type: 'cancel', task: requested.task.id, reason: cancelReasons.pullEnded, keepsWork: true },
+    { type: 'cancel', task: repair.task.id, reason: 'the pull request was merged' },
+  ]);
+  const phase = { name: 'failed', reason: cancelReasons.pullEnded } as const;
+  service.views.set(requested.task.id, { ...requested, state: { ...state, phase } });
+  expect(issuesOf(service).listFollowUps(prefix)).toContainEqual(
+    expect.objectContaining({ cancelledAt: expect.any(Number), savedWorkOf: requested.task.id }),
+  );
 });
 
 test('a label starts no second task if the clock of the PC is late, as after a sleep of WSL', () => {

@@ -77,6 +77,7 @@ export class Followed implements AsyncDisposable {
         tellAgent: async () => {},
         retryFollowUp: async () => 'done',
         cancelFollowUps: async () => {},
+        endFollowUps: async () => {},
         warnFollowUpProblem: (_, __, problem) => void this.warnings.push(problem),
         warnAutoMergeProblem: (_, problem) => void this.warnings.push(problem),
         broadcastPulls: async ([told]) => {

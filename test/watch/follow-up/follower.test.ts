@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { ForgeError } from '../../../src/forge/errors.ts';
 import type { ForgeRepository } from '../../../src/forge/server.ts';
-import { type CommitId, type TaskId, type WallMs, wallMs } from '../../../src/protocol/values/ids.ts';
+import { type CommitId, type TaskId, type TaskKey, type WallMs, wallMs } from '../../../src/protocol/values/ids.ts';
 import type { PullRequestStatus } from '../../../src/protocol/watch.ts';
 import type { FollowerDeps } from '../../../src/watch/follow-up/follower.ts';
 import { Follower } from '../../../src/watch/follow-up/follower.ts';
@@ -60,6 +60,9 @@ beforeEach(async () => {
   [tasks, told, warnings, issue, others, heard] = [[], [], [], null, [], []];
   [isStopped, continuedAt] = [false, null];
   const env = { GITHUB_API_URL: github.apiUrl, GITHUB_SERVER_URL: github.serverUrl, GITHUB_TOKEN: 'writer' };
+  const cancelAll = async (): Promise<void> => {
+    tasks = tasks.map((task) => (task.hasEnded ? task : { ...task, hasEnded: true, cancelledAt: now() }));
+  };
   const pullTasks: FollowerDeps['pullTasks'] = {
     pc: localPc,
     withdrawFollowUp: async () => {},
@@ -76,9 +79,8 @@ beforeEach(async () => {
     },
     tellAgent: async () => {},
     retryFollowUp: async () => 'done',
-    cancelFollowUps: async () => {
-      tasks = tasks.map((task) => (task.hasEnded ? task : { ...task, hasEnded: true, cancelledAt: now() }));
-    },
+    cancelFollowUps: cancelAll,
+    endFollowUps: cancelAll,
     warnFollowUpProblem: (_, number, problem) => void warnings.push(`${number}: ${problem}`),
     warnAutoMergeProblem: () => {},
     broadcastPulls: async (pulls) => {
@@ -335,6 +337,23 @@ describe('an open pull request of the mesh', () => {
     await look();
     expect(told).toMatchObject([{ state: 'merged', endedAt: expect.any(Number) }]);
     expect(tasks).toEqual([]);
+  });
+
+  test('says after a merge how to get the saved work of a request', async () => {
+    const task = { key: 'github:acme/widgets#7' as TaskKey, commit: null, hasEnded: false, cancelledAt: null };
+    tasks.push({
+      ...task,
+      title: 'Rename',
+      prompt: 'Rename it.',
+      source: { type: 'pull', number: pull, url: 'u', branch: 'peer/issue-7', why: 'reviews', threads: [] },
+      base: 'main',
+      answeredCommentIds: [],
+      messages: ['Rename it.'],
+      savedWorkOf: 'c0ffee00'.repeat(8) as TaskId,
+    });
+    github.mergePull(pull);
+    await look();
+    expect(github.comments(pull).at(-1)?.body).toMatch(/could act on.*Rename it.*`peer checkout c0ffee00`/s);
   });
 
   test('is followed even if another one cannot be read', async () => {

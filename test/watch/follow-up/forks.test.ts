@@ -91,6 +91,7 @@ function followerOf(tasks: (FollowUpTask & FollowUpDraft)[], askedAt: () => Wall
       tellAgent: async () => {},
       retryFollowUp: async () => 'done',
       cancelFollowUps: async () => {},
+      endFollowUps: async () => {},
       warnFollowUpProblem: () => {},
       warnAutoMergeProblem: () => {},
       submitFollowUp: async (_, draft) => {

@@ -1,6 +1,7 @@
 import { inlineCode } from '../../../base/lines.ts';
 import type { Pull } from '../../../forge/reviews.ts';
 import { linkRequests } from '../../../forge/text/replies.ts';
+import { shortTaskId } from '../../../protocol/values/ids.ts';
 import { listOpenRequests, requestIdsOf } from '../pull-to-task.ts';
 import { buildFollowUpContext, withoutHandledComments } from './context.ts';
 import type { PlanInput } from './input.ts';
@@ -19,5 +20,9 @@ export function describeDroppedRequests(input: PlanInput, { state, url, endedAt 
   ];
   if (items.length === 0) return null;
   const list = items.map((item) => `- ${item}`).join('\n');
-  return `This pull request was ${state} before **issue-mesh** could act on:\n\n${list}\n\nIf you still want these changes, request them on an open issue.`;
+  const savedWorkOf = cutShort.findLast((task) => task.savedWorkOf)?.savedWorkOf;
+  const saved = savedWorkOf
+    ? ` To get what the agent had saved, run \`peer checkout ${shortTaskId(savedWorkOf)}\` on a PC of the mesh.`
+    : '';
+  return `This pull request was ${state} before **issue-mesh** could act on:\n\n${list}\n\nIf you still want these changes, request them on an open issue.${saved}`;
 }
