@@ -90,14 +90,17 @@ export class Approver {
   }
 
   /**
-   * Comments `/peer merge`. No forge can make that depend on the head, so the head is read once more. If a push has come
-   * first, deletes the comment, and returns false.
+   * Comments `/peer merge`. No forge can make that depend on the head, so the head is read once more.
+   * @throws CliError if a push may have come first. The comment is then deleted.
    */
-  async approve({ number, head }: Pull): Promise<boolean> {
+  async approve({ number, head }: Pull): Promise<void> {
     const id = await this.#forge.tracker.postComment(number, '/peer merge');
     const after = await nullIfFailed(this.#readPull(number));
-    if (after?.state !== 'open' || after.head === head) return true;
-    await this.#forge.tracker.deleteComment(id);
-    return false;
+    if (after !== null && (after.state !== 'open' || after.head === head)) return;
+    const cause = after === null ? 'it could not be read again' : 'it has just got a new commit';
+    const isDeleted = await nullIfFailed(this.#forge.tracker.deleteComment(id).then(() => true));
+    throw failedError(
+      isDeleted ? cause : `${cause}: delete your comment \`/peer merge\` now, or the mesh may merge it`,
+    );
   }
 }

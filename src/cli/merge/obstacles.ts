@@ -8,9 +8,7 @@ import { parsePullMarker } from '../../forge/text/pull-marker.ts';
 import { hasWarning } from '../../forge/text/warning.ts';
 import type { Comment, IssueEvent } from '../../forge/tracker.ts';
 import { needsApproval } from '../../protocol/checks.ts';
-import { isRecheck } from '../../protocol/values/task-key.ts';
 import type { Warning } from '../../view/merge-reason.ts';
-import type { TaskJson } from '../../view/task-json.ts';
 import { verdictText } from '../../view/text/checks/verdict-text.ts';
 import { rowOf } from '../../view/text/merge/merge-table.ts';
 import { polledReasonOf } from '../../view/text/merge/merge-text.ts';
@@ -67,16 +65,15 @@ export function findPullObstacle(work: Work, state: PullState, shown: PullState,
     return `it has a new commit, ${short(pull.head)}`;
   if (pull.base !== shown.pull.base) return 'it has another base branch now';
   if (pull.isDraft) return 'it is a draft';
-  const pushedAt = endOfLastStep(work, pull, (step) => !isRecheck(step));
-  const isListed = notices.some(({ at, body }) => at >= pushedAt && parsePullMarker(body)?.type === 'warnings');
+  // An approval accepts the warnings of every earlier list, and some of them outlive a push.
+  const isListed = notices.some(({ body }) => parsePullMarker(body)?.type === 'warnings');
   if (isListed || hasWarning(pull.body)) return 'it has a warning';
-  // A recheck or a repair answers no comment, so neither hides one.
-  return findObjection(state, shown, endOfLastStep(work, pull, isRequested), label);
+  return findObjection(state, shown, endOfLastRequest(work, pull), label);
 }
 
-/** Returns when the last such step ended, in the forge's whole seconds. */
-function endOfLastStep(work: Work, pull: Pull, isWanted: (step: TaskJson) => boolean): number {
-  const step = work.steps.findLast((one) => one.result !== null && isWanted(one));
+/** In the forge's whole seconds. A recheck or a repair answers no comment, so neither hides one. */
+function endOfLastRequest(work: Work, pull: Pull): number {
+  const step = work.steps.findLast((one) => one.result !== null && isRequested(one));
   if (step === undefined || step === findOpeningStep(work)) return pull.openedAt;
   return Math.floor(Date.parse(lastChangeTimeOf(step)) / 1_000) * 1_000;
 }

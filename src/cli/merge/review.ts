@@ -112,7 +112,7 @@ export class Review {
     const state = await approver.read(current, pull.number);
     const obstacle = this.#findObstacle(current, state);
     if (obstacle !== null) throw failedError(obstacle);
-    if (!(await approver.approve(state.pull))) throw failedError('it has just got a new commit');
+    await approver.approve(state.pull);
   }
 
   /** Sends the same request as `peer answer`. Returns what the peer says about it. */

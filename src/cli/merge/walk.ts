@@ -79,7 +79,7 @@ async function reviewOrRefuse(
     if (json)
       context.out(JSON.stringify({ ...facts, result: reason ? 'refused' : 'approved' } satisfies JsonOutput['merge']));
     else if (reason === null)
-      context.out(`Approved ${name} at ${review?.commit.slice(0, 7)}. The mesh merges it once its checks pass.`);
+      context.out(`Approved ${name} at ${review?.commit.slice(0, 7)}. The mesh merges it when CI has passed.`);
     else context.err(sanitizeLine(`peer: ${name} is not approved: ${reason}.${url ? ` See ${url}` : ''}`));
   };
   try {

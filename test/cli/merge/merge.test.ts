@@ -181,6 +181,31 @@ describe('approves nothing', () => {
     expect((await merge([followUp('reviews', '1', 10_000)])).code).toBe(0);
   });
 
+  test('if warnings were listed before the last follow-up, because an approval accepts those too', async () => {
+    const { number, branch, head, result, id } = publish(1);
+    setup.github.comment(number, 'mesh-bot', formatPullMarker({ type: 'warnings', approvalId: 1, keys: ['0a1b2c3d'] }));
+    const source = { type: 'pull' as const, number, url: 'u', branch, why: 'reviews' as const, threads: [] };
+    const key = pullKey(name, number, { kind: 'review', id: '1' });
+    addResult({ key, source }, { ...result, commit: head }, Date.now() + 5_000);
+    expect((await merge([id])).text).toContain('it has a warning');
+    expect(listApproved()).toEqual([]);
+  });
+
+  test('if the head cannot be read after the comment', async () => {
+    const { id } = publish(1);
+    const failNextRead = (): void => setup.github.plan('pulls/get', { type: 'answer', status: 422 });
+    setup.github.plan('issues/create-comment', { type: 'first', run: failNextRead });
+    expect(await merge([id])).toMatchObject({ code: 1, text: expect.stringContaining('could not be read again') });
+    expect(listApproved()).toEqual([]);
+  });
+
+  test('and says so if it cannot take its comment back', async () => {
+    const { id, branch } = publish(1);
+    setup.github.plan('issues/create-comment', { type: 'first', run: () => void push(branch, { 'b.txt': 'b' }) });
+    setup.github.plan('issues/delete-comment', { type: 'answer', status: 422 });
+    expect((await merge([id])).text).toContain('delete your comment `/peer merge`');
+  });
+
   test.each([
     ["a reader's token", { GITHUB_TOKEN: 'reader-token' }, 'reader has no write access'],
     ['the credentials of another server', { GITEA_SERVER_URL: 'http://127.0.0.1:9' }, 'on another server'],
