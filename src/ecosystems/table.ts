@@ -392,8 +392,8 @@ export const sharedCacheFolders: readonly string[] = ['.cache', 'Library/Caches'
 export const isManifestOf = ({ inputs }: Ecosystem, path: string): boolean =>
   inputs.test(path) && !/\.(?:c|cc|cpp|h|hpp|pyx|pxd|rs)$/.test(path);
 
-/** Among sources and documents, as in `src/spec/parser.ts`, the folder holds a specification. */
-const specificationFolderPattern = /((?:^|\/)(?:src|lib|docs?)\/(?:.*\/)?)spec\//;
+/** As in `src/spec/parser.ts`, the folder holds a specification, unless the file has Jasmine's name, `parserSpec.js`. */
+const specificationFolderPattern = /((?:^|\/)(?:src|lib|docs?)\/(?:.*\/)?)spec\/(?!.*Specs?\.\w+$)/;
 const documentPattern = /\.(?:mdx?|rst|adoc|pdf)$|(?:^|[/._-])specs?\.(?:json|ya?ml|txt|html)$/;
 const testDataPattern = /(?:^|\/)(?:tests?|__tests__|testdata|fixtures)\//;
 

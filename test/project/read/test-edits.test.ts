@@ -49,6 +49,7 @@ test.each([
   ['spec/protocol.md', false],
   ['openapi.spec.yaml', false],
   ['src/spec/parser.spec.ts', true],
+  ['src/spec/parserSpec.js', true],
   ['src/test/java/spec/Helper.java', true],
   ['spec/support/helper.rb', true],
   ['spec/fixtures/page.md', true],
