@@ -291,19 +291,18 @@ export class Bubblewrap implements Sandbox {
   }
 }
 
-/** By the path of bubblewrap. A failed probe is repeated, because the user may have fixed its cause. */
-const successfulProbes = new Map<string, NestedBubblewrap>();
+/** By bubblewrap's files, which an update may move. A failed probe is repeated, because the user may have fixed its cause. */
+const successfulProbes = new Set<string>();
 
 /** Returns null if this system allows no sandbox inside another one. */
 async function probeNesting(bwrapPath: string, commonMounts: readonly Mount[]): Promise<NestedBubblewrap | null> {
-  const known = successfulProbes.get(bwrapPath);
-  if (known !== undefined) return known;
   const nested = await findNestedBubblewrap(bwrapPath);
+  if (successfulProbes.has(JSON.stringify(nested))) return nested;
   const innerCommand = [nested.path, ...nestedSandboxFlags, '--', 'sh', '-c', ':'];
   const mounts = mountArgs([...commonMounts, ...nested.mounts]);
   const { failed } = await run(bwrapPath, [...isolationFlags, ...nestingFlags, ...mounts, '--', ...innerCommand]);
   if (failed) return null;
-  successfulProbes.set(bwrapPath, nested);
+  successfulProbes.add(JSON.stringify(nested));
   return nested;
 }
 

@@ -2,7 +2,16 @@
 // @module-tag promise (agents get no keys)
 
 import { execFileSync } from 'node:child_process';
-import { createReadStream, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  createReadStream,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { homedir, userInfo } from 'node:os';
 import { dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
@@ -124,6 +133,24 @@ describe.skipIf(reason !== null)('a command in a sandbox', () => {
       expect.stringMatching(/No such file/),
       userInfo().username,
     ]);
+  });
+
+  it('still hides a login after an update has moved bubblewrap to another folder', async () => {
+    const [link, home] = [join(folder.path, 'bwrap'), join(folder.path, 'login')];
+    const install = (version: string): void => {
+      cpSync(execFileSync('which', ['bwrap'], { encoding: 'utf8' }).trim(), `${link}-${version}`, {
+        dereference: true,
+      });
+      rmSync(link, { force: true });
+      symlinkSync(`${link}-${version}`, link);
+    };
+    install('1');
+    sandbox = (await sandboxesFor(join(folder.path, 'peer'), { bubblewrapExecutable: link })).open(() => {});
+    install('2');
+    rmSync(`${link}-1`);
+    mkdirSync(home);
+    const login = { names, credentialsFileName: 'auth.json', folder: home, variables: ['TOKEN'], mountOverrides: {} };
+    expect(await say(`TOKEN=secret ${innerShellPath} 'echo "[$TOKEN]"'`, { login })).toEqual(['[]']);
   });
 
   it('can run the user’s programs, such as node and git', async () => {
