@@ -15,6 +15,7 @@ import { WorkspaceError } from './errors.ts';
 import { attemptPaths } from './folders.ts';
 import { GitError, type GitRemote, git } from './git.ts';
 import type { Mirrors } from './mirror.ts';
+import { changeMirrorRefs } from './mirror-refs.ts';
 
 export interface OtherRemote {
   /** The forge's id, which survives a rename. */
@@ -67,7 +68,9 @@ async function pointHeadAt(gitDir: string, branch: string, signal: AbortSignal):
   const isSet = (): boolean => readFileOrEmpty(join(gitDir, 'HEAD')) === `ref: ${ref}\n`;
   if (isSet()) return;
   // Another attempt may hold the lock, to do the same.
-  await git(['symbolic-ref', 'HEAD', ref], { gitDir, signal }).catch((error) => isSet() || Promise.reject(error));
+  await changeMirrorRefs(gitDir, () => git(['symbolic-ref', 'HEAD', ref], { gitDir, signal })).catch(
+    (error) => isSet() || Promise.reject(error),
+  );
 }
 
 /** Without the name, a lasting error would seem to be about the task's own repository. */

@@ -5,6 +5,7 @@ import { existsSync, readdirSync, readFileSync, utimesSync, writeFileSync } from
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { Mirrors } from '../../src/git/mirror.ts';
+import { copyOtherRepositories, fetchOtherRepositories } from '../../src/git/other-repositories.ts';
 import { person, personPushes } from '../agents/support.ts';
 import { GitCalls } from '../support/git/git-calls.ts';
 import { waitFor } from '../support/wait.ts';
@@ -34,6 +35,14 @@ describe('a mirror', () => {
     const remote = { url: at.origin, authorization: null, defaultBranch: 'none' };
     const refreshed = new Mirrors(at.home).refresh(remote, null, signal);
     await expect(refreshed).rejects.toMatchObject({ code: 'no-default-branch' });
+  });
+
+  test('of another repository gives its first copy the default branch as upstream', async () => {
+    const other = { id: 1, slug: 'acme/lib', folder: 'lib', remote: { url: at.origin, authorization: null } };
+    await copyOtherRepositories(at.folder, await fetchOtherRepositories([other], new Mirrors(at.home), signal), signal);
+    expect(person(join(at.folder, 'others', 'lib'), 'config', '--default=', 'branch.main.merge')).toBe(
+      'refs/heads/main',
+    );
   });
 
   test('of a repository with SHA-256 ids works, from the clone to the snapshot', async () => {
