@@ -40,10 +40,7 @@ export interface PackRequest {
   readonly remoteCommits?: readonly CommitId[];
   /** The work commit. Equal to `base` if no file has changed yet. */
   readonly commit: CommitId;
-  /**
-   * The commit from `commitFolder`, or null if there is no session. The caller must create this commit before the work
-   * commit.
-   */
+  /** The commit from `commitFolder`, or null if there is no session. */
   readonly sessionCommit: CommitId | null;
   readonly outputCommit?: CommitId | null;
   readonly progress?: string | undefined;

@@ -57,8 +57,8 @@ export async function requireFreeSpace(
 const probeBytes = 1024 ** 2;
 
 /**
- * Throws if the disk is full or not writable. Call this after a git failure to find out whether the disk caused it. git
- * reports disk errors only as text, so this function writes a probe file to get an error code.
+ * Throws if the disk is full or not writable. git reports disk errors only as text, so this function writes a probe file
+ * to get an error code.
  *
  * @throws WorkspaceError `no-space`, or the system error.
  */

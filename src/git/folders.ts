@@ -42,7 +42,7 @@ const pruneArgs = (names: readonly string[]): readonly string[] =>
 
 /**
  * Makes everything in the folders readable for the peer. Also removes pipes and sockets, because git fails on them.
- * Call it only when no process of the agent is running. Does not enter folders with one of the `skippedNames`.
+ * A running agent would lose its own. Does not enter folders with one of the `skippedNames`.
  */
 export async function makeReadableForGit(
   folders: readonly string[],

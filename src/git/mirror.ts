@@ -118,7 +118,7 @@ export class Mirrors {
     });
   }
 
-  /** Removes the mirror of `url`, unless it is in use. Call this if cloning from the mirror failed. */
+  /** Removes the mirror of `url` as damaged, unless it is in use. */
   discard(url: string): Promise<void> {
     const dir = this.dirOf(url);
     return this.#runExclusive(dir, async () => {
@@ -147,9 +147,7 @@ export class Mirrors {
     await this.#runExclusive(dir, () => removeFolderAtOnce(dir, join(this.#folder, '..', 'tmp')));
   }
 
-  /**
-   * Throws if the disk is full or not writable. Call this after a git failure to find out whether the disk caused it.
-   */
+  /** Throws if the disk is full or not writable, which explains a failure of git. */
   requireWritableDisk(): Promise<void> {
     return requireWritableDisk(this.#folder, this.#readFreeBytes);
   }

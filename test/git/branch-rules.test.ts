@@ -132,7 +132,7 @@ class Story implements AsyncDisposable {
     if (packed === null) throw new Error('nothing was saved');
     const file = join(this.desk.folder, `${this.#attempt}`.padStart(64, '0'));
     copyFileSync(packed.file, file);
-    this.#saved = { file, base: workspace.remoteBase, commit: packed.commit, hasSession: false };
+    this.#saved = { file, base: workspace.atStart.point.remoteBase, commit: packed.commit, hasSession: false };
   }
 
   async end(ending: (typeof endings)[number]): Promise<void> {

@@ -6,6 +6,7 @@ import {
   chmodSync,
   existsSync,
   mkdirSync,
+  mkdtempSync,
   readdirSync,
   readFileSync,
   statSync,
@@ -168,6 +169,18 @@ describe('a checkpoint', () => {
     expect(existsSync(join(restoredSession, 'noise'))).toBe(false);
   });
 
+  test('leaves out an output folder that no checkpoint could hold, without copying it', async () => {
+    using _ = vi.spyOn(Limits, 'finishedCheckpoint', 'get').mockReturnValue(1024 ** 2);
+    const scratch = mkdtempSync(join(folder.path, 'scratch-'));
+    const request = { gitDir: join(folder.path, 'saved.git'), base: workspace.base.commit, scratch, signal };
+    const commitOutput = (bytes: number) => {
+      writeFileSync(join(workspace.outputDir, 'server.log'), Buffer.alloc(bytes));
+      return commitFolder({ ...request, folder: workspace.outputDir });
+    };
+    expect([await commitOutput(1024 ** 2 + 1), await commitOutput(10)]).toEqual([null, expect.any(String)]);
+    expect(readdirSync(scratch)).toEqual([]);
+  });
+
   test('is not made if the work alone is too large, unless it is finished', async () => {
     // The real limit is so high that git would need ten seconds to reach it.
     using _ = vi.spyOn(Limits, 'checkpoint', 'get').mockReturnValue(1024 ** 2);
@@ -203,7 +216,7 @@ describe('an attempt that continues from a checkpoint', () => {
     writeFileSync(join(sessionDir, 'history.json'), '[1]');
     const progress = await pack();
     const next = await goOn(progress);
-    expect(next.restoredWork?.content).toBe(progress.content);
+    expect(next.atStart.restoredWork?.content).toBe(progress.content);
     expect(readFileSync(join(next.cwd, 'b.txt'), 'utf8')).toBe('b\n');
     expect(readFileSync(join(next.sessionDir, 'history.json'), 'utf8')).toBe('[1]');
     writeFileSync(join(next.cwd, 'c.txt'), 'c\n');

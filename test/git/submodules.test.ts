@@ -68,7 +68,7 @@ describe('a submodule on the repository’s own server', () => {
     const workspaces = workspacesIn(join(folder.path, 'home'), mirrors());
     const workspace = await workspaces.open(requestFor(served(main), { remote: remote(main) }), { hasBase: true });
     runAgent(workspace.clone, 'touch built lib/built');
-    await workspace.view.save?.({ setup: null, lentFiles: [], hasRunCommands: true, signal });
+    await workspace.atStart.view.save?.({ setup: null, lentFiles: [], hasRunCommands: true, signal });
     const opened = await openView(workspace, await workspace.target.getBaseline(signal));
     const seen = ['built', 'lib/a.txt', 'lib/built'].map((path) => existsSync(join(opened.paths.clone, path)));
     await opened[Symbol.asyncDispose]();

@@ -261,7 +261,7 @@ export class Attempt {
       executor,
       publisher,
     });
-    for (const { path, reason } of openedWorkspace.workspace.missingSubmodules)
+    for (const { path, reason } of openedWorkspace.workspace.atStart.submodules.missing)
       this.#reporter.reportProgress(`the submodule ${path} is skipped: ${reason}`);
     this.#deps.access.invalidate(this.#job.task.body.repository);
     return openedWorkspace;

@@ -53,9 +53,9 @@ export class Checkpointer {
     const { job, workspace } = deps;
     this.#deps = deps;
     this.count = deps.earlierCount;
-    this.#lastContentId = workspace.restoredWork?.content ?? null;
-    this.latestCheckpoint = workspace.restoredWork && (job.saved?.checkpoint ?? null);
-    this.#lastSeenHead = workspace.startCommit;
+    this.#lastContentId = workspace.atStart.restoredWork?.content ?? null;
+    this.latestCheckpoint = workspace.atStart.restoredWork && (job.saved?.checkpoint ?? null);
+    this.#lastSeenHead = workspace.atStart.point.start;
   }
 
   /** Saves while a turn runs: periodically, and after each commit of the agent. No save outlasts the result. */
@@ -149,7 +149,7 @@ export class Checkpointer {
     const session = hasSession ? sessionFormat : null;
     const metadata = { number: this.count, finished, session, at: wallMs(Date.now()) };
     const keys = acknowledgedNoteKeys();
-    const work = { blob, bytes, base: workspace.remoteBase, commit, attempt: job.attempt };
+    const work = { blob, bytes, base: workspace.atStart.point.remoteBase, commit, attempt: job.attempt };
     this.latestCheckpoint = {
       ...work,
       ...metadata,

@@ -68,7 +68,7 @@ export async function writeForOlderVersions(place: CheckpointPlace, progress: Pr
 /** Maps a checkpoint without progress to a stage. `files` is its finished work, or null if it is unfinished. */
 export async function readOlderProgress(place: CheckpointPlace, files: Files | null): Promise<Progress> {
   const { job, workspace } = place;
-  const review = workspace.restoredWork?.review ?? null;
+  const review = workspace.atStart.restoredWork?.review ?? null;
   if (files === null) return { ...noProgress, review };
   const read = async (name: string) => (await readRegularFile(join(workspace.outputDir, name), maxFileBytes)) ?? '';
   const found = parseJsonAs(messageSchema, await read(fileNames.message));

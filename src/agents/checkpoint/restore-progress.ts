@@ -16,7 +16,7 @@ import { circumstancesOf, readProgress, type SavedProgress } from './saved-progr
 export async function restoreProgress(place: CheckpointPlace, signal: AbortSignal): Promise<Progress> {
   const { job, workspace } = place;
   const saved = readSaved(place);
-  const isAsSaved = workspace.restoredWork !== null;
+  const isAsSaved = workspace.atStart.restoredWork !== null;
   // Each attempt makes its own commit, because its number is the fencing token of the push (I3).
   const commitFiles = async () => toFiles(await workspace.commits.takeSnapshot(signal));
   if (saved === null) {
@@ -58,10 +58,11 @@ export async function restoreFindings(place: CheckpointPlace, commit: CommitId, 
   return { summary, omissions, verdict: isCurrent && work.check.verdict.checks.length > 0 ? work.check.verdict : null };
 }
 
-const readSaved = ({ job, workspace: { savedProgress }, meshSecret }: CheckpointPlace): SavedProgress | null =>
-  savedProgress === null || job.saved === null
-    ? null
-    : readProgress(savedProgress, job.saved.checkpoint.commit, meshSecret);
+function readSaved({ job, workspace, meshSecret }: CheckpointPlace): SavedProgress | null {
+  const { savedProgress } = workspace.atStart;
+  if (savedProgress === null || job.saved === null) return null;
+  return readProgress(savedProgress, job.saved.checkpoint.commit, meshSecret);
+}
 
 function findCause(saved: SavedProgress, { job, workspace }: CheckpointPlace): Resumption['cause'] {
   const now = circumstancesOf(job.task.body, workspace.others);

@@ -17,7 +17,7 @@ import { labelsOf, toRepositoryStyleTitle } from './title.ts';
 /** Collects the details of a commit for its pull request: the title, the changed files, and any deleted tests. */
 export async function describeWork(workspace: Workspace, snapshot: Snapshot, task: Task, signal: AbortSignal) {
   const { commit, parents, gitDir, remoteBase, excludedPaths, rewrittenBranch = null } = snapshot;
-  const { commitConventions, title } = workspace;
+  const { commitConventions, title } = workspace.atStart;
   const options = { gitDir, signal };
   const [base = remoteBase, ...mergedCommits] = parents;
   const listSubjects = async (head: CommitId, excluded: readonly CommitId[]): Promise<readonly string[]> =>
@@ -55,7 +55,7 @@ export async function describeWork(workspace: Workspace, snapshot: Snapshot, tas
       : toRepositoryStyleTitle({ title: subject, labels: labelsOf(task) }, commitConventions.recentSubjects);
   // `excludedPaths` lists stray files that were excluded from the work. Ignore any that the agent committed later.
   const strayPaths = excludedPaths.filter((path) => !files.some((file) => file.startsWith(path)));
-  const hasAttributes = [...workspace.view.files, ...files.map((path) => ({ path }))].some(isAttributesFile);
+  const hasAttributes = [...workspace.atStart.view.files, ...files.map((path) => ({ path }))].some(isAttributesFile);
   const scanOptions = { ...options, scratch: gitDir };
   // A merge also brings in what its other parent did to the tests.
   const isOwnChange = (path: string): boolean => forkPoint !== null || files.includes(path);

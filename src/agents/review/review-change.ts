@@ -108,22 +108,18 @@ async function runReviewer(
   executor: Executor,
   snapshot: Snapshot,
 ): Promise<ExecutorOutcome> {
+  await using opened = await workspace.openDisposableClone(snapshot, signal);
   const sandbox = openSandbox();
   try {
-    return await workspace.withDisposableClone(
-      snapshot,
-      (copy) =>
-        agentRuns.run(executor, {
-          ...copy,
-          sandbox,
-          specialist,
-          prompt: buildReviewPrompt(workspace.remoteBase, taskText),
-          followUp: null,
-          timeoutMs: reviewTimeoutMs,
-          isReview: true,
-        }),
-      signal,
-    );
+    return await agentRuns.run(executor, {
+      ...opened.copy,
+      sandbox,
+      specialist,
+      prompt: buildReviewPrompt(workspace.atStart.point.remoteBase, taskText),
+      followUp: null,
+      timeoutMs: reviewTimeoutMs,
+      isReview: true,
+    });
   } finally {
     await sandbox.close();
   }

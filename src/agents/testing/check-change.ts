@@ -39,7 +39,7 @@ export async function checkChange(
     {
       base: (await reader.readStart()).commit,
       merge: change.target.commit,
-      start: workspace.remoteBase,
+      start: workspace.atStart.point.remoteBase,
       changedPaths: change.changedPaths,
     },
     { gitDir: change.target.source.gitDir, signal: deadline.signal },
@@ -61,7 +61,7 @@ export async function checkChange(
   const verdict = await addOtherRepositories(annotated, {
     ...change,
     repository: task.body.repository,
-    url: workspace.remoteUrl,
+    url: workspace.atStart.remote.url,
     others,
   });
   const next = { ...history, failedSuiteIds: [...failedSuiteIds] };

@@ -56,7 +56,7 @@ export class CommitReader {
     this.#baseBranch ??= workspace.target.findName(signal).catch(() => workspace.base.branch);
     return readPipeline({
       ...toPipelineRequest(this.#context, await this.#baseBranch),
-      defaultBranch: workspace.defaultBranch,
+      defaultBranch: workspace.atStart.remote.defaultBranch,
       start: start ?? (await this.readStart()).tree,
       tree,
       changedPaths,

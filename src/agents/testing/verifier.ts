@@ -66,7 +66,7 @@ export class Verifier {
     const pipeline = await this.#reader.readPipeline(baseline.tree, null);
     const target = { ...this.#toTarget(baseline, pipeline, [], 'in the baseline run, '), isBackground: true };
     // A new warm checkout lacks the caches of earlier rehearsals.
-    if (workspace.view.built === null && workspace.view.save !== null)
+    if (workspace.atStart.view.built === null && workspace.atStart.view.save !== null)
       for (const job of target.pipeline.jobs) start.remember(job, { isGreen: undefined });
     const request = { checkouts, deadline: createTestDeadline(task.body.limits.idleMs, signal) };
     this.#rehearsal = new Rehearsal(target, start, request, (line) =>

@@ -19,7 +19,7 @@ export class DisposeStack implements AsyncDisposable {
   }
 
   /** Returns an object that disposes of the resources in place of this stack. */
-  move(): AsyncDisposable {
+  move(): { readonly [Symbol.asyncDispose]: () => Promise<void> } {
     const moved = new DisposeStack();
     moved.#disposers.push(...this.#disposers.splice(0));
     return { [Symbol.asyncDispose]: () => moved[Symbol.asyncDispose]() };

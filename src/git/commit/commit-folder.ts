@@ -1,8 +1,9 @@
 import { constants, existsSync } from 'node:fs';
-import { type FileHandle, open, readdir } from 'node:fs/promises';
+import { type FileHandle, open, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { lstatOrNull } from '../../base/files/inspect.ts';
 import { type CommitId, commitIdSchema } from '../../protocol/values/ids.ts';
+import { Limits } from '../../protocol/values/limits.ts';
 import { gitOutput } from '../git-queries.ts';
 import { initBare } from '../mirror.ts';
 
@@ -30,28 +31,27 @@ const importSettings = [
 ] as const;
 
 /**
- * Commits a folder's files byte for byte: the same files give the same commit. Returns null if there are no files. Omits
- * symlinks and nested repositories, because a process could later write through them to a path outside the folder.
- *
- * Call this before committing the work, so the saved session is never newer than the saved work. With an older session,
- * a resumed agent only repeats a step. With a newer session, it would rely on changes that were never saved.
+ * Commits a folder's files byte for byte: the same files give the same commit. Returns null if there are no files, or more
+ * than any checkpoint holds. Omits symlinks and nested repositories, because a process could later write through them to a
+ * path outside the folder.
  */
 export async function commitFolder({ gitDir, base, folder, scratch, signal }: FolderRequest): Promise<CommitId | null> {
   const paths = lstatOrNull(folder)?.isDirectory() ? await listFiles(folder, '') : [];
-  if (paths.length === 0) return null;
+  const bytes = paths.reduce((sum, path) => sum + (lstatOrNull(join(folder, path))?.size ?? 0), 0);
+  if (paths.length === 0 || bytes > Limits.finishedCheckpoint) return null;
   if (!existsSync(gitDir)) await initBare(gitDir, base);
   const inputFile = join(scratch, 'folder-import');
-  {
+  try {
     await using input = await open(inputFile, 'w');
     await input.writeFile(header);
-    for (const path of paths) {
-      signal.throwIfAborted();
-      await appendFile(input, folder, path);
-    }
+    for (const path of paths) await appendFile(input, folder, path, signal);
     await input.writeFile(footer);
+    const options = { gitDir, settings: importSettings, inputFile, signal };
+    return commitIdSchema.parse(await gitOutput(['fast-import', '--quiet', '--depth=0'], options));
+  } finally {
+    // Half a copy would keep a full disk full, and cost the work too.
+    await rm(inputFile, { force: true });
   }
-  const options = { gitDir, settings: importSettings, inputFile, signal };
-  return commitIdSchema.parse(await gitOutput(['fast-import', '--quiet', '--depth=0'], options));
 }
 
 /**
@@ -75,7 +75,8 @@ async function listFiles(root: string, prefix: string): Promise<readonly string[
 
 const chunkBytes = 1024 ** 2;
 
-async function appendFile(input: FileHandle, root: string, path: string): Promise<void> {
+async function appendFile(input: FileHandle, root: string, path: string, signal: AbortSignal): Promise<void> {
+  signal.throwIfAborted();
   await using file = await open(join(root, path), constants.O_RDONLY | constants.O_NONBLOCK | constants.O_NOFOLLOW);
   const stats = await file.stat();
   // The file may have been replaced since it was listed.

@@ -19,6 +19,6 @@ export async function readLaterChanges(request: SnapshotRequest, since: string, 
   const options = { ...publishGitOptions(request), env: await borrowObjects(gitDir, scratch) };
   const paths = (await diffFromAllParents([since, ...parents.slice(1)], commit, options)).map(({ path }) => path);
   if (paths.length === 0) return { paths, patch: '' };
-  const leaks = await findLeaks({ gitDir: publishDir, commit, remoteCommits: parents, lentFiles, signal });
+  const leaks = await findLeaks([commit], { gitDir: publishDir, remoteCommits: parents, lentFiles, signal });
   return { paths, patch: leaks.length > 0 ? null : await readPatchOf([since, commit], paths, options) };
 }

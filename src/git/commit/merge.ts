@@ -17,6 +17,8 @@ export interface MergeContext {
   readonly signal: AbortSignal;
 }
 
+export const mergeMessageOf = (commit: string): string => `Merge commit '${commit.slice(0, 10)}'`;
+
 /**
  * Creates a commit. If it has several parents, and changes more than their merge does, creates two: the merge with its
  * resolved conflicts, and the other changes on top (B3). `git rebase` drops merge commits, and all that they hold.
@@ -33,8 +35,7 @@ export async function commitWithPureMerge(
   const bases = await findMergeBases(ours, theirs, options);
   const tree = (await tryMerge(context, bases, ours, theirs, commit.tree)).tree ?? commit.tree;
   if (tree === commit.tree && others.length === 0) return commitTree(context.identity, commit, options);
-  const message = `Merge commit '${theirs.slice(0, 10)}'`;
-  const merge = { message, trailers: split.mergeTrailers, tree, parents: [ours, theirs] };
+  const merge = { message: mergeMessageOf(theirs), trailers: split.mergeTrailers, tree, parents: [ours, theirs] };
   const parents = [await commitTree(context.identity, merge, options), ...others];
   return commitWithPureMerge(context, { ...commit, message: split.restMessage, parents }, split);
 }

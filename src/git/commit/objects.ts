@@ -10,7 +10,7 @@ const objectFilePattern = /^(?:[0-9a-f]{38}|[0-9a-f]{62}|pack-[0-9a-f]+\.(?:pack
 
 /**
  * Returns environment variables that let git read the objects of an untrusted repository, such as an agent's clone.
- * There are none if it has no objects of its own. Call this only when no process is running in that repository.
+ * There are none if it has no objects of its own. The checks assume that no process is running in that repository.
  *
  * Through `alternates` or a symlink, the agent could point the repository at objects that only the peer may read. To
  * prevent that, git sees only a new folder in `scratch` with hard links to the regular object files. The content of the

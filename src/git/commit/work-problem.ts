@@ -89,7 +89,7 @@ export async function findContentProblem(
   const { publishDir: gitDir, scratch, lentFiles, signal } = request;
   const hasAttributes = staged.baseFiles.some(isAttributesFile) || staged.files.some(isAttributesFile);
   const [leaks, filteredFiles, oversizedFiles] = await awaitAll([
-    findLeaks({ gitDir, commit: work.commit, remoteCommits: work.parents, lentFiles, signal }),
+    findLeaks([work.commit], { gitDir, remoteCommits: work.parents, lentFiles, signal }),
     hasAttributes ? findFilteredChanges(work, { gitDir, scratch, signal }) : [],
     findLargeFiles(work, { gitDir, signal }),
   ]);

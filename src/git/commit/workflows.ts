@@ -58,13 +58,8 @@ export interface ExcludedChanges {
   readonly patch: string;
 }
 
-export type PublishableCommit =
-  | { readonly commit: CommitId; readonly excludedChanges: ExcludedChanges | null }
-  /** Only workflows changed, so there is nothing to publish. */
-  | { readonly commit: null; readonly excludedChanges: ExcludedChanges };
-
 /**
- * Returns the commit without its workflow changes.
+ * Returns the commit without its workflow changes. It is null if only workflows have changed.
  *
  * Checkpoints (saved work) still contain the changes, so a peer that takes over after a crash reports the same patch.
  *
@@ -74,7 +69,7 @@ export async function excludeWorkflowChanges(
   request: SnapshotRequest,
   { commit, parents }: CommittedWork,
   writesChecks = false,
-): Promise<PublishableCommit> {
+): Promise<{ readonly commit: CommitId | null; readonly excludedChanges: ExcludedChanges | null }> {
   const { clone, publishDir: gitDir, scratch, remoteBase, signal } = request;
   const options: GitOptions = { gitDir, signal };
   const changed = await listChangedWorkflows(parents, commit, options);

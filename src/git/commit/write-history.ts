@@ -108,7 +108,7 @@ async function writeCommits(request: SnapshotRequest, plan: readonly PlannedComm
 async function hasUnwantedFiles(request: SnapshotRequest, work: Work, history: CommittedWork, isFinished: boolean) {
   const { publishDir: gitDir, scratch, lentFiles, allowWorkflows, signal } = request;
   const { commit, parents } = history;
-  if ((await findLeaks({ gitDir, commit, remoteCommits: parents, lentFiles, signal })).length > 0) return true;
+  if ((await findLeaks([commit], { gitDir, remoteCommits: parents, lentFiles, signal })).length > 0) return true;
   if ((await findLargeFiles(history, { gitDir, signal })).length > 0) return true;
   if (!isFinished) return false;
   const options = publishGitOptions(request);

@@ -86,7 +86,7 @@ export async function packHandover(request: HandoverRequest): Promise<Handover |
     : await listChangedWorkflows(remoteCommits, commit, { gitDir, signal });
   if (workflow !== undefined)
     throw notSentError(`the work changes ${workflow}, which would run before a review: add --allow-workflows`);
-  const [leak] = await findLeaks({ gitDir, commit, remoteCommits: [base], isUsersWork: true, signal });
+  const [leak] = await findLeaks([commit], { gitDir, remoteCommits: [base], isUsersWork: true, signal });
   if (leak !== undefined) {
     const fix = 'remove it, also from unpushed commits, or add the file to .gitignore';
     throw notSentError(`the work contains ${describeLeak(leak)}: ${fix}`);

@@ -1,5 +1,6 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { DisposeStack } from '../../base/files/dispose-stack.ts';
 import { cleanUp } from '../../base/files/remove.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { packCheckpoint } from '../bundle.ts';
@@ -9,60 +10,32 @@ import { borrowObjects } from '../commit/objects.ts';
 import { commitWorkInProgress, readWork } from '../commit/snapshot.ts';
 import type { Snapshot, SnapshotRequest } from '../commit/work.ts';
 import { WorkspaceError } from '../errors.ts';
-import { findSkippableFolders, removeBlockingFifos } from '../folders.ts';
+import { attemptPaths, findSkippableFolders, removeBlockingFifos } from '../folders.ts';
 import type { PackedWork, SaveOptions } from './workspace-context.ts';
 
-export interface BundleWorkRequest {
-  /** A folder for the bundle, and for the temporary folder `snapshotRequest.scratch`. */
-  readonly bundleDir: string;
-  /** The agent's clone and the options for committing its files. */
-  readonly snapshotRequest: SnapshotRequest;
+/** `scratch` gets the bundle, and lasts until that is discarded. */
+export interface BundleWorkRequest extends SnapshotRequest {
+  /** The attempt's folder. */
+  readonly root: string;
   /** The commit to save, and its repository. If null, the clone's current files are committed and saved. */
   readonly existingCommit: Snapshot | null;
   /** The last checked commit, if it is another one. */
   readonly earlierWork?: Snapshot | undefined;
-  /** The folder with the agent's session (its saved conversation). */
-  readonly sessionDir: string;
-  readonly outputDir: string;
   /** If true, the agent's changes are left out. Commits that a person handed over stay. */
   readonly isSessionOnly?: boolean;
   /** Lets the mirror fetch what the agent has fetched. Resolves to false if that fails. */
   readonly syncMirror: () => Promise<boolean>;
 }
 
-/**
- * Packs the agent's work and session into a git bundle. If there is nothing to save, removes `bundleDir` and returns
- * null.
- */
+/** Packs the agent's work and session into a git bundle. Returns null if there is nothing to save. */
 export async function bundleWork(request: BundleWorkRequest, options: SaveOptions): Promise<PackedWork | null> {
-  const discard = (): Promise<void> => cleanUp(request.bundleDir);
-  try {
-    const bundle = await writeBundle(request, options);
-    if (bundle === null) await discard();
-    return bundle && { ...bundle, discard };
-  } catch (error) {
-    await discard();
-    throw error;
-  }
-}
-
-async function writeBundle(
-  {
-    bundleDir,
-    snapshotRequest,
-    existingCommit,
-    earlierWork,
-    sessionDir,
-    outputDir,
-    isSessionOnly,
-    syncMirror,
-  }: BundleWorkRequest,
-  { hasSession, isFinished, staysOnPc, progress, whileSuspended }: SaveOptions,
-) {
-  const { scratch, clone, remoteBase: base, baseFiles, lentFiles, signal } = snapshotRequest;
-  const file = join(bundleDir, 'bundle');
+  const { hasSession, isFinished, staysOnPc, progress, whileSuspended } = options;
+  const { existingCommit, earlierWork, isSessionOnly, scratch, clone, remoteBase: base, lentFiles, signal } = request;
+  const { sessionDir, outputDir } = attemptPaths(request.root);
+  await using resources = new DisposeStack();
+  resources.defer(() => cleanUp(scratch));
   await mkdir(scratch, { recursive: true });
-  const gitDir = existingCommit?.gitDir ?? snapshotRequest.publishDir;
+  const gitDir = existingCommit?.gitDir ?? request.publishDir;
   const saveFolder = (folder: string) => commitFolder({ gitDir, base, folder, scratch, signal });
   const saveFolders = async () => ({
     sessionCommit: hasSession ? await saveFolder(sessionDir) : null,
@@ -70,14 +43,15 @@ async function writeBundle(
     outputCommit: isSessionOnly ? null : await saveFolder(outputDir).catch(() => null),
   });
   const saveRunningAgent = async () => {
-    const isMirrorCurrent = await syncMirror();
-    const skippedFolders = baseFiles === undefined ? [] : findSkippableFolders(baseFiles);
+    const isMirrorCurrent = await request.syncMirror();
+    const skippedFolders = request.baseFiles === undefined ? [] : findSkippableFolders(request.baseFiles);
     const [folders, work] = await whileSuspended(async () => {
       await removeBlockingFifos([clone, sessionDir, outputDir], skippedFolders);
-      return [await saveFolders(), await readWork(snapshotRequest)] as const;
+      // With an older session than work, a resumed agent only repeats a step. With a newer one, it would miss changes.
+      return [await saveFolders(), await readWork(request)] as const;
     });
-    if (isSessionOnly) return { ...folders, commit: snapshotRequest.base, parents: [snapshotRequest.base] };
-    return { ...folders, ...(await commitWorkInProgress(snapshotRequest, work, isMirrorCurrent)) };
+    if (isSessionOnly) return { ...folders, commit: request.base, parents: [request.base] };
+    return { ...folders, ...(await commitWorkInProgress(request, work, isMirrorCurrent)) };
   };
   // If a commit already exists, the agent has exited and needs no suspending.
   const { sessionCommit, outputCommit, commit, parents } =
@@ -97,6 +71,9 @@ async function writeBundle(
     sessionCommit: sessionLeak ? null : sessionCommit,
     outputCommit: outputLeak ? null : outputCommit,
   };
+  const file = join(scratch, 'bundle');
   const bundle = await packCheckpoint({ ...contents, gitDir, file, maxBytes, signal });
-  return bundle && { commit, file, sessionSecretName: sessionLeak?.secretName ?? null, ...bundle };
+  if (bundle === null) return null;
+  const discard = resources.move()[Symbol.asyncDispose];
+  return { commit, file, sessionSecretName: sessionLeak?.secretName ?? null, ...bundle, discard };
 }

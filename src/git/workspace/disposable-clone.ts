@@ -6,17 +6,6 @@ import { attemptPaths } from '../folders.ts';
 import { git } from '../git.ts';
 import { fetchById } from '../git-queries.ts';
 
-/** The folders of an agent that only reads the code, such as a reviewer. */
-export interface DisposableClone {
-  /** The root of the clone. */
-  readonly cwd: string;
-  /** The executor's private folder. */
-  readonly folder: string;
-  readonly sessionDir: string;
-  /** The paths that the sandbox exposes to the agent. */
-  readonly attemptPaths: AttemptPaths;
-}
-
 export interface DisposableCloneRequest {
   readonly root: string;
   /** A sandbox mounts the clone at `/code/<repositoryName>`. */
@@ -28,8 +17,8 @@ export interface DisposableCloneRequest {
   readonly signal: AbortSignal;
 }
 
-/** Checks out a commit in a separate, disposable clone. */
-export async function createDisposableClone(request: DisposableCloneRequest): Promise<DisposableClone> {
+/** Checks out a commit for an agent that only reads the code, such as a reviewer. Returns that agent's folders. */
+export async function createDisposableClone(request: DisposableCloneRequest) {
   const { root, repositoryName, mirrorDir, sourceGitDir, commit, signal } = request;
   const { clone, executorDir, sessionDir, sandboxDir } = attemptPaths(root);
   for (const dir of [executorDir, sessionDir]) await mkdir(dir);
@@ -37,7 +26,7 @@ export async function createDisposableClone(request: DisposableCloneRequest): Pr
   const options = cloneGitOptions(clone, signal);
   await fetchById(sourceGitDir, commit, options);
   await git(['checkout', '--quiet', '--detach', commit], options);
-  const sandboxPaths = {
+  const sandboxPaths: AttemptPaths = {
     clone,
     repositoryName,
     writableDirs: [executorDir, sessionDir],

@@ -53,7 +53,7 @@ export async function restoreEarlierWork(request: RestoreRequest) {
 async function findSavedWork(request: RestoreRequest, scratch: string): Promise<SavedCheckpoint | null> {
   const { retainedTaskId, savedWork, mirror } = request;
   if (retainedTaskId === null) return savedWork;
-  // A git failure here means that the retained workspace is corrupt. Do not throw a GitError: `Workspaces.open` would
+  // A git failure here means that the retained workspace is corrupt. Do not throw a GitError: `Workspaces.abandon` would
   // blame the mirror and delete it.
   return packRetainedWork(retainedTaskId, { ...request, mirrorDir: mirror.dir, scratch }).catch(rethrowAsBadResult);
 }

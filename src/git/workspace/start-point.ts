@@ -8,7 +8,7 @@ import type { SavedCheckpoint } from '../bundle.ts';
 import { cloneGitOptions } from '../clone.ts';
 import { type GitIdentity, isUnfinishedCommit } from '../commit/commit.ts';
 import { listCommits, readHistory } from '../commit/history.ts';
-import { rebaseWork } from '../commit/merge.ts';
+import { mergeMessageOf, rebaseWork } from '../commit/merge.ts';
 import { markUnmodified } from '../commit/staging/unmodified.ts';
 import { listChangedWorkflows } from '../commit/workflows.ts';
 import { WorkspaceError } from '../errors.ts';
@@ -153,8 +153,6 @@ const findMerged = async (request: StartRequest, base: CommitId, saved: CommitId
   (await readSavedHistory(request, base, saved)).parents[1] ?? null;
 
 /** The content of MERGE_MSG, without which an agent's `git commit --no-edit` would abort with an empty message. */
-export const mergeMessageOf = (commit: CommitId): string => `Merge commit '${commit.slice(0, 10)}'`;
-
 /** State files of an unfinished merge or cherry-pick. */
 const mergeStateFiles = ['MERGE_HEAD', 'MERGE_MSG', 'MERGE_MODE', 'AUTO_MERGE', 'CHERRY_PICK_HEAD'];
 

@@ -67,9 +67,11 @@ export class WorkCommits {
   /** Returns the snapshot of a commit that this attempt has made, or that has come with the restored checkpoint. */
   find(work: Pick<Snapshot, 'commit'> & Partial<Pick<Snapshot, 'parents' | 'excludedPaths'>>): Snapshot {
     const { root, point } = this.#context;
-    const { commit, parents = [point.base], excludedPaths = [] } = work;
+    const { commit, parents = [point.base], excludedPaths } = work;
     const place = { gitDir: attemptPaths(root).savedWorkDir, remoteBase: point.remoteBase };
-    return this.#snapshots.get(commit) ?? { ...place, commit, parents, excludedPaths, mayChangeWorkflows: true };
+    const found = this.#snapshots.get(commit) ?? { ...place, commit, parents, mayChangeWorkflows: true };
+    // A resumed attempt has committed a clone that lacks the excluded files. Only its progress knows them.
+    return { excludedPaths: [], ...found, ...(excludedPaths && { excludedPaths }) };
   }
 
   async has(commit: CommitId, signal: AbortSignal): Promise<boolean> {
@@ -103,7 +105,7 @@ export class WorkCommits {
       const commit = await recreateCommit(request, snapshot);
       return this.#keep({ ...snapshot, commit, gitDir: request.publishDir, mayChangeWorkflows: true });
     };
-    const isUntouched = snapshot === this.#latest && !hasRun;
+    const isUntouched = snapshot.gitDir === this.#latest?.gitDir && snapshot.commit === this.#latest.commit && !hasRun;
     const sealed = isUntouched ? snapshot : await withTempDir(this.#context.root, 'retake-', recreate);
     this.#sealed = sealed as SealedSnapshot;
     return this.#sealed;

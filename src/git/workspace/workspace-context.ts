@@ -127,7 +127,7 @@ export interface PackedWork extends PackedCheckpoint {
   readonly commit: CommitId;
   /** Names the secret that was found in the session. If set, the session was left out of the bundle. */
   readonly sessionSecretName: string | null;
-  /** Path of the bundle. Move the file elsewhere before calling `discard`. */
+  /** Path of the bundle, in the folder that `discard` deletes. */
   readonly file: string;
   readonly discard: () => Promise<void>;
 }

@@ -56,8 +56,8 @@ const hasOwnTime = (step: Step): boolean => isBuildStep(step) || isBrowserStep(s
 export async function runJob(target: Target, job: Job, request: JobRequest): Promise<JobRun> {
   const runOnce = () => retryCold((isCold) => runInCheckout(target, job, request, isCold));
   const run = await runOnce();
-  const mayWorkNow = lacksDownload(job, run.result) && (await request.downloader?.(job.id, target.commit, request));
-  return mayWorkNow ? runOnce() : run;
+  if (request.lastCall?.aborted || !lacksDownload(job, run.result)) return run;
+  return (await request.downloader?.(job.id, target.commit, request)) ? runOnce() : run;
 }
 
 /** Goes on after a failed step, so that a broken one hides no later one. Only a change's failed tests end it early. */
@@ -98,7 +98,12 @@ async function runInCheckout(target: Target, job: Job, request: JobRequest, isCo
     remainingLimits: (timeoutMs) => limitDeadline(deadline, request.restMs - usedMs()).remainingLimits(timeoutMs),
   };
   const isOver = (): boolean => rest.length > 0 && (lastCall?.aborted || limited.remainingLimits().wallMs <= 1);
-  for (const step of rest) if (!isOver()) steps.push(await run(step, hasOwnTime(step) ? restDeadline : limited));
+  try {
+    for (const step of rest) if (!isOver()) steps.push(await run(step, hasOwnTime(step) ? restDeadline : limited));
+  } catch (error) {
+    // The tests have ended, and their result must not be lost with a later step.
+    if (!lastCall?.aborted || deadline.signal.aborted) throw error;
+  }
   const cause = isOver() ? tooSlow : null;
   const restMs = rest.length === 0 ? null : usedMs();
   const install = installs.find(({ type }) => type !== 'lacks-program')?.command;
@@ -133,8 +138,8 @@ export async function describeJob(checkout: Checkout, runner: StepRunner, job: J
   return {
     tools: checkout.toolchain.tools,
     toleratedHosts: [...checkout.shell.toleratedHosts],
-    unlockedInstalls: checkout.unlockedInstalls,
-    partialInstalls: await checkout.listPartialInstalls(job.projectIds),
+    unlockedInstalls: checkout.setup.unlockedInstalls,
+    partialInstalls: await checkout.setup.listPartialInstalls(job.projectIds),
     browsers: checkout.browsers.provided,
     services: checkout.services.statusesOf(job.services, checkout.shell.hasServers),
     variables: names.filter((name) => !/^(?:CI$|SHELL$|GITHUB_)/.test(name)),

@@ -42,6 +42,17 @@ test('an ordinary task runs its agent once', async () => {
   expect(pc.forge.pulls[0]?.body).toMatch(/^Closes #7/);
 });
 
+test('a file that was left out is still named if another attempt publishes the work', async () => {
+  const first = start([
+    [`${commits('b.txt')}; echo x > scratch.txt`, 'Adds b.'],
+    [':', 'Adds b.'],
+  ]);
+  await first.reports.wait('ready');
+  const saved = savedWork(first.job.task, await first.handedOver());
+  await pc.start('exit 1', { ...first.job, attempt: 2, saved }).published();
+  expect(pc.forge.pulls[0]?.body).toMatch(/Not included.*scratch\.txt/s);
+});
+
 test("a program's NOTHING TO DO counts on any line", async () => {
   const { answered } = start([[commits('b.txt'), 'Adds b.\n\nNOTHING TO DO: The README is fine.']], {}, true);
   expect(await answered()).toMatchObject({ commit: null, nothingToDo: true });

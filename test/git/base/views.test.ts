@@ -27,7 +27,7 @@ async function setUp(clone: string, view: View): Promise<void> {
 test.each([false, true])('a view of the agent’s commit has the base’s outputs (in place: %s)', async (isInPlace) => {
   const workspaces = new TestWorkspaces(peer.home, undefined, isInPlace);
   const workspace = await workspaces.open(requestFor(peer.origin), { hasBase: true });
-  await setUp(workspace.clone, workspace.view);
+  await setUp(workspace.clone, workspace.atStart.view);
   if (isInPlace) {
     await using second = await openView(workspace, await workspace.target.getBaseline(signal));
     await setUp(second.paths.clone, second.view);
@@ -57,8 +57,8 @@ test('a base equals a fresh clone until the first command has run in it', async 
   const seen: (boolean | undefined)[] = [];
   for (const hasRunCommands of [false, true, false, false]) {
     const workspace = await workspaces.open(requestFor(peer.origin), { hasBase: true });
-    seen.push(workspace.view.built?.isPristine);
-    await workspace.view.save?.({ setup: null, lentFiles: [], hasRunCommands, signal });
+    seen.push(workspace.atStart.view.built?.isPristine);
+    await workspace.atStart.view.save?.({ setup: null, lentFiles: [], hasRunCommands, signal });
     await workspace.close(true);
   }
   await workspaces.bases.close();

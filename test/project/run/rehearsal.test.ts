@@ -30,6 +30,16 @@ describe('a baseline run that is still testing when the checks start', () => {
     expect(await rehearse(files)).toEqual([`start: ${lint}`]);
   });
 
+  test('keeps its pass if a later step of the same job is stopped', async () => {
+    const hangsOnce = 'if mkdir "$HOME/rehearsing"; then sleep 600; fi # eslint';
+    const files = { ...suite, ...workflow({ test: job(['make test', hangsOnce]) }) };
+    const { type, ran } = await verify(files, { 'a.c': 'int a;' }, { rehearses: files });
+    expect([type, ran.filter((line) => line.endsWith('make test'))]).toEqual([
+      'passed',
+      ['baseline: make test', 'change: make test'],
+    ]);
+  });
+
   test('shows that the change has lost a test', async () => {
     const files = projectWith('echo ok 0');
     expect((await verify(files, { 'a.c': 'int a;' }, { rehearses: files })).problem?.code).toBe('removed');

@@ -106,6 +106,6 @@ async function prepareTextDuty({ job, context, forge, defaultPullTemplate }: Ope
   // The author of a fork is untrusted, and can edit the description after a maintainer has read it.
   const request = branch.followUp?.fork === undefined ? forge.fetchPullText?.(branch.pull.number) : undefined;
   const text = request === undefined ? null : await nullIfFailed(request);
-  await writePresentText(workspace.outputDir, text, workspace.hasEarlierWork && !isHandover(job));
+  await writePresentText(workspace.outputDir, text, workspace.atStart.hasEarlierWork && !isHandover(job));
   return text === null ? { type: 'leave' } : { type: 'update', isEdited: parseAgentSection(text).isEdited };
 }

@@ -55,7 +55,7 @@ export class Checker {
     }
 
     const merged = await readChange(project, { ...snapshot, commit: merge.commit }, signal);
-    const isAlreadyOnBase = base.commit !== workspace.remoteBase && merged.changedPaths.length === 0;
+    const isAlreadyOnBase = base.commit !== workspace.atStart.point.remoteBase && merged.changedPaths.length === 0;
     if (isAlreadyOnBase && existingBranchOf(task.body) === null && !isRetest) return { check: null, checkHistory };
     if (merge.type === 'clean' || isRetest)
       reportProgress(`checking the merge with ${base.branch} at ${base.commit.slice(0, 10)}`);
@@ -125,6 +125,6 @@ export class Checker {
     const parents = (
       await readCommitField(change.commit, '%P', { gitDir: workspace.commits.find(change).gitDir })
     ).split(' ');
-    return parents.length === 2 && parents[0] === workspace.remoteBase;
+    return parents.length === 2 && parents[0] === workspace.atStart.point.remoteBase;
   }
 }

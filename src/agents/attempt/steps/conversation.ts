@@ -167,7 +167,7 @@ export class Conversation {
   #findResumption({ reason }: TurnRequest, { promptContext, heardFile: { heard } }: Briefing): Resumption | null {
     const { job, bench } = this.#components;
     const { task } = job;
-    const { hasEarlierWork, filesChangedSinceSession: changedFiles } = bench.context.workspace;
+    const { hasEarlierWork, filesChangedSinceSession: changedFiles } = bench.context.workspace.atStart;
     if (!hasEarlierWork) return changedFiles && buildFollowUpPrompts(task, promptContext, changedFiles, heard);
     if (isHandover(job)) return buildHandoverPrompts(task, promptContext);
     const cause = reason === 'task' ? findResumeCause(job) : 'request';
@@ -179,7 +179,8 @@ export class Conversation {
     const { workspace, sandbox } = bench.context;
     // An agent that was only interrupted has heard nothing new.
     const isForPerson =
-      reason === 'task' && (!workspace.hasEarlierWork || isHandover(job) || job.task.body.answers !== undefined);
+      reason === 'task' &&
+      (!workspace.atStart.hasEarlierWork || isHandover(job) || job.task.body.answers !== undefined);
     if (outcome.type === 'asked') {
       const { question, message = question } = outcome;
       return { message, question, isForPerson, runningCommands: [], hasFinalAnswer: true, createdPaths: [] };

@@ -67,7 +67,8 @@ export class Steps {
     else if (!isBeforeFirstAnswer(this.#first))
       context.reportProgress(`continuing after the agent's last turn in attempt ${attempt}`);
     // An agent that starts the task without its session hears all notes again.
-    const hasSession = context.workspace.hasEarlierWork && session !== null && session === executor.sessionFormat;
+    const hasSession =
+      context.workspace.atStart.hasEarlierWork && session !== null && session === executor.sessionFormat;
     notes.open(hasSession || !isBeforeFirstAnswer(this.#first) ? heard : []);
     try {
       return await drive(this.#first, this.#ports);

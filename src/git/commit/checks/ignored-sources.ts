@@ -1,17 +1,8 @@
 import { basename, join } from 'node:path';
-import type { CommitId } from '../../../protocol/values/ids.ts';
 import { listTreeFiles, withWorkTree } from '../../file-entries.ts';
 import { gitList } from '../../git-queries.ts';
 import { defaultExcludes, patternToRegExp } from '../staging/default-excludes.ts';
-
-interface IgnoredSourcesRequest {
-  readonly clone: string;
-  /** The peer's repository that contains `commit`. */
-  readonly gitDir: string;
-  readonly commit: CommitId;
-  readonly scratch: string;
-  readonly signal: AbortSignal;
-}
+import type { CloneComparison } from './unpublished.ts';
 
 const maxPaths = 100;
 
@@ -29,7 +20,7 @@ export const mayBeSource = (path: string): boolean =>
 /** Returns those of the paths that the clone has, that git ignores, and that the commit lacks. */
 export async function keepIgnored(
   paths: readonly string[],
-  { clone, gitDir, commit, scratch, signal }: IgnoredSourcesRequest,
+  { clone, gitDir, commit, scratch, signal }: CloneComparison,
 ): Promise<readonly string[]> {
   const committedPaths = new Set((await listTreeFiles(commit, { gitDir, signal })).map(({ path }) => path));
   const missingPaths = paths.filter((path) => !committedPaths.has(path)).slice(0, maxPaths);

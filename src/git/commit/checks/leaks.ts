@@ -27,7 +27,7 @@ export interface LentFile {
   readonly readContent: () => Buffer;
 }
 
-export interface FindLeaksOptions {
+interface FindLeaksOptions {
   readonly lentFiles?: readonly LentFile[] | undefined;
   /**
    * Set for the user's own work. Well-known token formats are then reported too, but not the placeholders in files such
@@ -35,37 +35,33 @@ export interface FindLeaksOptions {
    */
   readonly isUsersWork?: boolean;
   readonly gitDir: string;
-  readonly commit: CommitId;
   /** Commits that the remote repository already has. Secrets in them are not reported. */
   readonly remoteCommits: readonly CommitId[];
   readonly signal: AbortSignal;
 }
 
-/**
- * Finds this PC's known secrets in everything that a commit and its unpublished ancestors add: file contents, file
- * names and commit messages. Ignores secrets that the repository already contains, such as test fixtures, because the
- * agent did not add them.
- */
-export const findLeaks = ({ commit, ...options }: FindLeaksOptions): Promise<readonly Leak[]> =>
-  searchCommits([commit], options);
-
 /** Returns the first leak of each commit. Leaks are rare, so one search of all commits usually answers. */
 export async function findFirstLeaks(
   commits: readonly (CommitId | null)[],
-  options: Omit<FindLeaksOptions, 'commit'>,
+  options: FindLeaksOptions,
 ): Promise<readonly (Leak | undefined)[]> {
   const existing = commits.filter((commit) => commit !== null);
   // One search sees each content under only one of its paths, and a lent file is also recognized by its path.
   const canSearchAtOnce = existing.length > 1 && !options.lentFiles?.length;
-  if (canSearchAtOnce && (await searchCommits(existing, options)).length === 0) return [];
+  if (canSearchAtOnce && (await findLeaks(existing, options)).length === 0) return [];
   return awaitAll(
-    commits.map(async (commit) => (commit === null ? undefined : (await searchCommits([commit], options))[0])),
+    commits.map(async (commit) => (commit === null ? undefined : (await findLeaks([commit], options))[0])),
   );
 }
 
-async function searchCommits(
+/**
+ * Finds this PC's known secrets in everything that commits and their unpublished ancestors add: file contents, file
+ * names and commit messages. Ignores secrets that the repository already contains, such as test fixtures, because the
+ * agent did not add them.
+ */
+export async function findLeaks(
   commits: readonly CommitId[],
-  { gitDir, remoteCommits, lentFiles = [], isUsersWork = false, signal }: Omit<FindLeaksOptions, 'commit'>,
+  { gitDir, remoteCommits, lentFiles = [], isUsersWork = false, signal }: FindLeaksOptions,
 ): Promise<readonly Leak[]> {
   if (secrets.isEmpty && lentFiles.length === 0 && !isUsersWork) return [];
   const options: GitOptions = { gitDir, signal };

@@ -6,16 +6,20 @@ import { type GitOptions, git } from '../../git.ts';
 import { gitList, gitOutputOrNull, readPatch } from '../../git-queries.ts';
 import { defaultExcludes } from '../staging/default-excludes.ts';
 
-export interface FindUnpublishedOptions {
+/** A clone, and a commit to compare its files with. */
+export interface CloneComparison {
   readonly clone: string;
   /** The peer's repository that contains the commit. */
   readonly gitDir: string;
-  readonly scratch: string;
-  readonly base: CommitId;
   readonly commit: CommitId;
+  readonly scratch: string;
+  readonly signal: AbortSignal;
+}
+
+interface FindUnpublishedOptions extends CloneComparison {
+  readonly base: CommitId;
   /** Untracked files that existed before the agent started. They are never reported. */
   readonly preexistingFiles?: ReadonlySet<string>;
-  readonly signal: AbortSignal;
 }
 
 /**
@@ -50,13 +54,11 @@ export async function findUnpublishedFiles(options: FindUnpublishedOptions): Pro
   return untrackedPaths.filter((path) => isMentionedInDiff(path) || isMentionedInCommit(path));
 }
 
-type ListOptions = Omit<FindUnpublishedOptions, 'base' | 'preexistingFiles'>;
-
-const indexOptionsOf = ({ clone, gitDir, scratch, signal }: ListOptions): GitOptions =>
+const indexOptionsOf = ({ clone, gitDir, scratch, signal }: CloneComparison): GitOptions =>
   withWorkTree({ gitDir, signal }, clone, join(scratch, 'unpublished-index'));
 
 /** Lists the clone's files that the commit does not contain, except those that match `defaultExcludes`. */
-export async function listUntrackedFiles(options: ListOptions): Promise<ReadonlySet<string>> {
+export async function listUntrackedFiles(options: CloneComparison): Promise<ReadonlySet<string>> {
   const indexOptions = indexOptionsOf(options);
   await git(['read-tree', options.commit], indexOptions);
   const args = ['ls-files', '--others', '-z', ...defaultExcludes.map((pattern) => `--exclude=${pattern}`)];

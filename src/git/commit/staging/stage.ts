@@ -89,8 +89,8 @@ export async function stageClone(
 }
 
 /**
- * Call this while the clone is as git has checked it out. Returns a test for whether it still has nothing to stage,
- * which takes a fifth of the time that staging does.
+ * Returns a test for whether a clone that git has just checked out still has nothing to stage. That takes a fifth of the
+ * time that staging does.
  */
 export async function watchClone(request: ReadWorkRequest, files: readonly GitFileEntry[]) {
   const [index, copy] = [join(request.clone, '.git', 'index'), join(request.scratch, 'index')];

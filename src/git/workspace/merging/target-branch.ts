@@ -20,24 +20,21 @@ export interface PendingMerge extends Base {
 /** A commit that only a snapshot's repository has. Its view never becomes the base. */
 export type ChangeTarget = Required<ViewTarget>;
 
-interface TargetBranchDeps {
-  readonly tree: WorkingTree;
-  /** Called when the clone holds a new merge, which must be known after a restart. */
-  readonly onMerged: () => Promise<void>;
-}
-
 /**
  * The branch that the work aims at. Keeps the baseline, which is the commit that the work is compared with, and merges
  * it with the work: on trial for the checks, or into the clone's files for the agent.
  */
 export class TargetBranch {
   readonly #context: WorkspaceContext;
-  readonly #deps: TargetBranchDeps;
+  readonly #tree: WorkingTree;
+  /** Records that the clone holds a new merge, which must be known after a restart. */
+  readonly #onMerged: () => Promise<void>;
   #baseline: ViewTarget | null = null;
 
-  constructor(context: WorkspaceContext, deps: TargetBranchDeps) {
+  constructor(context: WorkspaceContext, tree: WorkingTree, onMerged: () => Promise<void>) {
     this.#context = context;
-    this.#deps = deps;
+    this.#tree = tree;
+    this.#onMerged = onMerged;
   }
 
   get isResolvedByPeer(): boolean {
@@ -58,7 +55,7 @@ export class TargetBranch {
     const { conflicting } = point;
     const commit = conflicting === null ? point.merged : mirror.base.commit;
     if (commit === null) return null;
-    const branch = commit === mirror.base.commit ? this.#deps.tree.base.branch : await this.findName(signal);
+    const branch = commit === mirror.base.commit ? this.#tree.base.branch : await this.findName(signal);
     const since = conflicting?.base ?? point.base;
     const newCommits = await listNewCommits({ publishDir: mirror.dir, signal }, since, commit, conflicts).catch(
       () => [],
@@ -132,7 +129,7 @@ export class TargetBranch {
     signal: AbortSignal,
     resolved: readonly GitFileEntry[] = [],
   ): Promise<boolean> {
-    const { tree, onMerged } = this.#deps;
+    const tree = this.#tree;
     const { merged } = tree.pending;
     // The clone can hold only one merge, and the baseline does not contain a colleague's push.
     if (merged !== null && merged !== this.#context.point.target?.commit) return false;
@@ -144,7 +141,7 @@ export class TargetBranch {
     // If the agent has only fast-forwarded, HEAD is somebody else's.
     const isOwnHead = !(await hasCommit(head, { gitDir: this.#context.mirror.dir, signal }));
     tree.recordMerge({ branch: await this.findName(signal), commit: tip }, isOwnHead ? head : undefined);
-    await onMerged();
+    await this.#onMerged();
     return true;
   }
 
@@ -165,7 +162,7 @@ export class TargetBranch {
     const [files, baseline] = await awaitAll([listTreeFiles(commit, { gitDir, signal }), this.getBaseline(signal)]);
     // A view gets the submodules of this commit.
     const base =
-      describeSubmodules(files) === describeSubmodules(baseline.files) ? baseline.commit : this.#deps.tree.base.commit;
+      describeSubmodules(files) === describeSubmodules(baseline.files) ? baseline.commit : this.#tree.base.commit;
     return { commit, files, source: { gitDir, base } };
   }
 }

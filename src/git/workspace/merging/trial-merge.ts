@@ -4,11 +4,10 @@ import { join } from 'node:path';
 import { shellQuote } from '../../../base/console-text.ts';
 import type { CommitId } from '../../../protocol/values/ids.ts';
 import { commitTree } from '../../commit/commit.ts';
-import { type MergeContext, tryMerge } from '../../commit/merge.ts';
+import { type MergeContext, mergeMessageOf, tryMerge } from '../../commit/merge.ts';
 import { addToIndex, type GitFileEntry, removeFromIndex, withWorkTree } from '../../file-entries.ts';
 import { git } from '../../git.ts';
 import { findMergeBases, gitList, gitOutput } from '../../git-queries.ts';
-import { mergeMessageOf } from '../start-point.ts';
 import type { ViewTarget } from '../views.ts';
 
 export type TrialMerge =

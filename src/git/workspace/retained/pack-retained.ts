@@ -34,10 +34,9 @@ export async function packRetainedWork(sourceTask: TaskId, request: PackRetained
   if (!isStillGranted(record.with, request.others ?? []))
     throw new WorkspaceError('bad-checkpoint', 'that work was done with a repository that --with no longer allows');
   const { base, remoteBase = base, start = base, merged } = record;
-  const { clone, sessionDir, outputDir } = attemptPaths(path);
   const snapshotRequest = {
     ...commitMetadataOf(request),
-    clone,
+    clone: attemptPaths(path).clone,
     publishDir: join(scratch, 'repository.git'),
     mirrorDir,
     scratch,
@@ -51,7 +50,7 @@ export async function packRetainedWork(sourceTask: TaskId, request: PackRetained
   };
   const hasSession = record.session !== null && record.session === request.sessionFormat;
   const bundle = await bundleWork(
-    { bundleDir: scratch, snapshotRequest, existingCommit: null, sessionDir, outputDir, syncMirror: async () => true },
+    { ...snapshotRequest, root: path, existingCommit: null, syncMirror: async () => true },
     { hasSession, commit: null, isFinished: false, staysOnPc: true, whileSuspended: (read) => read() },
   );
   if (bundle === null) throw new WorkspaceError('bad-checkpoint', `no file has changed in ${path}`);

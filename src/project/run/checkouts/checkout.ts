@@ -8,7 +8,7 @@ import { withOtherRepositories } from '../../../sandbox/other-repositories.ts';
 import { noSandbox, type Sandbox, sandboxHomeOf } from '../../../sandbox/sandbox.ts';
 import { jobsOf, type Pipeline, type Step, usualWayOf } from '../../pipeline.ts';
 import { findProjects } from '../../read/projects.ts';
-import type { CommandFailure, InstallTimes, PartialInstall } from '../../results.ts';
+import type { CommandFailure } from '../../results.ts';
 import type { ProjectSettings } from '../../settings.ts';
 import type { Programs } from '../programs.ts';
 import { Services } from '../services/services.ts';
@@ -28,7 +28,7 @@ export interface CheckoutOptions extends ShellOptions, WarmCheckoutOptions {
   /** The tracked files before the agent's changes. Set this if the clone already contains some of those changes. */
   readonly baselineFiles?: readonly GitFileEntry[];
   /** Set if the view has the agent's commit. */
-  readonly before?: StateBeforeChange | undefined;
+  readonly beforeChange?: StateBeforeChange | undefined;
   /** The subfolder of the clone that the task is about. Empty for the repository root. */
   readonly folder: string;
   readonly settings: ProjectSettings;
@@ -91,8 +91,8 @@ export abstract class Checkout implements AsyncDisposable {
   readonly setupFailures = new Map<CommandFailure, ProjectCommand>();
   /** How long the detected builds of the checks have taken. */
   buildMs = 0;
+  readonly setup: Setup;
   protected readonly options: InspectedView;
-  protected readonly setup: Setup;
   protected readonly warm: WarmCheckout;
   readonly #builds = new Map<string, CommandFailure | null>();
   readonly #baseTree: Tree | null;
@@ -118,7 +118,7 @@ export abstract class Checkout implements AsyncDisposable {
       listLentPaths: () => this.lentPaths,
     });
     const { files, built } = options.view;
-    const { before } = options;
+    const { beforeChange: before } = options;
     const treeOf = (otherFiles = files) => (otherFiles === files ? tree : Tree.of(tree.clone, otherFiles));
     this.#baseTree = built && treeOf(built.files);
     this.warm = new WarmCheckout(options);
@@ -144,10 +144,6 @@ export abstract class Checkout implements AsyncDisposable {
 
   protected get checkoutCommands(): readonly ProjectCommand[] {
     return listCheckoutCommands(this.pipeline, this.sandbox, this.options.paths);
-  }
-
-  get unlockedInstalls(): InstallTimes {
-    return this.setup.unlockedInstalls;
   }
 
   /** The clone's path, as commands see it. */
@@ -237,15 +233,6 @@ export abstract class Checkout implements AsyncDisposable {
   isFullyInstalled(projectId: string): boolean {
     const install = this.options.projects.find(({ id }) => id === projectId)?.install;
     return this.setup.steps.some(({ type, command }) => command === install && ['ran', 'restored'].includes(type));
-  }
-
-  /** Returns the name of the command that has installed a project, or undefined if none has. */
-  findInstallCommand(projectId: string): string | undefined {
-    return this.setup.findInstallCommand(projectId);
-  }
-
-  listPartialInstalls(projectIds: readonly string[]): Promise<readonly PartialInstall[]> {
-    return this.setup.listPartialInstalls(projectIds, this.options.changedPaths);
   }
 
   /** Runs the detected builds of these suites, each once. Returns the first failure that keeps a check from running. */

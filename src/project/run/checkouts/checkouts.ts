@@ -2,10 +2,10 @@
  * Opens the checkouts of one attempt. From "run this job" to the job's first command:
  *
  * 1. `runJob` asks `openForJob` for a checkout.
- * 2. The job waits for a warm-up that runs beside the agent. If each view has a warm checkout of its own, the one for a
- *    commit of the agent then gets the packages of the trusted branch.
- * 3. `Views` opens a copy of the warm checkout at the target's commit, or else a fresh clone.
- * 4. The view gets a sandbox of its own, and the tools that the repository asks for.
+ * 2. The job waits for a warm-up that runs beside the agent. Without bubblewrap, installed files contain their real path,
+ *    so a job cannot copy the agent's warm checkout. Its own then gets the trusted branch's packages first.
+ * 3. `Views` opens a view: a copy of the warm checkout at the target's commit, or else a fresh clone.
+ * 4. The view gets a sandbox of its own, and the tools that the repository asks for. With these, it is a checkout.
  * 5. `JobCheckout` sets the view up:
  *    - It removes all that was built from the repository's own code.
  *    - It lends the user's files, gets the programs of the services, and links the other repositories.
@@ -119,7 +119,10 @@ export class Checkouts {
       changedPaths,
       pipeline: target.pipeline ?? (await this.#readOwnPipeline(tree)),
       hasLowPriority: isBackground,
-      before: before && { ...before, ...(base && { findBaselineCommand: this.#findBaseCommand.bind(this, base) }) },
+      beforeChange: before && {
+        ...before,
+        ...(base && { findBaselineCommand: this.#findBaseCommand.bind(this, base) }),
+      },
     });
     return { ...inspected, resources: resources.move() };
   }
@@ -131,12 +134,12 @@ export class Checkouts {
   }
 
   /**
-   * A change gets a lenient install only if the base commit needs it too. The agent's clone knows the base's command,
+   * A change gets an install that leaves something out only if the base commit needs it too. The agent's clone knows the base's command,
    * unless it lacks the project or has started with earlier work.
    */
   async #findBaseCommand(base: Target, projectId: string, deadline: Deadline): Promise<string | undefined> {
     const key = `${base.commit} ${projectId}`;
-    const known = this.#agent?.isTrustedCopyOf(base.tree) ? this.#agent.findInstallCommand(projectId) : undefined;
+    const known = this.#agent?.isTrustedCopyOf(base.tree) ? this.#agent.setup.findInstallCommand(projectId) : undefined;
     if (known !== undefined || this.#baseCommands.has(key)) return known ?? this.#baseCommands.get(key);
     const command = await retryCold(async (isCold) => {
       await using checkout = await this.openForDownload(base, { isCold, deadline });
@@ -144,7 +147,7 @@ export class Checkouts {
       if (typeof this.settings.setup !== 'string')
         await checkout.installPackages(deadline, { projectIds: [projectId] });
       await checkout.ensureInstalled(projectId, deadline);
-      return checkout.findInstallCommand(projectId);
+      return checkout.setup.findInstallCommand(projectId);
     });
     this.#baseCommands.set(key, command);
     return command;

@@ -106,7 +106,7 @@ export class Browsers {
     return [...this.#provided.values()];
   }
 
-  /** Call it after the packages of these projects are installed. A failure is only recorded. */
+  /** Provides the browsers of those projects that have Playwright by now. A failure is only recorded. */
   async provide(projectIds: readonly string[], deadline: Deadline): Promise<void> {
     for (const request of this.#options.requests) {
       if (!projectIds.includes(request.projectId) || this.#provided.has(request)) continue;

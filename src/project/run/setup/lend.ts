@@ -62,10 +62,7 @@ async function lendFile(clone: string, path: string, source: string, files: Lent
   return null;
 }
 
-/**
- * Removes the copied files from the clone, which may outlive the agent's run. Call only after all agent processes have
- * exited.
- */
+/** Removes the copied files from the clone, which may outlive the agent's run. */
 export async function removeLentFiles(clone: string, files: readonly LentFile[]): Promise<void> {
   for (const { path } of files) {
     const target = join(clone, path);

@@ -41,6 +41,7 @@ export interface SetupOptions extends InstallerOptions {
   readonly projects: readonly Project[];
   /** The subfolder that the task is about. */
   readonly folder: string;
+  readonly changedPaths: readonly string[];
   /**
    * The user's setup command, which replaces the detected install commands. Null uses those. False installs nothing
    * before a check needs it.
@@ -100,8 +101,8 @@ export class Setup {
     return step?.type === 'ran' || step?.type === 'restored' ? step.command.name : undefined;
   }
 
-  async listPartialInstalls(projectIds: readonly string[], changedPaths: readonly string[]) {
-    const { projects, folder } = this.#options;
+  async listPartialInstalls(projectIds: readonly string[]) {
+    const { projects, folder, changedPaths } = this.#options;
     const ofJob = projects.filter(({ id, install }) => install !== null && projectIds.includes(id));
     const installs: PartialInstall[] = [];
     // The user's own test command and `make test` do not say whose packages they use.
