@@ -45,6 +45,7 @@ const askedFor: Readonly<Record<string, readonly string[]>> = {
   'the other attempts are not handed over': ['others-not-handed-over'],
   'an attempt beyond the budget of its task': ['task-budget-ignored'],
   'the work of a failed task removed': ['failed-work-removed', 'withdrawal-cancels'],
+  'an agent that goes on after its task has ended': ['withdrawal-runs-on'],
   'a retry that starts from scratch': ['retry-afresh', 'saved-work-ignored'],
   'a question lost, or answered twice': ['question-not-shown', 'answered-again', 'answers-merged'],
   'a commit on a pull request overwritten': ['follow-up-overwrites'],

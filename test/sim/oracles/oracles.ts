@@ -21,6 +21,7 @@ import { ForgeFence } from './results/forge.ts';
 import { OneGrant } from './results/grants.ts';
 import { KnownMerges } from './results/pull-ends.ts';
 import { RoundsGoOn } from './results/rounds.ts';
+import { EndsStopAgents } from './results/stopped-agents.ts';
 import { OneOfTwins } from './results/twins.ts';
 import { QuorateAttempts, WithinCapacity } from './scheduling/attempts.ts';
 import { FewOpenTasks } from './scheduling/crowds.ts';
@@ -63,6 +64,7 @@ export class Judge implements Observer {
       new QuorateAttempts(report, this.registers, idOf),
       new WithinCapacity(report),
       new EndsAreFinal(report, this.#electorates),
+      new EndsStopAgents(report, this.#electorates),
       new RoundsGoOn(report),
       new OneGrant(report),
       new KnownMerges(report),

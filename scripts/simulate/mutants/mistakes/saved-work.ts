@@ -24,6 +24,12 @@ export const savedWorkMutants: readonly Mutant[] = [
     ],
   },
   {
+    id: 'withdrawal-runs-on',
+    mistake: 'Saved work: a leader that is its own worker lets the agent of a withdrawn round go on',
+    breaks: ['I8'],
+    edits: [{ file: 'src/peer/core/leader/leadership.ts', find: " || outcome?.type === 'stopped'", replace: '' }],
+  },
+  {
     id: 'session-removed',
     mistake: 'Saved work: a peer removes the session of published work, so that nobody can go on with it',
     breaks: ['I13'],

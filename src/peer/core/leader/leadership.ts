@@ -157,8 +157,10 @@ export class Leadership {
     if (runningAttempt === null) this.#supervision.acknowledgeOutcome(state, step);
     if (!isTerminal(state)) return;
     const isCancelled = state.phase.name === 'cancelled';
-    const worker = state.attempts.at(-1)?.worker;
-    if (worker !== undefined && isCancelled) this.#tenure.notifyStaleWorker(worker, state.attemptsStarted, step);
+    const { worker, outcome } = state.attempts.at(-1) ?? {};
+    // A cancel that keeps the work ends the task as failed. A leader's own worker gets no summary of that.
+    const mayStillRun = isCancelled || outcome?.type === 'stopped';
+    if (worker !== undefined && mayStillRun) this.#tenure.notifyStaleWorker(worker, state.attemptsStarted, step);
     answerCancels(this.#tenure.seat, isCancelled ? 'cancelled' : 'ended', step);
   }
 

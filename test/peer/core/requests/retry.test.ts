@@ -53,6 +53,17 @@ const jobsOf = (world: World, task: TaskId): readonly Job[] =>
 const keepersOf = (world: World, task: TaskId): readonly string[] =>
   world.names.filter((name) => world.hasCheckpoint(name, task, blob));
 
+it('a cancel with `keepsWork` stops the agent of a PC that leads the task itself', () => {
+  const world = new World(five.slice(0, 1), { agent: () => [] });
+  world.runFor(100);
+  const task = submitted(world, world.submit('alpha'));
+  world.until('its agent has started', () => world.started.length === 1);
+  world.command('alpha', { type: 'cancel', task, reason: 'its request was deleted', keepsWork: true });
+  untilPhase(world, task, 'failed');
+  world.runFor(1_000);
+  expect(world.stopped).toMatchObject([{ peer: 'alpha', reason: 'superseded' }]);
+});
+
 describe('a retry of a failed task', () => {
   it('leaves the saved work to the next round if it is cancelled with `keepsWork`', () => {
     const { world, task } = failed(() => []);
