@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { findPackageJSON } from 'node:module';
 import { Command } from 'commander';
-import { findClosestWord } from '../base/closest-word.ts';
 import { sanitizeLine } from '../base/console-text.ts';
 import { type CliError, type ExitCode, ExitCodes, usageError } from '../base/exit.ts';
 import { clip } from '../base/lines.ts';
 import { secrets } from '../base/secrets/secrets.ts';
+import { findClosestWord } from '../base/text/closest-word.ts';
 import { normalizeEnv } from '../base/user-input/variables.ts';
 import { stderrWriter } from '../daemon/log/stderr-writer.ts';
 import { isForegroundStart } from '../daemon/updater/launch.ts';

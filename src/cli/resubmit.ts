@@ -1,5 +1,5 @@
 import { ExitCodes } from '../base/exit.ts';
-import { asFlag } from '../base/option-text.ts';
+import { asFlag } from '../base/text/option-text.ts';
 import { type ControlClient, rethrowAsOutdatedPeer, type SubmitReplyJson } from '../peer/control/client.ts';
 import { ControlError } from '../peer/control/errors.ts';
 import { describeIgnoredOptions } from '../peer/control/tasks/ignored-options.ts';

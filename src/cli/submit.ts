@@ -1,5 +1,5 @@
 import { type ExitCode, ExitCodes, failedError } from '../base/exit.ts';
-import { asFlag } from '../base/option-text.ts';
+import { asFlag } from '../base/text/option-text.ts';
 import { buildCheckedDraft, type SubmissionContext, type SubmitRequest } from '../daemon/requests/draft.ts';
 import type { ControlClient } from '../peer/control/client.ts';
 import type { Draft } from '../protocol/task/draft.ts';

@@ -95,7 +95,7 @@ export interface Tracker {
   listsVersion?(): string;
   /**
    * Returns who edited an issue's title or body at or after `since`, with null for a deleted account. Omit it unless
-   * the forge shows every edit. A person must then confirm the text of a stranger's issue: see `watch/conversation/approval.ts`.
+   * the forge shows every edit. A person must then confirm the text of a stranger's issue: see `watch/conversation/read/approval.ts`.
    */
   listEditorsSince?(issue: number, since: WallMs): Promise<readonly (string | null)[]>;
   /** Whether somebody without write access can edit other people's texts, on a forge that does not show who has. */

@@ -12,7 +12,7 @@ import { joinWords } from '../view/text/cause-text.ts';
 import { rowOf } from '../view/text/merge/merge-table.ts';
 import { findEndedPart, parentTexts } from '../view/text/parts-text.ts';
 import { lostPeerText, peerActivity, slotsText, titlesByWorker } from '../view/text/peer-text.ts';
-import { formatWaitingCount } from '../view/text/queue-text.ts';
+import { formatWaitingCount } from '../view/text/placement/queue-text.ts';
 import { isUpForReview, listRowFacts, pullNameTexts, rowLabel, stateTexts } from '../view/text/status-label.ts';
 import { createNameLookup, failureText, type PeerNameLookup } from '../view/text/task-text.ts';
 import type { Tone } from '../view/text/tone.ts';

@@ -14,8 +14,8 @@ import type { Status } from './statuses.ts';
 import type { PullJson, TaskJson } from './task-json.ts';
 import { rowOf } from './text/merge/merge-table.ts';
 import { polledReasonOf } from './text/merge/merge-text.ts';
+import { isWaitingForUser } from './text/placement/wait-reason.ts';
 import { isEnded } from './text/task-text.ts';
-import { isWaitingForUser } from './text/wait-reason.ts';
 
 /**
  * What must happen next.

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { findClosestWord } from '../../src/base/closest-word.ts';
+import { findClosestWord } from '../../src/base/text/closest-word.ts';
 
 test.each([
   ['nme', ['mdns', 'name'], 'name'],

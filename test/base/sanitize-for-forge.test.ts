@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
+import { secrets } from '../../src/base/secrets/secrets.ts';
 import {
   neutralizeClosingWords,
   sanitizeCommitText,
   sanitizeForForge,
   sanitizeLineForForge,
-} from '../../src/base/sanitize-for-forge.ts';
-import { secrets } from '../../src/base/secrets/secrets.ts';
+} from '../../src/base/text/sanitize-for-forge.ts';
 
 /** `|` stands for the invisible character. */
 const marked = (text: string): string => text.replaceAll('\u200B', '|');

@@ -1,6 +1,6 @@
 import stringWidth from 'string-width';
 import { expect, it } from 'vitest';
-import { widthOf } from '../../src/base/width.ts';
+import { widthOf } from '../../src/base/text/width.ts';
 
 it.each([
   ...['plain', 'Ärger – café…', 'e\u0301', 'Привет', 'مرحبا', 'हिन्दी की', 'สวัสดี', '漢字かな', 'ｶﾞｷﾞ', 'ＡＢ'],

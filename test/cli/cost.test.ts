@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { widthOf } from '../../src/base/width.ts';
+import { widthOf } from '../../src/base/text/width.ts';
 import { describeCosts } from '../../src/cli/cost/describe-costs.ts';
 import { describeOutcomes } from '../../src/cli/cost/describe-outcomes.ts';
 import { stubControlDeps } from '../../src/peer/control/app.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { readCatalogue } from '../../src/agents/specialists/catalogue.ts';
-import { widthOf } from '../../src/base/width.ts';
+import { widthOf } from '../../src/base/text/width.ts';
 import { describeAgents } from '../../src/cli/output/describe-agents.ts';
 import { describeStatus } from '../../src/cli/output/describe-status.ts';
 import { describeTask } from '../../src/cli/output/describe-task.ts';

@@ -1,6 +1,6 @@
 import type { Command, TaskView } from '../../src/peer/core/step/io.ts';
 import type { TaskId } from '../../src/protocol/values/ids.ts';
-import { requestToRetry } from '../../src/watch/conversation/reader.ts';
+import { requestToRetry } from '../../src/watch/conversation/read/reader.ts';
 import { draftNextRound } from '../../src/watch/replies/next-round.ts';
 import { replyFromTerminal, type TypedReply } from '../../src/watch/replies/reply.ts';
 import { draftOf } from './pc/script.ts';

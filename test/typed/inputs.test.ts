@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { normalizeRepositoryName, parseIssue } from '../../src/agents/intake/repository.ts';
 import { parseSpecialist } from '../../src/agents/specialists/parse.ts';
-import { stripInvisible } from '../../src/base/invisible.ts';
+import { stripInvisible } from '../../src/base/text/invisible.ts';
 import { parseList } from '../../src/base/user-input/list.ts';
 import { parseReference } from '../../src/base/user-input/reference.ts';
 import { decodeText, TextError } from '../../src/base/user-input/text-file.ts';

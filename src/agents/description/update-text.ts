@@ -1,8 +1,8 @@
 import { limitList } from '../../base/console-text.ts';
-import { stripInvisible } from '../../base/invisible.ts';
 import { withRetries } from '../../base/retry.ts';
-import { sanitizeLineForForge } from '../../base/sanitize-for-forge.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
+import { stripInvisible } from '../../base/text/invisible.ts';
+import { sanitizeLineForForge } from '../../base/text/sanitize-for-forge.ts';
 import { nullIfFailed } from '../../forge/errors.ts';
 import type { Forge } from '../../forge/forge.ts';
 import type { ReplyPictures } from '../../forge/text/replies.ts';

@@ -1,4 +1,4 @@
-import { asFlag, type OptionText } from '../../base/option-text.ts';
+import { asFlag, type OptionText } from '../../base/text/option-text.ts';
 
 export type RepositoryErrorCode =
   /** The repository cannot be read on this PC, for example because git is missing or another user owns it. */

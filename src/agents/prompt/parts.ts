@@ -1,7 +1,7 @@
 /** What an agent is told about plans with parts, and how its plan is checked. */
 
-import { stripInvisible } from '../../base/invisible.ts';
 import { clip, inlineCode } from '../../base/lines.ts';
+import { stripInvisible } from '../../base/text/invisible.ts';
 import { fenceFor } from '../../forge/text/markdown/code-block.ts';
 import type { TextFile } from '../../git/commit/snapshot.ts';
 import { parseParts } from '../../protocol/parts/sections.ts';

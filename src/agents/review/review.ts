@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { pluralize } from '../../base/console-text.ts';
 import { oneLine } from '../../base/lines.ts';
-import { sanitizeForForge } from '../../base/sanitize-for-forge.ts';
+import { sanitizeForForge } from '../../base/text/sanitize-for-forge.ts';
 import { toCodeBlock } from '../../forge/text/markdown/code-block.ts';
 
 /** The result of a second agent's review of a change before it is published. */

@@ -1,6 +1,6 @@
 import { isAboutBusyRefusal, ordinalOf } from '../../view/attempts.ts';
 import type { TaskJson } from '../../view/task-json.ts';
-import { explainPlacement } from '../../view/text/placement-reason.ts';
+import { explainPlacement } from '../../view/text/placement/placement-reason.ts';
 import { attemptText, type PeerNameLookup } from '../../view/text/task-text.ts';
 
 /**

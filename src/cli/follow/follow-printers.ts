@@ -7,6 +7,7 @@ import { shownResultOf } from '../../view/report/shown-result.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { passText } from '../../view/text/checks/check-text.ts';
 import { extraUsageNotice } from '../../view/text/extra-usage-text.ts';
+import { explainWait } from '../../view/text/placement/wait-reason.ts';
 import {
   answerHint,
   failureText,
@@ -17,7 +18,6 @@ import {
   statusWord,
   withMissedFailovers,
 } from '../../view/text/task-text.ts';
-import { explainWait } from '../../view/text/wait-reason.ts';
 import type { Context } from '../context.ts';
 import { planLines } from '../output/describe-task.ts';
 import type { JsonOutput } from '../output/json-output.ts';

@@ -13,8 +13,8 @@ import {
   wasRefusedBeforeStart,
 } from '../../view/attempts.ts';
 import type { TaskJson } from '../../view/task-json.ts';
+import { explainWait } from '../../view/text/placement/wait-reason.ts';
 import { attemptName, createNameLookup, isEnded, outcomeText, statusWord } from '../../view/text/task-text.ts';
-import { explainWait } from '../../view/text/wait-reason.ts';
 import { piecesOfWork, workWithStep } from '../../view/work.ts';
 import type { Context } from '../context.ts';
 import { withProgress } from '../output/progress.ts';

@@ -38,7 +38,7 @@ export function createSubmissionLookups(client: ControlClient, env: Environment)
   return {
     fetchIssue: ({ owner, name }, number, allComments) =>
       requestWithFallback('forgeIssue', { body: { owner, name, number, allComments } }, async () => {
-        const { fetchIssueWithBlockers } = await import('../../watch/conversation/read-issue.ts');
+        const { fetchIssueWithBlockers } = await import('../../watch/conversation/read/read-issue.ts');
         return fetchIssueWithBlockers((await loadForge(env)).repository({ owner, name }), number, allComments);
       }),
     checkTarget: async ({ repository, base, path }) => {

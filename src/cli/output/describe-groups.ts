@@ -1,14 +1,14 @@
 import { sanitizeLine } from '../../base/console-text.ts';
-import { shorten, widthOf } from '../../base/width.ts';
+import { shorten, widthOf } from '../../base/text/width.ts';
 import type { PeersJson } from '../../peer/control/schemas.ts';
 import { followUpGoalOf } from '../../view/follow-ups.ts';
 import { allocateLines, type GroupName, groupHeadings, groupWork, type WorkRow } from '../../view/groups.ts';
 import type { TaskJson } from '../../view/task-json.ts';
-import { queueTexts } from '../../view/text/queue-text.ts';
+import { queueTexts } from '../../view/text/placement/queue-text.ts';
+import { explainWait } from '../../view/text/placement/wait-reason.ts';
 import { isUpForReview, joinFacts, pullNameTexts, rowLabel } from '../../view/text/status-label.ts';
 import { type PeerNameLookup, splitQuestion } from '../../view/text/task-text.ts';
 import { createTitleFormatter, rowTitle } from '../../view/text/titles.ts';
-import { explainWait } from '../../view/text/wait-reason.ts';
 import { piecesOfWork, type Work } from '../../view/work.ts';
 import { taskFootnotes } from './describe-tasks.ts';
 import { fitFacts, maxTitleWidthOf, reviewTitleWidthOf } from './fit-facts.ts';

@@ -7,7 +7,7 @@ import { describeClaim } from '../../view/text/apart-text.ts';
 import { causeText, joinWords, serverOf } from '../../view/text/cause-text.ts';
 import { recentExtraUsageText } from '../../view/text/extra-usage-text.ts';
 import { agentsText, isCostUnknown, lostPeerText, versionsText } from '../../view/text/peer-text.ts';
-import { describeQueue } from '../../view/text/queue-text.ts';
+import { describeQueue } from '../../view/text/placement/queue-text.ts';
 import { costText, createNameLookup, mayRunTwice } from '../../view/text/task-text.ts';
 import { alertsOf, describeGroups, isAlert } from './describe-groups.ts';
 import { formatRateLimit, formatWatchSummary } from './describe-watches.ts';

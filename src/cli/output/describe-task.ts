@@ -16,7 +16,7 @@ import type { BidJson, TaskJson } from '../../view/task-json.ts';
 import { causeText } from '../../view/text/cause-text.ts';
 import { verdictText } from '../../view/text/checks/verdict-text.ts';
 import { rowOf } from '../../view/text/merge/merge-table.ts';
-import { priorityText } from '../../view/text/queue-text.ts';
+import { priorityText } from '../../view/text/placement/queue-text.ts';
 import { rowLabel } from '../../view/text/status-label.ts';
 import {
   costText,

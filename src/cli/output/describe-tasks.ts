@@ -1,7 +1,8 @@
 import { formatElapsed, sanitizeLine } from '../../base/console-text.ts';
 import { countAttempts } from '../../view/attempts.ts';
 import type { TaskJson } from '../../view/task-json.ts';
-import { priorityText } from '../../view/text/queue-text.ts';
+import { priorityText } from '../../view/text/placement/queue-text.ts';
+import { explainWait, formatWaitReason } from '../../view/text/placement/wait-reason.ts';
 import {
   answerHint,
   hasNewerCommits,
@@ -14,7 +15,6 @@ import {
   unverifiedWord,
 } from '../../view/text/task-text.ts';
 import { createTitleFormatter } from '../../view/text/titles.ts';
-import { explainWait, formatWaitReason } from '../../view/text/wait-reason.ts';
 import { piecesOfWork, withHeadOf } from '../../view/work.ts';
 import { formatTable, joinSections, wrapLines } from './table.ts';
 

@@ -1,5 +1,5 @@
 /** Shares one line between the title of a row and its facts. */
-import { widthOf } from '../../base/width.ts';
+import { widthOf } from '../../base/text/width.ts';
 import { isSpecial } from '../../view/text/review-text.ts';
 import { isUpForReview, joinFacts } from '../../view/text/status-label.ts';
 import type { StatusLabel } from '../../view/text/tone.ts';

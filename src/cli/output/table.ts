@@ -1,6 +1,6 @@
 import { stripVTControlCharacters } from 'node:util';
 import { dim, sanitizeLine } from '../../base/console-text.ts';
-import { shorten, widthOf } from '../../base/width.ts';
+import { shorten, widthOf } from '../../base/text/width.ts';
 
 /** Joins sections with a blank line between them. Skips empty sections. */
 export const joinSections = (...sections: readonly (readonly string[])[]): string =>

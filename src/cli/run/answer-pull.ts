@@ -1,6 +1,6 @@
 import { sanitizeLine } from '../../base/console-text.ts';
 import { usageError } from '../../base/exit.ts';
-import { asFlag } from '../../base/option-text.ts';
+import { asFlag } from '../../base/text/option-text.ts';
 import type { SubmitRequest } from '../../daemon/requests/draft.ts';
 import { type ControlClient, ControlError } from '../../peer/control/client.ts';
 import type { RouteReply } from '../../peer/control/routes.ts';

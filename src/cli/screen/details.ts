@@ -1,5 +1,5 @@
 import { formatElapsed, formatLocalTime } from '../../base/console-text.ts';
-import { shorten, wrap } from '../../base/width.ts';
+import { shorten, wrap } from '../../base/text/width.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { listShownAttempts } from '../../view/attempts.ts';
 import { taskSubjectOf } from '../../view/follow-ups.ts';
@@ -15,7 +15,7 @@ import {
   slotsText,
   unavailableText,
 } from '../../view/text/peer-text.ts';
-import { priorityText } from '../../view/text/queue-text.ts';
+import { priorityText } from '../../view/text/placement/queue-text.ts';
 import {
   attemptText,
   displayHistory,

@@ -1,4 +1,4 @@
-import { wrap } from '../../base/width.ts';
+import { wrap } from '../../base/text/width.ts';
 import { groupHeadings } from '../../view/groups.ts';
 import { alertsOf } from '../output/describe-groups.ts';
 import type { ScreenState } from './state.ts';

@@ -1,4 +1,4 @@
-import { widthOf } from '../../base/width.ts';
+import { widthOf } from '../../base/text/width.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { groupHeadings, groupNotes } from '../../view/groups.ts';
 import type { PeerJson } from '../../view/peer-json.ts';

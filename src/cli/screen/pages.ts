@@ -1,4 +1,4 @@
-import { wrap } from '../../base/width.ts';
+import { wrap } from '../../base/text/width.ts';
 import { fieldLines, historyLines, peerDetailLines, workFields } from './details.ts';
 import { type ScreenState, selectedPeer, selectedTask, selectedWork } from './state.ts';
 import { type Line, type Style, span } from './terminal/text.ts';

@@ -1,8 +1,8 @@
 import { formatLocalTime, pluralize } from '../../base/console-text.ts';
-import { shorten, widthOf, wrap } from '../../base/width.ts';
+import { shorten, widthOf, wrap } from '../../base/text/width.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { latestShownNumberOf } from '../../view/attempts.ts';
-import { formatWaitingCount } from '../../view/text/queue-text.ts';
+import { formatWaitingCount } from '../../view/text/placement/queue-text.ts';
 import { attemptName } from '../../view/text/task-text.ts';
 import { fieldLines, peerDetailLines, workFields } from './details.ts';
 import { layoutOf } from './layout.ts';

@@ -17,11 +17,11 @@ import {
 import { readPersonalConfig } from '../../agents/specialists/personal.ts';
 import { formatSpecialistProblem } from '../../agents/specialists/specialist.ts';
 import { formatCliNames } from '../../base/agents/profiles.ts';
-import { findClosestWord } from '../../base/closest-word.ts';
 import { sanitizeLine, sanitizeName } from '../../base/console-text.ts';
 import { CliError } from '../../base/exit.ts';
 import { clip } from '../../base/lines.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
+import { findClosestWord } from '../../base/text/closest-word.ts';
 import { forgeAddress } from '../../forge/http/address.ts';
 import { tokenFromEnv } from '../../peer/control/http/token.ts';
 import type { Log } from '../../peer/driver.ts';

@@ -7,8 +7,8 @@ import { verdictText } from '../../view/text/checks/verdict-text.ts';
 import { rowOf } from '../../view/text/merge/merge-table.ts';
 import { polledReasonOf } from '../../view/text/merge/merge-text.ts';
 import { findEndedPart } from '../../view/text/parts-text.ts';
-import { adviseOnSpecialties } from '../../view/text/specialty-hint.ts';
-import { formatWaitReason } from '../../view/text/wait-reason.ts';
+import { adviseOnSpecialties } from '../../view/text/placement/specialty-hint.ts';
+import { formatWaitReason } from '../../view/text/placement/wait-reason.ts';
 import { findMergeReason, holdCauseOf, isBad, isMerging, isRequested, type Work } from '../../view/work.ts';
 
 /**

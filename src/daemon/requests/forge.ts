@@ -7,7 +7,7 @@ import { resolveOtherRepositories } from '../../forge/other-repositories.ts';
 import { findBranchPull } from '../../forge/pulls/branch-pull.ts';
 import { ControlError } from '../../peer/control/errors.ts';
 import type { Handlers, RouteReply } from '../../peer/control/routes.ts';
-import { fetchIssueWithBlockers } from '../../watch/conversation/read-issue.ts';
+import { fetchIssueWithBlockers } from '../../watch/conversation/read/read-issue.ts';
 
 export async function readLogin(env: Environment): Promise<RouteReply<'forgeLogin'>> {
   const token = await checkToken(env);

@@ -3,8 +3,8 @@ import { RepositoryError } from '../../agents/intake/errors.ts';
 import { parseIssue } from '../../agents/intake/repository.ts';
 import { CliError } from '../../base/exit.ts';
 import { invalidFolderMessage, parseSubfolder } from '../../base/files/subfolder.ts';
-import { asField } from '../../base/option-text.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
+import { asField } from '../../base/text/option-text.ts';
 import { ForgeError } from '../../forge/errors.ts';
 import { openForge } from '../../forge/open.ts';
 import type { ControlAppDeps } from '../../peer/control/app.ts';
@@ -14,7 +14,7 @@ import { findTask } from '../../peer/control/lookup.ts';
 import type { TaskRequest } from '../../peer/control/schemas.ts';
 import { HomeError } from '../../peer/home/errors.ts';
 import type { PeerService } from '../../peer/service.ts';
-import { fetchIssueWithBlockers } from '../../watch/conversation/read-issue.ts';
+import { fetchIssueWithBlockers } from '../../watch/conversation/read/read-issue.ts';
 import {
   buildCheckedDraft,
   createIssueRequest,

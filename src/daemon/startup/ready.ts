@@ -1,6 +1,6 @@
 import { type ChosenAgents, type ExecutorChoiceFailure, formatExecutor } from '../../agents/executors/choose.ts';
 import { sanitizeLine, sanitizeName } from '../../base/console-text.ts';
-import { wrap } from '../../base/width.ts';
+import { wrap } from '../../base/text/width.ts';
 import type { TokenCheckResult } from '../../forge/open.ts';
 import type { ForgeAddress } from '../../forge/server.ts';
 import type { PeerService } from '../../peer/service.ts';

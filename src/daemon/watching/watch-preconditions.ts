@@ -5,7 +5,7 @@ import { ControlError } from '../../peer/control/errors.ts';
 import type { PeerService } from '../../peer/service.ts';
 import { predatesClaims } from '../../protocol/mesh/hello.ts';
 import { pollsByOlderRules, type Watch } from '../../protocol/watch.ts';
-import { correctSpecialties } from '../../view/text/specialty-hint.ts';
+import { correctSpecialties } from '../../view/text/placement/specialty-hint.ts';
 
 const updateOrRemove =
   'update issue-mesh there and start the peer, or remove a PC that you no longer use with `peer remove NAME`';

@@ -1,4 +1,4 @@
-import { inflectionsOf } from '../../base/inflections.ts';
+import { inflectionsOf } from '../../base/text/inflections.ts';
 
 /**
  * Matches a Conventional Commits title, such as `fix: …` or `feat(parser)!: …`. See https://www.conventionalcommits.org

@@ -1,5 +1,5 @@
-import { stripInvisible } from '../../base/invisible.ts';
 import { oneLine } from '../../base/lines.ts';
+import { stripInvisible } from '../../base/text/invisible.ts';
 import { toImagePlaceholder } from './images.ts';
 import { type RewriteRules, rewriteMarkdown } from './markdown/rewrite.ts';
 

@@ -1,7 +1,7 @@
-import { stripInvisible } from '../../base/invisible.ts';
 import { clip, oneLine } from '../../base/lines.ts';
-import { neutralizeClosingWords, sanitizeForForge } from '../../base/sanitize-for-forge.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
+import { stripInvisible } from '../../base/text/invisible.ts';
+import { neutralizeClosingWords, sanitizeForForge } from '../../base/text/sanitize-for-forge.ts';
 import { visibleText } from './issue-text.ts';
 import { parseAgentMarkdown } from './markdown/agent-markdown.ts';
 import { toCodeBlock } from './markdown/code-block.ts';

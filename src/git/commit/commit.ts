@@ -1,6 +1,6 @@
 import { agentProfiles } from '../../base/agents/profiles.ts';
 import { clip, escapeRegExp } from '../../base/lines.ts';
-import { sanitizeCommitText, sanitizeLineForForge } from '../../base/sanitize-for-forge.ts';
+import { sanitizeCommitText, sanitizeLineForForge } from '../../base/text/sanitize-for-forge.ts';
 import { type CommitId, commitIdSchema, type TaskId } from '../../protocol/values/ids.ts';
 import { GitError, type GitOptions } from '../git.ts';
 import { gitOutput, readCommitField } from '../git-queries.ts';

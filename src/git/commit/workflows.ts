@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { sanitizeLineForForge } from '../../base/sanitize-for-forge.ts';
+import { sanitizeLineForForge } from '../../base/text/sanitize-for-forge.ts';
 import { checksFile } from '../../protocol/checks.ts';
 import { type CommitId, shortTaskId, type TaskId } from '../../protocol/values/ids.ts';
 import { WorkspaceError } from '../errors.ts';

@@ -1,4 +1,4 @@
-import { findClosestWord } from '../../base/closest-word.ts';
+import { findClosestWord } from '../../base/text/closest-word.ts';
 import type { SchemaIssue } from './json-file.ts';
 import { findSetting, settingNames } from './settings/table.ts';
 

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { findClosestWord } from '../../base/closest-word.ts';
+import { findClosestWord } from '../../base/text/closest-word.ts';
 import { formatFileLocation } from '../../base/user-input/text-file.ts';
 import { describeIgnoredSettings, formatConfigIssue } from './config-messages.ts';
 import { readDecodedIfExists } from './files.ts';

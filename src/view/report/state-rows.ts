@@ -6,7 +6,8 @@ import { totalCostOf } from '../parts.ts';
 import type { TaskJson } from '../task-json.ts';
 import { mergeWaitText } from '../text/merge/merge-text.ts';
 import { describeProposal, parentTexts, steeringHint } from '../text/parts-text.ts';
-import { explainPlacement } from '../text/placement-reason.ts';
+import { explainPlacement } from '../text/placement/placement-reason.ts';
+import { explainWait, isWaitingForUser } from '../text/placement/wait-reason.ts';
 import { formatSize, sizeOf } from '../text/review-text.ts';
 import { stateTexts } from '../text/status-label.ts';
 import {
@@ -21,7 +22,6 @@ import {
   resultText,
   statusWord,
 } from '../text/task-text.ts';
-import { explainWait, isWaitingForUser } from '../text/wait-reason.ts';
 import { isBad, isMerging, type Work } from '../work.ts';
 import { type ReportRow, rowMakerFor } from './row.ts';
 import { shownResultOf } from './shown-result.ts';

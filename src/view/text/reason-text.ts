@@ -1,5 +1,5 @@
-import { findClosestWord } from '../../base/closest-word.ts';
 import { pluralize } from '../../base/console-text.ts';
+import { findClosestWord } from '../../base/text/closest-word.ts';
 import { hasLabel, planLabelOf } from '../../protocol/watch.ts';
 import type { Explanation, Reason } from '../reason.ts';
 import { describeRemoteWork, joinWords } from './cause-text.ts';

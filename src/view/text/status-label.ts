@@ -7,11 +7,11 @@ import type { PullJson, TaskJson } from '../task-json.ts';
 import { isBad, lastChangeTimeOf, type Work } from '../work.ts';
 import { verdictText } from './checks/verdict-text.ts';
 import { parentTexts, partText } from './parts-text.ts';
-import { queueTexts } from './queue-text.ts';
+import { queueTexts } from './placement/queue-text.ts';
+import { formatWaitReason } from './placement/wait-reason.ts';
 import { listReviewFacts, placeInLineText } from './review-text.ts';
 import { nextRoundText, type PeerNameLookup, pullStateOrUnknownText, splitQuestion, statusWord } from './task-text.ts';
 import type { StatusLabel, Tone } from './tone.ts';
-import { formatWaitReason } from './wait-reason.ts';
 
 const groupTones: Readonly<Record<GroupName, Tone>> = {
   person: 'act',

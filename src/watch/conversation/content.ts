@@ -1,12 +1,12 @@
 /** Turns an issue or a prompt into the content of a task. */
 import { randomUUID } from 'node:crypto';
 import { stripVTControlCharacters } from 'node:util';
-import { stripInvisible } from '../../base/invisible.ts';
 import { clip } from '../../base/lines.ts';
+import { stripInvisible } from '../../base/text/invisible.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
 import { promptKey } from '../../protocol/values/task-key.ts';
 import type { TaskContent } from '../mesh/mesh.ts';
-import type { IssueSnapshot } from './read-issue.ts';
+import type { IssueSnapshot } from './read/read-issue.ts';
 
 const maxTitleLength = 100;
 

@@ -12,7 +12,7 @@ import {
 } from '../../protocol/task/passages.ts';
 import { digestOf } from '../../protocol/values/attempt/passage-version.ts';
 import { Limits } from '../../protocol/values/limits.ts';
-import { isLink } from './linked-issues.ts';
+import { isLink } from './read/linked-issues.ts';
 import { shortenLogs } from './shorten-logs.ts';
 
 /** An older comment is left out before the others are cut to less than this. */

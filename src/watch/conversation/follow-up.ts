@@ -7,7 +7,7 @@ import { toForgeNews } from '../../protocol/task/untrusted.ts';
 import type { KnownTask } from '../tasks/known-task.ts';
 import { toWithdrawnRequest } from './deleted.ts';
 import { historyOf } from './history.ts';
-import { issueNumberOf } from './reread.ts';
+import { issueNumberOf } from './read/reread.ts';
 
 /** `earlier` are the agents' tasks of the pull request, oldest first. Returns the draft, and the passages that it is to have. */
 export function joinWithHistory(draft: Draft, news: readonly Passage[], earlier: readonly KnownTask[]) {

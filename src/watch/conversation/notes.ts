@@ -15,8 +15,8 @@ import { lookupOf } from '../mesh/mesh-tasks.ts';
 import { type CommentNote, listAgentTasks, type TaskLookup } from '../tasks/known-task.ts';
 import { fitPassages } from './fit.ts';
 import { passagesWithNotes } from './history.ts';
-import { readLinks } from './linked-issues.ts';
 import { formatDescription, idOfPost, listPullPosts, type Post, toPost } from './posts.ts';
+import { readLinks } from './read/linked-issues.ts';
 
 /** Leaves room for a sentence before the excerpt. */
 const maxExcerptLength = Limits.answer - 100;

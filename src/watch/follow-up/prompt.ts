@@ -1,5 +1,5 @@
-import { stripInvisible } from '../../base/invisible.ts';
 import { oneLine } from '../../base/lines.ts';
+import { stripInvisible } from '../../base/text/invisible.ts';
 import { visibleText } from '../../forge/text/issue-text.ts';
 import { isMeshPullComment } from '../../forge/text/replies.ts';
 import { cutMiddle } from '../../protocol/task/excerpt.ts';

@@ -18,7 +18,7 @@ import { contentFromPrompt } from '../conversation/content.ts';
 import { joinWithHistory, listWithdrawnRequests, withWorkOf } from '../conversation/follow-up.ts';
 import { tellAgent } from '../conversation/notes.ts';
 import type { Post } from '../conversation/posts.ts';
-import { requestToRetry } from '../conversation/reader.ts';
+import { requestToRetry } from '../conversation/read/reader.ts';
 import type { LocalPc, Mesh } from '../mesh/mesh.ts';
 import { broadcastPulls, isFull, lookupOf } from '../mesh/mesh-tasks.ts';
 import type { OtherSide } from '../other-side.ts';

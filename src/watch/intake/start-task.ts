@@ -12,7 +12,7 @@ import { issueKey } from '../../protocol/values/task-key.ts';
 import { toTrigger } from '../commands/command.ts';
 import { contentFromIssue } from '../conversation/content.ts';
 import { passagesWithNotes } from '../conversation/history.ts';
-import { fetchIssue, toLabels } from '../conversation/read-issue.ts';
+import { fetchIssue, toLabels } from '../conversation/read/read-issue.ts';
 import type { TaskContent } from '../mesh/mesh.ts';
 import { lookupOf, submitTask } from '../mesh/mesh-tasks.ts';
 import type { PreparedTask } from '../parts/parts-tasks.ts';

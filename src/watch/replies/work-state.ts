@@ -9,7 +9,7 @@ import { handoverOf } from '../../protocol/task/source.ts';
 import type { TaskId } from '../../protocol/values/ids.ts';
 import { findWatchOf, type Watch } from '../../protocol/watch.ts';
 import { findLineage, findRoundToRetry, followOrder, type Lineage } from '../../view/lineage.ts';
-import type { EditedPlan } from '../conversation/edited-plan.ts';
+import type { EditedPlan } from '../conversation/read/edited-plan.ts';
 import type { MeshView } from '../mesh/mesh.ts';
 import { carriesApproval } from '../tasks/answered-task.ts';
 import type { KnownTask } from '../tasks/known-task.ts';

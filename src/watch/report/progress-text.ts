@@ -14,7 +14,7 @@ import { mergeWaitText, polledReasonOf } from '../../view/text/merge/merge-text.
 import { describeProposal } from '../../view/text/parts-text.ts';
 import { isEnded, modelsText, unchangedText } from '../../view/text/task-text.ts';
 import { isBad, removesTests, type Work } from '../../view/work.ts';
-import { planHint, planIntro, planSeparator } from '../conversation/edited-plan.ts';
+import { planHint, planIntro, planSeparator } from '../conversation/read/edited-plan.ts';
 
 /** A task, with what the comments need from its record. */
 export interface ReportedTask {

@@ -14,7 +14,7 @@ import { isEnded } from '../../view/text/task-text.ts';
 import { lastChangeTimeOf, piecesOfWork, type Work } from '../../view/work.ts';
 import type { Restriction } from '../commands/access/restriction.ts';
 import { maxCommandAgeMs } from '../commands/horizon.ts';
-import { findEditedPlan, noticeMarker } from '../conversation/edited-plan.ts';
+import { findEditedPlan, noticeMarker } from '../conversation/read/edited-plan.ts';
 import {
   type Answer,
   formatFindings,

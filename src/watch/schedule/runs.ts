@@ -3,8 +3,8 @@ import type { ForgeServer } from '../../forge/server.ts';
 import { isDuplicate, isTerminal, terminalPhaseOf } from '../../protocol/state.ts';
 import { scheduledRunOf } from '../../protocol/task/source.ts';
 import { writersOf } from '../commands/access/writers.ts';
-import { listClosedRuns, withClosedRuns } from '../conversation/closed-runs.ts';
 import { contentFromPrompt } from '../conversation/content.ts';
+import { listClosedRuns, withClosedRuns } from '../conversation/read/closed-runs.ts';
 import type { Mesh } from '../mesh/mesh.ts';
 import type { ScheduledRuns } from './schedule-poller.ts';
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { shorten, widthOf, wrap } from '../../../src/base/width.ts';
+import { shorten, widthOf, wrap } from '../../../src/base/text/width.ts';
 import { DiffFeed } from '../../../src/cli/screen/diff-feed.ts';
 import type { ScreenInput } from '../../../src/cli/screen/model.ts';
 import { initialState, reduceScreen } from '../../../src/cli/screen/model.ts';

@@ -4,7 +4,7 @@ import { PullRequestForge } from '../../../src/forge/pull-request-forge.ts';
 import { UpdateHistory } from '../../../src/forge/updates/history.ts';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
-import { fetchIssue } from '../../../src/watch/conversation/read-issue.ts';
+import { fetchIssue } from '../../../src/watch/conversation/read/read-issue.ts';
 import { waitFor } from '../../support/wait.ts';
 import { taskOf } from '../commits.ts';
 import { longLivedContract } from './long-lived.ts';

@@ -3,9 +3,9 @@
 import { describe, expect, test } from 'vitest';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { Writers } from '../../../src/watch/commands/access/writers.ts';
-import { findTrustedEditor } from '../../../src/watch/conversation/approval.ts';
 import { passagesOfIssue } from '../../../src/watch/conversation/posts.ts';
-import { readConversation } from '../../../src/watch/conversation/read.ts';
+import { findTrustedEditor } from '../../../src/watch/conversation/read/approval.ts';
+import { readConversation } from '../../../src/watch/conversation/read/read.ts';
 import { GiteaRepository } from '../../support/gitea/repository.ts';
 import { lacksGitea, onGitea, useGitea } from '../../support/gitea/server.ts';
 import { clientOf } from './support.ts';

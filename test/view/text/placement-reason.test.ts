@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { BidJson } from '../../../src/view/task-json.ts';
-import { explainPlacement } from '../../../src/view/text/placement-reason.ts';
+import { explainPlacement } from '../../../src/view/text/placement/placement-reason.ts';
 import { alpha, beta } from '../../peer/control/fake-service.ts';
 import { step } from '../steps.ts';
 

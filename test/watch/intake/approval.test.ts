@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { ForgeRepository } from '../../../src/forge/server.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { Writers } from '../../../src/watch/commands/access/writers.ts';
-import { assertApproved } from '../../../src/watch/conversation/approval.ts';
+import { assertApproved } from '../../../src/watch/conversation/read/approval.ts';
 import { Setup } from '../../forge/github/setup.ts';
 
 /** Issue 7 on a forge that shows no edits. `anna` may write, `eve` may not. */

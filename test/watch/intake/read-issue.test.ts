@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { joinPassages, toPassage } from '../../../src/protocol/task/passages.ts';
 import { Limits } from '../../../src/protocol/values/limits.ts';
 import { fitPassages } from '../../../src/watch/conversation/fit.ts';
-import { fetchIssue } from '../../../src/watch/conversation/read-issue.ts';
+import { fetchIssue } from '../../../src/watch/conversation/read/read-issue.ts';
 import { branch, name, Setup } from '../../forge/github/setup.ts';
 
 const issue = {

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Trigger } from '../../../src/protocol/task/source.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
-import { fetchIssue, type IssueReadOptions } from '../../../src/watch/conversation/read-issue.ts';
+import { fetchIssue, type IssueReadOptions } from '../../../src/watch/conversation/read/read-issue.ts';
 import { Setup } from '../../forge/github/setup.ts';
 import type { FakeIssue, FakeRepository } from '../../support/fake-github/given.ts';
 

@@ -1,4 +1,4 @@
-import { inflectionsOf } from '../../../base/inflections.ts';
+import { inflectionsOf } from '../../../base/text/inflections.ts';
 import { compareStrings } from '../../../protocol/values/compare-strings.ts';
 import { japaneseKeywords, japaneseLabelKeywords, japaneseStopWords } from './japanese-keywords.ts';
 import { type KnownSpecialty, keywordSpecialties, keywords, keywordWeights, labelKeywords } from './keywords.ts';

@@ -1,6 +1,6 @@
 import { emitKeypressEvents, type Interface, type Key } from 'node:readline';
 import type { ReadStream, WriteStream } from 'node:tty';
-import { widthOf } from '../../../base/width.ts';
+import { widthOf } from '../../../base/text/width.ts';
 import { encodeLine, type Line, plainText, toAsciiLine } from './text.ts';
 
 /**

@@ -1,7 +1,7 @@
 import { styleText } from 'node:util';
 import { sanitizeLine } from '../../../base/console-text.ts';
 import { graphemesOf } from '../../../base/lines.ts';
-import { isSingleWidth, shorten, widthOf } from '../../../base/width.ts';
+import { isSingleWidth, shorten, widthOf } from '../../../base/text/width.ts';
 import type { Tone } from '../../../view/text/tone.ts';
 
 /**

@@ -5,9 +5,9 @@
  */
 import MarkdownIt, { type StateBlock, type Token } from 'markdown-it';
 import footnotes from 'markdown-it-footnote';
-import { stripInvisible } from '../../../base/invisible.ts';
-import { codeSpanPattern } from '../../../base/sanitize-for-forge.ts';
 import { secrets } from '../../../base/secrets/secrets.ts';
+import { stripInvisible } from '../../../base/text/invisible.ts';
+import { codeSpanPattern } from '../../../base/text/sanitize-for-forge.ts';
 import { parseSrcAttribute } from './html-text.ts';
 import { breaksLine, findMarkupTags, tagNameOf } from './markup-tags.ts';
 import { parserLimits, toTarget } from './rewrite.ts';

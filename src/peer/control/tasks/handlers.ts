@@ -1,6 +1,6 @@
 import type { Context } from 'hono';
 import type { z } from 'zod';
-import { asField } from '../../../base/option-text.ts';
+import { asField } from '../../../base/text/option-text.ts';
 import { type Draft, localDraftSchema } from '../../../protocol/task/draft.ts';
 import { handoverOf } from '../../../protocol/task/source.ts';
 import { type TaskId, wallMs } from '../../../protocol/values/ids.ts';

@@ -1,7 +1,7 @@
 /** A task keeps the options of its first submission. This file finds those that a repeated submission would change. */
 
 import { isDeepStrictEqual } from 'node:util';
-import type { OptionText } from '../../../base/option-text.ts';
+import type { OptionText } from '../../../base/text/option-text.ts';
 import type { Draft } from '../../../protocol/task/draft.ts';
 import { joinWords } from '../../../view/text/cause-text.ts';
 

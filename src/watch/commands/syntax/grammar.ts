@@ -1,5 +1,5 @@
 import MarkdownIt from 'markdown-it';
-import { stripInvisible } from '../../../base/invisible.ts';
+import { stripInvisible } from '../../../base/text/invisible.ts';
 import { visibleText } from '../../../forge/text/issue-text.ts';
 import { isApproval } from '../../../protocol/task/plan.ts';
 import { asksOnlyToMerge, asksToRetry, parseBareCommand } from './bare-command.ts';

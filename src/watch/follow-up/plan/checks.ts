@@ -1,4 +1,4 @@
-import { sanitizeLineForForge } from '../../../base/sanitize-for-forge.ts';
+import { sanitizeLineForForge } from '../../../base/text/sanitize-for-forge.ts';
 import { findUnfixableCause } from '../../../forge/checks/unfixable-checks.ts';
 import { failsAlike, type PullCheck } from '../../../forge/reviews.ts';
 import { isConventional, toConventionalTitle } from '../../../forge/text/conventional-commits.ts';

@@ -13,8 +13,8 @@ import {
   recheckedHeadOf,
 } from '../../../protocol/values/task-key.ts';
 import type { TaskJson } from '../../../view/task-json.ts';
+import { isWaitingForUser } from '../../../view/text/placement/wait-reason.ts';
 import { isEnded } from '../../../view/text/task-text.ts';
-import { isWaitingForUser } from '../../../view/text/wait-reason.ts';
 import { hasRunChecks, holdCauseOf, type Work } from '../../../view/work.ts';
 import { describeHead } from '../../report/head-text.ts';
 import { followUpTitle } from '../prompt.ts';

@@ -5,7 +5,7 @@ import { describe, expect, test, vi } from 'vitest';
 import { GhLogin } from '../../../../src/forge/github/logins/gh-login.ts';
 import { gitHubSettings } from '../../../../src/forge/github/settings.ts';
 import { checkToken, openForge } from '../../../../src/forge/open.ts';
-import { fetchIssue } from '../../../../src/watch/conversation/read-issue.ts';
+import { fetchIssue } from '../../../../src/watch/conversation/read/read-issue.ts';
 import { prepareWatch } from '../../../../src/watch/intake/prepare-watch.ts';
 import { useFolder } from '../../../agents/support.ts';
 import { branch, name, Setup } from '../setup.ts';

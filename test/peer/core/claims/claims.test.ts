@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { taskJson } from '../../../../src/peer/control/json.ts';
 import { type TaskId, wallMs } from '../../../../src/protocol/values/ids.ts';
-import { explainWait } from '../../../../src/view/text/wait-reason.ts';
+import { explainWait } from '../../../../src/view/text/placement/wait-reason.ts';
 import { endlessAgent } from '../../../sim/pc/script.ts';
 import { run } from '../../../sim/run.ts';
 import { World } from '../../../sim/world.ts';

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { taskJson } from '../../../../src/peer/control/json.ts';
 import { workMissingEvent } from '../../../../src/protocol/checkpoint.ts';
 import { type BlobId, type TaskId, wallMs } from '../../../../src/protocol/values/ids.ts';
-import { explainWait, isWaitingForUser } from '../../../../src/view/text/wait-reason.ts';
+import { explainWait, isWaitingForUser } from '../../../../src/view/text/placement/wait-reason.ts';
 import { piecesOfWork } from '../../../../src/view/work.ts';
 import { formatProgress } from '../../../../src/watch/report/progress-text.ts';
 import { someCommit } from '../../../sim/pc/script.ts';

@@ -1,4 +1,4 @@
-import { graphemesOf } from './lines.ts';
+import { graphemesOf } from '../lines.ts';
 
 /**
  * Whether every character takes exactly one column in any terminal. Enables a fast path: measuring other text is a

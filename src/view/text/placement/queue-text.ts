@@ -1,5 +1,5 @@
-import { pluralize } from '../../base/console-text.ts';
-import type { TaskJson } from '../task-json.ts';
+import { pluralize } from '../../../base/console-text.ts';
+import type { TaskJson } from '../../task-json.ts';
 
 interface Queue {
   readonly repository: string;

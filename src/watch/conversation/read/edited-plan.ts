@@ -1,12 +1,12 @@
 /** A person may edit the comment in which the mesh presents a plan. */
 
-import { MeshComments } from '../../forge/comments.ts';
-import type { ForgeRepository } from '../../forge/server.ts';
-import { visibleText } from '../../forge/text/issue-text.ts';
-import { onceMarker } from '../../forge/text/marker.ts';
-import { sanitizePlan } from '../../forge/text/summary.ts';
-import type { Comment } from '../../forge/tracker.ts';
-import type { TaskId } from '../../protocol/values/ids.ts';
+import { MeshComments } from '../../../forge/comments.ts';
+import type { ForgeRepository } from '../../../forge/server.ts';
+import { visibleText } from '../../../forge/text/issue-text.ts';
+import { onceMarker } from '../../../forge/text/marker.ts';
+import { sanitizePlan } from '../../../forge/text/summary.ts';
+import type { Comment } from '../../../forge/tracker.ts';
+import type { TaskId } from '../../../protocol/values/ids.ts';
 
 export const planIntro = 'has a plan.';
 export const planHint =

@@ -1,21 +1,21 @@
-import { stripInvisible } from '../../base/invisible.ts';
-import { clip } from '../../base/lines.ts';
-import { ForgeError, nullIfFailed } from '../../forge/errors.ts';
-import { type RepositoryName, slugOf } from '../../forge/names.ts';
-import type { ForgeRepository } from '../../forge/server.ts';
-import type { Issue } from '../../forge/tracker.ts';
-import type { Conversation } from '../../protocol/task/conversation.ts';
-import { joinPassages, PassageIds, toOutline } from '../../protocol/task/passages.ts';
-import type { Trigger } from '../../protocol/task/source.ts';
-import { type TaskKey, wallMs } from '../../protocol/values/ids.ts';
-import { Limits } from '../../protocol/values/limits.ts';
-import { issueKey } from '../../protocol/values/task-key.ts';
-import { listOpenBlockers, toReferences } from '../blocked/blocked-issues.ts';
-import type { Bots } from '../commands/access/bots.ts';
-import { writersOf } from '../commands/access/writers.ts';
+import { clip } from '../../../base/lines.ts';
+import { stripInvisible } from '../../../base/text/invisible.ts';
+import { ForgeError, nullIfFailed } from '../../../forge/errors.ts';
+import { type RepositoryName, slugOf } from '../../../forge/names.ts';
+import type { ForgeRepository } from '../../../forge/server.ts';
+import type { Issue } from '../../../forge/tracker.ts';
+import type { Conversation } from '../../../protocol/task/conversation.ts';
+import { joinPassages, PassageIds, toOutline } from '../../../protocol/task/passages.ts';
+import type { Trigger } from '../../../protocol/task/source.ts';
+import { type TaskKey, wallMs } from '../../../protocol/values/ids.ts';
+import { Limits } from '../../../protocol/values/limits.ts';
+import { issueKey } from '../../../protocol/values/task-key.ts';
+import { listOpenBlockers, toReferences } from '../../blocked/blocked-issues.ts';
+import type { Bots } from '../../commands/access/bots.ts';
+import { writersOf } from '../../commands/access/writers.ts';
+import { fitPassages } from '../fit.ts';
+import { type Post, passagesOfIssue, titleOf } from '../posts.ts';
 import { assertApproved } from './approval.ts';
-import { fitPassages } from './fit.ts';
-import { type Post, passagesOfIssue, titleOf } from './posts.ts';
 import { readConversation } from './read.ts';
 
 /** An issue as it was when its task was submitted. All its text is untrusted. */

@@ -1,7 +1,7 @@
-import { formatLocalTime, sanitizeLine, sanitizeName } from '../../base/console-text.ts';
-import type { Cause } from '../../protocol/causes.ts';
-import type { TaskJson } from '../task-json.ts';
-import { joinWords, type StallInfo, stallText } from './cause-text.ts';
+import { formatLocalTime, sanitizeLine, sanitizeName } from '../../../base/console-text.ts';
+import type { Cause } from '../../../protocol/causes.ts';
+import type { TaskJson } from '../../task-json.ts';
+import { joinWords, type StallInfo, stallText } from '../cause-text.ts';
 import { adviseOnSpecialties } from './specialty-hint.ts';
 
 /**

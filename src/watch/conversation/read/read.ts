@@ -2,25 +2,25 @@
  * The one reader of a conversation. The text of users with write access is read as it is now. The text of anybody else
  * gets in only with a request that admits it, and then stays as it was.
  */
-import { pluralize } from '../../base/console-text.ts';
-import { MeshComments } from '../../forge/comments.ts';
-import { nullIfNotFound } from '../../forge/errors.ts';
-import type { ForgeRepository } from '../../forge/server.ts';
-import { findingsMarkerPrefix, isMeshComment } from '../../forge/text/marker.ts';
-import { isByMesh } from '../../forge/text/replies.ts';
-import type { Issue } from '../../forge/tracker.ts';
-import { isPost, type Passage, PassageIds, toPassage } from '../../protocol/task/passages.ts';
-import type { Trigger } from '../../protocol/task/source.ts';
-import { Limits } from '../../protocol/values/limits.ts';
-import { isListedAt, isPassedOn, type Restriction } from '../commands/access/restriction.ts';
-import type { Writers } from '../commands/access/writers.ts';
-import { hasPeerCommand, isOnlyCommand } from '../commands/syntax/grammar.ts';
-import { dropUnmeantQuotes } from '../commands/syntax/quotes.ts';
+import { pluralize } from '../../../base/console-text.ts';
+import { MeshComments } from '../../../forge/comments.ts';
+import { nullIfNotFound } from '../../../forge/errors.ts';
+import type { ForgeRepository } from '../../../forge/server.ts';
+import { findingsMarkerPrefix, isMeshComment } from '../../../forge/text/marker.ts';
+import { isByMesh } from '../../../forge/text/replies.ts';
+import type { Issue } from '../../../forge/tracker.ts';
+import { isPost, type Passage, PassageIds, toPassage } from '../../../protocol/task/passages.ts';
+import type { Trigger } from '../../../protocol/task/source.ts';
+import { Limits } from '../../../protocol/values/limits.ts';
+import { isListedAt, isPassedOn, type Restriction } from '../../commands/access/restriction.ts';
+import type { Writers } from '../../commands/access/writers.ts';
+import { hasPeerCommand, isOnlyCommand } from '../../commands/syntax/grammar.ts';
+import { dropUnmeantQuotes } from '../../commands/syntax/quotes.ts';
+import { deletedDigest, isDeletedRequest, toDeletion, toWithdrawnRequest } from '../deleted.ts';
+import { maxComments, unadmittedId } from '../fit.ts';
+import { bodyOf, idOfPost, listPullPosts, type Post, passageOfPost, toPost } from '../posts.ts';
 import { withoutUnseenEdits } from './approval.ts';
-import { deletedDigest, isDeletedRequest, toDeletion, toWithdrawnRequest } from './deleted.ts';
-import { maxComments, unadmittedId } from './fit.ts';
 import { readLinks } from './linked-issues.ts';
-import { bodyOf, idOfPost, listPullPosts, type Post, passageOfPost, toPost } from './posts.ts';
 
 export interface ReadRequest {
   readonly issue: Issue | null;

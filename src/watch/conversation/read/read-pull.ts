@@ -1,18 +1,18 @@
 /** Gives a request from a terminal, or a retry, what the follower gives a comment on the pull request. */
 
-import { nullIfInaccessible, nullIfNotFound } from '../../forge/errors.ts';
-import type { Pull } from '../../forge/reviews.ts';
-import type { ForgeRepository } from '../../forge/server.ts';
-import { withConversation } from '../../protocol/task/conversation.ts';
-import type { Draft } from '../../protocol/task/draft.ts';
-import type { Passage } from '../../protocol/task/passages.ts';
-import { repliesOf, toReply, withReply } from '../../protocol/task/replies.ts';
-import { existingBranchOf } from '../../protocol/task/source.ts';
-import type { Bots } from '../commands/access/bots.ts';
-import type { Writers } from '../commands/access/writers.ts';
-import { isOpinionPassage, listOpinions } from './opinions.ts';
-import type { Post } from './posts.ts';
-import { listPullPosts } from './posts.ts';
+import { nullIfInaccessible, nullIfNotFound } from '../../../forge/errors.ts';
+import type { Pull } from '../../../forge/reviews.ts';
+import type { ForgeRepository } from '../../../forge/server.ts';
+import { withConversation } from '../../../protocol/task/conversation.ts';
+import type { Draft } from '../../../protocol/task/draft.ts';
+import type { Passage } from '../../../protocol/task/passages.ts';
+import { repliesOf, toReply, withReply } from '../../../protocol/task/replies.ts';
+import { existingBranchOf } from '../../../protocol/task/source.ts';
+import type { Bots } from '../../commands/access/bots.ts';
+import type { Writers } from '../../commands/access/writers.ts';
+import { isOpinionPassage, listOpinions } from '../opinions.ts';
+import type { Post } from '../posts.ts';
+import { listPullPosts } from '../posts.ts';
 
 export interface PullRequestContext {
   readonly draft: Draft;

@@ -1,17 +1,17 @@
 import { createHash } from 'node:crypto';
-import { MeshComments } from '../../forge/comments.ts';
-import { ForgeError } from '../../forge/errors.ts';
-import { slugOf } from '../../forge/names.ts';
-import type { ForgeRepository } from '../../forge/server.ts';
-import { visibleText, visibleTitle } from '../../forge/text/issue-text.ts';
-import { toCodeBlock } from '../../forge/text/markdown/code-block.ts';
-import { onceMarker, quoteMarker, quoteMarkerPrefix } from '../../forge/text/marker.ts';
-import type { Issue } from '../../forge/tracker.ts';
-import type { Passage } from '../../protocol/task/passages.ts';
-import type { Trigger } from '../../protocol/task/source.ts';
-import type { WallMs } from '../../protocol/values/ids.ts';
-import { Limits } from '../../protocol/values/limits.ts';
-import type { Writers } from '../commands/access/writers.ts';
+import { MeshComments } from '../../../forge/comments.ts';
+import { ForgeError } from '../../../forge/errors.ts';
+import { slugOf } from '../../../forge/names.ts';
+import type { ForgeRepository } from '../../../forge/server.ts';
+import { visibleText, visibleTitle } from '../../../forge/text/issue-text.ts';
+import { toCodeBlock } from '../../../forge/text/markdown/code-block.ts';
+import { onceMarker, quoteMarker, quoteMarkerPrefix } from '../../../forge/text/marker.ts';
+import type { Issue } from '../../../forge/tracker.ts';
+import type { Passage } from '../../../protocol/task/passages.ts';
+import type { Trigger } from '../../../protocol/task/source.ts';
+import type { WallMs } from '../../../protocol/values/ids.ts';
+import { Limits } from '../../../protocol/values/limits.ts';
+import type { Writers } from '../../commands/access/writers.ts';
 
 /**
  * Makes sure that no user without write access has changed `issue` since the trigger approved it. Call it after reading

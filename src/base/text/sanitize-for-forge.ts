@@ -1,8 +1,8 @@
 /** Keeps a forge (a git host such as GitHub) from acting on untrusted text. A plain reference such as `#3` stays. */
 import { stripVTControlCharacters } from 'node:util';
+import { clip, oneLine } from '../lines.ts';
+import { secrets } from '../secrets/secrets.ts';
 import { stripInvisible } from './invisible.ts';
-import { clip, oneLine } from './lines.ts';
-import { secrets } from './secrets/secrets.ts';
 
 const zeroWidthSpace = '\u200B';
 

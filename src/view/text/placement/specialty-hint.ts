@@ -1,4 +1,4 @@
-import { findClosestWord } from '../../base/closest-word.ts';
+import { findClosestWord } from '../../../base/text/closest-word.ts';
 
 /** Repositories and PCs may define more. */
 const builtInSpecialties = ['backend', 'devops', 'frontend', 'general', 'testing'];

@@ -1,9 +1,9 @@
-import { groupDeclines } from '../../election/placement/placement.ts';
-import { ScoreCriteria } from '../../election/placement/score.ts';
-import { wallMs } from '../../protocol/values/ids.ts';
-import { hasMovedWork } from '../attempts.ts';
-import type { BidJson, TaskJson } from '../task-json.ts';
-import type { PeerNameLookup } from './task-text.ts';
+import { groupDeclines } from '../../../election/placement/placement.ts';
+import { ScoreCriteria } from '../../../election/placement/score.ts';
+import { wallMs } from '../../../protocol/values/ids.ts';
+import { hasMovedWork } from '../../attempts.ts';
+import type { BidJson, TaskJson } from '../../task-json.ts';
+import type { PeerNameLookup } from '../task-text.ts';
 import { formatWaitReason } from './wait-reason.ts';
 
 /** Why a PC has won by each criterion of the score. */
