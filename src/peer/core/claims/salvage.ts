@@ -1,4 +1,4 @@
-import type { SalvagedWork } from '../../../protocol/checkpoint.ts';
+import type { Checkpoint, SalvagedWork } from '../../../protocol/checkpoint.ts';
 import type { MessageOf } from '../../../protocol/messages.ts';
 import { requestOf, type Task } from '../../../protocol/record.ts';
 import {
@@ -31,6 +31,9 @@ type AttemptCost = Pick<AttemptRecord, 'number' | 'costUsd' | 'agent'>;
 const holderHeadStartMs = 15_000;
 /** By then, the summary with a run's end has arrived. */
 const auditDelayMs = 10_000;
+
+const hasRecorded = (state: TaskState | undefined, { commit, at }: Checkpoint): boolean =>
+  state?.attempts.some(({ checkpoints }) => checkpoints.some((one) => one.commit === commit && one.at === at)) ?? false;
 
 /**
  * Keeps the work, notes and costs of this PC's attempts when the sides meet, and their task or its history loses (C7).
@@ -90,9 +93,11 @@ export class Salvage implements SalvageQueries {
     this.#keepCost(task.id, cost, step);
     const saved = checkpoint === null ? run.resumedWork : { task: task.id, checkpoint, holders: [this.#config.self] };
     const { key, round } = task.body;
-    const replaces = this.#catalogue.findOpenTaskOf(task.body)?.state.checkpoint?.blob ?? null;
-    // The survivor has the work of the previous round too.
-    if (saved !== null && saved.task !== task.body.savedWork?.task)
+    const survivor = this.#catalogue.findOpenTaskOf(task.body)?.state;
+    const replaces = survivor?.checkpoint?.blob ?? null;
+    // The survivor has the work of the previous round too, and has gone on from its own checkpoints.
+    const isKnown = checkpoint === null && saved !== null && hasRecorded(survivor, saved.checkpoint);
+    if (saved !== null && saved.task !== task.body.savedWork?.task && !isKnown)
       this.#unconfirmed.set(task, {
         key,
         round,
