@@ -5,6 +5,7 @@
 
 import { needsApproval } from '../protocol/checks.ts';
 import { findHoldCause, type HoldCause } from '../protocol/merging.ts';
+import { isEndedByPull } from '../protocol/parts/cancel-causes.ts';
 import type { CommitId } from '../protocol/values/ids.ts';
 import { addUsd } from '../protocol/values/money.ts';
 import { isRecheck, parsePullKey } from '../protocol/values/task-key.ts';
@@ -298,10 +299,12 @@ export const isRequested = ({ key }: Pick<TaskJson, 'key'>): boolean =>
  * history when the head moves, and the forge reports them anew if they remain.
  */
 function stillFails(step: TaskJson, steps: readonly TaskJson[], pull: PullJson | null): boolean {
-  if (step.status !== 'failed' && step.status !== 'needs-answer') return false;
+  if ((step.status !== 'failed' && step.status !== 'needs-answer') || isEndedByPull(step.reason)) return false;
   // A network split may give one round two tasks, of which only one can publish.
   if (steps.some(({ key, round, result }) => key === step.key && round === step.round && result !== null)) return false;
-  const later = steps.slice(steps.indexOf(step) + 1).filter((one) => one.state !== 'cancelled' || isInParts(one));
+  const later = steps
+    .slice(steps.indexOf(step) + 1)
+    .filter((one) => (one.state !== 'cancelled' && !isEndedByPull(one.reason)) || isInParts(one));
   if (isRequested(step)) return !later.some(isRequested);
   const event = parsePullKey(step.key)?.event;
   if (later.some(({ key, result }) => key === step.key || (result !== null && result.commit !== event?.id)))

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { cancelReasons } from '../../src/protocol/parts/cancel-causes.ts';
 import type { TaskJson } from '../../src/view/task-json.ts';
 import { piecesOfWork, type Work } from '../../src/view/work.ts';
 import { commit, failed, followUp, pushed, step } from './steps.ts';
@@ -61,6 +62,11 @@ describe('one piece of work', () => {
     const issue = step('issue', 1, pushed(1, true, { state: 'merged' }));
     expect(stateOf(issue, followUp('review:8', 2, failed), followUp('review:9', 3))).toBe('merged, null, issue');
     expect(workOf(issue).head).toBeNull();
+  });
+
+  it('has no failure if the end of its pull request has stopped a follow-up, also after a reopening', () => {
+    const stopped = followUp('review:8', 2, { ...failed, reason: cancelReasons.pullEnded });
+    expect(stateOf(step('issue', 1, pushed(1, true)), stopped)).toBe('in-review, review, issue');
   });
 
   it('shows a request that no task works on yet', () => {

@@ -17,6 +17,7 @@ export interface MergeContext {
   readonly signal: AbortSignal;
 }
 
+/** Also goes into MERGE_MSG, without which an agent's `git commit --no-edit` would abort with an empty message. */
 export const mergeMessageOf = (commit: string): string => `Merge commit '${commit.slice(0, 10)}'`;
 
 /**

@@ -152,7 +152,6 @@ const readSavedHistory = ({ mirror, savedWorkDir, signal }: StartRequest, base: 
 const findMerged = async (request: StartRequest, base: CommitId, saved: CommitId): Promise<CommitId | null> =>
   (await readSavedHistory(request, base, saved)).parents[1] ?? null;
 
-/** The content of MERGE_MSG, without which an agent's `git commit --no-edit` would abort with an empty message. */
 /** State files of an unfinished merge or cherry-pick. */
 const mergeStateFiles = ['MERGE_HEAD', 'MERGE_MSG', 'MERGE_MODE', 'AUTO_MERGE', 'CHERRY_PICK_HEAD'];
 

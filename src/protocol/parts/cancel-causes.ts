@@ -20,3 +20,6 @@ const causes = Object.keys(cancelReasons) as readonly CancelCause[];
 /** Returns null for any other reason, which is only shown. */
 export const decodeCancelCause = (reason: string | null | undefined): CancelCause | null =>
   causes.find((cause) => cancelReasons[cause] === reason) ?? null;
+
+/** Whether a task has ended as failed only so that its saved work stays. Nobody needs to act on it. */
+export const isEndedByPull = (reason: string | null | undefined): boolean => decodeCancelCause(reason) === 'pullEnded';

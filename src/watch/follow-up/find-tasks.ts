@@ -1,6 +1,6 @@
 /** Searches the mesh's tasks for the pull requests that the mesh has opened, and for the follow-ups of each. */
 import type { RepositoryName } from '../../forge/names.ts';
-import { decodeCancelCause } from '../../protocol/parts/cancel-causes.ts';
+import { isEndedByPull } from '../../protocol/parts/cancel-causes.ts';
 import { endTimeOf, isTerminal, notesWithText, type TaskState } from '../../protocol/state.ts';
 import { discardedUsdOf } from '../../protocol/task/discarded-costs.ts';
 import { passagesOf } from '../../protocol/task/passages.ts';
@@ -12,7 +12,7 @@ import { pullTrackingMs } from '../../view/groups.ts';
 import { isRequested } from '../../view/work.ts';
 import { isRequestPassage } from '../conversation/follow-up.ts';
 import type { MeshView } from '../mesh/mesh.ts';
-import { outlivesItsComments } from '../replies/deletion.ts';
+import { canKeepWork, outlivesItsComments } from '../replies/deletion.ts';
 import { findAnsweredTask, requesterOf } from '../tasks/answered-task.ts';
 import { listRounds } from '../tasks/issue-rounds.ts';
 import {
@@ -90,7 +90,10 @@ export const toFollowUpTask = (
   ...describeTask(known),
   askedLogin: requesterOf(known),
   isAnswer: findAnsweredTask(lookup, known) !== null,
-  ...(hasWorkToKeep(known) && known.state.phase.name !== 'cancelled' && { savedWorkOf: known.task.id }),
+  ...(hasWorkToKeep(known) &&
+    (isTerminal(known.state) ? known.state.phase.name === 'failed' : canKeepWork(versions)) && {
+      savedWorkOf: known.task.id,
+    }),
   ...(!isTerminal(known.state) && {
     hasEarlierWork: known.task.body.savedWork !== undefined,
     outlivesItsComments: outlivesItsComments(lookup, versions, known),
@@ -103,7 +106,7 @@ export const hasWorkToKeep = ({ task: { body }, state }: KnownTask): boolean =>
   isRequested(body) && (state.checkpoint !== null || body.savedWork !== undefined);
 
 const isCancelled = ({ phase }: TaskState): boolean =>
-  phase.name === 'cancelled' || (phase.name === 'failed' && decodeCancelCause(phase.reason) === 'pullEnded');
+  phase.name === 'cancelled' || (phase.name === 'failed' && isEndedByPull(phase.reason));
 
 const describeTask = ({ task: { body }, state }: KnownTask): FollowUpTask => ({
   key: body.key,

@@ -36,6 +36,10 @@ export function decideDeletion({ requests, notes, goesOn }: ReceivedWords): 'end
   return !goesOn && requests.length > 0 && deleted.length === all.length ? 'end' : deleted;
 }
 
+/** An older leader ignores `keepsWork`, and its cancellation deletes the saved work of all rounds. */
+export const canKeepWork = (versions: ReturnType<MeshView['versions']>): boolean =>
+  !versions.some(([, version]) => /^0\.[0-6]\./.test(version));
+
 /** Whether the task goes on even if all comments that it has received are deleted. */
 export function outlivesItsComments(
   lookup: TaskLookup,
@@ -49,8 +53,7 @@ export function outlivesItsComments(
   const hasTypedWords = [...notesWithText(known.state), ...(body.source.type === 'pull' ? repliesOf(body) : [])].some(
     isTyped,
   );
-  // An older leader ignores `keepsWork`, and its cancellation deletes the saved work of all rounds.
-  const wouldLoseWork = body.savedWork !== undefined && versions.some(([, version]) => /^0\.[0-6]\./.test(version));
+  const wouldLoseWork = body.savedWork !== undefined && !canKeepWork(versions);
   // The approval of a plan is a request. Without it, no agent may build the plan.
   if (carriesApproval(lookup, known)) return hasTypedWords;
   return findAnsweredTask(lookup, known) !== null || hasTypedWords || wouldLoseWork;

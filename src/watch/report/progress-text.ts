@@ -2,7 +2,7 @@ import { inlineCode, oneLine } from '../../base/lines.ts';
 import { toQuote } from '../../forge/text/replies.ts';
 import { sanitizePlan, sanitizeSummary } from '../../forge/text/summary.ts';
 import { workMissingEvent } from '../../protocol/checkpoint.ts';
-import { decodeCancelCause } from '../../protocol/parts/cancel-causes.ts';
+import { decodeCancelCause, isEndedByPull } from '../../protocol/parts/cancel-causes.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { type PullEvent, parsePullKey } from '../../protocol/values/task-key.ts';
@@ -173,7 +173,7 @@ function formatHint({ id, key, reason, plan, question, keptWork, continues, trig
   const retry = `comment \`/peer retry\` or run \`peer retry ${shortId}\``;
   if (decodeCancelCause(reason) === 'requestDeleted')
     return 'The earlier work is saved. To continue it, comment `/peer` followed by your instructions.';
-  if (decodeCancelCause(reason) === 'pullEnded') return `To get the saved work, run \`peer checkout ${shortId}\`.`;
+  if (isEndedByPull(reason)) return `To get the saved work, run \`peer checkout ${shortId}\`.`;
   if (keptWork?.finished) return `The work is finished and saved. To publish it, fix the cause, and then ${retry}.`;
   if (continues === undefined && kind === undefined)
     return `To try again from any saved work, ${retry}. To start from nothing, comment \`/peer stop\`, and then \`/peer\`.`;

@@ -1,5 +1,6 @@
 /** Turns the tasks of an issue into its rounds. This file is pure. */
 
+import { isEndedByPull } from '../../protocol/parts/cancel-causes.ts';
 import { isDuplicate, notesWithText } from '../../protocol/state.ts';
 import { conversationOf } from '../../protocol/task/conversation.ts';
 import { planLengthOf } from '../../protocol/task/plan.ts';
@@ -144,6 +145,6 @@ function failureOf({ end }: KnownRound, known: KnownTask | null, isRetried: bool
   const askedLogin = hasAsked ? triggerOf(known)?.by : undefined;
   const facts = { hasAsked, ...(askedLogin !== undefined && { askedLogin }) };
   // A failure needs no person if the task was pruned or retried.
-  if (end?.name !== 'failed' || known === null || isRetried) return facts;
+  if (end?.name !== 'failed' || known === null || isRetried || isEndedByPull(end.reason)) return facts;
   return { ...facts, ...(known.resolution === null ? { needsPerson: true } : { dismissedAt: known.resolution.at }) };
 }

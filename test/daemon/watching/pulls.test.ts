@@ -121,6 +121,20 @@ test('a merge ends a follow-up, but keeps the work that a person has asked for, 
   );
 });
 
+test('no saved work is promised while a PC of 0.6.0 may still cancel the follow-up', () => {
+  const state = { ...assign(initialState, 'w' as PeerId, wallMs(1)), checkpoint: { commit } as Checkpoint };
+  const service = new FakeService(makeView('Answer', { state }, { repository, key: running.task.body.key, source }));
+  service.versions = () => [['w' as PeerId, '0.6.0']];
+  expect(issuesOf(service).listFollowUps('github:acme/widgets!12:')[0]).not.toHaveProperty('savedWorkOf');
+});
+
+test('a round that the end of its pull request has stopped needs no person', () => {
+  const key = 'github:acme/widgets#7' as TaskKey;
+  const state = endedAs({ type: 'failed', reason: cancelReasons.pullEnded, final: true });
+  const service = new FakeService(makeView('More', { state }, { repository, key }));
+  expect(roundsOf(meshOf(service), key).map(({ needsPerson }) => needsPerson)).toEqual([undefined]);
+});
+
 test('a label starts no second task if the clock of the PC is late, as after a sleep of WSL', () => {
   const at = wallMs(Date.now() + 3_600_000);
   const trigger = { event: 'label', by: 'ann', at } as const;

@@ -1,4 +1,4 @@
-import type { Checkpoint, SalvagedWork } from '../../../protocol/checkpoint.ts';
+import type { SalvagedWork, SavedWork } from '../../../protocol/checkpoint.ts';
 import type { MessageOf } from '../../../protocol/messages.ts';
 import { requestOf, type Task } from '../../../protocol/record.ts';
 import {
@@ -32,8 +32,12 @@ const holderHeadStartMs = 15_000;
 /** By then, the summary with a run's end has arrived. */
 const auditDelayMs = 10_000;
 
-const hasRecorded = (state: TaskState | undefined, { commit, at }: Checkpoint): boolean =>
-  state?.attempts.some(({ checkpoints }) => checkpoints.some((one) => one.commit === commit && one.at === at)) ?? false;
+/** Whether the task has had this checkpoint. An attempt lists only its newest ones, so a later one counts too. */
+const hasSeen = ({ task, state }: CatalogueEntry, { task: owner, checkpoint }: SavedWork): boolean =>
+  owner === task.id &&
+  state.attempts.some(
+    ({ number, checkpoints }) => number === checkpoint.attempt && checkpoints.some(({ at }) => at >= checkpoint.at),
+  );
 
 /**
  * Keeps the work, notes and costs of this PC's attempts when the sides meet, and their task or its history loses (C7).
@@ -93,10 +97,10 @@ export class Salvage implements SalvageQueries {
     this.#keepCost(task.id, cost, step);
     const saved = checkpoint === null ? run.resumedWork : { task: task.id, checkpoint, holders: [this.#config.self] };
     const { key, round } = task.body;
-    const survivor = this.#catalogue.findOpenTaskOf(task.body)?.state;
-    const replaces = survivor?.checkpoint?.blob ?? null;
+    const survivor = this.#catalogue.findOpenTaskOf(task.body);
+    const replaces = survivor?.state.checkpoint?.blob ?? null;
     // The survivor has the work of the previous round too, and has gone on from its own checkpoints.
-    const isKnown = checkpoint === null && saved !== null && hasRecorded(survivor, saved.checkpoint);
+    const isKnown = checkpoint === null && saved !== null && survivor !== undefined && hasSeen(survivor, saved);
     if (saved !== null && saved.task !== task.body.savedWork?.task && !isKnown)
       this.#unconfirmed.set(task, {
         key,
