@@ -138,8 +138,9 @@ test('docs/guides/custom-agents.md names the host that opencode asks for its mod
   const id = await scene.submit('alpha');
   const log = (await scene.done('alpha', id)).attempts.map((attempt) => logOf(scene, id, attempt)).join('\n');
   const blockedHosts = [...log.matchAll(/add "([^"]+)"/g)].map(([, host]) => host);
-  // Without ripgrep, opencode tries to download it from GitHub.
-  expect([...new Set(blockedHosts)].filter((host) => host !== 'github.com')).toEqual(['models.opencode.ai']);
+  // Without ripgrep, opencode tries to download it from GitHub. npm's registry is blocked where it has a private address.
+  const dependsOnPc = (host = ''): boolean => ['github.com', 'registry.npmjs.org:443'].includes(host);
+  expect([...new Set(blockedHosts)].filter((host) => !dependsOnPc(host))).toEqual(['models.opencode.ai']);
   expect(page).toContain('"models.opencode.ai"');
   expect(page).toContain('Install ripgrep');
   expect(talk(api)).toHaveLength(2);
