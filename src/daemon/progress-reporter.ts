@@ -8,6 +8,8 @@ import { noRoundLinks } from '../peer/core/tasks/rounds.ts';
 import type { PeerService } from '../peer/service.ts';
 import { terminalPhaseOf } from '../protocol/state.ts';
 import { conversationOf } from '../protocol/task/conversation.ts';
+import { repliesOf } from '../protocol/task/replies.ts';
+import { parseCommentKey } from '../protocol/values/attempt/notes.ts';
 import { wallMs } from '../protocol/values/ids.ts';
 import { pollIntervalMs } from '../watch/intake/watcher.ts';
 import { underCurrentNames } from '../watch/mesh/renamed.ts';
@@ -112,5 +114,6 @@ export function toReportedTask(view: TaskView, watches: Watches = []): ReportedT
   const question = phase?.name === 'failed' ? phase.question : null;
   const { hasUnreadEdit, hasUnreadReply, unreadDigest } = conversationOf(view.task.body);
   const task = taskJson({ ...view, progress: null }, noRoundLinks, watches);
-  return { task, base, answers, isApproved, question, hasUnreadEdit, hasUnreadReply, unreadDigest };
+  const replyCommentId = parseCommentKey(repliesOf(view.task.body).at(-1)?.id ?? '');
+  return { task, base, answers, replyCommentId, isApproved, question, hasUnreadEdit, hasUnreadReply, unreadDigest };
 }

@@ -23,6 +23,8 @@ export interface ReportedTask {
   /** Absent or null means the default branch. */
   readonly base?: string | null;
   readonly answers?: Draft['answers'];
+  /** The comment with the last reply. Null if that reply came from the web page or a terminal. */
+  readonly replyCommentId?: number | null;
   /** Whether it carries out an approved plan. */
   readonly isApproved?: boolean;
   /** Whether its agent has an earlier description of the issue, because a stranger may have made the present one. */

@@ -112,11 +112,12 @@ export function listWantedComments(
   ];
 }
 
-/** Returns the answer that started the `next` round, unless it stands on the issue already. */
+/** Returns the answer that started the `next` round, unless it stands on the forge already. */
 function findAnswer(asking?: ReportedTask, next?: ReportedTask): Answer | null {
   const last = next?.answers?.at(-1);
   if (asking === undefined || next === undefined || last?.question !== asking.task.question) return null;
-  const isOnIssue = next.task.trigger?.at !== asking.task.trigger?.at;
+  const hasNewComment = next.replyCommentId !== null && next.replyCommentId !== asking.replyCommentId;
+  const isOnForge = hasNewComment || next.task.trigger?.at !== asking.task.trigger?.at;
   const isInherited = JSON.stringify(next.answers) === JSON.stringify(asking.answers);
-  return isOnIssue || isInherited ? null : { text: last.answer, isApproval: next.isApproved === true };
+  return isOnForge || isInherited ? null : { text: last.answer, isApproval: next.isApproved === true };
 }

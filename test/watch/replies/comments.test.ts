@@ -44,6 +44,16 @@ describe.each(['issue', 'pull request'] as const)('a question on the %s', (where
       expect(world.tasks).toHaveLength(taskCount);
     }));
 
+  test('says that a terminal has answered it, but not if a comment has', () =>
+    inWorld(async (world) => {
+      const place = await reachQuestion(world, where);
+      await world.ask('/peer continue');
+      await world.endTurn('asks');
+      await world.useTerminal({ answer: 'Down.' });
+      await world.pass();
+      expect(world.saidOn(place).match(/(?<=in a terminal:\*\*\s+> ).*/g)).toEqual(['Down.']);
+    }));
+
   test('is not answered by a comment to another participant', () =>
     inWorld(async (world) => {
       await reachQuestion(world, where);
