@@ -1,5 +1,6 @@
 // @module-tag slow
 // @module-tag promise (the next agent reads what people have written, and continues the saved work)
+// @module-tag longest
 
 import { expect, test } from 'vitest';
 import type { Command } from '../../../src/peer/core/step/io.ts';
@@ -38,9 +39,11 @@ function withoutConflictInTerminal(command: Command): Command {
   return { ...command, draft: { ...command.draft, source: { ...source, continues } } };
 }
 
-const faults: readonly (readonly [string, RegExp, WorldOptions])[] = [
+/** The search starts at a seed that has shown the fault. After a change to the story, it may take further seeds. */
+const faults: readonly (readonly [name: string, firstSeed: number, violation: RegExp, options: WorldOptions])[] = [
   [
     'a stale description',
+    3,
     /^unheard: anna's edit/,
     withRetries((command) => ({
       ...command,
@@ -52,29 +55,33 @@ const faults: readonly (readonly [string, RegExp, WorldOptions])[] = [
   ],
   [
     'a silent cut',
+    4,
     /^cut: /,
     withRetries((command) => {
       const passages = passagesOf(command.draft).map((one) => ({ ...one, text: one.text.slice(0, 2_000) }));
       return { ...command, draft: withPassages(command.draft, passages) };
     }),
   ],
-  ['lost files', /^files: /, withRetries(({ draft }) => ({ type: 'submit', draft, again: true }))],
+  ['lost files', 1, /^files: /, withRetries(({ draft }) => ({ type: 'submit', draft, again: true }))],
   [
     "a stranger's edit that an answer lets in",
+    16,
     /^leaked: mallory's edit/,
     {
       forge: (server) =>
         Object.assign(server.repository(repository).tracker, { listEditorsSince: async () => ['anna'] }),
     },
   ],
-  ['a channel that differs', /^channel: /, withCommands(withoutConflictInTerminal)],
+  ['a channel that differs', 6, /^channel: /, withCommands(withoutConflictInTerminal)],
   [
     'a dropped correction',
+    1,
     /^unheard: a correction/,
     withCommands((command) => (command.type === 'note' && command.note.text.startsWith('No, wait') ? null : command)),
   ],
   [
     'files that a deletion loses',
+    10,
     /^files: /,
     withCommands((command) =>
       command.type === 'cancel' ? { type: 'cancel', task: command.task, reason: '' } : command,
@@ -82,6 +89,7 @@ const faults: readonly (readonly [string, RegExp, WorldOptions])[] = [
   ],
   [
     "a stranger's quote from an e-mail",
+    1,
     /^leaked: a stranger's comment in an e-mail/,
     {
       forge: (server) => {
@@ -94,9 +102,9 @@ const faults: readonly (readonly [string, RegExp, WorldOptions])[] = [
   ],
 ];
 
-test.each(faults)('the oracle catches %s', async (_, violation, options) => {
+test.each(faults)('the oracle catches %s', async (_, firstSeed, violation, options) => {
   const found: string[] = [];
-  for (let seed = 1; seed <= 50 && !found.some((one) => violation.test(one)); seed += 1)
+  for (let seed = firstSeed; seed < firstSeed + 50 && !found.some((one) => violation.test(one)); seed += 1)
     found.push(...(await simulateConversation(seed, options)).violations);
   expect(found).toContainEqual(expect.stringMatching(violation));
 });
