@@ -135,8 +135,9 @@ test('the pull request says what ran, and what did not', async () => {
   const tested = JSON.stringify({ scripts: { test: 'echo ok 1' } });
   pc.personPushes({ 'api/package.json': tested, 'web/package.json': tested });
   expect(await start({ executor: does('echo > web/a.js') }).published()).toMatchObject({ verified: true });
+  expect(body()).toContain('<details><summary>Checks · 1 test · no new tests · 1 not run</summary>');
   expect(body()).toContain('| `npm test in web` | 1 test passes |');
-  expect(body()).toContain('<details><summary>1 not run</summary>\n\n- `npm test in api`: not run, because');
+  expect(body()).toContain('\n- `npm test in api`: not run, because');
 });
 
 test('without a sandbox, no path of the tests has a dot-folder, and nothing stays outside of the state folder', async () => {

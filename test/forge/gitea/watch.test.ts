@@ -29,6 +29,8 @@ describe.skipIf(lacksGitea)(onGitea('a watch on Gitea'), () => {
     await clock.pass(Date.now() - clock.now());
     const env = gitea.envOf();
     const server = openForge(env, { now: clock.now, retryDelaysMs: [], isPolling: true });
+    // Gitea stays in real time, so the PC would find its own clock wrong.
+    if (server.clock) vi.spyOn(server.clock, 'record').mockReturnValue();
     const { watch } = await prepareWatch(server, { owner: repository.owner, name: repository.name }, null);
     const service = new FakeService();
     service.reply = (command) => {

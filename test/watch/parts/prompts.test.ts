@@ -17,6 +17,7 @@ test('the prompts for a proposal, a plan, a part and the last agent', async () =
     const prompt = plainPromptOf(task, context)
       .replaceAll(world.github.serverUrl, 'https://forge.example')
       .replaceAll(/\d\d:\d\d:\d\d UTC/g, '09:00:00 UTC')
+      .replaceAll(/(?<=\[write access )[\da-f]{8}/g, 'TAG')
       .replaceAll(task.id.slice(0, 16), 'ID');
     return expect(prompt).toMatchFileSnapshot(`../../agents/attempt/prompts/${name}.txt`);
   };
