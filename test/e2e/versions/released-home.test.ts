@@ -17,6 +17,9 @@ import { waitFor } from '../../support/wait.ts';
 import { beginWork, cloneIn, commitSchedules, inClone } from '../person.ts';
 import { Scene, slug } from '../support.ts';
 
+/** CI opens the state folders of the oldest and the latest release. The long run adds those in between. */
+const whyNotOlder = whyNotReleased ?? (isLongRun ? null : leftToLongRun);
+
 /** The second release was the first with members and costs. */
 const updatingReleases = isLongRun ? releases.slice(1) : [latestRelease];
 
@@ -62,102 +65,98 @@ it.skipIf(whyNotReleased !== null).each(updatingReleases)(
   },
 );
 
-it.skipIf(whyNotReleased !== null)(
-  whyNotReleased ?? "the eighth release's watch keeps its other repository, its limit and its queue after an update",
-  async () => {
-    const start = { name: 'alpha', program: releasedProgram('eighth') };
-    await using scene = await Scene.start([start], 'cp ../api/rate.txt seen.txt', {
-      others: { api: { 'rate.txt': '19\n' } },
-    });
-    const { github } = scene;
-    const alpha = scene.peer('alpha');
-    await alpha.json(['watch', '--repo', slug, '--with', 'acme/api', '--max-open', '1']);
-    const isQueued = () => github.comments(8).some(({ body }) => body.includes('slot'));
-    for (const issue of [7, 8]) github.label(issue, 'peer', 'acme');
-    await waitFor('one issue has a pull request, and one waits', () => scene.pullsFor(7) === 1 && isQueued());
+it("the eighth release's watch keeps its other repository, its limit and its queue after an update", async ({
+  skip,
+}) => {
+  if (whyNotOlder !== null) skip(whyNotOlder);
+  const start = { name: 'alpha', program: releasedProgram('eighth') };
+  await using scene = await Scene.start([start], 'cp ../api/rate.txt seen.txt', {
+    others: { api: { 'rate.txt': '19\n' } },
+  });
+  const { github } = scene;
+  const alpha = scene.peer('alpha');
+  await alpha.json(['watch', '--repo', slug, '--with', 'acme/api', '--max-open', '1']);
+  const isQueued = () => github.comments(8).some(({ body }) => body.includes('slot'));
+  for (const issue of [7, 8]) github.label(issue, 'peer', 'acme');
+  await waitFor('one issue has a pull request, and one waits', () => scene.pullsFor(7) === 1 && isQueued());
 
-    await alpha.update();
-    expect(await alpha.json(['watch'])).toMatchObject({
-      watches: [{ maxOpen: 1, with: [{ repository: 'acme/api' }] }],
-    });
-    await waitFor(
-      'the queue is known',
-      async () => (await alpha.json<{ queues?: unknown[] }>(['status'])).queues?.length === 1,
-    );
-    expect(scene.pullsFor(8)).toBe(0);
-    await alpha.json(['watch', '--repo', slug, '--max-open', '2']);
-    await waitFor('the second issue has its pull request', () => scene.pullsFor(8) === 1);
-    expect(scene.fileAt('peer/issue-8', 'seen.txt')).toBe('19\n');
-  },
-);
+  await alpha.update();
+  expect(await alpha.json(['watch'])).toMatchObject({
+    watches: [{ maxOpen: 1, with: [{ repository: 'acme/api' }] }],
+  });
+  await waitFor(
+    'the queue is known',
+    async () => (await alpha.json<{ queues?: unknown[] }>(['status'])).queues?.length === 1,
+  );
+  expect(scene.pullsFor(8)).toBe(0);
+  await alpha.json(['watch', '--repo', slug, '--max-open', '2']);
+  await waitFor('the second issue has its pull request', () => scene.pullsFor(8) === 1);
+  expect(scene.fileAt('peer/issue-8', 'seen.txt')).toBe('19\n');
+});
 
-it.skipIf(whyNotReleased !== null)(
-  whyNotReleased ?? "the ninth release's waiting task goes on after an update, and its watch keeps --only-from",
-  async () => {
-    const start = { name: 'alpha', program: releasedProgram('ninth') };
-    await using scene = await Scene.start([start], 'echo hello > greeting.txt', {
-      people: { 'mesh-bot': 'write', ann: 'write', bob: 'write' },
-    });
-    const alpha = scene.peer('alpha');
-    await alpha.json(['watch', '--repo', slug, '--only-from', 'ann']);
-    await alpha.json(['pause']);
-    const { id } = await alpha.json<{ id: string }>([
-      'submit',
-      '--prompt',
-      'Greet',
-      '--repo',
-      slug,
-      '--priority',
-      'high',
-    ]);
+it("the ninth release's waiting task goes on after an update, and its watch keeps --only-from", async ({ skip }) => {
+  if (whyNotOlder !== null) skip(whyNotOlder);
+  const start = { name: 'alpha', program: releasedProgram('ninth') };
+  await using scene = await Scene.start([start], 'echo hello > greeting.txt', {
+    people: { 'mesh-bot': 'write', ann: 'write', bob: 'write' },
+  });
+  const alpha = scene.peer('alpha');
+  await alpha.json(['watch', '--repo', slug, '--only-from', 'ann']);
+  await alpha.json(['pause']);
+  const { id } = await alpha.json<{ id: string }>([
+    'submit',
+    '--prompt',
+    'Greet',
+    '--repo',
+    slug,
+    '--priority',
+    'high',
+  ]);
 
-    await alpha.update();
-    expect(await alpha.task(id)).toMatchObject({ title: 'Greet', priority: 'high', result: null });
-    expect(await alpha.json(['watch'])).toMatchObject({ watches: [{ onlyFrom: ['ann'] }] });
-    await alpha.json(['resume']);
-    const { result } = await alpha.done(id);
-    expect(scene.fileAt(result?.commit ?? '', 'greeting.txt')).toBe('hello\n');
+  await alpha.update();
+  expect(await alpha.task(id)).toMatchObject({ title: 'Greet', priority: 'high', result: null });
+  expect(await alpha.json(['watch'])).toMatchObject({ watches: [{ onlyFrom: ['ann'] }] });
+  await alpha.json(['resume']);
+  const { result } = await alpha.done(id);
+  expect(scene.fileAt(result?.commit ?? '', 'greeting.txt')).toBe('hello\n');
 
-    scene.github.label(7, 'peer', 'bob');
-    scene.github.label(8, 'peer', 'ann');
-    await waitFor("ann's issue has a pull request", () => scene.pullsFor(8) === 1);
-    expect((await alpha.status()).tasks).toHaveLength(2);
-  },
-);
+  scene.github.label(7, 'peer', 'bob');
+  scene.github.label(8, 'peer', 'ann');
+  await waitFor("ann's issue has a pull request", () => scene.pullsFor(8) === 1);
+  expect((await alpha.status()).tasks).toHaveLength(2);
+});
 
-it.skipIf(whyNotReleased !== null)(
-  whyNotReleased ?? "the eleventh release's saved progress and discarded costs remain after an update",
-  async () => {
-    const edit = turn([uses('bash', { command: 'echo run >> runs.txt' })], { usage: { input: 100_000 } });
-    await using api = await new MessagesApi(conversation([edit, turn([says('Added a line.')])])).start();
-    const env = { ANTHROPIC_BASE_URL: api.url, ANTHROPIC_API_KEY: 'sk-ant-released' };
-    const starts = ['alpha', 'beta', 'gamma'].map((name) => ({ name, env, program: releasedProgram('eleventh') }));
-    await using scene = await Scene.start(starts, ['--executor', 'anthropic', '--sandbox', 'off']);
-    const [alpha, beta, gamma] = [scene.peer('alpha'), scene.peer('beta'), scene.peer('gamma')];
-    for (const peer of [beta, gamma]) await peer.json(['pause']);
-    const [checking, updated] = [join(scene.mesh.folder, 'checking'), join(scene.mesh.folder, 'updated')];
-    const verify = `if [ -e runs.txt ] && [ ! -e ${updated} ]; then touch ${checking}; sleep 600; fi`;
-    const { id } = await alpha.json<{ id: string }>(['submit', '7', '--repo', slug, '--verify', verify]);
-    await waitFor('the checks run', () => existsSync(checking));
-    await beta.taskWhere(id, 'the turn is saved', ({ attempts }) => attempts.some((one) => one.checkpoints.length > 0));
-    const requestCount = api.requests.length;
+it("the eleventh release's saved progress and discarded costs remain after an update", async ({ skip }) => {
+  if (whyNotOlder !== null) skip(whyNotOlder);
+  const edit = turn([uses('bash', { command: 'echo run >> runs.txt' })], { usage: { input: 100_000 } });
+  await using api = await new MessagesApi(conversation([edit, turn([says('Added a line.')])])).start();
+  const env = { ANTHROPIC_BASE_URL: api.url, ANTHROPIC_API_KEY: 'sk-ant-released' };
+  const starts = ['alpha', 'beta', 'gamma'].map((name) => ({ name, env, program: releasedProgram('eleventh') }));
+  await using scene = await Scene.start(starts, ['--executor', 'anthropic', '--sandbox', 'off']);
+  const [alpha, beta, gamma] = [scene.peer('alpha'), scene.peer('beta'), scene.peer('gamma')];
+  for (const peer of [beta, gamma]) await peer.json(['pause']);
+  const [checking, updated] = [join(scene.mesh.folder, 'checking'), join(scene.mesh.folder, 'updated')];
+  const verify = `if [ -e runs.txt ] && [ ! -e ${updated} ]; then touch ${checking}; sleep 600; fi`;
+  const { id } = await alpha.json<{ id: string }>(['submit', '7', '--repo', slug, '--verify', verify]);
+  await waitFor('the checks run', () => existsSync(checking));
+  await beta.taskWhere(id, 'the turn is saved', ({ attempts }) => attempts.some((one) => one.checkpoints.length > 0));
+  const requestCount = api.requests.length;
 
-    // Without a majority, no leader records the attempt's end. So alpha keeps the cost in the task's history.
-    await Promise.all([beta.end('SIGKILL'), gamma.end('SIGKILL')]);
-    await alpha.end('SIGTERM');
-    writeFileSync(updated, '');
-    await Promise.all([alpha.update(), beta.update()]);
+  // Without a majority, no leader records the attempt's end. So alpha keeps the cost in the task's history.
+  await Promise.all([beta.end('SIGKILL'), gamma.end('SIGKILL')]);
+  await alpha.end('SIGTERM');
+  writeFileSync(updated, '');
+  await Promise.all([alpha.update(), beta.update()]);
 
-    const task = await alpha.done(id);
-    expect(task).toMatchObject({ summary: 'Added a line.', result: { verified: true } });
-    expect(api.requests).toHaveLength(requestCount);
-    expect(task.history.map(({ event }) => event)).toContain('discarded');
-    const { costs } = await remembered(alpha, id);
-    // The 100,000 tokens count once.
-    expect(task.costUsd).toBeCloseTo(0.2);
-    expect(costs.reduce((sum, { costUsd }) => sum + costUsd, 0)).toBeCloseTo(0.2);
-  },
-);
+  const task = await alpha.done(id);
+  expect(task).toMatchObject({ summary: 'Added a line.', result: { verified: true } });
+  expect(api.requests).toHaveLength(requestCount);
+  expect(task.history.map(({ event }) => event)).toContain('discarded');
+  const { costs } = await remembered(alpha, id);
+  // The 100,000 tokens count once.
+  expect(task.costUsd).toBeCloseTo(0.2);
+  expect(costs.reduce((sum, { costUsd }) => sum + costUsd, 0)).toBeCloseTo(0.2);
+});
 
 /** Asks once about a client. Otherwise adds its issue's name to routes.txt, or keeps both sides of a conflict there. */
 const asksOrAddsRoute = `prompt=$(cat)
@@ -222,9 +221,6 @@ const dayMs = 24 * 3_600_000;
 const asksOnce = `
 grep -q 'The answer is' || { echo half >> parser.txt; echo 'Which client?'; exit 10; }
 echo rest >> parser.txt`;
-
-/** CI opens the state folders of the oldest and the latest release. The long run adds those in between. */
-const whyNotOlder = whyNotReleased ?? (isLongRun ? null : leftToLongRun);
 
 it('work that a person has handed over to the third release goes on after an update', async ({ skip }) => {
   if (whyNotOlder !== null) skip(whyNotOlder);
