@@ -53,7 +53,7 @@ describe('without a running peer', () => {
     const storeFiles = readdirSync(join(pc.home, 'store'));
     const [done = '', asked = ''] = (await pc.tasks()).map(({ id }) => id);
     const [task, logs, published, saved, cost] = await Promise.all([
-      pc.output('task', done),
+      pc.output('task', done, '--verbose'),
       pc.output('logs', done, '--follow'),
       pc.output('diff', done),
       pc.output('diff', asked),
