@@ -200,7 +200,8 @@ function stateOf(allSteps: readonly TaskJson[]): Omit<Work, 'id' | 'steps' | 'co
   // A later round on the same branch does not replace the branch.
   const isStillPublished =
     current === published && current.status === 'continued' && steps.some(({ id }) => id === current.retriedAs);
-  const status = isStillPublished ? 'in-review' : current.status;
+  const ownStatus = isEndedByPull(current.reason) ? 'cancelled' : current.status;
+  const status = isStillPublished ? 'in-review' : ownStatus;
   const headFails = isBad(head) || pull?.checks === 'failed';
   return { ...facts, failures, current, status, waitsFor: needOf(status, current, headFails) };
 }

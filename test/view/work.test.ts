@@ -69,6 +69,11 @@ describe('one piece of work', () => {
     expect(stateOf(step('issue', 1, pushed(1, true)), stopped)).toBe('in-review, review, issue');
   });
 
+  it("needs nobody if the end of somebody else's pull request has stopped its only follow-up", () => {
+    const stopped = followUp('review:8', 2, { ...failed, reason: cancelReasons.pullEnded });
+    expect(workOf(stopped)).toMatchObject({ status: 'cancelled', waitsFor: null });
+  });
+
   it('shows a request that no task works on yet', () => {
     const issue = step('issue', 1, pushed(1, true, { requestWaiting: true, checks: 'passed' }));
     expect(stateOf(issue)).toBe('waiting, request, issue');
