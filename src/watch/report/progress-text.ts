@@ -171,7 +171,9 @@ function formatHint({ id, key, reason, plan, question, keptWork, continues, trig
   const kind = parsePullKey(key)?.event.kind;
   if (plan !== undefined) return planHint;
   if (question !== null)
-    return `To answer, write a comment that starts with \`/peer\`.${trigger ? ' If you started this work, your next comment counts as the answer even without `/peer`.' : ''}`;
+    return trigger
+      ? 'If this comment mentions you, answer in an ordinary comment. Anyone else must start the answer with `/peer`.'
+      : 'To answer, write a comment that starts with `/peer`.';
   const retry = `comment \`/peer retry\` or run \`peer retry ${shortId}\``;
   if (decodeCancelCause(reason) === 'requestDeleted')
     return 'The earlier work is saved. To continue it, comment `/peer` followed by your instructions.';

@@ -106,6 +106,14 @@ test('the peer says beside a question that the agent has changed no file', () =>
   expect(formatNotice(asking)).not.toContain('no file');
 });
 
+test('a question first tells the person who is asked that an ordinary comment answers it', () => {
+  const asking = taskIn({ name: 'failed', reason: 'it asks', question: 'Which one?' });
+  expect(formatNotice({ ...asking, trigger: { event: 'label', by: 'ann', at: asking.createdAt } })).toContain(
+    'If this comment mentions you, answer in an ordinary comment. Anyone else must start the answer with `/peer`.\n\n@ann',
+  );
+  expect(formatNotice(asking)).toContain('To answer, write a comment that starts with `/peer`.');
+});
+
 test('a question comes with all that leads to it, also after its answer', () => {
   const asking = taskIn({ name: 'failed', reason: 'it asks', question: 'Which one?' });
   const task = { ...asking, summary: '1. Round.\n2. Count cents.\n\nWhich one?' };
