@@ -212,6 +212,17 @@ it('a task that ended with a question says so, with the command that answers it'
   );
 });
 
+it('a question offers the changes only if the agent has made some', () => {
+  const question = 'Which green?';
+  const asking = taskJson(
+    makeView('Paint it', { state: endedAs({ type: 'failed', reason: question, final: true, question }) }),
+  );
+  const task = { ...asking, keptWork: { finished: false, until: asking.createdAt, peers: [] } };
+  const attempts = task.attempts.map((attempt) => ({ ...attempt, unchanged: true }));
+  expect(describeTask(task, nameOf)).toContain('To see the changes');
+  expect(describeTask({ ...task, attempts }, nameOf)).not.toContain('To see the changes');
+});
+
 it('what an agent said before its question stands beside it', () => {
   const question = 'The page has two greens.\nWhich one?\n\n1. the dark one\n2. the light one';
   const task = taskJson(

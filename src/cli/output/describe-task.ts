@@ -30,6 +30,7 @@ import {
   stepStatusWord,
   submitterText,
   triggerText,
+  unchangedText,
 } from '../../view/text/task-text.ts';
 import { rowTitle } from '../../view/text/titles.ts';
 import {
@@ -180,11 +181,13 @@ const formatExactTaskTime = (task: TaskJson, at: string): string =>
   formatTaskTime(task, at).replace(/:\d\d:\d\d$/, `$&${at.slice(19, 23)}`);
 
 /** Returns a row that tells the user how to view or check out the task's saved work. */
-function savedWorkRow({ id, status, attempts, keptWork }: TaskJson): DetailRow {
+function savedWorkRow(task: TaskJson): DetailRow {
+  const { id, status, attempts, keptWork } = task;
+  const hasSavedChanges = keptWork !== null && unchangedText(task) === null;
   const isWorkingWithCheckpoint = status === 'working' && attempts.some(({ checkpoints }) => checkpoints.length > 0);
   const shortId = id.slice(0, 8);
   const hint = `To see the changes, run \`peer diff ${shortId}\`. To get them into your clone, run \`peer checkout ${shortId}\`.`;
-  return ['work', isWorkingWithCheckpoint || keptWork !== null || status === 'in-review' ? hint : null];
+  return ['work', isWorkingWithCheckpoint || hasSavedChanges || status === 'in-review' ? hint : null];
 }
 
 /** `--attempt` takes the protocol's numbers, which also count the assignments that a PC refused. */
