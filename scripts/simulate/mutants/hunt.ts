@@ -1,3 +1,4 @@
+import { messageOf } from '../../../src/base/exit.ts';
 import type { RunOptions, Violation } from '../../../test/sim/result.ts';
 import type { Invariant, Mutant } from './mutant.ts';
 import { type Answer, MutantThread } from './thread.ts';
@@ -44,7 +45,7 @@ export async function huntMutant(mutant: Mutant, { run, seeds, worker, signal, o
     }
     return { type: 'survived', seeds };
   } catch (error) {
-    return { type: 'broken', seed, error: error instanceof Error ? error.message : String(error) };
+    return { type: 'broken', seed, error: messageOf(error) };
   } finally {
     signal.removeEventListener('abort', stop);
     await thread.stop();
@@ -68,19 +69,25 @@ export interface Control {
   readonly failing: readonly { readonly seed: number; readonly violations: readonly Violation[] }[];
 }
 
+const toCoreViolation = (text: string): Violation => ({ invariant: 'core', atMs: 0, text });
+
 /** Runs the unchanged code with every seed that caught a mutant. If that fails too, the catch proves nothing. */
 export async function control(runs: readonly RunOptions[], worker: URL): Promise<Control> {
   const thread = new MutantThread(worker, []);
   const failing: { seed: number; violations: readonly Violation[] }[] = [];
-  try {
-    for (const run of runs) {
+  let seeds = 0;
+  for (const run of runs) {
+    seeds += 1;
+    try {
       const answer = await thread.run(run);
-      const violations =
-        answer.type === 'result' ? answer.result.violations : [{ invariant: 'core', atMs: 0, text: answer.error }];
+      const violations = answer.type === 'result' ? answer.result.violations : [toCoreViolation(answer.error)];
       if (violations.length > 0) failing.push({ seed: run.seed, violations });
+    } catch (error) {
+      // A thread that has failed runs no further seed.
+      failing.push({ seed: run.seed, violations: [toCoreViolation(messageOf(error))] });
+      break;
     }
-    return { seeds: runs.length, failing };
-  } finally {
-    await thread.stop();
   }
+  await thread.stop();
+  return { seeds, failing };
 }

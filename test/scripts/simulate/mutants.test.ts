@@ -184,4 +184,12 @@ describe('the hunt for a mutant', () => {
       ),
     ).toEqual({ seeds: 2, failing: [] });
   });
+
+  it('reports a control run whose thread fails, and tries no further seed with it', async () => {
+    const runs = [1, 2].map((seed) => ({ ...hunt.run, seed }));
+    expect(await control(runs, new URL('missing.ts', worker))).toEqual({
+      seeds: 1,
+      failing: [{ seed: 1, violations: [{ invariant: 'core', atMs: 0, text: expect.stringContaining('missing.ts') }] }],
+    });
+  });
 });
