@@ -218,7 +218,7 @@ it('a question offers the changes only if the agent has made some', () => {
     makeView('Paint it', { state: endedAs({ type: 'failed', reason: question, final: true, question }) }),
   );
   const task = { ...asking, keptWork: { finished: false, until: asking.createdAt, peers: [] } };
-  const attempts = task.attempts.map((attempt) => ({ ...attempt, unchanged: true }));
+  const attempts = task.attempts.map((attempt) => ({ ...attempt, unchanged: true as const }));
   expect(describeTask(task, nameOf)).toContain('To see the changes');
   expect(describeTask({ ...task, attempts }, nameOf)).not.toContain('To see the changes');
 });
