@@ -199,10 +199,13 @@ it("the twelfth release's conversation, line of pull requests and warm checkout 
 
   await alpha.json(['pause']);
   const pullOf = (issue: number) => github.pulls().find(({ head }) => head === `peer/issue-${issue}`);
+  // A poll that is under way could miss the first approval, and still read the later ones.
+  await alpha.end('SIGTERM');
   for (const issue of [1, 3, 2]) {
     aheadMs += 2_000;
     github.comment(pullOf(issue)?.number ?? 0, 'ann', '/peer merge');
   }
+  await alpha.start();
   await waitFor('a repair waits', async () => (await tasks()).some(({ key }) => key.includes(':conflict:')), tasks);
 
   await alpha.update();
