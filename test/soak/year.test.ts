@@ -8,20 +8,24 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
 import { lowMemorySettings } from '../../src/daemon/updater/re-exec.ts';
+import { Limits } from '../../src/protocol/values/limits.ts';
 import { runCli } from '../support/cli.ts';
 import { freePort } from '../support/network/free-port.ts';
 import { waitFor } from '../support/wait.ts';
 import type { FromSoakPeer, SoakPeerOptions, ToSoakPeer, Usage } from './peer.ts';
 
-/** A year in small: as many tasks, restarts and new PCs as a busy mesh has in a year. */
-const tasks = Number(process.env.YEAR_TASKS ?? 10_000);
 const perRestart = 100;
 const perReplacement = 1_000;
-/** The figures after these are compared with those at the end. */
-const first = Math.min(perReplacement, perRestart * Math.ceil(tasks / perRestart / 2));
+/** Until its tasks and tombstones have reached their limits, a peer grows by design. From here on, it must not. */
+const first = perReplacement * Math.ceil((Limits.endedTasks + Limits.tombstones) / perReplacement);
+/** A year in small: as many tasks, restarts and new PCs as a busy mesh has in a year. The end must come after `first`. */
+const tasks = Math.max(Number(process.env.YEAR_TASKS ?? 10_000), first + perReplacement);
+/** The last two measurements are compared. The one before them is only printed. */
+const measuredAfter = [perReplacement, first, tasks];
 /** By then, a peer has pruned what it does not keep. */
 const settledMs = 70_000;
-const mostGrowth = 1.2;
+/** A command's time and the resident memory vary between measurements, which the live objects hardly do. */
+const mostGrowth = { heapMb: 1.03, memoryMb: 1.1, diskMb: 1.2, descriptors: 1.1, status: 1.2 };
 const timedRuns = 20;
 /** Even a slow PC is through a year in small by then. */
 const limitMs = 12 * 3_600_000;
@@ -149,7 +153,7 @@ it(
         const keys = Array.from({ length: perRestart }, (_, index) => `${done + index}`);
         await old.ask({ type: 'work', keys }, 'worked');
         const count = done + perRestart;
-        if (count === first || count === tasks) {
+        if (measuredAfter.includes(count)) {
           figures.push(await figuresOf(old));
           console.log(
             `${count} tasks, ${Math.round((performance.now() - begun) / 1_000)} s: ${rounded(figures.at(-1) ?? {})}`,
@@ -164,11 +168,9 @@ it(
         }
         await connected();
       }
-      const [early, late] = [figures[0], figures.at(-1)];
-      for (const [name, value] of Object.entries(late ?? {})) {
-        const before = early?.[name as keyof typeof early] ?? 0;
-        expect(value, name).toBeLessThanOrEqual(before * mostGrowth);
-      }
+      const [early, late] = figures.slice(-2);
+      for (const name of Object.keys(mostGrowth) as (keyof typeof mostGrowth)[])
+        expect.soft(late?.[name], name).toBeLessThanOrEqual((early?.[name] ?? 0) * mostGrowth[name]);
     } finally {
       await Promise.all(pcs.map((pc) => pc.stop('kill')));
       rmSync(folder, { recursive: true, force: true });
