@@ -100,7 +100,8 @@ export default defineConfig({
         env: { ...env, FUZZ_INPUTS: '20000' },
       }),
       project('fuzz', { include: testsIn('fuzz'), env: { ...env, FUZZ_INPUTS: process.env.FUZZ_INPUTS ?? '1000000' } }),
-      // YEAR_TASKS sets the tasks of a compressed year, SOAK_RUNS the runs of each kill test, STRANGERS the connections.
+      // YEAR_TASKS sets the tasks of a compressed year (at least 7,000), SOAK_RUNS the runs of each kill test, and
+      // STRANGERS the connections.
       project('soak', {
         ...serial,
         include: [...testsIn('soak'), ...tagged('soak')],

@@ -20,11 +20,13 @@ const perReplacement = 1_000;
 const first = perReplacement * Math.ceil((Limits.endedTasks + Limits.tombstones) / perReplacement);
 /** A year in small: as many tasks, restarts and new PCs as a busy mesh has in a year. The end must come after `first`. */
 const tasks = Math.max(Number(process.env.YEAR_TASKS ?? 10_000), first + perReplacement);
-/** The last two measurements are compared. The one before them is only printed. */
+/** The last measurement is compared with each of the others. */
 const measuredAfter = [perReplacement, first, tasks];
 /** By then, a peer has pruned what it does not keep. */
 const settledMs = 70_000;
-/** A command's time and the resident memory vary between measurements, which the live objects hardly do. */
+/** Applies to every figure from the first measurement on, so it includes the growth by design. */
+const mostTotalGrowth = 1.2;
+/** Applies from `first` on. A command's time and the resident memory vary more than the live objects. */
 const mostGrowth = { heapMb: 1.03, memoryMb: 1.1, diskMb: 1.2, descriptors: 1.1, status: 1.2 };
 const timedRuns = 20;
 /** Even a slow PC is through a year in small by then. */
@@ -168,9 +170,11 @@ it(
         }
         await connected();
       }
-      const [early, late] = figures.slice(-2);
-      for (const name of Object.keys(mostGrowth) as (keyof typeof mostGrowth)[])
-        expect.soft(late?.[name], name).toBeLessThanOrEqual((early?.[name] ?? 0) * mostGrowth[name]);
+      const [early, full, late] = figures;
+      for (const name of Object.keys(mostGrowth) as (keyof typeof mostGrowth)[]) {
+        expect.soft(late?.[name], `${name} in total`).toBeLessThanOrEqual((early?.[name] ?? 0) * mostTotalGrowth);
+        expect.soft(late?.[name], name).toBeLessThanOrEqual((full?.[name] ?? 0) * mostGrowth[name]);
+      }
     } finally {
       await Promise.all(pcs.map((pc) => pc.stop('kill')));
       rmSync(folder, { recursive: true, force: true });
