@@ -22,6 +22,7 @@ export const OtherVersions = [
   'tenth-release',
   'eleventh-release',
   'twelfth-release',
+  'thirteenth-release',
   'later',
 ] as const;
 export type OtherVersion = (typeof OtherVersions)[number];

@@ -56,6 +56,7 @@ export const releaseOf = {
   'tenth-release': 'tenth',
   'eleventh-release': 'eleventh',
   'twelfth-release': 'twelfth',
+  'thirteenth-release': 'thirteenth',
 } as const;
 
 const loaded = new Map<OtherVersion, Program>();
@@ -84,6 +85,7 @@ const lacking: Readonly<Record<Release, readonly string[]>> = {
   tenth: [],
   eleventh: [],
   twelfth: [],
+  thirteenth: [],
 };
 
 const addedInTenth = ['prioritize', 'tested'];

@@ -22,6 +22,7 @@ const commits = {
   tenth: '5f5ed4092788053714cfe1ea947c8568309228c1',
   eleventh: 'ea233dea5019535bc7714a157ea9e794a8fadcd0',
   twelfth: 'd83aed53f16e12f7019cf9d928cbf4527d18513e',
+  thirteenth: 'b5db66bb949dd572d31088a3ebc98350fb448fd9',
 } as const;
 export type Release = keyof typeof commits;
 export const releases = Object.keys(commits) as readonly Release[];
