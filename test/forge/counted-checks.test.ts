@@ -77,10 +77,16 @@ describe('a run that a review has started', () => {
   });
 });
 
-test('the review by Copilot counts only if it is required, and the other workflows of GitHub always count', () => {
-  const review = checksOf([ended('failure', 'dynamic')], 'dynamic/agents/copilot-pull-request-reviewer');
-  expect(count(review)).toEqual([]);
-  expect(count(review, { requiredChecks: new Set(['test']) })).toEqual(['test failed']);
+test.each(['copilot-pull-request-reviewer', 'github-advanced-security'])(
+  "GitHub's own agent %s counts only if it is required",
+  (agent) => {
+    const review = checksOf([ended('failure', 'dynamic')], `dynamic/agents/${agent}`);
+    expect(count(review)).toEqual([]);
+    expect(count(review, { requiredChecks: new Set(['test']) })).toEqual(['test failed']);
+  },
+);
+
+test('the other workflows of GitHub always count', () => {
   expect(count(checksOf([ended('failure', 'dynamic')], 'dynamic/github-code-scanning/codeql'))).toEqual([
     'test failed',
   ]);

@@ -9,9 +9,13 @@ import type { CheckRun, WorkflowRun } from './schemas.ts';
 
 const isStartedByComment = ({ event }: WorkflowRun): boolean => /_(?:comment|review)$/.test(event);
 
+/** GitHub's own agents, such as its AI scan, often fail before they read the change, and their runs cannot be repeated. */
+const isAgentOfGitHub = ({ path }: WorkflowRun): boolean =>
+  path.startsWith('dynamic/agents/') || path.includes(copilotReviewName);
+
 /** Whether a run belongs to a review: a review bot's own, or one that a comment or a review has started, until it runs a job. */
 export function isAuxiliaryRun(run: WorkflowRun, jobs: readonly CheckRun[]): boolean {
-  if (run.event === 'dynamic') return run.path.includes(copilotReviewName);
+  if (run.event === 'dynamic') return isAgentOfGitHub(run);
   if (isReviewCheck(run.name) && jobs.every(({ name }) => isReviewCheck(name))) return true;
   // A job that was cancelled in the queue looks like one that was cancelled later.
   const hasRun = ({ status, conclusion }: CheckRun): boolean =>
