@@ -1,3 +1,4 @@
+import { isTerminal } from '../../protocol/state.ts';
 import type { PeerId, TaskId } from '../../protocol/values/ids.ts';
 import type { Machines } from './machines.ts';
 import type { ReceivedGossip, ReceivedMessage } from './step/io.ts';
@@ -56,9 +57,13 @@ export function dispatchMessage(machines: Machines, from: PeerId, message: Recei
     case 'answer':
       seats.onAnswer(from, message, step);
       return leaders.reevaluate(message.task, step);
-    case 'assign':
+    case 'assign': {
+      // I8: the task's end can overtake its assignment. No later message would stop that agent.
+      const state = machines.catalogue.get(message.task)?.state;
+      if (state !== undefined && isTerminal(state)) return registers.sendSummary(from, message.task, step);
       bidder.clearBids(message.task);
       return worker.onAssign(from, message, bidder.termsFor(message.task, message.attempt, step), step);
+    }
     case 'report':
       return worker.onReportRequest(from, message, step);
     case 'heartbeat':

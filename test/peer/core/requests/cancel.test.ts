@@ -52,6 +52,22 @@ describe('cancel', () => {
     }
   });
 
+  it('starts no agent for an assignment that arrives after the news of the cancel', () => {
+    const world = new World(five, { agent: endlessAgent });
+    const task = firstTask(world);
+    const worker = workerOf(world, task);
+    const assignment = world.sent.find(({ message }) => message.type === 'assign');
+    world.reply(cancel(world, worker, task));
+    untilPhase(world, task, 'cancelled');
+    if (assignment?.message.type !== 'assign') throw new Error('no assignment was sent');
+    // This PC has not seen the assignment, like a worker whose link to the leader was cut for a moment.
+    const [late = ''] = others(world, worker, assignment.from);
+    const sentBefore = world.sent.length;
+    world.input(late, { type: 'message', from: peerIdOf(assignment.from), message: assignment.message });
+    expect(world.started).toHaveLength(1);
+    expect(world.sent.slice(sentBefore)).toMatchObject([{ to: assignment.from, message: { type: 'summary' } }]);
+  });
+
   it('frees the slot for the next task', () => {
     const world = new World(five.slice(0, 1), { agent: () => [] });
     world.runFor(100);
