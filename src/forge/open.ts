@@ -18,8 +18,10 @@ export function openForge(env: Environment, options: ForgeOptions = {}): ForgeSe
 }
 
 /** Returns a function that says where a repository's work is published. `scratchDir` holds temporary files. */
-export function createForgeResolver(env: Environment, scratchDir: string = tmpdir()): ForgeResolver {
+export async function createForgeResolver(env: Environment, scratchDir: string = tmpdir()): Promise<ForgeResolver> {
   const server = openForge(env);
+  // The resolver cannot wait, and `loginProblem` knows the login of `gh` only once `gh` has answered.
+  await server.hasLogin();
   return (repository, fork, watchBase) => {
     if (repository.type === 'git') return new GitForge(repository.url, scratchDir);
     if (repository.type === 'path') return new GitForge(repository.path, scratchDir);

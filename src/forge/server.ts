@@ -51,7 +51,10 @@ export interface ForgeServer extends ForgeAddress {
   readonly lacksBotAccounts?: true;
   /** Whether this PC has credentials, valid or not. Sends no request to the forge. */
   hasLogin(): Promise<boolean>;
-  /** The last known reason why this PC cannot use the forge. All clients of one environment share this knowledge. */
+  /**
+   * The last known reason why this PC cannot use the forge. All clients of one environment share this knowledge. Await
+   * `hasLogin` or a request before the first call.
+   */
   loginProblem(): AccessCause | null;
   /** Returns the login under which this PC comments. */
   fetchLoginName(): Promise<string>;

@@ -3,6 +3,7 @@ import { delimiter, dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { forgeHandlers } from '../../src/daemon/requests/forge.ts';
 import { gitHubSettings } from '../../src/forge/github/settings.ts';
+import { createForgeResolver } from '../../src/forge/open.ts';
 import { stubControlDeps } from '../../src/peer/control/app.ts';
 import { FakeService, makeView } from '../peer/control/fake-service.ts';
 import { type FakeGitHub, startFakeGitHub } from '../support/fake-github/server.ts';
@@ -103,6 +104,12 @@ describe('a GitHub login', () => {
     expect(await tokenFor({ PATH, GH_TOKEN: '', GITHUB_TOKEN: 'b' })).toBe('b');
     expect(await tokenFor({ PATH })).toBe('of-gh');
     expect(await tokenFor({ PATH, GITHUB_SERVER_URL: 'https://git.lan' })).toBeNull();
+  });
+
+  it('of gh is known to the first caller that needs the forge, however slowly gh answers', async () => {
+    await servePeer({});
+    const forgeFor = await createForgeResolver({ PATH: bin('sleep 0.2; echo of-gh') });
+    expect(forgeFor({ type: 'github', owner: 'acme', name: 'secret' })).not.toHaveProperty('noAccess');
   });
 
   it('is missing if gh is not installed or not logged in', async () => {

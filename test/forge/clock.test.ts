@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { findClockCause, listClockProblems } from '../../src/daemon/checks/forge-clock.ts';
-import { confirmSkew, ForgeClock } from '../../src/forge/clock.ts';
+import { confirmSkew, ForgeClock, forgeTimeOf } from '../../src/forge/clock.ts';
 import { openForge } from '../../src/forge/open.ts';
 import { formatProblem } from '../../src/peer/problems.ts';
 import { Setup } from './github/setup.ts';
@@ -21,6 +21,19 @@ test.each<[string, number, readonly (readonly [sentMin: number, receivedMin: num
   for (const [sent, received, age = '0'] of responses)
     clock.record(new Headers({ date, age }), noon + sent * minute, noon + received * minute);
   expect(clock.aheadMs / minute).toBeCloseTo(aheadMin, 1);
+});
+
+test("the forge's time follows a small difference, stays steady through slow requests, and follows a correction", () => {
+  const clock = new ForgeClock();
+  const offsetAfter = (sentMs: number, receivedMs: number): number => {
+    clock.record(new Headers({ date }), noon + sentMs, noon + receivedMs);
+    return noon - forgeTimeOf({ clock }, noon);
+  };
+  expect([50_900, 50_800, 50_950].map((ms) => offsetAfter(ms, ms + 100))).toEqual([0, 0, 49_800]);
+  expect([offsetAfter(45_000, 50_500), offsetAfter(50_100, 50_200), offsetAfter(50_700, 50_800)]).toEqual(
+    Array(3).fill(49_800),
+  );
+  expect(offsetAfter(300, 400)).toBe(0);
 });
 
 test.each([

@@ -17,7 +17,7 @@ export const raceForClaim: Step<RepositoryContext, null> = {
     const meshKey = randomBytes(32);
     let lastError = '';
     const client = new ClaimClient({
-      forgeFor: createForgeResolver(env, folder.path),
+      forgeFor: await createForgeResolver(env, folder.path),
       meshSecret: runId,
       meshKey: () => meshKey,
       verify: () => false,

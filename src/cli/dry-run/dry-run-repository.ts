@@ -59,7 +59,7 @@ export async function dryRunRepository(
   });
   if (sandboxSupport.type === 'none' && options.sandbox === 'require')
     throw usageError(`no sandbox: ${sandboxSupport.reason}`);
-  const forge = createForgeResolver(env)(withServer({ repository }, env).repository);
+  const forge = (await createForgeResolver(env))(withServer({ repository }, env).repository);
   const { name, loginAdvice } = forgeAddress(env);
   if ('noAccess' in forge) throw usageError(`no ${name} credentials: ${loginAdvice}`);
   const otherIds = await findOtherIds(context, repository, otherTexts);

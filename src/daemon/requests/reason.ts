@@ -1,10 +1,10 @@
 import { listSpecialistNames } from '../../agents/specialists/catalogue.ts';
 import { parseReference } from '../../base/user-input/reference.ts';
+import { forgeTimeOf } from '../../forge/clock.ts';
 import { nullIfNotFound } from '../../forge/errors.ts';
 import { slugOf } from '../../forge/names.ts';
 import { openForge } from '../../forge/open.ts';
 import type { RouteReply, RouteRequest } from '../../peer/control/routes.ts';
-import { wallMs } from '../../protocol/values/ids.ts';
 import { explainIssue } from '../../watch/intake/explain.ts';
 import type { RunningPeer } from '../running-peer.ts';
 import { connectMesh } from '../watching/connect-mesh.ts';
@@ -29,7 +29,7 @@ export async function findReason(
   const { watch, poller } = match;
   const mesh = connectMesh(context.env, service, log, { specialists: listSpecialistNames(offer.catalogue) });
   const forge = openForge(context.env, { retryDelaysMs: [] }).repository(watch);
-  const explanation = await nullIfNotFound(explainIssue(forge, watch, mesh, number, () => wallMs(Date.now())));
+  const explanation = await nullIfNotFound(explainIssue(forge, watch, mesh, number, () => forgeTimeOf(forge.server)));
   if (explanation === null) return { type: 'not-found', repository: slugOf(watch) };
   return { type: 'explained', explanation: { ...explanation, isPolled: poller !== null } };
 }

@@ -1,4 +1,5 @@
 import { listSpecialistNames } from '../../agents/specialists/catalogue.ts';
+import { forgeTimeOf } from '../../forge/clock.ts';
 import { nullIfRefused } from '../../forge/errors.ts';
 import { slugOf } from '../../forge/names.ts';
 import { openForge } from '../../forge/open.ts';
@@ -7,7 +8,6 @@ import type { RouteRequest } from '../../peer/control/routes.ts';
 import { draftOf } from '../../protocol/record.ts';
 import { isTerminal } from '../../protocol/state.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
-import { wallMs } from '../../protocol/values/ids.ts';
 import { pullKeyPrefix } from '../../protocol/values/task-key.ts';
 import { findWatchOf } from '../../protocol/watch.ts';
 import { ignoredChecksOf } from '../../watch/commands/access/bots.ts';
@@ -49,7 +49,7 @@ export async function findWaitingWork(
   );
   if (unfinished.length > 0) return { head: pull.head, drafts: unfinished, notes: [] };
 
-  const now = () => wallMs(Date.now());
+  const now = () => forgeTimeOf(server);
   const ownPull = pullTasks.listMeshPulls(repository).find((tracked) => tracked.number === number);
   const tracked = ownPull ?? { number, task: null, issue: null, askedAt: now() };
   const watch = findWatchOf({ type: 'github', ...repository, server: server.id }, service.view().watches());

@@ -75,7 +75,7 @@ export async function startService(
   const acceptsUpdates = options.takeUpdates && !options.isAlone && cliPath.endsWith('.js');
   const rollout = acceptsUpdates ? new Rollout({ home, identity, network, log }) : null;
   const forge = openForge(env);
-  const forgeFor = createForgeResolver(env, home.scratch);
+  const forgeFor = await createForgeResolver(env, home.scratch);
   const meshSecret = commitSecretOf(mesh);
   const claimClient = new ClaimClient({
     forgeFor,
@@ -110,6 +110,7 @@ export async function startService(
       ...(options.isAlone ? [] : listClockProblems(forge)),
     ],
     noGitHub: () => (options.isAlone ? null : findClockCause(forge)) ?? forge.loginProblem(),
+    forgeClockOffsetMs: () => forge.clock?.offsetMs ?? 0,
     idleCores: createIdleCoresMeter(),
     network,
     ...(rollout && { programs: rollout }),

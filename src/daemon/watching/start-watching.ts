@@ -2,6 +2,7 @@ import type { SpecialistCatalogue } from '../../agents/specialists/catalogue.ts'
 import { listSpecialistNames } from '../../agents/specialists/catalogue.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { every, spawnJob } from '../../base/supervisor.ts';
+import { forgeTimeOf } from '../../forge/clock.ts';
 import { ForgeError, nullIfFailed } from '../../forge/errors.ts';
 import { slugOf } from '../../forge/names.ts';
 import { checkToken, openForge } from '../../forge/open.ts';
@@ -114,7 +115,7 @@ export function startWatching(
     service,
     new PullTasks(mesh, new Replies(mesh, () => server)),
     server,
-    clock.now,
+    () => forgeTimeOf(server),
   );
   const schedules = watchSchedules(mesh, server);
   const stopFunctions = [

@@ -66,7 +66,7 @@ export async function withRemote<T>(
   } catch (error) {
     if (repository.type !== 'github' || !(error instanceof GitError)) throw error;
     const { createForgeResolver } = await import('../../forge/open.ts');
-    const forge = createForgeResolver(env)(repository);
+    const forge = (await createForgeResolver(env))(repository);
     if ('noAccess' in forge) throw error;
     return operation(await forge.remote());
   }

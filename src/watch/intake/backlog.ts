@@ -1,6 +1,7 @@
+import { forgeTimeOf } from '../../forge/clock.ts';
 import { ForgeError } from '../../forge/errors.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
-import { type TaskId, wallMs } from '../../protocol/values/ids.ts';
+import type { TaskId } from '../../protocol/values/ids.ts';
 import { priorityRank } from '../../protocol/values/names.ts';
 import { issueKey } from '../../protocol/values/task-key.ts';
 import type { Watch } from '../../protocol/watch.ts';
@@ -28,7 +29,7 @@ export async function submitBacklog(forge: ForgeRepository, watch: Watch, mesh: 
   const sources = openSources(
     forge,
     mesh,
-    () => wallMs(Date.now()),
+    () => forgeTimeOf(forge.server),
     () => watch,
   );
   const performer = new Performer(sources, () => {});

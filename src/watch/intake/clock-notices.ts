@@ -1,7 +1,6 @@
 import { MeshComments } from '../../forge/comments.ts';
 import { nullIfNotFound } from '../../forge/errors.ts';
 import { markerPrefix, onceMarker, onceMarkerPrefix } from '../../forge/text/marker.ts';
-import { wallMs } from '../../protocol/values/ids.ts';
 import { issueKey } from '../../protocol/values/task-key.ts';
 import { formatBothTimes, formatSkew } from '../../view/text/clock-text.ts';
 import { type Command, keyOf } from '../commands/command.ts';
@@ -21,21 +20,20 @@ export class ClockNotices {
   readonly #sources: Sources;
   readonly #histories: Histories;
   readonly #comments: MeshComments;
-  /** By the forge's clock. */
   readonly #unpolledSince: number;
   readonly #changedIssues = new Set<number>();
 
-  constructor(sources: Sources, aheadMs: number) {
+  constructor(sources: Sources) {
     this.#sources = sources;
     this.#histories = new Histories(sources.forge.tracker, sources.now);
     this.#comments = new MeshComments(sources.forge);
-    this.#unpolledSince = sources.now() - aheadMs - lastPollAgeMs;
+    this.#unpolledSince = sources.now() - lastPollAgeMs;
   }
 
   /** @throws ForgeError */
   async post(aheadMs: number): Promise<void> {
     const { watch, now } = this.#sources;
-    const news = await this.#histories.readNews(feedStartOf(watch(), wallMs(now() - aheadMs)));
+    const news = await this.#histories.readNews(feedStartOf(watch(), now()));
     news.commit(() => false);
     for (const { issue } of [...news.events, ...news.comments]) this.#changedIssues.add(issue);
     for (const issue of this.#changedIssues) {
@@ -66,7 +64,7 @@ export class ClockNotices {
   #toNotice(request: Command, aheadMs: number) {
     const { name } = this.#sources.forge.server;
     const marker = onceMarker(`clock ${keyOf(request)}`);
-    const times = formatBothTimes(this.#sources.now(), aheadMs, name);
+    const times = formatBothTimes(this.#sources.now() + aheadMs, aheadMs, name);
     const text = `**issue-mesh** had to put off your request, because the clock of its PC was ${formatSkew(aheadMs, name)} (${times}). Correct the wrong clock. The mesh then carries out all requests that have waited, so you need not ask again.`;
     return { marker, body: `${marker}\n${text}`, isFinal: true };
   }

@@ -2,7 +2,6 @@ import { type MarkedComment, MeshComments } from '../../forge/comments.ts';
 import { nullIfFailed, nullIfRefused } from '../../forge/errors.ts';
 import type { RepositoryName } from '../../forge/names.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
-import { wallMs } from '../../protocol/values/ids.ts';
 import { setBounded } from '../../protocol/values/set-bounded.ts';
 import { issueKey } from '../../protocol/values/task-key.ts';
 import { endOfWaitNotice, toQueueNotice, toWaitNotice } from '../blocked/wait-notice.ts';
@@ -110,10 +109,9 @@ export class Performer {
 
   /** Cancels the issue's tasks from before the stop, and dismisses their failures and questions. */
   async stop(issue: number, stop: Command): Promise<void> {
-    const { forge, mesh, watch } = this.#sources;
+    const { forge, mesh, watch, now } = this.#sources;
     const rounds = roundsOf(mesh, issueKey(watch(), issue));
-    for (const command of planCancellation(rounds, stop, forge.server.name, wallMs(Date.now())))
-      await mesh.send(command);
+    for (const command of planCancellation(rounds, stop, forge.server.name, now())) await mesh.send(command);
   }
 
   /** Submits the task, and answers a refusal. */

@@ -70,13 +70,10 @@ export function readMeshFacts(sources: Sources, number: number, isPull: boolean,
 }
 
 /** Returns undefined if no limit applies: the watch has none, or the issue or its parent holds a slot already. */
-export function readSlots({ mesh, watch, families }: Sources, issue?: number): Slots | undefined {
+export function readSlots({ mesh, watch, families, now }: Sources, issue?: number): Slots | undefined {
   const { maxOpen } = watch();
   if (!maxOpen) return undefined;
-  const taken = new Set([
-    ...listTakenSlots(lookupOf(mesh), watch(), Date.now()),
-    ...mesh.otherSide.listIssueKeys(watch()),
-  ]);
+  const taken = new Set([...listTakenSlots(lookupOf(mesh), watch(), now()), ...mesh.otherSide.listIssueKeys(watch())]);
   const holders = issue === undefined ? [] : [issue, ...families.parentsOf([issue])];
   return holders.some((holder) => taken.has(issueKey(watch(), holder))) ? undefined : { taken: taken.size, maxOpen };
 }

@@ -128,7 +128,7 @@ export class RepositoryWatcher {
       .watches()
       .find(({ watch }) => this.#isWatchedRepository(watch));
     if (entry?.poller && !entry.isOurs) this.#clockNotices = null;
-    else if (this.#clockNotices === null) this.#clockNotices = new ClockNotices(this.#sources, aheadMs);
+    else if (this.#clockNotices === null) this.#clockNotices = new ClockNotices(this.#sources);
     else await this.#clockNotices.post(aheadMs);
   }
 

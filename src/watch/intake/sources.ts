@@ -27,6 +27,7 @@ export interface Sources {
   readonly blockers: Blockers;
   readonly families: Families;
   isTrusted(login: string | null): Promise<boolean>;
+  /** The time by the forge's clock. */
   now(): WallMs;
   watch(): Watch;
   horizon(): Horizon;

@@ -1,9 +1,9 @@
 import { messageOf } from '../../base/exit.ts';
-import { ClockSkewError } from '../../forge/clock.ts';
+import { ClockSkewError, forgeTimeOf } from '../../forge/clock.ts';
 import { ForgeError, nullIfFailed } from '../../forge/errors.ts';
 import type { ForgeServer, WebhookDelivery } from '../../forge/server.ts';
 import type { Advert } from '../../protocol/mesh/hello.ts';
-import type { WallMs } from '../../protocol/values/ids.ts';
+import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { type Watch, type WatchKey, watchKeyOf } from '../../protocol/watch.ts';
 import type { Clock } from '../clock.ts';
 import type { Mesh, PolledWatch } from '../mesh/mesh.ts';
@@ -46,6 +46,7 @@ export interface WatcherOptions {
 
 /** This PC's polling status for one repository. */
 export interface PollStatus {
+  /** By this PC's clock. */
   readonly lastPollAt: WallMs | null;
   /** Why this PC cannot poll the repository, or null if it can. */
   readonly problem: string | null;
@@ -81,6 +82,7 @@ interface WatchState {
 export class Watcher {
   readonly #options: WatcherOptions;
   readonly #states = new Map<WatchKey, WatchState>();
+  readonly #forgeNow = (): WallMs => forgeTimeOf(this.#options.server, this.#options.clock.now());
   #advertisedKeys = '';
   #isClosed = false;
 
@@ -91,7 +93,7 @@ export class Watcher {
 
   /** Reloads the list of watches from the mesh. Call this whenever the watches or their pollers change. */
   refresh(): void {
-    const { server, mesh, clock, onTrigger } = this.#options;
+    const { server, mesh, onTrigger } = this.#options;
     if (this.#isClosed) return;
     const watches = mesh.view().watches();
     for (const [key, state] of this.#states) {
@@ -104,7 +106,7 @@ export class Watcher {
       const existingState = this.#states.get(key);
       if (existingState === undefined) {
         const state: WatchState = {
-          repositoryWatcher: new RepositoryWatcher(watch, server.repository(watch), mesh, () => clock.now(), onTrigger),
+          repositoryWatcher: new RepositoryWatcher(watch, server.repository(watch), mesh, this.#forgeNow, onTrigger),
           isPoller: isOurs,
           canPoll: false,
           checkedAt: 0,
@@ -130,7 +132,8 @@ export class Watcher {
   status(key: WatchKey): PollStatus | null {
     const state = this.#states.get(key);
     if (state === undefined) return null;
-    const { lastPollAt, refusals, mergeProblem } = state.repositoryWatcher;
+    const { lastPollAt: polledAt, refusals, mergeProblem } = state.repositoryWatcher;
+    const lastPollAt = polledAt && wallMs(polledAt + (this.#options.server.clock?.offsetMs ?? 0));
     return { lastPollAt, refusals, mergeProblem, problem: state.problem };
   }
 
@@ -259,10 +262,10 @@ export class Watcher {
   }
 
   #pollIntervalMs(state: WatchState): number {
-    const { server, clock } = this.#options;
+    const { server } = this.#options;
     const active = [...this.#states.values()].filter(
       ({ isPoller, repositoryWatcher, taskEndedAt }) =>
-        isPoller && clock.now() - Math.max(repositoryWatcher.activeAt, taskEndedAt) < activePeriodMs,
+        isPoller && this.#forgeNow() - Math.max(repositoryWatcher.activeAt, taskEndedAt) < activePeriodMs,
     );
     const { remaining = 1, limit = 1 } = server.quota?.latestRateLimit ?? {};
     if (!active.includes(state) || remaining < limit * minQuotaForFastPolls) return pollIntervalMs;

@@ -1,4 +1,5 @@
 import { randomBytes, randomUUID } from 'node:crypto';
+import { forgeTimeOf } from '../../forge/clock.ts';
 import type { ForgeServer } from '../../forge/server.ts';
 import type { SubmitReply } from '../../protocol/messages.ts';
 import { toOrder } from '../../protocol/parts/orders.ts';
@@ -9,7 +10,7 @@ import { type Draft, withEarlierWork } from '../../protocol/task/draft.ts';
 import { passagesOf } from '../../protocol/task/passages.ts';
 import { findPlan } from '../../protocol/task/plan.ts';
 import type { ContinuedBranch } from '../../protocol/task/source.ts';
-import { type TaskId, wallMs } from '../../protocol/values/ids.ts';
+import type { TaskId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { promptKey } from '../../protocol/values/task-key.ts';
 import { historyOf, passagesWithNotes } from '../conversation/history.ts';
@@ -44,9 +45,11 @@ const refuse = (type: PlainRefusal): ReplyOutcome => ({ type: 'refusal', refusal
 export class Replies {
   readonly reader: ConversationReader;
   readonly #mesh: Mesh;
+  readonly #openForge: () => ForgeServer;
 
   constructor(mesh: Mesh, openForge: () => ForgeServer) {
     this.#mesh = mesh;
+    this.#openForge = openForge;
     this.reader = new ConversationReader(mesh, openForge);
   }
 
@@ -83,7 +86,7 @@ export class Replies {
     if (comment === undefined && text.length > Limits.answer) return refuse('long-note');
     const note = comment
       ? withQuote({ key: comment.id, by: comment.by, at: comment.at, text }, comment.id, comment.issue, text)
-      : { key: randomBytes(8).toString('hex'), by: null, at: wallMs(Date.now()), text };
+      : { key: randomBytes(8).toString('hex'), by: null, at: forgeTimeOf(this.#openForge()), text };
     const { type } = await this.#mesh.send({ type: 'note', task, note });
     if (type === 'noted' || type === 'note-pending') return { type: 'sent', result: { type, task }, notices: [] };
     return refuse(type === 'publishing' || type === 'full' || type === 'outdated' ? type : 'just-ended');

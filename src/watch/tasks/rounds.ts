@@ -97,7 +97,7 @@ export const hasHeard = ({ heardCommentIds = [] }: IssueRound, { comment }: Comm
 export const findRoundToTell = (command: Command, rounds: readonly IssueRound[]): IssueRound | undefined =>
   rounds.find((round) => round.endedAt === null && isInstructionDuring(command, round) && !hasHeard(round, command));
 
-/** A task is made a moment after its issue was read, and by another clock. */
+/** A task is made a moment after its issue was read. */
 export const readingMs = 10_000;
 
 /** Whether the last round has ended without the comment, and without a pull request on which it could follow. */

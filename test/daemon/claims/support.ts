@@ -36,13 +36,14 @@ export async function startServer() {
     rmSync(folder, { recursive: true, force: true });
   });
   const env = { GITHUB_API_URL: github.apiUrl, GITHUB_SERVER_URL: github.serverUrl, GITHUB_TOKEN: 'token' };
+  const forgeFor = await createForgeResolver(env, folder);
   const connect = (
     options: Partial<ClaimClientOptions> = {},
     repository: Repository = { type: 'github', owner: 'acme', name: 'widgets' },
     Client = ClaimClient,
   ) => {
     const client = new Client({
-      forgeFor: createForgeResolver(env, folder),
+      forgeFor,
       meshSecret: 'ours',
       meshKey: () => meshKey,
       verify: () => true,

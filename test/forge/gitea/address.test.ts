@@ -48,12 +48,15 @@ test('an issue on GitHub is not looked for on Gitea', () => {
 test.each([
   ['GitHub', widgets],
   ['another Gitea', { ...widgets, server: 'https://other.example.test' }],
-])('a PC on Gitea declines a task for %s', (_, repository) => {
-  expect(createForgeResolver(env)(repository)).toEqual({ noAccess: { code: 'other-forge', server: url } });
+])('a PC on Gitea declines a task for %s', async (_, repository) => {
+  expect((await createForgeResolver(env))(repository)).toEqual({ noAccess: { code: 'other-forge', server: url } });
 });
 
-test('a PC without a token is told which one it lacks', () => {
-  const forge = createForgeResolver({ GITEA_SERVER_URL: url, GITHUB_TOKEN: 'other' })({ ...widgets, server: url });
+test('a PC without a token is told which one it lacks', async () => {
+  const forge = (await createForgeResolver({ GITEA_SERVER_URL: url, GITHUB_TOKEN: 'other' }))({
+    ...widgets,
+    server: url,
+  });
   expect('noAccess' in forge && localCauseText(forge.noAccess)).toMatch(/has no Gitea token: .*GITEA_TOKEN/);
 });
 

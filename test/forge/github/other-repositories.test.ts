@@ -21,7 +21,7 @@ it('fetches a private repository by its id, but only for private work', async ()
   await using github = await startFakeGitHub({ repositories, tokens: ['good-token'] });
   const env = { GITHUB_API_URL: github.apiUrl, GITHUB_SERVER_URL: github.serverUrl, GITHUB_TOKEN: 'good-token' };
   const resolve = async (name: string, id: number) => {
-    const forge = createForgeResolver(env)({ type: 'github', owner: 'acme', name });
+    const forge = (await createForgeResolver(env))({ type: 'github', owner: 'acme', name });
     return ('noAccess' in forge ? undefined : await forge.resolveOthers?.([id])) ?? [];
   };
   const { signal } = new AbortController();

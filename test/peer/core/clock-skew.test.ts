@@ -22,7 +22,7 @@ describe.each([2 * hour, -2 * hour])("a PC whose clock is %i ms ahead of the for
   });
 
   it("writes the forge's time into a task that it submits and leads", () => {
-    const skewed = { name: 'alpha', wallOffsetMs: aheadMs, noGitHub: () => cause };
+    const skewed = { name: 'alpha', wallOffsetMs: aheadMs, noGitHub: () => cause, forgeClockOffsetMs: () => aheadMs };
     const world = new World([skewed, { name: 'beta' }, { name: 'gamma' }]);
     world.runFor(100);
     const before = submitted(world, world.submit('beta'));
@@ -35,4 +35,12 @@ describe.each([2 * hour, -2 * hour])("a PC whose clock is %i ms ahead of the for
     const times = [task.body.createdAt, state.attempts[0]?.startedAt, endTimeOf(task.body, state)];
     expect(times.map((at) => Math.floor(((at ?? 0) - start) / 60_000))).toEqual([0, 0, 0]);
   });
+});
+
+it.each([50_000, -50_000])("a PC that works with a clock %i ms ahead writes the forge's time", (aheadMs) => {
+  const world = new World([{ name: 'alpha', wallOffsetMs: aheadMs, forgeClockOffsetMs: () => aheadMs }]);
+  world.runFor(100);
+  const createdAtOf = (draft: Parameters<World['submit']>[1]) =>
+    world.task('alpha', submitted(world, world.submit('alpha', draft)))?.task.body.createdAt ?? 0;
+  expect((createdAtOf({}) - createdAtOf({ repository })) / 1_000).toBeCloseTo(aheadMs / 1_000, -1);
 });

@@ -24,6 +24,7 @@ export interface PeerSpec {
   readonly later?: boolean;
   /** Why its login to GitHub does not work now. */
   readonly noGitHub?: () => Cause | null;
+  readonly forgeClockOffsetMs?: () => number;
   /** Its budgets, in USD. */
   readonly dailyUsd?: number;
   readonly meshDailyUsd?: number;

@@ -23,6 +23,7 @@ export function configOf(
       next: spec.agents?.slice(1) ?? [],
     },
     noGitHub: spec.noGitHub,
+    forgeClockOffsetMs: spec.forgeClockOffsetMs,
     budgets: { dailyUsd: spec.dailyUsd ?? null, meshDailyUsd: spec.meshDailyUsd ?? null },
     timing,
     ...(claimRefs && { claimSecret: 'secret' }),

@@ -349,6 +349,8 @@ export interface CoreConfig {
   readonly voucher?: Voucher | undefined;
   /** Returns why this PC currently cannot work on GitHub tasks, or null if it can. */
   readonly noGitHub?: (() => Cause | null) | undefined;
+  /** Returns how far this PC's clock is ahead of the forge's, or behind it if negative. */
+  readonly forgeClockOffsetMs?: (() => number) | undefined;
 }
 
 /** A peer as `status` shows it. */

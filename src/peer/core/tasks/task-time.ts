@@ -14,12 +14,12 @@ export function findClockSkew(
 }
 
 /**
- * Returns the time to write into a task's record or state. Pollers compare it with the times of comments. A PC whose
- * clock is off takes no such task, but may still submit or lead it, and then writes the forge's time. Otherwise an
- * answer would seem to have come before its question, or a stop before its task.
+ * Returns the time to write into a task's record or state. For a repository on the forge, that is the forge's time,
+ * because pollers compare it with the times of comments. If a clock that is 50 s ahead dated the task, a stop 20 s later
+ * would seem to have come before the task.
  */
 export function taskTimeOf(repository: Repository, config: CoreConfig, step: Step): WallMs {
-  const { aheadMs = 0 } = findClockSkew(repository, config) ?? {};
+  const aheadMs = repository.type === 'github' ? (config.forgeClockOffsetMs?.() ?? 0) : 0;
   // Shifted by weeks, a new task would look too old to accept.
   return Math.abs(aheadMs) < config.timing.endedTaskRetentionMs / 2 ? wallMs(step.wallMs - aheadMs) : step.wallMs;
 }

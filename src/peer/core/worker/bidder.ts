@@ -13,6 +13,7 @@ import type { BidQueries, ClaimQueries, EarlierWorkQueries, SalvageQueries } fro
 import type { CoreConfig } from '../step/io.ts';
 import type { Step } from '../step/step.ts';
 import type { Catalogue, CatalogueEntry } from '../tasks/catalogue.ts';
+import { taskTimeOf } from '../tasks/task-time.ts';
 import type { WatchEntries } from '../watches/entries.ts';
 import type { Watches } from '../watches/watches.ts';
 import { type Availability, needsAgent } from './availability.ts';
@@ -134,7 +135,7 @@ export class Bidder implements BidQueries {
     const answer = this.#computeAnswer(entry, step);
     // A peer that reconnects receives all waiting tasks at once, in arbitrary order. Defer bids for older tasks, so
     // that they are sent in queue order.
-    const isInBidWindow = step.wallMs - body.createdAt < config.timing.bidWindowMs;
+    const isInBidWindow = taskTimeOf(body.repository, config, step) - body.createdAt < config.timing.bidWindowMs;
     if (caller === null && answer.type === 'bid' && !isInBidWindow) return this.scheduleBids(step);
     const mustWait = answer.type === 'bid' && !this.#hasSlotFor(entry, step);
     const recipients = caller === null ? this.#likelyLeaders(id) : [caller];

@@ -1,5 +1,6 @@
 import { clip } from '../../../base/lines.ts';
 import { stripInvisible } from '../../../base/text/invisible.ts';
+import { forgeTimeOf } from '../../../forge/clock.ts';
 import { ForgeError, nullIfFailed } from '../../../forge/errors.ts';
 import { type RepositoryName, slugOf } from '../../../forge/names.ts';
 import type { ForgeRepository } from '../../../forge/server.ts';
@@ -7,7 +8,7 @@ import type { Issue } from '../../../forge/tracker.ts';
 import type { Conversation } from '../../../protocol/task/conversation.ts';
 import { joinPassages, PassageIds, toOutline } from '../../../protocol/task/passages.ts';
 import type { Trigger } from '../../../protocol/task/source.ts';
-import { type TaskKey, wallMs } from '../../../protocol/values/ids.ts';
+import type { TaskKey } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 import { issueKey } from '../../../protocol/values/task-key.ts';
 import { listOpenBlockers, toReferences } from '../../blocked/blocked-issues.ts';
@@ -101,7 +102,11 @@ export async function fetchIssue(
     number: issue.number,
     title: titleOf(issue),
     text,
-    conversation: { outline: toOutline(passages), issue: issue.number, admittedAt: trigger?.at ?? wallMs(Date.now()) },
+    conversation: {
+      outline: toOutline(passages),
+      issue: issue.number,
+      admittedAt: trigger?.at ?? forgeTimeOf(forge.server),
+    },
     truncated: text !== joinPassages(whole),
     strangers: reading.strangers.length,
     labels: toLabels(issue),

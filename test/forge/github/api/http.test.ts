@@ -225,13 +225,13 @@ describe('the GitHub settings', () => {
 describe('the forge of a repository', () => {
   const github = { type: 'github', owner: 'acme', name: 'widgets' } as const;
 
-  test('on GitHub needs a token', () => {
-    expect(createForgeResolver({})(github)).toMatchObject({ noAccess: { code: 'no-token' } });
+  test('on GitHub needs a token', async () => {
+    expect((await createForgeResolver({}))(github)).toMatchObject({ noAccess: { code: 'no-token' } });
   });
 
   test('on GitHub gives git the token, but not in the URL', async () => {
     await using setup = await Setup.start();
-    const forge = createForgeResolver(setup.env())(github);
+    const forge = (await createForgeResolver(setup.env()))(github);
     if ('noAccess' in forge) throw new Error(forge.noAccess.code);
     expect(forge.opensPullRequests).toBe(true);
     const { url, authorization } = await forge.remote();
@@ -244,7 +244,7 @@ describe('the forge of a repository', () => {
     [{ type: 'git', url: 'https://git.test/x.git' } as const, 'https://git.test/x.git'],
     [{ type: 'path', path: '/srv/x.git', host: 'h' as HostId } as const, '/srv/x.git'],
   ])('outside GitHub never gets the token', async (repository, url) => {
-    const forge = createForgeResolver({ GITHUB_TOKEN: 'secret' })(repository);
+    const forge = (await createForgeResolver({ GITHUB_TOKEN: 'secret' }))(repository);
     if ('noAccess' in forge) throw new Error(forge.noAccess.code);
     expect(await forge.remote()).toEqual({ url, authorization: null });
     expect(forge.opensPullRequests).toBe(false);
