@@ -28,7 +28,7 @@ const operations = new Set([
   ...['issues/get-label', 'issues/create-label'],
   ...['reactions/create-for-issue', 'reactions/create-for-issue-comment', 'reactions/list-for-issue-comment'],
   ...['pulls/list', 'pulls/create', 'pulls/get', 'pulls/update', 'pulls/list-reviews', 'pulls/list-review-comments'],
-  'pulls/list-commits',
+  ...['pulls/list-commits', 'pulls/get-review-comment'],
   'markdown/render',
   'pulls/update-branch',
   'repos/get-repo-ruleset',

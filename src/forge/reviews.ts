@@ -84,6 +84,8 @@ export interface LineComment {
   readonly position: string;
   /** The diff hunk, which ends at the commented line. */
   readonly hunk: string;
+  /** See `known-comments.ts`. */
+  readonly isUnconfirmed?: true;
 }
 
 /**

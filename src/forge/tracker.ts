@@ -45,6 +45,8 @@ export interface Comment extends Activity {
   readonly editedAt: WallMs;
   /** Set by a forge that lists comments with the number of their reactions. */
   readonly hasReactions?: true;
+  /** See `known-comments.ts`. */
+  readonly isUnconfirmed?: true;
 }
 
 export interface Reaction {
@@ -81,7 +83,10 @@ export interface Tracker {
    * `since` until something happens, so a call that finds nothing new must be cheap.
    */
   listEventsSince(since: WallMs): Promise<readonly IssueEvent[]>;
-  /** Lists comments, oldest first. Given their `count`, it may leave out all but the newest 100. */
+  /**
+   * Lists comments, oldest first. Given their `count`, it may leave out all but the newest 100. Otherwise it lacks a
+   * comment that either list has shown before only if that comment was deleted.
+   */
   listComments(issue: number, count?: number): Promise<readonly Comment[]>;
   /**
    * Lists the repository's comments that were written or edited from `since` on, in the order of their last change.

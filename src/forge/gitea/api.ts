@@ -5,7 +5,9 @@ import { clockOf } from '../clock.ts';
 import { ForgeError } from '../errors.ts';
 import { type Answer, type ApiRequest, ForgeApi, type Query } from '../http/api.ts';
 import { createProxyAwareFetch, type Fetch } from '../http/http.ts';
+import { KnownComments } from '../known-comments.ts';
 import type { ForgeOptions } from '../server.ts';
+import type { Comment } from '../tracker.ts';
 
 /** Gitea's largest page, unless its administrator has set another size. */
 export const pageSize = 50;
@@ -18,6 +20,7 @@ const rejectedLogins = new WeakSet<Environment>();
 
 /** Sends requests to the API of Gitea or Forgejo. A path is below `/api/v1`. */
 export class GiteaApi extends ForgeApi {
+  readonly knownComments = new KnownComments<Comment>();
   readonly url: string;
   readonly fetch: Fetch;
   /** The server's time at its last answer, in whole seconds. */

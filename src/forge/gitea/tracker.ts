@@ -86,14 +86,22 @@ export class GiteaTracker implements Tracker {
   }
 
   async listComments(issue: number): Promise<readonly Comment[]> {
-    const comments = await this.#api.get(listOf(commentSchema), `${this.#path}/issues/${issue}/comments`);
-    return comments.map((comment) => this.#toComment(comment));
+    const path = `${this.#path}/issues/${issue}`;
+    const listed = await this.#api.get(listOf(commentSchema), `${path}/comments`);
+    return this.#api.knownComments.complete(
+      path,
+      listed.map((comment) => this.#toComment(comment)),
+      async (id) => this.#toComment(await this.#api.get(commentSchema, `${this.#path}/issues/comments/${id}`)),
+    );
   }
 
   async listCommentsSince(since: WallMs, maxRequests?: number): Promise<readonly Comment[]> {
     const path = `${this.#path}/issues/comments`;
-    const comments = await this.#api.list(listOf(commentSchema), path, { since: toIsoSeconds(since) }, maxRequests);
-    return comments.map((comment) => this.#toComment(comment)).sort((a, b) => a.editedAt - b.editedAt);
+    const listed = await this.#api.list(listOf(commentSchema), path, { since: toIsoSeconds(since) }, maxRequests);
+    const comments = listed.map((comment) => this.#toComment(comment));
+    for (const comment of comments)
+      this.#api.knownComments.remember(`${this.#path}/issues/${comment.issue}`, [comment]);
+    return comments.sort((a, b) => a.editedAt - b.editedAt);
   }
 
   /**
@@ -197,6 +205,7 @@ export class GiteaTracker implements Tracker {
 
   async deleteComment(id: number): Promise<void> {
     await this.#api.write('DELETE', `${this.#path}/issues/comments/${id}`);
+    this.#api.knownComments.forget(id);
   }
 
   async react(issue: number, comment: number | null, content: 'eyes' | 'confused'): Promise<void> {

@@ -7,7 +7,7 @@ import type { Checks } from './checks.ts';
 import type { RepositoryClient } from './client.ts';
 import { dequeueMutation, enqueueMutation, lastRemovalQuery, mergeMutation, mergeStateQuery } from './queries.ts';
 import { assertSurvivesMerge, chooseMergeMethod, fetchMergeRules, fetchRequiredApprovals } from './rulesets.ts';
-import { apiPullSchema, eventSchema, pullNodeSchema, reviewSchema } from './schemas.ts';
+import { apiPullSchema, eventSchema, isSubmitted, pullNodeSchema, reviewSchema } from './schemas.ts';
 
 /** `BEHIND` hides what else is missing. The mesh then updates the branch, and asks again. */
 const mergeableStates = ['CLEAN', 'UNSTABLE', 'HAS_HOOKS', 'BEHIND'];
@@ -19,7 +19,7 @@ export async function fetchRuleState(client: RepositoryClient, checks: Checks, n
   const requiredApprovals = await fetchRequiredApprovals(client, base.ref);
   const { reviewDecision, mergeStateStatus } = await client.query(mergeStateQuery, { number });
   const reviews = requiredApprovals === 0 ? [] : await client.list(reviewSchema, `/pulls/${number}/reviews`);
-  const lacksApprovals = countApprovals(reviews.filter((review) => review !== null)) < requiredApprovals;
+  const lacksApprovals = countApprovals(reviews.filter(isSubmitted)) < requiredApprovals;
   const needsReview = requiredApprovals > 0 || reviewDecision !== null;
   const demand = needsReview ? 'review' : requiredChecks.size > 0 ? 'checks' : 'nothing';
   if (lacksApprovals || (reviewDecision ?? 'APPROVED') !== 'APPROVED') return { demand, wait: 'review' };

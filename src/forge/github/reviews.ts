@@ -27,6 +27,7 @@ import {
   activitySchema,
   apiPullSchema,
   eventSchema,
+  isSubmitted,
   lineCommentSchema,
   pullNodeSchema,
   pullSchema,
@@ -44,8 +45,7 @@ export function createReviews(client: RepositoryClient): Reviews {
   const mutate = async (pull: number, mutation: GraphqlQuery<unknown>): Promise<void> => {
     await client.query(mutation, { id: (await client.get(pullNodeSchema, `/pulls/${pull}`)).node_id });
   };
-  const listReviews = async (pull: number) =>
-    (await client.list(reviewSchema, `/pulls/${pull}/reviews`)).filter((one) => one !== null);
+  const fetchReviews = (pull: number) => client.list(reviewSchema, `/pulls/${pull}/reviews`);
   return {
     fetchPull: (number) => client.get(pullSchema, `/pulls/${number}`),
     async listPullsFrom(branch) {
@@ -80,10 +80,22 @@ export function createReviews(client: RepositoryClient): Reviews {
       const last = events.findLast(({ event }) => event === 'reopened' || retargetEvents.includes(event));
       return last ? { type: last.event === 'reopened' ? 'reopened' : 'retargeted', at: last.created_at } : null;
     },
-    listReviews,
+    listReviews: async (pull) => (await fetchReviews(pull)).filter(isSubmitted),
     async listLineComments(pull) {
-      const comments = await client.list(lineCommentSchema, `/pulls/${pull}/comments`);
-      return withReviewTimes(comments, comments.some(({ reviewId }) => reviewId) ? await listReviews(pull) : []);
+      const { knownLineComments } = client.api;
+      const path = `/pulls/${pull}/comments`;
+      const listed = await client.list(lineCommentSchema, path);
+      const fetchComment = (id: number) => client.get(lineCommentSchema, `/pulls/comments/${id}`);
+      const comments = await knownLineComments.complete(client.root + path, listed, fetchComment);
+      const reviews = comments.some(({ reviewId }) => reviewId) ? await fetchReviews(pull) : [];
+      // GitHub may list the drafts of the token's owner.
+      const pendingIds = new Set<number | undefined>(
+        reviews.flatMap((one) => ('pendingId' in one ? one.pendingId : [])),
+      );
+      return withReviewTimes(
+        comments.filter(({ reviewId }) => !pendingIds.has(reviewId)),
+        reviews.filter(isSubmitted),
+      );
     },
     fetchThreadStatus: (pull) => fetchThreadStatus(client, pull),
     listChecks: (commit) => checks.list(commit),

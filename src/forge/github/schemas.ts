@@ -236,12 +236,14 @@ export const reviewSchema = z
     submitted_at: timeSchema.nullish(),
     commit_id: z.string().nullish(),
   })
-  .transform(({ id, user, body, state, submitted_at: at, commit_id }): Review | null => {
+  .transform(({ id, user, body, state, submitted_at: at, commit_id }): Review | { readonly pendingId: number } => {
     const verdict = verdicts[state];
     return verdict === undefined
-      ? null
+      ? { pendingId: id }
       : { id, by: loginOf(user), body, at: at ?? wallMs(0), verdict, commit: commit_id ?? undefined };
   });
+
+export const isSubmitted = (review: z.infer<typeof reviewSchema>): review is Review => 'verdict' in review;
 
 const positionSchema = z.object({
   line: z.int().nullish(),

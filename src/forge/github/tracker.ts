@@ -35,14 +35,21 @@ export const createTracker = (client: RepositoryClient): Tracker => ({
     const order = { sort: 'updated', direction: 'desc' };
     const isRecent = ({ editedAt }: Comment): boolean => editedAt >= since;
     const comments = await client.listRecent(commentSchema, '/issues/comments', order, isRecent, maxPages);
+    for (const comment of comments)
+      client.api.knownComments.remember(`${client.root}/issues/${comment.issue}`, [comment]);
     // An edit during paging moves a comment to the first page, so another comment may be listed twice.
     return [...new Map(comments.map((comment) => [comment.id, comment])).values()];
   },
   listsVersion: () => [...client.etags.values()].join(),
-  listComments: (issue, count = 0) =>
-    client.list(commentSchema, `/issues/${issue}/comments`, {
-      ...(count > 2 * pageSize && { page: Math.ceil(count / pageSize) - 1 }),
-    }),
+  async listComments(issue, count = 0) {
+    const path = `/issues/${issue}/comments`;
+    if (count > 2 * pageSize) return client.list(commentSchema, path, { page: Math.ceil(count / pageSize) - 1 });
+    return client.api.knownComments.complete(
+      `${client.root}/issues/${issue}`,
+      await client.list(commentSchema, path),
+      (id) => client.get(commentSchema, `/issues/comments/${id}`),
+    );
+  },
   async listEditorsSince(number, since) {
     const edits = await client.query(editsQuery, { number, since: new Date(since).toISOString() });
     return edits.filter(({ editedAt }) => editedAt >= since).map(({ editor }) => editor);
@@ -88,6 +95,7 @@ export const createTracker = (client: RepositoryClient): Tracker => ({
   },
   async deleteComment(id) {
     await client.write('DELETE', `/issues/comments/${id}`);
+    client.api.knownComments.forget(id);
   },
   async react(issue, comment, content) {
     await client.write('POST', `/issues/${comment === null ? issue : `comments/${comment}`}/reactions`, { content });

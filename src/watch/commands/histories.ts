@@ -12,6 +12,8 @@ interface Entry {
   /** Each is set once the items from before the feeds have been read. */
   hasAllEvents: boolean;
   hasAllComments: boolean;
+  /** Set if the last read could not tell whether a comment was deleted. `comments` lacks that comment. */
+  hasUnconfirmed?: boolean;
   /** The time of the newest item, or of the last read. */
   touchedAt: number;
 }
@@ -82,6 +84,10 @@ export class Histories {
     return this.get(issue).events;
   }
 
+  hasUnconfirmed(issue: number): boolean {
+    return this.#entries.get(issue)?.hasUnconfirmed === true;
+  }
+
   has(issue: number): boolean {
     return this.#entries.has(issue);
   }
@@ -113,7 +119,8 @@ export class Histories {
   async rereadComments(issue: number): Promise<void> {
     const comments = await this.#tracker.listComments(issue);
     const entry = this.#touch(comments[0] ?? { issue }, this.#now());
-    entry.comments = new Map(comments.map((comment) => [comment.id, comment]));
+    entry.comments = new Map(comments.flatMap((comment) => (comment.isUnconfirmed ? [] : [[comment.id, comment]])));
+    entry.hasUnconfirmed = comments.some(({ isUnconfirmed }) => isUnconfirmed);
     entry.hasAllComments = true;
   }
 
@@ -140,7 +147,7 @@ export class Histories {
       hasAllComments: false,
       touchedAt: at,
     };
-    const entry = this.#entries.get(issue) ?? fresh;
+    const entry: Entry = this.#entries.get(issue) ?? fresh;
     entry.isPull ||= isPull === true;
     entry.touchedAt = Math.max(entry.touchedAt, at);
     this.#entries.set(issue, entry);

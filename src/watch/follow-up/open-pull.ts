@@ -1,5 +1,6 @@
 import { defaultCheckSelection, readChecks } from '../../forge/checks/counted-checks.ts';
 import { nullIfNotFound } from '../../forge/errors.ts';
+import { requireConfirmed } from '../../forge/known-comments.ts';
 import type { RepositoryName } from '../../forge/names.ts';
 import {
   type FailureDetails,
@@ -88,6 +89,7 @@ export async function readOpenPull(
   const parentComments = (issue?.parent && (await nullIfNotFound(tracker.listComments(issue.parent)))) || [];
   const onPull = await tracker.listComments(number);
   const onLines = withEarlierTimes(await reviews.listLineComments(number), replyRulesSince);
+  requireConfirmed([...onIssue, ...parentComments, ...onPull, ...onLines]);
   const quotable = [pull, ...onPull, ...rawReviews, ...onLines];
   const issueComments = dropUnmeantQuotes(onIssue, onIssue, replyRulesSince);
   const conversation = dropUnmeantQuotes(onPull, quotable, replyRulesSince);

@@ -221,6 +221,7 @@ export class Reconciler {
 
   async #look(number: number, pulls: MeshPulls, mayTakeSlot: boolean): Promise<void> {
     const { histories, families } = this.#sources;
+    if (histories.hasUnconfirmed(number)) await histories.rereadComments(number);
     const { isPull } = histories.get(number);
     const isNew = (action: Action): boolean => this.#performer.isNew(action);
     // A task may change while the forge answers, so this is taken first.
@@ -253,7 +254,8 @@ export class Reconciler {
       if (decision.hasMergeLabel) this.#withMergeLabel.add(number);
       else this.#withMergeLabel.delete(number);
     }
-    let isSettled = true;
+    // A command that may have been deleted waits for the next poll.
+    let isSettled = !histories.hasUnconfirmed(number);
     for (const action of decision.actions.filter(isNew))
       isSettled = (await this.#performer.perform(number, isPull, action)) && isSettled;
     const hasWork = reason.type === 'working' || reason.type === 'has-pull' || this.#adoptedAt.has(number);

@@ -65,7 +65,7 @@ export class LaterChanges {
       return;
     for (const comment of comments) {
       const note = findNote(comment, round, task, now);
-      if (note === null || !(await this.#writers.has(note.by ?? ''))) continue;
+      if (note === null || comment.isUnconfirmed || !(await this.#writers.has(note.by ?? ''))) continue;
       const isEditorUnknown = comment.editedAt > comment.at && (await this.#forge.tracker.hasUnseenEditors?.());
       if (!isEditorUnknown) await tellAgent(this.#mesh, key, note);
     }

@@ -65,7 +65,7 @@ export interface ReviewState {
   readonly pull: number;
   readonly author: string;
   readonly body: string;
-  readonly state: 'APPROVED' | 'CHANGES_REQUESTED' | 'COMMENTED';
+  readonly state: 'APPROVED' | 'CHANGES_REQUESTED' | 'COMMENTED' | 'PENDING';
   readonly commit?: string;
   readonly at: string;
 }

@@ -47,6 +47,10 @@ export const reviewing: Readonly<Record<string, Operation>> = {
       const comments = call.repository.discussion.comments.filter(({ pull }) => pull === number);
       return page(call, comments, (comment) => commentJson(call, comment));
     }),
+  'pulls/get-review-comment': (call) => {
+    const comment = call.repository.discussion.comments.find(({ id }) => id === Number(call.params.comment_id));
+    return comment === undefined ? notFound : ok(commentJson(call, comment));
+  },
   'pulls/list-reviews': (call) =>
     withPull(call, ({ number }) => {
       const reviews = call.repository.discussion.reviews.filter(({ pull }) => pull === number);

@@ -9,6 +9,11 @@ export const watching: Readonly<Record<string, Operation>> = {
     return page(call, events, (event) => shapes.eventOfIssue(event));
   },
   'issues/list-comments-for-repo': listComments,
+  'issues/get-comment': (call) =>
+    withComment(call, (issue, comment) => ({
+      status: 200,
+      body: call.shapes.comment(call.repository, issue, comment),
+    })),
   'issues/update-comment': (call) =>
     withComment(call, (issue, comment) => {
       call.repository.editComment(comment.id, String(call.body.body));

@@ -45,3 +45,17 @@ test('a line comment that was drafted before the mesh replied in its thread, and
   await followed.look(3 * minute);
   expect(followed.tasks.map(({ key }) => key.split(':').at(-1))).toEqual([`${first.id}`, `${drafted.id}`]);
 });
+
+test('a line comment counts once its review is submitted', async () => {
+  await using followed = await Followed.start();
+  const { github, pull } = followed;
+  const discussion = github.discussion();
+  const review = discussion.review({ pull, author: 'anna', body: '', state: 'PENDING' });
+  const { id } = discussion.comment({ pull, author: 'anna', path: 'a.txt', body: 'Rename it.', replyTo: null, review });
+  await followed.look(3 * minute);
+  await followed.look(3 * minute);
+  expect(followed.tasks).toEqual([]);
+  Object.assign(discussion.reviews[0] ?? {}, { state: 'COMMENTED' });
+  await followed.look(24 * 60 * minute);
+  expect(followed.tasks).toMatchObject([{ source: { threads: [id] } }]);
+});

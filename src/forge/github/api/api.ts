@@ -2,8 +2,11 @@ import { clockOf } from '../../clock.ts';
 import { ForgeError } from '../../errors.ts';
 import { type Answer, type ApiRequest, ForgeApi, isWrite } from '../../http/api.ts';
 import type { Fetch } from '../../http/http.ts';
+import { KnownComments } from '../../known-comments.ts';
 import type { RepositoryName } from '../../names.ts';
+import type { LineComment } from '../../reviews.ts';
 import type { ForgeOptions } from '../../server.ts';
+import type { Comment } from '../../tracker.ts';
 import { EtagCache } from './etag-cache.ts';
 import { type GitHubLogin, recordAuthResult } from './login.ts';
 import { quotasOf } from './quota.ts';
@@ -49,6 +52,8 @@ const uploadsUrlOf = (apiUrl: string): string =>
 
 /** Sends requests to GitHub, within its rate limits. */
 export class GitHubApi extends ForgeApi<GitHubRequest> {
+  readonly knownComments = new KnownComments<Comment>();
+  readonly knownLineComments = new KnownComments<LineComment>();
   readonly settings: GitHubSettings;
   readonly #cache: EtagCache;
 
