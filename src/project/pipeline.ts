@@ -180,6 +180,8 @@ interface StepBase {
   readonly timeoutMs?: number | undefined;
   /** The detected builds that run first: that of the suite in that folder of that project. */
   readonly builds: readonly { readonly projectId: string; readonly folder: string }[];
+  /** Set if it runs a package's `build` script as a check, or prepares that. It runs even after the allowance is used up. */
+  readonly isPackageBuild?: true;
 }
 
 /** A project's own command, or the user's. It needs no sandbox. */
@@ -247,8 +249,9 @@ export const isChecking = ({ role }: Pick<Step, 'role'>): boolean => role === 't
 export const isBuildStep = (step: Step): boolean =>
   step.type === 'script' && step.seemsToBuild && !isChecking(step) && !step.isBackground;
 
-/** It gets the time limit of tests, and its time counts against no allowance. */
-export const isBrowserStep = (step: Step): boolean => step.type === 'script' && step.usesBrowser === true;
+/** It gets the time limit of tests, and its time counts against no allowance. Its job always starts. */
+export const hasOwnTime = (step: Step): boolean =>
+  step.isPackageBuild === true || (step.type === 'script' && step.usesBrowser === true);
 
 export const stepIdsOf = (way: readonly TestRun[]): readonly string[] => way.flatMap(({ stepIds }) => stepIds);
 

@@ -32,8 +32,8 @@ export async function openProject(context: TestContext): Promise<Project> {
     baselineFiles: (await reader.readStart()).files,
   });
   const verifier = new Verifier(context, checkout, reader);
-  const hasTwoWays = checkout.pipeline.suites.some(({ secondWay }) => secondWay.length > 0);
-  const agentSteps = selectAgentSteps(checkout.pipeline, hasTwoWays ? await verifier.getStart() : null);
+  const { pipeline } = checkout;
+  const agentSteps = selectAgentSteps(pipeline, pipeline.jobs.length > 0 ? await verifier.getStart() : null);
   const closing = new AbortController();
   const close = async (): Promise<void> => {
     closing.abort();

@@ -207,11 +207,13 @@ function listJobRows(job: Job, testIds: readonly string[], input: JudgeInput): r
   // If CI's own install does not work on either commit, the result with the peer's packages stands.
   const isUnjudged = worst?.result !== 'failed' && worst?.result !== 'passed';
   if (job.purpose === 'dependencies' && isUnjudged && !lacksDependencyProof(job, input)) return [];
-  if (ended.cause !== null && worst?.result !== 'failed')
-    return [
-      ...stepRows,
-      { ...row, result: 'not-run', cause: { code: ended.cause.code, subject: ended.cause.subject } },
-    ];
+  if (ended.cause !== null && worst?.result !== 'failed') {
+    const { code, subject } = ended.cause;
+    const unfinished = own.filter((step) => isChecking(step) && !ended.steps.some(({ id }) => id === step.id));
+    const step = unfinished.map(({ name }) => name).join(', ');
+    const namesSteps = code === 'too-slow' && !job.name.startsWith(step);
+    return [...stepRows, { ...row, result: 'not-run', cause: { code, subject }, ...(namesSteps && { step }) }];
+  }
   // A job whose tests fail has not passed, whatever its other steps do.
   const haveTestsFailed = ended.steps.some(({ id, type }) => type === 'failed' && testIds.includes(id));
   const mayPass = !haveTestsFailed && job.purpose !== 'outputs' && ran.some(({ step }) => isChecking(step));

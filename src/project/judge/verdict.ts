@@ -24,7 +24,7 @@ const checkReportSchema = z.object({
   /** How many tests have passed, if the output says so. */
   passedCount: z.int().optional(),
   skippedCount: z.int().optional(),
-  /** The step of a job that fails without the change too. */
+  /** The step of a job that fails without the change too, or the steps that have had no time to finish. */
   step: z.string().optional(),
   /** The install or build that has failed, so that the tests have not started. People see it in place of `name`. */
   setupCommand: z.string().optional(),

@@ -2,7 +2,7 @@
  * The time for steps that do not decide, such as linters. Each job gets one allowance, and no further job starts once all
  * together have used one.
  */
-import { type Cause, isBrowserStep, type Job, jobsOf, type Pipeline, usualWayOf } from '../pipeline.ts';
+import { type Cause, hasOwnTime, type Job, jobsOf, type Pipeline, usualWayOf } from '../pipeline.ts';
 import { isTimeout, type JobResult } from '../results.ts';
 import { type BaseFacts, type KnownJob, listEnded, type PlanInput } from './state.ts';
 
@@ -21,12 +21,12 @@ const sumMs = ({ history }: PlanInput, key: 'testsMs' | 'restMs'): number =>
 export const allowanceMsOf = (input: PlanInput): number => allowanceMsFor(sumMs(input, 'testsMs'));
 
 export const hasTimeFor = (job: Job, input: PlanInput): boolean =>
-  job.steps.some(isBrowserStep) || sumMs(input, 'restMs') < allowanceMsOf(input);
+  job.steps.some(hasOwnTime) || sumMs(input, 'restMs') < allowanceMsOf(input);
 
 /** A job that has ever finished here may only have met a busy PC, so it keeps its turn. */
 export function isKnownTooSlow(job: Job, { knownJobs, nowMs }: BaseFacts): boolean {
   const { durationMs, cutOffAtMs = -Infinity } = knownJobs[job.id] ?? {};
-  return durationMs === undefined && Math.abs(nowMs - cutOffAtMs) < leftToCiMs && !job.steps.some(isBrowserStep);
+  return durationMs === undefined && Math.abs(nowMs - cutOffAtMs) < leftToCiMs && !job.steps.some(hasOwnTime);
 }
 
 export function hangs({ id }: Job, { steps }: JobResult, restMs: number | null, { knownJobs }: BaseFacts): boolean {

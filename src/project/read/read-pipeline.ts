@@ -12,6 +12,7 @@ import { isBuildCheck, listUpdateBuildIds } from './build-checks.ts';
 import { assignRoles, canRun, isFileTestJob, type PcFacts, type RoledJob, type RoledStep } from './ci-jobs.ts';
 import { ecosystemOf } from './commands/commands.ts';
 import { findOwnCommands, type OwnCommand, type OwnCommands, withRemovedCommands } from './own-commands.ts';
+import { markPackageBuilds } from './package-builds.ts';
 import { findProjects, findProjectsForFolder, type Project } from './projects.ts';
 import { listDependencyJobs } from './python/dependency-jobs.ts';
 import { addHookDownloads } from './python/pre-commit.ts';
@@ -74,7 +75,8 @@ export async function readPipeline(request: PipelineRequest): Promise<Pipeline> 
   const startedJobs = ciJobs.filter(({ id }) => started.some((one) => one.id === id));
   const isDetected = settings.verify === null && settings.setup === null;
   const dependencyJobs = isDetected ? await listDependencyJobs(startedJobs, projects, start, tree) : [];
-  const jobs = [...(await addHookDownloads(withLinters, start)), ...dependencyJobs, ...lints.map(toLintJob)];
+  const withDownloads = await addHookDownloads(withLinters, start);
+  const jobs = markPackageBuilds([...withDownloads, ...dependencyJobs, ...lints.map(toLintJob)]);
   const otherCheckouts = ciJobs
     .filter(({ steps }) => isConfined && steps.some(isChecking))
     .flatMap((job) => job.otherCheckouts ?? []);

@@ -1,5 +1,5 @@
 import {
-  isBrowserStep,
+  hasOwnTime,
   isBuildStep,
   type Job,
   jobsOf,
@@ -51,7 +51,7 @@ export interface JobRun {
   readonly durationsMs: Readonly<Record<string, number>>;
 }
 
-const hasOwnTime = (step: Step): boolean => isBuildStep(step) || isBrowserStep(step);
+const isTimedApart = (step: Step): boolean => isBuildStep(step) || hasOwnTime(step);
 
 export async function runJob(target: Target, job: Job, request: JobRequest): Promise<JobRun> {
   const runOnce = () => retryCold((isCold) => runInCheckout(target, job, request, isCold));
@@ -89,7 +89,8 @@ async function runInCheckout(target: Target, job: Job, request: JobRequest, isCo
   const haveFailed = target.commit !== base && steps.some(({ id, type }) => type === 'failed' && testIds.includes(id));
   const rest = haveFailed || request.restMs <= 0 ? [] : job.steps.slice(tests.length);
   // Every job builds from the start, which must not cost it the time for its checks.
-  const buildMs = () => rest.filter(hasOwnTime).reduce((sum, { id }) => sum + (durationsMs[id] ?? 0), checkout.buildMs);
+  const buildMs = () =>
+    rest.filter(isTimedApart).reduce((sum, { id }) => sum + (durationsMs[id] ?? 0), checkout.buildMs);
   const restStartedAt = performance.now() - buildMs();
   const usedMs = (): number => performance.now() - buildMs() - restStartedAt;
   const restDeadline = { ...deadline, signal: AbortSignal.any([deadline.signal, ...(lastCall ? [lastCall] : [])]) };
@@ -98,8 +99,10 @@ async function runInCheckout(target: Target, job: Job, request: JobRequest, isCo
     remainingLimits: (timeoutMs) => limitDeadline(deadline, request.restMs - usedMs()).remainingLimits(timeoutMs),
   };
   const isOver = (): boolean => rest.length > 0 && (lastCall?.aborted || limited.remainingLimits().wallMs <= 1);
+  const mayStart = (step: Step): boolean => !isOver() || (step.isPackageBuild === true && !lastCall?.aborted);
   try {
-    for (const step of rest) if (!isOver()) steps.push(await run(step, hasOwnTime(step) ? restDeadline : limited));
+    for (const step of rest)
+      if (mayStart(step)) steps.push(await run(step, isTimedApart(step) ? restDeadline : limited));
   } catch (error) {
     // The tests have ended, and their result must not be lost with a later step.
     if (!lastCall?.aborted || deadline.signal.aborted) throw error;

@@ -4,7 +4,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { messageOf } from '../../base/exit.ts';
 import { type JudgeInput, judge } from '../judge/judge.ts';
 import type { Verdict } from '../judge/verdict.ts';
-import { isBrowserStep, type Job, type Pipeline, stepIdsOf, usualWayOf } from '../pipeline.ts';
+import { hasOwnTime, type Job, type Pipeline, stepIdsOf, usualWayOf } from '../pipeline.ts';
 import { allowanceMsFor, orderJobs, tooSlow } from '../plan/allowance.ts';
 import { hasAnyStep, listTestIds } from '../plan/jobs.ts';
 import { createEmptyResult, isTimeout } from '../results.ts';
@@ -60,7 +60,7 @@ export async function rehearse(target: Target, start: StartingCommit, jobs: read
     onJob?.(job, index + 1, jobs.length);
     const testIds = [...listTestIds(toJudgeInput(pipeline, start)), ...listStandInIds(pipeline)];
     const restMs = allowanceMsFor(testsMs);
-    if (usedMs >= restMs && !hasAnyStep(job, testIds) && !job.steps.some(isBrowserStep)) {
+    if (usedMs >= restMs && !hasAnyStep(job, testIds) && !job.steps.some(hasOwnTime)) {
       start.results[job.id] = createEmptyResult(tooSlow);
       continue;
     }

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { toInstallName } from '../../../src/project/browser-kinds.ts';
-import { isBrowserStep, jobsOf, type Pipeline, type TestRun, usualWayOf } from '../../../src/project/pipeline.ts';
+import { hasOwnTime, jobsOf, type Pipeline, type TestRun, usualWayOf } from '../../../src/project/pipeline.ts';
 import { printChecksFile } from '../../../src/project/read/print-checks-file.ts';
 import { type RepositoryCase, readCase } from '../cases.ts';
 
@@ -118,7 +118,7 @@ describe('browser tests', () => {
       const pipeline = await read(shop, ['npx playwright install', step]);
       expect(testsOf(pipeline)).toEqual(['npm test']);
       expect(pipeline.suites[0]?.secondWay).toEqual([]);
-      expect(stepsOf(pipeline).filter(isBrowserStep)).toMatchObject([{ name: step }]);
+      expect(stepsOf(pipeline).filter(hasOwnTime)).toMatchObject([{ name: step }]);
     },
   );
 

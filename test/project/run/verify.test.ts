@@ -237,6 +237,36 @@ describe('the peer remembers', () => {
     for (const _ of [1, 2]) expect((await verify(files, harmless)).rows).toContain('pages passed');
   });
 
+  describe("no time of a package's build script", () => {
+    const withBuild = (build: string, ci: object | null) => ({
+      ...suite,
+      'package.json': JSON.stringify({ scripts: { build } }),
+      ...(ci && workflow(ci)),
+    });
+
+    test.each([
+      ['in CI, after the tests', { ci: job(['make test', 'npm run build --if-present']) }],
+      ['that the peer has detected', null],
+    ])('%s', async (_, ci) => {
+      const files = withBuild(`${useSlowSteps()('build', 300, 300)}; ${lint}`, ci);
+      expect((await verify(files, harmless)).rows.join()).not.toContain('too-slow');
+      expect((await verify(files, withLintError)).type).toBe('failed');
+    });
+
+    test('which runs after a slow linter, together with what prepares it', async () => {
+      const steps = ['make test', 'sh lint.sh', 'make fuzz', 'touch generated', 'npm run build'];
+      const files = {
+        ...withBuild(`test -e generated && ${lint}`, { ci: job(steps) }),
+        'lint.sh': useSlowSteps()('lint', 121, 121),
+      };
+      expect(await verify(files, harmless)).toMatchObject({
+        type: 'passed',
+        rows: ['make test passed 2', 'ci: make fuzz not-run too-slow'],
+      });
+      expect((await verify(files, withLintError)).failures).toMatchObject([{ command: 'npm run build' }]);
+    });
+  });
+
   test('for a day that a job has used up a whole allowance', async () => {
     const files = withJob([useSlowSteps()('check', 121, 1)]);
     vi.useFakeTimers({ toFake: ['Date'] });
@@ -246,7 +276,8 @@ describe('the peer remembers', () => {
       vi.setSystemTime(Date.UTC(2030, 0, 1, hour));
       rows.push((await verify(files, harmless)).rows[1]);
     }
-    expect(rows).toEqual(['check not-run too-slow', 'check not-run too-slow', 'check passed']);
+    const cutOff = expect.stringMatching(/^check.* not-run too-slow$/);
+    expect(rows).toEqual([cutOff, cutOff, 'check passed']);
   });
 
   test('nothing against a job whose cold baseline run has taken too long', async () => {

@@ -9,6 +9,7 @@ import {
   type TestRun,
   usualWayOf,
 } from '../../../project/pipeline.ts';
+import { isKnownTooSlow } from '../../../project/plan/allowance.ts';
 import { collide } from '../../../project/run/services/services.ts';
 import type { StartingCommit } from '../../../project/run/starting-commit.ts';
 
@@ -22,6 +23,8 @@ export interface AgentSteps {
   readonly spareTestSteps: readonly Step[];
   /** The jobs whose services and variables the agent gets. */
   readonly jobs: readonly Job[];
+  /** The jobs besides those of `way` that are expected to run on the agent's commit. */
+  readonly otherJobs: readonly Job[];
 }
 
 export function selectAgentSteps(pipeline: Pipeline, start: StartingCommit | null): AgentSteps {
@@ -38,7 +41,14 @@ export function selectAgentSteps(pipeline: Pipeline, start: StartingCommit | nul
     preparationOf(earlier) === preparationOf(job) ||
     earlier.services.some((a) => job.services.some((b) => collide(a, b)));
   const jobs = declared.filter((job, index) => !declared.slice(0, index).some((earlier) => excludes(earlier, job)));
-  return { way, testSteps, spareTestSteps: checkingStepsOf(pipeline, spareWay), jobs };
+  const otherJobs = listRunningJobs(pipeline, start).filter((job) => !jobsOf(pipeline, way).includes(job));
+  return { way, testSteps, spareTestSteps: checkingStepsOf(pipeline, spareWay), jobs, otherJobs };
+}
+
+function listRunningJobs(pipeline: Pipeline, start: StartingCommit | null): readonly Job[] {
+  const facts = start?.factsFor(pipeline);
+  const isLeftToCi = (job: Job) => facts && (isKnownTooSlow(job, facts) || facts.knownJobs[job.id]?.whyUnable);
+  return pipeline.jobs.filter((job) => job.steps.length > 0 && !isLeftToCi(job));
 }
 
 const checkingStepsOf = ({ jobs }: Pipeline, way: readonly TestRun[]): readonly Step[] =>

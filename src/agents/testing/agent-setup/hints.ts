@@ -2,7 +2,7 @@ import { join, relative } from 'node:path';
 import { quoteIfNeeded } from '../../../base/console-text.ts';
 import { clip, inlineCode } from '../../../base/lines.ts';
 import { nameBrowsers } from '../../../project/browser-kinds.ts';
-import { jobsOf, laterRunner, type Step } from '../../../project/pipeline.ts';
+import { laterRunner, type Step } from '../../../project/pipeline.ts';
 import type { ProvidedBrowsers } from '../../../project/results.ts';
 import type { Project } from '../project.ts';
 import { preparingStepsOf } from './agent-steps.ts';
@@ -23,8 +23,7 @@ export function listHints(
   { description, hasServices, stopFile }: EnvironmentFacts,
 ): readonly string[] {
   const { context, checkout } = project;
-  const { pipeline } = checkout;
-  const { jobs, way, testSteps, spareTestSteps } = project.agentSteps;
+  const { jobs, otherJobs, testSteps, spareTestSteps } = project.agentSteps;
   const advice = hasServices
     ? ' The servers are yours alone. The checks get empty ones, so put changes of the schema into a migration.'
     : '';
@@ -36,11 +35,8 @@ export function listHints(
   // The task that writes the checks file is judged by that file alone.
   const keepsChecks = !context.task.body.writesChecks;
   const spare = keepsChecks && list(spareTestSteps);
-  const testJobs = jobsOf(pipeline, way);
-  const others = pipeline.jobs.filter(
-    (job) => keepsChecks && job.declaredIn !== '' && job.steps.length > 0 && !testJobs.includes(job),
-  );
-  const names = others
+  const names = otherJobs
+    .filter(({ declaredIn }) => keepsChecks && declaredIn !== '')
     .slice(0, maxPromptLines)
     .map(({ name }) => inlineCode(name, 60))
     .join(', ');
@@ -68,7 +64,7 @@ function describeRestart(file: string | null): string {
 
 /** The commands that must pass. The tests come last. */
 export function listCheckCommands(project: Project, shell: AgentShell): readonly string[] {
-  const lints = project.checkout.pipeline.jobs
+  const lints = project.agentSteps.otherJobs
     .flatMap(({ steps }) => steps)
     .filter(({ type, role }) => type === 'command' && role === 'check');
   return toShellLines(project, shell, [...lints, ...project.agentSteps.testSteps]);
