@@ -153,9 +153,9 @@ export type AgentReport =
     }
   /**
    * This PC cannot do the task, at least for now. This does not count as a failure of the task, and any finished work
-   * is saved.
+   * is saved. `isBeforeAgent` is set if no agent has started, so that another try costs little.
    */
-  | { readonly type: 'refused'; readonly why: Cause }
+  | { readonly type: 'refused'; readonly why: Cause; readonly isBeforeAgent?: true }
   | { readonly type: 'quota'; readonly until: WallMs | null; readonly why: Cause; readonly costUsd: number | null }
   | { readonly type: 'stopped'; readonly costUsd?: number };
 

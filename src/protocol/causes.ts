@@ -135,6 +135,8 @@ export const declineGroupSchema = z.object({
   why: causeSchema,
   /** The earliest time at which the cause expires for one of these peers. */
   until: wallMsSchema.nullable(),
+  /** Set if that peer only remembers the cause: when an attempt found it. */
+  foundAt: wallMsSchema.exactOptional(),
   count: z.int().positive(),
   /** The names of all these peers, or empty if there are more than `Limits.declineNames`. */
   names: z.array(nameSchema).max(Limits.declineNames),

@@ -18,6 +18,13 @@ export const costUsdSchema = z.number().nonnegative().nullable();
  */
 export const TaskStates = ['open', 'assigned', 'publishing', 'done', 'failed', 'cancelled', 'newer'] as const;
 
+const declineJsonSchema = z.object({
+  why: localApiCauseSchema,
+  until: timestampSchema.nullable(),
+  /** Set if the PC only remembers the cause: when an attempt found it. The PC tries again at `until`. */
+  foundAt: timestampSchema.exactOptional(),
+});
+
 const bidJsonSchema = z.object({
   peer: peerIdSchema,
   /** Higher is better. 0 if the peer declined the task. */
@@ -26,7 +33,7 @@ const bidJsonSchema = z.object({
   parts: z.record(z.string(), z.number()),
   /** Why the peer declined, as text. `decline` has the same reason as structured data. */
   declined: z.string().nullable(),
-  decline: z.object({ why: localApiCauseSchema, until: timestampSchema.nullable() }).nullable(),
+  decline: declineJsonSchema.nullable(),
 });
 export type BidJson = z.infer<typeof bidJsonSchema>;
 
@@ -90,7 +97,7 @@ const stallJsonSchema = z.discriminatedUnion('type', [
    */
   z.object({
     type: z.literal('declined'),
-    declined: z.array(declineGroupSchema.extend({ why: localApiCauseSchema, until: timestampSchema.nullable() })),
+    declined: z.array(declineGroupSchema.extend(declineJsonSchema.shape)),
   }),
 ]);
 

@@ -331,15 +331,17 @@ export class Attempt {
   }
 
   #errorToResult(error: unknown): AttemptResult {
+    const isBeforeAgent = this.#steps?.runs.hasAgentStarted !== true;
     const result = errorToAttemptResult(
       error,
       this.#costUsd,
-      this.#checkpointer?.hasFinalCheckpoint === true || this.#steps?.runs.hasAgentStarted !== true,
+      this.#checkpointer?.hasFinalCheckpoint === true || isBeforeAgent,
     );
     if (result.type !== 'refused') return result;
     // The refusal contains only a short cause, so log the full error.
     this.#reporter.log(String(error));
     const { repository } = this.#job.task.body;
-    return repository.type === 'github' ? refusedResult(toForgeCause(result.why, repository.server)) : result;
+    const why = repository.type === 'github' ? toForgeCause(result.why, repository.server) : result.why;
+    return { ...result, why, ...(isBeforeAgent && { isBeforeAgent }) };
   }
 }

@@ -267,7 +267,7 @@ const bidRow =
   ({ peer, score, parts, decline }: BidJson) =>
     decline === null
       ? [nameOf(peer), `${1 + bids.filter((other) => other.score > score).length}`, formatScoreBreakdown(parts)]
-      : [nameOf(peer), '-', `declined: ${causeText(decline.why, decline.until, formatLocalTime)}`];
+      : [nameOf(peer), '-', `declined: ${causeText(decline.why, decline, formatLocalTime)}`];
 
 /** `warm` means that the bidder already has a clone of the repository. */
 const scoreLabels: Readonly<Record<(typeof ScoreCriteria)[number]['part'], string>> = {

@@ -58,9 +58,9 @@ export function groupDeclines(decliners: readonly Decliner[]): DeclineGroup[] {
 }
 
 function toDeclineGroup(decliners: readonly Decliner[]): DeclineGroup {
-  const { why, until } = decliners.map(({ decline }) => decline).reduce((a, b) => (endsSooner(b, a) ? b : a));
+  const { why, until, foundAt } = decliners.map(({ decline }) => decline).reduce((a, b) => (endsSooner(b, a) ? b : a));
   const names = decliners.length > Limits.declineNames ? [] : decliners.map(({ name }) => name).sort(compareStrings);
-  return { why, until, count: decliners.length, names };
+  return { why, until, ...(foundAt && { foundAt }), count: decliners.length, names };
 }
 
 const endsSooner = (candidate: Decline, other: Decline): boolean =>

@@ -1,5 +1,6 @@
 import { watchdogOrOwnPid } from '../../base/process-context.ts';
 import { OldTestResults, ProofObstacles, Proofs, unpackChecks } from '../../protocol/checks.ts';
+import type { Decline } from '../../protocol/coordination/bids.ts';
 import type { Advert } from '../../protocol/mesh/hello.ts';
 import { findResultDetails } from '../../protocol/result-details.ts';
 import {
@@ -356,17 +357,25 @@ export const historyEntryJson = ({
   attempt: attempt ?? null,
 });
 
+const declineJson = ({ why, until, foundAt }: Pick<Decline, 'why' | 'until' | 'foundAt'>) => ({
+  why,
+  until: toIsoOrNull(until),
+  ...(foundAt !== undefined && { foundAt: toIsoTime(foundAt) }),
+});
+
 const stallJson = (stall: Stall): TaskJson['waiting'] =>
   stall.type === 'unreachable'
     ? { ...stall }
-    : { ...stall, declined: stall.declined.map((group) => ({ ...group, until: toIsoOrNull(group.until) })) };
+    : {
+        ...stall,
+        declined: stall.declined.map(({ count, names, ...decline }) => ({ ...declineJson(decline), count, names })),
+      };
 
 function bidJson({ peer, answer }: RankedAnswer): BidJson {
   if (answer.type === 'bid')
     return { peer, score: answer.score, parts: { ...answer.parts }, declined: null, decline: null };
-  const { why, until } = answer;
-  const declineText = causeText(why, until, toIsoTime);
-  return { peer, score: 0, parts: {}, declined: declineText, decline: { why, until: toIsoOrNull(until) } };
+  const declined = causeText(answer.why, answer, toIsoTime);
+  return { peer, score: 0, parts: {}, declined, decline: declineJson(answer) };
 }
 
 /** Highest score first. Peers that declined come last. */

@@ -9,6 +9,8 @@ export const declineSchema = extensible({
   type: z.literal('decline'),
   why: causeSchema,
   until: wallMsSchema.nullable(),
+  /** Set if the peer only remembers the cause: when an attempt found it. */
+  foundAt: wallMsSchema.exactOptional(),
 });
 export type Decline = z.infer<typeof declineSchema>;
 

@@ -14,7 +14,11 @@ export const toIsoTime = (at: Timestamp): string => new Date(at).toISOString();
  * A group of PCs that declined a task for the same reason. `until` is a number inside the peer and an ISO string in
  * JSON.
  */
-type DeclineGroupOrJson = Omit<DeclineGroup, 'until'> & { readonly until: Timestamp | null };
+type DeclineGroupOrJson = Omit<DeclineGroup, keyof DeclineTimes> & DeclineTimes;
+interface DeclineTimes {
+  readonly until: Timestamp | null;
+  readonly foundAt?: Timestamp;
+}
 /**
  * Why a task makes no progress: too many of its electors are unreachable, or every PC has declined it. `unreachable`
  * and `electors` are counts.
@@ -47,12 +51,17 @@ export function historyEventText(
  * Formats why one or several peers decline work, in full detail: `its API key was rejected (invalid x-api-key; set
  * ANTHROPIC_API_KEY there)`.
  */
-export function causeText(cause: Cause, until: Timestamp | null, formatTime: TimeFormatter, isSingular = true): string {
+export function causeText(
+  cause: Cause,
+  times: DeclineTimes | null,
+  formatTime: TimeFormatter,
+  isSingular = true,
+): string {
   const subject = isSingular
     ? { name: 'it', possessive: 'its', isSingular }
     : { name: 'they', possessive: 'their', isSingular };
   const { summary, detail, fix } = describeCause(cause, subject, ' there');
-  return summary + inParentheses(detail, fix ?? nextTryText(cause, until, formatTime));
+  return summary + inParentheses(detail, ...adviceOn(cause, fix, times ?? { until: null }, formatTime));
 }
 
 /** Formats a cause for a user at the affected PC: `this PC's disk is full (0.1 GiB free): free some disk space`. */
@@ -69,9 +78,17 @@ function declinedText(groups: readonly DeclineGroupOrJson[], formatTime: TimeFor
   if (groups.length === 0) return 'no PC has answered';
   const texts = groups.map((group) => {
     const { summary, fix } = describeCause(group.why, subjectOf(group), ' there');
-    return summary + inParentheses(fix ?? nextTryText(group.why, group.until, formatTime));
+    return summary + inParentheses(...adviceOn(group.why, fix, group, formatTime));
   });
   return texts.join('; ');
+}
+
+/** A remembered cause may be gone by now, so it always comes with its time and the next try. */
+function adviceOn(cause: Cause, fix: string | undefined, { until, foundAt }: DeclineTimes, formatTime: TimeFormatter) {
+  const nextTry = nextTryText(cause, until, formatTime);
+  return foundAt === undefined || formatTime === null
+    ? [fix ?? nextTry]
+    : [`as of ${formatTime(foundAt)}`, nextTry, fix];
 }
 
 function nextTryText({ code }: Cause, until: Timestamp | null, formatTime: TimeFormatter): string | undefined {

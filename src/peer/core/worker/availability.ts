@@ -19,11 +19,14 @@ import type { Funds } from './funds.ts';
 
 /** How long this peer declines a repository that it could not work on. Transient causes use `transientBackoffMs`. */
 const repositoryBackoffMs = 10 * 60_000;
+/** A refusal before the agent costs little, and a person may have just fixed its cause. Each further one doubles this. */
+const firstRepositoryBackoffMs = 30_000;
 const transientBackoffMs = 2 * 60_000;
 
 /** If `awaitsLogin` is set, the backoff ends as soon as GitHub accepts this PC's token again. */
 interface Backoff {
   readonly why: Cause;
+  readonly foundAt: WallMs;
   readonly until: WallMs;
   readonly awaitsLogin: boolean;
 }
@@ -35,6 +38,8 @@ export class Availability {
   readonly #funds: Funds;
   readonly #health = new AgentHealth();
   readonly #backoffByRepository = new Map<string, Backoff>();
+  /** The length of the last backoff for a refusal before the agent. It outlasts that backoff. */
+  readonly #lastBackoffMsByRepository = new Map<string, number>();
   /** Tasks that no other peer takes. This peer bids for them even though it cannot run their tests. */
   readonly #tasksAcceptedWithoutTests = new Set<TaskId>();
   #isDraining = false;
@@ -67,7 +72,8 @@ export class Availability {
     if (clockSkew !== null) return decline(clockSkew);
     const backoff = this.#backoffOf(entry.task);
     const canSkipTests = backoff?.why.code === 'cannot-test' && this.#tryAcceptWithoutTests(entry);
-    return backoff !== undefined && backoff.until > now && !canSkipTests ? decline(backoff.why, backoff.until) : null;
+    if (backoff === undefined || backoff.until <= now || canSkipTests) return null;
+    return { ...decline(backoff.why, backoff.until), foundAt: backoff.foundAt };
   }
 
   /** Whether an attempt must be refused if the repository's tests cannot run here. */
@@ -83,11 +89,29 @@ export class Availability {
   onReport(entry: CatalogueEntry, report: AgentReport, step: Step): void {
     const { body } = entry.task;
     if (!isOnlyTested(entry)) this.#health.onReport(body.key, report);
+    const repository = formatRepository(body.repository);
+    if (report.type === 'done' || report.type === 'failed') this.#lastBackoffMsByRepository.delete(repository);
     const cause = report.type === 'refused' ? report.why : report.type === 'done' ? report.cannotTest : undefined;
     if (cause === undefined || cause.code === 'work-moved') return;
-    const until = wallMs(step.wallMs + (isTransient(cause) ? transientBackoffMs : repositoryBackoffMs));
+    // Finding out that the tests cannot run takes a whole install.
+    const isCheap = report.type === 'refused' && report.isBeforeAgent === true && cause.code !== 'cannot-test';
+    const lengthMs = isTransient(cause)
+      ? transientBackoffMs
+      : isCheap
+        ? this.#growBackoff(repository)
+        : repositoryBackoffMs;
+    const until = wallMs(step.wallMs + lengthMs);
     const awaitsLogin = cause.code === 'token-rejected' && this.#config.noGitHub?.() != null;
-    this.#backoffByRepository.set(formatRepository(body.repository), { why: cause, until, awaitsLogin });
+    this.#backoffByRepository.set(repository, { why: cause, foundAt: step.wallMs, until, awaitsLogin });
+  }
+
+  /** Attempts that were running together, and are refused during one backoff, count once. */
+  #growBackoff(repository: string): number {
+    const lastMs = this.#lastBackoffMsByRepository.get(repository);
+    const factor = this.#backoffByRepository.has(repository) ? 1 : 2;
+    const lengthMs = lastMs === undefined ? firstRepositoryBackoffMs : Math.min(factor * lastMs, repositoryBackoffMs);
+    this.#lastBackoffMsByRepository.set(repository, lengthMs);
+    return lengthMs;
   }
 
   /** Clears an expired pause, expired usage limits and expired backoffs. Returns true if any obstacle has ended. */
@@ -112,6 +136,7 @@ export class Availability {
   resume(step: Step): void {
     this.#pause = null;
     this.#backoffByRepository.clear();
+    this.#lastBackoffMsByRepository.clear();
     this.#health.reset();
     this.#funds.clearLimits(step);
   }
