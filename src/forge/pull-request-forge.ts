@@ -204,8 +204,7 @@ export class PullRequestForge implements Forge {
   }
 
   async fetchTip(branch: string): Promise<BranchTip | null> {
-    const remote = await this.#remoteOfBranch();
-    return readTip(remote, this.#fork?.branch ?? branch, this.#scratchDir).catch((error) => this.#rethrow(error));
+    return this.#withRemoteOfBranch((remote) => readTip(remote, this.#fork?.branch ?? branch, this.#scratchDir));
   }
 
   async findCleanMerges(pull: Pick<Pull, 'branch' | 'base' | 'head'>): Promise<ReadonlyMap<CommitId, CommitId>> {
@@ -218,10 +217,11 @@ export class PullRequestForge implements Forge {
 
   async push(request: PushRequest): Promise<PushResult> {
     if (request.expectedTip !== null) await this.assertCanPushTo(request.branch);
-    const remote = await this.#remoteOfBranch();
-    this.#prefetchedLookup = this.#startLookup();
     const branch = this.#fork?.branch ?? request.branch;
-    return pushBranch(remote, { ...request, branch }).catch((error) => this.#rethrow(error));
+    return this.#withRemoteOfBranch((remote) => {
+      this.#prefetchedLookup = this.#startLookup();
+      return pushBranch(remote, { ...request, branch });
+    });
   }
 
   async openPullRequest(spec: NewPullRequest): Promise<TaskResult> {
@@ -291,6 +291,20 @@ export class PullRequestForge implements Forge {
   /** A fork gets the same credentials, because maintainers may push to it. */
   async #remoteOfBranch(): Promise<GitRemote> {
     return { ...(await this.remote()), ...(this.#fork && { url: this.#urlOf(this.#fork) }) };
+  }
+
+  /** The repository may have been renamed while the agent worked. `operation` then fails, and runs once more. */
+  async #withRemoteOfBranch<T>(operation: (remote: GitRemote) => Promise<T>): Promise<T> {
+    const remote = await this.#remoteOfBranch();
+    try {
+      return await operation(remote);
+    } catch (error) {
+      if (!(error instanceof GitError) || error.code === 'rejected') throw error;
+      this.#cachedCurrent = null;
+      const present = (await nullIfFailed(this.#remoteOfBranch())) ?? remote;
+      if (present.url === remote.url) this.#rethrow(error);
+      return operation(present).catch((cause) => this.#rethrow(cause));
+    }
   }
 
   /** Failures are not cached. */

@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { waitFor } from '../../support/wait.ts';
+import { heldIn, letGo, untilLetGo } from '../held-agents.ts';
 import { Scene, slug } from '../support.ts';
 import { examples, Webhooks } from '../webhooks.ts';
 
@@ -39,4 +40,14 @@ it('two PCs go on with a repository that gets another name and owner', async () 
   const ended = { code: 0, stdout: `${renamed} is no longer watched\n` };
   expect(await beta?.cli(['unwatch', '--repo', slug])).toMatchObject(ended);
   expect(github.violations()).toEqual([]);
+});
+
+it('work is published by its first attempt if the repository is renamed while the agent works', async () => {
+  await using alone = await Scene.start([{ name: 'alpha' }], untilLetGo('echo hello > greeting.txt; echo fixed'));
+  const id = await alone.submit('alpha');
+  await waitFor('the agent works', () => heldIn(alone.mesh).length > 0);
+  alone.github.rename(slug, renamed);
+  letGo(alone.mesh);
+  expect((await alone.done('alpha', id)).attempts).toHaveLength(1);
+  expect(alone.github.pulls(renamed)).toHaveLength(1);
 });
