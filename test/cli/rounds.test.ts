@@ -129,6 +129,19 @@ it('`peer retry` says beforehand that it opens another pull request', async () =
   ]);
 });
 
+it.each([
+  ['does nothing after a no', published(), 'n', 0],
+  ['repeats the work after a yes', published(), 'y', 1],
+  ['continues a draft without asking', published(false), 'n', 1],
+])('in a terminal, `peer retry` of an open pull request %s', async (_, state, answer, commandCount) => {
+  service.views.delete(second.task.id);
+  service.change({ ...first, state });
+  Object.assign(world, { answer, isTerminal: true });
+  await world.run(['retry', old]);
+  Object.assign(world, { answer: null, isTerminal: false });
+  expect(service.commands).toHaveLength(commandCount);
+});
+
 describe('the work goes on', () => {
   const continues = { branch: 'b', pull };
   beforeEach(() => void service.views.delete(second.task.id));

@@ -42,8 +42,23 @@ test('in a clone, a number means an issue of its repository', async () => {
   expect(cancelled()).toEqual([app9.task.id, shop7.task.id]);
 });
 
-test('in a clone of a repository without tasks, it means an issue of any repository', async () => {
+test('in a clone of a fork, it means an issue of the original', async () => {
   git(world.folder, 'remote', 'set-url', 'origin', 'https://github.com/ann/app.git');
   expect(await world.run(['cancel', '8'])).toBe(0);
   expect(cancelled()).toEqual([app8.task.id]);
 });
+
+test.each(['https://github.com/ann/blog.git', 'git@example.org:ann/blog.git'])(
+  'in a clone of %s, which is unrelated, it changes nothing, but still shows the task',
+  async (url) => {
+    git(world.folder, 'remote', 'set-url', 'origin', url);
+    for (const command of ['cancel', 'dismiss', 'retry']) {
+      expect(await world.run([command, '8'])).toBe(2);
+      expect(world.stderr.at(-1)).toContain('If you mean acme/app#8, give that name');
+    }
+    expect(cancelled()).toEqual([]);
+    expect(await world.run(['task', '8', '--json'])).toBe(0);
+    expect(await world.run(['cancel', 'acme/app#8'])).toBe(0);
+    expect(cancelled()).toEqual([app8.task.id]);
+  },
+);

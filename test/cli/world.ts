@@ -21,6 +21,8 @@ export class World implements Disposable {
   #peer: ControlServer | null = null;
   /** The answer to its questions; null = there is no terminal to ask on. */
   answer: string | null = null;
+  /** Whether its output goes to a terminal. */
+  isTerminal = false;
   /** Its standard input, which can be read once. */
   input = '';
   /** The width of its terminal; null = there is none. */
@@ -31,7 +33,7 @@ export class World implements Disposable {
       env: { PEER_HOME: this.home, ...env },
       cwd: this.folder,
       version: '0.0.0',
-      isTerminal: false,
+      isTerminal: this.isTerminal,
       columns: this.columns,
       screenColumns: this.columns,
       input: () => {

@@ -7,7 +7,7 @@ import { taskName } from '../../view/text/task-name.ts';
 import { hasLostMajority, isEnded } from '../../view/text/task-text.ts';
 import { type Context, clientOf } from '../context.ts';
 import { applyRepoOption, repoOption } from '../forge/repo-option.ts';
-import { resolveTaskArgument } from '../forge/resolve-task-argument.ts';
+import { resolveTaskToChange } from '../forge/resolve-task-argument.ts';
 import { parseTaskReference, taskArgumentHelp } from '../option-parsers.ts';
 import { print } from '../output/print.ts';
 import { withProgress } from '../output/progress.ts';
@@ -29,7 +29,7 @@ export function addAdoptCommand(program: Command, context: Context): void {
     .addHelpText('after', '\nExamples:\n  peer adopt 3f9a\n  peer adopt 3f9a --yes')
     .action(async (id: string, flags: Flags) => {
       const client = clientOf(context);
-      const task = await client.task(await resolveTaskArgument(context, client, id));
+      const task = await client.task(await resolveTaskToChange(context, client, id));
       const shortId = task.id.slice(0, 8);
       if (isEnded(task)) throw alreadyEndedError(shortId);
       const warning = adoptionWarning(task);

@@ -8,7 +8,7 @@ import { connectToMesh } from '../connection.ts';
 import type { Context } from '../context.ts';
 import { toExitReport } from '../errors.ts';
 import { applyRepoOption, repoOption } from '../forge/repo-option.ts';
-import { resolveTaskArgument } from '../forge/resolve-task-argument.ts';
+import { resolveTaskToChange } from '../forge/resolve-task-argument.ts';
 import { collectTaskReferences, taskArgumentHelp } from '../option-parsers.ts';
 import type { JsonOutput } from '../output/json-output.ts';
 import { withProgress } from '../output/progress.ts';
@@ -71,7 +71,7 @@ async function forEachTask(
 }
 
 async function dismiss(context: Context, client: ControlClient, id: string, { json }: Flags): Promise<void> {
-  const { type, task, title } = await client.call('dismiss', { id: await resolveTaskArgument(context, client, id) });
+  const { type, task, title } = await client.call('dismiss', { id: await resolveTaskToChange(context, client, id) });
   const jsonOutput = { id: task, title, result: type } satisfies JsonOutput['dismiss'];
   context.out(json === true ? JSON.stringify(jsonOutput) : `dismissed ${taskName(await client.task(task))}`);
 }
@@ -81,7 +81,7 @@ async function dismiss(context: Context, client: ControlClient, id: string, { js
  * @throws CliError if the task was not cancelled.
  */
 async function cancel(context: Context, client: ControlClient, id: string, { json }: Flags): Promise<void> {
-  const taskRef = await resolveTaskArgument(context, client, id);
+  const taskRef = await resolveTaskToChange(context, client, id);
   const reply = await withProgress(
     context,
     'waiting for the PCs that store the task',

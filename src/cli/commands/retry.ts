@@ -15,7 +15,7 @@ import { connectToMesh } from '../connection.ts';
 import type { Context } from '../context.ts';
 import { exitCodeHelp, followOption } from '../follow/help.ts';
 import { applyRepoOption, repoOption } from '../forge/repo-option.ts';
-import { resolveTaskArgument } from '../forge/resolve-task-argument.ts';
+import { resolveTaskToChange } from '../forge/resolve-task-argument.ts';
 import { parseModelName, parseTaskReference, taskArgumentHelp } from '../option-parsers.ts';
 import { printSubmission } from '../output/print-submission.ts';
 import { withProgress } from '../output/progress.ts';
@@ -51,7 +51,8 @@ export function addRetryCommand(program: Command, context: Context): void {
 A task that failed continues from its saved work. If only publishing failed, no
 agent runs again. Work on a draft continues in the same pull request. Other
 finished work is repeated on a new branch. To add to the existing branch
-instead, use \`peer answer\`.
+instead, use \`peer answer\`. If the pull request is still open, the command
+asks first in a terminal.
 
 If you pass the number of a pull request, its latest failed follow-up is
 retried, if there is one. A follow-up stays on the branch of its pull request.
@@ -141,10 +142,12 @@ async function startNextRound(
 ): Promise<void> {
   await using connection = await connectToMesh(context, { needsTasks: true });
   const { client } = connection;
-  const taskRef = await resolveTaskArgument(context, client, id);
+  const taskRef = await resolveTaskToChange(context, client, id);
   const isAnswer = request?.answer !== undefined || request?.approve === true;
   const warning = isAnswer ? null : await findRepeatWarning(client, taskRef);
   if (warning !== null) context.err(`note: ${sanitizeLine(warning)}`);
+  if (warning !== null && flags.json !== true && !request?.allowWorkflows)
+    await confirmRepeating(context, client, taskRef);
   const reply = await withProgress(
     context,
     'waiting for the PCs that store the task',
@@ -163,6 +166,15 @@ async function startNextRound(
   if (task === null) return;
   const { follow } = await import('../follow/follow.ts');
   await follow(context, client, task.id, flags.json === true);
+}
+
+/** On an open pull request, the comment `/peer retry` only repeats the checks, so people expect the same here. */
+async function confirmRepeating({ ask, isTerminal }: Context, client: ControlClient, taskRef: string): Promise<void> {
+  if (ask === null || !isTerminal) return;
+  const task = await client.task(taskRef);
+  if (task.status !== 'in-review' || warnAboutRepeating(task) === null) return;
+  const answer = await ask('An agent does all the work again, which costs as much as before. Continue? [y/N] ');
+  if (!/^y(es)?$/i.test(answer.trim())) throw usageError('nothing was changed');
 }
 
 /** Explains why an answer leads to another id, and to a branch name with a suffix (see `resultBranchOf`). */

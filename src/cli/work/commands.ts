@@ -7,7 +7,7 @@ import { taskName } from '../../view/text/task-name.ts';
 import { connectToMesh, connectToRead } from '../connection.ts';
 import type { Context } from '../context.ts';
 import { applyRepoOption, repoOption } from '../forge/repo-option.ts';
-import { resolveTaskArgument } from '../forge/resolve-task-argument.ts';
+import { resolveTaskArgument, resolveTaskToChange } from '../forge/resolve-task-argument.ts';
 import { parseTaskReference, taskArgumentHelp } from '../option-parsers.ts';
 import type { JsonOutput } from '../output/json-output.ts';
 import { withProgress } from '../output/progress.ts';
@@ -101,7 +101,8 @@ Examples:
         ? connectToMesh(context, { needsTasks: true })
         : connectToRead(context, id));
       const { client } = connection;
-      const task = await client.task(await resolveTaskArgument(context, client, id));
+      const resolve = flags.take === true ? resolveTaskToChange : resolveTaskArgument;
+      const task = await client.task(await resolve(context, client, id));
       const { checkout } = await import('./checkout.ts');
       await checkout(context, connection, task, flags);
     });
