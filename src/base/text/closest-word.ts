@@ -1,9 +1,12 @@
 /**
- * Returns the entry of `words` that is closest to a mistyped word, or null if none is close. One letter in three may be
- * wrong, missing or extra. Two swapped letters count as one edit.
+ * Returns the entry of `words` that is closest to a mistyped word, or null if none is close. By default, one letter in
+ * three may be wrong, missing or extra. Two swapped letters count as one edit.
  */
-export function findClosestWord(word: string, words: readonly string[]): string | null {
-  const maxDistance = Math.floor(Math.min(word.length, maxWordLength) / 3);
+export function findClosestWord(
+  word: string,
+  words: readonly string[],
+  maxDistance = Math.floor(Math.min(word.length, maxWordLength) / 3),
+): string | null {
   const [best] = words
     .map((candidate) => ({
       candidate,

@@ -11,7 +11,12 @@ import { UpdateHistory } from '../../forge/updates/history.ts';
 import type { CommitId, WallMs } from '../../protocol/values/ids.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
 import type { Work } from '../../view/work.ts';
-import { hasInstructions, isOnlyAboutMerging, parsePeerCommand } from '../commands/syntax/grammar.ts';
+import {
+  hasInstructions,
+  isOnlyAboutMerging,
+  isOnlyMisspeltCommand,
+  parsePeerCommand,
+} from '../commands/syntax/grammar.ts';
 import type { FactLoaders } from './facts/fact.ts';
 import { type OpenPull, readOpenPull } from './open-pull.ts';
 import type { Notice, PullSnapshot } from './plan/input.ts';
@@ -160,7 +165,7 @@ export class PullReader {
 function withoutBareCommands(pull: OpenPull, { answeredIds, expiredIds }: PullWish): OpenPull {
   const isBareCommand = ({ body }: Pick<LineComment, 'body'>, isReply: boolean): boolean => {
     const command = parsePeerCommand(body, () => false);
-    if (command === null || command.isVague) return isOnlyAboutMerging(body);
+    if (command === null || command.isVague) return isOnlyAboutMerging(body) || isOnlyMisspeltCommand(body);
     return command.type === 'stop' || (!isReply && !hasInstructions(command, body));
   };
   const settledIds = [...answeredIds, ...expiredIds];

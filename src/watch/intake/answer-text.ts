@@ -35,6 +35,10 @@ function wordingOf(answer: Answer, label: string): Wording {
       return {
         hint: '**issue-mesh** did not treat this as a command. To give a command, start a paragraph with `/peer`, without backticks or other formatting.',
       };
+    case 'misspelt':
+      return {
+        hint: `**issue-mesh** does not know this command. If you meant \`/peer ${answer.command}\`, post that in a new comment.`,
+      };
     case 'below-mail':
       return {
         hint: '**issue-mesh** ignored the `/peer` line, because it is below the headers of an e-mail and may be a part of that e-mail. To give the command, post it in a new comment.',

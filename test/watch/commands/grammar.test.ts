@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { parseMessage, parsePeerCommand } from '../../../src/watch/commands/syntax/grammar.ts';
+import { findMisspeltCommand, parseMessage, parsePeerCommand } from '../../../src/watch/commands/syntax/grammar.ts';
 
 const known = new Set(['backend', 'testing', 'general']);
 const read = (comment: string) => parsePeerCommand(comment, (name) => known.has(name));
@@ -128,4 +128,19 @@ describe('a comment on a plan', () => {
   test('that corrects it keeps its quote', () => {
     expect(parseMessage('> Step 2\n\n/peer drop this').text).toMatch(/^> Step 2\s+drop this$/);
   });
+});
+
+test.each([
+  ['mrege', 'merge'],
+  ['Merg it, please', 'merge'],
+  ['marge when CI is green', 'merge'],
+  ['aprove', 'approve'],
+  ['rerty', 'retry'],
+  ['retry', null],
+  ['improve', null],
+  ['return', null],
+  ['mrege the two functions', null],
+])('in `/peer %s`, the misspelt command is %s', (text, command) => {
+  expect(findMisspeltCommand(`/peer ${text}`)).toBe(command);
+  expect(read(`/peer ${text}`)).toMatchObject({ isVague: command !== null });
 });

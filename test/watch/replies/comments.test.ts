@@ -322,3 +322,14 @@ describe('a comment from before the update', () => {
       expect([world.tasks.length, pull.state]).toEqual([3, 'open']);
     }));
 });
+
+test('`/peer mrege` on a pull request gets a hint, and starts no agent', () =>
+  inWorld(async (world) => {
+    await world.start();
+    await world.endTurn('commits');
+    const number = world.pull?.number ?? expect.unreachable();
+    world.forge.comment(number, anna, '/peer mrege');
+    await world.pass();
+    expect(world.tasks).toHaveLength(1);
+    expect(world.forge.commentsOn(number).at(-1)?.body).toContain('If you meant `/peer merge`');
+  }));

@@ -1,4 +1,5 @@
 import MarkdownIt from 'markdown-it';
+import { findClosestWord } from '../../../base/text/closest-word.ts';
 import { stripInvisible } from '../../../base/text/invisible.ts';
 import { visibleText } from '../../../forge/text/issue-text.ts';
 import { isApproval } from '../../../protocol/task/plan.ts';
@@ -42,6 +43,7 @@ const markdown = new MarkdownIt('commonmark');
  * These lines set `isVague`:
  *
  * - `/peer approve`
+ * - a misspelt command, such as `/peer mrege`
  * - a line in backticks, which may only show somebody what to write
  * - `/peer` alone directly below a quote or list, which the forge renders as part of the quote or list
  */
@@ -98,6 +100,26 @@ export const hasPeerCommand = (comment: string): boolean => parsePeerCommand(com
 /** Whether a comment asks to repeat earlier work, as `/peer retry` and `/peer try again` do. It may add a hint. */
 export const hasRetryLine = (comment: string): boolean =>
   findCandidateLines(comment).some(({ line }) => commandPattern.test(line) && asksToRetry(argumentOf(line)));
+
+/** Returns the command that a comment has probably misspelt, such as `merge` for `/peer mrege`. */
+export const findMisspeltCommand = (comment: string): string | null =>
+  findCandidateLines(comment)
+    .flatMap(({ line }) => (commandPattern.test(line) && correctCommand(argumentOf(line))) || [])
+    .at(0) ?? null;
+
+export const isOnlyMisspeltCommand = (comment: string): boolean =>
+  findMisspeltCommand(comment) !== null && !hasOtherLines(comment);
+
+/** Corrects one letter of the first word, if the text is then nothing but a command. A misspelt stop counts as a stop. */
+function correctCommand(argumentText: string): string | null {
+  const [word = ''] = /^[a-z]+/i.exec(argumentText) ?? [];
+  const command = findClosestWord(word, ['merge', 'approve', 'retry'], 1);
+  const isCommand = (text: string): boolean =>
+    asksOnlyToMerge(text) || isApproval(text) || parseBareCommand(text) !== null;
+  return command !== null && !isCommand(argumentText) && isCommand(command + argumentText.slice(word.length))
+    ? command
+    : null;
+}
 
 export type LoneCommand = 'merge' | 'approve' | 'stop' | 'retry';
 
@@ -183,7 +205,7 @@ function parseCommandArguments(argumentText: string, isSpecialty: (name: string)
   return {
     type: command ?? 'start',
     isBareCommand: command === 'start' && specialties.length === 0,
-    isVague: isApproval(argumentText),
+    isVague: isApproval(argumentText) || correctCommand(argumentText) !== null,
     specialties,
   };
 }

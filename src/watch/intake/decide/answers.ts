@@ -1,5 +1,7 @@
 /** The commands that start and stop nothing wherever they stand. Each gets an answer or a reaction. */
+
 import { type Command, isMergeLabel } from '../../commands/command.ts';
+import { findMisspeltCommand } from '../../commands/syntax/grammar.ts';
 import { hasEndedBefore } from '../../tasks/rounds.ts';
 import { type Action, answer, type Facts, isPending } from './facts.ts';
 
@@ -11,7 +13,9 @@ export const answerUnclear = (commands: readonly Command[], facts: Facts): reado
     if (issue !== facts.number || !isPending(command, facts) || hasStartedTask) return [];
     if (type === 'approve') return answer(command, { type: 'no-plan' });
     if (type === 'below-mail') return answer(command, { type });
-    return type === 'unclear-start' || type === 'unclear-stop' ? answer(command, { type: 'unclear' }) : [];
+    if (type !== 'unclear-start' && type !== 'unclear-stop') return [];
+    const meant = findMisspeltCommand(command.text);
+    return answer(command, meant === null ? { type: 'unclear' } : { type: 'misspelt', command: meant });
   });
 
 /** A stranger gets a reaction and no comment, so that nobody can make the mesh write. */
