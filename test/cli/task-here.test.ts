@@ -42,6 +42,12 @@ test('in a clone, a number means an issue of its repository', async () => {
   expect(cancelled()).toEqual([app9.task.id, shop7.task.id]);
 });
 
+test('`peer watch` names the limit of --allow-bot', async () => {
+  const bots = Array.from({ length: 11 }, (_, index) => `--allow-bot=bot-${index}`);
+  expect(await world.run(['watch', ...bots])).toBe(2);
+  expect(world.stderr.at(-1)).toContain('--allow-bot takes at most 10 bots, and you gave 11');
+});
+
 test('in a clone of a fork, it means an issue of the original', async () => {
   git(world.folder, 'remote', 'set-url', 'origin', 'https://github.com/ann/app.git');
   expect(await world.run(['cancel', '8'])).toBe(0);

@@ -83,6 +83,8 @@ async function checkForgeTarget(
   if (info instanceof ForgeError) return { type: 'hidden', reason: info.message };
   const { host } = server.repository(info);
   if (base !== null && (await host.findBranch(base))?.name !== base) throw noBranchError(slugOf(repository), base);
+  if (base === null && (await host.findBranch(info.defaultBranch)) === null)
+    throw new RepositoryError('not-there', `${slugOf(repository)} is empty: push a first commit to it`);
   if (path !== null && ((await host.findEntryType(path, base)) ?? 'file') === 'file')
     throw noFolderError(slugOf(repository), path);
   const note = describeForkLimits(info);

@@ -183,6 +183,9 @@ async function saveWatch(
     ...watchOptions
   }: WatchFlags,
 ): Promise<void> {
+  for (const [flag, logins] of Object.entries({ '--allow-bot': allowBot, '--review-bot': reviewBot }))
+    if (logins && logins.length > Limits.botsPerWatch)
+      throw usageError(`${flag} takes at most ${Limits.botsPerWatch} bots, and you gave ${logins.length}`);
   const bots = allowBot === undefined ? {} : { bots: [...allowBot] };
   const request: WatchRequest = {
     ...watchOptions,

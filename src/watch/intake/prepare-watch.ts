@@ -113,6 +113,8 @@ export async function prepareWatch(
   // Keep all validation above this point, because `ensureLabel` may change the repository.
   const notes = await ensureLabel(forge, effectiveLabel, 'Starts work on an issue');
   notes.push(...(await ensureLabel(forge, planLabelOf(effectiveLabel), 'Starts work with a plan to approve')));
+  if (watch.base === undefined && (await nullIfRefused(isEmpty(forge, info.defaultBranch))))
+    notes.push(`${slug} is empty: push a first commit to it before you start work`);
   if (bots?.length)
     notes.push(
       ...(await ensureLabel(forge, mergeLabelOf(effectiveLabel), 'Merges a bot’s update if it passes untouched')),
@@ -126,6 +128,9 @@ export async function prepareWatch(
   if (backlogIssues.length > 0) notes.push(formatBacklogNotice(backlogIssues.length));
   return { watch, notes };
 }
+
+const isEmpty = async ({ host }: ForgeRepository, defaultBranch: string): Promise<boolean> =>
+  (await host.findBranch(defaultBranch)) === null;
 
 function parseSlug(slug: string): RepositoryName {
   const [owner = '', name = ''] = slug.split('/');

@@ -78,6 +78,12 @@ test('an agent repairs a routine merge whose checks fail', async () => {
   expect(await resolve(newEntries, {}, { verify: 'test -e agent.js || ! grep -q ours CHANGELOG.md' })).toBe('agent');
 });
 
+test('the log of a routine merge names no earlier attempt', async () => {
+  const attempt = start(newEntries);
+  await attempt.answered();
+  expect(await attempt.log()).not.toContain('last turn in attempt');
+});
+
 test('the agent of a request finds the conflict in its files', async () => {
   const request = { source: { ...source, why: 'reviews', hasConflict: true } } as const;
   const attempt = start([{}, list('ours'), list('theirs')], {}, request);

@@ -49,6 +49,12 @@ describe('on GitHub', () => {
     expect(await checkTarget(setup.env(), at(widgets, base, path))).toEqual(there);
   });
 
+  test('an empty repository is refused at once', async () => {
+    git(folder, 'init', '--quiet', '--bare', '--initial-branch', 'main', 'empty.git');
+    await using setup = await Setup.start({ gitDir: join(folder, 'empty.git') });
+    await expect(checkTarget(setup.env(), at(widgets))).rejects.toMatchObject(missing(/is empty: push a first commit/));
+  });
+
   test.each([
     ['next', null, /^Acme\/Widgets has no branch next: check --base$/],
     [null, 'packages/app', /^Acme\/Widgets has no folder packages\/app: check --path$/],

@@ -35,3 +35,8 @@ test('PCs with the same cause are named together, with the next try if no person
     'desktop and laptop cannot reach the repository (next try at 10:42)',
   );
 });
+test('a remembered cause comes with its time and the next try', () => {
+  expect(causeText({ code: 'disk-full', said: '0.1 GiB free' }, { foundAt: '14:03', until: '14:04' }, String)).toBe(
+    'its disk is full (0.1 GiB free; as of 14:03; next try at 14:04; free some disk space there)',
+  );
+});

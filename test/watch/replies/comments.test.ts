@@ -326,7 +326,7 @@ describe('a comment from before the update', () => {
 test('`/peer mrege` on a pull request gets a hint, and starts no agent', () =>
   inWorld(async (world) => {
     await world.start();
-    await world.endTurn('commits');
+    await world.endTurn('passed');
     const number = world.pull?.number ?? expect.unreachable();
     world.forge.comment(number, anna, '/peer mrege');
     await world.pass();

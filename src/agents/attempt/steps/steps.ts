@@ -64,7 +64,8 @@ export class Steps {
     const { attempt, session = null, heard = [] } = job.saved?.checkpoint ?? {};
     if (isFinished(this.#first))
       context.reportProgress(`${job.retest ? 'testing' : 'publishing'} the work that attempt ${attempt} finished`);
-    else if (!isBeforeFirstAnswer(this.#first))
+    // A routine merge also starts after the agent's turn, but without an earlier attempt.
+    else if (!isBeforeFirstAnswer(this.#first) && attempt !== undefined)
       context.reportProgress(`continuing after the agent's last turn in attempt ${attempt}`);
     // An agent that starts the task without its session hears all notes again.
     const hasSession =

@@ -191,6 +191,29 @@ describe('a repository that refused this PC', () => {
   });
 });
 
+it('a refusal before the agent is tried again after 30 s, then ever later, and after 30 s again once a task has run', () => {
+  const disk = { isFull: true };
+  const refusal = { type: 'refused', why: { code: 'disk-full', said: '0 GiB free' }, isBeforeAgent: true } as const;
+  const world = new World(five.slice(0, 1), { agent: () => [[100, disk.isFull ? refusal : readyToPush]] });
+  const listBackoffsS = (task: TaskId, count: number): readonly number[] => {
+    const lengths = new Map<number, number>();
+    const note = (): boolean => {
+      const stall = stallAt(world, 'alpha', task);
+      const { foundAt, until } = (stall?.type === 'declined' && stall.declined[0]) || {};
+      if (foundAt && until) lengths.set(foundAt, (until - foundAt) / 1_000);
+      return lengths.size === count;
+    };
+    world.until('it has waited often enough', note, 60 * 60_000);
+    return [...lengths.values()];
+  };
+  const task = firstTask(world);
+  expect(listBackoffsS(task, 7)).toEqual([30, 60, 120, 240, 480, 600, 600]);
+  disk.isFull = false;
+  untilPhase(world, task, 'done', 11 * 60_000);
+  disk.isFull = true;
+  expect(listBackoffsS(submitted(world, world.submit('alpha', { title: 'second' })), 1)).toEqual([30]);
+});
+
 describe('an agent that ends within seconds', () => {
   const dies = {
     type: 'failed',
