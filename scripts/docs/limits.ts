@@ -40,6 +40,7 @@ import { maxFollowUps, maxUnattendedRepairs } from '../../src/watch/follow-up/pl
 import { runningCheckTimeoutMs } from '../../src/watch/follow-up/plan/merge/ci.ts';
 import { missingCheckTimeoutMs } from '../../src/watch/follow-up/plan/merge/requirements.ts';
 import { lineCommentDebounceMs, maxCheckFixes, maxRepliesPerThread } from '../../src/watch/follow-up/pull-to-task.ts';
+import { maxTurnsPerPoll } from '../../src/watch/intake/turns.ts';
 import { activePollIntervalMs, pollIntervalMs } from '../../src/watch/intake/watcher.ts';
 import { maxSchedules } from '../../src/watch/schedule/schedule-poller.ts';
 
@@ -150,6 +151,7 @@ limit only if its row names a setting.
 | Size of the options of one watched repository | ${Limits.unknownFields} bytes. The values of \`--base\`, \`--with\`, \`--requires\`, \`--ignore-check\`, \`--review-bot\` and \`--only-from\` share about 150 of these bytes. Each login for \`--only-from\` takes its own length, plus up to 12 bytes. |
 | Length of the branch name for \`peer watch --base\` | ${Limits.baseBranchName} bytes, if the name also fits into the size of the options |
 | Time between two polls of a repository | [${duration(pollIntervalMs)}, or ${duration(activePollIntervalMs)}](../guides/github.md#polling) after activity |
+| Newly labelled issues that one poll takes in | [${maxTurnsPerPoll}](../guides/github.md#rate-limits) |
 | Age of a label or a comment that can still start work | [${duration(maxCommandAgeMs)}](comments-and-labels.md#old-commands), or less if [${count(Limits.tombstones)} tasks](comments-and-labels.md#old-commands) end in that time |
 | Difference between a PC's clock and the forge's | [${duration(maxSkewMs)}](../guides/troubleshooting.md#a-clock-is-wrong) |
 | Validity of a join code | One use, within [${duration(invitationTtlMs)}](../getting-started/several-pcs.md#2-add-another-pc) |

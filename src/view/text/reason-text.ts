@@ -66,7 +66,7 @@ export function describeReason(explanation: Explanation, formatTime: TimeFormatt
       return isPolled
         ? {
             why: `The mesh has not acted on ${formatCommand(reason, formatTime)} yet.`,
-            next: 'Wait for the next poll, which usually comes within 30 seconds.',
+            next: 'Wait for the next poll, which usually comes within 30 seconds. Many labels at once take several polls.',
           }
         : {
             why: `No PC is polling ${repository}, so the mesh has not seen ${formatCommand(reason, formatTime)}.`,

@@ -1,3 +1,4 @@
+import { formatLocalTime } from '../../base/console-text.ts';
 import { forgeTimeOf } from '../../forge/clock.ts';
 import { ForgeError } from '../../forge/errors.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
@@ -15,6 +16,7 @@ import { Performer } from './performer.ts';
 import { listPulls, type Reading, readDecision } from './read-facts.ts';
 import { openSources, type Sources } from './sources.ts';
 import type { SubmitOutcome } from './start-task.ts';
+import { hasQuotaForTurns } from './turns.ts';
 
 /**
  * Starts the open issues that have one of the watch's labels, by priority and then oldest label first. The rules are
@@ -23,27 +25,35 @@ import type { SubmitOutcome } from './start-task.ts';
  *
  * @throws ForgeError
  */
-export async function submitBacklog(forge: ForgeRepository, watch: Watch, mesh: Mesh) {
+export async function submitBacklog(
+  forge: ForgeRepository,
+  watch: Watch,
+  mesh: Mesh,
+  now = () => forgeTimeOf(forge.server),
+) {
   const backlog: { readonly issue: number; readonly task: TaskId }[] = [];
   const notes: string[] = [];
-  const sources = openSources(
-    forge,
-    mesh,
-    () => forgeTimeOf(forge.server),
-    () => watch,
-  );
+  const sources = openSources(forge, mesh, now, () => watch);
   const performer = new Performer(sources, () => {});
   // An error about one issue must not keep the others from being submitted.
   const refuse = (issue: number) => (error: unknown) =>
     error instanceof ForgeError ? { refused: `#${issue}: ${error.message}` } : Promise.reject(error);
   const issues: { readonly issue: number; readonly rank: number; readonly labelledAt: number }[] = [];
+  const hasQuota = (): boolean => hasQuotaForTurns(forge.server, now());
   for (const { number: issue, labels } of await listLabelledIssues(forge.tracker, watch.label)) {
-    const failure = await sources.histories.reread(issue).catch(refuse(issue));
+    const { task } = roundsOf(mesh, issueKey(watch, issue)).find(({ endedAt }) => endedAt === null) ?? {};
+    if (task !== undefined) {
+      backlog.push({ issue, task });
+      continue;
+    }
+    if (!hasQuota()) return { backlog, notes: [...notes, formatLowQuota(forge, 'the other issues')] };
+    const failure = await sources.histories.readEvents(issue, 0).then(() => null, refuse(issue));
     const rank = priorityRank(priorityOfLabels(labels) ?? 'normal');
     if (failure) notes.push(failure.refused);
     else issues.push({ issue, rank, labelledAt: findLabelTime(sources.histories.get(issue).events, watch.label) ?? 0 });
   }
   for (const { issue } of issues.sort((a, b) => b.rank - a.rank || a.labelledAt - b.labelledAt || a.issue - b.issue)) {
+    if (!hasQuota()) return { backlog, notes: [...notes, formatLowQuota(forge, `#${issue} and what comes after it`)] };
     const outcome: SubmitOutcome = await startIssue(sources, performer, issue).catch(refuse(issue));
     if ('task' in outcome) backlog.push({ issue, task: outcome.task });
     else notes.push(outcome.refused);
@@ -52,8 +62,14 @@ export async function submitBacklog(forge: ForgeRepository, watch: Watch, mesh: 
   return { backlog, notes };
 }
 
+function formatLowQuota({ server }: ForgeRepository, subject: string): string {
+  const resetTime = formatLocalTime(server.quota?.latestRateLimit?.resetAt ?? Date.now());
+  return `${subject}: the mesh needs the rest of ${server.name}'s rate limit for your commands. After ${resetTime}, run this command again`;
+}
+
 async function startIssue(sources: Sources, performer: Performer, issue: number): Promise<SubmitOutcome> {
   const { histories, families, mesh, watch } = sources;
+  await histories.rereadComments(issue);
   await families.lookForRecord(histories.get(issue).comments);
   const reading = await readDecision(sources, issue, { isPull: false, pulls: listPulls(sources), isBacklog: true });
   const { actions, reason } = reading.decision;

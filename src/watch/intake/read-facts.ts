@@ -90,11 +90,12 @@ export interface ReadOptions {
   readonly pulls: MeshPulls;
   readonly lookups?: Lookups;
   readonly isBacklog?: boolean;
+  readonly lacksTurn?: boolean;
 }
 
 /** Decides about an issue or a pull request, and changes nothing. */
 export async function readDecision(sources: Sources, number: number, options: ReadOptions): Promise<Reading> {
-  const { isPull, pulls, isBacklog = false } = options;
+  const { isPull, pulls, isBacklog = false, lacksTurn = false } = options;
   const known = readMeshFacts(sources, number, isPull, pulls);
   const isOwnPull = known.isPull && (known.own !== null || known.expiredAt !== undefined);
   const timeline = await readTimeline(sources, number, { isPull, isOwnPull, ...findPeople(known) }, known.rounds);
@@ -113,7 +114,7 @@ export async function readDecision(sources: Sources, number: number, options: Re
     restrictedUntil: restrictedUntil(sources.watch()),
     replyRulesSince: sources.mesh.pc.replyRulesSince,
   };
-  const issueFacts = { label: sources.watch().label, pullCommands: shared?.commands ?? [], isBacklog };
+  const issueFacts = { label: sources.watch().label, pullCommands: shared?.commands ?? [], isBacklog, lacksTurn };
   for (let { lookups = {} } = options; ; ) {
     const decision = known.isPull
       ? decidePull({ ...known, ...common, ...lookups })

@@ -12,18 +12,19 @@ import { isSameRepository } from '../../forge/names.ts';
 import { isBlockedComment, progressMarker } from '../../forge/text/marker.ts';
 import type { Comment } from '../../forge/tracker.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
-import { pullKeyPrefix } from '../../protocol/values/task-key.ts';
+import { issueKey, pullKeyPrefix } from '../../protocol/values/task-key.ts';
 import { hasLabel, mergeLabelOf } from '../../protocol/watch.ts';
 import type { Reason } from '../../view/reason.ts';
 import { feedStartOf, maxCommandAgeMs } from '../commands/horizon.ts';
 import type { ExpiredPull, TrackedPull } from '../follow-up/tracked-pull.ts';
 import { findLabelTime, listLabelledIssues } from '../labelled-issues.ts';
-import { isFull, listIssuesWithOpenTask } from '../mesh/mesh-tasks.ts';
+import { isFull, listIssuesWithOpenTask, roundsOf } from '../mesh/mesh-tasks.ts';
 import { type Action, hasFreeSlot } from './decide/facts.ts';
 import { IssuePriorities } from './issue-priorities.ts';
 import type { Performer } from './performer.ts';
 import { findExpiry, listPulls, type MeshPulls, readDecision, readMeshFacts, readSlots } from './read-facts.ts';
 import type { Sources } from './sources.ts';
+import { hasQuotaForTurns, maxTurnsPerPoll } from './turns.ts';
 
 const dayMs = 24 * 3_600_000;
 
@@ -33,8 +34,8 @@ interface Look {
   reason?: Reason;
   /** When the request that waits was made. */
   waitsSince?: number;
-  /** Set if the issue may start, once the older labels have had their turn. */
-  wantsSlot?: true;
+  /** Set if its label is due, once the more urgent and the older labels have had their turn. */
+  awaitsTurn?: true;
 }
 
 /** Decides about every issue and pull request with commands, whenever its facts change. Async methods throw ForgeError. */
@@ -95,25 +96,28 @@ export class Reconciler {
   }
 
   /**
-   * Looks at the issues that wait, by priority and then oldest first. Nothing on their own timelines shows when that
-   * ends. Only this method hands out slots, so a new label never overtakes an older one of the same priority.
+   * Looks at the labels that wait, by priority and then oldest first. Nothing on their own timelines shows when that
+   * ends. Only this method gives turns, so a new label never overtakes an older one of the same priority.
    */
   async reconcileWaiting(): Promise<void> {
-    const waiting = [...this.#looks].filter(
-      ([, look]) => look.wantsSlot || isHeld(look) || look.reason?.type === 'mesh-full',
-    );
-    if (waiting.length === 0) return;
+    const { forge, mesh, now } = this.#sources;
+    const needsTurn = (look: Look): boolean => look.awaitsTurn === true || look.reason?.type === 'mesh-full';
+    const waiting = [...this.#looks].filter(([, look]) => needsTurn(look) || isHeld(look));
+    if (waiting.length === 0 || isFull(mesh)) return;
     const pulls = listPulls(this.#sources);
+    let turnCount = 0;
+    const hasTurn = (): boolean => turnCount < maxTurnsPerPoll && hasQuotaForTurns(forge.server, now());
     let isSlotFree = hasFreeSlot(readSlots(this.#sources));
     const byAge = this.#sortByAge(waiting.map(([issue]) => issue));
-    // The order matters only while there is a slot to hand out.
-    const isOrderNeeded = isSlotFree && !isFull(this.#sources.mesh);
-    for (const number of isOrderNeeded ? await this.#priorities.sort(byAge) : byAge) {
+    // The order matters only while an issue can start.
+    for (const number of isSlotFree && hasTurn() ? await this.#priorities.sort(byAge) : byAge) {
       const look = this.#looks.get(number);
+      if (look === undefined || isFull(mesh)) continue;
       // A blocked issue is read in any case, so that its comment does not name a blocker that is closed.
-      const staysQueued = !isSlotFree && look?.reason?.type === 'queued' && !look.wantsSlot;
-      if (isFull(this.#sources.mesh) || staysQueued) continue;
-      await this.#tryToLook(number, pulls, true);
+      const isBlocked = look.reason?.type === 'blocked' && !look.awaitsTurn;
+      if (!isBlocked && !(hasTurn() && (isSlotFree || needsTurn(look)))) continue;
+      await this.#tryToLook(number, pulls, hasTurn());
+      if (!isBlocked || this.#looks.get(number)?.reason?.type !== 'blocked') turnCount += 1;
       isSlotFree = hasFreeSlot(readSlots(this.#sources));
     }
   }
@@ -157,8 +161,12 @@ export class Reconciler {
     const { forge, mesh, watch, histories, families } = this.#sources;
     const atWork = listIssuesWithOpenTask(mesh, watch());
     for (const { number, commentCount } of await listLabelledIssues(forge.tracker, watch().label)) {
-      const hasRecentProgress = histories.get(number).comments.some(({ body }) => body.startsWith(progressMarker));
-      if (commentCount === 0 || hasRecentProgress || atWork.includes(number)) continue;
+      const known = histories.get(number);
+      const hasRecentProgress = known.comments.some(({ body }) => body.startsWith(progressMarker));
+      const isNew =
+        findLabelTime(known.events, watch().label) !== undefined &&
+        roundsOf(mesh, issueKey(watch(), number)).length === 0;
+      if (commentCount === 0 || hasRecentProgress || isNew || atWork.includes(number)) continue;
       await nullIfNotFound(histories.rereadComments(number));
       const { comments } = histories.get(number);
       await families.lookForRecord(comments);
@@ -200,9 +208,9 @@ export class Reconciler {
     return JSON.stringify([facts, versions, bots, maxOpen, from, liftedAt, day]);
   }
 
-  async #tryToLook(number: number, pulls: MeshPulls, mayTakeSlot = false): Promise<boolean> {
+  async #tryToLook(number: number, pulls: MeshPulls, hasTurn = false): Promise<boolean> {
     try {
-      if (!(await this.#isStillBlocked(number, pulls))) await this.#look(number, pulls, mayTakeSlot);
+      if (!(await this.#isStillBlocked(number, pulls))) await this.#look(number, pulls, hasTurn);
       return true;
     } catch (error) {
       if (!(error instanceof ForgeError) || (error.code !== 'not-found' && !isTransient(error))) throw error;
@@ -214,26 +222,26 @@ export class Reconciler {
 
   /** Reading the timeline again would cost requests for the permissions of its authors. */
   async #isStillBlocked(number: number, pulls: MeshPulls): Promise<boolean> {
-    const { version, reason } = this.#looks.get(number) ?? {};
-    if (reason?.type !== 'blocked' || version !== this.#versionOf(number, pulls)) return false;
+    const { version, reason, awaitsTurn } = this.#looks.get(number) ?? {};
+    if (reason?.type !== 'blocked' || awaitsTurn || version !== this.#versionOf(number, pulls)) return false;
     return `${await this.#sources.blockers.list(number)}` === `${reason.blockers}`;
   }
 
-  async #look(number: number, pulls: MeshPulls, mayTakeSlot: boolean): Promise<void> {
+  async #look(number: number, pulls: MeshPulls, hasTurn: boolean): Promise<void> {
     const { histories, families } = this.#sources;
     if (histories.hasUnconfirmed(number)) await histories.rereadComments(number);
     const { isPull } = histories.get(number);
     const isNew = (action: Action): boolean => this.#performer.isNew(action);
     // A task may change while the forge answers, so this is taken first.
     const version = this.#versionOf(number, pulls);
-    let reading = await readDecision(this.#sources, number, { isPull, pulls });
-    const mustAwaitTurn = (): boolean => reading.decision.takesSlot === true && !mayTakeSlot;
-    if (!mustAwaitTurn() && reading.decision.actions.some((action) => isNew(action) && !isReaction(action))) {
+    const options = { isPull, lacksTurn: !hasTurn };
+    let reading = await readDecision(this.#sources, number, { ...options, pulls });
+    if (reading.decision.actions.some((action) => isNew(action) && !isReaction(action))) {
       if (await this.#hasMovedWhileWaiting(number, reading.decision.reason)) return void this.#looks.delete(number);
       await histories.rereadComments(number);
       await families.lookForRecord(histories.get(number).comments);
       reading = await readDecision(this.#sources, number, {
-        isPull,
+        ...options,
         pulls: listPulls(this.#sources),
         lookups: reading.lookups,
       });
@@ -241,13 +249,6 @@ export class Reconciler {
     const { decision, timeline } = reading;
     const { reason, adoptedAt } = decision;
     const waitsSince = 'at' in reason ? { waitsSince: reason.at } : {};
-    if (mustAwaitTurn())
-      return void this.#looks.set(number, {
-        ...this.#looks.get(number),
-        ...waitsSince,
-        version: null,
-        wantsSlot: true,
-      });
     // A claim ends the look before these are read.
     if (reason.type !== 'claimed') {
       this.#updateAdoption(number, adoptedAt);
@@ -260,7 +261,13 @@ export class Reconciler {
       isSettled = (await this.#performer.perform(number, isPull, action)) && isSettled;
     const hasWork = reason.type === 'working' || reason.type === 'has-pull' || this.#adoptedAt.has(number);
     if (isSettled && timeline.commands.length === 0 && !hasWork) return void this.#looks.delete(number);
-    this.#looks.set(number, { version: isSettled ? version : null, reason, ...waitsSince });
+    const last = this.#looks.get(number);
+    // Until its turn, the issue still waits as the mesh has written.
+    const turn = decision.awaitsTurn && {
+      awaitsTurn: true as const,
+      ...(isHeld(last) && { reason: last?.reason ?? reason }),
+    };
+    this.#looks.set(number, { version: isSettled ? version : null, reason, ...waitsSince, ...turn });
   }
 
   /** If its command is gone, a pull request is followed until the follower has cancelled its agent. */

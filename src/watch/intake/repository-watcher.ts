@@ -18,12 +18,13 @@ import { Follower } from '../follow-up/follower.ts';
 import { watchedCommands } from '../follow-up/pull-commands.ts';
 import type { FollowedRepository } from '../follow-up/tracked-pull.ts';
 import type { Mesh } from '../mesh/mesh.ts';
-import { broadcastPulls, listIssuesWithOpenTask } from '../mesh/mesh-tasks.ts';
+import { broadcastPulls } from '../mesh/mesh-tasks.ts';
 import { LaterChanges } from '../replies/later-changes.ts';
 import { ClockNotices } from './clock-notices.ts';
 import { PriorityLabelChanges } from './label-changes.ts';
 import { Performer, type RejectedTrigger, type TriggerListener } from './performer.ts';
 import { Reconciler } from './reconciler.ts';
+import { Rereads } from './rereads.ts';
 import { openSources, type Sources } from './sources.ts';
 
 /** Gossip can get lost, and another PC may have polled in the meantime. */
@@ -41,6 +42,7 @@ export class RepositoryWatcher {
   readonly #laterChanges: LaterChanges;
   readonly #pullRequestFollower: Follower;
   readonly #expiredPulls: ExpiredPulls;
+  readonly #rereads = new Rereads();
   #listsVersion: string | undefined;
   #commentedAt = 0;
   #clockNotices: ClockNotices | null = null;
@@ -176,10 +178,14 @@ export class RepositoryWatcher {
     news.commit((issue) => this.#reconciler.isWaiting(issue));
     this.#listsVersion = version;
     this.#reconciler.notice([...news.events, ...news.comments]);
+    this.#rereads.notice([...news.events, ...news.comments.filter(({ body }) => !isByMesh(body))]);
     const areAllSettled = await this.#reconciler.reconcile();
     this.lastPollAt = this.#now();
-    // An unread stop must not be overtaken by an order, a follow-up or a merge.
-    if (!areAllSettled) return currentWatch;
+    // An unread stop must not be overtaken by an order, a follow-up or a merge. The label of another issue may start.
+    if (!areAllSettled) {
+      await this.#reconciler.reconcileWaiting();
+      return currentWatch;
+    }
     const issuesAtWork = await this.#readIssuesAtWork();
     if (issuesAtWork === null) return this.checkAccess();
     for (const issue of issuesAtWork) {
@@ -230,7 +236,7 @@ export class RepositoryWatcher {
   /** Stops work on issues that were deleted or transferred. Returns the others, or null if the repository was renamed. */
   async #readIssuesAtWork(): Promise<readonly Issue[] | null> {
     const issues: Issue[] = [];
-    for (const issue of listIssuesWithOpenTask(this.#mesh, this.watch)) {
+    for (const issue of this.#rereads.next(this.#mesh, this.watch)) {
       const found = await nullIfNotFound(this.#forge.tracker.fetchIssue(issue));
       if (found !== null && this.#isWatchedRepository(found.repository)) {
         issues.push(found);

@@ -1,6 +1,6 @@
 import type { RepositoryName } from '../../forge/names.ts';
 import type { SubmitReply } from '../../protocol/messages.ts';
-import { isTerminal } from '../../protocol/state.ts';
+import { isTerminal, type TaskState } from '../../protocol/state.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
 import type { TaskKey } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
@@ -26,12 +26,16 @@ export function isSpecialty(mesh: Mesh, name: string): boolean {
 }
 
 /** Returns the numbers of the issues that have an unfinished task, whatever their state on the forge. */
-export function listIssuesWithOpenTask(mesh: Mesh, repository: RepositoryName): readonly number[] {
+export function listIssuesWithOpenTask(
+  mesh: Mesh,
+  repository: RepositoryName,
+  isWanted: (state: TaskState) => boolean = () => true,
+): readonly number[] {
   const key = watchKeyOf(repository);
   const issues = lookupOf(mesh)
     .tasks()
     .flatMap(({ task, state }) => {
-      const issue = isTerminal(state) ? null : parseIssueKey(task.body.key);
+      const issue = isTerminal(state) || !isWanted(state) ? null : parseIssueKey(task.body.key);
       return issue?.repository === key ? issue.number : [];
     });
   return [...new Set(issues)];

@@ -45,6 +45,8 @@ export class WatchedWorld implements AsyncDisposable {
   forgottenUntil = 0;
   /** The forge as the last watcher has opened it. */
   server!: ForgeServer;
+  /** The mesh as the last watcher sees it. */
+  mesh!: Mesh;
 
   private constructor(folder: string, clock: VirtualClock, github: FakeGitHub) {
     this.#folder = folder;
@@ -99,13 +101,13 @@ export class WatchedWorld implements AsyncDisposable {
         return { type: 'pulls-noted' };
       },
     });
-    const mesh: Mesh = {
+    this.mesh = {
       ...connectMesh({ ...env, PEER_HOME: this.#folder }, service, () => {}),
       otherSide: { ...noOtherSide, listIssueKeys: () => [...this.takenSlots] },
     };
     const watcher = new Watcher({
       server: this.server,
-      mesh,
+      mesh: this.mesh,
       clock: { now, after: (ms, run) => this.clock.after(ms, run) },
       updateWatch: async (key, present) => {
         const others = this.watches.filter((watch) => ![key, watchKeyOf(present)].includes(watchKeyOf(watch)));

@@ -68,6 +68,8 @@ export interface IssueFacts extends Facts {
   readonly expiredPulls: readonly ExpiredPull[];
   readonly role: PartsRole | null;
   readonly isMeshFull: boolean;
+  /** Set while the poller looks at other things first. A label then neither starts work nor joins the queue. */
+  readonly lacksTurn?: boolean;
   /** Absent if the watch has no limit, or if the issue holds a slot already. */
   readonly slots?: Slots | undefined;
   /** Set by `peer watch --backlog`, for which a label counts at any age. */
@@ -123,8 +125,8 @@ export interface Decision {
   /** Each may be repeated, also by a second poller. */
   readonly actions: readonly Action[];
   readonly reason: Reason;
-  /** Set if the start needs a free slot, which an older label may deserve more. */
-  readonly takesSlot?: true;
+  /** Set if a label waits only for its turn. */
+  readonly awaitsTurn?: true;
   /** Set for somebody else's pull request: when a person last asked the mesh to follow or to merge it. */
   readonly adoptedAt?: WallMs;
   /** Set for an open pull request with the merge label, which the mesh follows without a time limit. */

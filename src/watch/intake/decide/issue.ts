@@ -7,7 +7,7 @@
  * 3. A request stays open until a task, a running agent or the mesh's answer has it. It goes to the first of these that
  *    exists: the parts, the running agent, the open question or plan, the open pull request, a new task.
  * 4. A command from before the horizon starts nothing. A label for which the mesh waits does not expire.
- * 5. A label waits for the issues that block it, and then for a free slot. It must still be there by then.
+ * 5. A label waits for its turn, for the issues that block it, and for a free slot. It must still be there by then.
  */
 
 import { wallMs } from '../../../protocol/values/ids.ts';
@@ -71,8 +71,12 @@ function decideWork(wish: Wish, given: IssueFacts): Decision | Query {
   if (facts.isMeshFull) return { actions, reason: { type: 'mesh-full', ...factsOf(last) } };
   // Only a label waits. A `/peer` comment starts the work at once.
   const mayWait = routed.open.every(({ source }) => source === 'label');
-  const wait = mayWait ? findWait(last, facts) : null;
+  const due = { type: 'due', ...factsOf(last) } as const;
+  const lacksTurn = mayWait && facts.lacksTurn === true;
+  // Until its turn, a new label costs no request.
+  const wait = mayWait && (!lacksTurn || isWaiting(facts)) ? findWait(last, facts) : null;
   if (wait !== null) return isQuery(wait) ? wait : { ...wait, actions: [...actions, ...wait.actions] };
+  if (lacksTurn) return { actions, reason: due, awaitsTurn: true };
   const isDeleted = mayWait && areLabelsDeleted(routed.open, facts);
   if (typeof isDeleted !== 'boolean') return isDeleted;
   if (isDeleted) {
@@ -86,8 +90,7 @@ function decideWork(wish: Wish, given: IssueFacts): Decision | Query {
     isAfterStop: given.rounds.some((round) => !hasEndedBefore(last.at, round)),
     ...(hasStoppedLastRound(wish, facts) && { startsAnew: true as const }),
   };
-  const slot = mayWait && facts.slots !== undefined && ({ takesSlot: true } as const);
-  return { actions: [...actions, { type: 'start', command }], reason: { type: 'due', ...factsOf(last) }, ...slot };
+  return { actions: [...actions, { type: 'start', command }], reason: due };
 }
 
 /** Nobody can add a label again without removing it first, so a removal that no poll has seen does not count. */
