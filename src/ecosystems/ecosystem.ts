@@ -105,8 +105,8 @@ export interface Ecosystem {
   readonly silentFileLine?: RegExp;
   /** Matches a line that shows that tests have run, but not how many. */
   readonly uncountedLine?: RegExp;
-  /** Maps each lock file to the manifest that it is generated from. */
-  readonly lockFiles?: Readonly<Record<string, string>>;
+  /** By the name of each lock file, the manifest that it is generated from, and the program that writes it. */
+  readonly lockFiles?: Readonly<Record<string, { readonly manifest: string; readonly manager: string }>>;
   /** What its tools generate, and not every project ignores. It is never committed. */
   readonly ignored?: readonly string[];
   /** Where it keeps downloads below the home folder, without settings or credentials. The warm checkout has them. */

@@ -41,7 +41,9 @@ export const javascript: Ecosystem = {
     /(?:\byarn-?[pP]ath|\b[pP]npmfile|- path)"?[:= ]+["']?([^\s"']+)|^[^"\n]{0,200}\b(?:require\(|from )["'](\.[^\s"']+)|\b([\w.@+%-]{1,200}\.(?:diff|tar|tar\.gz))["'\s]/gm,
   testFiles: testFilePattern,
   lockFiles: Object.fromEntries(
-    Object.values(lockFiles).flatMap((names) => names.map((name) => [name, 'package.json'])),
+    packageManagers.flatMap((manager) =>
+      lockFiles[manager].map((name) => [name, { manifest: 'package.json', manager }]),
+    ),
   ),
   ignored: ['node_modules', '.nyc_output', '.next', '.nuxt', '.turbo', '*.tsbuildinfo'],
   homeCaches: [

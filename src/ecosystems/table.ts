@@ -28,7 +28,7 @@ const rust: Ecosystem = {
   sources: /\.rs$/,
   inputs: /(?:^|\/)(?:Cargo\.(?:toml|lock)|rust-toolchain(?:\.toml)?|\.cargo\/config(?:\.toml)?)$/,
   testFiles: /(?:^|\/)tests(?:\/.*)?\.rs$/,
-  lockFiles: { 'Cargo.lock': 'Cargo.toml' },
+  lockFiles: { 'Cargo.lock': { manifest: 'Cargo.toml', manager: 'cargo' } },
   homeCaches: ['.cargo/registry', '.cargo/git'],
   summaryLines: [/(?:^test result: \w+\.|\d+ tests? run:) (?<tests>\d+) passed/],
   skipLines: [/(?:^test result:|\d+ tests? run:) .* (?<skipped>\d+) (?:ignored|skipped)/],
@@ -212,7 +212,7 @@ const ruby: Ecosystem = {
   includePattern:
     /\b(?:eval_gemfile|instance_eval|require_relative|load|read|file:)\b[^\n"']{0,80}["']([^\n"']+)|\brequire ["']([^\n"']*version)["']/g,
   testFiles: /(?:_spec|_test|\btest_[^/]*)\.rb$/,
-  lockFiles: { 'Gemfile.lock': 'Gemfile' },
+  lockFiles: { 'Gemfile.lock': { manifest: 'Gemfile', manager: 'bundle' } },
   ignored: ['.bundle', 'vendor/bundle'],
   homeCaches: ['.bundle/cache'],
   summaryLines: [
@@ -258,7 +258,7 @@ const php: Ecosystem = {
   inputs: /(?:^|\/)(?:composer(?:\.[\w-]+)?\.(?:json|lock)|auth\.json)$/,
   includePattern: /\b([\w.-]{1,200}\.(?:patch|diff|json|zip))"/g,
   testFiles: /Test\.php$/,
-  lockFiles: { 'composer.lock': 'composer.json' },
+  lockFiles: { 'composer.lock': { manifest: 'composer.json', manager: 'composer' } },
   summaryLines: [
     /^OK \((?<tests>\d+) tests?,/,
     /^Tests: (?<tests>\d+), Assertions: \d+(?:, Errors: (?<errors>\d+))?(?:, Failures: (?<failed>\d+))?(?:.*Skipped: (?<skipped>\d+))?(?:.*Incomplete: (?<incomplete>\d+))?/,

@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { describeWork } from '../../src/agents/publish/describe-work.ts';
 import type { Workspace } from '../../src/git/workspace/workspace.ts';
 import { type Files, personPushes, taskFor } from '../agents/support.ts';
-import { agent, committed, show, signal, useWorkspaces } from './support.ts';
+import { agent, committed, requestFor, show, signal, useWorkspaces } from './support.ts';
 
 const at = useWorkspaces();
 
@@ -89,6 +89,7 @@ describe('a lock file', () => {
       { ...locked, 'packages/web/package.json': '{}\n' },
       'echo "{ }" > packages/web/package.json; echo {} > package-lock.json',
     ],
+    ['that replaces that of pnpm', { ...npm, 'pnpm-lock.yaml': '' }, 'mv pnpm-lock.yaml package-lock.json'],
     ['with other versions', locked, writes('package-lock.json', lock('1.0.1'))],
     ['that the agent has removed', locked, 'rm package-lock.json'],
     [
@@ -112,6 +113,48 @@ describe('a lock file', () => {
     const workspace = await openWith(npm);
     agent(workspace, 'echo {} > package-lock.json');
     expect(await workspace.commits.takeSnapshot(signal)).toEqual({ type: 'unchanged' });
+  });
+});
+
+describe.each([
+  ['has committed', 'git add -A; git commit -qm b; echo c > a.txt; git commit -qam c'],
+  ['has not committed', 'git commit -qam b'],
+])('a lock file of another package manager that a model %s', (_, commits) => {
+  const pnpm = { ...npm, 'pnpm-lock.yaml': 'a\n' };
+
+  async function snapshotAfter(files: Files, script: string, prompt = 'Update the lock file.') {
+    personPushes(at.folder, files);
+    const task = taskFor(at.origin, { prompt });
+    const workspace = await at.workspaces.open(requestFor(at.origin, { task, trustsCommits: true }));
+    agent(workspace, `echo b > a.txt; ${script}; ${commits}`);
+    const snapshot = await workspace.commits.takeSnapshot(signal);
+    if (snapshot.type !== 'commit') throw new Error(JSON.stringify(snapshot));
+    const range = `${workspace.base.commit}..${snapshot.commit}`;
+    return { ...snapshot, touchedPaths: show(workspace, 'log', '--format=', '--name-only', range).split('\n') };
+  }
+
+  test.each([
+    [pnpm, 'package-lock.json'],
+    [{ 'api/pyproject.toml': '', 'api/poetry.lock': 'a\n' }, 'api/uv.lock'],
+  ])('is left out and named, and nobody is asked: %#', async (files, path) => {
+    const snapshot = await snapshotAfter(files, `echo "{ }" > package.json; git add package.json; echo {} > ${path}`);
+    expect(snapshot).toMatchObject({ excludedPaths: [path], uncommittedPaths: [], hasUncommittedChanges: false });
+    expect(snapshot.touchedPaths).not.toContain(path);
+  });
+
+  test.each<[what: string, files: Files, script: string, prompt?: string]>([
+    ['the change moves from pnpm to npm', pnpm, 'git rm -q pnpm-lock.yaml'],
+    ['the change switches `packageManager`', pnpm, writes('package.json', '{"packageManager":"npm@11.0.0"}')],
+    ['the task names it', pnpm, 'true', 'Our deployment needs a package-lock.json too.'],
+    [
+      'the old one is of the same package manager',
+      { ...npm, 'npm-shrinkwrap.json': '{}' },
+      'echo "{ }" > package.json',
+    ],
+  ])('stays if %s', async (_, files, script, prompt) => {
+    const snapshot = await snapshotAfter(files, `${script}; echo {} > package-lock.json; git add -A`, prompt);
+    expect(snapshot.excludedPaths).toEqual([]);
+    expect(snapshot.touchedPaths).toContain('package-lock.json');
   });
 });
 

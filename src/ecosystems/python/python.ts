@@ -31,10 +31,10 @@ export const python: Ecosystem = {
   isLookalike: isSetupModule,
   testFiles: testFilePattern,
   lockFiles: {
-    'poetry.lock': 'pyproject.toml',
-    'uv.lock': 'pyproject.toml',
-    'pdm.lock': 'pyproject.toml',
-    'Pipfile.lock': 'Pipfile',
+    'poetry.lock': { manifest: 'pyproject.toml', manager: 'poetry' },
+    'uv.lock': { manifest: 'pyproject.toml', manager: 'uv' },
+    'pdm.lock': { manifest: 'pyproject.toml', manager: 'pdm' },
+    'Pipfile.lock': { manifest: 'Pipfile', manager: 'pipenv' },
   },
   ignored: [
     '.venv',

@@ -112,7 +112,7 @@ export async function takeSnapshot(request: SnapshotRequest, isMirrorCurrent: bo
       ...noticeAbout([...excludedPaths, ...work.staged.generatedPaths], 'left out of the commit'),
     ],
     tree: work.tree,
-    hasUncommittedChanges: cleanedWork.tree !== work.head.tree,
+    hasUncommittedChanges: [rawWork, cleanedWork].every(({ tree }) => tree !== work.head.tree),
   };
 }
 

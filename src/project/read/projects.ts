@@ -190,7 +190,7 @@ const matchesPath = ({ ecosystem, tree }: Project, path: string, patternKind: 's
 const isManifestOf = (project: Project, path: string): boolean =>
   matchesPath(project, path, 'inputs') ||
   Object.entries(project.ecosystem.lockFiles ?? {})
-    .flat()
+    .flatMap(([name, { manifest }]) => [name, manifest])
     .includes(posix.relative(project.tree.folder, path));
 
 /**

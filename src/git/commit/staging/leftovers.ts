@@ -11,7 +11,7 @@ import { findUnpublishedFiles } from '../checks/unpublished.ts';
 import { importTrees, publishGitOptions } from '../import.ts';
 import type { SnapshotRequest, Work } from '../work.ts';
 import { parentFoldersOf } from './artifacts.ts';
-import { isIncidentalLockChange, lockFileNames } from './lock-files.ts';
+import { isForeignLockFile, isIncidentalLockChange, lockFileNames } from './lock-files.ts';
 
 export interface CleanedWork {
   readonly work: Work;
@@ -37,9 +37,28 @@ const likelyGeneratedPattern =
  * - files that the agent created before its last commit, but did not commit.
  *
  * A file is kept if the task or the change mentions it, if the repository has similar files, or if the agent committed
- * it and changed nothing else. `agentPaths` are the files that the agent changed.
+ * it and changed nothing else. A lock file of the wrong package manager is kept only if the task names it.
+ * `agentPaths` are the files that the agent changed.
  */
 export async function excludeLeftovers(
+  request: SnapshotRequest,
+  work: Work,
+  agentPaths: readonly string[],
+): Promise<CleanedWork> {
+  const unnamedPaths = agentPaths.filter(
+    (path) => lockFileNames.has(basename(path)) && !request.taskText.includes(basename(path)),
+  );
+  const foreignPaths = await filterLockFiles(unnamedPaths, isForeignLockFile, request, work, agentPaths);
+  if (foreignPaths.length === 0) return excludeAccidents(request, work, agentPaths);
+  const cleaned = await excludeAccidents(
+    request,
+    { ...work, tree: await revertFiles(foreignPaths, request, work) },
+    agentPaths.filter((path) => !foreignPaths.includes(path)),
+  );
+  return { ...cleaned, excludedPaths: [...foreignPaths, ...cleaned.excludedPaths] };
+}
+
+async function excludeAccidents(
   request: SnapshotRequest,
   work: Work,
   agentPaths: readonly string[],
@@ -111,17 +130,23 @@ async function revertFiles(paths: readonly string[], request: SnapshotRequest, w
 }
 
 async function findIncidentalLockFiles(request: SnapshotRequest, work: Work, agentPaths: readonly string[]) {
-  const { baseFiles } = work.staged;
-  const { taskText } = request;
-  const { baseTree, tree } = work;
-  const taskMentionsLockFiles = /\block ?-?files?\b/i.test(taskText);
+  const taskMentionsLockFiles = /\block ?-?files?\b/i.test(request.taskText);
   const lockFiles = taskMentionsLockFiles ? [] : agentPaths.filter((path) => lockFileNames.has(basename(path)));
-  const isSideEffect = await Promise.all(
-    lockFiles.map((path) =>
-      isIncidentalLockChange({ path, changedPaths: agentPaths, baseFiles, baseTree, tree }, publishGitOptions(request)),
-    ),
+  return filterLockFiles(lockFiles, isIncidentalLockChange, request, work, agentPaths);
+}
+
+async function filterLockFiles(
+  paths: readonly string[],
+  matches: typeof isForeignLockFile,
+  request: SnapshotRequest,
+  { baseTree, tree, staged: { baseFiles } }: Work,
+  changedPaths: readonly string[],
+) {
+  const options = publishGitOptions(request);
+  const results = await Promise.all(
+    paths.map((path) => matches({ path, changedPaths, baseFiles, baseTree, tree }, options)),
   );
-  return lockFiles.filter((_, i) => isSideEffect[i]);
+  return paths.filter((_, i) => results[i]);
 }
 
 /** Returns the changed files that look like accidental leftovers. */
