@@ -122,6 +122,8 @@ describe('the agent is told about', () => {
   test.each<[string, string, object]>([
     ['a conflict', conflict, { code: 'conflicts', files: ['a.txt'] }],
     ['a conflict that it committed', `${conflict} git commit -qam merged`, { code: 'conflicts', files: ['a.txt'] }],
+    ['only a closing marker', "printf 'a {}\\n>>>>>>> main\\n' > a.css", { code: 'conflicts', files: ['a.css'] }],
+    ['only an opening marker', "printf '<<<<<<< HEAD\\r\\nb\\r\\n' > a.txt", { code: 'conflicts', files: ['a.txt'] }],
     ['a conflict without markers', `${conflict} git checkout -q --ours a.txt`, { code: 'conflicts', files: ['a.txt'] }],
     [
       'a rebase',
@@ -185,4 +187,12 @@ test('conflict markers are published if `.gitattributes` says that they belong t
   const marks = String.raw`printf '<<<<<<< HEAD\na\n=======\nb\n>>>>>>> x\n' > merging.md`;
   agent(workspace, `${marks}; echo 'merging.md conflict-marker-size=32' > .gitattributes`);
   expect(changesOf(workspace, await committed(workspace))).toEqual(['A .gitattributes', 'A merging.md']);
+});
+
+test('an underlined heading, a row of arrows and an old marker are no conflict', async () => {
+  personPushes(at.folder, { 'old.txt': '>>>>>>> main\n' });
+  const workspace = await at.open();
+  const text = String.raw`Install\n=======\n>>>>>>>>>> next\n  >>>>>>> indented\n`;
+  agent(workspace, `printf '${text}' > install.md; echo more >> old.txt`);
+  expect(changesOf(workspace, await committed(workspace))).toEqual(['A install.md', 'M old.txt']);
 });

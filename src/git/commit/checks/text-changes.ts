@@ -9,15 +9,18 @@ const traitPatterns = Object.entries({
   binary: /\0|\r[^\n]/,
   crlf: /\r\n/,
   lf: /[^\r]\n/,
-  ours: /^<{7} /m,
-  separator: /^={7}$/m,
-  theirs: /^>{7} /m,
+  opening: /\n<{7}[ \r\n]/,
+  closing: /\n>{7}[ \r\n]/,
 });
+
+/** The separator `=======` does not count, because it also underlines a heading. */
+const markerNames = ['opening', 'closing'];
 
 export interface Text {
   readonly id: string;
   readonly lineEndings: 'lf' | 'crlf' | 'mixed' | 'none';
-  readonly hasConflictMarkers: boolean;
+  /** The kinds of conflict markers that it has. */
+  readonly markers: readonly string[];
 }
 
 /** A regular file that is text after the change. `before` is null if it is new, or was something else. */
@@ -33,8 +36,12 @@ export async function readTextChanges(request: ReadWorkRequest, changes: readonl
   const isRegular = (modeAndId: string | null): modeAndId is string => modeAndId?.startsWith('100') === true;
   const versions = changes.flatMap(({ before, after }) => (isRegular(after) ? [before, after].filter(isRegular) : []));
   const traitsById = new Map(versions.map((version) => [blobIdOf(version), new Set<string>()]));
-  const reader = new ObjectReader(({ id }, chunk) => {
+  let previousId = '';
+  const reader = new ObjectReader(({ id }, text) => {
     const traits = traitsById.get(id);
+    // Only a file's first chunk is sure to begin a line.
+    const chunk = id === previousId ? text : `\n${text}`;
+    previousId = id;
     for (const [name, pattern] of traitPatterns) if (!traits?.has('binary') && pattern.test(chunk)) traits?.add(name);
   });
   const input = [...traitsById.keys()].map((id) => `${id}\n`).join('');
@@ -45,8 +52,7 @@ export async function readTextChanges(request: ReadWorkRequest, changes: readonl
     const traits = traitsById.get(id);
     if (traits === undefined || traits.has('binary')) return null;
     const [ending = 'none', other] = (['lf', 'crlf'] as const).filter((name) => traits.has(name));
-    const hasConflictMarkers = ['ours', 'separator', 'theirs'].every((name) => traits.has(name));
-    return { id, lineEndings: other ? 'mixed' : ending, hasConflictMarkers };
+    return { id, lineEndings: other ? 'mixed' : ending, markers: markerNames.filter((name) => traits.has(name)) };
   };
   return changes.flatMap(({ path, before, after }): TextChange[] => {
     const text = textOf(after);
@@ -55,12 +61,12 @@ export async function readTextChanges(request: ReadWorkRequest, changes: readonl
 }
 
 /**
- * Finds the files that have gained conflict markers, other than by a rename. As in git, the `conflict-marker-size`
+ * Finds the files that have gained an opening or a closing conflict marker, other than by a rename. As in git, the `conflict-marker-size`
  * attribute exempts a file that is meant to contain markers.
  */
 export async function findConflicts(request: ReadWorkRequest, { tree, staged }: Work, changes: readonly TextChange[]) {
   const paths = changes
-    .filter(({ before, after }) => after.hasConflictMarkers && !before?.hasConflictMarkers)
+    .filter(({ before, after }) => after.markers.some((name) => !before?.markers.includes(name)))
     .filter(({ after }) => !staged.baseFiles.some(({ modeAndId }) => modeAndId.endsWith(after.id)))
     .map(({ path }) => path);
   const options = { ...publishGitOptions(request), scratch: request.scratch };
