@@ -149,7 +149,32 @@ function toRebuildCommand(workspace: Workspace) {
   return { name: 'npm rebuild', line: `${keepLinks} && { [ $# = 0 ] || npm rebuild "$@"; }`, pkg: workspace.root };
 }
 
+/** Runs a line while the installed packages are out of reach, and keeps its exit code. */
+const withoutPackages = (line: string): string =>
+  [
+    '( aside=$(mktemp -d ./.packages.XXXXXX) || exit',
+    '[ ! -e node_modules ] || mv node_modules "$aside" || exit',
+    `${line}; code=$?`,
+    'rm -rf node_modules; [ ! -e "$aside/node_modules" ] || mv "$aside/node_modules" .',
+    'rmdir "$aside"; exit $code )',
+  ].join('; ');
+
+const isNpm12 = '[ "$(npm --version | cut -d. -f1)" -ge 12 ] 2> /dev/null';
+
+/** Yarn 1, and npm since version 12, run the root's `preinstall` before they install anything. It cannot use a package. */
 function listCommands(workspace: Workspace, packages: readonly NodePackage[]) {
+  const { root, manager, isModernYarn } = workspace;
+  const commands = listCommandsAfterPackages(workspace, packages);
+  const mayRunEarly = manager === 'npm' || (manager === 'yarn' && !isModernYarn);
+  if (!mayRunEarly || !root.manifest.scripts.preinstall) return commands;
+  const [name, isEarly] = [`${manager} run preinstall`, manager === 'npm' ? isNpm12 : 'true'];
+  return [
+    { name, line: `if ${isEarly}; then ${withoutPackages(name)}; fi`, pkg: root },
+    ...commands.map((one) => (one.pkg === root && one.name === name ? { ...one, line: `${isEarly} || ${name}` } : one)),
+  ];
+}
+
+function listCommandsAfterPackages(workspace: Workspace, packages: readonly NodePackage[]) {
   const { root, manager } = workspace;
   const generate = (pkg: NodePackage) => (usesPrisma(pkg) ? [{ ...prismaCommand, pkg }] : []);
   const runScripts = (pkg: NodePackage) => listScriptCommands(workspace, pkg).map((one) => ({ ...one, pkg }));

@@ -127,6 +127,25 @@ describe.skipIf(reason !== null)('a check of a later task', () => {
     expect(seen).toEqual(['new.js change']);
   });
 
+  test.each([
+    ['npm', '11.6.0', 'package-lock.json', 'dep'],
+    ['npm', '12.0.0', 'package-lock.json', 'nothing'],
+    ['yarn', '1.22.22', 'yarn.lock', 'nothing'],
+  ])("shows the root's `preinstall` what %s %s would", async (name, version, lockFile, expected) => {
+    const { 'package-lock.json': _, ...files } = project({ scripts: { preinstall: 'x', test: 'x' } });
+    pc.personPushes({ ...files, [lockFile]: '{}' });
+    has(
+      name,
+      `case $1 in
+        --version) echo ${version} ;;
+        ci|install) mkdir -p node_modules/dep; echo dep > node_modules/dep/index.js ;;
+        run) cat node_modules/dep/index.js >> seen || echo nothing >> seen ;;
+        test) echo sees $(cat seen node_modules/dep/index.js); echo ok 1 ;;
+      esac`,
+    );
+    expect((await runSecondTask()).seen).toEqual([`${expected} dep`]);
+  });
+
   test('notices a header that cgo includes from another folder', async ({ skip }) => {
     skip(lacks('go', 'cc') || !isLongRun, needsToolchain('go', 'cc'));
     pc.personPushes({
