@@ -262,6 +262,21 @@ const cases = {
   'goes on in a new conversation if the API rejects the old one': async (scene: Scene) => {
     await goesOnAfterRejection(scene);
   },
+  'keeps its conversation if the API rejects a new one too': async ({ start, bench, harness }: Scene) => {
+    let isRejecting = true;
+    let hasWorked = false;
+    const world = await start((call) => {
+      hasWorked ||= JSON.stringify(call.messages).includes('sample-42');
+      if (hasWorked && isRejecting) return badRequest();
+      return turn([
+        hasWorked || call.tools.length === 0 ? says('all done') : harness.tools.bash('echo sample-$((6 * 7))'),
+      ]);
+    });
+    expect(await bench.run(world.executor)).toMatchObject({ type: 'failed' });
+    isRejecting = false;
+    expect(await bench.run(world.executor, { followUp: 'Go on.' })).toMatchObject({ type: 'finished' });
+    expect(JSON.stringify(mainCalls(world).at(-1)?.messages)).toContain('sample-42');
+  },
   'goes on in a new conversation also with the login of a plan': async (scene: Scene) => {
     await goesOnAfterRejection(scene, { isPlan: true });
   },

@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { describeWork } from '../../src/agents/publish/describe-work.ts';
 import type { Workspace } from '../../src/git/workspace/workspace.ts';
 import { type Files, personPushes, taskFor } from '../agents/support.ts';
-import { agent, committed, requestFor, show, signal, useWorkspaces } from './support.ts';
+import { agent, committed, requestFor, show, signal, useWorkspaces, workspacesIn } from './support.ts';
 
 const at = useWorkspaces();
 
@@ -125,7 +125,7 @@ describe.each([
   async function snapshotAfter(files: Files, script: string, prompt = 'Update the lock file.') {
     personPushes(at.folder, files);
     const task = taskFor(at.origin, { prompt });
-    const workspace = await at.workspaces.open(requestFor(at.origin, { task, trustsCommits: true }));
+    const workspace = await workspacesIn(at.home).open(requestFor(at.origin, { task, trustsCommits: true }));
     agent(workspace, `echo b > a.txt; ${script}; ${commits}`);
     const snapshot = await workspace.commits.takeSnapshot(signal);
     if (snapshot.type !== 'commit') throw new Error(JSON.stringify(snapshot));

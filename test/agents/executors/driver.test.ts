@@ -1,3 +1,5 @@
+import { readdirSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { type DrivableAgent, driveAgent, type LaunchOutcome } from '../../../src/agents/executors/cli/driver.ts';
 import { readSessionFile } from '../../../src/agents/executors/cli/session-files.ts';
@@ -16,6 +18,9 @@ const again = (afterMs = 0): LaunchOutcome => ({
   isOutage: true,
 });
 
+/** The model has answered before this one. */
+const rejected: LaunchOutcome = { type: 'rejected', reason: 'too odd' };
+
 /** An agent that ends its starts like this, and keeps what each was given. */
 function agentWith(...outcomes: LaunchOutcome[]) {
   const starts: { readonly resumedId: string | null; readonly text: string; readonly wallMs: number }[] = [];
@@ -23,9 +28,12 @@ function agentWith(...outcomes: LaunchOutcome[]) {
     name: 'It',
     backoffMs: [20, 20],
     findSavedSessionId: async () => 'one',
-    launch: async (start, { limits: { wallMs } }) => {
+    launch: async (start, { limits: { wallMs }, sessionDir }, _, onAnswer) => {
       starts.push({ ...start, wallMs });
-      return outcomes.shift() ?? { type: 'finished', summary: null };
+      if (start.resumedId === null) writeFileSync(join(sessionDir, 'id'), `launch-${starts.length}`);
+      const outcome = outcomes.shift() ?? { type: 'finished', summary: null };
+      if (outcome === rejected) onAnswer();
+      return outcome;
     },
   };
   const run: Executor['run'] = (context, onEvent) => driveAgent(agent, context, onEvent);
@@ -57,7 +65,6 @@ test('a conversation that cannot go on begins anew with the whole prompt, once',
   expect(starts.map(({ text }) => text)).toEqual(['Go on.', 'Please add b.txt.\n\nGo on.']);
 });
 
-const rejected: LaunchOutcome = { type: 'rejected', reason: 'too odd' };
 const refused: LaunchOutcome = { type: 'refused', reason: 'flagged' };
 
 test.each([null, 'Go on.'])('a rejected conversation is replaced once, with the follow-up %j', async (followUp) => {
@@ -73,6 +80,20 @@ test('a later run does not send a rejected conversation again, but resumes the o
   await bench.run(executor);
   for (const followUp of ['Go on.', 'Fix it.']) await bench.run(executor, { followUp });
   expect(starts.map(({ resumedId }) => resumedId)).toEqual([null, null, null, 'one']);
+});
+
+test.each<LaunchOutcome>([
+  { type: 'rejected', reason: 'accept the new terms' },
+  { type: 'failed', reason: 'the model is retired' },
+  { type: 'quota', until: null, why: { code: 'no-credit', said: 'no' } },
+])('the old conversation stays if the new one ends without an answer: $type', async (ending) => {
+  const { starts, executor } = agentWith(rejected, ending);
+  expect(await bench.run(executor)).toMatchObject({ type: ending.type === 'quota' ? 'quota' : 'failed' });
+  expect(readdirSync(bench.sessionDir)).toEqual(['id']);
+  expect(await readSessionFile(bench.sessionDir, 'id')).toBe('launch-1');
+  await bench.run(executor, { followUp: 'Go on.' });
+  expect(starts.map(({ resumedId }) => resumedId)).toEqual([null, null, 'one']);
+  expect(readdirSync(dirname(bench.sessionDir)).join()).not.toContain('spare');
 });
 
 test('a new conversation gets the notes, and the budget that the old one has left', async () => {

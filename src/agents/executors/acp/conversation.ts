@@ -95,6 +95,11 @@ export class AcpConversation {
     }
   }
 
+  /** Only a tool call shows that, because many agents print an error of the API as a message. */
+  get hasAnswer(): boolean {
+    return this.#hasUsedTools || this.#updateTracker?.hasUsedTools === true;
+  }
+
   /** Cancels the agent's current turn and sends no further prompt. */
   stop(): void {
     this.#isStopped = true;

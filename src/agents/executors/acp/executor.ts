@@ -73,7 +73,12 @@ export class AcpExecutor implements Executor {
     );
   }
 
-  async #start(launch: LaunchOptions, context: ExecutorContext, onEvent: OnEvent): Promise<LaunchOutcome> {
+  async #start(
+    launch: LaunchOptions,
+    context: ExecutorContext,
+    onEvent: OnEvent,
+    onAnswer: () => void,
+  ): Promise<LaunchOutcome> {
     const { AcpConversation } = await import('./conversation.ts');
     const { limits, signal, folder } = context;
     const sessionState = (launch.resumedId === null ? null : await readSavedSession(context)) ?? { id: '', costUsd: 0 };
@@ -143,6 +148,7 @@ export class AcpExecutor implements Executor {
       });
     const [exit, outcome] = await awaitAll([processDone, conversationDone]);
     await saves.onIdle();
+    if (conversation.hasAnswer) onAnswer();
     if (outcome?.type !== 'finished' && runCostUsd >= costLimitOf(limits))
       return failedOutcome(`the budget of ${formatUsd(costLimitOf(limits))} is spent (${formatUsd(runCostUsd)})`);
     if (outcome !== null) return outcome;

@@ -60,6 +60,19 @@ export function parseCreditRefusal(message: string, now: WallMs): RefusedCall | 
   return { resetsAt: day === undefined ? null : toResetTime(Date.parse(`${day}T${time}:00Z`), now) };
 }
 
+/** The owner can raise a spending limit at any time, so the peer does not wait for the date that the API names. */
+const maxSpendingPauseMs = 60 * 60_000;
+
+/** Returns the wait for an account that is out of credit or at its spending limit, or null for any other message. */
+export function findSpendingOutcome(message: string, now: WallMs): QuotaOutcome | null {
+  const refusal = parseCreditRefusal(message, now);
+  if (refusal === null) return null;
+  const said = oneLine(message, 300);
+  if (refusal.resetsAt === null) return { type: 'quota', until: null, why: { code: 'no-credit', said } };
+  const until = wallMs(Math.min(refusal.resetsAt, now + maxSpendingPauseMs));
+  return { type: 'quota', until, why: { code: 'usage-limit', said } };
+}
+
 /** Returns null for an invalid time or one too far in the future. */
 const toResetTime = (atMs: number, now: WallMs): WallMs | null => (atMs <= now + maxPauseMs ? wallMs(atMs) : null);
 
@@ -95,15 +108,16 @@ export function detectRefusal({ status, headers, errorBody }: UpstreamResponse, 
 }
 
 /**
- * Detects two refusals that agent CLIs misinterpret. A CLI treats a monthly spending cap as a rate limit and keeps
- * retrying. It treats a missing workspace id as a bad request.
+ * Detects two refusals that agent CLIs misinterpret. Depending on its status, a CLI treats a spending limit as a rate
+ * limit or as a bad request. It also treats a missing workspace id as a bad request.
  */
 function detectNonRetryableRefusal({ status, errorBody }: UpstreamResponse, now: WallMs): QuotaOutcome | null {
   const { message = '', details } = parseApiError(errorBody)?.error ?? {};
   const excerpt = oneLine(message, 300);
-  const spendCapRefusal = status === 429 ? parseCreditRefusal(message, now) : null;
-  if (spendCapRefusal !== null || details?.error_code === 'enforced_spend_limit_reached')
-    return { type: 'quota', until: spendCapRefusal?.resetsAt ?? null, why: { code: 'usage-limit', said: excerpt } };
+  const spendingOutcome = findSpendingOutcome(message, now);
+  if (spendingOutcome !== null) return spendingOutcome;
+  if (details?.error_code === 'enforced_spend_limit_reached')
+    return { type: 'quota', until: null, why: { code: 'usage-limit', said: excerpt } };
   if (status !== 400 || !message.startsWith('anthropic-workspace-id is required')) return null;
   const why = { code: 'login-rejected', login: 'api-key', said: `set ANTHROPIC_WORKSPACE_ID: ${excerpt}` } as const;
   return { type: 'quota', until: null, why };

@@ -137,7 +137,7 @@ export async function buildClaudeCommand(
     maxCostUsd: isFree ? null : proxy === null ? limits.costUsd : costLimitOf(limits),
     settings: {
       ...(await readPreferences(root, settings.userCli.configDir)),
-      ...buildCliSettings(isConfined && !context.isInPlace && proxy === null ? innerShellPath : null),
+      ...buildCliSettings(isConfined, isConfined && !context.isInPlace && proxy === null ? innerShellPath : null),
       hooks: buildApprovalHooks(tools, isConfined ? null : root),
     },
     extraOptions: [
@@ -165,9 +165,12 @@ export async function buildClaudeCommand(
  * access.
  *
  * The shell prefix is set here because a repository's settings would override a plain environment variable.
+ *
+ * A repository may turn on the CLI's own sandbox. That cannot start inside the peer's, and every command would fail.
  */
-const buildCliSettings = (shellPrefix: string | null) => ({
+const buildCliSettings = (isConfined: boolean, shellPrefix: string | null) => ({
   skipWebFetchPreflight: true,
+  ...(isConfined && { sandbox: { enabled: false } }),
   ...(shellPrefix !== null && { env: { CLAUDE_CODE_SHELL_PREFIX: shellPrefix } }),
 });
 

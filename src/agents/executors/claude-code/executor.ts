@@ -54,6 +54,7 @@ interface RunState extends InstalledCli {
   readonly metering: (MeteredProxy & { readonly refusals: RefusalTracker }) | null;
   readonly context: ExecutorContext;
   readonly onEvent: OnEvent;
+  readonly onAnswer: () => void;
 }
 
 /**
@@ -145,9 +146,9 @@ export class ClaudeCodeExecutor implements Executor {
       const agent: DrivableAgent = {
         name: claudeCode.name,
         findSavedSessionId: () => findClaudeSessionId(context.sessionDir),
-        launch: ({ resumedId, text }, limitedContext, onLaunchEvent) =>
+        launch: ({ resumedId, text }, limitedContext, onLaunchEvent, onAnswer) =>
           this.#launch(
-            { ...cli, metering, context: limitedContext, onEvent: onLaunchEvent },
+            { ...cli, metering, context: limitedContext, onEvent: onLaunchEvent, onAnswer },
             { id: resumedId ?? randomUUID(), isResumed: resumedId !== null, text },
           ),
       };
@@ -219,6 +220,7 @@ export class ClaudeCodeExecutor implements Executor {
       stdinPipe?.close();
       return cleanup();
     });
+    if (transcript.hasAnswer) runState.onAnswer();
     if (transcript.result !== null)
       metering?.meter.setCorrection(priceCorrectionFactor(transcript.result.modelUsage, this.#prices));
     if (signal.aborted) return { type: 'interrupted' };

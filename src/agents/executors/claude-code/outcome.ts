@@ -1,7 +1,7 @@
 import { oneLine } from '../../../base/lines.ts';
 import { type WallMs, wallMs } from '../../../protocol/values/ids.ts';
 import { describeTimeout, formatLastOutput, type TimedCommandExit } from '../../../sandbox/limits/time-limits.ts';
-import { isOutageStatus, outageOutcome } from '../api-proxy/refusals.ts';
+import { findSpendingOutcome, isOutageStatus, outageOutcome } from '../api-proxy/refusals.ts';
 import type { LaunchOutcome } from '../cli/driver.ts';
 import { failedOutcome, type RunLimits } from '../executor.ts';
 import type { ResultEvent } from './output/events.ts';
@@ -61,6 +61,8 @@ function outcomeOfError(result: ResultEvent, launch: EndedClaudeLaunch): LaunchO
   const message = oneLine(result.result ?? result.errors.join('; '), 500);
   const status = result.api_error_status ?? null;
   if (transcript.planLimit !== null) return usageLimitOutcome(message, launch);
+  const spendingOutcome = findSpendingOutcome(message.replace(/^API Error: (?:\d{3} )?/, ''), launch.now);
+  if (status !== null && spendingOutcome !== null) return spendingOutcome;
   if (status === 401 || status === 403 || transcript.apiError === 'authentication_failed')
     return loginRejectedOutcome(launch);
   if (transcript.apiError === 'billing_error') {

@@ -10,6 +10,7 @@ import { restartText } from '../restart-text.ts';
 import { Launches } from './launches.ts';
 import { maxProgressLength, meshLogEvent } from './output.ts';
 import { clearRejection, markConversationLost, markRejection, readRejection } from './session-files.ts';
+import { SpareSession } from './spare-session.ts';
 
 export interface LaunchOptions {
   /** The id of the conversation that `text` continues. Null starts a new conversation. */
@@ -36,11 +37,15 @@ export interface DrivableAgent {
   readonly backoffMs?: readonly number[];
   /** Returns the id of the saved conversation, or null if there is none. */
   findSavedSessionId(): Promise<string | null>;
-  /** Launches the CLI once. `context.limits` has the time and the budget that remain for the run. */
+  /**
+   * Launches the CLI once. `context.limits` has the time and the budget that remain for the run. Calls `onAnswer` before
+   * it returns if the model has answered at all.
+   */
   launch(
     launch: LaunchOptions,
     context: ExecutorContext,
     onEvent: (event: ExecutorEvent) => void,
+    onAnswer: () => void,
   ): Promise<LaunchOutcome>;
 }
 
@@ -48,7 +53,8 @@ const resumePrompt = 'The connection to the model was lost for a while. Go on wi
 
 /**
  * Launches an agent's CLI until there is a final outcome. Resumes the saved conversation if possible, and otherwise
- * starts a new one. Retries after a delay if the API is overloaded. All launches and delays share one time limit.
+ * starts a new one, which replaces the saved one once the model has answered. Retries after a delay if the API is
+ * overloaded. All launches and delays share one time limit.
  */
 export async function driveAgent(
   agent: DrivableAgent,
@@ -59,6 +65,8 @@ export async function driveAgent(
   const rejection = followUp === null ? null : await readRejection(context);
   if (rejection?.type === 'refused' && !mayReplaceRefused(task, rejection.task))
     return policyFailure('it has refused this conversation before');
+  const spare = new SpareSession(context.sessionDir);
+  if (rejection !== null) await spare.keep();
   await clearRejection(context);
 
   const launches = new Launches(context, onEvent);
@@ -68,6 +76,7 @@ export async function driveAgent(
   });
   const replaceConversation = async (reason: string): Promise<LaunchOptions> => {
     onEvent({ type: 'progress', text: clip(`going on in a new conversation: ${reason}`, maxProgressLength) });
+    await spare.keep();
     await markConversationLost(context);
     return startAnew(restartText);
   };
@@ -84,11 +93,16 @@ export async function driveAgent(
       ? resume(followUp)
       : replaceConversation('the API has rejected the old one'));
     for (let remainingMs = limits.wallMs; remainingMs > 0; remainingMs = limits.wallMs - clock.tick()) {
-      const outcome = await agent.launch(launch, launches.next(remainingMs), launches.onEvent);
+      let hasAnswer = false;
+      const outcome = await agent.launch(launch, launches.next(remainingMs), launches.onEvent, () => {
+        hasAnswer = true;
+      });
+      if (hasAnswer || outcome.type === 'finished' || outcome.type === 'refused') await spare.discard();
       if (signal.aborted) return { type: 'interrupted' };
       switch (outcome.type) {
         case 'no-session':
           if (launch.resumedId === null) return failedOutcome(outcome.reason ?? `${agent.name} lost its session`);
+          await spare.keep();
           await markConversationLost(context);
           launch = startAnew();
           break;
@@ -120,6 +134,7 @@ export async function driveAgent(
     return failedOutcome(`the agent ${describeTimeout('over-time', limits)}`);
   } finally {
     clearInterval(clockTimer);
+    await spare.restore();
   }
 }
 

@@ -52,6 +52,7 @@ interface RunState extends InstalledCli {
   readonly hasBuiltInSandbox: boolean;
   readonly context: ExecutorContext;
   readonly onEvent: OnEvent;
+  readonly onAnswer: () => void;
 }
 
 /**
@@ -121,9 +122,9 @@ export class CodexExecutor implements Executor {
         backoffMs: this.#settings.backoffMs,
         findSavedSessionId: async () =>
           findCodexSession(context.sessionDir, await readSessionFile(context.sessionDir, 'id'))?.id ?? null,
-        launch: (launch, limitedContext, onLaunchEvent) =>
+        launch: (launch, limitedContext, onLaunchEvent, onAnswer) =>
           this.#launch(
-            { ...cli, hasBuiltInSandbox, metering, context: limitedContext, onEvent: onLaunchEvent },
+            { ...cli, hasBuiltInSandbox, metering, context: limitedContext, onEvent: onLaunchEvent, onAnswer },
             launch,
           ),
       };
@@ -235,6 +236,7 @@ export class CodexExecutor implements Executor {
       pollLogAndEnforceLimits,
     );
     while (pollLogAndEnforceLimits());
+    if (transcript.hasAnswer) runState.onAnswer();
     if (signal.aborted) return { type: 'interrupted' };
     if (metering === null && sessionLog !== null && sessionLog.callCount > limits.turns)
       return { type: 'failed', reason: `the agent was not done after ${limits.turns} turns` };

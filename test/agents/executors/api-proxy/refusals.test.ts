@@ -52,6 +52,19 @@ describe('a refusal of this PC by the API is recognized', () => {
   });
 });
 
+test.each([400, 403, 429])('a spending limit with the status %i is a wait of at most an hour', (status) => {
+  const day = new Date(Date.now() + 9 * 86_400_000).toISOString().slice(0, 10);
+  const message = `You have reached your specified API usage limits. ${regain.replace('2026-12-01', day)}`;
+  const refusals = new RefusalTracker();
+  refusals.onResponse({ status, headers: {}, errorBody: error(message) });
+  expect(refusals.signal.aborted).toBe(true);
+  expect(refusals.adjustOutcome({ type: 'interrupted' })).toEqual({
+    type: 'quota',
+    until: expect.toSatisfy((until: number) => until <= Date.now() + 3_600_000),
+    why: { code: 'usage-limit', said: message },
+  });
+});
+
 describe('an error is not taken for a refusal', () => {
   test.each([
     `usage limits. ${regain}: Extra inputs are not permitted`,

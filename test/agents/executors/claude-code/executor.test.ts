@@ -326,6 +326,13 @@ test("the CLI gets the user's attribution and cache lifetime, unless the reposit
   });
 });
 
+test("the CLI's own sandbox is off only inside the peer's", async () => {
+  await bench.run(executorOf());
+  expect(JSON.parse(optionOf('--settings'))).not.toHaveProperty('sandbox');
+  await bench.run(executorOf(), { confine: async (command) => command });
+  expect(JSON.parse(optionOf('--settings'))).toMatchObject({ sandbox: { enabled: false } });
+});
+
 test('MCP tools are loaded on demand, except through a gateway that may not support that', async () => {
   expect(readClaudeCodeSettings(key).toolSearch).toBe('true');
   writeFiles(bench.cwd, { '.mcp.json': '{"mcpServers": {"tracker": {}}}' });

@@ -41,6 +41,8 @@ export class ClaudeTranscript {
    * The id of the stdin message that the last output line acknowledged. Null if that line was not an acknowledgement.
    */
   acknowledgedId: string | null = null;
+  /** Whether the model has sent a message. The CLI also reports an error of the API as one. */
+  hasAnswer = false;
   readonly turn = new ClaudeTurn();
   readonly #cwd: string;
   readonly #lineReader = new JsonLineReader();
@@ -79,6 +81,7 @@ export class ClaudeTranscript {
     switch (event.type) {
       case 'assistant':
         if (event.error != null) this.apiError = event.error;
+        else this.hasAnswer = true;
         return event.message.content.flatMap((block) => this.#onAssistantBlock(block));
       case 'user':
         return typeof event.message.content === 'string'

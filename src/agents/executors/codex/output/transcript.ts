@@ -15,6 +15,8 @@ export type TurnEnd = { readonly type: 'completed' } | { readonly type: 'failed'
 export class CodexTranscript {
   /** Whether the CLI has started or resumed the conversation. */
   hasStarted = false;
+  /** Whether the model has sent a message or used a tool. */
+  hasAnswer = false;
   turnEnd: TurnEnd | null = null;
   /**
    * Whether the last line showed activity by the model or a tool, which resets the idle timer. API retries do not
@@ -58,6 +60,7 @@ export class CodexTranscript {
     const event = parseEvent(parsed.json);
     if (event === null) return [];
     this.madeProgress = event.type !== 'error';
+    this.hasAnswer ||= 'item' in event && event.item.type !== 'error';
     const lines = formatCodexEvent(event, this.#cwd).map(outputEvent);
     return [...lines, ...this.#onEvent(event)];
   }
