@@ -148,6 +148,16 @@ describe('a job', () => {
     expect((await verify(files, harmless)).rows[1]).toBe('check passed');
   });
 
+  test("gives a step the project's own copy of a program that CI gets from a setup action", async () => {
+    const files = {
+      ...withJob([{ uses: 'biomejs/setup-biome@v2' }, 'biome-of-the-project ci .']),
+      'node_modules/.bin/biome-of-the-project': `#!/bin/sh\n${lint}`,
+      'node_modules/.bin/grep': '#!/bin/sh\necho the PC has its own; exit 1',
+    };
+    expect((await verify(files, harmless)).rows[1]).toBe('check passed');
+    expect((await verify(files, withLintError)).type).toBe('failed');
+  });
+
   test('that only installs is no check, and one whose install cannot run has not passed', async () => {
     const jobs = { install: job(['python -m pip install ruff']), style: job(['no-bundle install', 'true']) };
     const { rows, ran } = await verify({ ...suite, ...workflow(jobs) }, harmless);
