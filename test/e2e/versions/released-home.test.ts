@@ -168,7 +168,7 @@ else grep -oE 'route[0-9]' "$PEER_TASK_FILE" | head -n 1 >> routes.txt; fi; echo
 it("the twelfth release's conversation, line of pull requests and warm checkout go on after an update", async ({
   skip,
 }) => {
-  const whyNot = whyNotReleased ?? (await whyNoSandbox());
+  const whyNot = whyNotOlder ?? (await whyNoSandbox());
   if (whyNot !== null) skip(whyNot);
   const issues = ['Add route1', 'Add route2', 'Add route3', 'Add a client'].map((title, i) => ({
     number: i + 1,
@@ -217,6 +217,79 @@ it("the twelfth release's conversation, line of pull requests and warm checkout 
   for (const issue of [3, 2]) await waitFor(`the merge for #${issue}`, () => pullOf(issue)?.state === 'merged', tasks);
   const added = git(scene.bare, 'log', '--first-parent', '--reverse', '-p', 'main', '--', 'routes.txt');
   expect(added.match(/^\+route\d/gm)).toEqual(['+route1', '+route3', '+route2']);
+});
+
+/** Its first round on a client fails with saved work. A later round goes on if it is told to. */
+const failsOrAddsRoute = `prompt=$(cat)
+if ! grep -q 'a client' "$PEER_TASK_FILE"; then echo route >> routes.txt
+elif [ -z "\${prompt##*Use the new client*}" ]; then echo "$prompt" > told.txt; cp node_modules/stamp stamp.txt
+else cp node_modules/stamp begun.txt; exit 1; fi; echo Done.`;
+
+it("the thirteenth release's withdrawn round, approval and warm checkout go on after an update", async ({ skip }) => {
+  const whyNot = whyNotReleased ?? (await whyNoSandbox());
+  if (whyNot !== null) skip(whyNot);
+  const issues = ['Add a route', 'Add a client'].map((title, i) => ({ number: i + 1, title }));
+  // A label must be later than the watch, and an approval later than its commit.
+  let aheadMs = 0;
+  await using scene = await Scene.start([{ name: 'alpha', program: releasedProgram('thirteenth') }], failsOrAddsRoute, {
+    issues,
+    isOnFreePlan: true,
+    people: { 'mesh-bot': 'write', ann: 'write' },
+    now: () => Date.now() + aheadMs,
+  });
+  const { github } = scene;
+  const alpha = scene.peer('alpha');
+  addStampingInstall(scene, 'test -e node_modules/stamp || ');
+  scene.push('main', 'routes.txt', 'home\n');
+  scene.push('main', 'Makefile', 'test:\n\tgrep -q home routes.txt\n');
+  await alpha.json(['watch', '--repo', slug]);
+  aheadMs += 2_000;
+  for (const { number } of issues) github.label(number, 'peer', 'ann');
+  const tasks = async () => (await alpha.status()).tasks;
+  const inState = async (wanted: string) => (await tasks()).filter(({ state }) => state === wanted);
+  const { result } = await waitFor('the result', async () => (await inState('done'))[0], tasks);
+  const failed = await waitFor('the failure', async () => (await inState('failed'))[0], tasks);
+
+  // The released program reads a comment only at its start or every 30 s.
+  const restartAfter = async (act: () => void) => {
+    await alpha.end('SIGTERM');
+    aheadMs += 2_000;
+    act();
+    await alpha.start();
+  };
+  const [head, pull] = [result?.commit ?? '', result?.pullRequest?.number ?? 0];
+  const runCi = (conclusion: 'success' | null) =>
+    github.discussion().workflowRun(head, {
+      id: 1,
+      event: 'pull_request',
+      status: conclusion === null ? 'in_progress' : 'completed',
+      conclusion,
+    });
+  await alpha.json(['pause']);
+  let request = 0;
+  await restartAfter(() => {
+    runCi(null);
+    github.comment(pull, 'ann', '/peer merge');
+    request = github.comment(2, 'ann', '/peer retry Drop the client.');
+  });
+  const round = await waitFor('the next round', async () =>
+    (await tasks()).find(({ id, key }) => id !== failed.id && key.includes('#2')),
+  );
+  await restartAfter(() => github.removeComment(request));
+  const withdrawn = await alpha.taskWhere(round.id, 'it is withdrawn', ({ state }) => state === 'failed');
+  const pullState = () => github.pulls().find(({ number }) => number === pull)?.state;
+  expect(pullState()).toBe('open');
+
+  await alpha.update();
+  expect(await alpha.task(round.id)).toMatchObject({ state: 'failed', status: withdrawn.status });
+  await alpha.json(['resume']);
+  aheadMs += 2_000;
+  github.comment(2, 'ann', '/peer Use the new client.');
+  await waitFor('the pull request of the client', () => scene.pullsFor(2) === 1, tasks);
+  expect(scene.fileAt('peer/issue-2', 'told.txt')).not.toContain('Drop the client');
+  expect(scene.fileAt('peer/issue-2', 'stamp.txt')).toBe(scene.fileAt('peer/issue-2', 'begun.txt'));
+  runCi('success');
+  await waitFor('the approved pull request is merged', () => pullState() === 'merged', tasks);
 });
 
 const dayMs = 24 * 3_600_000;
