@@ -38,10 +38,19 @@ const builtPrograms = {
       : null,
 };
 
+const isLong = ({ moduleId }: TestSpecification): boolean => hasTag(moduleId, 'longest');
+
 /** Without the times of earlier runs, vitest starts with the largest files. */
 class LongestFirst extends BaseSequencer {
+  /** Deals the files out like cards, so that each piece gets its share of the long ones, and of each suite. */
+  override async shard(files: TestSpecification[]): Promise<TestSpecification[]> {
+    const { index = 1, count = 1 } = this.ctx.config.shard ?? {};
+    const keyOf = (file: TestSpecification): string => `${isLong(file)} ${file.project.name} ${file.moduleId}`;
+    const keyed = files.map((file) => ({ file, key: keyOf(file) })).toSorted((a, b) => (a.key < b.key ? -1 : 1));
+    return keyed.filter((_, at) => at % count === index - 1).map(({ file }) => file);
+  }
+
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const isLong = ({ moduleId }: TestSpecification): boolean => hasTag(moduleId, 'longest');
     const sorted = await super.sort(files);
     return [...sorted.filter(isLong), ...sorted.filter((file) => !isLong(file))];
   }

@@ -1,5 +1,5 @@
 /**
- * Runs the slow tests of the folders that have changed since a commit, including uncommitted changes:
+ * Runs the slow and end-to-end tests of the folders that have changed since a commit, including uncommitted changes:
  * `npm run test:changed -- main`. Further arguments go to Vitest, and `--list` only prints the files.
  */
 import { execFileSync, spawnSync } from 'node:child_process';

@@ -18,9 +18,7 @@ jobs:
       matrix:
         os: [ubuntu-latest, macos-latest]
     runs-on: ${{ matrix.os }}
-    timeout-minutes: 120
-    env:
-      LONG: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && '--long' || '' }}
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v5
         with:
@@ -39,9 +37,33 @@ jobs:
           sudo apt-get update
           sudo apt-get install -y bubblewrap socat ripgrep
           sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
-          sudo env "PATH=$PATH" .ci/run $LONG
+          sudo env "PATH=$PATH" .ci/run
       - run: npm ci
       - run: npm run check && npm test && npm run demo
         if: runner.os == 'macOS'
       - run: npm run test:sandbox-runtime
         if: ${{ !cancelled() }}
+
+  long:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    strategy:
+      fail-fast: false
+      matrix:
+        piece: [1, 2, 3, 4, 5, 6, 7, 8]
+    runs-on: ubuntu-latest
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+      - uses: mamba-org/setup-micromamba@v2
+      - name: Run one piece of the long run
+        run: |
+          sudo apt-get update
+          sudo apt-get install -y bubblewrap socat ripgrep
+          sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+          sudo env "PATH=$PATH" .ci/run --long --shard ${{ matrix.piece }}/${{ strategy.job-total }}
