@@ -4,6 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { describeWork } from '../../src/agents/publish/describe-work.ts';
 import type { Workspace } from '../../src/git/workspace/workspace.ts';
 import { type Files, personPushes, taskFor } from '../agents/support.ts';
+import { git } from '../support/git/repository.ts';
 import { agent, committed, requestFor, show, signal, useWorkspaces, workspacesIn } from './support.ts';
 
 const at = useWorkspaces();
@@ -130,7 +131,7 @@ describe.each([
     const snapshot = await workspace.commits.takeSnapshot(signal);
     if (snapshot.type !== 'commit') throw new Error(JSON.stringify(snapshot));
     const range = `${workspace.base.commit}..${snapshot.commit}`;
-    return { ...snapshot, touchedPaths: show(workspace, 'log', '--format=', '--name-only', range).split('\n') };
+    return { ...snapshot, touchedPaths: git(snapshot.gitDir, 'log', '--format=', '--name-only', range).split('\n') };
   }
 
   test.each([
