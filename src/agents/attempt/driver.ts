@@ -18,6 +18,7 @@ import {
   reviewed,
   turnEnded,
   turnFailed,
+  turnRefused,
   turnStarted,
   withUnfinishedPaths,
 } from './progress/transitions.ts';
@@ -76,6 +77,8 @@ export async function drive(first: Progress, ports: AttemptPorts): Promise<Attem
         const outcome = await ports.runTurn(step.from, savePoint());
         if (outcome.type === 'ended') return turnEnded(step.from, outcome.turn, ports.readFacts());
         if (outcome.type === 'failed') return turnFailed(step.from, outcome, ports.readFacts());
+        const givenUp = turnRefused(step.from, ports.readFacts());
+        if (givenUp !== null) return givenUp;
         await save();
         return ports.end(outcome);
       }

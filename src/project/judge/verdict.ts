@@ -98,6 +98,10 @@ export const verdictSchema = z.object({
     })
     .optional(),
   proof: z.enum(Proofs).optional(),
+  /** Set beside `fails-without`: the first error there. A missing import proves less than a failed assertion. */
+  proofError: z.string().optional(),
+  /** Set beside `passes-without` if more tests pass than before, so that the change does not only edit old tests. */
+  addsTests: z.literal(true).optional(),
   /** Set if the change has new tests, and no `proof`. */
   whyNoProof: z.enum(ProofObstacles).optional().catch(undefined),
   /** Set if tests have passed, and the change is not verified because none of them covers these files. */

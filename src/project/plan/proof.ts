@@ -1,6 +1,7 @@
 /** Whether the change's tests would have caught what it fixes. It is told to reviewers, and never decides anything. */
 import { basename } from 'node:path';
 import { ecosystems, isTestFile } from '../../ecosystems/table.ts';
+import { listErrors } from '../judge/failures.ts';
 import { isOwnFailure } from '../judge/old-tests.ts';
 import { chooseWays, countBefore, countOf, stepsOf } from '../judge/suite.ts';
 import type { Verdict } from '../judge/verdict.ts';
@@ -13,7 +14,7 @@ import { findEnded, type PlannedWay, type PlanState, type Run, toKey } from './s
 /** The proof sets up a view and runs the tests, and failing tests often wait for a timeout. */
 const proofAllowances = 3;
 
-type Finding = Pick<Verdict, 'proof' | 'whyNoProof'>;
+type Finding = Pick<Verdict, 'proof' | 'whyNoProof' | 'proofError' | 'addsTests'>;
 
 const listKeptTestPaths = ({ changedPaths, deletedTestFiles }: PlanState): readonly string[] =>
   changedPaths.filter((path) => isTestFile(path) && !deletedTestFiles.includes(path));
@@ -45,12 +46,13 @@ export function planProof(state: PlanState, mayPass: boolean): Finding & { reado
   const results = findEnded(state, run)?.results;
   if (results === undefined) return { whyNoProof: 'not-run', runs: [run] };
   const steps = stepsOf(way, results);
-  if (!steps.some((step) => step.role === 'test' && isOwnFailure(step)))
-    return steps.some(isTimeout) ? { whyNoProof: 'too-slow' } : judgePass(results, state);
+  const failed = steps.find((step) => step.role === 'test' && isOwnFailure(step));
+  if (failed?.type !== 'failed') return steps.some(isTimeout) ? { whyNoProof: 'too-slow' } : judgePass(results, state);
 
   // An old test may be the one that fails.
   const unknownIds = testIds.filter((id) => baseEndings[id] === undefined);
-  if (unknownIds.length === 0) return { proof: 'fails-without' };
+  const [proofError] = listErrors(failed.failure);
+  if (unknownIds.length === 0) return { proof: 'fails-without', ...(proofError && { proofError }) };
   const jobs = jobsOf(basePipeline, way).filter((job) => hasAnyStep(job, unknownIds));
   return { whyNoProof: 'not-run', runs: jobs.map((job) => toCount(job, unknownIds)) };
 }
@@ -70,5 +72,6 @@ function judgePass(results: Results, state: PlanState): Finding {
   const addsNothing =
     countNewTests(state) <= 0 && listKeptTestPaths(state).every((path) => addedTestFiles.includes(path));
   if (!haveAllPassed || addsNothing) return { whyNoProof: 'not-run' };
-  return edits.mayHideTests ? { whyNoProof: 'inseparable' } : { proof: 'passes-without' };
+  if (edits.mayHideTests) return { whyNoProof: 'inseparable' };
+  return { proof: 'passes-without', ...(countNewTests(state) > 0 && { addsTests: true }) };
 }

@@ -57,6 +57,14 @@ describe.skipIf(whyNoPostgres !== null)(whyNoPostgres ?? 'an application', () =>
     expect(seen).toMatch(/touch `echo a`\n +touch b`/);
   });
 
+  test("has no step in its prompt that only sets CI's variables", async () => {
+    const steps = ['echo A=1 >> "$GITHUB_ENV"', 'touch a\necho "B=2" >> $GITHUB_ENV', 'make test'];
+    pc.personPushes({ ...suite, ...workflow({ test: job(steps) }) });
+    const { seen } = await work('grep -A2 "These steps" /tmp/prompt; echo $A$B');
+    expect(seen).toMatch(/before the checks: `[^`]*touch a\)`\. .*\n12$/s);
+    expect(seen).not.toContain('GITHUB_ENV');
+  });
+
   test('whose server does not start names it with its log, and does not blame the agent', async () => {
     const bin = join(pc.folder, 'bin');
     writeTree(bin, {

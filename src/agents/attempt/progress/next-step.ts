@@ -18,6 +18,7 @@ import {
   type Progress,
   type TurnRequest,
   type Work,
+  workBeforeProofTurn,
 } from './progress.ts';
 
 export type NextStep =
@@ -47,7 +48,26 @@ export type Ending =
 
 export function nextStep(progress: Progress, facts: Facts): NextStep {
   const step = stepFrom(progress, facts);
-  return facts.isUnfunded && mayHaveTurn(facts) && costsMoney(step) ? end({ type: 'wait-for-funds' }) : step;
+  const mustWait = facts.isUnfunded && mayHaveTurn(facts) && costsMoney(step);
+  const next = mustWait ? end({ type: 'wait-for-funds' }) : step;
+  const isSetback = next.type === 'end' || (next.type === 'start-turn' && next.request.reason === 'repair');
+  return (isSetback && giveUpProof(progress, facts)) || next;
+}
+
+/** Verified work does not wait, ask or fail for the sake of a better test. */
+function giveUpProof(progress: Progress, facts: Facts): NextStep | null {
+  const work = workBeforeProofTurn(progress, facts);
+  if (work === null || facts.hasUnheardNotes) return null;
+  const summary = progress.stage === 'committed' ? withDoubts(work, progress) : work.summary;
+  const notice = 'publishing the earlier work, because the agent has not finished a better test';
+  return { type: 'publish', work: { ...work, summary }, notice, isFallback: true };
+}
+
+/** People must hear the agent's question, or why it has undone its change. Other words are about edits that stay behind. */
+function withDoubts(work: Work, { answer, files, summary }: At<'committed'>): string | null {
+  if (answer.type === 'question') return joinMessages(work.summary, withoutMarkers(answer.message));
+  if (answer.type === 'nothing-to-do') return joinMessages(work.summary, withoutMarkers(summary ?? ''));
+  return files.type === 'unchanged' ? summary : work.summary;
 }
 
 export const costsMoney = ({ type }: NextStep): boolean =>
@@ -82,7 +102,7 @@ function stepFrom(progress: Progress, facts: Facts): NextStep {
     // The agent answers the reviewer's remarks once. Its answer is checked, but not reviewed again.
     case 'reviewed':
       if (progress.review.remarks && mayHaveTurn(facts)) return startTurn({ reason: 'remarks' });
-      return publish(progress.work, facts);
+      return askForProof(progress, facts) ?? publish(progress.work, facts);
     case 'ready':
       return publish(progress.work, facts);
     // An earlier attempt has finished the work, but its verdict is missing, or its PC could not run every check.
@@ -126,7 +146,8 @@ function afterCommit(progress: At<'committed'>, facts: Facts): NextStep {
   );
 }
 
-function afterChecks({ work, review, repairCount, isStuck, isMoved }: At<'checked'>, facts: Facts): NextStep {
+function afterChecks(progress: At<'checked'>, facts: Facts): NextStep {
+  const { work, review, repairCount, isStuck, isMoved } = progress;
   // A check that also fails without the change is not the change's fault.
   const needsRepair = work.check.merge === 'conflict' || isChangeAtFault(work.check.verdict);
   if (!needsRepair) {
@@ -134,7 +155,7 @@ function afterChecks({ work, review, repairCount, isStuck, isMoved }: At<'checke
     if (work.check.verdict.asksAboutSkips && mayAsk) return startTurn({ reason: 'repair' });
     // Without budget, the review step only records that nobody has reviewed the work.
     const needsReview = facts.wantsReview && review === null && !isMoved && !facts.hasUnheardNotes;
-    return needsReview ? { type: 'review', work } : publish(work, facts);
+    return needsReview ? { type: 'review', work } : (askForProof(progress, facts) ?? publish(work, facts));
   }
 
   if (!mayHaveTurn(facts) || (isMoved && facts.isUnfunded))
@@ -145,6 +166,18 @@ function afterChecks({ work, review, repairCount, isStuck, isMoved }: At<'checke
   if (isStuck)
     return publish(work, facts, 'not asking the agent for another fix, because its last run changed nothing');
   return startTurn({ reason: 'repair' });
+}
+
+/** It comes after the review, so that the earlier work is ready to be published if this turn comes to nothing. */
+function askForProof(
+  { work, proofTurn, repairCount, isMoved }: At<'checked' | 'reviewed'>,
+  facts: Facts,
+): NextStep | null {
+  const { type, proof, addsTests } = work.check.verdict;
+  const hasFailedProof = type === 'passed' && proof === 'passes-without' && addsTests === true;
+  const isFirstTry = proofTurn === undefined && repairCount === 0 && !isMoved;
+  const canRunNow = mayHaveTurn(facts) && !facts.isUnfunded && !facts.hasUnheardNotes;
+  return facts.wantsProof && hasFailedProof && isFirstTry && canRunNow ? startTurn({ reason: 'proof' }) : null;
 }
 
 /** A note may call the work off, so nothing is published while one is unheard. */

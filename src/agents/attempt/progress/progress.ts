@@ -47,6 +47,8 @@ const requestSchema = z.discriminatedUnion('reason', [
   /** Without a `problem`, the checks have failed or the change conflicts with the base branch. */
   z.object({ reason: z.literal('repair'), problem: problemSchema.optional() }),
   z.object({ reason: z.literal('remarks') }),
+  /** The change is verified, but its new tests also pass on the old code. */
+  z.object({ reason: z.literal('proof') }),
 ]);
 export type TurnRequest = z.infer<typeof requestSchema>;
 
@@ -112,6 +114,8 @@ const memorySchema = accountSchema.extend({
   checkHistory: checkHistorySchema,
   review: reviewSchema.nullable(),
   repairCount: z.int().nonnegative(),
+  /** A task has one turn about a failed proof. It is `open` until its files are verified. Until then, `work` can be published. */
+  proofTurn: z.enum(['open', 'over']).optional(),
   /** The paths and places that the agent has been asked about. It is asked only once. */
   askedAbout: texts,
   /** The unfinished steps of the agent's own list. */
@@ -166,6 +170,8 @@ export interface Facts {
   readonly mayHaveParts: boolean;
   readonly maxRepairs: number;
   readonly wantsReview: boolean;
+  /** Whether a model does new work. A program cannot weigh a failed proof, and a follow-up has its own request. */
+  readonly wantsProof: boolean;
   /** Why the task may have no further turn on any PC: its time or its budget is used up. */
   readonly exhaustion: string | null;
   /** Whether this PC is at its usage limit or its daily budget. */
@@ -174,5 +180,9 @@ export interface Facts {
   readonly heardKeys: readonly string[];
 }
 
-export const hasHeardMore = (facts: Facts, earlier: Pick<Memory, 'heardKeys'>): boolean =>
-  facts.heardKeys.some((key) => !earlier.heardKeys.includes(key));
+export const hasHeardMore = (later: Pick<Facts, 'heardKeys'>, earlier: Pick<Memory, 'heardKeys'>): boolean =>
+  later.heardKeys.some((key) => !earlier.heardKeys.includes(key));
+
+/** Returns the verified work that a turn about its proof must not cost. After a person's note, that work is outdated. */
+export const workBeforeProofTurn = ({ proofTurn, work }: Memory, now: Pick<Facts, 'heardKeys'>): Work | null =>
+  proofTurn === 'open' && work !== null && !hasHeardMore(now, work) ? work : null;

@@ -17,6 +17,7 @@ import {
   type Turn,
   type TurnRequest,
   type Work,
+  workBeforeProofTurn,
 } from './progress.ts';
 import { asksAbout, type Clone, readTurn } from './read-turn.ts';
 
@@ -31,6 +32,7 @@ export function turnStarted(progress: Progress, request: TurnRequest, instructio
     request,
     instruction,
     repairCount: progress.repairCount + (request.reason === 'repair' ? 1 : 0),
+    ...(request.reason === 'proof' && { proofTurn: 'open' }),
     askedAbout: [...progress.askedAbout, ...subjects],
     review: isReviewOutdated ? null : progress.review,
   };
@@ -66,6 +68,12 @@ export function turnFailed(
     reason: problem ? `${problem.description}; after it was told: ${reason}` : reason,
   };
 }
+
+/** working → turn-failed, if the model is unavailable and the turn is not worth a wait. Otherwise returns null. */
+export const turnRefused = (progress: At<'working'>, facts: Facts): Progress | null =>
+  workBeforeProofTurn(progress, facts) === null || facts.hasUnheardNotes
+    ? null
+    : turnFailed(progress, { reason: 'the model is not available' }, facts);
 
 /** Records what no checkpoint can hold, before a commit hook runs. */
 export const inspected = (progress: At<'turn-ended'>, clone: Clone): At<'turn-ended'> => ({
@@ -104,14 +112,24 @@ export const recommitted = (memory: Memory, files: Files): At<'committed'> => ({
   discrepancies: [],
 });
 
-/** committed → checked, and unjudged → checked | ready. `check` is null if the base branch has the same change by now. */
+/**
+ * committed → checked | turn-failed, and unjudged → checked | ready.
+ * `check` is null if the base branch has the same change by now.
+ */
 export function checked(progress: Progress, change: Change, check: Check | null): Progress {
   if (check === null) return recommitted(progress, { type: 'unchanged' });
   const { summary, lastWords, omissions, heardKeys, work: earlier } = progress;
   const work = { change, check, summary, ...(lastWords !== undefined && { lastWords }), omissions, heardKeys };
-  if (progress.stage !== 'unjudged')
+  if (workBeforeProofTurn(progress, progress) !== null && check.verdict.type !== 'passed')
     return {
       ...progress,
+      stage: 'turn-failed',
+      reason: 'its edits for a better test are not verified',
+      isFinal: false,
+    };
+  if (progress.stage !== 'unjudged')
+    return {
+      ...withProofTurnOver(progress),
       stage: 'checked',
       work,
       isStuck: check.content !== null && check.content === earlier?.check.content,
@@ -124,6 +142,8 @@ export function checked(progress: Progress, change: Change, check: Check | null)
   const stays = isChangeAtFault(verdict) || chooseVerdict(verdict, check.verdict) === verdict;
   return ready(progress, stays ? earlier : work);
 }
+
+const withProofTurnOver = (memory: Memory): Memory => (memory.proofTurn ? { ...memory, proofTurn: 'over' } : memory);
 
 /** checked → reviewed */
 export const reviewed = (memory: Memory, work: Work, review: Review): At<'reviewed'> => ({
@@ -140,7 +160,7 @@ export const withUnfinishedPaths = (work: Work, unfinishedPaths: readonly string
 
 /** → ready. After a failed repair, the texts go back to those of the earlier work too. */
 export const ready = (memory: Memory, work: Work): At<'ready'> => ({
-  ...memory,
+  ...withProofTurnOver(memory),
   stage: 'ready',
   work,
   answer: { type: 'done' },
@@ -163,6 +183,7 @@ export function restarted(progress: Progress): At<'new'> {
     lost: omissions,
     review: review?.isAnswered === false ? null : review,
     checkHistory,
+    ...(progress.proofTurn && { proofTurn: 'over' }),
   };
 }
 

@@ -16,8 +16,7 @@ import type { Workbench } from './workbench.ts';
 
 /** Merges a change with the base branch, and runs the repository's checks on that merge. */
 export class Checker {
-  /** The last verdict that this PC has made. */
-  ownVerdict: Verdict | null = null;
+  readonly #ownVerdicts: Verdict[] = [];
   #baseCommit: CommitId | undefined;
   #hasMerged = false;
   readonly #bench: Workbench;
@@ -26,6 +25,11 @@ export class Checker {
   constructor(bench: Workbench, checkpointer: Checkpointer) {
     this.#bench = bench;
     this.#checkpointer = checkpointer;
+  }
+
+  /** Returns what this PC has found about the published work. If it has not made that verdict, returns its last one. */
+  findOwnVerdict(published: Verdict): Verdict | null {
+    return this.#ownVerdicts.includes(published) ? published : (this.#ownVerdicts.at(-1) ?? null);
   }
 
   async check(progress: Progress, change: Change, saveFirst: SaveFirst): ReturnType<AttemptPorts['check']> {
@@ -69,7 +73,7 @@ export class Checker {
     const result = await checkChange(project, merged, checkHistory, bench.createDeadline());
     signal.throwIfAborted();
     const verdict = { ...result.verdict, base };
-    this.ownVerdict = verdict;
+    this.#ownVerdicts.push(verdict);
     this.#log(verdict);
     const isFutileMerge = verdict.type === 'failed' && (await this.#onlyMergesBase(change));
     return {

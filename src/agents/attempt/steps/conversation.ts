@@ -14,6 +14,7 @@ import {
   formatTaskText,
   type Resumption,
 } from '../../prompt/prompt.ts';
+import { proofPrompt } from '../../prompt/proof.ts';
 import { listRuleSections, planInstruction } from '../../prompt/rules.ts';
 import { standingRules } from '../../prompt/standing-rules.ts';
 import { listNewVersions } from '../../prompt/task-text.ts';
@@ -69,6 +70,9 @@ export class Conversation {
         return buildDiscrepancyPrompt(request.discrepancies, answer.type === 'plan' ? 'plan' : 'summary');
       case 'remarks':
         return buildRemarksPrompt(review?.details ?? '');
+      case 'proof':
+        reportProgress('asking the agent about its new tests, which also pass on the old code');
+        return proofPrompt;
       case 'repair':
         reportProgress(`asking the agent for a fix (request ${repairCount + 1} of at most ${verify.maxFixes})`);
         return request.problem?.instruction ?? (work === null ? '' : this.#prepareRepair(work));

@@ -105,6 +105,7 @@ export class Steps {
       mayHaveParts: context.mayHaveParts(job.task.body),
       maxRepairs: context.verify.maxFixes,
       wantsReview: context.reviewer !== null && publisher.isNewWork,
+      wantsProof: executor.name !== 'command' && publisher.isNewWork,
       exhaustion: budgetExhaustedReason(job, executor) ?? (isUsedUp ? 'its time or budget is used up' : null),
       isUnfunded: job.isUnfunded === true,
       hasUnheardNotes: notes.hasPending,
@@ -171,8 +172,8 @@ export class Steps {
 
   async #publish(progress: At<'ready'>): ReturnType<AttemptPorts['publish']> {
     const isSaved = this.#attempt.checkpointer.latestCheckpoint?.finished === true;
-    const { ownVerdict } = this.#checker;
     const { verdict } = progress.work.check;
+    const ownVerdict = this.#checker.findOwnVerdict(verdict);
     if (ownVerdict !== null && ownVerdict !== verdict)
       this.#attempt.context.reportProgress('this PC has proven no more than the earlier one, whose result stays');
     this.#delivery.reportTests(ownVerdict, isSaved ? verdict : null);

@@ -2,7 +2,8 @@ import { join, relative } from 'node:path';
 import { quoteIfNeeded } from '../../../base/console-text.ts';
 import { clip, inlineCode } from '../../../base/lines.ts';
 import { nameBrowsers } from '../../../project/browser-kinds.ts';
-import { laterRunner, type Step } from '../../../project/pipeline.ts';
+import { laterRunner, type ScriptStep, type Step } from '../../../project/pipeline.ts';
+import { listCommands, withoutCommands } from '../../../project/read/commands/script.ts';
 import type { ProvidedBrowsers } from '../../../project/results.ts';
 import type { Project } from '../project.ts';
 import { preparingStepsOf } from './agent-steps.ts';
@@ -78,7 +79,7 @@ function toShellLines(
 ): readonly string[] {
   const { clone, cwd } = context.workspace;
   const toLine = (step: Step): string => {
-    const text = step.type === 'script' ? step.script.trim() : (step.command.promptLine ?? step.name);
+    const text = step.type === 'script' ? withoutRunnerFiles(step) : (step.command.promptLine ?? step.name);
     const line = clip(text.replaceAll(laterRunner.workspace, checkout.commandsCloneDir), 1_000);
     const path = relative(cwd, join(clone, step.folder));
     const exports = Object.entries(step.env).filter(
@@ -92,5 +93,17 @@ function toShellLines(
     if (first.length === 0) return line;
     return line.includes('\n') ? [...first, line].join('\n') : `(${[...first, line].join(' && ')})`;
   };
-  return [...new Set(steps.map(toLine))].slice(-maxPromptLines);
+  const usable = steps.filter((step) => step.type !== 'script' || withoutRunnerFiles(step) !== '');
+  return [...new Set(usable.map(toLine))].slice(-maxPromptLines);
+}
+
+/** Leaves out lines such as `echo A=1 >> "$GITHUB_ENV"`. The agent's shell has the variable already, and no such file. */
+function withoutRunnerFiles({ script, folder }: ScriptStep): string {
+  const writers = listCommands(script, folder).filter(
+    ({ words, text }) =>
+      /^(?:echo|printf)$/.test(words[0] ?? '') && />> *"?\$\{?GITHUB_(?:ENV|PATH|OUTPUT|STEP_SUMMARY)\b/.test(text),
+  );
+  return withoutCommands(script, writers)
+    .replaceAll(/^[ \t]*:[ \t]*(?:\n|$)/gm, '')
+    .trim();
 }

@@ -15,7 +15,8 @@ const times = <const T>(count: number, value: T): T[] => Array.from({ length: co
 const turns = fc
   .tuple(
     fc.constantFrom(
-      ...times(4, { files: 'good' }),
+      ...times(3, { files: 'good' }),
+      ...times(2, { files: 'unproven' }),
       ...times(4, { files: 'buggy' }),
       {},
       { files: 'conflicting' },
@@ -71,8 +72,9 @@ async function findDifference(fault?: Fault) {
   for (const [index, scenario] of scenarios.entries()) {
     const expected = await World.run(scenario);
     for (const [at, moment] of expected.moments.entries()) {
-      // A PC without funds publishes moved work with its failing verdict, which is a different result by design.
-      const isNextUnfunded = !scenario.isMoved && (index + at) % 3 === 0;
+      // A PC without funds publishes moved work with its failing verdict, and gives up a better proof. Those are
+      // different results by design.
+      const isNextUnfunded = !scenario.isMoved && !expected.steps.includes('proof') && (index + at) % 3 === 0;
       for (const how of ['stop', 'kill'] as const) {
         const interruption: Interruption = { at, how, ...(isNextUnfunded && { next: 'unfunded-pc' }) };
         const { result, violations, steps } = await World.run(scenario, interruption, fault);
@@ -105,6 +107,7 @@ test('those attempts take every kind of step, and end in every way', async () =>
     'remarks',
     'notes',
     'clarify',
+    'proof',
     'published',
     'question',
     'plan',

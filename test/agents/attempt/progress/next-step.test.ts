@@ -51,6 +51,69 @@ describe('repairs', () => {
   ]);
 });
 
+describe('new tests that also pass on the old code', () => {
+  const weak = { files: 'unproven', says: 'Adds b.' } as const;
+  const earlier = { type: 'published', tree: 'unproven 1', verdict: 'passed', summary: 'Adds b.' };
+  const withEdits = (tree: string) => ({ ...earlier, unfinishedPaths: [tree] });
+  const withWords = (words: string) => ({ ...earlier, summary: `Adds b.\n\n${words}` });
+  check([
+    ['go back to the agent', [weak, fixed], 'task check proof check', { tree: 'good 2', summary: 'Adds b.\n\nFixed.' }],
+    ['go back only once', [weak, weak, fixed], 'task check proof check', { tree: 'unproven 2' }],
+    ['need no repair to be left', [weak, fixed], 'task check proof check', { tree: 'good 2' }, { maxRepairs: 0 }],
+    [
+      'may stay, with a reason',
+      [weak, { says: 'It is a refactoring.' }],
+      'task check proof',
+      withWords('It is a refactoring.'),
+    ],
+    ['are not called off', [weak, { says: 'NOTHING TO DO: Same.' }], 'task check proof', withWords('Same.')],
+    ['stay if the agent crashes', [weak, { ...fixed, ...fails }], 'task check proof', withEdits('good 2')],
+    ['stay if the model is unavailable', [weak, { hitsLimit: true }], 'task check proof', earlier],
+    ['stay if the agent asks', [weak, { says: 'QUESTION: Which bug?' }], 'task check proof', withWords('Which bug?')],
+    [
+      'stay if the agent breaks the tests',
+      [weak, { ...fixed, files: 'buggy' }],
+      'task check proof check',
+      withEdits('buggy 2'),
+    ],
+    ['stay if the agent causes a conflict', [weak, { files: 'conflicting' }], 'task check proof', earlier],
+    ['stay if the agent adds a secret', [weak, { files: 'secret' }], 'task check proof', earlier],
+    [
+      'stay if the agent undoes its change',
+      [weak, { files: 'unchanged', says: 'NOTHING TO DO: No bug.' }],
+      'task check proof',
+      withWords('No bug.'),
+    ],
+    ['stay without budget', [weak, fixed], 'task check', earlier, { budget: 1 }],
+    ['stay after a repair', [buggy, weak, fixed], 'task check repair check', { tree: 'unproven 2' }],
+    ['stay with a program, and in a follow-up', [weak, fixed], 'task check', earlier, { needsNoProof: true }],
+    [
+      'are reviewed first',
+      [weak, fails],
+      'task check review proof',
+      { ...earlier, review: { remarks: 0 } },
+      { remarks: 0 },
+    ],
+    [
+      'are not published after a note that the agent has failed on',
+      [weak, { ...fails, note: 'turn' }],
+      'task check proof',
+      { type: 'failure' },
+    ],
+    [
+      'are repaired as usual after a note',
+      [weak, { ...buggy, note: 'turn' }, fixed],
+      'task check proof check repair check',
+      { tree: 'good 3' },
+    ],
+  ]);
+
+  test('stay if their turn is interrupted, and the next PC cannot pay it', async () => {
+    const world = await World.run({ turns: [weak, fixed] }, { at: 'in turn 2', how: 'stop', next: 'unfunded-pc' });
+    expect(world).toMatchObject({ steps: ['task', 'check'], result: earlier, violations: [] });
+  });
+});
+
 describe('a review', () => {
   check([
     [

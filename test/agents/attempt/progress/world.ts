@@ -15,9 +15,11 @@ import type { CommitId } from '../../../../src/protocol/values/ids.ts';
 
 export interface ScriptedTurn {
   /** What the files are afterwards. Absent if the turn leaves them as they are. */
-  readonly files?: 'good' | 'buggy' | 'conflicting' | 'secret' | 'unchanged';
+  readonly files?: 'good' | 'unproven' | 'buggy' | 'conflicting' | 'secret' | 'unchanged';
   readonly says?: string;
   readonly fails?: boolean;
+  /** Whether the model's API refuses the turn at a usage limit. */
+  readonly hitsLimit?: boolean;
   /** What the clone has beside the commit afterwards. Absent if that stays as it is. */
   readonly leaves?: 'nothing' | 'scratch' | 'stash' | 'ignored' | 'plan-file' | 'edits';
   readonly running?: readonly string[];
@@ -31,6 +33,8 @@ export interface Scenario {
   readonly turns: readonly ScriptedTurn[];
   readonly isPlanning?: boolean;
   readonly hasHook?: boolean;
+  /** Set for a program, and for a follow-up. */
+  readonly needsNoProof?: boolean;
   readonly maxRepairs?: number;
   /** Absent without a reviewer. */
   readonly remarks?: number;
@@ -189,6 +193,7 @@ export class World {
       mayHaveParts: true,
       maxRepairs,
       wantsReview: remarks !== undefined,
+      wantsProof: !this.#scenario.needsNoProof,
       exhaustion: paidCount >= budget ? 'the budget is spent' : null,
       isUnfunded: this.#isUnfunded,
       hasUnheardNotes: noteCount > heardCount,
@@ -210,7 +215,7 @@ export class World {
   #runTurn({ request }: At<'working'>, point: SavePoint | null): Awaited<ReturnType<AttemptPorts['runTurn']>> {
     const disk = this.#disk;
     const number = disk.turnCount + 1;
-    const { files, says, fails, leaves, running = [], steps } = this.#scenario.turns[disk.turnCount] ?? {};
+    const { files, says, fails, hitsLimit, leaves, running = [], steps } = this.#scenario.turns[disk.turnCount] ?? {};
     this.#passLong(`before turn ${number}`);
     disk.heardCount = disk.noteCount;
     if (files !== undefined) disk.tree = `half of ${number}`;
@@ -224,6 +229,7 @@ export class World {
     this.#receiveNote('turn');
     disk.heardCount = disk.noteCount;
     this.#receiveNote('end');
+    if (hitsLimit) return { type: 'quota', until: null, why: { code: 'usage-limit', said: 'wait' } };
     if (fails) return { type: 'failed', reason: 'it broke' };
     const turn = { message: says ?? null, isForPerson: request.reason === 'task', hasFinalAnswer: says !== undefined };
     return { type: 'ended', turn: { ...turn, runningCommands: running, openSteps: steps, createdPaths: [] } };
@@ -231,6 +237,8 @@ export class World {
 
   #judge(tree: string): Verdict {
     if (this.#scenario.isMoved && !this.#hasMoved) return verdictWith('not-run', 'fails-on-base');
+    if (tree.startsWith('unproven'))
+      return { ...verdictWith('passed', 'passed'), proof: 'passes-without', addsTests: true };
     return tree.startsWith('good') ? verdictWith('passed', 'passed') : verdictWith('failed', 'failed');
   }
 
