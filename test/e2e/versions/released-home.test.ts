@@ -259,12 +259,7 @@ it("the thirteenth release's withdrawn round, approval and warm checkout go on a
   };
   const [head, pull] = [result?.commit ?? '', result?.pullRequest?.number ?? 0];
   const runCi = (conclusion: 'success' | null) =>
-    github.discussion().workflowRun(head, {
-      id: 1,
-      event: 'pull_request',
-      status: conclusion === null ? 'in_progress' : 'completed',
-      conclusion,
-    });
+    github.discussion().check(head, [{ name: 'lint', log: null, conclusion }]);
   await alpha.json(['pause']);
   let request = 0;
   await restartAfter(() => {
@@ -285,10 +280,15 @@ it("the thirteenth release's withdrawn round, approval and warm checkout go on a
   await alpha.json(['resume']);
   aheadMs += 2_000;
   github.comment(2, 'ann', '/peer Use the new client.');
-  await waitFor('the pull request of the client', () => scene.pullsFor(2) === 1, tasks);
-  expect(scene.fileAt('peer/issue-2', 'told.txt')).not.toContain('Drop the client');
-  expect(scene.fileAt('peer/issue-2', 'stamp.txt')).toBe(scene.fileAt('peer/issue-2', 'begun.txt'));
   runCi('success');
+  const client = await waitFor(
+    'the result for the client',
+    async () => (await inState('done')).find(({ key }) => key.includes('#2')),
+    tasks,
+  );
+  const fileOf = (path: string) => scene.fileAt(client.result?.commit ?? '', path);
+  expect(fileOf('told.txt')).not.toContain('Drop the client');
+  expect(fileOf('stamp.txt')).toBe(fileOf('begun.txt'));
   await waitFor('the approved pull request is merged', () => pullState() === 'merged', tasks);
 });
 
