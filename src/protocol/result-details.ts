@@ -30,6 +30,21 @@ export const checkRowSchema = z.object({
   skipped: z.int().exactOptional(),
 });
 
+/** The first few names of a list, and the number of all. */
+const nameListSchema = z.object({ names: z.array(z.string()), count: z.int() });
+export type NameList = z.infer<typeof nameListSchema>;
+
+/** What an agent has made or begun, and its commit lacks. `unansweredReview` has the name of the second agent. */
+const omissionsSchema = z.object({
+  workflows: nameListSchema.exactOptional(),
+  strandedWork: nameListSchema.exactOptional(),
+  openItems: nameListSchema.exactOptional(),
+  unansweredReview: nameListSchema.exactOptional(),
+  ignoredPaths: nameListSchema.exactOptional(),
+  unfinishedPaths: nameListSchema.exactOptional(),
+});
+export type OmissionKind = keyof z.infer<typeof omissionsSchema>;
+
 /** From `checks` on, each field is the full form of the result's field with the same name. */
 export const resultDetailsSchema = z.object({
   notableChanges: notableChangesSchema.exactOptional(),
@@ -38,6 +53,16 @@ export const resultDetailsSchema = z.object({
   description: z.string().exactOptional(),
   /** What the agent said after its last try to fix the failing checks. */
   lastWords: z.string().exactOptional(),
+  omissions: omissionsSchema.exactOptional(),
+  editedTestFiles: nameListSchema.exactOptional(),
+  /** The old tests that do not pass on the new code. */
+  failingOldTests: nameListSchema.exactOptional(),
+  /** The number of passing tests without and with a change that removes tests. */
+  passingTests: z.object({ before: z.int(), after: z.int() }).exactOptional(),
+  entryInRelease: z.object({ path: z.string(), heading: z.string() }).exactOptional(),
+  lintSettings: nameListSchema.exactOptional(),
+  /** New test files with which the number of passing tests has not grown. */
+  uncountedTestFiles: nameListSchema.exactOptional(),
   checks: z.array(checkRowSchema).exactOptional(),
   omittedChecks: z.int().exactOptional(),
   failedTests: z.object({ count: z.int(), name: z.string().nullable() }).exactOptional(),

@@ -38,17 +38,21 @@ export type EndOfApproval =
       | 'not-only-bot'
     >;
 
+/** The warnings about the mesh's own results. `concerns/` finds them. */
+export type ResultWarningType =
+  | 'old-failures'
+  | 'entry-in-release'
+  | 'removed-tests'
+  | 'tests-not-run'
+  | 'edited-tests'
+  | 'work-left-out';
+
+type WithText<Type> = Type extends string ? { readonly type: Type; readonly text: string } : never;
+
 /** What a person must have seen before the merge. */
 export type Warning =
-  | WithoutDetails<
-      | 'old-failures'
-      | 'entry-in-release'
-      | 'removed-tests'
-      | 'tests-not-run'
-      | 'edited-tests'
-      | 'work-left-out'
-      | 'checks-expired'
-    >
+  | WithText<ResultWarningType>
+  | WithoutDetails<'checks-expired'>
   | WithChecks<'check-missing' | 'check-stalled' | 'run-needs-approval' | 'run-without-jobs'>;
 
 type OtherReason =

@@ -3,12 +3,12 @@
  * `piecesOfWork` is the only code that decides which task speaks for the work. Every PC computes the same result.
  */
 
-import { needsApproval } from '../protocol/checks.ts';
-import { findHoldCause, type HoldCause } from '../protocol/merging.ts';
 import { isEndedByPull } from '../protocol/parts/cancel-causes.ts';
-import type { CommitId } from '../protocol/values/ids.ts';
 import { addUsd } from '../protocol/values/money.ts';
 import { isRecheck, parsePullKey } from '../protocol/values/task-key.ts';
+import { type Concern, hasConcern, listConcerns } from './concerns/concerns.ts';
+import { isHeld, mayHideFailure } from './concerns/holds.ts';
+import { addsToBranch, type Head, headOf, isBad } from './head.ts';
 import type { MergeReasonType } from './merge-reason.ts';
 import { findParts, isInParts, type PartWith } from './parts.ts';
 import type { Status } from './statuses.ts';
@@ -28,17 +28,6 @@ import { isEnded } from './text/task-text.ts';
  */
 type Need = 'answer' | 'approval' | 'retry' | 'help' | 'fix' | 'review' | 'pc' | 'agent' | 'request' | 'parts';
 
-/** The newest commit of the published branch. */
-export interface Head {
-  readonly commit: CommitId | null;
-  /** `unverified`: the checks prove nothing. `unchecked`: the mesh ran none on it, as after a person's push. */
-  readonly verdict: 'passed' | 'failed' | 'unverified' | 'unchecked';
-  /** The step whose result has the checks of this commit. Null if it is `unchecked`. */
-  readonly checkedBy: TaskJson | null;
-  /** Set if the base branch has moved since those checks. */
-  readonly isOld?: true;
-}
-
 export interface Work {
   /** The id of the first step. It stays the same while the work goes on. */
   readonly id: string;
@@ -56,6 +45,8 @@ export interface Work {
   readonly pull: PullJson | null;
   /** Null if nothing is published, or if the pull request has ended and its last head is not known. */
   readonly head: Head | null;
+  /** What the results have against a merge. */
+  readonly concerns: readonly Concern[];
   /** The failed steps and open questions that still need a person, oldest first. */
   readonly failures: readonly TaskJson[];
   /** The cost of all steps. Null if none has reported a cost. */
@@ -151,10 +142,6 @@ export function withHeadOf(work: Work | null, step: TaskJson): TaskJson {
 
 const costOf = ({ costUsd }: TaskJson): readonly number[] => (costUsd === null ? [] : [costUsd]);
 
-/** Whether the task adds to a branch that existed before it. A peer of an older version sets no `continues`. */
-export const addsToBranch = ({ continues, key }: TaskJson): boolean =>
-  continues !== undefined || parsePullKey(key) !== null;
-
 /** The clocks of the PCs may differ, so a time decides only what the tasks themselves do not say. */
 const byAge = (a: TaskJson, b: TaskJson): number =>
   Number(addsToBranch(a)) - Number(addsToBranch(b)) ||
@@ -187,7 +174,15 @@ function stateOf(allSteps: readonly TaskJson[]): Omit<Work, 'id' | 'steps' | 'co
   const pull = published && pullOf(published, steps);
   const head = published && headOf(allSteps, published);
   const changedAt = steps.map(lastChangeTimeOf).toSorted().at(-1) ?? last.createdAt;
-  const facts = { origin, published, pull, head, changedAt, failures: [] };
+  const concerns = listConcerns({
+    head: head?.checkedBy?.result ?? null,
+    results: allSteps.flatMap(({ result }) => result ?? []),
+    hasUnfixedFailure: isHeld({ steps: allSteps, head }),
+    mayHideFailure: mayHideFailure({ steps: allSteps, head }),
+    mustPass: allSteps.some(({ hasVerifyCommand }) => hasVerifyCommand),
+    reliesOnMesh: addsToBranch(origin) && pull?.checks === null,
+  });
+  const facts = { origin, published, pull, head, concerns, changedAt, failures: [] };
   const findEnd = (status: Status) => [...steps, ...allSteps].find((step) => step.status === status);
   const end = findEnd('merged') ?? findEnd('closed');
   if (end !== undefined) return { ...facts, current: end, status: end.status, waitsFor: null };
@@ -218,19 +213,12 @@ function pullOf(published: TaskJson, steps: readonly TaskJson[]): PullJson | nul
 export const findOpeningStep = (work: Work | null): TaskJson | null =>
   work === null || addsToBranch(work.origin) ? null : work.origin;
 
-export const holdCauseOf = (step: TaskJson | null | undefined): HoldCause | null => findHoldCause(step?.result ?? {});
-
-export const removesTests = ({ checkedBy }: Head): boolean => holdCauseOf(checkedBy) === 'removed';
-
-/** Whether the mesh advises against merging this head. */
-export const isBad = (head: Head | null): boolean => holdCauseOf(head?.checkedBy) !== null;
-
 /**
  * Returns why a merge now is not safe or not possible, or null if the published work is ready. The poller's decision
  * may be missing, as in an unwatched repository, so the facts that every PC has count too. A base
  * branch that has moved is no such fact: each merge moves it, and the mesh checks again before it merges.
  */
-export function findMergeReason({ pull, head }: Work): MergeReasonType | null {
+export function findMergeReason({ pull, head, concerns }: Work): MergeReasonType | null {
   if (pull === null) return null;
   const { review, checks, unknownSince } = pull;
   const polled = polledReasonOf(pull);
@@ -240,7 +228,7 @@ export function findMergeReason({ pull, head }: Work): MergeReasonType | null {
   if (polled !== null) return null;
   if (checks === 'running') return 'checks-running';
   if (review === 'changes-requested') return 'changes-requested';
-  return review === null && needsApproval(head?.checkedBy?.result?.oldTests) ? 'edited-tests' : null;
+  return review === null && hasConcern(concerns, 'edited-tests') ? 'edited-tests' : null;
 }
 
 /** A poller of an older version sends no place in line. Only an approved pull request gets these reasons. */
@@ -270,25 +258,6 @@ function needOf(status: Status, current: TaskJson, headFails: boolean): Need | n
     default:
       return null;
   }
-}
-
-function headOf(steps: readonly TaskJson[], { result }: TaskJson): Head | null {
-  const pull = result?.pullRequest;
-  if (pull && pull.state !== 'open' && pull.head === undefined) return null;
-  const commit = pull?.head ?? result?.commit ?? null;
-  const checkedBy = steps.findLast((step) => step.result?.commit === commit && hasRunChecks(step)) ?? null;
-  if (checkedBy === null) return { commit, verdict: 'unchecked', checkedBy };
-  const verified = checkedBy.result?.verified;
-  const verdict = verified ? 'passed' : verified === false ? 'failed' : 'unverified';
-  const isOld = pull?.base !== undefined && pull.base !== checkedBy.result?.base;
-  return { commit, verdict, checkedBy, ...(isOld && { isOld }) };
-}
-
-/** A follow-up that only replies names the head as its commit too, but says nothing about it. */
-export function hasRunChecks(step: TaskJson): boolean {
-  if (step.result === null) return false;
-  const { verified, checks, testProblem, base } = step.result;
-  return !addsToBranch(step) || (verified ?? checks ?? testProblem ?? base) !== undefined;
 }
 
 /** Whether a person asked for the task. The mesh itself starts the follow-ups for failed checks and conflicts. */

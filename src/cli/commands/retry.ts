@@ -8,9 +8,10 @@ import { parseDurationOption, parseUsdOption } from '../../peer/home/settings/fl
 import { Limits } from '../../protocol/values/limits.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
 import { recheckHint, warnAboutRepeating } from '../../view/follow-ups.ts';
+import { addsToBranch } from '../../view/head.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { isEnded } from '../../view/text/task-text.ts';
-import { addsToBranch, placeOf } from '../../view/work.ts';
+import { placeOf } from '../../view/work.ts';
 import { connectToMesh } from '../connection.ts';
 import type { Context } from '../context.ts';
 import { exitCodeHelp, followOption } from '../follow/help.ts';

@@ -7,12 +7,11 @@ import type { Pull } from '../../forge/reviews.ts';
 import { parsePullMarker } from '../../forge/text/pull-marker.ts';
 import { hasWarning } from '../../forge/text/warning.ts';
 import type { Comment, IssueEvent } from '../../forge/tracker.ts';
-import { needsApproval } from '../../protocol/checks.ts';
-import type { Warning } from '../../view/merge-reason.ts';
+import { isBad } from '../../view/head.ts';
 import { verdictText } from '../../view/text/checks/verdict-text.ts';
 import { rowOf } from '../../view/text/merge/merge-table.ts';
 import { polledReasonOf } from '../../view/text/merge/merge-text.ts';
-import { findOpeningStep, isBad, isRequested, lastChangeTimeOf, type Work } from '../../view/work.ts';
+import { findOpeningStep, isRequested, lastChangeTimeOf, type Work } from '../../view/work.ts';
 import { commandOfEvent, parseCommand } from '../../watch/commands/command.ts';
 import { isNonActionable } from '../../watch/commands/syntax/courtesy.ts';
 import { isOnlyCommand } from '../../watch/commands/syntax/grammar.ts';
@@ -38,21 +37,12 @@ export function findWorkObstacle(work: Work): string | null {
     return 'an agent has yet to finish its work on it';
   if (waitsFor !== 'review') return 'a follow-up has failed or needs you';
   const reason = pull && polledReasonOf(pull);
-  const warning = findResultWarning(work) ?? (reason && rowOf(reason).kind === 'warning' ? reason : null);
+  const warning =
+    work.concerns.find((one) => one.level === 'warning')?.key ??
+    (reason && rowOf(reason).kind === 'warning' ? reason : null);
   if (warning === 'edited-tests') return 'it has a warning: the change edits existing tests';
   if (warning !== null) return `it has a warning: ${rowOf(warning).text}`;
   return reason === 'by-hand' ? 'the mesh may not merge it, so you must merge it yourself' : null;
-}
-
-/** The poller reports some warnings only after an approval, and by then that approval has accepted them. */
-function findResultWarning(work: Work): Warning['type'] | null {
-  const results = work.steps.flatMap(({ result }) => result ?? []);
-  const last = work.head?.checkedBy?.result;
-  if (needsApproval(results.findLast(({ oldTests }) => oldTests)?.oldTests)) return 'edited-tests';
-  if (results.some(({ incomplete }) => incomplete)) return 'work-left-out';
-  if (last?.hasEntryInRelease) return 'entry-in-release';
-  const couldNotRun = last?.verified === null && last.testProblem !== undefined && last.testProblem.code !== 'no-tests';
-  return couldNotRun && findOpeningStep(work) === null && work.pull?.checks === null ? 'tests-not-run' : null;
 }
 
 const short = (commit: string): string => commit.slice(0, 7);

@@ -10,6 +10,7 @@ import {
   wasRefusedBeforeStart,
 } from '../../view/attempts.ts';
 import { rowsOf } from '../../view/groups.ts';
+import { isBad } from '../../view/head.ts';
 import { reportOn } from '../../view/report/report.ts';
 import { messageTitles, type ReportRow, rowText, withoutRepeatedLabels } from '../../view/report/row.ts';
 import type { BidJson, TaskJson } from '../../view/task-json.ts';
@@ -33,15 +34,7 @@ import {
   unchangedText,
 } from '../../view/text/task-text.ts';
 import { rowTitle } from '../../view/text/titles.ts';
-import {
-  findMergeReason,
-  isBad,
-  isMerging,
-  piecesOfWork,
-  type Work,
-  withHeadOf,
-  workWithStep,
-} from '../../view/work.ts';
+import { findMergeReason, isMerging, piecesOfWork, type Work, withHeadOf, workWithStep } from '../../view/work.ts';
 import { formatTable, joinSections, wrapLines } from './table.ts';
 
 /** `text` is null if the row does not apply to the task. */

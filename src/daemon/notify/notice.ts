@@ -2,6 +2,7 @@ import { sanitizeLine } from '../../base/console-text.ts';
 import { clip } from '../../base/lines.ts';
 import { isRecheck, parsePullKey } from '../../protocol/values/task-key.ts';
 import { followUpGoalOf, taskSubjectOf } from '../../view/follow-ups.ts';
+import { holdCauseOf, isBad } from '../../view/head.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { verdictText } from '../../view/text/checks/verdict-text.ts';
 import { rowOf } from '../../view/text/merge/merge-table.ts';
@@ -9,7 +10,7 @@ import { polledReasonOf } from '../../view/text/merge/merge-text.ts';
 import { findEndedPart } from '../../view/text/parts-text.ts';
 import { adviseOnSpecialties } from '../../view/text/placement/specialty-hint.ts';
 import { formatWaitReason } from '../../view/text/placement/wait-reason.ts';
-import { findMergeReason, holdCauseOf, isBad, isMerging, isRequested, type Work } from '../../view/work.ts';
+import { findMergeReason, isMerging, isRequested, type Work } from '../../view/work.ts';
 
 /**
  * The events that trigger a notification. Each is sent at most once per topic, and only in this order. `failed` also

@@ -1,12 +1,13 @@
 /** The report on a piece of work. `peer task`, `--follow`, the live screen and the web page only lay out its rows. */
 import type { ResultDetails } from '../../protocol/result-details.ts';
+import { type Head, isBad } from '../head.ts';
 import type { TaskJson } from '../task-json.ts';
 import { entryInReleaseText } from '../text/checks/check-text.ts';
 import { testProblemText } from '../text/checks/test-problem-text.ts';
 import { verdictText, verdictToneOf } from '../text/checks/verdict-text.ts';
 import { notableChangesOf, proofOf } from '../text/review-text.ts';
 import { hasNewerCommits, type PeerNameLookup, splitQuestion, unchangedText, untestedText } from '../text/task-text.ts';
-import { descriptionOf, findOpeningStep, type Head, isBad, summaryOf, type Work, withHeadOf } from '../work.ts';
+import { descriptionOf, findOpeningStep, summaryOf, type Work, withHeadOf } from '../work.ts';
 import { type CheckFacts, isPassingDetail, listCheckRows, listNotableRows, sumUpPassingDetails } from './check-rows.ts';
 import { type ReportRow, rowMakerFor } from './row.ts';
 import { shownResultOf } from './shown-result.ts';

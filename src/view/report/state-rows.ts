@@ -2,6 +2,7 @@ import { formatElapsed, formatLocalTime, sanitizeName } from '../../base/console
 import { formatUsd } from '../../protocol/values/money.ts';
 import { parsePullKey } from '../../protocol/values/task-key.ts';
 import { currentProgressOf } from '../attempts.ts';
+import { isBad } from '../head.ts';
 import { totalCostOf } from '../parts.ts';
 import type { TaskJson } from '../task-json.ts';
 import { mergeWaitText } from '../text/merge/merge-text.ts';
@@ -22,7 +23,7 @@ import {
   resultText,
   statusWord,
 } from '../text/task-text.ts';
-import { isBad, isMerging, type Work } from '../work.ts';
+import { isMerging, type Work } from '../work.ts';
 import { type ReportRow, rowMakerFor } from './row.ts';
 import { shownResultOf } from './shown-result.ts';
 

@@ -3,9 +3,10 @@
 import { sanitizeLine } from '../../base/console-text.ts';
 import type { Proof } from '../../protocol/checks.ts';
 import type { NotableChanges } from '../../protocol/result-details.ts';
+import { type Head, isBad } from '../head.ts';
 import type { MergeReasonType } from '../merge-reason.ts';
 import type { ChangeSize, PullJson } from '../task-json.ts';
-import { findMergeReason, findOpeningStep, type Head, isBad, isMerging, type Work } from '../work.ts';
+import { findMergeReason, findOpeningStep, isMerging, type Work } from '../work.ts';
 import { findingText, verdictToneOf } from './checks/verdict-text.ts';
 import { rowOf } from './merge/merge-table.ts';
 import { polledReasonOf } from './merge/merge-text.ts';

@@ -2,10 +2,10 @@ import { inlineCode } from '../../base/lines.ts';
 import { formatWarning } from '../../forge/text/warning.ts';
 import { needsApproval } from '../../protocol/checks.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
+import type { Head } from '../../view/head.ts';
 import { formatCheckTable } from '../../view/report/check-table.ts';
 import { shownResultOf } from '../../view/report/shown-result.ts';
 import { entryInReleaseText, oldTestsTexts, passText } from '../../view/text/checks/check-text.ts';
-import type { Head } from '../../view/work.ts';
 
 function toHeadline({ verdict, checkedBy }: Head): string {
   const { checks, untestedFile, removedTests } = shownResultOf(checkedBy) ?? {};

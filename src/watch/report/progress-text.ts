@@ -7,13 +7,14 @@ import type { Draft } from '../../protocol/task/draft.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { type PullEvent, parsePullKey } from '../../protocol/values/task-key.ts';
 import { countTries, findPendingMove, listMovedChecks } from '../../view/attempts.ts';
+import { isBad, removesTests } from '../../view/head.ts';
 import { isInParts } from '../../view/parts.ts';
 import type { PullJson, TaskJson } from '../../view/task-json.ts';
 import { rowOf } from '../../view/text/merge/merge-table.ts';
 import { mergeWaitText, polledReasonOf } from '../../view/text/merge/merge-text.ts';
 import { describeProposal } from '../../view/text/parts-text.ts';
 import { isEnded, modelsText, unchangedText } from '../../view/text/task-text.ts';
-import { isBad, removesTests, type Work } from '../../view/work.ts';
+import type { Work } from '../../view/work.ts';
 import { planHint, planIntro, planSeparator } from '../conversation/read/edited-plan.ts';
 
 /** A task, with what the comments need from its record. */

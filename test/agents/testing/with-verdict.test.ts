@@ -11,9 +11,9 @@ import { resultSchema } from '../../../src/protocol/state.ts';
 import { extensible } from '../../../src/protocol/values/bounds.ts';
 import { decodeCbor, encodeCbor } from '../../../src/protocol/values/cbor.ts';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
+import { isHeld } from '../../../src/view/concerns/holds.ts';
 import type { TaskJson } from '../../../src/view/task-json.ts';
 import { piecesOfWork } from '../../../src/view/work.ts';
-import { isHeld } from '../../../src/watch/follow-up/plan/merge/holds.ts';
 import { failureWith, finishedWith, verdicts } from '../../view/results.ts';
 
 const commit = 'a'.repeat(40) as CommitId;
@@ -142,5 +142,5 @@ test.each<[string, boolean, Partial<Verdict>, Partial<Verdict>]>([
       key: `github:acme/shop!101:recheck:${index}`,
     }),
   );
-  expect(isHeld({ work: piecesOfWork(steps)[0] ?? null })).toBe(isBlocked);
+  expect(isHeld(piecesOfWork(steps)[0] ?? null)).toBe(isBlocked);
 });

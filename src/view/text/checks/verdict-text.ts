@@ -1,4 +1,4 @@
-import { type Head, isBad, removesTests } from '../../work.ts';
+import { type Head, isBad, removesTests } from '../../head.ts';
 import type { Tone } from '../tone.ts';
 import { passText } from './check-text.ts';
 

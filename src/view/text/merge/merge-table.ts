@@ -258,20 +258,19 @@ export const mergeTable: MergeTable = {
     ...warning,
     text: 'tests fail both with and without this change',
     needs: () => 'a new `/peer merge`, because tests fail both with and without this change',
-    explain: () => 'Tests fail both with and without this change. The test result names the failures.',
+    explain: ({ text }) => text,
   },
   'removed-tests': {
     ...warning,
     text: 'the change removes tests, and the remaining tests pass',
     needs: () => 'a new `/peer merge`, because the change removes tests',
-    explain: () =>
-      'Fewer tests pass than without this change, which removes or skips tests. The tests that still run pass.',
+    explain: ({ text }) => text,
   },
   'tests-not-run': {
     ...warning,
     text: 'the mesh could not run the tests of somebody else’s pull request, which has no CI',
     needs: () => 'a new `/peer merge`, because the mesh could not run its tests',
-    explain: () => 'The mesh could not run the tests, and no CI has tested the change. The test result says why.',
+    explain: ({ text }) => text,
   },
   'edited-tests': {
     kind: 'warning',
@@ -279,7 +278,7 @@ export const mergeTable: MergeTable = {
     wire: 'expectations',
     label: 'Edits existing tests',
     text: 'review the edits to existing tests, then merge the pull request or comment `/peer merge` (`peer merge` cannot approve this)',
-    explain: () => 'The change edits existing tests, and no approval covers those edits. Review the edits.',
+    explain: ({ text }) => text,
     comment: 'always',
     inRow: 'first',
   },
@@ -287,15 +286,14 @@ export const mergeTable: MergeTable = {
     ...warning,
     text: 'an agent has left some of its work out',
     needs: () => 'a `/peer merge`, because the agent left some of its work out',
-    explain: () => 'An agent left some of its work out. The description or the agent’s reply says what is missing.',
+    explain: ({ text }) => text,
   },
   'entry-in-release': {
     ...warning,
     label: 'Change log entry in a release',
     text: 'the merge puts a new change log entry under a released version',
     needs: () => 'its change log entry moved out of a released version, or `/peer merge`',
-    explain: () =>
-      'The merge puts a new change log entry under a released version. The test result names the file. To have an agent move the entry, comment `/peer Move the change log entry`.',
+    explain: ({ text }) => `${text} To have an agent move the entry, comment \`/peer Move the change log entry\`.`,
     inRow: 'first',
   },
   'check-missing': {

@@ -12,10 +12,11 @@ import {
   pullKey,
   recheckedHeadOf,
 } from '../../../protocol/values/task-key.ts';
+import { hasRunChecks, holdCauseOf } from '../../../view/head.ts';
 import type { TaskJson } from '../../../view/task-json.ts';
 import { isWaitingForUser } from '../../../view/text/placement/wait-reason.ts';
 import { isEnded } from '../../../view/text/task-text.ts';
-import { hasRunChecks, holdCauseOf, type Work } from '../../../view/work.ts';
+import type { Work } from '../../../view/work.ts';
 import { describeHead } from '../../report/head-text.ts';
 import { followUpTitle } from '../prompt.ts';
 import { type ChecksNeed, type FollowUpContext, findMergeChecksNeed, toPullSource } from '../pull-to-task.ts';

@@ -4,15 +4,15 @@ import { hasSection, type VerdictSection, withSection } from '../../../forge/tex
 import { resultMarker } from '../../../forge/text/marker.ts';
 import { needsApproval } from '../../../protocol/checks.ts';
 import { isRecheck } from '../../../protocol/values/task-key.ts';
+import { isHeld } from '../../../view/concerns/holds.ts';
+import { hasRunChecks, holdCauseOf } from '../../../view/head.ts';
 import { isEnded } from '../../../view/text/task-text.ts';
-import { hasRunChecks, holdCauseOf } from '../../../view/work.ts';
 import { describeHead } from '../../report/head-text.ts';
 import type { Rule } from '../facts/fact.ts';
 import { hasOpenTask, type PollInput, withThreads } from './input.ts';
 import { quietBaseMs } from './line/arrange.ts';
 import { isConflictRepair, maxUnattendedRepairs } from './line/repairs.ts';
 import { findRepairDelay, findSufficientApproval } from './merge/decide.ts';
-import { isHeld } from './merge/holds.ts';
 import { findMissingChecks } from './merge/requirements.ts';
 import { isHoldAccepted, mayAcceptHold } from './merge/result-warnings.ts';
 import { hasRecheckLostTests } from './recheck.ts';
@@ -119,7 +119,8 @@ function* planReady(input: PollInput): Rule<PullAction | null> {
   // enough, because it omits some reasons for a draft, such as deleted tests.
   const { verified, oldTests } = checkedBy.result ?? {};
   const endsHold = isRecheck(checkedBy) && (verified || !needsApproval(oldTests));
-  const isCleared = !isHeld(input) && !hasRecheckLostTests(work) && (endsHold || !holds.commits.includes(pull.head));
+  const isCleared =
+    !isHeld(input.work) && !hasRecheckLostTests(work) && (endsHold || !holds.commits.includes(pull.head));
   const hasCiPassed =
     pull.checks.length > 0 &&
     pull.checks.every(({ state }) => state === 'passed') &&

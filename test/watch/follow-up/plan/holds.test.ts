@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import type { CheckRow } from '../../../../src/protocol/checks.ts';
+import { isHeld } from '../../../../src/view/concerns/holds.ts';
 import type { TaskJson } from '../../../../src/view/task-json.ts';
 import type { Work } from '../../../../src/view/work.ts';
-import { isHeld } from '../../../../src/watch/follow-up/plan/merge/holds.ts';
 
 type Result = Partial<NonNullable<TaskJson['result']>>;
 
@@ -58,9 +58,9 @@ test.each<[string, boolean, readonly Result[]]>([
     [failed('test', failedTests), { verified: true }, unverified()],
   ],
 ])('if %s, the merge is blocked: %s', (_, isBlocked, results) => {
-  expect(isHeld({ work: workOf(results, 'recheck') })).toBe(isBlocked);
+  expect(isHeld(workOf(results, 'recheck'))).toBe(isBlocked);
 });
 
 test('an agent cannot end a hold by deleting the check that failed', () => {
-  expect(isHeld({ work: workOf([failed('lint'), built], 'checks') })).toBe(true);
+  expect(isHeld(workOf([failed('lint'), built], 'checks'))).toBe(true);
 });

@@ -2,9 +2,10 @@
 import type { Review, TimelineEvent } from '../../../../forge/reviews.ts';
 import type { CommitId, WallMs } from '../../../../protocol/values/ids.ts';
 import { isRecheck, parsePullKey } from '../../../../protocol/values/task-key.ts';
+import { hasRunChecks } from '../../../../view/head.ts';
 import type { EndOfApproval } from '../../../../view/merge-reason.ts';
 import type { TaskJson } from '../../../../view/task-json.ts';
-import { hasRunChecks, isRequested } from '../../../../view/work.ts';
+import { isRequested } from '../../../../view/work.ts';
 import { hasMergeLine, isMergeCommand } from '../../../commands/syntax/grammar.ts';
 import type { Rule } from '../../facts/fact.ts';
 import { facts } from '../../facts/table.ts';

@@ -3,9 +3,10 @@
  * `decideMerge` runs at each poll, and once more right before the merge. See docs/reference/merge-rules.md.
  */
 import { isRecheck } from '../../../../protocol/values/task-key.ts';
+import { isHeld } from '../../../../view/concerns/holds.ts';
+import { hasRunChecks } from '../../../../view/head.ts';
 import type { MergeReason, MergeReasonType, Requirement } from '../../../../view/merge-reason.ts';
 import { isEnded } from '../../../../view/text/task-text.ts';
-import { hasRunChecks } from '../../../../view/work.ts';
 import type { Rule } from '../../facts/fact.ts';
 import { facts } from '../../facts/table.ts';
 import { findMergeChecksNeed } from '../../pull-to-task.ts';
@@ -26,7 +27,6 @@ import {
   listDecisions,
 } from './approval.ts';
 import { isCiOverdue, judgeCi } from './ci.ts';
-import { isHeld } from './holds.ts';
 import { findLabelObstacle } from './label-evidence.ts';
 import { listRequirements } from './requirements.ts';
 import { isHoldAccepted, listResultWarnings, mayAcceptHold } from './result-warnings.ts';
@@ -164,7 +164,7 @@ const isAgentWorking = (input: PlanInput): boolean =>
   hasOpenTask(input) || (input.work !== null && !isRecheck(input.work.current) && !isEnded(input.work.current));
 
 const haveTestsFailed = (input: PlanInput): boolean =>
-  isVerdictCurrent(input.work, input.baseTip) && isHeld(input) && !mayAcceptHold(input);
+  isVerdictCurrent(input.work, input.baseTip) && isHeld(input.work) && !mayAcceptHold(input);
 
 function* findDraft(input: MergeInput): Rule<Finding> {
   if (!input.pull.isDraft) return null;
@@ -269,7 +269,7 @@ function* findCiReason(input: MergeInput): Rule<Finding> {
 function* findFailureBesideConflict(input: MergeInput): Rule<Finding> {
   const { pull, conflictSeenAt } = input;
   if (conflictSeenAt === undefined || hasOpenTask(input)) return null;
-  if (isHeld(input) && !mayAcceptHold(input)) return { type: 'tests-failed' };
+  if (isHeld(input.work) && !mayAcceptHold(input)) return { type: 'tests-failed' };
   if (pull.checks.every(({ state }) => state === 'passed')) return null;
   const { blocker, warnings } = yield* judgeCi(input, yield* input.approval());
   if (blocker?.type === 'check-failed' && findMergeChecksNeed(pull, [], buildFollowUpContext(input))) return null;

@@ -1,22 +1,27 @@
 /** What the results of a piece of work, also those of its earlier commits, have against a merge. */
-import { harmlessResults } from '../../../../protocol/merging.ts';
-import { isRecheck, parsePullKey } from '../../../../protocol/values/task-key.ts';
-import type { TaskJson } from '../../../../view/task-json.ts';
-import { hasRunChecks, holdCauseOf, type Work } from '../../../../view/work.ts';
-import type { PollInput } from '../input.ts';
+import { harmlessResults } from '../../protocol/merging.ts';
+import { isRecheck, parsePullKey } from '../../protocol/values/task-key.ts';
+import { type Head, hasRunChecks, holdCauseOf } from '../head.ts';
+import type { TaskJson } from '../task-json.ts';
 
-const listSinceVerified = ({ steps }: Work): readonly TaskJson[] =>
+/** The steps of a piece of work, oldest first, and its newest commit. */
+interface History {
+  readonly steps: readonly TaskJson[];
+  readonly head: Head | null;
+}
+
+const listSinceVerified = ({ steps }: History): readonly TaskJson[] =>
   steps.slice(steps.findLastIndex(({ result }) => result?.verified) + 1);
 
 /** Whether the test results block the merge. An earlier commit's failure blocks until a later result shows a fix. */
-export function isHeld({ work }: Pick<PollInput, 'work'>): boolean {
+export function isHeld(work: History | null): boolean {
   if (holdCauseOf(work?.head?.checkedBy) !== null) return true;
   if (work === null || work.head?.verdict === 'passed') return false;
   return listSinceVerified(work).some((step) => (holdCauseOf(step) ?? 'base') !== 'base' && !isFixedOnHead(step, work));
 }
 
 /** Whether each check that failed in `step` passes on the head. Only a check without tests, such as lint, qualifies. */
-function isFixedOnHead(step: TaskJson, { head, steps }: Work): boolean {
+function isFixedOnHead(step: TaskJson, { head, steps }: History): boolean {
   const failed = step.result?.checks?.filter(({ result }) => result === 'failed') ?? [];
   if (holdCauseOf(step) !== 'change' || step.result?.failedTests !== undefined || failed.length === 0) return false;
   if (mayOmitFailures(step)) return false;
@@ -42,7 +47,7 @@ const mayOmitFailures = ({ result }: TaskJson): boolean =>
 export const removedTestsOf = (step: TaskJson | null | undefined): number => step?.result?.removedTests ?? 0;
 
 /** Whether a test may have been removed because it had failed, in the mesh's checks or in CI. */
-export function mayHideFailure(work: Work): boolean {
+export function mayHideFailure(work: History): boolean {
   return listSinceVerified(work)
     .filter(hasRunChecks)
     .some((step, index, steps) => {

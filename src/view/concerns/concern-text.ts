@@ -1,0 +1,100 @@
+/**
+ * The sentences of the concerns, in Markdown that is safe to post. Correct changes earn most of them too, so each states
+ * a fact and accuses nobody. Each must be true without the details, which a PC may lack.
+ */
+import { pluralize } from '../../base/console-text.ts';
+import { inlineCode } from '../../base/lines.ts';
+import { addsNoFailure, findHoldCause } from '../../protocol/merging.ts';
+import type { NameList, OmissionKind } from '../../protocol/result-details.ts';
+import type { TaskJson } from '../task-json.ts';
+
+/** What concerns are made from. A worker has the same before its result exists. */
+export type ResultFindings = Pick<
+  NonNullable<TaskJson['result']>,
+  'verified' | 'testProblem' | 'checks' | 'removedTests' | 'oldTests' | 'hasEntryInRelease' | 'incomplete' | 'details'
+>;
+
+const toCode = (name: string): string => inlineCode(name, 120);
+
+const formatNames = ({ names, count }: NameList): string =>
+  `${names.map(toCode).join(', ')}${count > names.length ? ` and ${count - names.length} more` : ''}`;
+
+export function describeFailure(head: ResultFindings | null): string {
+  const cause = findHoldCause(head ?? {});
+  if (cause === null) return 'The checks failed on an earlier commit, and no later result shows a fix.';
+  return {
+    change: 'The checks fail.',
+    base: 'The checks fail both with and without this change.',
+    removed: 'Fewer tests pass than before, and the missing tests may hide a failure.',
+  }[cause];
+}
+
+export function describeRemovedTests({ details }: ResultFindings): string {
+  const { before, after } = details?.passingTests ?? {};
+  if (after === undefined) return 'The change removes or skips tests. The tests that still run pass.';
+  return `The change removes or skips tests: ${pluralize(after, 'test')} ${after === 1 ? 'passes' : 'pass'}, instead of ${before}.`;
+}
+
+export function describeOldFailures(head: ResultFindings): string {
+  const subject = 'Tests fail both with and without this change';
+  return addsNoFailure(head) ? `${subject}. The change adds no failure.` : `${subject}, and it may add failures.`;
+}
+
+export function describeEditedTests({ oldTests, details }: ResultFindings): string {
+  const { editedTestFiles: files, failingOldTests: tests } = details ?? {};
+  const edit = `Existing tests have changed${files ? ` in ${formatNames(files)}` : ''}.`;
+  if (oldTests === 'fail')
+    return `${edit} Their old versions do not pass on the new code${tests ? `: ${formatNames(tests)}` : ''}.`;
+  // A change of the sources alone can keep tests from running.
+  return files
+    ? `${edit} The mesh could not tell whether their old versions still pass.`
+    : 'The mesh could not tell whether all old tests still run and pass.';
+}
+
+export function describeEntryInRelease({ details }: ResultFindings): string {
+  const entry = details?.entryInRelease;
+  const place = entry ? `: ${toCode(entry.heading)} in ${toCode(entry.path)}` : '';
+  return `The merge puts a new change log entry under a released version${place}.`;
+}
+
+export const untestedText = 'The mesh could not run the tests, and no CI has tested the change.';
+
+const omissionTexts: Readonly<Record<OmissionKind, (names: string) => string>> = {
+  workflows: (names) => `Not included: the change to ${names}, because workflows need \`--allow-workflows\`.`,
+  strandedWork: (names) => `Not included: work that the agent left outside its commit (${names}).`,
+  openItems: (names) => `Not finished: the agent stopped before the end of ${names}.`,
+  unansweredReview: (names) => `Not answered: the remarks of the review by ${names}.`,
+  ignoredPaths: (names) => `Not included: ${names}, which git ignores.`,
+  unfinishedPaths: (names) => `Not included: the last edits to ${names}, which the agent did not finish.`,
+};
+
+const listOmissions = ({ details }: ResultFindings, kinds: readonly OmissionKind[]): readonly string[] =>
+  kinds.flatMap((kind) => {
+    const names = details?.omissions?.[kind];
+    return names === undefined ? [] : omissionTexts[kind](formatNames(names));
+  });
+
+const joinOnce = (sentences: readonly string[]): string => [...new Set(sentences)].join(' ');
+
+export const describeLeftOut = (results: readonly ResultFindings[]): string =>
+  joinOnce(
+    results.flatMap((result) => {
+      const sentences = listOmissions(result, ['workflows', 'strandedWork', 'openItems', 'unansweredReview']);
+      return sentences.length > 0 ? sentences : 'An agent left some of its work out. Its report says what is missing.';
+    }),
+  );
+
+/** Only the details know of these. A later agent may add the files, so only the last agent's omissions count. */
+export function listNoteTexts(head: ResultFindings | null, results: readonly ResultFindings[]) {
+  const { lintSettings, uncountedTestFiles: uncounted } = head?.details ?? {};
+  const last = results.findLast(({ details }) => details?.omissions);
+  return [
+    ['lint-settings', lintSettings && `This change edits lint settings in ${formatNames(lintSettings)}.`],
+    [
+      'uncounted-tests',
+      uncounted &&
+        `The number of passing tests has not grown with these new test files, so the test command may not run them: ${formatNames(uncounted)}.`,
+    ],
+    ['files-left-out', last && joinOnce(listOmissions(last, ['ignoredPaths', 'unfinishedPaths']))],
+  ] as const;
+}

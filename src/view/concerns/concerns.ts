@@ -1,0 +1,88 @@
+/**
+ * What the mesh's own results have against a merge. The poller, the report, the pull request and `peer merge` all use
+ * this list. Keys and levels come from the results, and their details only add names to the texts. CI is no part of it,
+ * and `decideMerge` says when a warning counts as accepted.
+ */
+import { needsApproval } from '../../protocol/checks.ts';
+import { addsNoFailure, findHoldCause, hasOldFailures } from '../../protocol/merging.ts';
+import type { ResultWarningType } from '../merge-reason.ts';
+import {
+  describeEditedTests,
+  describeEntryInRelease,
+  describeFailure,
+  describeLeftOut,
+  describeOldFailures,
+  describeRemovedTests,
+  listNoteTexts,
+  type ResultFindings,
+  untestedText,
+} from './concern-text.ts';
+
+/**
+ * - `failure`: no approval can accept it.
+ * - `warning`: it stops an automatic merge, and `/peer merge` accepts it. Its key is also its merge reason.
+ * - `note`: it stops nothing.
+ */
+export type Concern = { readonly text: string } & (
+  | { readonly level: 'failure'; readonly key: 'tests-failed' }
+  | { readonly level: 'warning'; readonly key: ResultWarningType }
+  | { readonly level: 'note'; readonly key: 'lint-settings' | 'uncounted-tests' | 'files-left-out' }
+);
+
+export interface ConcernInput {
+  /** The result that has the checks of the newest commit. Null if the mesh has not checked that commit. */
+  readonly head: ResultFindings | null;
+  /** All results of the pull request, oldest first. */
+  readonly results: readonly ResultFindings[];
+  /** An earlier commit has failed, and no later result shows a fix. */
+  readonly hasUnfixedFailure?: boolean;
+  /** A test may have been removed because it had failed. */
+  readonly mayHideFailure?: boolean;
+  /** The user gave the test command with `--verify`, so even an old failure cannot be accepted. */
+  readonly mustPass?: boolean;
+  /** The pull request is somebody else's and has no CI, so nothing but the mesh tests it. */
+  readonly reliesOnMesh?: boolean;
+}
+
+/** The gravest comes first. */
+export function listConcerns(input: ConcernInput): readonly Concern[] {
+  const { head, results, hasUnfixedFailure, mayHideFailure, mustPass, reliesOnMesh } = input;
+  const removesTests = head?.removedTests !== undefined && !mayHideFailure;
+  const isAcceptable = removesTests || (head !== null && addsNoFailure(head) && !mustPass);
+  const fails = (findHoldCause(head ?? {}) !== null || hasUnfixedFailure) && !isAcceptable;
+  const incomplete = results.filter(({ incomplete }) => incomplete);
+  // Not every task runs the old tests, so the last result that has them counts.
+  const withOldTests = results.findLast(({ oldTests }) => oldTests);
+  const warnings = [
+    ['removed-tests', removesTests && describeRemovedTests(head)],
+    ['work-left-out', incomplete.length > 0 && describeLeftOut(incomplete)],
+    ['edited-tests', withOldTests && needsApproval(withOldTests.oldTests) && describeEditedTests(withOldTests)],
+    ['old-failures', head && hasOldFailures(head) && describeOldFailures(head)],
+    ['entry-in-release', head?.hasEntryInRelease && describeEntryInRelease(head)],
+    ['tests-not-run', reliesOnMesh && couldNotRunTests(head) && untestedText],
+  ] as const;
+  return [
+    ...(fails ? [{ level: 'failure', key: 'tests-failed', text: describeFailure(head) } as const] : []),
+    ...warnings.flatMap(([key, text]): Concern | [] => (text ? { level: 'warning', key, text } : [])),
+    ...listNoteTexts(head, results).flatMap(([key, text]): Concern | [] => (text ? { level: 'note', key, text } : [])),
+  ];
+}
+
+export const couldNotRunTests = (result: ResultFindings | null): boolean =>
+  result?.verified === null &&
+  result.testProblem !== undefined &&
+  !['no-tests', 'removed'].includes(result.testProblem.code);
+
+export const hasConcern = (concerns: readonly Concern[], key: Concern['key']): boolean =>
+  concerns.some((concern) => concern.key === key);
+
+/** Returns the warning that has made the mesh's pull request a draft, if `/peer merge` can end that draft. */
+export const findAcceptableHold = (concerns: readonly Concern[]): Concern | undefined =>
+  hasConcern(concerns, 'tests-failed')
+    ? undefined
+    : concerns.find(({ key }) => key === 'removed-tests' || key === 'old-failures');
+
+const verdictKeys: readonly Concern['key'][] = ['tests-failed', 'removed-tests', 'old-failures', 'tests-not-run'];
+
+/** Whether the concern says why the commit is not verified. On the forge, the verdict's headline says that. */
+export const explainsVerdict = ({ key }: Concern): boolean => verdictKeys.includes(key);
