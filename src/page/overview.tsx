@@ -2,8 +2,10 @@ import type { ComponentChildren } from 'preact';
 import { formatElapsed } from '../base/console-text.ts';
 import type { StatusJson } from '../peer/control/schemas.ts';
 import { formatUsd } from '../protocol/values/money.ts';
+import { hasConcern } from '../view/concerns/concerns.ts';
 import { workSubjectOf, workTitleOf } from '../view/follow-ups.ts';
 import { type Group, groupHeadings, groupNotes, rowsOf, type WorkRow } from '../view/groups.ts';
+import { isBad } from '../view/head.ts';
 import { isInParts, totalCostOf } from '../view/parts.ts';
 import type { PeerJson } from '../view/peer-json.ts';
 import type { Status } from '../view/statuses.ts';
@@ -39,7 +41,7 @@ const badges: Readonly<Record<Status, readonly [string, Tone]>> = {
 };
 
 function badgeOf(work: Work): readonly [string, Tone] {
-  const { status, waitsFor, head, current } = work;
+  const { status, waitsFor, head, current, concerns } = work;
   if (waitsFor === 'approval') return ['Plan', 'warn'];
   if (waitsFor === 'parts') return findEndedPart(work) ? ['Question', 'warn'] : ['In parts', 'plain'];
   if (current.parts?.state === 'stopped') return ['Stopped', 'quiet'];
@@ -50,8 +52,8 @@ function badgeOf(work: Work): readonly [string, Tone] {
   if (waitsFor === 'fix') return ['Not ready', 'act'];
   const wait = waitsFor === 'review' ? findMergeReason(work) : null;
   if (wait !== null) return [rowOf(wait).label, 'warn'];
-  if (waitsFor === 'review' && head?.verdict === 'unverified') return ['Not verified', 'warn'];
-  if (waitsFor === 'review' && head?.isOld) return ['Outdated', 'warn'];
+  if (waitsFor === 'review' && hasConcern(concerns, 'work-left-out')) return ['Incomplete', 'warn'];
+  if (waitsFor === 'review' && head?.verdict === 'unverified' && !isBad(head)) return ['Not verified', 'warn'];
   return current.result?.nothingToDo ? ['Nothing to do', 'good'] : badges[status];
 }
 

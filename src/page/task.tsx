@@ -14,7 +14,7 @@ import { describeProposal, findEndedPart, steeringHint } from '../view/text/part
 import { placeInLineText } from '../view/text/review-text.ts';
 import { isUpForReview } from '../view/text/status-label.ts';
 import { isEnded, type PeerNameLookup, pullStateOrUnknownText, stepStatusWord } from '../view/text/task-text.ts';
-import { descriptionOf, lastChangeTimeOf, summaryOf, type Work } from '../view/work.ts';
+import { descriptionOf, findOpeningStep, lastChangeTimeOf, lastMessageOf, summaryOf, type Work } from '../view/work.ts';
 import { call, canAct } from './api.ts';
 import { TaskActions } from './forms.tsx';
 import { isWebUrl } from './keys.ts';
@@ -118,8 +118,7 @@ type Description = RouteReply<'diff'>['description'];
 
 /** The report has only the beginning of a description. The whole one, with its pictures, comes with the diff. */
 function Messages({ work, rows, description }: { work: Work; rows: readonly ReportRow[]; description: Description }) {
-  // Only the report says what the agent has left out.
-  const whole = description?.text && !work.steps.some(({ result }) => result?.incomplete) ? description : null;
+  const whole = description?.text ? description : null;
   // On somebody else's pull request, the agent's own change is the news, so it stays first.
   const missing =
     whole && work.published && !rows.some(({ label }) => label === 'summary') ? [{ label: 'summary', text: '' }] : [];
@@ -149,7 +148,9 @@ function Step({ step, work, nameOf }: { step: TaskJson; work: Work; nameOf: Peer
     (continues ? 'request' : step.plan ? 'plan' : step.afterParts ? 'checking the finished parts' : 'task');
   const text = step.summary ?? step.plan ?? step.question ?? step.answered ?? step.reason;
   const isShownAbove = step.result
-    ? !step.result.details?.description && [descriptionOf(work), summaryOf(work)].includes(text ?? undefined)
+    ? step === findOpeningStep(work)
+      ? [descriptionOf(work), lastMessageOf(work)].includes(text ?? undefined)
+      : text === summaryOf(work)
     : isCurrent && work.waitsFor !== null;
   const facts = [
     stepStatusWord(step),

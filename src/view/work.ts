@@ -6,7 +6,7 @@
 import { isEndedByPull } from '../protocol/parts/cancel-causes.ts';
 import { addUsd } from '../protocol/values/money.ts';
 import { isRecheck, parsePullKey } from '../protocol/values/task-key.ts';
-import { type Concern, hasConcern, listConcerns } from './concerns/concerns.ts';
+import { type Concern, findAcceptableHold, listConcerns } from './concerns/concerns.ts';
 import { isHeld, mayHideFailure } from './concerns/holds.ts';
 import { addsToBranch, type Head, headOf, isBad } from './head.ts';
 import type { MergeReasonType } from './merge-reason.ts';
@@ -22,7 +22,7 @@ import { isEnded } from './text/task-text.ts';
  * What must happen next.
  *
  * - A person gives an `answer`, the `approval` of a plan, a `retry` after a failure, or `help` to PCs that cannot take
- *   the task. A head that is bad or fails CI needs a `fix`, and any other head a `review`.
+ *   the task. A head with a failure, also in CI, needs a `fix`, and any other head a `review`.
  * - The mesh looks for a `pc`, runs an `agent`, or has yet to start on a `request`.
  * - A parent waits for its `parts`.
  */
@@ -132,6 +132,17 @@ export function summaryOf({ steps, current, origin }: Work): string | undefined 
   return step?.summary;
 }
 
+/** Returns the last message of the agent that has opened the pull request, unless the description has it. */
+export function lastMessageOf(work: Work): string | undefined {
+  const { summary = '', result } = findOpeningStep(work) ?? {};
+  const description = result?.details?.description;
+  if (description === undefined) return undefined;
+  // Without a pull request, the summary begins with the description.
+  const rest = summary.startsWith(description) ? summary.slice(description.length) : '';
+  const message = (result?.pullRequest ? summary : rest).trim();
+  return description.includes(message) ? undefined : message;
+}
+
 /** Gives a step the head of its work. A later step's push moves the head before any poll reports it. */
 export function withHeadOf(work: Work | null, step: TaskJson): TaskJson {
   const { result } = step;
@@ -171,7 +182,7 @@ function stateOf(allSteps: readonly TaskJson[]): Omit<Work, 'id' | 'steps' | 'co
   const origin = steps.findLast((step) => !addsToBranch(step)) ?? steps[0] ?? last;
   // On somebody else's pull request, only a recheck may have a result.
   const published = steps.findLast(hasPublished) ?? allSteps.findLast(hasPublished) ?? null;
-  const pull = published && pullOf(published, steps);
+  const polled = published && pullOf(published, steps);
   const head = published && headOf(allSteps, published);
   const changedAt = steps.map(lastChangeTimeOf).toSorted().at(-1) ?? last.createdAt;
   const concerns = listConcerns({
@@ -180,8 +191,9 @@ function stateOf(allSteps: readonly TaskJson[]): Omit<Work, 'id' | 'steps' | 'co
     hasUnfixedFailure: isHeld({ steps: allSteps, head }),
     mayHideFailure: mayHideFailure({ steps: allSteps, head }),
     mustPass: allSteps.some(({ hasVerifyCommand }) => hasVerifyCommand),
-    reliesOnMesh: addsToBranch(origin) && pull?.checks === null,
+    reliesOnMesh: addsToBranch(origin) && polled?.checks === null,
   });
+  const pull = polled && withReasonForDraft(polled, origin, concerns);
   const facts = { origin, published, pull, head, concerns, changedAt, failures: [] };
   const findEnd = (status: Status) => [...steps, ...allSteps].find((step) => step.status === status);
   const end = findEnd('merged') ?? findEnd('closed');
@@ -197,7 +209,7 @@ function stateOf(allSteps: readonly TaskJson[]): Omit<Work, 'id' | 'steps' | 'co
     current === published && current.status === 'continued' && steps.some(({ id }) => id === current.retriedAs);
   const ownStatus = isEndedByPull(current.reason) ? 'cancelled' : current.status;
   const status = isStillPublished ? 'in-review' : ownStatus;
-  const headFails = isBad(head) || pull?.checks === 'failed';
+  const headFails = needsFix(facts) || pull?.checks === 'failed';
   return { ...facts, failures, current, status, waitsFor: needOf(status, current, headFails) };
 }
 
@@ -209,6 +221,18 @@ function pullOf(published: TaskJson, steps: readonly TaskJson[]): PullJson | nul
   return placeInLine === undefined ? pull : { ...pull, placeInLine };
 }
 
+/** A draft of the mesh that `/peer merge` can end waits for that comment, and not for a fix. */
+function withReasonForDraft(pull: PullJson, origin: TaskJson, concerns: readonly Concern[]): PullJson {
+  const hold = findAcceptableHold(concerns);
+  if (hold === undefined || addsToBranch(origin) || polledReasonOf(pull) !== 'draft') return pull;
+  const { waitsFor: _, ...others } = pull;
+  return { ...others, mergeReason: hold.key };
+}
+
+/** Whether the mesh's checks of the head have found something that no approval can accept. */
+export const needsFix = ({ head, concerns }: Pick<Work, 'head' | 'concerns'>): boolean =>
+  isBad(head) && findAcceptableHold(concerns) === undefined;
+
 /** Returns the step that has opened the pull request. Null if somebody else has. */
 export const findOpeningStep = (work: Work | null): TaskJson | null =>
   work === null || addsToBranch(work.origin) ? null : work.origin;
@@ -218,7 +242,7 @@ export const findOpeningStep = (work: Work | null): TaskJson | null =>
  * may be missing, as in an unwatched repository, so the facts that every PC has count too. A base
  * branch that has moved is no such fact: each merge moves it, and the mesh checks again before it merges.
  */
-export function findMergeReason({ pull, head, concerns }: Work): MergeReasonType | null {
+export function findMergeReason({ pull, head }: Work): MergeReasonType | null {
   if (pull === null) return null;
   const { review, checks, unknownSince } = pull;
   const polled = polledReasonOf(pull);
@@ -227,8 +251,7 @@ export function findMergeReason({ pull, head, concerns }: Work): MergeReasonType
   if (unknownSince !== undefined) return 'forge-pending';
   if (polled !== null) return null;
   if (checks === 'running') return 'checks-running';
-  if (review === 'changes-requested') return 'changes-requested';
-  return review === null && hasConcern(concerns, 'edited-tests') ? 'edited-tests' : null;
+  return review === 'changes-requested' ? 'changes-requested' : null;
 }
 
 /** A poller of an older version sends no place in line. Only an approved pull request gets these reasons. */

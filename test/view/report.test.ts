@@ -44,7 +44,7 @@ test('every text shows the checks, the failing tests and the proof of the verdic
         task: describeTask(task, nameOf, null, [task]),
         screen: screenOf(300, 200, ['enter'], [task]),
         pull: formatVerdictSection(verdict, commit(1), { type: 'github', owner: 'acme', name: 'shop' }) ?? '',
-        pullByPoller: describeHead(workOf(task).head ?? expect.unreachable()),
+        pullByPoller: describeHead(workOf(task).head ?? expect.unreachable(), workOf(task).concerns),
       };
       for (const [place, text] of Object.entries(texts)) expect(listMissingFacts(verdict, text), place).toEqual([]);
       const lines: string[] = [];

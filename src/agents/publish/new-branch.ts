@@ -10,7 +10,7 @@ import {
 } from '../../forge/text/replies.ts';
 import { WorkspaceError } from '../../git/errors.ts';
 import { type Mirror, readBranchTip } from '../../git/mirror.ts';
-import { toVerifiedFlag } from '../../project/judge/verdict.ts';
+import { holdCauseOfVerdict, toVerifiedFlag } from '../../project/judge/verdict.ts';
 import type { TaskResult } from '../../protocol/state.ts';
 import { candidateBranchesOf } from '../../protocol/task/branch-names.ts';
 import { scheduledRunOf } from '../../protocol/task/source.ts';
@@ -213,7 +213,12 @@ export class NewBranchPublisher implements Publisher {
       });
       // The result may not show that tests were removed, and the forge may have refused the draft.
       if (reason !== null && verified !== false && result.pullRequest?.state === 'open')
-        await forge.hold?.(result.pullRequest.number, { commit, reason, mayDraft: false });
+        await forge.hold?.(result.pullRequest.number, {
+          commit,
+          reason,
+          cause: holdCauseOfVerdict(description.verdict),
+          mayDraft: false,
+        });
       const changes = { commit, files: description.files ?? null };
       const replies = await this.#buildIssueReplies(result, replyText, changes);
       if (result.pullRequest !== null && replies.length > 0)

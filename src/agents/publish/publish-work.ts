@@ -2,7 +2,7 @@ import { awaitAll } from '../../base/await-all.ts';
 import type { Forge } from '../../forge/forge.ts';
 import { workaroundFor } from '../../forge/git/refusal.ts';
 import type { SealedSnapshot } from '../../git/commit/work.ts';
-import { createWorkflowsOnlyError } from '../../git/commit/workflows.ts';
+import { createWorkflowsOnlyError, type ExcludedChanges } from '../../git/commit/workflows.ts';
 import { countChangedLines, findMergeBase } from '../../git/git-queries.ts';
 import { readBranchTip } from '../../git/mirror.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
@@ -41,16 +41,42 @@ interface PublishWorkDeps {
   readonly reportProgress: (text: string) => void;
 }
 
+interface PublishedOutcome {
+  readonly outcome: PublishOutcome;
+  /** Those of the work, and the workflows that were withheld. */
+  readonly omissions: Omissions;
+  /** Whether the branch has the very files that the checks have seen. */
+  readonly isAsChecked: boolean;
+}
+
 /**
  * Publishes the agent's commit. Changes to GitHub workflows are excluded unless the task allows them.
  * @throws WorkspaceError if excluding the workflows leaves no changes.
  */
-export async function publishWork(
+export async function publishWork(deps: PublishWorkDeps, work: FinishedWork): Promise<PublishedOutcome> {
+  const { task, workspace, signal } = deps;
+  const { snapshot, excludedChanges } = await workspace.commits.prepareToPublish(
+    work.snapshot,
+    work.fetchResult,
+    signal,
+  );
+  if (snapshot === null) throw createWorkflowsOnlyError(task.id);
+  const omissions = { ...work.omissions, workflows: excludedChanges?.files };
+  const outcome = await publishSnapshot(deps, { ...work, omissions }, snapshot, excludedChanges);
+  // The checks ran without the withheld workflows too. But a rebase, a merge or a duplicate task changes the files.
+  const isAsChecked =
+    outcome.type === 'done' &&
+    outcome.result.commit === snapshot.commit &&
+    snapshot.rewrittenBranch === work.snapshot.rewrittenBranch;
+  return { outcome, omissions, isAsChecked };
+}
+
+async function publishSnapshot(
   { task, workspace, forge, publisher, preflight, signal, reportProgress }: PublishWorkDeps,
   { snapshot: sealed, fetchResult, summary, verdict, review, omissions }: FinishedWork,
+  snapshot: SealedSnapshot,
+  excludedChanges: ExcludedChanges | null,
 ): Promise<PublishOutcome> {
-  const { snapshot, excludedChanges } = await workspace.commits.prepareToPublish(sealed, fetchResult, signal);
-  if (snapshot === null) throw createWorkflowsOnlyError(task.id);
   reportProgress(`publishing ${snapshot.commit.slice(0, 10)}`);
   const baseBranch = await workspace.target.findName(signal);
   // Only a pull request shows the details of a new branch.

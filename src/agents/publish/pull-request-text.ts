@@ -21,7 +21,7 @@ import {
 import { toPullTitle, withNotices } from '../description/update-text.ts';
 import { formatReviewSection, type Review } from '../review/review.ts';
 import { formatVerdictSection, unverifiedReasonOf } from '../testing/verdict-text.ts';
-import { describeOmissions, isIncomplete, type Omissions } from './omissions.ts';
+import { describeOmissions, isIncomplete, type Omissions, toOmissionFindings } from './omissions.ts';
 
 /** The details of the work that go into the pull request's description. */
 export interface WorkDescription {
@@ -133,8 +133,10 @@ function shortenToFit(parts: readonly string[], room: number): readonly string[]
 export function toVerdictSection({ body }: Task, commit: CommitId, description: WorkDescription): VerdictSection {
   const { verdict, rebasedOntoBranch, mergedBaseBranch, lacksSignature, lacksSignOff } = description;
   const paragraphs = [
-    formatVerdictSection(verdict, commit, body.repository, { hasEarlierResults: existingBranchOf(body) !== null }) ??
-      'Not verified.',
+    formatVerdictSection(verdict, commit, body.repository, {
+      omissions: toOmissionFindings(description.omissions),
+      hasEarlierResults: existingBranchOf(body) !== null,
+    }) ?? 'Not verified.',
     isChangeAtFault(verdict) &&
       `To ask the agent for a fix, comment \`/peer\` followed by a hint.${formatWatchCondition(body)}`,
     rebasedOntoBranch && formatRebaseNotice(rebasedOntoBranch),

@@ -3,7 +3,7 @@ import { inReviewOrder } from '../../git/review-order.ts';
 import { findEntryInRelease } from '../../git/workspace/merging/released-entry.ts';
 import { createVerdict, skipsOldTests, type Verdict } from '../../project/judge/verdict.ts';
 import { addOtherRepositories } from '../../project/read/needed-repositories.ts';
-import { findNotableChanges } from '../../project/read/notable-changes.ts';
+import { findNotableChanges, withoutOtherManifestEdits } from '../../project/read/notable-changes.ts';
 import type { Deadline } from '../../project/run/shell/shell.ts';
 import { findForeignLines } from './agent-setup/foreign-lines.ts';
 import type { CheckHistory } from './check-history.ts';
@@ -44,10 +44,11 @@ export async function checkChange(
     },
     { gitDir: change.target.source.gitDir, signal: deadline.signal },
   );
+  const { tree: start } = await reader.readStart();
+  const notableChanges = findNotableChanges(await withoutOtherManifestEdits(start, change.tree, change.changedPaths));
   const hookJobs = history.hasHookFailed ? [createHookJob((await reader.readStart()).commit)] : [];
   const failedSuiteIds = new Set(history.failedSuiteIds);
   const own = await checkout.withFreePorts(() => verifier.verify(change, hookJobs, failedSuiteIds, deadline), deadline);
-  const notableChanges = findNotableChanges(change.changedPaths);
   const annotated: Verdict = {
     ...own,
     ...(isUnfit && { isFromUnfitPc: true }),

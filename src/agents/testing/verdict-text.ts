@@ -17,19 +17,21 @@ import {
   type Verdict,
 } from '../../project/judge/verdict.ts';
 import { formatWithFolder } from '../../project/pipeline.ts';
-import { type CheckRow, needsApproval } from '../../protocol/checks.ts';
+import type { CheckRow } from '../../protocol/checks.ts';
 import { addsNoFailure } from '../../protocol/merging.ts';
 import { formatRepository, type Repository } from '../../protocol/task/repository.ts';
+import type { ResultFindings } from '../../view/concerns/concern-text.ts';
+import { listAlertTexts, listConcerns } from '../../view/concerns/concerns.ts';
 import { formatCheckTable } from '../../view/report/check-table.ts';
 import {
   checkResultText,
   describeOldFailures,
-  entryInReleaseText,
-  oldTestsTexts,
+  oldTestsPassText,
   proofText,
 } from '../../view/text/checks/check-text.ts';
 import { allowHostsText, hasWayOut, testProblemText, wayOutText } from '../../view/text/checks/test-problem-text.ts';
 import { questionPrefix } from '../prompt/last-message.ts';
+import { toFindings } from './concern-details.ts';
 
 const maxShownFailures = 5;
 /** Characters of output for all failures together: enough to show them, and small enough for an agent's context. */
@@ -109,9 +111,10 @@ function describeWayOut(verdict: Verdict, repository: Repository): readonly stri
   if (advice !== null) return [advice];
   const hasOnlyCi = type === 'not-run' && checks.length > 0 && !checks.some(hasPassed);
   if (!(problem === null ? hasOnlyCi : hasWayOut(problem))) return [];
-  return verdict.isFromUnfitPc
-    ? ['These checks pass on another PC. When that PC is free, run `peer retry` for this task.']
-    : [`To get the tests running, ${wayOutText(formatRepository(repository))}.`];
+  if (verdict.isFromUnfitPc)
+    return ['These checks pass on another PC. When that PC is free, run `peer retry` for this task.'];
+  const goal = verdict.oldFailures?.passed ? 'If the failing tests pass on your own PC' : 'To get the tests running';
+  return [`${goal}, ${wayOutText(formatRepository(repository))}.`];
 }
 
 /** Names the cause, unless the check's own name says it. */
@@ -133,32 +136,17 @@ const shortList = (items: readonly string[]): readonly string[] => [
 const namePaths = (intro: string, paths: readonly string[] = []): readonly string[] =>
   paths.length === 0 ? [] : [`${intro} ${shortList(paths).join(', ')}.`];
 
-const describeOldTests = ({ oldTests }: Verdict): readonly string[] =>
-  oldTests === undefined
-    ? []
-    : [
-        [oldTestsTexts[oldTests.result], ...namePaths('It edits', oldTests.paths)].join(' '),
-        ...shortList(oldTests.failureLines).map((line) => `- ${line}`),
-      ];
-
-const describeEntryInRelease = ({ entryInRelease: entry }: Verdict): readonly string[] =>
-  entry === undefined
-    ? []
-    : [
-        `${entryInReleaseText} In ${inlineCode(entry.path, 120)}, the entry is under ${inlineCode(entry.heading, 120)}.`,
-      ];
-
-/** What a reviewer must know before anything else. */
-export const listWarnings = (verdict: Verdict): readonly string[] => [
-  ...(verdict.lastWords ? [`The checks still fail. The agent’s last message: ${sanitizeText(verdict.lastWords)}`] : []),
-  ...describeEntryInRelease(verdict),
-  ...(needsApproval(verdict.oldTests?.result) ? describeOldTests(verdict) : []),
-  ...namePaths(
-    'The number of passing tests has not grown with these new test files, so the test command may not run them:',
-    verdict.uncountedTestFiles,
-  ),
-  ...namePaths('This change edits lint settings in', verdict.lintSettings),
-];
+/** What a reviewer must know before anything else. The verdict's headline says why a commit is not verified. */
+export function listWarnings(verdict: Verdict, omissions?: OmissionFindings): readonly string[] {
+  const findings = toFindings(verdict);
+  const result = { ...findings, ...omissions, details: { ...findings.details, ...omissions?.details } };
+  return [
+    ...(verdict.lastWords
+      ? [`The checks still fail. The agent’s last message: ${sanitizeText(verdict.lastWords)}`]
+      : []),
+    ...listAlertTexts(listConcerns({ head: result, results: [result] })),
+  ];
+}
 
 /** What the passing tests do not show. */
 const listGaps = ({
@@ -189,7 +177,7 @@ export function describeChecks(verdict: Verdict): readonly string[] {
   return [
     ...listWarnings(verdict),
     ...(proof ? [proof] : []),
-    ...(oldTests?.result === 'pass' ? describeOldTests(verdict) : []),
+    ...(oldTests?.result === 'pass' ? [[oldTestsPassText, ...namePaths('It edits', oldTests.paths)].join(' ')] : []),
     ...listGaps(verdict),
     ...(rows.length < 2 ? [] : rows),
     ...describeOldFailures(oldFailuresOf(verdict)),
@@ -222,7 +210,11 @@ const acceptFailuresText =
 const acceptRemovalText =
   'The tests that still run pass. A `/peer merge` accepts the loss of the others, if the mesh watches this repository.';
 
+/** What the agent's work lacks, as a result has it. */
+export type OmissionFindings = Pick<ResultFindings, 'incomplete' | 'details'>;
+
 interface MergeFacts {
+  readonly omissions?: OmissionFindings;
   /** Set for a task with `--verify`, whose failing tests nobody can accept. */
   readonly mustPass?: boolean;
   /** Set if the branch may have had failing tests before this task. Nobody can then accept a loss of tests. */
@@ -237,7 +229,7 @@ export function formatVerdictSection(
   verdict: Verdict,
   commit: string,
   repository: Repository,
-  { mustPass, hasEarlierResults }: MergeFacts = {},
+  { omissions, mustPass, hasEarlierResults }: MergeFacts = {},
 ): string | null {
   const { type, base, proof, whyNoProof, oldTests, environment = [], hasEmptyDatabase } = verdict;
   const reason = type === 'passed' ? '' : unverifiedReasonOf(verdict);
@@ -256,6 +248,7 @@ export function formatVerdictSection(
   ];
   const checkFacts = {
     checks: rows,
+    testProblem: verdict.problem ?? undefined,
     failedTests: failedTestsOf(verdict),
     oldFailures: oldFailuresOf(verdict),
     oldTests: oldTests?.result,
@@ -267,7 +260,7 @@ export function formatVerdictSection(
   const output = formatFailures(verdict.failures);
   const findings = { verified: toVerifiedFlag(verdict), testProblem: verdict.problem, checks: rows };
   const parts = [
-    formatWarning(listWarnings(verdict)) + [...heading, ...listGaps(verdict)].filter(Boolean).join(' '),
+    formatWarning(listWarnings(verdict, omissions)) + [...heading, ...listGaps(verdict)].filter(Boolean).join(' '),
     formatCheckTable(
       checkFacts,
       type === 'passed',

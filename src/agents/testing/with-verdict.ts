@@ -3,6 +3,7 @@
  * left out, and last the other fields that are only shown. What a rule decides on always stays. People still see
  * everything, because the full form travels beside the result.
  */
+
 import { isDeepStrictEqual } from 'node:util';
 import { clip, clipMiddle } from '../../base/lines.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
@@ -26,6 +27,7 @@ import { maxOldFailureNameLength, maxOldFailureNames, type OldFailures } from '.
 import { encodeCbor } from '../../protocol/values/cbor.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { type AttemptResult, cannotTestCause } from '../attempt-result.ts';
+import { collectConcernDetails, toDetailedName } from './concern-details.ts';
 import { listHostsToAllow, nameCheck, toCheckRows } from './verdict-text.ts';
 
 /**
@@ -169,31 +171,29 @@ function listCounts(checks: readonly CheckReport[], key: 'passedCount' | 'skippe
 
 /** Together with the agent's message, the details must fit into `Limits.historyEventsPerSummary` events. */
 const maxDetailedChecks = 100;
-const maxDetailedNameLength = 120;
 
 /** Returns what `result` lacks. */
 function collectDetails(result: TaskResult, verdict: Verdict): ResultDetails {
   const { problem, notableChanges, changedFiles, untestedPaths: [untested] = [] } = verdict;
-  // JSON would spell a control character with six.
-  const toFullName = (text: string): string => toName(text, maxDetailedNameLength).replaceAll(/[\p{Cc}\p{Cs}]/gu, ' ');
   const checks = toCheckRows(verdict)
     .slice(0, maxDetailedChecks)
-    .map((check) => ({ ...check, command: toFullName(check.command) }));
+    .map((check) => ({ ...check, command: toDetailedName(check.command) }));
   const { count = 0, name } = failedTestsOf(verdict) ?? {};
   const changes = Object.entries(notableChanges ?? {}).map(([kind, paths]) => [
     kind,
-    { ...paths, first: toFullName(paths.first) },
+    { ...paths, first: toDetailedName(paths.first) },
   ]);
   return {
+    ...collectConcernDetails(verdict),
     ...(notableChanges && { notableChanges: Object.fromEntries(changes) }),
-    ...(changedFiles && { changedFiles: { ...changedFiles, paths: changedFiles.paths.map(toFullName) } }),
+    ...(changedFiles && { changedFiles: { ...changedFiles, paths: changedFiles.paths.map(toDetailedName) } }),
     ...(verdict.lastWords && { lastWords: verdict.lastWords }),
     ...(!isDeepStrictEqual(checks, unpackChecks(result)) && {
       checks,
       omittedChecks: verdict.checks.length - checks.length,
     }),
-    ...(name && name !== result.failedTests?.name && { failedTests: { count, name: toFullName(name) } }),
+    ...(name && name !== result.failedTests?.name && { failedTests: { count, name: toDetailedName(name) } }),
     ...(problem && problem.subject !== result.testProblem?.subject && { testProblem: problem }),
-    ...(untested && untested !== result.untested && { untestedFile: toFullName(untested) }),
+    ...(untested && untested !== result.untested && { untestedFile: toDetailedName(untested) }),
   };
 }

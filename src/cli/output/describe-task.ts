@@ -10,7 +10,6 @@ import {
   wasRefusedBeforeStart,
 } from '../../view/attempts.ts';
 import { rowsOf } from '../../view/groups.ts';
-import { isBad } from '../../view/head.ts';
 import { reportOn } from '../../view/report/report.ts';
 import { messageTitles, type ReportRow, rowText, withoutRepeatedLabels } from '../../view/report/row.ts';
 import type { BidJson, TaskJson } from '../../view/task-json.ts';
@@ -34,7 +33,15 @@ import {
   unchangedText,
 } from '../../view/text/task-text.ts';
 import { rowTitle } from '../../view/text/titles.ts';
-import { findMergeReason, isMerging, piecesOfWork, type Work, withHeadOf, workWithStep } from '../../view/work.ts';
+import {
+  findMergeReason,
+  isMerging,
+  needsFix,
+  piecesOfWork,
+  type Work,
+  withHeadOf,
+  workWithStep,
+} from '../../view/work.ts';
 import { formatTable, joinSections, wrapLines } from './table.ts';
 
 /** `text` is null if the row does not apply to the task. */
@@ -143,7 +150,7 @@ const withFirstStep = ([label, text]: DetailRow, firstStep: string | null): Deta
 function headingOf(task: TaskJson, work: Work | null): string {
   if (!work?.published) return [statusWord(task), failureText(task)].filter(Boolean).join(': ');
   const { current, status, waitsFor, head } = work;
-  if (waitsFor === 'fix') return `not ready: ${head && isBad(head) ? verdictText(head) : 'CI fails'}`;
+  if (waitsFor === 'fix') return `not ready: ${head && needsFix(work) ? verdictText(head) : 'CI fails'}`;
   const wait = waitsFor === 'review' ? findMergeReason(work) : null;
   if (wait === null && isMerging(work)) return 'merging';
   return wait === null ? headingOf({ ...current, status }, null) : rowOf(wait).label.toLowerCase();

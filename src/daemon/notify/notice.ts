@@ -1,6 +1,7 @@
 import { sanitizeLine } from '../../base/console-text.ts';
 import { clip } from '../../base/lines.ts';
 import { isRecheck, parsePullKey } from '../../protocol/values/task-key.ts';
+import { hasConcern } from '../../view/concerns/concerns.ts';
 import { followUpGoalOf, taskSubjectOf } from '../../view/follow-ups.ts';
 import { holdCauseOf, isBad } from '../../view/head.ts';
 import type { TaskJson } from '../../view/task-json.ts';
@@ -147,8 +148,9 @@ function readinessOf(work: Work): string {
   // Only checks that pass end a hold, and they then say so.
   if (work.head?.verdict !== 'passed' && wasLastVerdictBad(work.steps)) return 'waits for its checks';
   const wait = findMergeReason(work);
-  const needsPerson = wait !== null && rowOf(wait).actor === 'you';
-  return needsPerson ? `waits for you: ${rowOf(wait).label.toLowerCase()}` : 'is ready';
+  if (wait !== null && rowOf(wait).actor === 'you') return `waits for you: ${rowOf(wait).label.toLowerCase()}`;
+  if (hasConcern(work.concerns, 'work-left-out')) return 'waits for you: incomplete';
+  return hasConcern(work.concerns, 'edited-tests') ? 'is ready, and changes tests' : 'is ready';
 }
 
 const wasLastVerdictBad = (steps: readonly TaskJson[]): boolean =>

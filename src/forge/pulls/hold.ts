@@ -43,9 +43,11 @@ export async function holdPull(
   const [earlier] = (await comments.list(number, marker)).map(parseRecord);
   const wasCutShort = earlier?.switches.includes('drafting') === true;
   const isFinal = earlier !== undefined && !wasCutShort;
+  // A change that removes a feature rightly removes its tests.
+  const advice = cause === 'removed' ? 'needs a person’s decision on' : 'advises against merging';
   // A locked conversation must not keep the work from being published.
   const record = (switches: readonly string[], effect: string) => {
-    const text = `${[marker, ...switches].join(' ')} -->\n**issue-mesh** advises against merging commit ${commit.slice(0, 7)}: ${reason}${effect}`;
+    const text = `${[marker, ...switches].join(' ')} -->\n**issue-mesh** ${advice} commit ${commit.slice(0, 7)}: ${reason}${effect}`;
     return nullIfRefused(comments.ensure(number, { marker, body: text, isFinal }));
   };
   // If an earlier head had the same cause and this is no draft, somebody has called it ready all the same.

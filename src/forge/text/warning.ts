@@ -14,6 +14,12 @@ export const topPattern = new RegExp(
 export const formatWarning = (paragraphs: readonly string[]): string =>
   paragraphs.length === 0 ? '' : `> [!WARNING]\n${paragraphs.map((line) => `> ${line}\n`).join('>\n')}\n`;
 
+/** Returns the paragraphs of the warning at the top of a verdict's text, or of a description. */
+export function listWarningsOf(text: string): readonly string[] {
+  const [alert = ''] = markedPattern.exec(text) ?? alertPattern.exec(text) ?? [];
+  return alert.match(/(?<=^> )(?!\[!WARNING\]).+/gm) ?? [];
+}
+
 export const hasWarning = (description: string): boolean => markedPattern.test(description);
 
 export const withoutWarning = (verdictText: string): string => verdictText.replace(alertPattern, '');

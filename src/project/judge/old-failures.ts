@@ -18,13 +18,17 @@ const otherNamePatterns = [
   /(?<=^_+ )(?!ERROR collecting ).+(?= _+$)/,
 ];
 
-function listFailedTests(step: StepResult | undefined): readonly string[] {
-  if (step?.type !== 'failed') return [];
-  const lines = failureLinesOf(step.failure);
+/** Returns the names of the tests that these failure lines report, each once. */
+export function listTestNames(lines: readonly string[]): readonly string[] {
   const names = lines.flatMap((line) => findTestName([line]) ?? []);
   const otherNames = lines.flatMap((line) => otherNamePatterns.flatMap((one) => one.exec(line) ?? []));
-  return [...(step.failure.summary.unloadedFiles ?? []), ...(names.length > 0 ? names : otherNames)];
+  return [...new Set(names.length > 0 ? names : otherNames)];
 }
+
+const listFailedTests = (step: StepResult | undefined): readonly string[] =>
+  step?.type === 'failed'
+    ? [...(step.failure.summary.unloadedFiles ?? []), ...listTestNames(failureLinesOf(step.failure))]
+    : [];
 
 /** Two commands may run the same tests, as `pytest` and a `make test` that calls it. One sign of that can be chance. */
 function haveSameTests(a: StepResult, b: StepResult): boolean {

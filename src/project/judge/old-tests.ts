@@ -34,8 +34,11 @@ export function judgeOldTests(way: readonly TestRun[], old: Results, input: Suit
     if (step.type !== 'failed') return step.type === 'lacks-program' || step.type === 'skipped' ? noResult : noFailure;
     // A test that fails in its edited form too has not been bent.
     const { result, failure } = judgeStep(step, { ...input, change: old, start: input.change });
-    if (!isOwnFailure(step) || result !== 'failed')
-      return result === 'fails-on-base' && step.tests?.passed ? noFailure : noResult;
+    if (!isOwnFailure(step) || result !== 'failed') {
+      // With the change's new tests, more tests pass. So only the base commit shows whether this run has come as far.
+      const isOld = [result, judgeStep(step, { ...input, change: old }).result].includes('fails-on-base');
+      return isOld && step.tests?.passed ? noFailure : noResult;
+    }
     return { result: 'fail', failureLines: failure?.newFailures ?? failureLinesOf(step.failure) };
   });
   if (outcomes.some(({ result }) => result === 'fail'))

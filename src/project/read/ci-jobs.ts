@@ -69,6 +69,7 @@ export function assignRoles(ciJob: CiJob, projects: readonly Project[], pc: PcFa
     if (commands.length > 0 && commands.every(isWarm) && !isFileTestJob(ciJob)) return 'install';
     if (step.isBackground || (commands.length > 0 && commands.every((one) => findRole(one) === 'install')))
       return 'prepare';
+    if (step.commands.every(onlyPrints)) return 'prepare';
     return comesBeforeTests && (hasRole(step, 'other') || !hasRole(step, 'lint')) ? 'prepare' : 'check';
   };
   // Such a job needs only the packages that it installs itself.
@@ -85,6 +86,9 @@ export function assignRoles(ciJob: CiJob, projects: readonly Project[], pc: PcFa
     obstacle: findObstacle(ciJob, pc),
   };
 }
+
+/** Such a command cannot fail, so it checks nothing. */
+const onlyPrints = (command: ScriptCommand): boolean => command.words[0] === 'echo' && findRole(command) === 'shell';
 
 /** Returns the project whose install the warm checkout has done in place of this command. */
 function findInstalled({ text, words, folder }: ScriptCommand, projects: readonly Project[]): Project | undefined {

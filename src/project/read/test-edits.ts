@@ -5,7 +5,7 @@ import {
   testSettingsPattern,
 } from '../../ecosystems/check-settings.ts';
 import { isTestFile, mayHoldTests } from '../../ecosystems/table.ts';
-import type { Tree } from '../../ecosystems/tree.ts';
+import { folderOf, type Tree } from '../../ecosystems/tree.ts';
 import { findFocusedFiles } from './focused-tests.ts';
 
 /** A changed test, snapshot, or setting of the tests. */
@@ -37,7 +37,9 @@ const testWord = /(?<![a-z])(?:test|tst|spec|e2e|fixture|snapshot)s?(?![a-z])/i;
 
 export async function findCheckEdits(start: Tree, change: Tree, changedPaths: readonly string[]): Promise<CheckEdits> {
   const tests: TestEdit[] = [];
-  const lintSettings = changedPaths.filter((path) => lintSettingsPattern.test(path));
+  // The settings of a new package can relax no rule for the code that exists.
+  const isInNewFolder = (path: string): boolean => start.subtree(folderOf(path)).paths.length === 0;
+  const lintSettings = changedPaths.filter((path) => lintSettingsPattern.test(path) && !isInNewFolder(path));
   for (const path of changedPaths) {
     const shared = sharedFiles.find(({ files }) => files.test(path));
     if (testSettingsPattern.test(path)) tests.push({ path, editsOldTests: true });

@@ -11,7 +11,15 @@ import type { TaskJson } from '../task-json.ts';
 /** What concerns are made from. A worker has the same before its result exists. */
 export type ResultFindings = Pick<
   NonNullable<TaskJson['result']>,
-  'verified' | 'testProblem' | 'checks' | 'removedTests' | 'oldTests' | 'hasEntryInRelease' | 'incomplete' | 'details'
+  | 'verified'
+  | 'testProblem'
+  | 'checks'
+  | 'removedTests'
+  | 'oldFailures'
+  | 'oldTests'
+  | 'hasEntryInRelease'
+  | 'incomplete'
+  | 'details'
 >;
 
 const toCode = (name: string): string => inlineCode(name, 120);
@@ -36,8 +44,12 @@ export function describeRemovedTests({ details }: ResultFindings): string {
 }
 
 export function describeOldFailures(head: ResultFindings): string {
-  const subject = 'Tests fail both with and without this change';
-  return addsNoFailure(head) ? `${subject}. The change adds no failure.` : `${subject}, and it may add failures.`;
+  const { names = [], omittedNames = 0 } = head.oldFailures ?? {};
+  const count = names.length + omittedNames;
+  const subject = count === 1 ? 'One test fails' : 'Tests fail';
+  const list = names.length > 0 ? `: ${formatNames({ names, count })}` : '';
+  const outlook = addsNoFailure(head) ? 'The change adds no failure.' : 'The change may add others.';
+  return `${subject} both with and without this change${list}. ${outlook}`;
 }
 
 export function describeEditedTests({ oldTests, details }: ResultFindings): string {

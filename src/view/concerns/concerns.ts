@@ -86,3 +86,7 @@ const verdictKeys: readonly Concern['key'][] = ['tests-failed', 'removed-tests',
 
 /** Whether the concern says why the commit is not verified. On the forge, the verdict's headline says that. */
 export const explainsVerdict = ({ key }: Concern): boolean => verdictKeys.includes(key);
+
+/** Returns the texts for the warning at the top of a pull request. Files that are left out have a section below. */
+export const listAlertTexts = (concerns: readonly Concern[]): readonly string[] =>
+  concerns.flatMap((concern) => (explainsVerdict(concern) || concern.key === 'files-left-out' ? [] : concern.text));

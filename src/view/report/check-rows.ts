@@ -1,13 +1,13 @@
 import { pluralize } from '../../base/console-text.ts';
 import { inlineCode } from '../../base/lines.ts';
-import { type CheckRow, leftToCiResults, needsApproval, type OldTestResult } from '../../protocol/checks.ts';
+import { type CheckRow, leftToCiResults, type OldTestResult } from '../../protocol/checks.ts';
 import type { NotableChanges } from '../../protocol/result-details.ts';
 import type { OldFailures } from '../../protocol/task/old-failures.ts';
 import {
   checkResultText,
   describeOldFailures,
   foldChecks,
-  oldTestsTexts,
+  oldTestsPassText,
   type ProofFacts,
   proofText,
 } from '../text/checks/check-text.ts';
@@ -19,6 +19,7 @@ import { type ReportRow, rowMakerFor } from './row.ts';
 export interface CheckFacts extends ProofFacts {
   readonly checks?: readonly CheckRow[];
   readonly omittedChecks?: number;
+  readonly testProblem?: { readonly subject: string } | undefined;
   readonly failedTests?: { readonly count: number; readonly name: string | null } | undefined;
   readonly oldFailures?: OldFailures | undefined;
   readonly oldTests?: OldTestResult | undefined;
@@ -35,31 +36,51 @@ export function listCheckRows(facts: CheckFacts, quote = (name: string) => name)
   const omitted = evidence('check', omittedChecks > 0 && `${omittedChecks} more in the task's log`, 'quiet');
   return [
     ...shown.map(toRow),
-    ...evidence('checks', summary, 'quiet').map((row) => ({ ...row, folded: [...folded.map(toRow), ...omitted] })),
+    ...evidence('checks', summary && [summary, ...nameUnrunChecks(folded)].join(': '), 'quiet').map((row) => ({
+      ...row,
+      folded: [...folded.map(toRow), ...omitted],
+    })),
     ...describeOldFailures(oldFailures).flatMap((line) => evidence('tests', line)),
     ...evidence(
       'tests',
       failedTests && !oldFailures && failedTestsText(failedTests.count, failedTests.name && quote(failedTests.name)),
       'act',
     ),
-    ...evidence('old tests', oldTests && oldTestsTexts[oldTests], needsApproval(oldTests) ? 'warn' : 'plain'),
+    ...evidence('old tests', oldTests === 'pass' && oldTestsPassText),
     ...evidence('proof', proofText(facts), proof === 'passes-without' ? 'warn' : 'plain'),
     ...evidence('data', hasEmptyDatabase && 'The tests began with an empty database.'),
   ];
 }
 
-/** Whether the row only backs up a verified result. Such rows are folded behind one line. */
-export const isPassingDetail = ({ label, tone }: ReportRow): boolean =>
-  label === 'check' ? tone === 'good' : ['checks', 'old tests', 'proof'].includes(label) && tone !== 'warn';
+const maxNamedChecks = 5;
 
-/** Returns what that line says about them, such as `212 tests` and `3 left to CI`. */
-export function sumUpPassingDetails({ checks = [], omittedChecks, proof }: CheckFacts): readonly string[] {
-  const testCount = checks.reduce((sum, { result, tests = 0 }) => sum + (result === 'passed' ? tests : 0), 0);
-  return [
-    testCount > 0 && pluralize(testCount, 'test'),
-    proof && proof !== 'passes-without' && proofs[proof].text,
-    foldChecks(checks, omittedChecks).summary,
-  ].flatMap((text) => text || []);
+/** A check that the change does not touch is no gap. */
+function nameUnrunChecks(checks: readonly CheckRow[]): readonly string[] {
+  const unrun = checks.filter(({ result }) => result === 'not-run' || result === 'ci-only');
+  const names = unrun.slice(0, maxNamedChecks).map(({ command }) => inlineCode(command, 60));
+  if (names.length === 0) return [];
+  return [`${names.length < checks.length ? 'including ' : ''}${names.join(', ')}`];
+}
+
+/** Whether the row only backs up or repeats what the verdict says. Such rows are folded behind one line. */
+export function isDetail({ label, subject, tone }: ReportRow, facts: CheckFacts, isVerified: boolean): boolean {
+  if (label === 'old tests') return true;
+  if (label === 'proof') return isVerified ? tone !== 'warn' : facts.whyNoProof === 'not-verified';
+  if (label !== 'check') return false;
+  if (isVerified) return tone === 'good';
+  const isProblem = ({ command, result }: CheckRow): boolean =>
+    command === subject && (result === 'removed' || result === 'fails-on-base');
+  return subject === facts.testProblem?.subject && facts.checks?.some(isProblem) === true;
+}
+
+/** Returns what that line says about a verified result, such as `212 tests`. */
+export function sumUpPassingDetails({ checks = [], proof }: CheckFacts): readonly string[] {
+  const counts = checks.flatMap(({ result, tests }) => (result === 'passed' && tests) || []);
+  // Two commands may run the same tests, so their sum could be false.
+  const tests = `${counts.length > 1 ? 'at least ' : ''}${pluralize(Math.max(...counts), 'test')}`;
+  return [counts.length > 0 && tests, proof && proof !== 'passes-without' && proofs[proof].text].flatMap(
+    (text) => text || [],
+  );
 }
 
 /** Names the changed files whose effects passing tests say little about. */

@@ -1,5 +1,5 @@
 import { inlineCode } from '../../base/lines.ts';
-import { type CheckFacts, isPassingDetail, listCheckRows, listNotableRows, sumUpPassingDetails } from './check-rows.ts';
+import { type CheckFacts, isDetail, listCheckRows, listNotableRows, sumUpPassingDetails } from './check-rows.ts';
 import type { ReportRow } from './row.ts';
 
 /** A pipe ends a cell even inside a code span. A backslash before it would undo its escape. */
@@ -18,23 +18,26 @@ const toTable = (rows: readonly ReportRow[]): string =>
   rows.length === 0 ? '' : [toLine('check', 'result'), toLine('---', '---'), ...rows.map(toTableLine)].join('\n');
 
 /**
- * Lays out the rows of the checks as Markdown for a forge. `notes` are folded, and so is what has passed in a verified
- * result. Empty if there is nothing to say.
+ * Lays out the rows of the checks as Markdown for a forge. `notes` are folded, and so is what only backs up or repeats
+ * the verdict. Empty if there is nothing to say.
  */
 export function formatCheckTable(facts: CheckFacts, isVerified: boolean, notes: readonly string[] = []): string {
-  const rows = [...listCheckRows(facts, (name) => inlineCode(name, 120)), ...listNotableRows(facts.notableChanges)];
+  const rows = listCheckRows(facts, (name) => inlineCode(name, 120));
   const fold = rows.find(({ folded }) => folded);
   // The sentences about old failures are too long for a cell.
   const listed = rows.filter(({ label }) => facts.oldFailures && label === 'tests');
-  const cells = rows.filter((row) => row !== fold && !listed.includes(row));
-  const passing = isVerified ? cells.filter(isPassingDetail) : [];
-  const plainTitle = notes.length === 0 ? fold?.text : fold ? `${fold.text}, and details` : 'Details';
-  const title = passing.length === 0 ? plainTitle : ['Checks', ...sumUpPassingDetails(facts)].join(' · ');
-  const details = [toTable(passing), toList(fold?.folded ?? []), ...notes];
+  const { shown = [], folded = [] } = Object.groupBy(
+    rows.filter((row) => row !== fold && !listed.includes(row)),
+    (row) => (isDetail(row, facts, isVerified) ? 'folded' : 'shown'),
+  );
+  const title = isVerified && folded.length > 0 ? ['Checks', ...sumUpPassingDetails(facts)].join(' · ') : 'Details';
+  const details = [toTable(folded), toList(fold?.folded ?? []), ...notes].filter(Boolean);
   return [
     toList(listed),
-    toTable(cells.filter((row) => !passing.includes(row))),
-    ...(title ? [`<details><summary>${title}</summary>`, ...details, '</details>'] : []),
+    toTable(shown),
+    fold && `Other checks: ${fold.text}.`,
+    ...listNotableRows(facts.notableChanges).map(({ text }) => `This changes ${text}.`),
+    ...(details.length > 0 ? [`<details><summary>${title}</summary>`, ...details, '</details>'] : []),
   ]
     .filter(Boolean)
     .join('\n\n');

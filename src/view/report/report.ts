@@ -1,14 +1,15 @@
 /** The report on a piece of work. `peer task`, `--follow`, the live screen and the web page only lay out its rows. */
+
 import type { ResultDetails } from '../../protocol/result-details.ts';
+import { explainsVerdict, findAcceptableHold, hasConcern, listConcerns } from '../concerns/concerns.ts';
 import { type Head, isBad } from '../head.ts';
 import type { TaskJson } from '../task-json.ts';
-import { entryInReleaseText } from '../text/checks/check-text.ts';
 import { testProblemText } from '../text/checks/test-problem-text.ts';
 import { verdictText, verdictToneOf } from '../text/checks/verdict-text.ts';
-import { notableChangesOf, proofOf } from '../text/review-text.ts';
+import { concernLabels, notableChangesOf, proofOf } from '../text/review-text.ts';
 import { hasNewerCommits, type PeerNameLookup, splitQuestion, unchangedText, untestedText } from '../text/task-text.ts';
-import { descriptionOf, findOpeningStep, summaryOf, type Work, withHeadOf } from '../work.ts';
-import { type CheckFacts, isPassingDetail, listCheckRows, listNotableRows, sumUpPassingDetails } from './check-rows.ts';
+import { descriptionOf, findOpeningStep, lastMessageOf, summaryOf, type Work, withHeadOf } from '../work.ts';
+import { type CheckFacts, isDetail, listCheckRows, listNotableRows, sumUpPassingDetails } from './check-rows.ts';
 import { type ReportRow, rowMakerFor } from './row.ts';
 import { shownResultOf } from './shown-result.ts';
 import { listStateRows } from './state-rows.ts';
@@ -41,7 +42,11 @@ function listSummary(work: Work): readonly ReportRow[] {
   const summary = summaryOf(work);
   if (work.published === null) return message('answer', summary);
   const isOpening = summary === findOpeningStep(work)?.summary;
-  return [...message('summary', descriptionOf(work)), ...message('update', !isOpening && summary)];
+  return [
+    ...message('summary', descriptionOf(work)),
+    ...message('message', lastMessageOf(work)),
+    ...message('update', !isOpening && summary),
+  ];
 }
 
 const listOpenQuestion = ({ status, plan, summary, question }: TaskJson): readonly ReportRow[] =>
@@ -56,11 +61,17 @@ function listLastWords({ plan, summary, question, answered }: TaskJson): readonl
 function listEvidence(task: TaskJson, work: Work | null): readonly ReportRow[] {
   const checked = withHeadOf(work, work?.head?.checkedBy ?? task);
   const result = shownResultOf(checked);
-  const facts = { ...result, proof: result?.proof ?? (work && proofOf(work)) };
+  const all = work?.concerns ?? (result ? listConcerns({ head: result, results: [result] }) : []);
+  // The head's row says that the checks fail. Without that row, the rows of the checks say why nothing is verified.
+  const concerns = all.filter((one) => (work?.head ? one.level !== 'failure' : !explainsVerdict(one)));
+  // The warning has the names.
+  const oldFailures = result?.oldFailures &&
+    hasConcern(concerns, 'old-failures') && { ...result.oldFailures, names: [] };
+  const facts = { ...result, ...(oldFailures && { oldFailures }), proof: result?.proof ?? (work && proofOf(work)) };
   const checks = hasNewerCommits(checked) ? foldEarlierChecks(listCheckRows(facts)) : listCheckRows(facts);
   return [
-    ...(work?.head ? listHeadRows(work.head, checks, facts) : checks),
-    ...evidence('warning', result?.hasEntryInRelease && entryInReleaseText, 'warn'),
+    ...(work?.head ? listHeadRows(work, work.head, checks, facts) : checks),
+    ...concerns.flatMap(({ level, key, text }) => evidence(level, text, concernLabels[key]?.tone ?? 'warn')),
     ...listNotableRows(work ? notableChangesOf(work) : result?.details?.notableChanges),
     ...terminal('files', !hasNewerCommits(checked) && describeFiles(result?.details?.changedFiles)),
   ];
@@ -73,20 +84,19 @@ function describeFiles(files: ResultDetails['changedFiles']): string | null {
 }
 
 /** A verified head takes one line, with all that has passed behind it. */
-function listHeadRows(head: Head, checks: readonly ReportRow[], facts: CheckFacts): readonly ReportRow[] {
+function listHeadRows(work: Work, head: Head, checks: readonly ReportRow[], facts: CheckFacts): readonly ReportRow[] {
   const { testProblem, untestedFile } = shownResultOf(head.checkedBy) ?? {};
-  const passing = head.verdict === 'passed' && !isBad(head) ? checks.filter(isPassingDetail) : [];
-  const verdict = [head.commit?.slice(0, 10), verdictText(head)].filter(Boolean).join(': ');
-  const text = [verdict, ...(passing.length > 0 ? sumUpPassingDetails(facts) : [])].join(' · ');
-  const folded = passing.flatMap((row) => row.folded ?? row);
+  const isVerified = head.verdict === 'passed' && !isBad(head);
+  const folded = checks.filter((row) => isDetail(row, facts, isVerified));
+  const hold = findAcceptableHold(work.concerns);
+  const verdict = [head.commit?.slice(0, 10), hold ? 'not verified' : verdictText(head)].filter(Boolean).join(': ');
+  const text = [verdict, ...(isVerified ? sumUpPassingDetails(facts) : [])].join(' · ');
+  const isCauseInWarning = hold && (testProblem?.code === 'removed' || testProblem?.code === 'fails-on-base');
+  const cause = testProblem ? testProblemText(testProblem) : untestedFile && untestedText(untestedFile);
   return [
-    ...evidence('head', text, verdictToneOf(head)).map((row) => (folded.length > 0 ? { ...row, folded } : row)),
-    ...evidence(
-      'cause',
-      testProblem ? testProblemText(testProblem) : untestedFile && untestedText(untestedFile),
-      'warn',
-    ),
-    ...checks.filter((row) => !passing.includes(row)),
+    ...evidence('head', text, verdictToneOf(work)).map((row) => (folded.length > 0 ? { ...row, folded } : row)),
+    ...evidence('cause', !isCauseInWarning && cause, 'warn'),
+    ...checks.filter((row) => !folded.includes(row)),
   ];
 }
 

@@ -34,6 +34,7 @@ export const messageTitles: Readonly<Record<string, string>> = {
   answer: 'The answer',
   'last words': 'Why the checks still fail',
   summary: 'What it does',
+  message: 'The agent’s last message',
   update: 'The latest change',
 };
 

@@ -2,7 +2,6 @@ import { formatElapsed, formatLocalTime, sanitizeName } from '../../base/console
 import { formatUsd } from '../../protocol/values/money.ts';
 import { parsePullKey } from '../../protocol/values/task-key.ts';
 import { currentProgressOf } from '../attempts.ts';
-import { isBad } from '../head.ts';
 import { totalCostOf } from '../parts.ts';
 import type { TaskJson } from '../task-json.ts';
 import { mergeWaitText } from '../text/merge/merge-text.ts';
@@ -23,7 +22,7 @@ import {
   resultText,
   statusWord,
 } from '../text/task-text.ts';
-import { isMerging, type Work } from '../work.ts';
+import { isMerging, needsFix, type Work } from '../work.ts';
 import { type ReportRow, rowMakerFor } from './row.ts';
 import { shownResultOf } from './shown-result.ts';
 
@@ -114,7 +113,7 @@ const proposalText = ({ parts, status }: TaskJson): string | null =>
 
 /** The mesh fixes failed CI by itself. A head that failed the mesh's own checks waits for a person. */
 function fixHint({ id }: TaskJson, work: Work | null): string | null {
-  if (work?.current.id !== id || work.waitsFor !== 'fix' || !isBad(work.head) || isMerging(work)) return null;
+  if (work?.current.id !== id || work.waitsFor !== 'fix' || !needsFix(work) || isMerging(work)) return null;
   // A person's pull request may come from a fork, which only a follow-up can push to.
   if (parsePullKey(work.origin.key) !== null)
     return 'To ask an agent for a fix, comment `/peer TEXT` on the pull request. You can also fix the branch yourself.';

@@ -3,7 +3,8 @@
 import { sanitizeLine } from '../../base/console-text.ts';
 import type { Proof } from '../../protocol/checks.ts';
 import type { NotableChanges } from '../../protocol/result-details.ts';
-import { type Head, isBad } from '../head.ts';
+import type { Concern } from '../concerns/concerns.ts';
+import { type Head, isBad, removesTests } from '../head.ts';
 import type { MergeReasonType } from '../merge-reason.ts';
 import type { ChangeSize, PullJson } from '../task-json.ts';
 import { findMergeReason, findOpeningStep, isMerging, type Work } from '../work.ts';
@@ -18,9 +19,17 @@ const plain = (text: string): StatusLabel => ({ text, tone: 'plain' });
 const warn = (text: string): StatusLabel => ({ text, tone: 'warn' });
 
 export const proofs: Readonly<Record<Proof, StatusLabel>> = {
-  'fails-without': { text: 'new tests fail without it', tone: 'good' },
-  'passes-without': warn('new tests pass without it'),
+  'fails-without': { text: 'new tests need the change', tone: 'good' },
+  'passes-without': warn('new tests pass without the change'),
   'no-new-tests': plain('no new tests'),
+};
+
+/** The words for a concern in a row, where neither the verdict nor the merge's reason has them. */
+export const concernLabels: Readonly<Partial<Record<Concern['key'], StatusLabel>>> = {
+  'work-left-out': warn('incomplete'),
+  // One correct change in four updates a test.
+  'edited-tests': { text: 'changes tests', tone: 'note' },
+  'lint-settings': { text: 'changes lint settings', tone: 'note' },
 };
 
 /** As in `+1,204 −37`. */
@@ -72,7 +81,8 @@ export function listReviewFacts(work: Work): readonly StatusLabel[] {
   const candidates: readonly Fact[] = [
     row?.inRow === 'first' && warn(row.brief ?? row.label.toLowerCase()),
     pull?.checks === 'failed' && { text: 'CI failed', tone: 'act' },
-    results.some(({ incomplete }) => incomplete) && warn('incomplete'),
+    // Removed tests are changed tests too.
+    ...work.concerns.map(({ key }) => !(key === 'edited-tests' && head && removesTests(head)) && concernLabels[key]),
     ...listNotableChanges(notableChangesOf(work)).map(({ noun }): Fact => ({ text: `changes ${noun}`, tone: 'note' })),
     size && plain(formatSize(size)),
     ...(head ? listResultFacts(head, work, row?.wire === 'conflict') : []),
@@ -90,11 +100,10 @@ const toneRanks: Readonly<Record<Tone, number>> = { act: 0, warn: 1, note: 2, go
 export const isSpecial = ({ tone }: StatusLabel): boolean => toneRanks[tone] < toneRanks.plain;
 
 function listResultFacts(head: Head, work: Work, hasConflict: boolean): readonly Fact[] {
-  if (head.verdict !== 'passed' || isBad(head)) return [{ text: findingText(head), tone: verdictToneOf(head) }];
+  if (head.verdict !== 'passed' || isBad(head)) return [{ text: findingText(head), tone: verdictToneOf(work) }];
   if (!head.isOld) return [{ text: 'verified', tone: 'good' }];
-  // The mesh checks again before its own merge, so only a person who merges by hand needs the warning. A conflict
-  // already says that the base branch has moved.
-  return [!isMerging(work) && !hasConflict && warn('outdated')];
+  // A conflict already says that the base branch has moved.
+  return [!isMerging(work) && !hasConflict && plain('base moved')];
 }
 
 function listPullFacts(pull: PullJson): readonly Fact[] {

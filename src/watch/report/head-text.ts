@@ -1,15 +1,16 @@
 import { inlineCode } from '../../base/lines.ts';
-import { formatWarning } from '../../forge/text/warning.ts';
-import { needsApproval } from '../../protocol/checks.ts';
+import { formatWarning, listWarningsOf, withoutWarning } from '../../forge/text/warning.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
+import { type Concern, findAcceptableHold, listAlertTexts } from '../../view/concerns/concerns.ts';
 import type { Head } from '../../view/head.ts';
 import { formatCheckTable } from '../../view/report/check-table.ts';
 import { shownResultOf } from '../../view/report/shown-result.ts';
-import { entryInReleaseText, oldTestsTexts, passText } from '../../view/text/checks/check-text.ts';
+import { passText } from '../../view/text/checks/check-text.ts';
 
-function toHeadline({ verdict, checkedBy }: Head): string {
-  const { checks, untestedFile, removedTests } = shownResultOf(checkedBy) ?? {};
-  if (removedTests) return 'Not verified: the change removes or skips tests. The tests that still run pass.';
+function toHeadline({ verdict, checkedBy }: Head, concerns: readonly Concern[]): string {
+  const { checks, untestedFile } = shownResultOf(checkedBy) ?? {};
+  const hold = findAcceptableHold(concerns);
+  if (hold) return `Not verified. ${hold.text}`;
   if (untestedFile) return `Not verified: the tests pass, but none were found for ${inlineCode(untestedFile)}.`;
   return {
     passed: `Verified: its ${passText(checks)}.`,
@@ -20,16 +21,14 @@ function toHeadline({ verdict, checkedBy }: Head): string {
 }
 
 /** Says for a description what every PC knows about the head commit. A recheck's summary also has the logs. */
-export function describeHead(head: Head): string {
+export function describeHead(head: Head, concerns: readonly Concern[]): string {
   const { checkedBy } = head;
-  if (checkedBy?.summary && isRecheck(checkedBy)) return checkedBy.summary;
-  const result = shownResultOf(checkedBy);
-  const oldTests = result?.oldTests;
-  const warning = formatWarning([
-    ...(result?.hasEntryInRelease ? [entryInReleaseText] : []),
-    ...(needsApproval(oldTests) ? [oldTestsTexts[oldTests]] : []),
-  ]);
-  return [warning + toHeadline(head), formatCheckTable(result ?? {}, head.verdict === 'passed')]
-    .filter(Boolean)
-    .join('\n\n');
+  // A recheck knows nothing of what earlier agents have left out.
+  if (checkedBy?.summary && isRecheck(checkedBy)) {
+    const { summary } = checkedBy;
+    const omission = concerns.flatMap(({ key, text }) => (key === 'work-left-out' ? text : []));
+    return formatWarning([...omission, ...listWarningsOf(summary)]) + withoutWarning(summary);
+  }
+  const table = formatCheckTable(shownResultOf(checkedBy) ?? {}, head.verdict === 'passed');
+  return [formatWarning(listAlertTexts(concerns)) + toHeadline(head, concerns), table].filter(Boolean).join('\n\n');
 }

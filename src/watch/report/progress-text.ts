@@ -7,7 +7,7 @@ import type { Draft } from '../../protocol/task/draft.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { type PullEvent, parsePullKey } from '../../protocol/values/task-key.ts';
 import { countTries, findPendingMove, listMovedChecks } from '../../view/attempts.ts';
-import { isBad, removesTests } from '../../view/head.ts';
+import { removesTests } from '../../view/head.ts';
 import { isInParts } from '../../view/parts.ts';
 import type { PullJson, TaskJson } from '../../view/task-json.ts';
 import { rowOf } from '../../view/text/merge/merge-table.ts';
@@ -15,6 +15,7 @@ import { mergeWaitText, polledReasonOf } from '../../view/text/merge/merge-text.
 import { describeProposal } from '../../view/text/parts-text.ts';
 import { isEnded, modelsText, unchangedText } from '../../view/text/task-text.ts';
 import type { Work } from '../../view/work.ts';
+import { lastMessageOf, needsFix } from '../../view/work.ts';
 import { planHint, planIntro, planSeparator } from '../conversation/read/edited-plan.ts';
 
 /** A task, with what the comments need from its record. */
@@ -70,7 +71,9 @@ export function formatProgress(work: Work, nameOf: WorkerNameLookup, otherBase: 
       : [...(hasResult && isEnded(current) ? [] : [formatState(current, nameOf)]), ...(hasResult ? published : [])];
   if (current.history.some(({ event }) => event === workMissingEvent))
     paragraphs.push('started again without the earlier work, because no PC with a copy could be reached.');
-  const text = paragraphs.map((paragraph) => `**issue-mesh** ${paragraph}`).join('\n\n');
+  const message = hasResult && lastMessageOf(work);
+  const quote = message ? [`The agent’s last message:\n\n${toQuote(message)}`] : [];
+  const text = [...paragraphs.map((paragraph) => `**issue-mesh** ${paragraph}`), ...quote].join('\n\n');
   return `${text}\n\n<sub>${details.filter(Boolean).join(', ')}</sub>`;
 }
 
@@ -90,7 +93,7 @@ function formatResult(work: Work): string {
   const reference = referenceOf(work);
   const state = isEnded(current) && failures.length === 0 && waitsFor !== 'request' ? 'is done' : 'has pushed changes';
   const problem =
-    head && isBad(head)
+    head && needsFix(work)
       ? `, but ${removesTests(head) ? 'the change removes tests' : 'the checks fail'}`
       : pull?.checks === 'failed' && ', but CI fails';
   return [
@@ -146,12 +149,15 @@ const formatProposal = ({ parts }: TaskJson): string =>
 const formatPlan = ({ plan }: TaskJson): string => (plan === undefined ? '' : planSeparator + sanitizePlan(plan));
 
 function formatProblem(task: TaskJson): string {
-  const { key, plan, question, summary, reason } = task;
+  const { plan, question, summary, reason } = task;
   if (plan !== undefined) return planIntro;
   if (question !== null) return ['asks:', toQuote(summary ?? question), unchangedText(task) ?? []].flat().join('\n\n');
+  return `${nameFailure(task)}: ${sanitizeLine(reason ?? '')}`;
+}
+
+function nameFailure({ key }: TaskJson): string {
   const pull = parsePullKey(key);
-  const failure = pull === null ? 'failed' : `could not ${followUpGoals[pull.event.kind]} #${pull.number}`;
-  return `${failure}: ${sanitizeLine(reason ?? '')}`;
+  return pull === null ? 'failed' : `could not ${followUpGoals[pull.event.kind]} #${pull.number}`;
 }
 
 const unreadEditText =
@@ -188,9 +194,7 @@ function formatHint({ id, key, reason, plan, question, keptWork, continues, trig
 
 /** A follow-up's notice is on the pull request, so the issue only points there. */
 const formatFollowUp = (task: TaskJson): string =>
-  task.question === null
-    ? `${formatProblem(task)}\n\n${formatHint(task)}`
-    : `has a question on #${parsePullKey(task.key)?.number}.`;
+  task.question === null ? `${nameFailure(task)}: see there.` : `has a question on #${parsePullKey(task.key)?.number}.`;
 
 function formatState(task: TaskJson, nameOf: WorkerNameLookup): string {
   const location = nameOf === null || task.worker === null ? '' : ` on ${sanitizeLine(nameOf(task.worker))}`;
@@ -219,7 +223,7 @@ function formatState(task: TaskJson, nameOf: WorkerNameLookup): string {
         : 'is done.';
     case 'failed':
       if (task.dismissed) return `stopped. ${restartHint}`;
-      if (task.question === null) return `${formatProblem(task)}\n\n${formatHint(task)}`;
+      if (task.question === null) return 'failed: see below.';
       return task.plan === undefined ? 'has a question: see below.' : 'has a plan: see below.';
     case 'cancelled':
       return 'stopped: the task was cancelled.';

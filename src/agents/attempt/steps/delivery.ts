@@ -3,13 +3,14 @@ import { secrets } from '../../../base/secrets/secrets.ts';
 import type { FetchResult } from '../../../git/workspace/workspace-context.ts';
 import { toTestReport } from '../../../project/judge/retest.ts';
 import { createVerdict, isChangeAtFault, toVerifiedFlag, type Verdict } from '../../../project/judge/verdict.ts';
+import type { ResultDetails } from '../../../protocol/result-details.ts';
 import { leftUnfunded } from '../../../protocol/task/findings.ts';
 import { planQuestion } from '../../../protocol/task/plan.ts';
 import { type AttemptResult, askedResult, failedResult, refusedResult, withSummary } from '../../attempt-result.ts';
 import { restoreFindings } from '../../checkpoint/restore-progress.ts';
 import { noOutput, readOutput } from '../../description/output.ts';
 import { readTextChange } from '../../description/present-text.ts';
-import { describeOmissions, isIncomplete, noOmissions } from '../../publish/omissions.ts';
+import { toOmissionFindings } from '../../publish/omissions.ts';
 import { publishWork } from '../../publish/publish-work.ts';
 import type { Findings, PublishedWork, PublishOutcome } from '../../publish/publisher.ts';
 import type { Review } from '../../review/review.ts';
@@ -27,9 +28,9 @@ const maxDescriptionLength = 6_000;
 const toDetail = (text: string, maxLength: number): string =>
   clip(secrets.redact(text), maxLength).replaceAll(/[^\P{Cc}\n]|\p{Cs}/gu, ' ');
 
-function withDescription(result: AttemptResult, text: string | null): AttemptResult {
-  if (result.type !== 'done' || text === null) return result;
-  return { ...result, resultDetails: { ...result.resultDetails, description: toDetail(text, maxDescriptionLength) } };
+function withDetails(result: AttemptResult, details: ResultDetails): AttemptResult {
+  if (result.type !== 'done' || Object.keys(details).length === 0) return result;
+  return { ...result, resultDetails: { ...result.resultDetails, ...details } };
 }
 
 /** The summary is from before the repairs, and may claim that all is well. */
@@ -56,17 +57,17 @@ export class Delivery {
   async publish({ work, review }: At<'ready'>, fetchResult: FetchResult): Promise<AttemptResult> {
     const { context, forge, publisher, preflight } = this.#attempt;
     const { task, workspace, signal, reportProgress } = context;
-    const { summary, omissions } = work;
+    const { summary } = work;
     const verdict = withLastWords(work);
     const snapshot = workspace.commits.findSealed(work.change.commit);
+    const unansweredReviewer = review?.isAnswered === false ? review.by : undefined;
     await confirmReadAccess(context, forge, workspace.others);
-    const outcome = await publishWork(
+    const { outcome, omissions, isAsChecked } = await publishWork(
       { task, workspace, forge, publisher, preflight, signal, reportProgress },
-      { snapshot, summary, omissions, verdict, review, fetchResult },
+      { snapshot, summary, omissions: { ...work.omissions, unansweredReviewer }, verdict, review, fetchResult },
     );
-    // The branch may have got another commit, such as that of a duplicate task. Without a base, it gets a recheck.
+    // Without a base, the result gets a recheck.
     const { base: _, ...withoutBase } = verdict;
-    const isAsChecked = outcome.type === 'done' && outcome.result.commit === snapshot.commit;
     return this.#toResult(outcome, { summary, omissions, verdict: isAsChecked ? verdict : withoutBase });
   }
 
@@ -125,23 +126,21 @@ export class Delivery {
     if (own?.checks.length) this.#attempt.report({ type: 'tested', report: toTestReport(own, saved) });
   }
 
-  async #toResult(
-    outcome: PublishOutcome,
-    { verdict, summary, omissions = noOmissions }: Findings,
-  ): Promise<AttemptResult> {
-    const { task, workspace } = this.#attempt.context;
+  async #toResult(outcome: PublishOutcome, { verdict, summary, omissions }: Findings): Promise<AttemptResult> {
+    const { workspace } = this.#attempt.context;
     if (outcome.type !== 'done') return this.#withCost(outcome);
-    const result = isIncomplete(omissions) ? { ...outcome.result, incomplete: true as const } : outcome.result;
-    const leftOut = describeOmissions(omissions, task.id);
+    const { incomplete, details } = toOmissionFindings(omissions);
+    const result = { ...outcome.result, ...(incomplete && { incomplete }) };
     const output = await readOutput(workspace.outputDir);
     // If no pull request shows the agent's description, the summary does.
     const { title, body } = result.pullRequest === null ? output : noOutput;
     const heading = title && `# ${title}`;
-    const text = [...leftOut, heading, body, summary].filter(Boolean).join('\n\n');
+    const text = [heading, body, summary].filter(Boolean).join('\n\n');
     const isNew = this.#attempt.publisher.isNewWork || (await readTextChange(workspace.outputDir))?.body;
-    const description = isNew && output.body ? [...leftOut, heading, output.body].filter(Boolean).join('\n\n') : null;
+    const description =
+      isNew && output.body && toDetail([heading, output.body].filter(Boolean).join('\n\n'), maxDescriptionLength);
     const checked = withVerdict(this.#withCost({ ...outcome, result }), verdict);
-    return withSummary(withDescription(checked, description), text || null);
+    return withSummary(withDetails(checked, { ...details, ...(description && { description }) }), text || null);
   }
 
   #withCost(outcome: PublishOutcome): AttemptResult {

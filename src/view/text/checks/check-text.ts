@@ -5,7 +5,6 @@ import {
   CheckResults,
   type CheckRow,
   leftToCiResults,
-  type OldTestResult,
   type Proof,
   type ProofObstacle,
 } from '../../../protocol/checks.ts';
@@ -115,11 +114,7 @@ export const passText = (checks: readonly Pick<CheckRow, 'result'>[] = []): stri
     ? 'tests pass, and no other check has started to fail'
     : 'checks pass';
 
-export const oldTestsTexts: Readonly<Record<OldTestResult, string>> = {
-  pass: 'The old tests pass on the new code too.',
-  fail: 'The old tests fail on the new code, so this change alters what the tests expect.',
-  unknown: 'This change may weaken the tests: it is not known whether the old ones still run and pass.',
-};
+export const oldTestsPassText = 'No old test starts to fail on the new code.';
 
 const maxShownRows = 9;
 
@@ -147,5 +142,3 @@ export function foldChecks(checks: readonly CheckRow[], omittedCount = 0) {
   const word = folded.every(({ result }) => result === 'ci-only') ? 'left to CI' : 'not run';
   return { shown, folded, summary: count === 0 ? null : `${count} ${hasNoneRun ? word : 'more'}` };
 }
-
-export const entryInReleaseText = 'The merge puts a new change log entry under a released version.';

@@ -1,4 +1,6 @@
+import { addsNoFailure } from '../../../protocol/merging.ts';
 import { type Head, isBad, removesTests } from '../../head.ts';
+import { needsFix, type Work } from '../../work.ts';
 import type { Tone } from '../tone.ts';
 import { passText } from './check-text.ts';
 
@@ -6,9 +8,12 @@ import { passText } from './check-text.ts';
 export const verdictText = (head: Head): string =>
   head.isOld && !isBad(head) ? `${findingText(head)} (checked with an older base)` : findingText(head);
 
-export function verdictToneOf(head: Head): Tone {
-  if (isBad(head)) return 'act';
-  return head.verdict === 'passed' && !head.isOld ? 'good' : 'warn';
+/** Each merge moves the base branch, and the mesh checks again before its own merge. So that is no cause for alarm. */
+export function verdictToneOf(work: Work): Tone {
+  const { head } = work;
+  if (needsFix(work)) return 'act';
+  if (head?.verdict !== 'passed' || isBad(head)) return 'warn';
+  return head.isOld ? 'plain' : 'good';
 }
 
 export function findingText(head: Head): string {
@@ -17,6 +22,7 @@ export function findingText(head: Head): string {
   if (removesTests(head)) return 'it removes tests';
   if (verdict === 'passed') return `its ${passText(result?.checks)}`;
   if (verdict !== 'failed') return { unverified: 'not verified', unchecked: 'not checked by the mesh' }[verdict];
+  if (addsNoFailure(result ?? {})) return 'some tests already fail';
   const place = result?.pullRequest?.checks === 'passed' ? ' in the mesh' : '';
   return `its checks fail${result?.testProblem ? ', with and without the change' : place}`;
 }

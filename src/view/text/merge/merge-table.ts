@@ -64,6 +64,8 @@ const unapproved = { kind: 'approval', actor: 'you', comment: 'on-command', inRo
 const ready = { ...unapproved, wire: 'person', label: 'Ready', isReady: true } as const;
 const cancelled = { ...unapproved, ...onHold, inRow: 'last' } as const;
 const warning = { kind: 'warning', actor: 'you', inRow: 'last', ...onHold } as const;
+/** Correct changes earn these warnings too, and any `/peer merge` after the result accepts them. */
+const ordinaryWarning = { ...warning, label: 'Ready', isReady: true, inRow: 'no', comment: 'on-command' } as const;
 const ciWarning = { ...ciBlocker, kind: 'warning', label: 'No result from CI' } as const;
 
 const namesOf = (checks: readonly NamedCheck[]): readonly string[] => [...new Set(checks.map(({ name }) => name))];
@@ -99,7 +101,7 @@ export const mergeTable: MergeTable = {
   },
   'newer-comment': {
     ...cancelled,
-    text: 'a newer comment has cancelled the approval, so comment `/peer merge` again (`peer merge` cannot approve this)',
+    text: 'a newer comment has cancelled the approval, so comment `/peer merge` again (or run `peer merge`)',
     needs: ({ by }) => `a \`/peer merge\` after what ${by} has written`,
     hint: 'To request a change instead, start a comment with `/peer`.',
   },
@@ -130,7 +132,7 @@ export const mergeTable: MergeTable = {
   },
   'newer-stop': {
     ...cancelled,
-    text: 'a stop has cancelled the approval, so comment `/peer merge` again (`peer merge` cannot approve this)',
+    text: 'a stop has cancelled the approval, so comment `/peer merge` again (or run `peer merge`)',
     needs: () => 'a `/peer merge` after the last stop',
   },
   reopened: {
@@ -255,14 +257,14 @@ export const mergeTable: MergeTable = {
   },
 
   'old-failures': {
-    ...warning,
-    text: 'tests fail both with and without this change',
+    ...ordinaryWarning,
+    text: 'comment `/peer merge` (or run `peer merge`) to merge although some tests already fail',
     needs: () => 'a new `/peer merge`, because tests fail both with and without this change',
     explain: ({ text }) => text,
   },
   'removed-tests': {
-    ...warning,
-    text: 'the change removes tests, and the remaining tests pass',
+    ...ordinaryWarning,
+    text: 'comment `/peer merge` (or run `peer merge`) to merge although the change removes tests',
     needs: () => 'a new `/peer merge`, because the change removes tests',
     explain: ({ text }) => text,
   },
@@ -273,14 +275,10 @@ export const mergeTable: MergeTable = {
     explain: ({ text }) => text,
   },
   'edited-tests': {
-    kind: 'warning',
-    actor: 'you',
+    ...ordinaryWarning,
     wire: 'expectations',
-    label: 'Edits existing tests',
-    text: 'review the edits to existing tests, then merge the pull request or comment `/peer merge` (`peer merge` cannot approve this)',
+    text: 'read the changed tests, then merge the pull request or comment `/peer merge` (or run `peer merge`)',
     explain: ({ text }) => text,
-    comment: 'always',
-    inRow: 'first',
   },
   'work-left-out': {
     ...warning,

@@ -151,5 +151,5 @@ export function findRecheckNeed({ pull, work }: PlanInput, context: FollowUpCont
   if (!work?.head || holdCauseOf(work.head.checkedBy) !== 'change') return null;
   const blaming = work.steps.filter((step) => step.result?.commit === pull.head && holdCauseOf(step) === 'change');
   const need = blaming.every(isRecheck) ? findMergeChecksNeed(pull, [], context) : null;
-  return need && { ...need, recheckReport: describeHead(work.head) };
+  return need && { ...need, recheckReport: describeHead(work.head, work.concerns) };
 }

@@ -79,7 +79,7 @@ function toSection({ pull, work }: PollInput): VerdictSection | null {
   return {
     commit: pull.head,
     verdict,
-    text: describeHead(work.head),
+    text: describeHead(work.head, work.concerns),
     cause: holdCauseOf(checkedBy),
     recheck: checkedBy && isRecheck(checkedBy) ? checkedBy.id.slice(0, 8) : undefined,
     // Show the cost only once the agent has ended. If the issue was split into parts, their list shows the cost.

@@ -1,0 +1,48 @@
+/** Gives a verdict the form in which `view/concerns/` reads a result, with the names that its texts quote. */
+import { clipMiddle } from '../../base/lines.ts';
+import { secrets } from '../../base/secrets/secrets.ts';
+import { listTestNames } from '../../project/judge/old-failures.ts';
+import { toVerifiedFlag, type Verdict } from '../../project/judge/verdict.ts';
+import type { NameList, ResultDetails } from '../../protocol/result-details.ts';
+import type { ResultFindings } from '../../view/concerns/concern-text.ts';
+
+const maxNames = 5;
+const maxNameLength = 120;
+
+/** JSON would spell a control character with six, and the details of a result have little room. */
+export const toDetailedName = (text: string): string =>
+  clipMiddle(secrets.redact(text), maxNameLength).replaceAll(/[\p{Cc}\p{Cs}]/gu, ' ');
+
+/** Returns a shortened list under each key that has any names. */
+export const toNameLists = <Key extends string>(
+  lists: Readonly<Record<Key, readonly string[] | undefined>>,
+): Partial<Record<Key, NameList>> =>
+  Object.fromEntries(
+    Object.entries<readonly string[] | undefined>(lists).flatMap(([key, names = []]) =>
+      names.length === 0 ? [] : [[key, { names: names.slice(0, maxNames).map(toDetailedName), count: names.length }]],
+    ),
+  ) as Partial<Record<Key, NameList>>;
+
+export function collectConcernDetails(verdict: Verdict): ResultDetails {
+  const { oldTests, lintSettings, uncountedTestFiles, entryInRelease: entry, testCounts, problem } = verdict;
+  const edited = oldTests?.result === 'pass' ? undefined : oldTests;
+  // A runner reports a file that does not load under its path.
+  const failingOldTests = listTestNames(edited?.failureLines ?? []).filter(
+    (name) => !edited?.paths.some((path) => name.endsWith(path)),
+  );
+  const { before, after } = testCounts ?? {};
+  return {
+    ...toNameLists({ editedTestFiles: edited?.paths, failingOldTests, lintSettings, uncountedTestFiles }),
+    ...(entry && { entryInRelease: { path: toDetailedName(entry.path), heading: toDetailedName(entry.heading) } }),
+    ...(problem?.code === 'removed' &&
+      before &&
+      after && { passingTests: { before: before.passed, after: after.passed } }),
+  };
+}
+
+export const toFindings = (verdict: Verdict): ResultFindings => ({
+  verified: toVerifiedFlag(verdict),
+  ...(verdict.oldTests && { oldTests: verdict.oldTests.result }),
+  ...(verdict.entryInRelease && { hasEntryInRelease: true }),
+  details: collectConcernDetails(verdict),
+});
