@@ -15,6 +15,8 @@ export interface Context extends ProcessContext {
   readonly ask: ((question: string) => Promise<string>) | null;
   /** Prompts for one of the `keys`, without Enter. Resolves to null after Ctrl-C. Absent if stdin is not a terminal. */
   readonly askKey?: ((question: string, keys: readonly string[]) => Promise<string | null>) | undefined;
+  /** Prompts for a text, which may be pasted and have several lines. Absent if stdin is not a terminal. */
+  readonly askText?: ((question: string) => Promise<string>) | undefined;
   /** Set by `peer run` if its peer stops with the command, so that `peer answer` and `peer retry` will find none. */
   readonly isPeerTemporary?: boolean;
   /** Sets the exit code without stopping the command. */

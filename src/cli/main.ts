@@ -41,10 +41,10 @@ export async function main(args: readonly string[]): Promise<void> {
     writeBytes: (bytes) => void process.stdout.write(bytes),
     err: (text) => writeStderr(wrapLines(text, terminalWidth(process.stderr))),
     ask: process.stdin.isTTY === true ? ask : null,
-    askKey:
-      process.stdin.isTTY === true
-        ? async (...args) => (await import('./merge/ask-key.ts')).askKey(...args)
-        : undefined,
+    ...(process.stdin.isTTY === true && {
+      askKey: async (...args) => (await import('./merge/ask-key.ts')).askKey(...args),
+      askText: async (question) => (await import('./merge/ask-text.ts')).askText(question),
+    }),
   });
   // Exit explicitly: an open handle must not keep a finished command alive.
   process.stdout.write('', (error) => (error == null ? process.exit(code) : exitOnStdoutError(error, code)));

@@ -59,7 +59,10 @@ export interface CodeHost {
   findMissingPublishPermission?(): Promise<string | null>;
   /** If the forge follows the rename of a branch, the result has the new name. */
   findBranch(name: string): Promise<{ readonly name: string; readonly commit: CommitId } | null>;
-  /** Returns the newest commit that `commit` shares with the branch `base`. Null if there is none, or if either is gone. */
+  /**
+   * Returns the newest commit that `commit` shares with `base`, which is a branch or the first digits of a commit. Null if
+   * there is none, or if either is gone.
+   */
   findMergeBase(base: string, commit: CommitId): Promise<CommitId | null>;
   /** Returns the first parent. Null for a root commit, or if the commit is gone. */
   findParent(commit: CommitId): Promise<CommitId | null>;

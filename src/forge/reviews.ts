@@ -79,6 +79,8 @@ export interface LineComment {
   readonly editedAt: WallMs;
   /** Set if it was written before its review was submitted. */
   readonly draftedAt?: WallMs;
+  /** The head on which it was written. */
+  readonly commit?: string | undefined;
   readonly path: string;
   /** The position in the file, such as `lines 3 to 5`. */
   readonly position: string;
@@ -310,7 +312,8 @@ export interface Reviews {
   listCommitMessages(pull: number): Promise<readonly string[]>;
   /** Lists the last pushes to a pull request's branch, oldest first. It may lag. Null if the forge does not say. */
   listPushes(pull: Pick<Pull, 'number' | 'branch' | 'openedAt'>): Promise<readonly Push[] | null>;
-  findLastReset(pull: number): Promise<PullReset | null>;
+  /** With `type`, finds the last one of that type. */
+  findLastReset(pull: number, type?: PullReset['type']): Promise<PullReset | null>;
   /** Lists submitted reviews, oldest first. A pending review and its line comments are never listed. */
   listReviews(pull: number): Promise<readonly Review[]>;
   /** Oldest first. Each has the time at which its review was submitted. */

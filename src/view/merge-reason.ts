@@ -52,8 +52,10 @@ type WithText<Type> = Type extends string ? { readonly type: Type; readonly text
 /** What a person must have seen before the merge. */
 export type Warning =
   | WithText<ResultWarningType>
+  /** The head contains `commit`, which a force push has removed from the branch `base`. */
+  | { readonly type: 'removed-commits'; readonly base: string; readonly commit: string }
   | WithoutDetails<'checks-expired'>
-  | WithChecks<'check-missing' | 'check-stalled' | 'run-needs-approval' | 'run-without-jobs'>;
+  | WithChecks<'review-check-failed' | 'check-missing' | 'check-stalled' | 'run-needs-approval' | 'run-without-jobs'>;
 
 type OtherReason =
   | WithoutDetails<

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { defaultCheckSelection, readChecks } from '../../src/forge/checks/counted-checks.ts';
 import { wallMs } from '../../src/protocol/values/ids.ts';
-import { ignoredChecksOf } from '../../src/watch/commands/access/bots.ts';
+
 import { prepareWatch } from '../../src/watch/intake/prepare-watch.ts';
 import { name, Setup } from './github/setup.ts';
 
@@ -23,7 +23,7 @@ test("a review bot's check is no part of CI, unless the branch requires it", asy
     return checks.map((check) => check.name);
   };
   expect(await counted({})).toEqual(['test', 'Critic']);
-  expect(await counted({ ignoredChecks: ignoredChecksOf({ reviewBots: ['critic[bot]'] }) })).toEqual(['test']);
+  expect(await counted({ reviewBots: ['critic[bot]'] })).toEqual(['test']);
   expect(await counted({ requiredChecks: new Set(['CodeRabbit']) })).toEqual(['test', 'CodeRabbit', 'Critic']);
 });
 

@@ -151,7 +151,7 @@ describe('a result opens with', () => {
     expect(text.split('\n').slice(3, 7)).toEqual([
       '| Adds a cart.',
       '',
-      'head       1111111111: its checks pass · 212 tests · new tests fail without it',
+      'head       1111111111: its checks pass · 212 tests · new tests need the change',
       'files      cart.js, cart.test.js, and 1 more',
     ]);
     expect(text).not.toMatch(/Done!|ATTEMPT|assigned|submitted|specialty/);

@@ -1,29 +1,34 @@
 /** Reads a pull request and writes its approval, as the person whose credentials this shell has. The peer takes no part. */
+
 import { sanitizeName } from '../../base/console-text.ts';
 import { failedError } from '../../base/exit.ts';
 import type { Environment } from '../../base/process-context.ts';
-import { MeshComments } from '../../forge/comments.ts';
 import { nullIfFailed, nullIfInaccessible, nullOn } from '../../forge/errors.ts';
 import { openForge } from '../../forge/open.ts';
 import type { Pull } from '../../forge/reviews.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
-import { onceMarkerPrefix } from '../../forge/text/marker.ts';
 import { isByMesh } from '../../forge/text/replies.ts';
 import type { WatchJson } from '../../peer/control/watch-schemas.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
-import { parseIssueKey } from '../../protocol/values/task-key.ts';
 import type { Work } from '../../view/work.ts';
 import { Writers } from '../../watch/commands/access/writers.ts';
-import { listPullPosts, type Post, toPost } from '../../watch/conversation/posts.ts';
-import type { PullState } from './obstacles.ts';
+import { idOfPost, toPost } from '../../watch/conversation/posts.ts';
+import type { OpenPull } from '../../watch/follow-up/open-pull.ts';
+import { hasWords } from './findings.ts';
+import { type PullState, readPullState } from './pull-state.ts';
+
+/** An App's variables win over every token. */
+const withoutAppAdvice = 'run `env -u GITHUB_APP_ID -u GITHUB_APP_PRIVATE_KEY_FILE peer merge` with your own token';
 
 /** All async methods throw ForgeError. */
 export class Approver {
   readonly login: string;
   readonly #forge: ForgeRepository;
   readonly #writers: Writers;
+  readonly #watch: WatchJson;
 
-  private constructor(forge: ForgeRepository, writers: Writers, login: string) {
+  private constructor(forge: ForgeRepository, writers: Writers, watch: WatchJson, login: string) {
+    this.#watch = watch;
     this.#forge = forge;
     this.#writers = writers;
     this.login = login;
@@ -50,29 +55,21 @@ export class Approver {
     const login = await nullOn(['forbidden'], server.fetchLoginName());
     if (login === null || isBot(login))
       throw failedError(
-        'only a person can approve a merge, and this shell has the credentials of an app or a bot: use your own token',
+        `only a person can approve a merge, and this shell has the credentials of an app or a bot: ${env.GITHUB_APP_ID ? withoutAppAdvice : 'use your own token'}`,
       );
     const writers = new Writers(forge, Date.now, () => ({ reviewBots: listedBots }));
     if (!(await nullIfInaccessible(writers.has(login))))
       throw failedError(
         `${sanitizeName(login)} has no write access to ${watch.repository}: use the token of someone who has`,
       );
-    return new Approver(forge, writers, login);
+    return new Approver(forge, writers, watch, login);
   }
 
-  async read({ origin }: Work, number: number): Promise<PullState> {
-    const { tracker } = this.#forge;
-    const issues = [parseIssueKey(origin.key)?.number ?? [], origin.part?.parent ?? []].flat();
-    const [onPull, onIssues, events, notices] = await Promise.all([
-      listPullPosts(this.#forge, number),
-      Promise.all(issues.map((issue) => tracker.listComments(issue))),
-      Promise.all([number, ...issues].map((issue) => tracker.listEvents(issue))),
-      new MeshComments(this.#forge).list(number, onceMarkerPrefix),
-    ]);
-    const issuePosts = onIssues.flat().flatMap((comment) => (isByMesh(comment.body) ? [] : toPost(comment, 'issue')));
-    const posts: Post[] = [];
-    for (const post of [...onPull, ...issuePosts]) if (await this.#writers.has(post.by)) posts.push(post);
-    return { pull: await this.#readPull(number), posts, events: events.flat(), notices };
+  /** @throws CliError if the pull request has ended. */
+  async read(work: Work, number: number): Promise<PullState> {
+    const pull = await this.#readPull(number);
+    if (pull.state !== 'open') throw failedError(`it is ${pull.state}`);
+    return readPullState(this.#forge, this.#writers, this.#watch, work, pull);
   }
 
   /** After a push, a forge shows the old head on the pull request for a while. The branch has the new one. */
@@ -83,24 +80,35 @@ export class Approver {
   }
 
   /** Returns the commit that the whole pull request is compared with. */
-  async findDiffBase({ base, head }: Pull): Promise<CommitId> {
+  async findDiffBase({ base, head }: Pick<Pull, 'base' | 'head'>): Promise<CommitId> {
     const commit = await this.#forge.host.findMergeBase(base, head);
     if (commit === null) throw failedError('it shares no commit with its base branch');
     return commit;
   }
 
   /**
-   * Comments `/peer merge`. No forge can make that depend on the head, so the head is read once more.
-   * @throws CliError if a push may have come first. The comment is then deleted.
+   * Comments `/peer merge`. No forge can make that depend on what the person has seen, so the pull request is read once
+   * more.
+   * @throws CliError if a push or a comment may have come first. The approval is then deleted.
    */
-  async approve({ number, head }: Pull): Promise<void> {
-    const id = await this.#forge.tracker.postComment(number, '/peer merge');
-    const after = await nullIfFailed(this.#readPull(number));
-    if (after !== null && (after.state !== 'open' || after.head === head)) return;
-    const cause = after === null ? 'it could not be read again' : 'it has just got a new commit';
+  async approve(shown: OpenPull): Promise<void> {
+    const id = await this.#forge.tracker.postComment(shown.number, '/peer merge');
+    const cause = await nullIfFailed(this.#findRace(shown));
+    if (cause === false) return;
+    const text = cause ?? 'it could not be read again';
     const isDeleted = await nullIfFailed(this.#forge.tracker.deleteComment(id).then(() => true));
-    throw failedError(
-      isDeleted ? cause : `${cause}: delete your comment \`/peer merge\` now, or the mesh may merge it`,
-    );
+    throw failedError(isDeleted ? text : `${text}: delete your comment \`/peer merge\` now, or the mesh may merge it`);
+  }
+
+  async #findRace({ number, head, base, posts }: OpenPull): Promise<string | false> {
+    const [pull, comments] = await Promise.all([this.#readPull(number), this.#forge.tracker.listComments(number)]);
+    if (pull.state !== 'open') return false;
+    if (pull.head !== head) return 'it has just got a new commit';
+    if (pull.base !== base) return 'it has just got another base branch';
+    const known = new Set(posts.map(idOfPost));
+    const news = comments.flatMap((one) => (isByMesh(one.body) ? [] : toPost(one, 'conversation')));
+    for (const post of news.filter((one) => hasWords(one) && !known.has(idOfPost(one))))
+      if (await this.#writers.has(post.by)) return `${sanitizeName(post.by)} has just commented`;
+    return false;
   }
 }

@@ -32,9 +32,11 @@ To approve, the command comments /peer merge on the pull request, with the
 credentials of this shell. The mesh then tests the change again, and merges it.
 The repository must be watched, and your account needs write access.
 
-The command refuses if the pull request has a new commit or a warning, or if
-someone with write access has commented or stopped the work since the result.
-The exit code is then 1.
+Right above its question, the command prints CI's state, every warning, and what
+people with write access have written. The key m accepts all of that.
+
+ID@COMMIT shows nothing. So it refuses a pull request that has another commit, a
+warning, or a comment that no agent has answered. The exit code is then 1.
 
 Examples:
   peer merge
@@ -49,8 +51,9 @@ Examples:
         );
       const repository =
         repo === undefined ? null : await resolveHostedRepository(context, repo, 'given with a number');
+      const { explainResultsWithoutMesh, reviewResults } = await import('./walk.ts');
+      await explainResultsWithoutMesh(context, repository);
       await using connection = await connectToMesh(context, { needsTasks: true });
-      const { reviewResults } = await import('./walk.ts');
       await reviewResults(context, connection.client, { ids, repository, json });
     });
 }

@@ -1,20 +1,28 @@
 /** Goes through the results of one `peer merge`. A refusal ends only the review of that result. */
-import { pluralize, sanitizeLine } from '../../base/console-text.ts';
-import { ExitCodes, failedError, messageOf } from '../../base/exit.ts';
+
+import { sanitizeLine } from '../../base/console-text.ts';
+import { CliError, ExitCodes, failedError, messageOf } from '../../base/exit.ts';
 import type { ControlClient } from '../../peer/control/client.ts';
+import { locateHome } from '../../peer/home/home.ts';
+import { loadMesh } from '../../peer/home/mesh.ts';
+import { findAcceptableHold } from '../../view/concerns/concerns.ts';
 import { workTitleOf } from '../../view/follow-ups.ts';
 import { groupWork } from '../../view/groups.ts';
-import { createNameLookup, type PeerNameLookup } from '../../view/text/task-text.ts';
+import type { TaskJson } from '../../view/task-json.ts';
+import { describeMergeByHand } from '../../view/text/merge/by-hand.ts';
+import { isUpForReview } from '../../view/text/status-label.ts';
+import { createNameLookup } from '../../view/text/task-text.ts';
 import { piecesOfWork, type Work, workWithStep } from '../../view/work.ts';
-import { openInBrowser } from '../browser.ts';
-import type { Context } from '../context.ts';
+import { type Context, clientOf } from '../context.ts';
 import { toExitReport } from '../errors.ts';
 import { findWatch } from '../forge/is-watched.ts';
 import { resolveTaskArgument } from '../forge/resolve-task-argument.ts';
 import { splitCommit } from '../option-parsers.ts';
 import type { JsonOutput } from '../output/json-output.ts';
 import { withProgress } from '../output/progress.ts';
-import { maxReviewedDiffBytes, Review } from './review.ts';
+import { type Answer, showAndAsk } from './dialogue.ts';
+import { Review } from './review.ts';
+import { describeNextStep } from './summary.ts';
 
 interface WalkOptions {
   /** Empty for all results under "To review". */
@@ -25,7 +33,7 @@ interface WalkOptions {
 }
 
 const outcomeTexts = { approved: 'approved', changed: 'sent back', skipped: 'skipped', refused: 'refused' } as const;
-type Outcome = keyof typeof outcomeTexts | 'quit' | 'interrupted';
+type Outcome = Answer | 'refused';
 
 export async function reviewResults(context: Context, client: ControlClient, options: WalkOptions): Promise<void> {
   const ids = options.ids.length > 0 ? options.ids : await listResultsToReview(context, client, options.repository);
@@ -45,21 +53,48 @@ export async function reviewResults(context: Context, client: ControlClient, opt
   else if (outcomes.includes('refused')) context.setExitCode(ExitCodes.failed);
 }
 
-/** Returns the ids of their first tasks, the oldest result first. */
+/**
+ * `peer run` leaves results on a PC that has neither a running peer nor a mesh.
+ * @throws CliError after it has said how to merge them.
+ */
+export async function explainResultsWithoutMesh(context: Context, repository: string | null): Promise<void> {
+  const { env } = context;
+  if ((await clientOf(context).isPeerRunning()) || (await loadMesh(locateHome(env), env)) !== null) return;
+  const { openReader } = await import('../client/reader.ts');
+  await using reader = await openReader(context, undefined);
+  const results = listResults((await reader?.client.tasks()) ?? [], repository);
+  for (const work of results) context.err(formatByHandLine(work));
+  if (results.length > 0) throw new CliError(ExitCodes.noPeer, 'no peer is running, so the mesh cannot merge for you');
+}
+
+/** Returns the results that wait for a review, the oldest first. */
+const listResults = (tasks: readonly TaskJson[], repository: string | null): readonly Work[] =>
+  groupWork(piecesOfWork(tasks), Date.now())
+    .flatMap(({ rows }) => rows)
+    // Tests that already fail on the base branch fail in CI too.
+    .filter(
+      ({ group, work }) =>
+        group === 'review' || (group === 'person' && isUpForReview(work) && findAcceptableHold(work.concerns)),
+    )
+    .map(({ work }) => work)
+    .filter(({ origin }) => repository === null || origin.repository.toLowerCase() === repository.toLowerCase())
+    .toSorted((a, b) => (a.pull?.number ?? 0) - (b.pull?.number ?? 0));
+
+const formatByHandLine = ({ origin, published }: Work): string =>
+  sanitizeLine(`To merge "${workTitleOf(origin)}", ${describeMergeByHand(published ?? origin)}.`);
+
+/** Returns the ids of the results that the mesh can merge, and says how to merge the others. */
 async function listResultsToReview(context: Context, client: ControlClient, repository: string | null) {
   const { tasks, watches } = await client.status();
-  const results = groupWork(piecesOfWork(tasks), Date.now())
-    .flatMap(({ rows }) => rows)
-    .flatMap(({ group, work }) => (group === 'review' ? work : []))
-    .filter(({ origin }) => repository === null || origin.repository.toLowerCase() === repository.toLowerCase());
-  const mergeable = results.filter(({ pull, origin }) => pull !== null && findWatch(origin.repository, watches));
-  const otherCount = results.length - mergeable.length;
+  const results = listResults(tasks, repository);
+  const { mergeable = [], others = [] } = Object.groupBy(results, ({ pull, origin }) =>
+    pull !== null && findWatch(origin.repository, watches) ? 'mergeable' : 'others',
+  );
   if (results.length === 0) context.err('Nothing to review.');
-  if (otherCount > 0)
-    context.err(
-      `Leaving out ${pluralize(otherCount, 'result')}: the mesh merges only pull requests in a watched repository. See \`peer watch --help\`.`,
-    );
-  return mergeable.sort((a, b) => (a.pull?.number ?? 0) - (b.pull?.number ?? 0)).map(({ id }) => id);
+  for (const work of others) context.err(formatByHandLine(work));
+  for (const slug of new Set(others.flatMap(({ pull, origin }) => (pull === null ? [] : origin.repository))))
+    context.err(sanitizeLine(`To let the mesh merge pull requests there, run \`peer watch --repo ${slug}\`.`));
+  return mergeable.map(({ id }) => id);
 }
 
 async function reviewOrRefuse(
@@ -78,8 +113,8 @@ async function reviewOrRefuse(
     const name = work?.pull ? `PR #${work.pull.number}` : reference;
     if (json)
       context.out(JSON.stringify({ ...facts, result: reason ? 'refused' : 'approved' } satisfies JsonOutput['merge']));
-    else if (reason === null)
-      context.out(`Approved ${name} at ${review?.commit.slice(0, 7)}. The mesh merges it when CI has passed.`);
+    else if (reason === null && review !== undefined)
+      context.out(`Approved ${name} at ${review.commit.slice(0, 7)}. ${describeNextStep(review.state)}`);
     else context.err(sanitizeLine(`peer: ${name} is not approved: ${reason}.${url ? ` See ${url}` : ''}`));
   };
   try {
@@ -96,10 +131,10 @@ async function reviewOrRefuse(
     );
     if (commit !== null && !review.commit.startsWith(commit))
       throw failedError(`its newest commit is ${review.commit.slice(0, 7)}, and not ${commit}`);
-    const answer =
-      commit === null ? await showAndAsk(context, review, work, position, createNameLookup(status)) : 'merge';
-    if (answer !== 'merge') return answer;
-    await review.approve();
+    if (commit === null) {
+      const outcome = await showAndAsk(context, review, position, createNameLookup(status));
+      if (outcome !== 'approved') return outcome;
+    } else await review.approveUnseen();
     report(null);
     return 'approved';
   } catch (error) {
@@ -107,62 +142,5 @@ async function reviewOrRefuse(
     if (exitCode === ExitCodes.noPeer) throw error;
     report(message ?? messageOf(error));
     return 'refused';
-  }
-}
-
-const choices = '[m]erge, ask for a [c]hange, [s]kip, [o]pen, [q]uit? ';
-
-async function showAndAsk(
-  context: Context,
-  review: Review,
-  { origin, pull }: Work,
-  position: string,
-  nameOf: PeerNameLookup,
-): Promise<Outcome | 'merge'> {
-  const url = pull?.url ?? '';
-  const heading = sanitizeLine(
-    `${position}PR #${pull?.number} at ${review.commit.slice(0, 7)}: ${workTitleOf(origin)}`,
-  );
-  context.err('');
-  const isWhole = await review.show(heading, nameOf);
-  // A pager may have cleared the screen.
-  context.err(`\n${heading}`);
-  if (!isWhole)
-    context.err(
-      `The diff is too large: you have seen only its first ${maxReviewedDiffBytes / 1024 ** 2} MiB. To read the rest, press o.`,
-    );
-  if (review.obstacle !== null)
-    context.err(`You can approve this only on the pull request, because ${sanitizeLine(review.obstacle)}.`);
-  for (;;) {
-    switch (await context.askKey?.(choices, [...'mcsoq'])) {
-      case 'm':
-        return 'merge';
-      case 'c':
-        if (await askForChange(context, review)) return 'changed';
-        break;
-      case 's':
-        return 'skipped';
-      case 'o':
-        context.err(sanitizeLine(url));
-        if (!(await openInBrowser(url, context.env))) context.err('No browser was found on this PC.');
-        break;
-      case 'q':
-        return 'quit';
-      default:
-        return 'interrupted';
-    }
-  }
-}
-
-/** Returns false if nothing was sent. The person's words then stay on the screen, and the question comes again. */
-async function askForChange(context: Context, review: Review): Promise<boolean> {
-  const text = (await context.ask?.('What should the agent change? '))?.trim();
-  if (!text) return false;
-  try {
-    for (const line of await review.requestChange(text)) context.err(sanitizeLine(line));
-    return true;
-  } catch (error) {
-    context.err(sanitizeLine(`peer: the request was not sent: ${toExitReport(error, 'merge').message}`));
-    return false;
   }
 }

@@ -113,13 +113,9 @@ export function describeTask(
   );
 }
 
-/** Formats what `peer merge` shows above the diff, which has the files itself. */
-export function describeResult(work: Work, nameOf: PeerNameLookup, columns: number | null): string {
-  const report = reportOn({ work }, nameOf, Date.now());
-  const rows = report.filter(({ topic, label }) => topic === 'evidence' || label === 'lines' || label === 'cost');
-  const details = withoutRepeatedLabels(rows).map((row): DetailRow => [row.label, rowText(row)]);
-  return joinSections(...formatMessages(report, columns), formatDetails(details, columns));
-}
+/** Formats what the agents have said about the work. `peer merge` shows it above the diff. */
+export const describeMessages = (work: Work, nameOf: PeerNameLookup, columns: number | null): string =>
+  joinSections(...formatMessages(reportOn({ work }, nameOf, Date.now()), columns));
 
 /** Returns a section for each of the agent's messages. Several need headings. */
 function formatMessages(report: readonly ReportRow[], columns: number | null): readonly (readonly string[])[] {
@@ -130,7 +126,7 @@ function formatMessages(report: readonly ReportRow[], columns: number | null): r
   ]);
 }
 
-const formatDetails = (details: readonly DetailRow[], columns: number | null): readonly string[] =>
+export const formatDetails = (details: readonly DetailRow[], columns: number | null): readonly string[] =>
   details.flatMap(([label, text]) =>
     text === null ? [] : wrapLines(sanitizeLine(`${label.padEnd(10)} ${text}`), columns, 11),
   );

@@ -18,6 +18,7 @@ import { formatRepository } from '../../protocol/task/repository.ts';
 import { parseTaskKey } from '../../protocol/values/task-key.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { localCauseText } from '../../view/text/cause-text.ts';
+import { describeMergeByHand } from '../../view/text/merge/by-hand.ts';
 import { needsUserAction } from '../../view/text/placement/wait-reason.ts';
 import { isEnded } from '../../view/text/task-text.ts';
 import { type Context, clientOf } from '../context.ts';
@@ -164,11 +165,14 @@ async function runAlone(
   else if (context.isTerminal) context.err(await nextStepHint(context, finalExitCode));
 }
 
-function readingHints({ id, repository, result }: TaskJson): readonly string[] {
+function readingHints(task: TaskJson): readonly string[] {
+  const { id, repository, result } = task;
+  const byHand = describeMergeByHand(task);
   const shortId = id.slice(0, 8);
   const pull = result?.pullRequest;
   return [
     `For details, run \`peer task ${shortId}\`, \`peer logs ${shortId}\` or \`peer diff ${shortId}\`.`,
+    ...(byHand === null || result?.verified === false ? [] : [`To merge the change, ${byHand}.`]),
     ...(pull
       ? [`To let the agent handle a review or a CI failure, run \`peer run ${repository}#${pull.number}\`.`]
       : []),

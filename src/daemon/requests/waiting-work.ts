@@ -10,7 +10,7 @@ import { isTerminal } from '../../protocol/state.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
 import { pullKeyPrefix } from '../../protocol/values/task-key.ts';
 import { findWatchOf } from '../../protocol/watch.ts';
-import { ignoredChecksOf } from '../../watch/commands/access/bots.ts';
+import { checkExemptionsOf } from '../../watch/commands/access/bots.ts';
 import { writersOf } from '../../watch/commands/access/writers.ts';
 import { listAgentTasksOnPull } from '../../watch/follow-up/find-tasks.ts';
 import { Follower } from '../../watch/follow-up/follower.ts';
@@ -58,7 +58,7 @@ export async function findWaitingWork(
     pullTasks,
     now,
     commands: requestsOnly({ forge, mesh, writers: writersOf(forge, () => watch) }),
-    listIgnoredChecks: () => ignoredChecksOf(watch ?? {}),
+    getCheckExemptions: () => checkExemptionsOf(watch ?? {}),
     listAdoptedPulls: () => [],
   });
   const { followUps, notes } = await follower.listWaiting(tracked, pull);

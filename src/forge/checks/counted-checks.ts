@@ -1,11 +1,18 @@
 /** Decides which of a commit's checks count. The others neither block a merge nor start an agent. */
+
 import type { CommitId, WallMs } from '../../protocol/values/ids.ts';
+import { bareNameOf, isReviewCheck } from '../review-bots.ts';
 import { type MergeRules, type PullCheck, type Reviews, withoutCancelledTwins } from '../reviews.ts';
 
-export interface CheckSelection extends Pick<MergeRules, 'requiredChecks' | 'requiredPatterns'> {
+/** The checks that the options of a watch take out. */
+export interface CheckExemptions {
   /** The names that `--ignore-check` has given. */
   readonly ignoredChecks: readonly string[];
+  /** The names of the accounts that `--review-bot` has given. Their checks are reviews, and no part of CI. */
+  readonly reviewBots?: readonly string[];
 }
+
+export type CheckSelection = CheckExemptions & Pick<MergeRules, 'requiredChecks' | 'requiredPatterns'>;
 
 export const defaultCheckSelection: CheckSelection = { requiredChecks: new Set(), ignoredChecks: [] };
 
@@ -28,6 +35,7 @@ export async function readChecks(
   const counted = withoutCancelledTwins(selectCountedChecks(checks, selection));
   return {
     checks: counted.map((check) => ({ ...check, state: stateOf(check) })),
+    failedReviewChecks: checks.filter((check) => check.state === 'failed' && isUncountedReview(check, selection)),
     isComplete,
     excusedSince,
     hasCi: checks.some(({ isAuxiliary }) => !isAuxiliary),
@@ -38,7 +46,7 @@ export async function readChecks(
 export function selectCountedChecks(checks: readonly PullCheck[], selection: CheckSelection): readonly PullCheck[] {
   const isExempt = (check: PullCheck): boolean =>
     !isRequired(check, selection) &&
-    (check.isAuxiliary === true || selection.ignoredChecks.some((name) => isNamedBy(check, name)));
+    (check.isAuxiliary === true || isIgnored(check, selection) || isOfReviewBot(check, selection));
   // A run waits for approval because its jobs do.
   const waitsForExemptJobs = (run: PullCheck): boolean => {
     const jobs = checks.filter((job) => job !== run && job.workflowId === run.workflowId && job.state === 'waiting');
@@ -60,6 +68,17 @@ function listUnfinishedRuns(all: readonly PullCheck[], counted: readonly PullChe
     return isHidden ? { ...job, name: job.workflowName ?? job.name, jobId: null } : [];
   });
 }
+
+const isIgnored = (check: PullCheck, { ignoredChecks }: CheckSelection): boolean =>
+  ignoredChecks.some((name) => isNamedBy(check, name));
+
+const isOfReviewBot = (check: PullCheck, { reviewBots = [] }: CheckSelection): boolean =>
+  reviewBots.some((login) => isNamedBy(check, bareNameOf(login)));
+
+const isUncountedReview = (check: PullCheck, selection: CheckSelection): boolean =>
+  ((check.isAuxiliary === true && isReviewCheck(check.name)) || isOfReviewBot(check, selection)) &&
+  !isRequired(check, selection) &&
+  !isIgnored(check, selection);
 
 const isRequired = ({ name }: PullCheck, { requiredChecks, requiredPatterns = [] }: CheckSelection): boolean =>
   requiredChecks.has(name) || requiredPatterns.some((pattern) => pattern.test(name));

@@ -136,13 +136,14 @@ export class GiteaReviews implements Reviews {
     });
   }
 
-  async findLastReset(pull: number): Promise<PullReset | null> {
-    const last = (await this.#fetchTimeline(pull)).findLast(({ type }) =>
-      ['reopen', 'change_target_branch'].includes(type),
+  async findLastReset(pull: number, wanted?: PullReset['type']): Promise<PullReset | null> {
+    const resets = (await this.#fetchTimeline(pull)).flatMap(
+      ({ type, created_at: at, id: sequence }): PullReset | [] => {
+        if (type === 'reopen') return { type: 'reopened', at, sequence };
+        return type === 'change_target_branch' ? { type: 'retargeted', at, sequence } : [];
+      },
     );
-    return last
-      ? { type: last.type === 'reopen' ? 'reopened' : 'retargeted', at: last.created_at, sequence: last.id }
-      : null;
+    return resets.findLast(({ type }) => type === (wanted ?? type)) ?? null;
   }
 
   listReviews(pull: number) {

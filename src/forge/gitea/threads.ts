@@ -69,12 +69,16 @@ export class Threads {
 
   async listLineComments(): Promise<readonly LineComment[]> {
     const reviews = await this.#fetchReviews();
-    const reviewIds = new Map(reviews.map((review) => [review.id, commentIdOf(review)]));
+    const reviewsById = new Map(reviews.map((review) => [review.id, review]));
     const comments = (await this.list(reviews)).flatMap((thread) =>
-      thread.map((one) => ({
-        ...toLineComment(one, thread[0].id),
-        reviewId: reviewIds.get(one.pull_request_review_id),
-      })),
+      thread.map((one) => {
+        const review = reviewsById.get(one.pull_request_review_id);
+        return {
+          ...toLineComment(one, thread[0].id),
+          reviewId: review && commentIdOf(review),
+          commit: review?.commit_id,
+        };
+      }),
     );
     return withReviewTimes(comments, toReviews(reviews));
   }

@@ -3,6 +3,7 @@ import { nullIfInaccessible, nullIfNotFound } from '../errors.ts';
 import {
   maxPullsByAuthor,
   type Pull,
+  type PullReset,
   type Push,
   type Reviews,
   type ThreadStatus,
@@ -75,10 +76,13 @@ export function createReviews(client: RepositoryClient): Reviews {
     listCommitMessages: async (pull) =>
       (await nullIfNotFound(client.list(messageSchema, `/pulls/${pull}/commits`))) ?? [],
     listPushes: (pull) => listPushes(client, pull),
-    async findLastReset(pull) {
+    async findLastReset(pull, wanted) {
       const events = await client.list(eventSchema, `/issues/${pull}/events`);
-      const last = events.findLast(({ event }) => event === 'reopened' || retargetEvents.includes(event));
-      return last ? { type: last.event === 'reopened' ? 'reopened' : 'retargeted', at: last.created_at } : null;
+      const resets = events.flatMap(({ event, created_at: at }): PullReset | [] => {
+        if (event === 'reopened') return { type: 'reopened', at };
+        return retargetEvents.includes(event) ? { type: 'retargeted', at } : [];
+      });
+      return resets.findLast(({ type }) => type === (wanted ?? type)) ?? null;
     },
     listReviews: async (pull) => (await fetchReviews(pull)).filter(isSubmitted),
     async listLineComments(pull) {

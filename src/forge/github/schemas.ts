@@ -273,6 +273,8 @@ export const lineCommentSchema = commentFields
     ...positionSchema.shape,
     pull_request_review_id: z.int().nullish(),
     in_reply_to_id: z.int().optional(),
+    /** `commit_id` moves on with each push that leaves the line as it is. */
+    original_commit_id: z.string().optional(),
     path: z.string(),
     diff_hunk: z.string(),
   })
@@ -285,6 +287,7 @@ export const lineCommentSchema = commentFields
       body,
       at,
       editedAt: comment.updated_at,
+      commit: comment.original_commit_id,
       path,
       position: describePosition(comment),
       hunk: comment.diff_hunk,

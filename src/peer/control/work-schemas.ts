@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { localDraftSchema } from '../../protocol/task/draft.ts';
 import { knownRepositorySchema } from '../../protocol/task/repository.ts';
 import { continuedBranchSchema } from '../../protocol/task/source.ts';
+import { passageVersionSchema } from '../../protocol/values/attempt/passage-version.ts';
 import { commitIdSchema, taskIdSchema } from '../../protocol/values/ids.ts';
 import { nameSchema } from '../../protocol/values/schemas.ts';
 import { timestampSchema } from '../../view/task-json.ts';
@@ -37,6 +38,8 @@ export const lineageSchema = z.object({
   continues: continuedBranchSchema.nullable(),
   /** The head that a person last handed over, and the branch of their clone that it came from. */
   handover: z.object({ commit: commitIdSchema, localBranch: z.string().nullable() }).nullable(),
+  /** The comments and reviews that finished agents have received. `isRequest`: the agent was to act on it. */
+  received: z.array(passageVersionSchema.extend({ isRequest: z.boolean() })).optional(),
 });
 export type LineageJson = z.infer<typeof lineageSchema>;
 

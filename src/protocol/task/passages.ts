@@ -15,7 +15,7 @@ export const PassageIds = {
 } as const;
 
 /** Whether the passage is a comment or a review. */
-export const isPost = ({ id }: Passage): boolean => /^(?:comment|review|line)-/.test(id);
+export const isPost = ({ id }: Pick<Passage, 'id'>): boolean => /^(?:comment|review|line)-/.test(id);
 
 export const passageSeparator = '\n\n';
 

@@ -39,5 +39,7 @@ export const messageTitles: Readonly<Record<string, string>> = {
 };
 
 /** In a column of labels, a run of rows with one label shows it once. */
-export const withoutRepeatedLabels = (rows: readonly ReportRow[]): readonly ReportRow[] =>
+export const withoutRepeatedLabels = <Row extends { readonly label: string }>(
+  rows: readonly Row[],
+): readonly (Omit<Row, 'label'> & { label: string })[] =>
   rows.map((row, index) => (row.label === rows[index - 1]?.label ? { ...row, label: '' } : row));

@@ -4,6 +4,7 @@ import { parsePullKey } from '../../protocol/values/task-key.ts';
 import { currentProgressOf } from '../attempts.ts';
 import { totalCostOf } from '../parts.ts';
 import type { TaskJson } from '../task-json.ts';
+import { describeMergeByHand } from '../text/merge/by-hand.ts';
 import { mergeWaitText } from '../text/merge/merge-text.ts';
 import { describeProposal, parentTexts, steeringHint } from '../text/parts-text.ts';
 import { explainPlacement } from '../text/placement/placement-reason.ts';
@@ -89,7 +90,8 @@ function latestStepText({ id }: TaskJson, work: Work, nameOf: PeerNameLookup, no
 
 function reviewHint({ id }: TaskJson, work: Work | null): string | null {
   if (work?.current.id !== id || work.waitsFor !== 'review' || work.pull?.unknownSince !== undefined) return null;
-  if (work.pull === null) return 'Review the branch, and merge it.';
+  if (work.pull === null)
+    return `Review the branch. To merge it, ${describeMergeByHand(work.published ?? work.current)}.`;
   return (
     mergeWaitText(work.pull) ?? (isMerging(work) ? 'The merge is approved.' : 'Review the pull request, and merge it.')
   );

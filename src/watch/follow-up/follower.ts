@@ -5,6 +5,7 @@ import { ForgeError, nullIfRefused } from '../../forge/errors.ts';
 import { holdPull } from '../../forge/pulls/hold.ts';
 import { deleteMergedBranch, findLongLivedCause, updateHeadBranch } from '../../forge/pulls/long-lived.ts';
 import { toMergeRefusal } from '../../forge/pulls/merge-refusal.ts';
+import { bareNameOf } from '../../forge/review-bots.ts';
 import type { Pull, PullFingerprint } from '../../forge/reviews.ts';
 import { formatResultComment } from '../../forge/text/description.ts';
 import { resultMarker } from '../../forge/text/marker.ts';
@@ -17,6 +18,7 @@ import { rowOf } from '../../view/text/merge/merge-table.ts';
 import { toStopRecord } from '../commands/answers.ts';
 import { formatStop } from '../commands/stop-text.ts';
 import { isMergeCommand } from '../commands/syntax/grammar.ts';
+import { BaseRewrites } from './base-rewrites.ts';
 import { Lines } from './lines.ts';
 import type { OpenPull } from './open-pull.ts';
 import { describeDroppedRequests } from './plan/dropped-requests.ts';
@@ -65,6 +67,7 @@ export class Follower {
   readonly #states = new Map<number, FollowState>();
   readonly #reader: PullReader;
   readonly #lines = new Lines();
+  readonly #rewrites: BaseRewrites;
   #ignoredChecks = '';
   /** Whether the current poll has failed on a pull request that the poll before had no problem with. */
   #hasNewError = false;
@@ -77,6 +80,7 @@ export class Follower {
     this.#deps = deps;
     this.#comments = new MeshComments(deps.forge);
     this.#reader = new PullReader(deps, this.#comments);
+    this.#rewrites = new BaseRewrites(deps.forge);
     this.#poller = new PullPoller(deps.forge, deps.pullTasks, deps.now);
   }
 
@@ -102,13 +106,19 @@ export class Follower {
     const unclaimed = pulls.filter(
       ({ number, issue }) => pullTasks.otherSide.findWorker(repository, [number, issue?.number]) === null,
     );
-    this.#lines.keepOnly(new Set(unclaimed.map(({ number }) => number)));
+    const numbers = new Set(unclaimed.map(({ number }) => number));
+    this.#lines.keepOnly(numbers);
+    this.#rewrites.keepOnly(numbers);
     this.#hasNewError = false;
     await this.#poller.poll(unclaimed, (tracked) => this.#handlerOf(repository, tracked), repository.autoMerge, {
-      onFingerprint: (number, { baseTip }) => this.#lines.noteBaseTip(number, baseTip, this.#deps.now()),
+      onFingerprint: (number, { state, baseTip }) => {
+        this.#lines.noteBaseTip(number, baseTip, this.#deps.now());
+        if (state === 'open') this.#rewrites.noteTip(number, baseTip);
+      },
       listNextReads: () => this.#advanceLines(repository, unclaimed),
       completeStatus: (status) => this.#lines.completeStatus(status),
     });
+    await this.#rewrites.compareTips();
   }
 
   /** Returns the pull requests that the lines need to have read. */
@@ -125,9 +135,14 @@ export class Follower {
     return unread.length > 0 ? unread.map(({ number }) => number) : this.#lines.arrange(now());
   }
 
+  #listExemptChecks(): readonly string[] {
+    const { ignoredChecks = [], reviewBots = [] } = this.#deps.getCheckExemptions?.() ?? {};
+    return [...ignoredChecks, ...reviewBots.map(bareNameOf)];
+  }
+
   /** Clears the cached checks when `--ignore-check` changes, so that the mesh stops waiting for an ignored check. */
   #forgetChecksIfSelectionChanged(): void {
-    const ignoredChecks = this.#deps.listIgnoredChecks?.().join('\n') ?? '';
+    const ignoredChecks = this.#listExemptChecks().join('\n');
     if (ignoredChecks === this.#ignoredChecks) return;
     this.#ignoredChecks = ignoredChecks;
     for (const state of this.#states.values()) state.planner.facts.forgetAll();
@@ -181,7 +196,8 @@ export class Follower {
         this.#autoMergeOf(tracked, repository),
         recheckStateOf(pullTasks.findWork(repository, tracked.number, head), baseTip),
         this.#wakeUpStateOf(tracked, state),
-        ...(this.#deps.listIgnoredChecks?.() ?? []),
+        ...this.#listExemptChecks(),
+        ...this.#rewrites.stateOf(tracked.number),
       ],
       onOpen: async (read, fingerprint) => {
         const reading = await this.#read(tracked, read, tasks, fingerprint, repository);

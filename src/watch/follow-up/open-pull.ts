@@ -56,6 +56,8 @@ export interface OpenPull extends Pick<Pull, PullFacts | PullFlags | 'openedAt'>
   readonly posts: readonly Post[];
   /** The CI checks of the head commit, without the ignored ones. */
   readonly checks: readonly PullCheck[];
+  /** The failed checks of review bots on the head commit. They are not among `checks`. */
+  readonly failedReviewChecks?: readonly PullCheck[];
   readonly areChecksComplete: boolean;
   /** When the first check appeared that this version ignores, but that versions up to 0.2 waited for before a merge. */
   readonly excusedSince?: WallMs;
@@ -115,7 +117,12 @@ export async function readOpenPull(
     ...allReviews.map((one) => ({ ...one, editedAt: one.at, place: 'review' as const })),
     ...lineComments.map((one) => ({ ...one, place: 'line' as const })),
   ];
-  const { checks, isComplete, hasCi, excusedSince } = await readChecks(reviews, pull.head, now, selection);
+  const { checks, failedReviewChecks, isComplete, hasCi, excusedSince } = await readChecks(
+    reviews,
+    pull.head,
+    now,
+    selection,
+  );
   const haveChecksExpired = !hasCi && (await reviews.haveChecksExpired?.(pull));
   return {
     ...pull,
@@ -135,6 +142,7 @@ export async function readOpenPull(
     decisions: latestDecisions(allReviews),
     reviewDecision: reviewDecisionOf(allReviews),
     checks,
+    failedReviewChecks,
     areChecksComplete: isComplete,
     ...(excusedSince !== undefined && { excusedSince }),
     ...(haveChecksExpired && { haveChecksExpired }),

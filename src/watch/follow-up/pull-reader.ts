@@ -1,5 +1,5 @@
 import { BaseChecks } from '../../forge/checks/base-checks.ts';
-import type { CheckSelection } from '../../forge/checks/counted-checks.ts';
+import type { CheckExemptions, CheckSelection } from '../../forge/checks/counted-checks.ts';
 import type { MeshComments } from '../../forge/comments.ts';
 import { nullIfInaccessible } from '../../forge/errors.ts';
 import { findHolds } from '../../forge/pulls/hold.ts';
@@ -33,7 +33,7 @@ export interface ReaderDeps {
   readonly pullTasks: Pick<PullTasks, Exclude<keyof PullTasks, 'completeFollowUp' | 'listExpiredPulls'>>;
   readonly now: () => WallMs;
   readonly commands: CommandSource;
-  readonly listIgnoredChecks?: () => readonly string[];
+  readonly getCheckExemptions?: () => CheckExemptions;
 }
 
 export const rulesTtlMs = 5 * 60_000;
@@ -124,7 +124,7 @@ export class PullReader {
   }
 
   #checkSelectionOf(rules: MergeRules): CheckSelection {
-    return { ...rules, ignoredChecks: this.#deps.listIgnoredChecks?.() ?? [] };
+    return { ...rules, ignoredChecks: [], ...this.#deps.getCheckExemptions?.() };
   }
 
   async #listNotices({ conversation }: OpenPull): Promise<readonly Notice[]> {

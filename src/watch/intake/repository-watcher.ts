@@ -9,7 +9,7 @@ import type { Issue } from '../../forge/tracker.ts';
 import { encodeQueueLength } from '../../protocol/queue.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import { serverHashOf, type Watch, watchKeyOf } from '../../protocol/watch.ts';
-import { ignoredChecksOf } from '../commands/access/bots.ts';
+import { checkExemptionsOf } from '../commands/access/bots.ts';
 import { requireWriteAccess } from '../commands/access/writers.ts';
 import { withoutText } from '../commands/command.ts';
 import { feedStartOf } from '../commands/horizon.ts';
@@ -66,7 +66,7 @@ export class RepositoryWatcher {
       pullTasks: sources.pullTasks,
       now,
       commands: watchedCommands(sources),
-      listIgnoredChecks: () => ignoredChecksOf(this.watch),
+      getCheckExemptions: () => checkExemptionsOf(this.watch),
       listAdoptedPulls: () => this.#reconciler.listAdoptedPulls(),
       mayStillMerge: (numbers, repository) =>
         this.#mayStillMerge([...numbers, ...sources.families.parentsOf(numbers)], repository),

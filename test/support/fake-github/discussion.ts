@@ -51,6 +51,8 @@ export interface LineCommentState {
   readonly replyTo: number | null;
   /** The review that it was submitted with. */
   readonly review?: number;
+  /** The head on which it was written. Default: the present one. */
+  readonly commit?: string;
   /** What it is about, in GitHub's words. Default: line 1. */
   readonly place?: {
     readonly line?: number;

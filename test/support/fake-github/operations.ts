@@ -71,8 +71,9 @@ export const operations: Readonly<Record<string, Operation>> = {
   },
   'repos/compare-commits': ({ repository, params, shapes }) => {
     const { base = '', head = '' } = params;
-    if (repository.branch(base) === null || !hasCommit(repository, head)) return notFound;
-    const sha = git(repository.gitDir, 'merge-base', `refs/heads/${base}`, head);
+    const isBranch = repository.branch(base) !== null;
+    if (!(isBranch || hasCommit(repository, base)) || !hasCommit(repository, head)) return notFound;
+    const sha = git(repository.gitDir, 'merge-base', isBranch ? `refs/heads/${base}` : base, head);
     return ok(fill(shapes.description, 'commit-comparison', { merge_base_commit: { sha } }));
   },
   'repos/list-pull-requests-associated-with-commit': (call) => {

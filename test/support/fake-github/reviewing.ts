@@ -178,13 +178,14 @@ function reply(call: RepositoryCall, { number }: PullState): Answer {
   return created(commentJson(call, comment));
 }
 
-const commentJson = ({ shapes }: RepositoryCall, comment: LineCommentState): Json =>
+const commentJson = ({ repository, shapes }: RepositoryCall, comment: LineCommentState): Json =>
   fill(shapes.description, 'pull-request-review-comment', {
     body_html: shapes.render(comment.body),
     id: comment.id,
     body: comment.body,
     path: comment.path,
     pull_request_review_id: comment.review ?? null,
+    original_commit_id: comment.commit ?? repository.pulls.find(({ number }) => number === comment.pull)?.commit,
     diff_hunk: '@@ -1 +1 @@\n+text',
     user: accountOf(comment.author),
     created_at: comment.at,

@@ -15,8 +15,12 @@ const rowOf = (...steps: TaskJson[]): string =>
   workLabel(piecesOfWork(steps)[0] ?? expect.unreachable(), 'review', () => 'pc', 0).text;
 
 test.each<[Findings, Partial<PullJson>, string]>([
-  [{ proof: 'fails-without' }, {}, 'SIZE · verified · new tests fail without it'],
-  [{ proof: 'passes-without' }, { checks: 'passed' }, 'new tests pass without it · SIZE · verified · CI passed'],
+  [{ proof: 'fails-without' }, {}, 'SIZE · verified · new tests need the change'],
+  [
+    { proof: 'passes-without' },
+    { checks: 'passed' },
+    'new tests pass without the change · SIZE · verified · CI passed',
+  ],
   [{ proof: 'no-new-tests' }, { base: 'b', waitsFor: 'a `/peer merge`' }, 'outdated · SIZE · no new tests'],
   [{ verified: null }, { merge: 'review' }, 'not verified · SIZE'],
   [{ incomplete: true }, { merge: 'conflict' }, 'conflict · incomplete · SIZE · verified'],
@@ -43,7 +47,7 @@ test.each<[Findings, Partial<PullJson>, string]>([
 
 test('a recheck without a proof keeps that of the same commit', () => {
   const recheck = followUp(`recheck:${commit(1)}-b`, 2, checked({ base: 'b', proof: null }));
-  expect(rowOf(step('Fix it', 1, checked({ proof: 'fails-without' })), recheck)).toContain('new tests fail without it');
+  expect(rowOf(step('Fix it', 1, checked({ proof: 'fails-without' })), recheck)).toContain('new tests need the change');
 });
 
 test("somebody else's pull request, which has only been tested, says so", () => {

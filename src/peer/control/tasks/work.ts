@@ -1,9 +1,12 @@
 import { messageOf } from '../../../base/exit.ts';
 import type { SavedWork } from '../../../protocol/checkpoint.ts';
 import { formatUserTakeoverReason } from '../../../protocol/resolution.ts';
-import { isTerminal } from '../../../protocol/state.ts';
+import { isTerminal, notesWithText } from '../../../protocol/state.ts';
+import { conversationOf } from '../../../protocol/task/conversation.ts';
 import { isSupportedDraft } from '../../../protocol/task/draft.ts';
+import { isPost } from '../../../protocol/task/passages.ts';
 import { existingBranchOf, handoverOf } from '../../../protocol/task/source.ts';
+import { versionOfNote } from '../../../protocol/values/attempt/notes.ts';
 import {
   type PeerId,
   shortPeerId,
@@ -12,6 +15,7 @@ import {
   taskIdSchema,
   wallMs,
 } from '../../../protocol/values/ids.ts';
+import { isRecheck } from '../../../protocol/values/task-key.ts';
 import type { Lineage } from '../../../view/lineage.ts';
 import { findLineage } from '../../../view/lineage.ts';
 import { joinWords, toIsoTime } from '../../../view/text/cause-text.ts';
@@ -67,7 +71,24 @@ function lineageJson({ tasks, newest, openBranch }: Lineage<TaskView>): LineageJ
     base: body.base,
     continues: openBranch,
     handover: handovers.at(-1) ?? null,
+    received: tasks.flatMap(listReceived),
   };
+}
+
+function listReceived({ task: { body }, state }: TaskView): NonNullable<LineageJson['received']> {
+  if (state.phase.name !== 'done' || isRecheck(body)) return [];
+  const { outline = [], replies = [] } = conversationOf(body);
+  // A post that a request quotes has no text of its own. A review bot's task quotes nothing that a person has asked for.
+  const isAsked = body.source.type === 'pull' && !body.source.isFromBot;
+  return [
+    ...outline.map(({ id, digest, length, isHistory }) => ({
+      id,
+      digest,
+      isRequest: isAsked && length === 0 && !isHistory,
+    })),
+    ...replies.map(({ id, digest }) => ({ id, digest, isRequest: true })),
+    ...notesWithText(state).map((note) => ({ ...versionOfNote(note), isRequest: false })),
+  ].filter(isPost);
 }
 
 /** A running agent's newer checkpoints replace the older ones, perhaps before this PC has heard of them. */

@@ -2,6 +2,8 @@
  * The one table of reasons why a pull request is not merged. Status, page, notifications, comments and the list in
  * the OpenAPI document all read it.
  */
+import { quoteIfNeeded } from '../../../base/console-text.ts';
+import { inlineCode } from '../../../base/lines.ts';
 import type { MergeWait } from '../../../protocol/merging.ts';
 import type { MergeReason, MergeReasonType, NamedCheck } from '../../merge-reason.ts';
 
@@ -292,6 +294,22 @@ export const mergeTable: MergeTable = {
     text: 'the merge puts a new change log entry under a released version',
     needs: () => 'its change log entry moved out of a released version, or `/peer merge`',
     explain: ({ text }) => `${text} To have an agent move the entry, comment \`/peer Move the change log entry\`.`,
+    inRow: 'first',
+  },
+  'removed-commits': {
+    ...warning,
+    label: 'Has removed commits',
+    text: 'the pull request contains commits that were removed from the base branch, so rebase it',
+    explain: ({ base, commit }, { code }) =>
+      `The pull request contains commit ${commit.slice(0, 7)}, which a force push has removed from ${code(base)}. A merge would bring it back. To drop it, check out the pull request’s branch, and run ${inlineCode(`git fetch origin && git rebase --onto ${quoteIfNeeded(`origin/${base}`)} ${commit.slice(0, 12)} && git push --force-with-lease`, 500)}.`,
+    inRow: 'first',
+  },
+  'review-check-failed': {
+    ...warning,
+    label: 'Open findings',
+    text: 'a review bot has failed its check and has open findings, so read them, and then comment `/peer merge` (or run `peer merge`)',
+    explain: ({ checks }, { code }) =>
+      `The review check ${code(...namesOf(checks))} has failed, and a bot has unresolved findings on this commit.`,
     inRow: 'first',
   },
   'check-missing': {

@@ -4,11 +4,15 @@ import type { PullJson } from '../../task-json.ts';
 import { mergeReasonTypes, rowOf } from './merge-table.ts';
 
 /** Says in one sentence, without its subject, who must act and what the merge waits for. */
-export function describeMergeReason(type: MergeReasonType, needs: string | undefined): string {
+export const describeMergeReason = (type: MergeReasonType, needs: string | undefined): string =>
+  `waits ${describeWait(type, needs)}`;
+
+/** As in `for CI: not all checks have finished`. */
+export function describeWait(type: MergeReasonType, needs: string | undefined): string {
   const row = rowOf(type);
   // With a row that has no `needs`, the field `waitsFor` is about what comes afterwards.
   const hasDetails = needs !== undefined && row.needs !== undefined;
-  return `waits for ${row.actor}: ${hasDetails ? (row.phrase?.(needs) ?? `the pull request needs ${needs}`) : row.text}`;
+  return `for ${row.actor}: ${hasDetails ? (row.phrase?.(needs) ?? `the pull request needs ${needs}`) : row.text}`;
 }
 
 /** An older PC sends no reason, and a newer one may send one that this version does not know. */

@@ -1,5 +1,5 @@
 /** Gitea has no accounts for bots. An account that `--allow-bot` or `--review-bot` names is a bot on every forge. */
-import { bareNameOf } from '../../../forge/review-bots.ts';
+import type { CheckExemptions } from '../../../forge/checks/counted-checks.ts';
 import type { Pull } from '../../../forge/reviews.ts';
 import { isByMesh } from '../../../forge/text/replies.ts';
 import type { Account } from '../../../forge/tracker.ts';
@@ -13,11 +13,13 @@ export const isAllowedBot = ({ bots = [] }: Bots, login: string): boolean =>
 export const isReviewBot = ({ reviewBots = [] }: Pick<Watch, 'reviewBots'>, login: string): boolean =>
   reviewBots.some((bot) => bot.toLowerCase() === login.toLowerCase());
 
-/** Lists the checks that `--ignore-check` names, and those that have the name of a review bot. */
-export const ignoredChecksOf = ({ ignored = [], reviewBots = [] }: Pick<Watch, 'ignored' | 'reviewBots'>) => [
-  ...ignored,
-  ...reviewBots.map(bareNameOf),
-];
+export const checkExemptionsOf = ({
+  ignored = [],
+  reviewBots = [],
+}: Pick<Watch, 'ignored' | 'reviewBots'>): CheckExemptions => ({
+  ignoredChecks: ignored,
+  reviewBots,
+});
 
 export const markBot = <Item extends { readonly by: Account | null }>(item: Item, watch: Bots): Item =>
   item.by !== null && (isAllowedBot(watch, item.by.login) || isReviewBot(watch, item.by.login))

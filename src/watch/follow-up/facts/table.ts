@@ -2,12 +2,14 @@
  * Data about a pull request that is too expensive to read at each poll. It is loaded on demand and cached. A `Rule`
  * asks for it with `yield*`, for example `yield* facts.pushes()`.
  */
+
 import { CodedError } from '../../../base/exit.ts';
 import { isTransient } from '../../../base/retry.ts';
 import { ForgeError, nullIfInaccessible } from '../../../forge/errors.ts';
 import { PullRequestForge } from '../../../forge/pull-request-forge.ts';
 import { findEndedPullFrom, findLongLivedCause } from '../../../forge/pulls/long-lived.ts';
 import { changesFile, compareRepairs } from '../../../forge/pulls/pull-commits.ts';
+import { findRemovedCommit, type RecordedBase } from '../../../forge/pulls/removed-commits.ts';
 import { countBlockingThreads, type PullCheck, type RuleState } from '../../../forge/reviews.ts';
 import type { RelatedUpdate } from '../../../forge/updates/history.ts';
 import { checksFile } from '../../../protocol/checks.ts';
@@ -152,6 +154,12 @@ export const facts = {
     load: ({ forge, pull }) => forge.reviews.findLastReset(pull.number),
     key: byBase,
     lifetimeMs: fiveMinutes,
+    isReloadedBeforeMerge: true,
+  }),
+  removedCommit: defineFact({
+    load: ({ forge, pull, baseTip }, bases: readonly RecordedBase[]) => findRemovedCommit(forge, pull, baseTip, bases),
+    key: ({ pull, baseTip }, bases) => [pull.head, baseTip, bases],
+    lifetimeMs: forever,
     isReloadedBeforeMerge: true,
   }),
   repairEffect: defineFact({

@@ -1,8 +1,10 @@
 /** Decides what a failing, unfinished or missing check means for the merge. Every check counts, required or not. */
+
 import { failsAlike, hasFailed, isSameCheck, type PullCheck, type Push } from '../../../../forge/reviews.ts';
 import type { MergeReason } from '../../../../view/merge-reason.ts';
 import type { Rule } from '../../facts/fact.ts';
 import { facts } from '../../facts/table.ts';
+import type { OpenPull } from '../../open-pull.ts';
 import type { PlanInput } from '../input.ts';
 import { isAccepted, type KeyedWarning, listAnsweredNotices, withKey } from './acceptance.ts';
 import { type ApprovalState, approvalOf } from './approval.ts';
@@ -27,7 +29,7 @@ export const runningCheckTimeoutMs = 3_600_000;
 /** How many earlier head commits to search for checks. A commit may have been replaced before CI started on it. */
 const maxEarlierHeads = 3;
 
-const isFailing = ({ state }: PullCheck): boolean => state === 'failed' || state === 'stopped';
+export const isFailing = ({ state }: PullCheck): boolean => state === 'failed' || state === 'stopped';
 const isUnfinished = ({ state }: PullCheck): boolean => state === 'running' || state === 'waiting';
 
 export function* judgeCi(input: PlanInput, state: ApprovalState): Rule<CiState> {
@@ -55,13 +57,24 @@ export function* judgeCi(input: PlanInput, state: ApprovalState): Rule<CiState> 
     return { blocker: isPending ? null : { type: 'required-run-stuck', check: run }, warnings: [], isPending };
   const checks = overdue.map(({ check }) => check).filter(({ name }) => mergeRules.requiredChecks.has(name));
   if (checks.length > 0) return { blocker: { type: 'required-check-late', checks }, warnings: [], isPending };
-  const expired = pull.haveChecksExpired ? [withKey({ type: 'checks-expired' }, pull.head)] : [];
   return {
     blocker: null,
-    warnings: [...overdue, ...expired.filter((one) => !isAccepted(input, state, one))],
+    warnings: [...overdue, ...listExpiry(pull).filter((one) => !isAccepted(input, state, one))],
     isPending,
   };
 }
+
+const listExpiry = ({ head, haveChecksExpired }: OpenPull): readonly KeyedWarning[] =>
+  haveChecksExpired ? [withKey({ type: 'checks-expired' }, head)] : [];
+
+/** Lists the warnings about CI that the head's own checks show. The poller lists them only after an approval. */
+export const listEvidentWarnings = (pull: OpenPull, now: number): readonly KeyedWarning[] => [
+  ...pull.checks.flatMap((check) => {
+    if (check.hasNoResult) return toStuckRun({ pull }, check);
+    return isUnfinished(check) && now - (check.heardAt ?? now) >= runningCheckTimeoutMs ? toStall(pull, check) : [];
+  }),
+  ...listExpiry(pull),
+];
 
 export function* isCiOverdue(input: PlanInput): Rule<boolean> {
   return input.now - (yield* findLastPushTime(input)) >= runningCheckTimeoutMs;
@@ -114,7 +127,10 @@ function explainFailures({ pull }: PlanInput, failures: readonly OwnFailure[]): 
   return check ? { type: 'check-not-inherited', check, base: pull.base } : { type: 'check-failed' };
 }
 
-function toStuckRun({ pull }: PlanInput, check: PullCheck): OpenCheck {
+const toStall = ({ head }: OpenPull, check: PullCheck): KeyedWarning =>
+  withKey({ type: 'check-stalled', checks: [check] }, head, check.name, check.heardAt);
+
+function toStuckRun({ pull }: Pick<PlanInput, 'pull'>, check: PullCheck): OpenCheck {
   const type = check.obstacle === 'approval' ? 'run-needs-approval' : 'run-without-jobs';
   return { ...withKey({ type, checks: [check] }, pull.head, check.name), check, isOverdue: true };
 }
@@ -142,11 +158,7 @@ function listRunningChecks(input: PlanInput, state: ApprovalState, pushedAt: num
     .filter((check) => isUnfinished(check) && !check.hasNoResult && !waitsWithItsRun(input, check))
     .filter(({ name, heardAt = pushedAt }) => heardAt >= acceptedAt || mergeRules.requiredChecks.has(name));
   const isOverdue = running.every(({ heardAt = pushedAt }) => now - heardAt >= runningCheckTimeoutMs);
-  return running.map((check) => ({
-    ...withKey({ type: 'check-stalled', checks: [check] }, pull.head, check.name, check.heardAt),
-    check,
-    isOverdue,
-  }));
+  return running.map((check) => ({ ...toStall(pull, check), check, isOverdue }));
 }
 
 /**

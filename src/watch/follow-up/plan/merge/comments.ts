@@ -55,8 +55,11 @@ export function planReasonComment(input: PlanInput, decision: MergeDecision, isI
   const { reason, warnings, requirements } = decision;
   const approval = approvalOf(decision.approval) ?? findMergeCommand(input) ?? findLabelApproval(input);
   const flawComment = planFlawComment(input, approval);
-  if (flawComment !== null || approval === undefined || reason === null) return flawComment;
-  if (warnings !== undefined) return planWarningList(input, warnings, approval);
+  if (flawComment !== null) return flawComment;
+  // A person who merges by hand must know of removed commits too.
+  if (warnings !== undefined && (approval !== undefined || reason?.type === 'removed-commits'))
+    return planWarningList(input, warnings, approval?.id ?? 0);
+  if (approval === undefined || reason === null) return null;
   if (!isCommentDue(input, reason, approval, isIdle)) return null;
   const needsAgent = input.isMergeOnly && reasonsForPush.includes(reason.type);
   const advice = needsAgent
@@ -71,13 +74,13 @@ export function planReasonComment(input: PlanInput, decision: MergeDecision, isI
   return commentOnce(input, { type: 'not-merged', approvalId, reason: reason.type, commit }, text);
 }
 
-function planWarningList(input: PlanInput, warnings: readonly KeyedWarning[], approval: Approval): PullAction | null {
+function planWarningList(input: PlanInput, warnings: readonly KeyedWarning[], approvalId: number): PullAction | null {
   if (areListed(input, warnings)) return null;
   const items = groupWarnings(warnings).map((warning) => `- ${explain(warning)}`);
   const these = items.length === 1 ? 'this warning' : 'these warnings';
   const text = `${notMerged(input)} Read ${these} first:\n\n${items.join('\n')}\n\nTo accept ${these}, comment \`/peer merge\`.`;
   // The marker includes the approval's id. So if someone deletes the list, a new `/peer merge` gets a new list.
-  return commentOnce(input, { type: 'warnings', approvalId: approval.id, keys: warnings.map(({ key }) => key) }, text);
+  return commentOnce(input, { type: 'warnings', approvalId, keys: warnings.map(({ key }) => key) }, text);
 }
 
 function isCommentDue({ refusal }: PlanInput, { type }: MergeReason, approval: Approval, isIdle: boolean): boolean {
@@ -91,7 +94,8 @@ function isCommentDue({ refusal }: PlanInput, { type }: MergeReason, approval: A
   ];
 }
 
-const explain = (reason: MergeReason, requirements: readonly MergeReason[] = []): string =>
+/** Says in Markdown what the reason is. */
+export const explain = (reason: MergeReason, requirements: readonly MergeReason[] = []): string =>
   rowOf(reason.type).explain?.(reason, markdown) ??
   `The merge ${sanitizeSummary(clip(describeMergeReason(reason.type, describeNeeds(reason, requirements)), 1_000))}.`;
 

@@ -2,6 +2,7 @@
  * The mesh merges a pull request that has an approval, no blocker, no unaccepted warning, and nothing left to wait for.
  * `decideMerge` runs at each poll, and once more right before the merge. See docs/reference/merge-rules.md.
  */
+
 import { isRecheck } from '../../../../protocol/values/task-key.ts';
 import { isHeld } from '../../../../view/concerns/holds.ts';
 import { hasRunChecks } from '../../../../view/head.ts';
@@ -27,6 +28,7 @@ import {
   listDecisions,
 } from './approval.ts';
 import { isCiOverdue, judgeCi } from './ci.ts';
+import { listForgeWarnings } from './forge-warnings.ts';
 import { findLabelObstacle } from './label-evidence.ts';
 import { listRequirements } from './requirements.ts';
 import { isHoldAccepted, listResultWarnings, mayAcceptHold } from './result-warnings.ts';
@@ -65,7 +67,7 @@ const mergeRules: readonly MergeRule[] = [
   findUnknownTask,
   findCancellationOrHoldLabel,
   findEndedBase,
-  findResultWarnings,
+  findWarnings,
   findLabelObstacle,
   findQueueReason,
   ({ requirements }) => requirements[0] ?? null,
@@ -84,7 +86,7 @@ const rulesAfterRepair: readonly MergeRule[] = [
   findChecksFileEdit,
   findCancellationOrHoldLabel,
   findEndedBase,
-  findResultWarnings,
+  findWarnings,
   ({ requirements }) =>
     requirements.find(({ type }) => type === 'open-conversations' || type === 'required-check-waits') ?? null,
   findMissingApproval,
@@ -171,7 +173,7 @@ function* findDraft(input: MergeInput): Rule<Finding> {
   // If `/peer merge` came before failing or removed tests were reported, it has not accepted them. Return the warning
   // about those tests, which tells the person more than the reason "draft".
   const isTooEarly = mayAcceptHold(input) && findMergeCommand(input) && !(yield* isHoldAccepted(input));
-  const warnings = isTooEarly && (yield* findResultWarnings({ ...input, approval: () => judgeMergeCommand(input) }));
+  const warnings = isTooEarly && (yield* findWarnings({ ...input, approval: () => judgeMergeCommand(input) }));
   return warnings || { type: 'draft' };
 }
 
@@ -217,10 +219,10 @@ function* findEndedBase({ pull, approval }: MergeInput): Rule<Finding> {
   return endedPull === null ? null : { type: 'base-ended', base: pull.base, pull: endedPull };
 }
 
-/** Returns the warnings about the test result together with those about CI, so that one `/peer merge` accepts all. */
-function* findResultWarnings(input: MergeInput): Rule<Finding> {
+/** Returns the warnings about the change together with those about CI, so that one `/peer merge` accepts all. */
+function* findWarnings(input: MergeInput): Rule<Finding> {
   const state = yield* input.approval();
-  const warnings = yield* listResultWarnings(input, state);
+  const warnings = [...(yield* listForgeWarnings(input, state)), ...(yield* listResultWarnings(input, state))];
   if (warnings.length === 0) return null;
   if (state.type !== 'given') return { type: 'warnings', warnings };
   const ci = yield* judgeCi(input, state);

@@ -1,0 +1,221 @@
+/**
+ * `/peer merge` accepts all that stands on a pull request by then. So `peer merge` prints all of that right above its
+ * question, and asks again if more has appeared meanwhile. This file is pure.
+ */
+import { formatLocalTime, limitList, sanitizeName } from '../../base/console-text.ts';
+import { inlineCode, oneLine } from '../../base/lines.ts';
+import type { PullCheck } from '../../forge/reviews.ts';
+import { visibleText } from '../../forge/text/issue-text.ts';
+import { parsePullMarker } from '../../forge/text/pull-marker.ts';
+import { listWarningsOf } from '../../forge/text/warning.ts';
+import { parseIssueKey } from '../../protocol/values/task-key.ts';
+import type { MergeReasonType } from '../../view/merge-reason.ts';
+import { rowOf } from '../../view/text/merge/merge-table.ts';
+import { describeWait, polledReasonOf } from '../../view/text/merge/merge-text.ts';
+import type { Work } from '../../view/work.ts';
+import { type Command, commandOfEvent, parseCommand } from '../../watch/commands/command.ts';
+import { isOnlyCommand } from '../../watch/commands/syntax/grammar.ts';
+import { idOfPost, type Post } from '../../watch/conversation/posts.ts';
+import { groupWarnings, type KeyedWarning } from '../../watch/follow-up/plan/merge/acceptance.ts';
+import { isFailing, listEvidentWarnings } from '../../watch/follow-up/plan/merge/ci.ts';
+import { explain } from '../../watch/follow-up/plan/merge/comments.ts';
+import { findBotVerdict, toRemovedCommitWarning } from '../../watch/follow-up/plan/merge/forge-warnings.ts';
+import type { PullState } from './pull-state.ts';
+
+/** The work and its pull request at one moment. `label` is that of the watch. */
+export interface ReviewState extends PullState {
+  readonly work: Work;
+  readonly label: string;
+  readonly nowMs: number;
+}
+
+export interface Finding {
+  /** `finding` is a bot's. `CI` and `waits` may change without being news. */
+  readonly label: 'comment' | 'stop' | 'finding' | 'CI' | 'note' | 'warning' | 'waits';
+  readonly text: string;
+  /** What somebody has written. */
+  readonly quote?: string;
+  /** Tells it from the others, and from its own earlier versions. By default, the text does. */
+  readonly id?: string;
+  /** Set for a warning that `/peer merge` accepts only after the mesh has listed it. */
+  readonly needsSecondApproval?: true;
+}
+
+/** People's words come first, so that long ones cannot push a warning off the screen. */
+export function listFindings(state: ReviewState): readonly Finding[] {
+  const all = [
+    ...listPostsOfNote(state).map((post) => describePost(post, state)),
+    ...listStopEvents(state).map((stop) => describeStop(stop, state)),
+    ...listBotFindings(state),
+    describeCi(state),
+    ...listWarnings(state),
+    ...listPolledReason(state),
+  ];
+  return all.filter((finding, index) => all.findIndex((other) => idOf(other) === idOf(finding)) === index);
+}
+
+const idOf = ({ id, text }: Finding): string => id ?? text;
+
+/** What was not there before counts at any time, because the clocks of the PCs and the forge may differ. */
+export function listNews(shown: ReviewState, current: ReviewState): readonly Finding[] {
+  const listAll = (state: ReviewState) => [
+    ...listFindings(state),
+    ...state.posts.filter(hasWords).map((post) => describePost(post, state)),
+  ];
+  const known = new Set(listAll(shown).map(idOf));
+  const news = listAll(current).filter((one) => one.label !== 'CI' && one.label !== 'waits' && !known.has(idOf(one)));
+  return [...new Map(news.map((finding) => [idOf(finding), finding])).values()];
+}
+
+/** The forge's times have whole seconds. */
+const startOf = ({ work: { steps }, pull }: ReviewState): number =>
+  Math.min(pull.openedAt, ...steps.map(({ trigger, createdAt }) => Date.parse(trigger?.at ?? createdAt) - 999));
+
+const commandTypeOf = ({ body }: Post) => parseCommand(body, { isSpecialty: () => false })?.type;
+
+export const isStop = (post: Post): boolean => commandTypeOf(post) === 'stop';
+
+/** A bare command other than a stop says nothing. */
+export const hasWords = (post: Post): boolean => post.body.trim() !== '' && (isStop(post) || !isOnlyCommand(post.body));
+
+const listPostsOfNote = (state: ReviewState): readonly Post[] =>
+  state.posts.filter((post) => hasWords(post) && post.editedAt >= startOf(state));
+
+function describePost(post: Post, state: ReviewState): Finding {
+  const { by, body, at, editedAt, place, issue, path, position } = post;
+  const places = {
+    conversation: 'on the pull request',
+    issue: `on issue #${issue}`,
+    review: 'in a review',
+    line: `on ${inlineCode(path ?? '')}, ${position}`,
+  };
+  const time = formatLocalTime(editedAt, state.nowMs);
+  return {
+    label: isStop(post) ? 'stop' : 'comment',
+    text: `${sanitizeName(by)} ${places[place]}, ${editedAt > at ? 'edited ' : ''}${time}:`,
+    quote: body.trim(),
+    id: `${idOfPost(post)} ${body}`,
+  };
+}
+
+function listEventCommands({ events, pull, label }: ReviewState): readonly Command[] {
+  const grammar = { label, isSpecialty: () => false };
+  return events.flatMap((event) => commandOfEvent(event, grammar, event.issue === pull.number) ?? []);
+}
+
+export const listStopEvents = (state: ReviewState): readonly Command[] =>
+  listEventCommands(state).filter(({ type, at }) => (type === 'stop' || type === 'drop-merge') && at >= startOf(state));
+
+function describeStop({ type, source, by, at, issue }: Command, { label, nowMs }: ReviewState): Finding {
+  const removed = type === 'drop-merge' ? 'the merge label' : `the label ${inlineCode(label)}`;
+  const deed = source === 'closed' ? `closed #${issue}` : `removed ${removed} from #${issue}`;
+  const text = `${sanitizeName(by?.login ?? 'someone')} ${deed}, ${formatLocalTime(at, nowMs)}.`;
+  return { label: 'stop', text, id: `${deed} ${at}` };
+}
+
+/** Whether the last command is a stop. The poller may not have seen it yet. */
+export function isStopped(state: ReviewState): boolean {
+  const issue = parseIssueKey(state.work.origin.key)?.number;
+  const commands = [...listEventCommands(state), ...state.posts.map((post) => ({ ...post, type: commandTypeOf(post) }))]
+    .filter((one) => one.at >= startOf(state) && [state.pull.number, issue, undefined].includes(one.issue))
+    .filter(({ type }) => type === 'stop' || type === 'start' || type === 'merge')
+    .toSorted((a, b) => a.at - b.at);
+  return state.work.pull?.stopped === true || commands.at(-1)?.type === 'stop';
+}
+
+const maxBotFindings = 10;
+
+function listBotFindings({ botFindings }: ReviewState): readonly Finding[] {
+  const omitted = botFindings.slice(0, -maxBotFindings);
+  const shown = botFindings.slice(-maxBotFindings).map(
+    ({ id, by, path, position, body }): Finding => ({
+      label: 'finding',
+      text: `${sanitizeName(by)} on ${inlineCode(path)}, ${position}: ${oneLine(visibleText(body), 200)}`,
+      id: `line-${id}`,
+    }),
+  );
+  return omitted.length === 0
+    ? shown
+    : [{ label: 'finding', text: `${omitted.length} older ones are open too.` }, ...shown];
+}
+
+const nameChecks = (checks: readonly PullCheck[]): string =>
+  limitList([...new Set(checks.map(({ name }) => inlineCode(name, 80)))], 5).join(', ');
+
+/** A run that has given no result is a warning, and no failure. */
+export const listOwnFailures = ({ pull, inheritedFailures }: PullState): readonly PullCheck[] =>
+  pull.checks.filter((check) => isFailing(check) && !check.hasNoResult && !inheritedFailures.includes(check));
+
+export const listUnfinishedChecks = ({ pull }: PullState): readonly PullCheck[] =>
+  pull.checks.filter(({ state, hasNoResult }) => state === 'running' || state === 'waiting' || hasNoResult);
+
+function describeCi(state: ReviewState): Finding {
+  const { pull, inheritedFailures } = state;
+  const groups = [
+    ['failed', listOwnFailures(state)],
+    [`failed on ${inlineCode(pull.base)} too`, inheritedFailures],
+    ['no result yet', listUnfinishedChecks(state)],
+  ] as const;
+  const parts = groups.flatMap(([text, checks]) => (checks.length === 0 ? [] : `${text}: ${nameChecks(checks)}`));
+  const plain = pull.checks.length === 0 ? 'no check has reported' : 'passed';
+  return { label: 'CI', text: parts.join(' · ') || plain, id: 'CI' };
+}
+
+function listWarnings(state: ReviewState): readonly Finding[] {
+  const { work, pull, notices, botFindings, removedCommit, nowMs } = state;
+  const lists = notices.flatMap(({ body }) => {
+    const marker = parsePullMarker(body);
+    return marker?.type === 'warnings' || marker?.type === 'overdue-checks' ? { marker, body } : [];
+  });
+  const isListed = ({ key }: KeyedWarning): boolean =>
+    lists.some(({ marker }) => marker.type === 'warnings' && marker.keys.includes(key));
+  const unlisted = [
+    ...(removedCommit === null ? [] : [toRemovedCommitWarning(pull, removedCommit)]),
+    ...listEvidentWarnings(pull, nowMs),
+  ].filter((warning) => !isListed(warning));
+  const verdict = findBotVerdict(pull, botFindings);
+  const failedReviews = verdict === null ? (pull.failedReviewChecks ?? []) : [];
+  const toWarning = (text: string): Finding => ({ label: 'warning', text });
+  return [
+    ...failedReviews.map(
+      ({ name }): Finding => ({
+        label: 'note',
+        text: `The review check ${inlineCode(name)} has failed without a finding on this commit, as it does without quota.`,
+      }),
+    ),
+    ...work.concerns.flatMap(({ level, text }) => (level === 'failure' ? [] : { label: level, text })),
+    ...listWarningsOf(pull.body).map(toWarning),
+    ...(verdict === null ? [] : [toWarning(explain(verdict.warning))]),
+    ...groupWarnings(unlisted).map((one): Finding => ({ ...toWarning(explain(one)), needsSecondApproval: true })),
+    // An approval accepts the warnings of every earlier list, and some of them outlive a push.
+    ...lists.flatMap(({ body }) => body.match(/(?<=^- ).+/gm) ?? visibleText(body)).map(toWarning),
+  ];
+}
+
+/** The command finds these itself, in the results or on the forge, which are newer than the last poll. */
+const reasonsFoundAnew: readonly MergeReasonType[] = [
+  'stopped',
+  'draft',
+  'tests-failed',
+  'work-left-out',
+  'entry-in-release',
+  'tests-not-run',
+  'unapproved-untested',
+  'check-failed',
+  'checks-running',
+  'review-required',
+  'review-check-failed',
+  'removed-commits',
+  'newer-comment',
+  'forge-pending',
+];
+
+function listPolledReason({ work: { pull }, lacksReview }: ReviewState): readonly Finding[] {
+  const review: readonly Finding[] = lacksReview ? [{ label: 'waits', text: 'for an approving review' }] : [];
+  const type = pull && polledReasonOf(pull);
+  if (!pull || type === null || rowOf(type).isReady || reasonsFoundAnew.includes(type)) return review;
+  const { kind } = rowOf(type);
+  const wait = describeWait(type, pull.waitsFor);
+  if (kind === 'wait' || kind === 'blocker') return [...review, { label: 'waits', text: wait }];
+  return [...review, { label: kind === 'warning' ? 'warning' : 'note', text: `The merge waits ${wait}.` }];
+}

@@ -1,0 +1,83 @@
+import { BaseChecks } from '../../forge/checks/base-checks.ts';
+import { MeshComments } from '../../forge/comments.ts';
+import { nullIfInaccessible } from '../../forge/errors.ts';
+import { changesFile } from '../../forge/pulls/pull-commits.ts';
+import { findRemovedCommit } from '../../forge/pulls/removed-commits.ts';
+import { failsAlike, type LineComment, type Pull, type PullCheck } from '../../forge/reviews.ts';
+import type { ForgeRepository } from '../../forge/server.ts';
+import { onceMarkerPrefix } from '../../forge/text/marker.ts';
+import type { Comment, IssueEvent } from '../../forge/tracker.ts';
+import type { WatchJson } from '../../peer/control/watch-schemas.ts';
+import { checksFile } from '../../protocol/checks.ts';
+import { type CommitId, wallMs } from '../../protocol/values/ids.ts';
+import { parseIssueKey } from '../../protocol/values/task-key.ts';
+import type { Work } from '../../view/work.ts';
+import type { Writers } from '../../watch/commands/access/writers.ts';
+import { type OpenPull, type Post, readOpenPull } from '../../watch/follow-up/open-pull.ts';
+import { isFailing } from '../../watch/follow-up/plan/merge/ci.ts';
+import { listBotFindings, listRecordedBases } from '../../watch/follow-up/plan/merge/forge-warnings.ts';
+
+/** What the forge says about an open pull request, its issue and the parent issue. */
+export interface PullState {
+  readonly pull: OpenPull;
+  readonly baseTip: CommitId | null;
+  /** By users with write access. */
+  readonly posts: readonly Post[];
+  readonly events: readonly IssueEvent[];
+  /** The mesh's one-time comments on the pull request. */
+  readonly notices: readonly Comment[];
+  /** The failing checks that the base branch has too. They do not block a merge. */
+  readonly inheritedFailures: readonly PullCheck[];
+  readonly botFindings: readonly LineComment[];
+  readonly removedCommit: CommitId | null;
+  readonly lacksReview: boolean;
+  readonly editsChecksFile: boolean;
+}
+
+/** @throws ForgeError */
+export async function readPullState(
+  forge: ForgeRepository,
+  writers: Writers,
+  { ignoredChecks = [], reviewBots = [] }: WatchJson,
+  work: Work,
+  listed: Pull,
+): Promise<PullState> {
+  const { host, reviews, tracker } = forge;
+  const { number, base, head } = listed;
+  const now = wallMs(Date.now());
+  const [rules, baseBranch] = await Promise.all([reviews.fetchMergeRules(base), host.findBranch(base)]);
+  const baseTip = baseBranch?.commit ?? null;
+  const selection = { ...rules, ignoredChecks, reviewBots };
+  const { key, part } = work.origin;
+  const issueNumber = parseIssueKey(key)?.number;
+  const issue =
+    issueNumber === undefined ? null : { number: issueNumber, askedAt: now, ...(part && { parent: part.parent }) };
+  const places = [number, issueNumber ?? [], part?.parent ?? []].flat();
+  const [pull, events, removedCommit, ruleState, editsChecksFile] = await Promise.all([
+    readOpenPull(forge, listed, now, () => false, issue, selection),
+    Promise.all(places.map((place) => tracker.listEvents(place))),
+    findRemovedCommit(forge, listed, baseTip, listRecordedBases(work)),
+    nullIfInaccessible(reviews.fetchRuleState(number)),
+    changesFile(forge, listed, baseTip, checksFile),
+  ]);
+
+  const failing = pull.checks.filter((check) => isFailing(check) && !rules.requiredChecks.has(check.name));
+  const baseChecks = new BaseChecks(forge, base, selection, () => now);
+  const onBase =
+    failing.length === 0 ? [] : await Promise.all([baseChecks.listOn(baseTip), baseChecks.listOnMergeBase(head)]);
+  const threads = pull.comments.length === 0 ? null : await nullIfInaccessible(reviews.fetchThreadStatus(number));
+  const posts: Post[] = [];
+  for (const post of pull.posts) if (await writers.has(post.by)) posts.push(post);
+  return {
+    pull,
+    baseTip,
+    posts,
+    events: events.flat(),
+    notices: await new MeshComments(forge).filter(pull.conversation, onceMarkerPrefix),
+    inheritedFailures: failing.filter((check) => onBase.every((checks) => failsAlike(checks, check))),
+    botFindings: listBotFindings(pull, threads, { reviewBots }),
+    removedCommit,
+    lacksReview: ruleState?.wait === 'review',
+    editsChecksFile,
+  };
+}

@@ -1,0 +1,52 @@
+/** The lines around the question of `peer merge`. This file is pure. */
+import { sanitizeLine } from '../../base/console-text.ts';
+import { inlineCode } from '../../base/lines.ts';
+import { reportOn } from '../../view/report/report.ts';
+import { rowText, withoutRepeatedLabels } from '../../view/report/row.ts';
+import { joinWords } from '../../view/text/cause-text.ts';
+import type { PeerNameLookup } from '../../view/text/task-text.ts';
+import { formatDetails, planLines } from '../output/describe-task.ts';
+import { type Finding, listFindings, listUnfinishedChecks, type ReviewState } from './findings.ts';
+
+const secondApprovalText = 'The mesh will list this warning in a comment, and only a second approval accepts it.';
+
+export const formatFindings = (findings: readonly Finding[], columns: number | null): readonly string[] =>
+  withoutRepeatedLabels(findings).flatMap(({ label, text, quote, needsSecondApproval }) => [
+    ...formatDetails([[label, needsSecondApproval ? `${text} ${secondApprovalText}` : text]], columns),
+    ...(quote === undefined ? [] : planLines(quote, columns)),
+  ]);
+
+/** Formats all that is known for and against the merge. */
+export function formatSummary(state: ReviewState, nameOf: PeerNameLookup, columns: number | null): string {
+  const findings = listFindings(state);
+  const firstOwn = findings.findIndex(({ label }) => label === 'CI');
+  const rows = reportOn({ work: state.work }, nameOf, state.nowMs)
+    .filter(({ topic, label }) => topic === 'evidence' || label === 'lines' || label === 'cost')
+    .filter(({ text }) => !findings.some((finding) => finding.text === text));
+  return [
+    ...formatFindings(findings.slice(0, firstOwn), columns),
+    ...formatDetails(
+      withoutRepeatedLabels(rows).map((row) => [row.label, rowText(row)]),
+      columns,
+    ),
+    ...formatFindings(findings.slice(firstOwn), columns),
+  ].join('\n');
+}
+
+/** Says what happens after the approval. */
+export function describeNextStep(state: ReviewState): string {
+  const { work, pull, baseTip } = state;
+  const findings = listFindings(state);
+  if (findings.some(({ needsSecondApproval }) => needsSecondApproval))
+    return `The mesh will list its warnings. To accept them, run \`peer merge ${pull.number}\` again.`;
+  const base = work.head?.checkedBy?.result?.base;
+  const isTested = base !== undefined && baseTip?.startsWith(base) === true;
+  const waits = [
+    ...findings.flatMap(({ label, text }) => (label === 'waits' ? text : [])),
+    ...(listUnfinishedChecks(state).length > 0 ? ['for CI'] : []),
+  ];
+  if (waits.length > 0) return sanitizeLine(`The merge waits ${joinWords(waits.toReversed(), 'and')}.`);
+  return isTested
+    ? 'The mesh will merge it.'
+    : sanitizeLine(`The mesh will test it with the newest ${inlineCode(pull.base)}, and then merge it.`);
+}

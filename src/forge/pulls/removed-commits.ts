@@ -1,0 +1,37 @@
+/**
+ * A pull request contains the commits of the base branch that it was built on. If a force push has removed one of them,
+ * perhaps because it has a password, the merge would bring it back.
+ */
+import type { CommitId } from '../../protocol/values/ids.ts';
+import type { Pull } from '../reviews.ts';
+import type { ForgeRepository } from '../server.ts';
+
+/** A commit that was the tip of the base branch, by its first digits, and when its task began. */
+export interface RecordedBase {
+  readonly base: string;
+  readonly at: number;
+}
+
+/**
+ * Returns the newest commit of the head that the base branch has had, and has no longer. `bases` are oldest first.
+ * @throws ForgeError
+ */
+export async function findRemovedCommit(
+  { host, reviews }: ForgeRepository,
+  { number, head, base: branch }: Pick<Pull, 'number' | 'head' | 'base'>,
+  baseTip: CommitId | null,
+  bases: readonly RecordedBase[],
+): Promise<CommitId | null> {
+  if (baseTip === null) return null;
+  const known = new Set<string>([baseTip]);
+  for (const { base, at } of bases.toReversed()) {
+    if ([...known].some((commit) => commit.startsWith(base))) continue;
+    const shared = await host.findMergeBase(base, head);
+    const isNew = shared !== null && !known.has(shared);
+    known.add(base).add(shared ?? base);
+    if (!isNew || (await host.findMergeBase(branch, shared)) === shared) continue;
+    // An earlier result is about another branch, such as the parent of a stack, which may have been squashed.
+    return at >= ((await reviews.findLastReset(number, 'retargeted'))?.at ?? 0) ? shared : null;
+  }
+  return null;
+}
