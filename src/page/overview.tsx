@@ -14,6 +14,7 @@ import { joinWords } from '../view/text/cause-text.ts';
 import { rowOf } from '../view/text/merge/merge-table.ts';
 import { findEndedPart, parentTexts } from '../view/text/parts-text.ts';
 import { lostPeerText, peerActivity, slotsText, titlesByWorker } from '../view/text/peer-text.ts';
+import { needsPermission } from '../view/text/permission-text.ts';
 import { formatWaitingCount } from '../view/text/placement/queue-text.ts';
 import { isUpForReview, listRowFacts, pullNameTexts, rowLabel, stateTexts } from '../view/text/status-label.ts';
 import { createNameLookup, failureText, type PeerNameLookup } from '../view/text/task-text.ts';
@@ -46,6 +47,7 @@ function badgeOf(work: Work): readonly [string, Tone] {
   if (waitsFor === 'parts') return findEndedPart(work) ? ['Question', 'warn'] : ['In parts', 'plain'];
   if (current.parts?.state === 'stopped') return ['Stopped', 'quiet'];
   if (current.afterParts && current.result?.nothingToDo) return ['Done', 'good'];
+  if (needsPermission(current)) return ['Needs permission', 'warn'];
   if (waitsFor === 'help') return ['Blocked', 'act'];
   if (isMerging(work)) return ['Merging', 'plain'];
   // The facts beside the badge say why.
@@ -248,15 +250,17 @@ function troublesOf({ peers, versions, names, problems }: StatusJson): readonly 
   return [...(missing.length === 0 ? [] : [missingText]), ...problems.map(({ text }) => text)];
 }
 
-function PeerCard({ peer, title }: { peer: PeerJson; title: string | undefined }) {
+function PeerCard({ peer, titles: [title, ...otherTitles] }: { peer: PeerJson; titles: readonly string[] }) {
   const { text, tone } = peerActivity(peer, title, Date.now());
   const limit = cannotTestText(peer);
   return (
     <p class="card">
       <strong>{peer.name}</strong>
-      <span class={tone}>
-        <Line text={text} />
-      </span>
+      {[text, ...(text === title ? otherTitles : [])].map((line, index) => (
+        <span key={index} class={tone}>
+          <Line text={line} />
+        </span>
+      ))}
       <span class="facts">
         {peer.specialties.map((specialty) => (
           <span key={specialty} class="badge quiet">
@@ -276,7 +280,7 @@ export function Peers({ status: { peers, lost, tasks } }: { status: StatusJson }
     <>
       <h2>PCs</h2>
       {peers.map((peer) => (
-        <PeerCard key={peer.peer} peer={peer} title={titles.get(peer.peer)} />
+        <PeerCard key={peer.peer} peer={peer} titles={titles.get(peer.peer) ?? []} />
       ))}
       {lost.map((peer) => (
         <p key={`lost ${peer.peer}`} class="card">

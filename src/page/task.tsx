@@ -11,6 +11,7 @@ import { reportOn } from '../view/report/report.ts';
 import { messageTitles, type ReportRow, withoutRepeatedLabels } from '../view/report/row.ts';
 import type { PullJson, TaskJson } from '../view/task-json.ts';
 import { describeProposal, findEndedPart, steeringHint } from '../view/text/parts-text.ts';
+import { needsPermission, permissionHint } from '../view/text/permission-text.ts';
 import { placeInLineText } from '../view/text/review-text.ts';
 import { isUpForReview } from '../view/text/status-label.ts';
 import { isEnded, type PeerNameLookup, pullStateOrUnknownText, stepStatusWord } from '../view/text/task-text.ts';
@@ -56,6 +57,11 @@ export function WorkPage({ work, parent, nameOf }: { work: Work; parent: Work | 
       )}
       <p class={status === 'working' ? 'clipped' : ''}>{!isAsking && <Line text={stateLine} />}</p>
       {work.parts && <PartList parent={work} nameOf={nameOf} />}
+      {needsPermission(current) && (
+        <p>
+          <Line text={permissionHint(current)} />
+        </p>
+      )}
       {findEndedPart(work) && <p>{steeringHint(work)}</p>}
       {isAsking && current.parts && (
         <AgentText

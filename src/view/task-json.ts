@@ -71,6 +71,8 @@ const attemptJsonSchema = z.object({
   unchanged: z.literal(true).optional(),
   /** Present if the peer has resolved a conflict by itself, and no agent has run. */
   noAgent: z.literal(true).optional(),
+  /** Present if the finished work changes only workflows. `peer retry --allow-workflows` publishes it. */
+  onlyWorkflows: z.literal(true).optional(),
   /** The reviewing agent's share of `costUsd`. `peer` is absent if the review ran on the worker's PC. */
   review: z.object({ agent: z.string(), peer: peerIdSchema.optional(), costUsd: z.number().nonnegative() }).optional(),
   /** The attempt's saved progress. `finished` is true if the agent was done and the checkpoint was ready to publish. */

@@ -123,10 +123,7 @@ test('the comment says what failed on the open pull request', async () => {
   try {
     peer.emit({ type: 'watches' });
     await waitFor('it says what failed', () => text().includes('could not resolve the conflicts of #12'));
-    const id = conflict.task.id.slice(0, 8);
-    expect(text()).toContain(
-      `**issue-mesh** could not resolve the conflicts of #12: the agent left conflicts in \`a.txt\`\n\nTo try again from any saved work, comment \`/peer retry\` or run \`peer retry ${id}\`. You can also push your own commit.`,
-    );
+    expect(text()).toContain('**issue-mesh** could not resolve the conflicts of #12: see the comment on #12.');
   } finally {
     stop();
   }

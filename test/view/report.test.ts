@@ -71,7 +71,7 @@ describe('a morning of 15 results', () => {
     const text = render();
     expect(new Set(text.match(/PR #\d+/g)).size).toBe(15);
     expect(text).toMatch(/Needs you 1.*\n.*PR #106 · its checks fail/);
-    expect(text).toMatch(/PR #110 · outdated(?!.*verified)/);
+    expect(text).toMatch(/PR #110 · \+149 −1 · base moved(?!.*verified)/);
     expect(text).toContain('PR #103 · changes dependencies');
     expect(text).toMatch(
       /Merging 3.*\n.*#108 · next to merge.*\n.*#102 · number 2 in line.*\n.*#113 · number 3 in line/,
@@ -137,7 +137,7 @@ describe('a result opens with', () => {
     expect(messagesOf(task)).toEqual(['I give up.', 'All done!']);
   });
 
-  test('its description, one line of checks and its files, and `peer task` leaves out the scheduling', () => {
+  test('its description, the last message, one line of checks and its files, and `peer task` leaves out the scheduling', () => {
     const checks = [{ name: 'npm test', folder: '', result: 'passed', passedCount: 212 } as const];
     const changedFiles = { paths: ['cart.js', 'cart.test.js'], count: 3 };
     const done = finishedWith(createVerdict('passed', { checks, proof: 'fails-without', changedFiles }), {
@@ -148,13 +148,17 @@ describe('a result opens with', () => {
       result: done.result && { ...done.result, details: { ...done.result.details, description: 'Adds a cart.' } },
     };
     const text = describeTask(task, nameOf, null, [task], false);
-    expect(text.split('\n').slice(3, 7)).toEqual([
+    expect(text.split('\n').slice(3, 11)).toEqual([
+      'What it does:',
       '| Adds a cart.',
+      '',
+      'The agent’s last message:',
+      '| Done!',
       '',
       'head       1111111111: its checks pass · 212 tests · new tests need the change',
       'files      cart.js, cart.test.js, and 1 more',
     ]);
-    expect(text).not.toMatch(/Done!|ATTEMPT|assigned|submitted|specialty/);
+    expect(text).not.toMatch(/ATTEMPT|assigned|submitted|specialty/);
   });
 
   test('no log on the live screen, if it is verified', () => {

@@ -26,10 +26,11 @@ export const toNameLists = <Key extends string>(
 export function collectConcernDetails(verdict: Verdict): ResultDetails {
   const { oldTests, lintSettings, uncountedTestFiles, entryInRelease: entry, testCounts, problem } = verdict;
   const edited = oldTests?.result === 'pass' ? undefined : oldTests;
-  // A runner reports a file that does not load under its path.
-  const failingOldTests = listTestNames(edited?.failureLines ?? []).filter(
-    (name) => !edited?.paths.some((path) => name.endsWith(path)),
-  );
+  const { failureLines = [], paths = [] } = edited ?? {};
+  const names = listTestNames(failureLines);
+  // A runner reports a file that does not load under its path. Tests that do not compile have only their errors.
+  const failingOldTests =
+    names.length === 0 ? failureLines : names.filter((name) => !paths.some((path) => name.endsWith(path)));
   const { before, after } = testCounts ?? {};
   return {
     ...toNameLists({ editedTestFiles: edited?.paths, failingOldTests, lintSettings, uncountedTestFiles }),

@@ -83,7 +83,7 @@ function renderPeerLine(
   state: ScreenState,
   row: PeerRow,
   columns: PeerColumns,
-  taskTitleByWorker: ReadonlyMap<string, string>,
+  taskTitleByWorker: ReturnType<typeof titlesByWorker>,
 ): Line {
   if ('refused' in row) return [span(`   ${row.refused}`, 'red')];
   const nameCells = [span('   '), fitSpan(span(peerRowName(row)), columns.nameWidth), span('  ')];
@@ -99,7 +99,7 @@ function renderPeerLine(
     ...nameCells,
     ...cells,
     ...limitSpans,
-    statusSpan(peerActivity(peer, taskTitleByWorker.get(peer.peer), state.nowMs)),
+    statusSpan(peerActivity(peer, taskTitleByWorker.get(peer.peer)?.join('; '), state.nowMs)),
   ];
 }
 

@@ -9,6 +9,7 @@ import { verdictText } from '../../view/text/checks/verdict-text.ts';
 import { rowOf } from '../../view/text/merge/merge-table.ts';
 import { polledReasonOf } from '../../view/text/merge/merge-text.ts';
 import { findEndedPart } from '../../view/text/parts-text.ts';
+import { needsPermission, permissionHint } from '../../view/text/permission-text.ts';
 import { adviseOnSpecialties } from '../../view/text/placement/specialty-hint.ts';
 import { formatWaitReason } from '../../view/text/placement/wait-reason.ts';
 import { findMergeReason, isMerging, isRequested, type Work } from '../../view/work.ts';
@@ -81,6 +82,13 @@ export function newsOf(work: Work): News | null {
       return { step: current, topic, detail, event: 'failed', title: 'A part needs you', mayPass: true };
     }
     case 'retry':
+      if (needsPermission(current))
+        return {
+          ...about(current),
+          event: 'failed',
+          title: 'A change of workflows needs your permission',
+          detail: permissionHint(current),
+        };
       return failure('A task has failed', `For details, run \`peer task ${current.id.slice(0, 8)}\`.`);
     case 'help': {
       const { waiting } = current;

@@ -36,7 +36,7 @@ export function listCheckRows(facts: CheckFacts, quote = (name: string) => name)
   const omitted = evidence('check', omittedChecks > 0 && `${omittedChecks} more in the task's log`, 'quiet');
   return [
     ...shown.map(toRow),
-    ...evidence('checks', summary && [summary, ...nameUnrunChecks(folded)].join(': '), 'quiet').map((row) => ({
+    ...evidence('checks', summary && (nameUnrunChecks(facts) ?? summary), 'quiet').map((row) => ({
       ...row,
       folded: [...folded.map(toRow), ...omitted],
     })),
@@ -54,12 +54,15 @@ export function listCheckRows(facts: CheckFacts, quote = (name: string) => name)
 
 const maxNamedChecks = 5;
 
-/** A check that the change does not touch is no gap. */
-function nameUnrunChecks(checks: readonly CheckRow[]): readonly string[] {
-  const unrun = checks.filter(({ result }) => result === 'not-run' || result === 'ci-only');
+/** As in "left to CI: `deploy`, 2 more". A check that the change does not touch is no gap, and is only counted. */
+export function nameUnrunChecks({ checks = [], omittedChecks = 0 }: CheckFacts): string | null {
+  const { folded } = foldChecks(checks, omittedChecks);
+  const unrun = folded.filter(({ result }) => result === 'not-run' || result === 'ci-only');
+  if (unrun.length === 0) return null;
   const names = unrun.slice(0, maxNamedChecks).map(({ command }) => inlineCode(command, 60));
-  if (names.length === 0) return [];
-  return [`${names.length < checks.length ? 'including ' : ''}${names.join(', ')}`];
+  const otherCount = folded.length + omittedChecks - names.length;
+  const word = unrun.every(({ result }) => result === 'ci-only') ? 'left to CI' : 'not run';
+  return `${word}: ${names.join(', ')}${otherCount > 0 ? ` · ${pluralize(otherCount, 'other check')}` : ''}`;
 }
 
 /** Whether the row only backs up or repeats what the verdict says. Such rows are folded behind one line. */

@@ -1,5 +1,12 @@
 import { inlineCode } from '../../base/lines.ts';
-import { type CheckFacts, isDetail, listCheckRows, listNotableRows, sumUpPassingDetails } from './check-rows.ts';
+import {
+  type CheckFacts,
+  isDetail,
+  listCheckRows,
+  listNotableRows,
+  nameUnrunChecks,
+  sumUpPassingDetails,
+} from './check-rows.ts';
 import type { ReportRow } from './row.ts';
 
 /** A pipe ends a cell even inside a code span. A backslash before it would undo its escape. */
@@ -31,11 +38,12 @@ export function formatCheckTable(facts: CheckFacts, isVerified: boolean, notes: 
     (row) => (isDetail(row, facts, isVerified) ? 'folded' : 'shown'),
   );
   const title = isVerified && folded.length > 0 ? ['Checks', ...sumUpPassingDetails(facts)].join(' · ') : 'Details';
+  const unrun = nameUnrunChecks(facts);
   const details = [toTable(folded), toList(fold?.folded ?? []), ...notes].filter(Boolean);
   return [
     toList(listed),
     toTable(shown),
-    fold && `Other checks: ${fold.text}.`,
+    unrun && `Checks ${unrun}.`,
     ...listNotableRows(facts.notableChanges).map(({ text }) => `This changes ${text}.`),
     ...(details.length > 0 ? [`<details><summary>${title}</summary>`, ...details, '</details>'] : []),
   ]

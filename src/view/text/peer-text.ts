@@ -71,14 +71,12 @@ export function versionsText(
 export const hasActiveWorker = (task: TaskJson): boolean =>
   task.worker !== null && !isEnded(task) && task.state !== 'open';
 
-export function titlesByWorker(tasks: Iterable<TaskJson>, titleOf: TitleFormatter): ReadonlyMap<string, string> {
-  const titles = new Map<string, string>();
-  for (const task of tasks) {
-    if (task.worker === null || !hasActiveWorker(task)) continue;
-    const previousTitles = titles.get(task.worker);
-    titles.set(task.worker, previousTitles === undefined ? titleOf(task) : `${previousTitles}; ${titleOf(task)}`);
-  }
-  return titles;
+export function titlesByWorker(
+  tasks: Iterable<TaskJson>,
+  titleOf: TitleFormatter,
+): ReadonlyMap<string | null, readonly string[]> {
+  const byWorker = Map.groupBy([...tasks].filter(hasActiveWorker), ({ worker }) => worker);
+  return new Map([...byWorker].map(([worker, own]) => [worker, own.map((task) => titleOf(task))]));
 }
 
 /** Describes a PC's current activity. `title` is the title of its task, if known. */

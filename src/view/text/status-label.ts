@@ -8,6 +8,7 @@ import type { PullJson, TaskJson } from '../task-json.ts';
 import { lastChangeTimeOf, type Work } from '../work.ts';
 import { verdictText } from './checks/verdict-text.ts';
 import { parentTexts, partText } from './parts-text.ts';
+import { needsPermission } from './permission-text.ts';
 import { queueTexts } from './placement/queue-text.ts';
 import { formatWaitReason } from './placement/wait-reason.ts';
 import { listReviewFacts, placeInLineText } from './review-text.ts';
@@ -109,6 +110,7 @@ const isUnfollowed = ({ pull, origin }: Work, nowMs: number): boolean =>
 function stepText({ current, waitsFor }: Work): string {
   if (current.question !== null && current.parts) return `has a plan in ${current.parts.list.length} parts`;
   if (current.question !== null) return `asks: ${splitQuestion(current.question).questionText}`;
+  if (needsPermission(current)) return 'waits for your permission to change workflows';
   if (waitsFor === 'retry') return `failed: ${current.reason}`;
   if (findPendingMove(current) && current.waiting?.type !== 'unreachable') return 'waits for another PC to test it';
   return current.waiting === null ? 'looking for a PC' : formatWaitReason(current.waiting, true);

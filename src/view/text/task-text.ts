@@ -16,6 +16,7 @@ import { isInParts } from '../parts.ts';
 import type { PullJson, TaskJson } from '../task-json.ts';
 import { allowHostsText, hasWayOut, testProblemText, wayOutText } from './checks/test-problem-text.ts';
 import { mergeWaitText } from './merge/merge-text.ts';
+import { needsPermission, permissionHint, permissionReason } from './permission-text.ts';
 
 export type PeerNameLookup = (peer: string | null) => string;
 
@@ -69,6 +70,7 @@ export function statusWord(task: TaskJson): string {
   const { status, state, waiting, answered, resolution, result, parts } = task;
   if (isInParts(task)) return parts?.state === 'stopped' ? 'stopped' : 'in parts';
   if (result?.nothingToDo) return 'done';
+  if (needsPermission(task)) return 'needs permission';
   switch (status) {
     case 'waiting':
       return waiting?.type === 'unreachable' ? 'stalled' : 'waiting';
@@ -95,6 +97,7 @@ export const stepStatusWord = (step: TaskJson): string => (step.result ? 'done' 
 export function failureText(task: TaskJson): string | null {
   const { question, answered, reason } = task;
   if (isInParts(task)) return null;
+  if (needsPermission(task)) return permissionReason;
   const finalQuestion = question ?? answered;
   return finalQuestion == null ? reason : splitQuestion(finalQuestion).questionText;
 }
@@ -152,7 +155,9 @@ export function nextStepText(task: TaskJson, nameOf: PeerNameLookup): string | n
 }
 
 /** Says where a failed task's work is saved and how to use it. Returns null if no work is left. */
-export function savedWorkText({ id, keptWork, attempts, retriedAs }: TaskJson, nameOf: PeerNameLookup): string | null {
+export function savedWorkText(task: TaskJson, nameOf: PeerNameLookup): string | null {
+  const { id, keptWork, attempts, retriedAs } = task;
+  if (needsPermission(task)) return permissionHint(task);
   if (retriedAs !== null) return null;
   const retryCommand = `\`peer retry ${id.slice(0, 8)}\``;
   const attemptWithLocalWork = attempts.findLast(({ keptIn }) => keptIn !== null);
@@ -333,6 +338,7 @@ export function outcomeText(attempt: Attempt, task: TaskJson): string | null {
   if (wasRefusedBeforeStart(attempt)) return 'did not start';
   if (hasMovedWork(attempt)) return 'moved its work';
   if (attempt.taken) return 'was taken over';
+  if (attempt.onlyWorkflows) return 'finished';
   const hasAsked = (task.question ?? task.answered ?? null) !== null && attempt === task.attempts.at(-1);
   return hasAsked ? 'asked' : attempt.outcome && (outcomeWords[attempt.outcome] ?? attempt.outcome);
 }

@@ -14,7 +14,7 @@ import type { Work } from '../../view/work.ts';
 import {
   hasInstructions,
   isOnlyAboutMerging,
-  isOnlyMisspeltCommand,
+  isOnlyMistakenCommand,
   parsePeerCommand,
 } from '../commands/syntax/grammar.ts';
 import type { FactLoaders } from './facts/fact.ts';
@@ -165,7 +165,7 @@ export class PullReader {
 function withoutBareCommands(pull: OpenPull, { answeredIds, expiredIds }: PullWish): OpenPull {
   const isBareCommand = ({ body }: Pick<LineComment, 'body'>, isReply: boolean): boolean => {
     const command = parsePeerCommand(body, () => false);
-    if (command === null || command.isVague) return isOnlyAboutMerging(body) || isOnlyMisspeltCommand(body);
+    if (command === null || command.isVague) return isOnlyAboutMerging(body) || isOnlyMistakenCommand(body);
     return command.type === 'stop' || (!isReply && !hasInstructions(command, body));
   };
   const settledIds = [...answeredIds, ...expiredIds];

@@ -35,6 +35,10 @@ function wordingOf(answer: Answer, label: string): Wording {
       return {
         hint: '**issue-mesh** did not treat this as a command. To give a command, start a paragraph with `/peer`, without backticks or other formatting.',
       };
+    case 'workflows-flag':
+      return {
+        hint: `**issue-mesh** cannot take that permission from a comment, because a changed workflow runs with this repository’s secrets. On one of the mesh’s PCs, run \`peer retry ${answer.issue} --allow-workflows\`.`,
+      };
     case 'misspelt':
       return {
         hint: `**issue-mesh** does not know this command. If you meant \`/peer ${answer.command}\`, post that in a new comment.`,

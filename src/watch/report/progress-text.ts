@@ -13,6 +13,7 @@ import type { PullJson, TaskJson } from '../../view/task-json.ts';
 import { rowOf } from '../../view/text/merge/merge-table.ts';
 import { mergeWaitText, polledReasonOf } from '../../view/text/merge/merge-text.ts';
 import { describeProposal } from '../../view/text/parts-text.ts';
+import { needsPermission, permissionHint, permissionReason } from '../../view/text/permission-text.ts';
 import { isEnded, modelsText, unchangedText } from '../../view/text/task-text.ts';
 import type { Work } from '../../view/work.ts';
 import { lastMessageOf, needsFix } from '../../view/work.ts';
@@ -152,11 +153,12 @@ function formatProblem(task: TaskJson): string {
   const { plan, question, summary, reason } = task;
   if (plan !== undefined) return planIntro;
   if (question !== null) return ['asks:', toQuote(summary ?? question), unchangedText(task) ?? []].flat().join('\n\n');
-  return `${nameFailure(task)}: ${sanitizeLine(reason ?? '')}`;
+  return `${nameFailure(task)}: ${needsPermission(task) ? `${permissionReason}.` : sanitizeLine(reason ?? '')}`;
 }
 
-function nameFailure({ key }: TaskJson): string {
-  const pull = parsePullKey(key);
+function nameFailure(task: TaskJson): string {
+  if (needsPermission(task)) return 'waits for a permission';
+  const pull = parsePullKey(task.key);
   return pull === null ? 'failed' : `could not ${followUpGoals[pull.event.kind]} #${pull.number}`;
 }
 
@@ -173,7 +175,9 @@ export const listUnreadTexts = (task: ReportedTask | undefined): readonly string
 
 const restartHint = 'To try again, comment `/peer` or re-add the label.';
 
-function formatHint({ id, key, reason, plan, question, keptWork, continues, trigger }: TaskJson): string {
+function formatHint(task: TaskJson): string {
+  const { id, key, reason, plan, question, keptWork, continues, trigger } = task;
+  if (needsPermission(task)) return `${permissionHint(task)} A comment cannot give this permission.`;
   const shortId = id.slice(0, 8);
   const kind = parsePullKey(key)?.event.kind;
   if (plan !== undefined) return planHint;
@@ -193,8 +197,10 @@ function formatHint({ id, key, reason, plan, question, keptWork, continues, trig
 }
 
 /** A follow-up's notice is on the pull request, so the issue only points there. */
-const formatFollowUp = (task: TaskJson): string =>
-  task.question === null ? `${nameFailure(task)}: see there.` : `has a question on #${parsePullKey(task.key)?.number}.`;
+function formatFollowUp(task: TaskJson): string {
+  const pull = `#${parsePullKey(task.key)?.number}`;
+  return task.question === null ? `${nameFailure(task)}: see the comment on ${pull}.` : `has a question on ${pull}.`;
+}
 
 function formatState(task: TaskJson, nameOf: WorkerNameLookup): string {
   const location = nameOf === null || task.worker === null ? '' : ` on ${sanitizeLine(nameOf(task.worker))}`;
@@ -223,7 +229,7 @@ function formatState(task: TaskJson, nameOf: WorkerNameLookup): string {
         : 'is done.';
     case 'failed':
       if (task.dismissed) return `stopped. ${restartHint}`;
-      if (task.question === null) return 'failed: see below.';
+      if (task.question === null) return `${nameFailure(task)}: see below.`;
       return task.plan === undefined ? 'has a question: see below.' : 'has a plan: see below.';
     case 'cancelled':
       return 'stopped: the task was cancelled.';

@@ -13,7 +13,9 @@ describe('a job whose agent adds a workflow', () => {
   test('publishes the rest, tested without the workflow, and shows the reviewer a patch', async () => {
     const executor = `${addsWorkflow} echo b > b.txt`;
     const { job, published, log } = start({ executor, body: { verify: 'test ! -e .github' } });
-    expect(await published()).toMatchObject({ verified: true });
+    // With its base, the result needs no recheck.
+    expect(await published()).toMatchObject({ verified: true, incomplete: true, base: expect.any(String) });
+    expect(pc.forge.pulls[0]?.body).toContain('> Not included: the change to `.github/workflows/new.yml`');
     expect(pc.filesOf(job.task)).toEqual(['a.txt', 'b.txt']);
     expect(pc.forge.pulls).toMatchObject([{ isDraft: false, body: expect.stringMatching(patch) }]);
     expect(await log()).toMatch(
@@ -45,7 +47,8 @@ describe('a job whose agent adds a workflow', () => {
   test('publishes the workflow if a person allows it', async () => {
     const executor = `${addsWorkflow} echo b > b.txt`;
     const { job, published } = start({ executor, body: { verify: 'test -e .github', allowWorkflows: true } });
-    expect(await published()).toMatchObject({ verified: true });
+    const result = await published();
+    expect([result.verified, result.incomplete]).toEqual([true, undefined]);
     expect(pc.filesOf(job.task)).toEqual(['.github/workflows/new.yml', 'a.txt', 'b.txt']);
   });
 
@@ -57,6 +60,7 @@ describe('a job whose agent adds a workflow', () => {
       reason: expect.stringContaining(`\`peer retry ${id} --allow-workflows\``),
     });
     expect(await log()).toContain('\n+on: push\n');
+    expect(await reports.wait('details')).toMatchObject({ details: { onlyWorkflows: true } });
   });
 
   test('is published without an agent by a retry with --allow-workflows', async () => {

@@ -130,6 +130,13 @@ describe('the pull request opens and says that nobody has reviewed it', () => {
   });
 });
 
+test('remarks that the agent has had no turn to answer make the work incomplete, and answered ones do not', async () => {
+  const unanswered = start(dear('two', 'REMARK: no'), { spendableUsd: 2 }, dear('one', 'done'));
+  expect(await unanswered.published()).toMatchObject({ incomplete: true });
+  expect(body()).toContain('> Not answered: the remarks of the review by `two`.');
+  expect(await start(reviewer(remarks)).published()).not.toHaveProperty('incomplete');
+});
+
 test('a review costs what its agent costs', async () => {
   const { reports, published } = start(dear('two', 'REMARK: no'), { spendableUsd: 2 }, dear('one', 'done'));
   await published();

@@ -11,7 +11,8 @@ import { stubControlDeps } from '../../../src/peer/control/app.ts';
 import { type Handlers, routes } from '../../../src/peer/control/routes.ts';
 import { OldTestResults } from '../../../src/protocol/checks.ts';
 import { assign, endAttempt, initialState, type TaskResult } from '../../../src/protocol/state.ts';
-import { type CommitId, type TaskId, wallMs } from '../../../src/protocol/values/ids.ts';
+import { digestOf } from '../../../src/protocol/values/attempt/passage-version.ts';
+import { type CommitId, hostIdSchema, type TaskId, wallMs } from '../../../src/protocol/values/ids.ts';
 import { issueKey, pullKey } from '../../../src/protocol/values/task-key.ts';
 import { watchKeyOf } from '../../../src/protocol/watch.ts';
 import { name, Setup } from '../../forge/github/setup.ts';
@@ -82,18 +83,20 @@ async function merge(args: readonly string[], keys?: readonly (string | (() => u
   const lines: string[] = [];
   const print = (text: string): void => void lines.push(text);
   const pending = [...(keys ?? [])];
-  const askKey = async (question: string): Promise<string | null> => {
+  const askKey = async (question: string, offered: readonly string[]): Promise<string | null> => {
     print(question);
     const key = pending.shift() ?? null;
-    if (typeof key !== 'function') return key;
+    if (typeof key !== 'function') return offered.find((one) => one === key) ?? null;
     await key();
     return 'm';
   };
   const context = world.context({ ...setup.env(), PATH: process.env.PATH, GIT_PAGER: 'cat', NO_COLOR: '1', ...env });
-  const terminal = keys && { isTerminal: true, askKey, ask: async () => 'Say it twice.' };
+  const terminal = keys && { isTerminal: true, askKey, askText: async () => 'Say it twice.' };
   const code = await run(['merge', ...args], { ...context, ...terminal, out: print, err: print });
   return { code, text: lines.join('\n') };
 }
+
+const warningList = `- \`lint\` has not started.\n\n${formatPullMarker({ type: 'warnings', approvalId: 1, keys: ['0a1b2c3d'] })}`;
 
 const listApproved = (): readonly number[] =>
   setup.github
@@ -112,7 +115,9 @@ test('goes through the results, and approves, sends back or skips each', async (
   };
   await world.serve(service, { ...stubControlDeps, handlers: { retry } });
   const { code, text } = await merge([], ['m', 'c', 's']);
-  expect(text).toMatch(/\[1\/3\] PR #4.*its checks pass.*\+issue 1.*Approved PR #4.*\+issue 2.*\+issue 3/s);
+  expect(text).toMatch(
+    /\+issue 1.*\[1\/3\] Acme\/Widgets PR #4.*its checks pass.*Approved PR #4.*\+issue 2.*\+issue 3/s,
+  );
   expect(text).toContain('1 approved, 1 sent back, 1 skipped.');
   expect([code, listApproved()]).toEqual([0, [first.number]]);
   expect(requests).toMatchObject([{ answer: 'Say it twice.' }]);
@@ -135,55 +140,76 @@ describe('approves nothing', () => {
   type Published = ReturnType<typeof publish>;
 
   test.each<[string, (pull: Published) => unknown, string]>([
-    ['a push', ({ branch }) => push(branch, { 'b.txt': 'b' }), 'it has a new commit'],
-    ['a comment', ({ number }) => setup.github.comment(number, 'anna', 'Wait.'), 'anna has commented'],
-    ['a comment on the issue', () => setup.github.comment(1, 'anna', 'Wait.'), 'anna has commented on the issue'],
-    ['a stop', ({ number }) => setup.github.comment(number, 'anna', '/peer stop'), 'anna has stopped'],
-    ['a removed label', () => setup.github.label(1, 'peer', 'anna', 'unlabeled'), 'anna has stopped'],
+    [
+      'a push',
+      ({ branch }) => push(branch, { 'b.txt': 'b' }),
+      'the pull request has a new commit.*\\+b\\n.*not checked by the mesh',
+    ],
+    ['a comment', ({ number }) => setup.github.comment(number, 'anna', 'Wait.'), 'anna on the pull request.*\\| Wait'],
+    ['a comment on the issue', () => setup.github.comment(1, 'anna', 'Wait.'), 'anna on issue #1.*\\| Wait'],
+    [
+      'a stop',
+      ({ number }) => setup.github.comment(number, 'anna', '/peer stop'),
+      'cannot approve this here, because someone has stopped',
+    ],
+    [
+      'a removed label',
+      () => setup.github.label(1, 'peer', 'anna', 'unlabeled'),
+      'anna removed the label `peer` from #1',
+    ],
     [
       'a list of warnings',
-      ({ number }) =>
-        setup.github.comment(
-          number,
-          'mesh-bot',
-          formatPullMarker({ type: 'warnings', approvalId: 1, keys: ['0a1b2c3d'] }),
-        ),
-      'it has a warning',
+      ({ number }) => setup.github.comment(number, 'mesh-bot', warningList),
+      'warning +`lint` has not started',
     ],
   ])('after %s between the diff and the key', async (_, meanwhile, cause) => {
     const pull = publish(1);
     const { code, text } = await merge(['1'], [() => meanwhile(pull)]);
-    expect(text).toMatch(new RegExp(`PR #4 is not approved: ${cause}.* See https://forge.test/pull/4`));
-    expect([code, listApproved()]).toEqual([1, []]);
+    expect(text).toMatch(new RegExp(`Nothing is approved yet.*${cause}.*\\[q\\]uit\\? $`, 's'));
+    expect([code, listApproved()]).toEqual([130, []]);
+  });
+
+  test('after a comment that comes in the same moment as the approval', async () => {
+    const { id, number } = publish(1);
+    setup.github.plan('issues/create-comment', {
+      type: 'first',
+      run: () => void setup.github.comment(number, 'anna', 'Wait.'),
+    });
+    expect([(await merge([id])).text, listApproved()]).toEqual([
+      expect.stringContaining('anna has just commented'),
+      [],
+    ]);
   });
 
   test.each<[Partial<TaskResult>, string]>([
-    [{ oldTests: OldTestResults.indexOf('fail') }, 'edits existing tests'],
+    [{ oldTests: OldTestResults.indexOf('fail') }, 'Existing tests have changed'],
     [{ incomplete: true }, 'left some of its work out'],
     [{ inRelease: true }, 'under a released version'],
     [{ verified: false }, 'its checks fail'],
-  ])('for a result with %j', async (findings, cause) => {
+  ])('by its commit for a result with %j', async (findings, cause) => {
     expect(await merge([publish(1, findings).id])).toMatchObject({ code: 1, text: expect.stringContaining(cause) });
     expect(listApproved()).toEqual([]);
   });
 
-  test('if a repair has followed a comment, but does once the agent has answered a request', async () => {
-    const { number, branch, head, result } = publish(1);
+  test('by its commit after an objection, whatever has followed, and names the command that shows it', async () => {
+    const { number, branch, result } = publish(1);
     setup.github.comment(number, 'anna', 'Wait.');
-    const followUp = (why: 'conflict' | 'reviews', id: string, laterMs: number): string => {
-      const commit = push(branch, { 'a.txt': why });
-      const key = pullKey(name, number, { kind: why === 'conflict' ? why : 'review', id });
-      const source = { type: 'pull' as const, number, url: 'u', branch, why, threads: [] };
-      addResult({ key, source }, { ...result, commit }, Date.now() + laterMs);
-      return `1@${commit}`;
-    };
-    expect((await merge([followUp('conflict', head, 5_000)])).text).toContain('anna has commented');
-    expect((await merge([followUp('reviews', '1', 10_000)])).code).toBe(0);
+    const commit = push(branch, { 'a.txt': 'more' });
+    const source = { type: 'pull' as const, number, url: 'u', branch, why: 'reviews' as const, threads: [] };
+    addResult(
+      { key: pullKey(name, number, { kind: 'review', id: '1' }), source },
+      { ...result, commit },
+      Date.now() + 5_000,
+    );
+    expect((await merge([`1@${commit}`])).text).toContain(
+      'anna has commented. To read it and decide, run `peer merge 4`',
+    );
+    expect(listApproved()).toEqual([]);
   });
 
   test('if warnings were listed before the last follow-up, because an approval accepts those too', async () => {
     const { number, branch, head, result, id } = publish(1);
-    setup.github.comment(number, 'mesh-bot', formatPullMarker({ type: 'warnings', approvalId: 1, keys: ['0a1b2c3d'] }));
+    setup.github.comment(number, 'mesh-bot', warningList);
     const source = { type: 'pull' as const, number, url: 'u', branch, why: 'reviews' as const, threads: [] };
     const key = pullKey(name, number, { kind: 'review', id: '1' });
     addResult({ key, source }, { ...result, commit: head }, Date.now() + 5_000);
@@ -221,14 +247,55 @@ describe('approves nothing', () => {
     const keyFile = join(world.folder, 'app.pem');
     writeFileSync(keyFile, privateKey);
     const env = { GITHUB_TOKEN: undefined, GITHUB_APP_ID: '42', GITHUB_APP_PRIVATE_KEY_FILE: keyFile };
-    expect((await merge([publish(1).id], undefined, env)).text).toContain('only a person can approve');
+    expect((await merge([publish(1).id], undefined, env)).text).toMatch(
+      /only a person can approve.*env -u GITHUB_APP_ID/,
+    );
     expect(setup.github.comments(4)).toEqual([]);
   });
 
   test('in a repository that is not watched', async () => {
     service.watched = [];
-    expect((await merge([publish(1).id])).text).toContain('peer watch --repo');
+    expect((await merge([publish(1).id])).text).toMatch(
+      /peer watch --repo.*`gh pr merge https:\/\/forge.test\/pull\/4`/,
+    );
   });
+});
+
+test('one key accepts the warnings and comments that stand above the question', async () => {
+  const { number } = publish(1, { oldTests: OldTestResults.indexOf('fail'), incomplete: true });
+  setup.github.comment(number, 'mesh-bot', 'LGTM');
+  const { code, text } = await merge([], ['m']);
+  expect(text).toMatch(/\+issue 1.*\| LGTM.*left some of its work out.*Existing tests have changed[^\n]*\n\[m\]erge/s);
+  expect([code, listApproved()]).toEqual([0, [number]]);
+});
+
+test('a second key accepts the news', async () => {
+  const { number } = publish(1);
+  const { code } = await merge(['1'], [() => setup.github.comment(number, 'anna', 'Go on.'), 'm']);
+  expect([code, listApproved()]).toEqual([0, [number]]);
+});
+
+test('approves a commit after a request that a finished agent has received, until the request is edited', async () => {
+  const { number, branch, result } = publish(1);
+  const id = setup.github.comment(number, 'anna', '/peer Rename it.');
+  const commit = push(branch, { 'a.txt': 'renamed' });
+  const source = { type: 'pull' as const, number, url: 'u', branch, why: 'reviews' as const, threads: [] };
+  const conversation = { outline: [{ id: `comment-${id}`, digest: digestOf('Rename it.'), length: 0 }] };
+  const requires = { specialties: [], reason: '', explicit: false, conversation };
+  const key = pullKey(name, number, { kind: 'review', id: `${id}` });
+  addResult({ key, source, requires }, { ...result, commit }, Date.now() + 5_000);
+  expect((await merge([`1@${commit}`])).code).toBe(0);
+  setup.github.editComment(id, '/peer Delete it.');
+  expect((await merge([`1@${commit}`])).text).toContain('anna has commented');
+});
+
+test('says how to merge a branch that has no pull request', async () => {
+  const result = { branch: 'peer/fix', commit: 'f'.repeat(40) as CommitId, pullRequest: null, verified: true };
+  addResult(
+    { repository: { type: 'path', path: '/home/ann/my shop', host: hostIdSchema.parse('a'.repeat(32)) } },
+    result,
+  );
+  expect((await merge([], [])).text).toBe('To merge "Fix it", run `git -C \'/home/ann/my shop\' merge peer/fix`.');
 });
 
 test("an earlier approval and a stranger's comment are no obstacle", async () => {

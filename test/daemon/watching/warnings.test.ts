@@ -57,7 +57,7 @@ test('one comment lists the warnings of a repair and of CI, and one `/peer merge
   endRun(mesh, 1, 'Deploy', 'action_required');
   await mesh.settle();
   expect(mesh.notices()).toEqual([
-    expect.stringMatching(/- An agent left.*\n- The change edits.*\n- The workflow `Deploy`/),
+    expect.stringMatching(/- An agent left.*\n- Existing tests.*\n- The workflow `Deploy`/),
   ]);
   await mesh.say('/peer merge');
   expect(await mesh.reason()).toBe('merged');

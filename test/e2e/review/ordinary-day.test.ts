@@ -84,6 +84,7 @@ const normalize = (text: string): string =>
     .replaceAll(/\b[\da-f]{7,40}\b/g, (id) => 'abcdef0123'.repeat(4).slice(0, id.length))
     .replaceAll(/127\.0\.0\.1:\d+/g, 'forge.test')
     .replaceAll(/(?<=[Nn]ode\S* )\d+[\d.]*/g, 'N')
+    .replaceAll(/(?<=Output<\/summary>\s+)```.*?```/gs, '(the log)')
     .replaceAll(/ +$/gm, '');
 
 describe('every change of an ordinary day merges with one key', () => {
@@ -106,7 +107,7 @@ describe('every change of an ordinary day merges with one key', () => {
         github.comments(number).map(({ body }) => `--- comment on #${number}\n${body}`);
       const isReported = (issue: number) => listComments(issue).some((body) => body.includes('is done'));
       await waitFor('the comments on the issues', () => issues.every(isReported));
-      const rows = (await peer.cli(['status'])).stdout.match(/^(?:Needs you|To review).*(?:\n .*)*/gm) ?? [];
+      const rows = (await peer.cli(['status'])).stdout.match(/^(?:Needs you|To review).*(?:\n[\da-f]{8} .*)*/gm) ?? [];
       pages.push(`===== peer status\n${rows.join('\n')}`);
       pages.push(`===== peer merge\n${withoutDiffs(await reviewer.walk(issues.length, 's'))}`);
       for (const issue of issues) {

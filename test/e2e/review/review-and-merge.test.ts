@@ -40,7 +40,7 @@ async function reviewTwelve(peer: PeerProcess, repository: string, person: Env):
 
   await using terminal = new TerminalRun('merge', { ...peer.env, ...person, GIT_PAGER: 'cat' }, 'echo "exit=$?"');
   for (const position of numbers) {
-    const question = new RegExp(String.raw`\[${position}/12\] [^\n]*feature(\d+)\r\n(?:You can [^[]*)?\[m\]erge`);
+    const question = new RegExp(String.raw`\[${position}/12\] [^\n]*feature(\d+)\r\nhead (?:(?!/12\])[^])*?\[m\]erge`);
     const [, feature] = await waitFor(
       `question ${position}`,
       () => question.exec(terminal.output),
@@ -50,22 +50,24 @@ async function reviewTwelve(peer: PeerProcess, repository: string, person: Env):
     terminal.press({ 1: 'c', 2: 's' }[Number(feature)] ?? 'm');
     if (feature === '1') {
       await terminal.shows(/What should the agent change\?/);
-      terminal.press('Say it twice.\r');
+      // A terminal sends a pasted text at once, with a carriage return for each new line.
+      terminal.press('Be polite.\rSay it twice.\r');
     }
     // A second press must not answer the next question.
     if (feature === '4') await terminal.shows(/feature4\n.*\? m$/m).then(() => terminal.press('m'));
   }
   await terminal.ended();
-  expect(terminal.output).toMatch(/9 approved, 1 sent back, 1 skipped, 1 refused\.\s+exit=1/);
-  expect(terminal.output).toMatch(/not approved: it has a warning: the change edits existing tests/);
+  expect(terminal.output).toMatch(/10 approved, 1 sent back, 1 skipped\.\s+exit=0/);
+  expect(terminal.output).toMatch(/warning +Existing tests have changed in `test\/price.sh`/);
 
   const countMerged = async () => (await listResults()).filter(({ status }) => status === 'merged').length;
-  for (let count = 1; count <= 9; count += 1) await until(`merge ${count}`, async () => (await countMerged()) >= count);
+  for (let count = 1; count <= 10; count += 1)
+    await until(`merge ${count}`, async () => (await countMerged()) >= count);
   await until('the change', async () =>
     (await peer.status()).tasks.some(({ summary }) => summary === 'It says it twice.'),
   );
   const open = (await listResults()).filter(({ status }) => status !== 'merged');
-  expect([...new Set(open.map(({ key }) => key.split('#')[1]))].toSorted()).toEqual(['1', '2', '3']);
+  expect([...new Set(open.map(({ key }) => key.split('#')[1]))].toSorted()).toEqual(['1', '2']);
 }
 
 describe('one `peer merge` goes through twelve results', () => {
@@ -80,7 +82,7 @@ describe('one `peer merge` goes through twelve results', () => {
     await reviewTwelve(scene.peer('alpha'), slug, { GITHUB_TOKEN: 'token-of-anna' });
     const comments = scene.github.pulls().flatMap(({ number }) => scene.github.comments(number));
     expect(comments.flatMap(({ body, author }) => (body === '/peer merge' ? author : []))).toEqual(
-      Array(9).fill('anna'),
+      Array(10).fill('anna'),
     );
     expect(scene.github.violations()).toEqual([]);
   });
@@ -88,7 +90,7 @@ describe('one `peer merge` goes through twelve results', () => {
   describe.skipIf(lacksGitea)(onGitea('with a real forge'), () => {
     const gitea = useGitea();
 
-    it('and the nine approved ones are merged', async () => {
+    it('and the ten approved ones are merged', async () => {
       const repository = await GiteaRepository.create(gitea, files);
       for (const number of numbers) await repository.openIssue(`Add feature${number}`);
       await using mesh = await Mesh.start(

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { findNotableChanges } from '../../../src/project/read/notable-changes.ts';
+import { findNotableChanges, withoutOtherManifestEdits } from '../../../src/project/read/notable-changes.ts';
+import { treeOf } from '../support.ts';
 
 test.each([
   ['dependencies', ['web/package.json', 'uv.lock', 'requirements-dev.txt', 'go.mod', 'Cargo.toml', 'pom.xml']],
@@ -28,4 +29,28 @@ test('a change of dependencies is named after its manifest, and not its lock fil
   expect(findNotableChanges(['package-lock.json', 'package.json'])).toEqual({
     dependencies: { first: 'package.json', count: 2 },
   });
+});
+
+test.each([
+  [
+    'package.json',
+    '{"dependencies":{"a":"1"}}',
+    '{"scripts":{"require":"x"},"bin":"a.js","dependencies":{"a":"1"}}',
+    false,
+  ],
+  ['package.json', '', '{"name":"new","devDependencies":{}}', false],
+  ['package.json', '{"dependencies":{"a":"1"}}', '{"dependencies":{"a":"2"}}', true],
+  ['package.json', '{}', '{"pnpm":{"overrides":{"a":"2"}}}', true],
+  [
+    'pyproject.toml',
+    '[project]\ndependencies = ["a"]',
+    '[project]\ndependencies = ["a"]\n[project.scripts]\nb = "c:d"',
+    false,
+  ],
+  ['pyproject.toml', '[project]\ndependencies = ["a"]', '[project]\ndependencies = ["a", "b"]', true],
+  ['Cargo.toml', '', '[target.x.dev-dependencies]\na = "1"', true],
+  ['go.mod', 'module a', 'module b', true],
+])('%s from %s to %s may change dependencies: %s', async (path, before, after, isKept) => {
+  const kept = await withoutOtherManifestEdits(treeOf({ [path]: before }), treeOf({ [path]: after }), [path]);
+  expect(kept).toEqual(isKept ? [path] : []);
 });

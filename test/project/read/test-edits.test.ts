@@ -57,3 +57,10 @@ test.each([
 ])('whether %s is a test file: %s', async (path, isTest) => {
   expect((await findEdits({}, { [path]: '' })).addedTestFiles).toEqual(isTest ? [path] : []);
 });
+
+test('the lint settings of a wholly new folder are no edit, unlike new ones above old code', async () => {
+  const before = { 'src/a.ts': 'a' };
+  const added = { 'web/tsconfig.json': '{}', 'web/b.ts': 'b', 'src/tsconfig.json': '{}', 'biome.json': '{}' };
+  const { lintSettings } = await findEdits(before, { ...before, ...added });
+  expect(lintSettings.toSorted()).toEqual(['biome.json', 'src/tsconfig.json']);
+});

@@ -63,6 +63,30 @@ describe('the old tests', () => {
     expect(oldTests).toMatchObject({ result: 'fail', failureLines: ['not ok sum'] });
   });
 
+  const counted = (...cases: readonly string[]) => ({
+    'a.test.js': cases
+      .map((one) => `require('node:test')('${one}', () => require('node:assert')(require('./a.js').${one}));\n`)
+      .join(''),
+  });
+  const withOldFailure = {
+    Makefile: 'test:\n\t@node --test-reporter=tap a.test.js\n',
+    'a.js': 'exports.sum = 1;',
+    ...counted('sum', 'red'),
+  };
+
+  test('cause no warning if they fail only as on the base commit, beside an appended test', async () => {
+    const { oldTests } = await verify(withOldFailure, {
+      'a.js': 'exports.sum = exports.sort = 1;',
+      ...counted('sum', 'red', 'sort'),
+    });
+    expect(oldTests?.result).toBe('pass');
+  });
+
+  test('are named, without the lines of their report, if the change bends the one that has failed before', async () => {
+    const { text } = await verify(withOldFailure, counted('sum', 'sum'));
+    expect(text).toContain('Their old versions do not pass on the new code: `red`.\n');
+  });
+
   test('have no result if a download fails in their run', async () => {
     const runner = `grep -q new a.c && grep -q sum test/sum && { echo 'curl: (56) connection reset'; exit 1; }\n${project.runner}`;
     const verdict = await verify({ ...project, runner }, { ...breaksSum, 'test/sum': 'new\n' });

@@ -22,7 +22,9 @@ test('the table has the tests with their number, each job that ran, and one fold
     '| `npm test` | 212 tests pass |',
     '| `docs` | passes, and some steps are left to CI |',
     '',
-    '<details><summary>3 not run</summary>',
+    'Checks not run: `fuzz` · 2 other checks.',
+    '',
+    '<details><summary>Details</summary>',
     '',
     '- `fuzz`: not run: it takes too long',
     "- 2 more in the task's log",
@@ -44,4 +46,10 @@ test('a verified result folds what has passed, and shows a warning and a changed
 test('no more than ten rows show before the fold, and a failure is among them', () => {
   const { shown, folded, summary } = foldChecks([...rows(20, 'passed'), ...rows(1, 'failed'), ...rows(22, 'ci-only')]);
   expect([shown.length, shown[0]?.result, folded.length, summary]).toEqual([9, 'failed', 34, '34 more']);
+});
+
+test('tests that two commands may both have run are not added up', () => {
+  const checks = [packCheck('npm test', 'passed'), packCheck('coverage', 'passed')];
+  const text = formatCheckTable({ checks: unpackChecks({ checks, testCounts: [22, 22] }) }, true);
+  expect(text).toContain('<summary>Checks · at least 22 tests</summary>');
 });

@@ -46,7 +46,7 @@ test.each<[Partial<PullJson>, string, string]>([
 test.each<[Partial<PullJson>, string]>([
   [
     { merge: 'expectations', review: 'approved', checks: 'passed' },
-    'waits for you: review the edits to existing tests, then merge the pull request or comment `/peer merge` (`peer merge` cannot approve this)',
+    'waits for you: read the changed tests, then merge the pull request or comment `/peer merge` (or run `peer merge`)',
   ],
   [{ merge: 'person', checks: 'running' }, 'waits for CI: not all checks have finished'],
   [{ merge: 'ci', checks: 'failed' }, 'waits for you: CI failed, so fix the failure or rerun the job'],

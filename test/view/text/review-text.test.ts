@@ -21,7 +21,8 @@ test.each<[Findings, Partial<PullJson>, string]>([
     { checks: 'passed' },
     'new tests pass without the change · SIZE · verified · CI passed',
   ],
-  [{ proof: 'no-new-tests' }, { base: 'b', waitsFor: 'a `/peer merge`' }, 'outdated · SIZE · no new tests'],
+  [{ proof: 'no-new-tests' }, { base: 'b', waitsFor: 'a `/peer merge`' }, 'SIZE · base moved · no new tests'],
+  [{ oldTests: 'fail' }, { merge: 'expectations' }, 'changes tests · SIZE · verified'],
   [{ verified: null }, { merge: 'review' }, 'not verified · SIZE'],
   [{ incomplete: true }, { merge: 'conflict' }, 'conflict · incomplete · SIZE · verified'],
   [

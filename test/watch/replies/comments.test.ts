@@ -333,3 +333,13 @@ test('`/peer mrege` on a pull request gets a hint, and starts no agent', () =>
     expect(world.tasks).toHaveLength(1);
     expect(world.forge.commentsOn(number).at(-1)?.body).toContain('If you meant `/peer merge`');
   }));
+
+test('a comment cannot allow workflows, and is told the command that can', () =>
+  inWorld(async (world) => {
+    await world.start();
+    await world.endTurn('quits');
+    world.forge.comment(1, anna, '/peer retry --allow-workflows');
+    await world.pass();
+    expect(world.tasks).toHaveLength(1);
+    expect(world.forge.commentsOn(1).at(-1)?.body).toContain('run `peer retry 1 --allow-workflows`');
+  }));

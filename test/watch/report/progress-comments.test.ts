@@ -106,7 +106,7 @@ test('one comment follows the work, edited at most every five seconds', async ()
   await comments.report(name, [reported({ name: 'failed', reason: 'no' })], nameOf);
   expect(texts()).toEqual(['has been working since 1970-01-01 00:16 UTC.']);
   await clock.pass(5_000);
-  expect(texts()).toEqual(['failed: no']);
+  expect(texts()).toEqual(['failed: see below.']);
 });
 
 test('after an update, the comments of version 0.1.0 get the present wording, and none is posted again', async () => {
@@ -153,10 +153,10 @@ test('while the remaining API quota is reserved for the user, only results are w
   await comments.report(name, [working], nameOf);
   expect(setup.github.requests).toEqual([]);
   await comments.report(name, [reported({ name: 'failed', reason: 'no' })], nameOf);
-  expect(texts()).toEqual(['failed: no']);
+  expect(texts()).toEqual(['failed: see below.']);
   await comments.report(name, [reported({ name: 'open' }, { round: 2 })], nameOf);
   await clock.pass(60_000);
-  expect(texts()).toEqual(['failed: no']);
+  expect(texts()).toEqual(['failed: see below.']);
   await comments.report(name, [reported({ name: 'open' }, { round: 2 })], nameOf);
   expect(texts()).toEqual(['is looking for a PC.']);
 });
@@ -239,7 +239,7 @@ test('after a network split in which one side finished the task and the other fa
   const failed = reported({ name: 'failed', reason: 'branch-taken' });
   await left.report(name, [done], nameOf);
   await right.report(name, [failed], nameOf);
-  expect(texts()).toEqual(['failed: branch-taken']);
+  expect(texts()).toEqual(['failed: see below.']);
   await clock.pass(5_000);
   await left.report(name, [done, failed], nameOf);
   expect(texts()).toEqual(['is done: branch `peer/issue-7`']);

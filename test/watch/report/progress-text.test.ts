@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest';
+import { describeTask } from '../../../src/cli/output/describe-task.ts';
 import { taskJson } from '../../../src/peer/control/json.ts';
 import type { TaskView } from '../../../src/peer/core/step/io.ts';
+import { createVerdict } from '../../../src/project/judge/verdict.ts';
 import type { DeclineGroup } from '../../../src/protocol/causes.ts';
 import { initialState, type TaskState } from '../../../src/protocol/state.ts';
 import { type PeerId, wallMs } from '../../../src/protocol/values/ids.ts';
@@ -8,6 +10,7 @@ import type { TaskJson } from '../../../src/view/task-json.ts';
 import { piecesOfWork } from '../../../src/view/work.ts';
 import { formatNotice, formatPastNotice, formatProgress } from '../../../src/watch/report/progress-text.ts';
 import { makeView } from '../../peer/control/fake-service.ts';
+import { finishedWith } from '../../view/results.ts';
 import { commit, failed, followUp, pushed, step } from '../../view/steps.ts';
 
 const worker = 'w' as PeerId;
@@ -53,11 +56,7 @@ test.each<[phase: TaskState['phase'], stalled: TaskView['stalled'], publicText: 
   [{ name: 'publishing', attempt: 2, worker }, null, 'is publishing the result.', 'is publishing the result on desk.'],
   [{ name: 'done', result: result() }, null, 'is done: #12'],
   [{ name: 'done', result: result(false) }, null, 'is done, but the checks fail: #12'],
-  [
-    { name: 'failed', reason: 'it said: @ann, see <img src=x> https://evil.test' },
-    null,
-    'failed: it said: @\u200Bann, see \\[image\\] <https://evil.test>\n\nTo try again from any saved work, comment `/peer retry` or run `peer retry ID`. To start from nothing, comment `/peer stop`, and then `/peer`.',
-  ],
+  [{ name: 'failed', reason: 'no' }, null, 'failed: see below.'],
   [{ name: 'cancelled', reason: 'x', duplicateOf: null }, null, 'stopped: the task was cancelled.'],
 ])('the comment for the phase %j, stalled by %j', (phase, stalled, publicText, privateText = publicText) => {
   const task = taskIn(phase, stalled);
@@ -66,6 +65,44 @@ test.each<[phase: TaskState['phase'], stalled: TaskView['stalled'], publicText: 
     `**issue-mesh** ${text.replace('ID', id)}\n\n<sub>task \`${id}\`, 2 attempts, $0.42</sub>`;
   expect(formatProgress(workOf(task), null)).toBe(whole(publicText));
   expect(formatProgress(workOf(task), () => 'desk')).toBe(whole(privateText));
+});
+
+test('the notice of a failure has its reason, as text', () => {
+  const task = taskIn({ name: 'failed', reason: 'it said: @ann, see <img src=x> https://evil.test' }, null);
+  expect(formatNotice(task)).toBe(
+    `**issue-mesh** failed: it said: @\u200Bann, see \\[image\\] <https://evil.test>\n\nTo try again from any saved work, comment \`/peer retry\` or run \`peer retry ${task.id.slice(0, 8)}\`. To start from nothing, comment \`/peer stop\`, and then \`/peer\`.`,
+  );
+});
+
+test('the last message of the agent is quoted as text, unless the description has it', () => {
+  const format = (details: { description?: string }) => {
+    const { state, result } = pushed(1, true);
+    const task = step('Fix it', 1, {
+      state,
+      result: { ...result, details },
+      summary: 'Ask @ann about\nthe old invoices.',
+    });
+    return formatProgress(workOf(task), null);
+  };
+  expect(format({ description: 'Fixes the sum.' })).toContain('> Ask @\u200Bann about\n> the old invoices.');
+  expect(format({})).not.toContain('invoices');
+  expect(format({ description: 'Fixes the sum. Ask @ann about\nthe old invoices.' })).not.toContain('invoices');
+});
+
+test('a change of only workflows waits for a permission, and names the command', () => {
+  const failure = taskIn({ name: 'failed', reason: 'x' }, null);
+  const attempt = {
+    ...(finishedWith(createVerdict('passed')).attempts[0] ?? expect.unreachable()),
+    onlyWorkflows: true,
+  } as const;
+  const task = { ...failure, attempts: [attempt] };
+  const texts = [
+    formatProgress(workOf(task), null),
+    formatNotice(task),
+    describeTask(task, () => 'pc', null, [task], false),
+  ];
+  for (const text of texts) expect(text).toMatch(/^(?!.*failed).*permission/s);
+  for (const text of texts.slice(1)) expect(text).toContain(`\`peer retry ${task.id.slice(0, 8)} --allow-workflows\``);
 });
 
 const conflict = `conflict:${commit(1)}`;

@@ -1,3 +1,4 @@
+import { codeOf } from '../../../base/retry.ts';
 import { toAgentMessageOrThrow } from '../../../forge/git/refusal.ts';
 import { listUnjudged } from '../../../project/judge/retest.ts';
 import { isPlanning } from '../../../protocol/task/source.ts';
@@ -74,6 +75,7 @@ export class Steps {
     try {
       return await drive(this.#first, this.#ports);
     } catch (error) {
+      if (codeOf(error) === 'only-workflows') reporter.usage.reportDetails({ onlyWorkflows: true });
       const disk = context.signal.aborted ? null : await this.bench.findFullDisk();
       if (disk === null) throw error;
       if (!disk.isOwnFault) throw new HostFaultError({ code: 'disk-full', said: disk.reason }, disk.reason);

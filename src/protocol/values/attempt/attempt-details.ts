@@ -21,6 +21,8 @@ export const attemptDetailsShape = {
   unchanged: z.literal(true).optional(),
   /** Set if the peer has resolved a conflict by itself, and no agent has run. */
   noAgent: z.literal(true).optional(),
+  /** Set if the finished work changes only workflows, and so is published only with `--allow-workflows`. */
+  onlyWorkflows: z.literal(true).optional(),
 };
 export type AttemptDetails = z.infer<z.ZodObject<typeof attemptDetailsShape>>;
 
@@ -32,6 +34,7 @@ export const pickAttemptDetails = ({
   extraUsage,
   unchanged,
   noAgent,
+  onlyWorkflows,
 }: AttemptDetails): AttemptDetails => ({
   ...(model !== undefined && { model }),
   ...(review !== undefined && { review }),
@@ -39,4 +42,5 @@ export const pickAttemptDetails = ({
   ...(extraUsage !== undefined && { extraUsage }),
   ...(unchanged !== undefined && { unchanged }),
   ...(noAgent !== undefined && { noAgent }),
+  ...(onlyWorkflows !== undefined && { onlyWorkflows }),
 });

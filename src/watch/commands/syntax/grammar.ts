@@ -44,6 +44,7 @@ const markdown = new MarkdownIt('commonmark');
  *
  * - `/peer approve`
  * - a misspelt command, such as `/peer mrege`
+ * - `/peer retry --allow-workflows`
  * - a line in backticks, which may only show somebody what to write
  * - `/peer` alone directly below a quote or list, which the forge renders as part of the quote or list
  */
@@ -107,8 +108,17 @@ export const findMisspeltCommand = (comment: string): string | null =>
     .flatMap(({ line }) => (commandPattern.test(line) && correctCommand(argumentOf(line))) || [])
     .at(0) ?? null;
 
-export const isOnlyMisspeltCommand = (comment: string): boolean =>
-  findMisspeltCommand(comment) !== null && !hasOtherLines(comment);
+/** The flag of `peer retry`. It lets code run with the repository's secrets, so only the owner's terminal can give it. */
+const workflowsFlagPattern = /^(?:retry\s+)?[-–—]*allow[- ]workflows\.?$/i;
+
+export const hasWorkflowsFlag = (comment: string): boolean =>
+  findCandidateLines(comment).some(
+    ({ line }) => commandPattern.test(line) && workflowsFlagPattern.test(argumentOf(line)),
+  );
+
+/** Whether the comment gets a hint, and has nothing for an agent. */
+export const isOnlyMistakenCommand = (comment: string): boolean =>
+  (findMisspeltCommand(comment) !== null || hasWorkflowsFlag(comment)) && !hasOtherLines(comment);
 
 /** Corrects one letter of the first word, if the text is then nothing but a command. A misspelt stop counts as a stop. */
 function correctCommand(argumentText: string): string | null {
@@ -205,7 +215,8 @@ function parseCommandArguments(argumentText: string, isSpecialty: (name: string)
   return {
     type: command ?? 'start',
     isBareCommand: command === 'start' && specialties.length === 0,
-    isVague: isApproval(argumentText) || correctCommand(argumentText) !== null,
+    isVague:
+      isApproval(argumentText) || correctCommand(argumentText) !== null || workflowsFlagPattern.test(argumentText),
     specialties,
   };
 }

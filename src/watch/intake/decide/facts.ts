@@ -86,6 +86,7 @@ export type Answer =
   | { readonly type: 'unclear' | 'no-plan' | 'missed' | 'at-work' | 'was-closed' | 'parts-run' | 'words-for-parts' }
   | { readonly type: 'missed-correction' | 'below-mail' | 'label-removed' | 'merge-fork' | 'merge-own-checks' }
   | { readonly type: 'merge-label-misplaced' | 'merge-label-of-other-bot' }
+  | { readonly type: 'workflows-flag'; readonly issue: number }
   | { readonly type: 'misspelt'; readonly command: string }
   | { readonly type: 'merge-on-issue'; readonly pull: number | null }
   | { readonly type: 'pull-is-open' | 'pull-expired' | 'plan-beside-pull'; readonly pull: number }

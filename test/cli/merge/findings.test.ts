@@ -1,0 +1,289 @@
+import { describe, expect, test } from 'vitest';
+import { listNews, type ReviewState } from '../../../src/cli/merge/findings.ts';
+import { findObstacle, findUnseen } from '../../../src/cli/merge/obstacles.ts';
+import { describeNextStep, formatSummary } from '../../../src/cli/merge/summary.ts';
+import type { LineComment, PullCheck } from '../../../src/forge/reviews.ts';
+import { formatPullMarker } from '../../../src/forge/text/pull-marker.ts';
+import { formatWarning, withWarningOf } from '../../../src/forge/text/warning.ts';
+import { wallMs } from '../../../src/protocol/values/ids.ts';
+import type { MergeReasonType } from '../../../src/view/merge-reason.ts';
+import type { PullJson, TaskJson } from '../../../src/view/task-json.ts';
+import { mergeReasonTypes, rowOf } from '../../../src/view/text/merge/merge-table.ts';
+import { piecesOfWork } from '../../../src/view/work.ts';
+import { type Post, passageOfPost } from '../../../src/watch/conversation/posts.ts';
+import type { OpenPull } from '../../../src/watch/follow-up/open-pull.ts';
+import { at, commit, followUp, pushed, step } from '../../view/steps.ts';
+import { PullWorld } from '../../watch/follow-up/plan/world.ts';
+
+const timeOf = (hour: number) => wallMs(Date.parse(at(hour)));
+
+interface Situation extends Partial<Omit<ReviewState, 'pull' | 'work'>> {
+  readonly result?: Partial<NonNullable<TaskJson['result']>>;
+  readonly polled?: Partial<PullJson>;
+  readonly pull?: Partial<OpenPull>;
+  readonly isOthers?: boolean;
+}
+
+/** The work began at 1:00, and its verified pull request opened at 2:00. */
+function stateOf({ result, polled, pull, isOthers, ...rest }: Situation = {}): ReviewState {
+  const done = pushed(1, true, polled);
+  const fields = { ...done, result: { ...done.result, base: commit(9).slice(0, 12), ...result } };
+  const task = isOthers ? followUp(`recheck:${commit(1)}-9`, 1, fields) : step('Fix it', 1, fields);
+  return {
+    work: piecesOfWork([task])[0] ?? expect.unreachable(),
+    pull: { ...new PullWorld(true).pull, number: 2, head: commit(1), openedAt: timeOf(2), checks: [], ...pull },
+    baseTip: commit(9),
+    posts: [],
+    events: [],
+    notices: [],
+    inheritedFailures: [],
+    botFindings: [],
+    removedCommit: null,
+    lacksReview: false,
+    editsChecksFile: false,
+    label: 'peer',
+    nowMs: timeOf(9),
+    ...rest,
+  };
+}
+
+const summaryOf = (situation: Situation): string => formatSummary(stateOf(situation), () => 'pc', null);
+
+const post = (body: string, hour = 3, more: Partial<Post> = {}): Post => ({
+  id: 5,
+  by: 'anna',
+  body,
+  at: timeOf(hour),
+  editedAt: timeOf(hour),
+  place: 'conversation',
+  issue: 2,
+  ...more,
+});
+
+const check = (name: string, state: PullCheck['state'], more: Partial<PullCheck> = {}): PullCheck => ({
+  name,
+  state,
+  url: null,
+  jobId: null,
+  annotatedRunId: null,
+  outputText: '',
+  ...more,
+});
+
+const finding: LineComment = {
+  ...post('This charges twice.'),
+  by: 'greptile-apps[bot]',
+  thread: 5,
+  commit: commit(1),
+  path: 'cart.js',
+  position: 'line 1',
+  hunk: '',
+};
+const redReview = { failedReviewChecks: [check('Greptile Review', 'failed')] };
+
+const listOf = (item: string, keys = ['0a1b2c3d']) => {
+  const body = `Read this first:\n\n- ${item}\n\n${formatPullMarker({ type: 'warnings', approvalId: 1, keys })}`;
+  return [{ id: 9, issue: 2, by: null, body, at: timeOf(4), editedAt: timeOf(4) }];
+};
+
+const oldFailure = {
+  verified: false,
+  testProblem: { code: 'fails-on-base', subject: 'npm test' },
+  checks: [{ command: 'npm test', result: 'fails-on-base', reason: null }],
+  oldFailures: { passed: 2, failed: 1, names: ['needs the internet'], omittedNames: 0, firstError: null },
+};
+const removal = { verified: null, testProblem: { code: 'removed', subject: 'npm test' }, removedTests: 1 };
+const draft = { pull: { isDraft: true }, polled: { mergeReason: 'draft' } };
+
+/** Either the words that the summary must have, or why `m` is not offered. */
+type Case = readonly [Situation, { readonly prints: string } | { readonly refuses: string }];
+
+const polled = (type: MergeReasonType, prints: string, waitsFor?: string): Case => [
+  { polled: { mergeReason: type, ...(waitsFor && { waitsFor }) } },
+  { prints },
+];
+const ready = (type: MergeReasonType): Case => polled(type, 'its checks pass');
+
+/** The poller reports a warning only after an approval, so these cases do not rely on its reason. */
+const cases: Readonly<Partial<Record<MergeReasonType, Case>>> = {
+  'old-failures': [{ ...draft, result: oldFailure }, { prints: 'with and without this change: `needs the internet`' }],
+  'removed-tests': [{ ...draft, result: removal }, { prints: 'removes or skips tests' }],
+  'tests-not-run': [
+    { isOthers: true, result: { verified: null, testProblem: { code: 'blocked-host', subject: 'a.test' } } },
+    { prints: 'could not run the tests' },
+  ],
+  'edited-tests': [{ result: { oldTests: 'fail' } }, { prints: 'Existing tests have changed' }],
+  'work-left-out': [
+    { result: { incomplete: true, details: { omissions: { workflows: { names: ['ci.yml'], count: 1 } } } } },
+    { prints: 'Not included: the change to `ci.yml`' },
+  ],
+  'entry-in-release': [{ result: { hasEntryInRelease: true } }, { prints: 'under a released version' }],
+  'removed-commits': [{ removedCommit: commit(7) }, { prints: 'git rebase --onto origin/main 777777777777' }],
+  'review-check-failed': [{ pull: redReview, botFindings: [finding] }, { prints: '`Greptile Review` has failed, and' }],
+  'check-missing': [{ notices: listOf('`lint` has not started.') }, { prints: '`lint` has not started.' }],
+  'check-stalled': [
+    { pull: { checks: [check('preview', 'running', { heardAt: timeOf(3) })] } },
+    { prints: 'waited an hour for a result from `preview`' },
+  ],
+  'run-needs-approval': [
+    { pull: { checks: [check('Deploy', 'waiting', { obstacle: 'approval', hasNoResult: true })] } },
+    { prints: '`Deploy` is waiting for approval' },
+  ],
+  'run-without-jobs': [
+    { pull: { checks: [check('Docs', 'stopped', { obstacle: 'startup', hasNoResult: true })] } },
+    { prints: '`Docs` ended without any job' },
+  ],
+  'checks-expired': [{ pull: { haveChecksExpired: true } }, { prints: 'CI may have failed' }],
+
+  'newer-comment': [{ posts: [post('Do not merge this.')] }, { prints: '| Do not merge this.' }],
+  'newer-stop': [{ posts: [post('/peer stop'), post('/peer', 4, { id: 6 })] }, { prints: '| /peer stop' }],
+  'bot-findings': [{ botFindings: [finding] }, { prints: 'This charges twice.' }],
+  'unapproved-untested': [{ polled: { head: commit(2) } }, { prints: 'not checked by the mesh' }],
+  'unapproved-old-result': [{ polled: { base: 'another' } }, { prints: 'checked with an older base' }],
+  'newer-request': polled('newer-request', 'has cancelled the approval'),
+  'bot-review': polled('bot-review', 'acted on a bot’s review'),
+  'newer-commit': polled('newer-commit', 'a new commit has cancelled'),
+  reopened: polled('reopened', 'closing the pull request has cancelled'),
+  retargeted: polled('retargeted', 'a change of the base branch has cancelled'),
+  'change-undone': polled('change-undone', 'undid the change in a.js', 'a review, which undid the change in a.js'),
+  'cancelled-earlier': polled('cancelled-earlier', 'the approval was cancelled'),
+  'older-rules': polled('older-rules', 'has held the merge because of CI'),
+  'not-only-bot': polled('not-only-bot', 'covers only the bot’s own commits'),
+  'update-unverified': polled('update-unverified', 'needs a verified result'),
+  'update-vetoed': polled('update-vetoed', 'removed the merge label from another update'),
+  'update-reverted': polled('update-reverted', '#4 was reverted', 'a `/peer merge`, because #4 was reverted'),
+  'update-not-compared': polled('update-not-compared', 'refused or reverted this update'),
+  'label-removed': polled('label-removed', 'the merge label was removed'),
+  'unapproved-behind': polled('unapproved-behind', 'must be up to date'),
+  'left-queue': polled('left-queue', 'left the merge queue'),
+  'not-approved': ready('not-approved'),
+  unprotected: ready('unprotected'),
+
+  stopped: [{ polled: { stopped: true } }, { refuses: 'stopped the work' }],
+  draft: [draft, { refuses: 'it is a draft' }],
+  'by-hand': [{ polled: { mergeReason: 'by-hand' } }, { refuses: 'merge it yourself' }],
+  'merge-impossible': [{ polled: { mergeReason: 'merge-impossible' } }, { refuses: 'merge it yourself' }],
+};
+
+/** A new `/peer merge` also ends these blockers. */
+const overridableBlockers: readonly MergeReasonType[] = ['stopped', 'draft', 'left-queue', 'merge-impossible'];
+const overridable = mergeReasonTypes.filter(
+  (type) => ['warning', 'approval'].includes(rowOf(type).kind) || overridableBlockers.includes(type),
+);
+
+test.each(overridable)('an approval can override %s, so that is printed, or `m` is not offered', (type) => {
+  const [situation, outcome] = cases[type] ?? expect.unreachable(`add a case for ${type}`);
+  const obstacle = findObstacle(stateOf(situation));
+  if ('refuses' in outcome) return expect(obstacle).toContain(outcome.refuses);
+  expect([obstacle, summaryOf(situation).split(outcome.prints).length - 1], summaryOf(situation)).toEqual([null, 1]);
+  if (rowOf(type).kind === 'warning') expect(findUnseen(stateOf(situation), [])).toContain('it has a warning');
+});
+
+test.each<[string, Situation]>([
+  ['its checks fail', { result: { verified: false } }],
+  [
+    'with and without the change',
+    { ...draft, result: { ...oldFailure, checks: [], testProblem: { code: 'not-comparable', subject: 'a' } } },
+  ],
+  ['CI fails', { pull: { checks: [check('test', 'failed')] } }],
+  ['stopped the work', { posts: [post('/peer stop')] }],
+  ['an agent has yet to finish', { polled: { requestWaiting: true } }],
+  ['`.peer/checks.yml`', { editsChecksFile: true }],
+  ['it is a draft', { ...draft, result: removal, isOthers: true }],
+])('`m` is not offered if %s', (reason, situation) => {
+  expect(findObstacle(stateOf(situation))).toContain(reason);
+});
+
+test('a check that fails on the base branch too is named, and `m` is offered', () => {
+  const checks = [check('audit', 'failed')];
+  const situation = { pull: { checks }, inheritedFailures: checks, polled: { checks: 'failed' } } as const;
+  expect([findObstacle(stateOf(situation)), summaryOf(situation)]).toEqual([
+    null,
+    expect.stringContaining('failed on `main` too: `audit`'),
+  ]);
+});
+
+test("a review bot's failed check without a finding is a note", () => {
+  expect(summaryOf({ pull: redReview })).toMatch(/^note .*`Greptile Review`/m);
+  expect(findUnseen(stateOf({ pull: redReview }), [])).toBeNull();
+});
+
+test('a warning stands once, although the result, the description and a list all have it', () => {
+  const result = { oldTests: 'fail' } as const;
+  const text = stateOf({ result }).work.concerns[0]?.text ?? expect.unreachable();
+  const body = withWarningOf(formatWarning([text, 'An older PC warns.']), 'Closes #1.');
+  const summary = summaryOf({ result, pull: { body }, notices: listOf(text) });
+  expect([summary.split(text).length - 1, summary.split('An older PC warns.').length - 1]).toEqual([1, 1]);
+});
+
+test('what people write stays text', () => {
+  const summary = summaryOf({ posts: [post('Wait.\x1b[2J\r\x07\nwarning    none', 3, { by: 'a\x1b[31m' })] });
+  expect(summary).not.toMatch(/[^\P{Cc}\n]/u);
+  expect(summary).toContain('\n| warning    none');
+});
+
+test.each<[string, Situation]>([
+  ['The mesh will merge it.', {}],
+  ['The mesh will test it with the newest `main`, and then merge it.', { baseTip: commit(8) }],
+  ['The merge waits for CI.', { pull: { checks: [check('test', 'running')] } }],
+  ['The merge waits for an approving review.', { lacksReview: true }],
+  ['The mesh will list its warnings. To accept them, run `peer merge 2` again.', { removedCommit: commit(7) }],
+])('after the approval, the command says: %s', (text, situation) => {
+  expect(describeNextStep(stateOf(situation))).toBe(text);
+});
+
+describe('between the question and the key', () => {
+  const shown = { posts: [post('Fine.')] };
+
+  test.each<[string, Situation]>([
+    ['a comment', { posts: [...shown.posts, post('Wait.', 4, { id: 6 })] }],
+    ['an edit', { posts: [post('Not fine.')] }],
+    ['a comment that the forge dates before the work', { posts: [...shown.posts, post('Wait.', 0, { id: 6 })] }],
+    ['a warning', { ...shown, result: { hasEntryInRelease: true } }],
+    ["a bot's finding", { ...shown, botFindings: [finding] }],
+  ])('%s is news', (_, situation) => {
+    expect(listNews(stateOf(shown), stateOf(situation))).toHaveLength(1);
+  });
+
+  test("CI's progress, a moved base and another approval are none", () => {
+    const before = stateOf({ ...shown, pull: { checks: [check('test', 'running')] } });
+    const after = stateOf({
+      posts: [...shown.posts, post('/peer merge', 4, { id: 6 })],
+      pull: { checks: [check('test', 'passed')] },
+      baseTip: commit(8),
+      polled: { base: 'another', mergeReason: 'other-pull-first' },
+    });
+    expect(listNews(before, after)).toEqual([]);
+  });
+});
+
+describe('ID@COMMIT', () => {
+  const judge = (one: Post, received?: { readonly body?: string; readonly isRequest: boolean }) => {
+    const { id, digest } = passageOfPost({ ...one, body: received?.body ?? one.body });
+    return findUnseen(stateOf({ posts: [one] }), received ? [{ id, digest, isRequest: received.isRequest }] : []);
+  };
+
+  test.each(['LGTM', 'Thanks!', '/peer merge', '/peer retry'])('lets %s pass', (body) => {
+    expect(judge(post(body))).toBeNull();
+  });
+
+  test.each(['Do not merge this.', '🛑', '/peer rename it'])('refuses %s', (body) => {
+    expect(judge(post(body))).toBe('anna has commented');
+  });
+
+  test('lets a comment from before the pull request pass, unless it was edited since', () => {
+    expect(judge(post('Mind the rounding.', 1))).toBeNull();
+    expect(judge(post('Mind the rounding.', 1, { editedAt: timeOf(3) }))).toBe('anna has commented');
+  });
+
+  test('lets a request pass whose present text a finished agent has received', () => {
+    expect(judge(post('/peer rename it'), { isRequest: false })).toBeNull();
+    expect(judge(post('Rename it.', 3, { place: 'review' }), { isRequest: true })).toBeNull();
+    expect(judge(post('/peer delete it'), { body: '/peer rename it', isRequest: true })).toBe('anna has commented');
+  });
+
+  test('refuses an objection that an agent has only read, and any stop', () => {
+    expect(judge(post('Do not merge this.'), { isRequest: false })).toBe('anna has commented');
+    expect(judge(post('/peer stop'), { isRequest: true })).toBe('anna has stopped the work before');
+  });
+});
