@@ -338,6 +338,7 @@ function reviewsContract(start: () => Promise<ForgeWorld>, { lacksFiles, lacksSt
     const head = await world.commit('peer/topic');
     await world.commit('main');
     expect(await host.findMergeBase('main', head)).toBe(forkPoint);
+    expect(await host.findMergeBase(head.slice(0, 12), head)).toBe(head);
     expect(await host.findMergeBase('gone', head)).toBeNull();
     expect(await host.findParent(head)).toBe(forkPoint);
     await host.deleteBranch('peer/topic');

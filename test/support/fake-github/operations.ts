@@ -72,7 +72,7 @@ export const operations: Readonly<Record<string, Operation>> = {
   'repos/compare-commits': ({ repository, params, shapes }) => {
     const { base = '', head = '' } = params;
     const isBranch = repository.branch(base) !== null;
-    if (!(isBranch || hasCommit(repository, base)) || !hasCommit(repository, head)) return notFound;
+    if (!(isBranch || hasCommit(repository, base, 7)) || !hasCommit(repository, head)) return notFound;
     const sha = git(repository.gitDir, 'merge-base', isBranch ? `refs/heads/${base}` : base, head);
     return ok(fill(shapes.description, 'commit-comparison', { merge_base_commit: { sha } }));
   },
@@ -346,11 +346,12 @@ function getCommit({ repository, params, shapes }: RepositoryCall): Answer {
   return hasCommit(repository, sha) ? ok(shapes.commit(repository, sha)) : notFound;
 }
 
-function hasCommit(repository: RepositoryState, sha: string): boolean {
+function hasCommit(repository: RepositoryState, sha: string, minDigits = 40): boolean {
   try {
     return (
-      /^[0-9a-f]{40}$/.test(sha) &&
-      git(repository.gitDir, 'rev-parse', '--verify', '--quiet', `${sha}^{commit}`) === sha
+      /^[0-9a-f]+$/.test(sha) &&
+      sha.length >= minDigits &&
+      git(repository.gitDir, 'rev-parse', '--verify', '--quiet', `${sha}^{commit}`).startsWith(sha)
     );
   } catch {
     return false;
