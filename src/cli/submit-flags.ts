@@ -6,9 +6,11 @@ import { formatFileLocation, readText, readTextStream, TextError } from '../base
 import {
   createIssueRequest,
   createPromptRequest,
+  resolveRepository,
   type SubmitRequest,
   type TaskOptions,
 } from '../daemon/requests/draft.ts';
+import type { Repository } from '../protocol/task/repository.ts';
 import { Limits } from '../protocol/values/limits.ts';
 import type { Context } from './context.ts';
 
@@ -50,7 +52,10 @@ export async function parseSubmitFlags(context: Context, flags: SubmitFlags): Pr
   }
   if (nonEmptySources.length > 1) throw usageError('give only one of issues, --prompt and --file');
   const requests: SubmitRequest[] = [];
-  for (const text of issues.flatMap(splitIssueList)) requests.push(await createIssueRequest(context, text, flags));
+  let repository: Promise<Repository> | undefined;
+  const resolveOnce: typeof resolveRepository = (...args) => (repository ??= resolveRepository(...args));
+  for (const text of issues.flatMap(splitIssueList))
+    requests.push(await createIssueRequest(context, text, flags, resolveOnce));
   for (const text of prompts)
     requests.push(await createPromptRequest(context, text === '-' ? await readPrompt(context, text) : text, flags));
   for (const path of files) requests.push(await createPromptRequest(context, await readPrompt(context, path), flags));

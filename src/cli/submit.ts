@@ -3,6 +3,7 @@ import { asFlag } from '../base/text/option-text.ts';
 import { buildCheckedDraft, type SubmissionContext, type SubmitRequest } from '../daemon/requests/draft.ts';
 import type { ControlClient } from '../peer/control/client.ts';
 import type { Draft } from '../protocol/task/draft.ts';
+import { formatRepository, type Repository } from '../protocol/task/repository.ts';
 import { formatTaskKey } from '../protocol/values/task-key.ts';
 import { warnAboutRepeating } from '../view/follow-ups.ts';
 import { sanitizeTitle, taskName } from '../view/text/task-name.ts';
@@ -37,7 +38,8 @@ export async function submitRequests(
 ): Promise<void> {
   await using connection = await connectToMesh(context, { needsTasks: flags.with !== undefined });
   const { client } = connection;
-  for (const { repository } of requests) await rememberCloneOrWarn(context, repository);
+  const repositories = new Map(requests.map(({ repository }) => [formatRepository(repository), repository]));
+  for (const repository of repositories.values()) await rememberCloneOrWarn(context, repository);
   if (flags.budgetUsd !== undefined) await warnIfCostUnknown(context, client);
   await printBilling(context, client);
   const exitCodes: ExitCode[] = [];
@@ -57,16 +59,37 @@ export async function submitRequests(
   context.setExitCode(exitCodes.find((code) => code !== ExitCodes.done) ?? ExitCodes.done);
 }
 
+/** The builder checks each repository once, and prints each warning once, however many issues it gets. */
 function createDraftBuilder(context: Context, client: ControlClient) {
   const lookups = createSubmissionLookups(client, context.env);
-  const origin: SubmissionContext = { ...context, warn: (text) => context.err(`note: ${text(asFlag)}`) };
-  const build = async (request: SubmitRequest, flags: SubmitFlags): Promise<Draft> => {
-    const draft = await buildCheckedDraft(origin, flags, request, lookups);
-    return { ...draft, ...(await resolveGrant(context, client, draft.repository, flags.with)) };
+  const checkTarget = oncePerKey(lookups.checkTarget, ({ repository, base, path }) => [repository, base, path]);
+  const findGrant = oncePerKey((repository: Repository, texts: SubmitFlags['with']) =>
+    resolveGrant(context, client, repository, texts),
+  );
+  const printNote = oncePerKey((text: string) => context.err(`note: ${text}`));
+  const origin: SubmissionContext = { ...context, warn: (text) => printNote(text(asFlag)) };
+  return async (request: SubmitRequest, flags: SubmitFlags): Promise<Draft> => {
+    const draft = await buildCheckedDraft(origin, flags, request, { ...lookups, checkTarget });
+    return { ...draft, ...(await findGrant(draft.repository, flags.with)) };
   };
-  return (request: SubmitRequest, flags: SubmitFlags): Promise<Draft> =>
-    withProgress(context, 'reading the issues and checking the repository', build(request, flags));
 }
+
+/** Calls `run` once for arguments whose `keyOf` is the same as JSON. */
+function oncePerKey<Args extends unknown[], Result>(
+  run: (...args: Args) => Result,
+  keyOf = (...args: Args): unknown => args,
+) {
+  const results = new Map<string, Result>();
+  return (...args: Args): Result => {
+    const key = JSON.stringify(keyOf(...args));
+    if (!results.has(key)) results.set(key, run(...args));
+    return results.get(key) as Result;
+  };
+}
+
+const readingMessage = 'reading the issues and checking the repository';
+/** Reading an issue takes about a second. */
+const issuesPerProgressLine = 20;
 
 async function* handOver(
   context: Context,
@@ -75,8 +98,11 @@ async function* handOver(
   requests: readonly SubmitRequest[],
 ) {
   const { submitHere } = await import('./work/submit-here.ts');
+  const build = createDraftBuilder(context, client);
   for (const request of requests)
-    yield submitHere(context, client, request, flags, createDraftBuilder(context, client));
+    yield submitHere(context, client, request, flags, (...args) =>
+      withProgress(context, readingMessage, build(...args)),
+    );
 }
 
 /** Builds all drafts before it submits one, so that an invalid request causes no partial submission. */
@@ -88,10 +114,14 @@ async function* submitDrafts(
 ) {
   const buildDraft = createDraftBuilder(context, client);
   const draftsByKey = new Map<string, Draft>();
-  for (const request of requests) {
-    const draft = await buildDraft(request, flags);
-    draftsByKey.set(draft.key, draft);
-  }
+  const buildAll = async (): Promise<void> => {
+    for (const [index, request] of requests.entries()) {
+      if (index > 0 && index % issuesPerProgressLine === 0) context.err(`read ${index} of ${requests.length} issues …`);
+      const draft = await buildDraft(request, flags);
+      draftsByKey.set(draft.key, draft);
+    }
+  };
+  await withProgress(context, readingMessage, buildAll());
   const drafts = [...draftsByKey.values()];
   const promptRequest = requests.find(({ type }) => type === 'prompt');
   // The warning is optional, so ignore errors such as an unreadable clone.

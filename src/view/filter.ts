@@ -12,6 +12,9 @@ export function matchesAllWords(words: readonly string[], texts: readonly string
   return words.every((word) => haystack.includes(word));
 }
 
+/** A running time, such as `3 min`, would match a number only now and then. */
+const isRunningTime = (text: string): boolean => /^\d+ (?:s|min|h|d)$/.test(text);
+
 const parentOf = ({ part, work }: WorkRow): Work => part?.parent ?? work;
 
 /** Keeps the work that has every word of the filter, such as `cart outdated`. A parent and its parts stay together. */
@@ -31,8 +34,8 @@ export function filterGroups(
       current.state,
       nameOf(current.worker),
       groupHeadings[row.group],
-      // The row of other work has a running time, which would match a number only now and then.
-      row.work.published ? rowLabel(row, nameOf, nowMs).text : '',
+      ...current.requires,
+      ...rowLabel(row, nameOf, nowMs).facts.map(({ text }) => (isRunningTime(text) ? '' : text)),
     ]);
   };
   return groups.flatMap(({ name, rows }) => {

@@ -324,7 +324,9 @@ describe('the outcome of `peer submit`', () => {
     expect(printSubmission(world.context(), reply, {})).toBeNull();
     const short = open.id.slice(0, 8);
     expect(world.stdout).toEqual([short]);
-    expect(world.stderr).toEqual([`submitted: Fix the greeting\nTo see its state, run \`peer task ${short}\`.`]);
+    expect(world.stderr).toEqual([
+      `submitted: Fix the greeting\nspecialty: any\nTo see its state, run \`peer task ${short}\`.`,
+    ]);
     expect(printSubmission(world.context(), reply, { follow: true })).toBe(open);
   });
 

@@ -11,6 +11,7 @@ import { type TaskKey, wallMs } from '../../src/protocol/values/ids.ts';
 import { recheckHint } from '../../src/view/follow-ups.ts';
 import { endedAs, FakeService, makeView } from '../peer/control/fake-service.ts';
 import { type FakeGitHub, startFakeGitHub } from '../support/fake-github/server.ts';
+import { GitCalls } from '../support/git/git-calls.ts';
 import { startGitServer } from '../support/git/git-server.ts';
 import { git, makeBareRepository } from '../support/git/repository.ts';
 import { World } from './world.ts';
@@ -47,6 +48,38 @@ afterEach(async () => {
 
 const submit = (line: string, env = {}) =>
   world.run(['submit', ...line.split(' ')], { GITHUB_API_URL: github.apiUrl, GITHUB_TOKEN: 't', ...env });
+
+it('many issues need one look at the clone and at the repository, and show their progress', async () => {
+  git(world.folder, 'init', '--quiet');
+  git(world.folder, 'remote', 'add', 'origin', 'https://github.com/acme/widgets.git');
+  const numbers = Array.from({ length: 21 }, (_, index) => index + 100);
+  for (const number of numbers) github.addIssue({ number, title: 'Fix more' });
+  using calls = new GitCalls();
+  const measure = async (line: string) => {
+    const requestCount = github.requests.length;
+    expect(await submit(line, { PATH: process.env.PATH })).toBe(0);
+    const lookups = github.requests.slice(requestCount).filter(({ operation }) => operation === 'repos/get-branch');
+    return [calls.take().length, lookups.length];
+  };
+  await measure('7');
+  const forOne = await measure('8');
+  expect(Math.min(...forOne)).toBeGreaterThan(0);
+  expect(await measure(numbers.join(' '))).toEqual(forOne);
+  expect(world.stderr).toContain('read 20 of 21 issues …');
+});
+
+it('the specialty is named on standard error', async () => {
+  service.change(
+    makeView('Fix it', {}, { requires: { specialties: ['backend'], explicit: false, reason: 'label api' } }),
+  );
+  const [task = view.task.id] = [...service.views.keys()].slice(-1);
+  service.reply = () => ({ type: 'submitted', task });
+  await submit('7 --repo acme/widgets');
+  expect([world.stdout, world.stderr.join()]).toEqual([
+    [task.slice(0, 8)],
+    expect.stringContaining('\nspecialty: backend (label api)\n'),
+  ]);
+});
 
 describe('a missing branch or folder is reported before anything is submitted', () => {
   it.each([

@@ -1,5 +1,4 @@
 import { formatDateTime, formatLocalTime, sanitizeLine } from '../../base/console-text.ts';
-import { ScoreCriteria } from '../../election/placement/score.ts';
 import { workMissingEvent } from '../../protocol/checkpoint.ts';
 import { parseIssueKey } from '../../protocol/values/task-key.ts';
 import {
@@ -10,12 +9,13 @@ import {
   wasRefusedBeforeStart,
 } from '../../view/attempts.ts';
 import { rowsOf } from '../../view/groups.ts';
+import { leaderText } from '../../view/report/auction-rows.ts';
 import { reportOn } from '../../view/report/report.ts';
 import { messageTitles, type ReportRow, rowText, withoutRepeatedLabels } from '../../view/report/row.ts';
 import type { BidJson, TaskJson } from '../../view/task-json.ts';
-import { causeText } from '../../view/text/cause-text.ts';
 import { verdictText } from '../../view/text/checks/verdict-text.ts';
 import { rowOf } from '../../view/text/merge/merge-table.ts';
+import { bidText, rankOf, specialtyLabel, specialtyText } from '../../view/text/placement/auction-text.ts';
 import { priorityText } from '../../view/text/placement/queue-text.ts';
 import { rowLabel } from '../../view/text/status-label.ts';
 import {
@@ -100,7 +100,7 @@ export function describeTask(
       ),
     ),
     formatTableSection(['STEP', 'AT', 'STATE', 'WORKER', ''], steps.map(stepRow(task, nameOf))),
-    formatTableSection(['BIDDER', 'RANK', ''], isVerbose ? task.bids.map(bidRow(nameOf, task.bids)) : []),
+    formatTableSection(['BIDDER', 'RANK', ''], isVerbose ? task.bids.map(bidRow(nameOf, task)) : []),
     formatTableSection(
       ['ATTEMPT', 'SAVED', 'AT', 'COMMIT', ''],
       isVerbose ? task.attempts.flatMap(checkpointRows(task)) : [],
@@ -196,7 +196,7 @@ function logsRow(task: TaskJson): DetailRow {
 }
 
 function submissionRows(task: TaskJson, nameOf: PeerNameLookup, isVerbose: boolean): readonly DetailRow[] {
-  const { key, round, createdAt, trigger, requires, requiresExplicit, requiresReason } = task;
+  const { key, round, createdAt, trigger } = task;
   const details: readonly DetailRow[] = [
     ['issue', parseIssueKey(key) && task.issueUrl],
     ['key', isVerbose ? `${key}${round > 1 ? ` round ${round}` : ''}` : null],
@@ -208,10 +208,8 @@ function submissionRows(task: TaskJson, nameOf: PeerNameLookup, isVerbose: boole
   return [
     ...details,
     ['priority', priorityText(task) && task.priority],
-    // Specialties inferred from the issue are only a preference: any PC may take the task.
-    requires.length === 0
-      ? ['specialty', task.order ? null : 'any']
-      : [requiresExplicit ? 'requires' : 'prefers', task.order ? null : `${requires.join(', ')} (${requiresReason})`],
+    [specialtyLabel(task), task.order ? null : specialtyText(task)],
+    ['leader', isVerbose ? leaderText(task, nameOf) : null],
     ['stored by', isVerbose ? peersText(task.electors) : null],
   ];
 }
@@ -257,24 +255,6 @@ const stepRow = (shownTask: TaskJson, nameOf: PeerNameLookup) => (step: TaskJson
   step.title,
 ];
 
-/** Scores that differ only in a late criterion look equal when rounded, so the row has the rank. */
 const bidRow =
-  (nameOf: PeerNameLookup, bids: readonly BidJson[]) =>
-  ({ peer, score, parts, decline }: BidJson) =>
-    decline === null
-      ? [nameOf(peer), `${1 + bids.filter((other) => other.score > score).length}`, formatScoreBreakdown(parts)]
-      : [nameOf(peer), '-', `declined: ${causeText(decline.why, decline, formatLocalTime)}`];
-
-/** `warm` means that the bidder already has a clone of the repository. */
-const scoreLabels: Readonly<Record<(typeof ScoreCriteria)[number]['part'], string>> = {
-  fit: 'can test',
-  specialty: 'specialty',
-  freeSlots: 'free slots',
-  idleCores: 'idle cores',
-  warm: 'warm clone',
-};
-
-const formatScoreBreakdown = (parts: BidJson['parts']): string =>
-  ScoreCriteria.flatMap(({ part }) =>
-    parts[part] === undefined ? [] : `${scoreLabels[part]} ${parts[part].toFixed(2)}`,
-  ).join(', ');
+  (nameOf: PeerNameLookup, { bids, requires }: TaskJson) =>
+  (bid: BidJson) => [nameOf(bid.peer), `${rankOf(bid, bids) ?? '-'}`, bidText(bid, requires)];

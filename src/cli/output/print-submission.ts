@@ -1,8 +1,10 @@
+import { sanitizeLine } from '../../base/console-text.ts';
 import { type ExitCode, ExitCodes, failedError } from '../../base/exit.ts';
 import type { SubmitReplyJson } from '../../peer/control/client.ts';
 import { taskSubjectOf } from '../../view/follow-ups.ts';
 import { isInParts } from '../../view/parts.ts';
 import type { TaskJson } from '../../view/task-json.ts';
+import { specialtyText } from '../../view/text/placement/auction-text.ts';
 import { explainWait } from '../../view/text/placement/wait-reason.ts';
 import { sanitizeTitle, taskName } from '../../view/text/task-name.ts';
 import { resultText } from '../../view/text/task-text.ts';
@@ -60,11 +62,16 @@ function printActiveTask(
   { follow, json }: OutputFlags,
 ): TaskJson | null {
   const shortId = task.id.slice(0, 8);
-  if (json !== true && follow === true) context.out(`${actionText} ${shortId}: ${taskLabel(task)}`);
+  const specialty = `specialty: ${sanitizeLine(specialtyText(task))}`;
+  const specialtyLine = actionText === 'submitted' ? `\n${specialty}` : '';
+  if (json !== true && follow === true) {
+    context.out(`${actionText} ${shortId}: ${taskLabel(task)}`);
+    if (specialtyLine !== '' && task.requires.length > 0) context.err(specialty);
+  }
   if (json !== true && follow !== true) {
     // Only the id goes to stdout, for scripts. Every command accepts the short id.
     context.out(shortId);
-    context.err(`${actionText}: ${taskLabel(task)}\nTo see its state, run \`peer task ${shortId}\`.`);
+    context.err(`${actionText}: ${taskLabel(task)}${specialtyLine}\nTo see its state, run \`peer task ${shortId}\`.`);
     const waitReason = explainWait(task);
     if (waitReason !== null) context.err(`note: the task is waiting: ${waitReason}`);
   }

@@ -175,7 +175,9 @@ function renderTaskLine(state: ScreenState, row: TaskRow, sharedWidth: number, t
   const leftByFacts = isUpForReview(work)
     ? reviewTitleWidthOf(facts, sharedWidth)
     : Math.max(sharedWidth - widthOf(span(text).text), hasFreeText ? readableTitleWidth : minTitleWidth);
-  const titleWidth = Math.min(titleColumnWidth, leftByFacts);
+  // Many tasks wait for the same reason, which the details have in full. Only the titles tell them apart.
+  const isWaiting = work.waitsFor === 'pc' || work.waitsFor === 'help';
+  const titleWidth = isWaiting ? titleColumnWidth : Math.min(titleColumnWidth, leftByFacts);
   const factSpans = fitFacts(work, facts, sharedWidth - titleWidth).flatMap((fact, index) => [
     statusSpan({ text: index === 0 ? ' ' : factSeparator, tone }),
     statusSpan(isSpecial(fact) ? fact : { ...fact, tone }),

@@ -1,4 +1,5 @@
 import { wrap } from '../../base/text/width.ts';
+import { listAuctionRows } from '../../view/report/auction-rows.ts';
 import { fieldLines, historyLines, peerDetailLines, workFields } from './details.ts';
 import { type ScreenState, selectedPeer, selectedTask, selectedWork } from './state.ts';
 import { type Line, type Style, span } from './terminal/text.ts';
@@ -21,9 +22,11 @@ export function renderPageLines(state: ScreenState): readonly Line[] {
     state.columns,
     maxLinesPerField,
   );
+  const auction = fieldLines(listAuctionRows(work.current, state.nameOf), state.columns, maxLinesPerField);
   const history = historyLines(work.current, state.nameOf, state.columns);
   return [
     ...fieldLines(fields, state.columns, maxLinesPerField),
+    ...(auction.length === 0 ? [] : [[], [span(' Auction', 'bold')], ...auction]),
     ...(folded.length === 0 ? [] : [[], [span(' Checks in detail', 'bold')], ...folded]),
     ...(history.length === 0 ? [] : [[], [span(' History, newest first', 'bold')], ...history]),
   ];

@@ -2,6 +2,7 @@ import { formatLocalTime, pluralize } from '../../base/console-text.ts';
 import { shorten, widthOf, wrap } from '../../base/text/width.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { latestShownNumberOf } from '../../view/attempts.ts';
+import { listAuctionRows } from '../../view/report/auction-rows.ts';
 import { formatWaitingCount } from '../../view/text/placement/queue-text.ts';
 import { attemptName } from '../../view/text/task-text.ts';
 import { fieldLines, peerDetailLines, workFields } from './details.ts';
@@ -182,8 +183,10 @@ function renderDetailsPane(state: ScreenState, width: number, height: number): r
   const fields = workFields(state, work);
   // The log of finished work gets only the room that its report leaves.
   const detailsHeight = hasLog && work.current.result === null ? Math.ceil(height / 2) : height;
+  // The auction gets only the room that the report leaves.
+  const auction = listAuctionRows(work.current, state.nameOf).slice(0, Math.max(0, detailsHeight - fields.length));
   const details = renderToFit(detailsHeight, (maxLinesPerField) =>
-    fieldLines(fields.slice(0, height), width, maxLinesPerField),
+    fieldLines([...fields, ...auction].slice(0, height), width, maxLinesPerField),
   );
   const visibleDetails = details.slice(0, height);
   const logHeight = height - visibleDetails.length - 1;

@@ -96,10 +96,12 @@ export async function createPromptRequest(
   return { type: 'prompt', prompt, repository, ...parseTargetCandidates(flags) };
 }
 
+/** A caller with many issues passes a `resolve` that inspects the clone only once. */
 export async function createIssueRequest(
   context: RequestContext,
   text: string,
   flags: TaskOptions,
+  resolve = resolveRepository,
 ): Promise<SubmitRequest> {
   const { number, repository: issueRepository } = parseIssue(text, context.env, flags.allowsPull);
   if (issueRepository !== null && flags.repo === undefined)
@@ -109,7 +111,7 @@ export async function createIssueRequest(
   // Only a command in a terminal can omit `repo`: the HTTP API requires it.
   const promptHint =
     flags.repo === undefined ? `. To work without ${forgeName}, run \`peer run --prompt "…" --repo .\`` : '';
-  const repository = await resolveRepository(context, flags, {
+  const repository = await resolve(context, flags, {
     'not-a-repository': (formatOption) => `${problemText}: go to your clone, or add ${formatOption('repo')} OWNER/NAME`,
     'no-origin': (formatOption) =>
       `${problemText}, but this repository has no remote named origin. If the issue is on ${forgeName}, add ${formatOption('repo')} OWNER/NAME${promptHint}`,

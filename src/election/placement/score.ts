@@ -19,7 +19,7 @@ export interface ScoreInput {
   readonly warm: boolean;
 }
 
-const maxFreeSlots = 8;
+export const maxFreeSlots = 8;
 /** Level 8 stands for 128 cores or more. */
 const maxCoreLevel = 8;
 
@@ -54,6 +54,12 @@ export function createBid(required: readonly string[], pc: ScoreInput): Bid {
 const coreLevelOf = (idleCores: number): number =>
   idleCores < 0.5 ? 0 : Math.min(maxCoreLevel, 1 + Math.max(0, Math.round(Math.log2(idleCores))));
 
+/** The counts behind the parts of a bid. */
+export const freeSlotsOf = (part: number): number => Math.round(part * maxFreeSlots);
+export const coresOf = (part: number): number => Math.floor(2 ** (Math.round(part * maxCoreLevel) - 1));
+
+export const generalistMatch = 0.3;
+
 /**
  * Scores the specialty match from 0 to 1. A peer that offers `general` scores 1 if the task requires nothing, and 0.3
  * if it has none of the required specialties.
@@ -61,5 +67,5 @@ const coreLevelOf = (idleCores: number): number =>
 export function specialtyMatch(required: readonly string[], offered: readonly string[]): number {
   if (required.length === 0) return offered.includes('general') ? 1 : 0.5;
   const matchedFraction = required.filter((specialty) => offered.includes(specialty)).length / required.length;
-  return matchedFraction > 0 ? matchedFraction : offered.includes('general') ? 0.3 : 0;
+  return matchedFraction > 0 ? matchedFraction : offered.includes('general') ? generalistMatch : 0;
 }

@@ -7,12 +7,14 @@ import type { ScreenState } from '../../../src/cli/screen/state.ts';
 import { diffTaskToLoad } from '../../../src/cli/screen/state.ts';
 import { encodeLine, plainText, span, toAsciiLine } from '../../../src/cli/screen/terminal/text.ts';
 import { renderScreen } from '../../../src/cli/screen/view.ts';
+import { decline } from '../../../src/election/placement/eligibility.ts';
+import { createBid } from '../../../src/election/placement/score.ts';
 import { type StatusJson, statusJson, taskJson } from '../../../src/peer/control/json.ts';
-import { assign } from '../../../src/protocol/state.ts';
+import { assign, endAttempt } from '../../../src/protocol/state.ts';
 import { type CommitId, type PeerId, wallMs } from '../../../src/protocol/values/ids.ts';
 import { withStatus } from '../../../src/view/status.ts';
 import type { TaskJson } from '../../../src/view/task-json.ts';
-import { beta, FakeService, makeView } from '../../peer/control/fake-service.ts';
+import { alpha, beta, FakeService, makeView } from '../../peer/control/fake-service.ts';
 import { pushed, step } from '../../view/steps.ts';
 
 const nowMs = Date.parse('2026-03-04T05:06:07Z');
@@ -93,6 +95,65 @@ it('a waiting task shows its specialty and an unusual priority at 80×24', () =>
   expect(textOf({ ...statusJson(new FakeService()), tasks }, 80)).toMatch(
     /charged twice +high priority · backend · looking for a PC *\n.*a variable +low priority · looking for a PC/,
   );
+});
+
+const press = (state: ScreenState, keys: readonly string[]): string =>
+  renderScreen(keys.reduce((last, key) => reduceScreen(last, { type: 'key', key }), state))
+    .map(plainText)
+    .join('\n');
+
+function queue(): ScreenState {
+  const declined = [{ why: { code: 'disk-full', said: '' }, until: null, count: 1, names: ['workstation'] } as const];
+  const waiting = {
+    type: 'declined',
+    declined: declined.map((group) => ({ ...group, names: [...group.names] })),
+  } as const;
+  const tasks = [
+    step('Show the total below the shopping cart', 1, {
+      key: 'github:acme/widgets#2',
+      requires: ['frontend'],
+      waiting,
+    }),
+    step('Customers are charged twice', 2, { priority: 'high', requires: ['backend'], waiting }),
+  ];
+  return stateOf({ ...statusJson(new FakeService()), tasks }, 80, 24);
+}
+
+it('at 80 columns, the reason for a wait leaves the titles whole', () => {
+  expect(press(queue(), [])).toMatch(
+    /^ {3}#2 Show the total below the shopping cart +workstation's disk is full [^…]*… *$/m,
+  );
+});
+
+it.each([
+  ['front', 'Show the total'],
+  ['high', 'Customers are'],
+])('the filter /%s finds what a row shows', (filter, title) => {
+  const rows = press(queue(), ['/', ...filter, 'enter']).match(/(?<=^ {3}#\d )(?:Show the total|Customers are)/gm);
+  expect(rows).toEqual([title]);
+});
+
+it('the details of a running task show its specialty, its leader, its reassignment and the bids', () => {
+  const requires = { specialties: ['backend'], explicit: false, reason: 'label api' };
+  const view = makeView('Fix it', {}, { requires });
+  const at = wallMs(nowMs);
+  const lost = endAttempt(assign(view.state, beta, at), { type: 'lapsed', reason: 'no heartbeat' }, at);
+  const pc = { isUnfit: false, specialties: ['backend'], freeSlots: 1, idleCores: 4, warm: false };
+  const answers = [
+    { peer: alpha, answer: createBid(['backend'], pc) },
+    { peer: beta, answer: decline({ code: 'paused' }) },
+  ];
+  const task = taskJson({ ...view, state: assign(lost, alpha, at), leader: beta, answers });
+  const status = { ...statusJson(new FakeService()), tasks: [task] };
+  const rows = [
+    / prefers +backend \(label api\)/,
+    / leader +beta holds the lease/,
+    / reassigned +to alpha at .*: its attempt on beta was lost/,
+    / bids +1\. alpha: offers backend, 1 free slot, about 4 idle cores/,
+    / beta declined: it is paused/,
+  ];
+  for (const screen of [press(stateOf(status, 80, 24), ['enter']), press(stateOf(status, 200, 40), [])])
+    for (const row of rows) expect(screen).toMatch(row);
 });
 
 it('a PC is not idle while its task has not been heard of', () => {

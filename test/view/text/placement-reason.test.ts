@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest';
+import { createBid } from '../../../src/election/placement/score.ts';
 import type { BidJson } from '../../../src/view/task-json.ts';
+import { bidText } from '../../../src/view/text/placement/auction-text.ts';
 import { explainPlacement } from '../../../src/view/text/placement/placement-reason.ts';
 import { alpha, beta } from '../../peer/control/fake-service.ts';
 import { step } from '../steps.ts';
@@ -15,12 +17,27 @@ const bid = (peer: BidJson['peer'], score: number, parts: BidJson['parts']): Bid
 
 test.each<[BidJson['parts'], string]>([
   [{ ...best, fit: 0, specialty: 0 }, "beta cannot run one of the repository's checks"],
-  [{ ...best, specialty: 0, freeSlots: 0 }, 'its specialties match best'],
+  [{ ...best, specialty: 0, freeSlots: 0 }, 'the task needs no specialty, and it offers general'],
   [{ ...best, freeSlots: 0, idleCores: 0 }, 'it has more free slots'],
   [{ ...best, idleCores: 0, warm: 0 }, 'it has more idle cores'],
   [{ ...best, warm: 0 }, 'it already has a clone of the repository'],
   [{ specialty: 1, freeSlots: 1, warm: 1, success: 0 }, 'its bid was higher than that of beta'],
 ])('the winner against %o is explained by the first criterion that differs', (parts, reason) => {
-  const task = step('Fix it', 1, { worker: alpha, bids: [bid(alpha, 0.9, best), bid(beta, 0.5, parts)] });
+  const task = step('Fix it', 1, { requires: [], worker: alpha, bids: [bid(alpha, 0.9, best), bid(beta, 0.5, parts)] });
   expect(explainPlacement(task, (peer) => (peer === alpha ? 'alpha' : 'beta'))).toBe(`alpha: ${reason}`);
+});
+
+test.each<[readonly string[], Partial<Parameters<typeof createBid>[1]>, string]>([
+  [['backend'], { specialties: ['backend'] }, 'offers backend, 1 free slot, about 4 idle cores'],
+  [['backend'], { freeSlots: 9, idleCores: 0 }, 'offers general, 8 free slots or more, no idle core'],
+  [['backend'], { specialties: ['devops'], idleCores: 1 }, 'does not offer backend, 1 free slot, about 1 idle core'],
+  [
+    [],
+    { specialties: ['devops'], warm: true },
+    'offers only specialties, 1 free slot, about 4 idle cores, has a clone',
+  ],
+])('a bid for %j by %o has counts, and not scores', (requires, pc, text) => {
+  const usual = { isUnfit: false, specialties: ['general'], freeSlots: 1, idleCores: 4, warm: false };
+  const { score, parts } = createBid(requires, { ...usual, ...pc });
+  expect(bidText(bid(alpha, score, { ...parts }), requires)).toBe(text);
 });

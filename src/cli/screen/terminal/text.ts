@@ -45,7 +45,8 @@ export function truncateLine(line: Line, width: number): Line {
   let remainingWidth = width;
   return line.flatMap(({ text, styles }) => {
     const truncated = shorten(text, remainingWidth);
-    remainingWidth -= widthOf(truncated);
+    // One ellipsis ends the line, even if the cut has left some room.
+    remainingWidth = truncated === text ? remainingWidth - widthOf(text) : 0;
     return truncated === '' ? [] : [{ text: truncated, styles }];
   });
 }

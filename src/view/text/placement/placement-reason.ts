@@ -4,19 +4,23 @@ import { wallMs } from '../../../protocol/values/ids.ts';
 import { hasMovedWork } from '../../attempts.ts';
 import type { BidJson, TaskJson } from '../../task-json.ts';
 import type { PeerNameLookup } from '../task-text.ts';
+import { offerText } from './auction-text.ts';
 import { formatWaitReason } from './wait-reason.ts';
 
-/** Why a PC has won by each criterion of the score. */
-const advantageTexts: Readonly<Record<(typeof ScoreCriteria)[number]['part'], (competitorName: string) => string>> = {
-  fit: (competitorName) => `${competitorName} cannot run one of the repository's checks`,
-  specialty: () => 'its specialties match best',
-  freeSlots: () => 'it has more free slots',
-  idleCores: () => 'it has more idle cores',
-  warm: () => 'it already has a clone of the repository',
-};
+/** Says why a PC has won by this criterion of the score. */
+function advantageText(part: (typeof ScoreCriteria)[number]['part'], offer: string, competitorName: string): string {
+  return {
+    fit: `${competitorName} cannot run one of the repository's checks`,
+    specialty: offer,
+    freeSlots: 'it has more free slots',
+    idleCores: 'it has more idle cores',
+    warm: 'it already has a clone of the repository',
+  }[part];
+}
 
 /** Explains why the worker was chosen, based on the latest bids. Returns null if there was no choice. */
-export function explainPlacement({ worker, bids, attempts }: TaskJson, nameOf: PeerNameLookup): string | null {
+export function explainPlacement(task: TaskJson, nameOf: PeerNameLookup): string | null {
+  const { worker, bids, attempts } = task;
   const winningBid = bids.find(({ peer }) => peer === worker);
   if (winningBid === undefined || winningBid.decline !== null) return null;
   const otherBids = bids.filter((bid) => bid !== winningBid);
@@ -31,14 +35,14 @@ export function explainPlacement({ worker, bids, attempts }: TaskJson, nameOf: P
   );
   const mover = attempts.findLast((attempt) => hasMovedWork(attempt) && attempt.worker !== worker);
   const soleReason = mover ? `${nameOf(mover.worker)} has moved its work` : 'no other PC offered to take the task';
-  const reason = competingBid ? explainWinningBid(winningBid, competingBid, attempts, nameOf) : soleReason;
+  const reason = competingBid ? explainWinningBid(winningBid, competingBid, task, nameOf) : soleReason;
   return `${nameOf(worker)}: ${reason}${declineGroups.length === 0 ? '' : `; ${formatWaitReason({ type: 'declined', declined: declineGroups })}`}`;
 }
 
 function explainWinningBid(
   winningBid: BidJson,
   competingBid: BidJson,
-  attempts: TaskJson['attempts'],
+  { attempts, requires }: TaskJson,
   nameOf: PeerNameLookup,
 ): string {
   const competitorName = nameOf(competingBid.peer);
@@ -55,7 +59,8 @@ function explainWinningBid(
   const decisive = ScoreCriteria.find(
     ({ part }) => part in winningBid.parts && part in competingBid.parts && leadIn(part) !== 0,
   );
+  const offer = `${requires.length === 0 ? 'the task needs no specialty, and ' : ''}it ${offerText(winningBid.parts.specialty ?? 0, requires)}`;
   return decisive !== undefined && leadIn(decisive.part) > 0
-    ? advantageTexts[decisive.part](competitorName)
+    ? advantageText(decisive.part, offer, competitorName)
     : `its bid was higher than that of ${competitorName}`;
 }
