@@ -69,6 +69,8 @@ limit only if its row names a setting.
 | Time for a review by a second agent | [${duration(reviewTimeoutMs)}](../guides/agents.md#have-a-second-agent-review-each-change) | |
 | Time that finished work waits for another PC to test it | [${duration(defaultTiming.workMoveTimeoutMs)}](../guides/placement.md#if-a-pc-cannot-run-your-tests) | |
 | Time after which the claim of a silent PC expires | ${duration(defaultTiming.claimTtlMs)} | |
+| Time after which a PC takes over a task whose PCs are off | ${duration(defaultTiming.orphanDelayMs)} | |
+| Age up to which a PC takes over such a task to start it | ${duration(defaultTiming.orphanMaxAgeMs)} | |
 | Wait for an unreachable PC with saved work | ${duration(defaultTiming.savedWorkWaitMs)}, or ${duration(defaultTiming.maxReservationMs)} if it is busy | |
 | Time that a PC stays unfit for a repository | [${duration(defaultTiming.checkFaultMs)}](../guides/placement.md#unfit-pcs) | |
 | Messages that you can send to a working agent | ${Limits.notes} for each task | |

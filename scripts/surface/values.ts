@@ -29,6 +29,7 @@ const events: { readonly [Type in PeerEvent['type']]: Extract<PeerEvent, { type:
   story: { type: 'story', task, story: { at: wallMs(1), by: alpha, event: 'assigned', detail: '', attempt: 1 } },
   lease: { type: 'lease', task, change: 'won', ballot: { number: 1, peer: alpha, incarnation: 1 } },
   generation: { type: 'generation', task, generation: originGenerationOf(view.task) },
+  'taken-over': { type: 'taken-over', task, generation: originGenerationOf(view.task) },
   'fork-met': { type: 'fork-met', task, generation: originGenerationOf(view.task) },
   'never-begun': { type: 'never-begun', task, key: body.key, title: body.title },
   watches: { type: 'watches' },

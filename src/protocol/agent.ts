@@ -100,6 +100,8 @@ export type AgentReport =
   | { readonly type: 'reserve'; readonly until: WallMs | null; readonly why: Cause }
   /** The subscription's quota is used up, and the agent's calls are billed as extra usage before `until`. */
   | { readonly type: 'extra-usage'; readonly until: WallMs | null }
+  /** No reachable PC has the job's saved work, so the attempt starts without it. */
+  | { readonly type: 'afresh' }
   /**
    * Acknowledges users' notes. `keys` lists every note that the agent has received or will receive before it exits. A
    * note that arrives after the work is finished is never acknowledged.

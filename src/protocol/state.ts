@@ -511,6 +511,16 @@ export const enterGeneration = (state: TaskState, next: Generation): TaskState =
   moved: null,
 });
 
+/**
+ * Raises the rank of a task that a PC takes over without a majority, because the absent electors may continue it and
+ * get further. Of two duplicate tasks, the one with the higher rank wins. If the two forks had different ranks, one
+ * fork could defeat a duplicate task while the other fork loses to it.
+ */
+export const raiseRankForFork = (state: TaskState): TaskState => ({
+  ...state,
+  furthest: Math.max(state.furthest, ProgressRank.publishing),
+});
+
 function expectPhase(state: TaskState, name: Phase['name']): void {
   if (state.phase.name !== name) throw new Error(`bug: expected phase ${name}, found ${state.phase.name}`);
 }

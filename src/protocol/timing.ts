@@ -94,6 +94,10 @@ export interface Timing {
   readonly savedWorkWaitMs: number;
   /** How long that side may claim the task while it has no free slot. */
   readonly maxReservationMs: number;
+  /** How long the majority of a task's electors must be away before a PC takes the task over. */
+  readonly orphanDelayMs: number;
+  /** No PC takes over an older task to start it. Nobody may want it any more, or its claim may be deleted. */
+  readonly orphanMaxAgeMs: number;
   /** How long a lost peer is still shown to the user. */
   readonly lostPeerDisplayMs: number;
   /**
@@ -153,6 +157,8 @@ export const defaultTiming: Timing = {
   claimReleaseDelayMs: 30_000,
   savedWorkWaitMs: 5 * 60_000,
   maxReservationMs: 30 * 60_000,
+  orphanDelayMs: 60_000,
+  orphanMaxAgeMs: 14 * 24 * 3_600_000,
   lostPeerDisplayMs: 15 * 60_000,
   initialPollDelayMs: 5_000,
   incompatiblePeerStartupMs: 2 * 60_000,

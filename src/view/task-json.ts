@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { declineGroupSchema, localApiCauseSchema } from '../protocol/causes.ts';
 import { OldTestResults, ProofObstacles, Proofs } from '../protocol/checks.ts';
+import { TakeoverWaits } from '../protocol/coordination/takeover.ts';
 import { MergeWaits } from '../protocol/merging.ts';
 import { PartStates } from '../protocol/parts/status.ts';
 import { ResolutionStates } from '../protocol/resolution.ts';
@@ -92,6 +93,11 @@ const stallJsonSchema = z.discriminatedUnion('type', [
     electors: z.int(),
     /** Set if this PC has finished the work, and only needs the permission to publish it. */
     isFinishedHere: z.literal(true).exactOptional(),
+    /**
+     * What this PC waits for before it takes the task over by itself. `free-slot`, `first-poll`, `git-server` and
+     * `claimed` end without a person. Absent if no peer runs on this PC, or if one of two electors continues anyway.
+     */
+    takeover: z.enum(TakeoverWaits).exactOptional(),
   }),
   /**
    * Every peer has declined the task. `declined` groups the peers by cause. Groups whose peers lack the fewest required
@@ -216,6 +222,8 @@ export const taskJsonSchema = z.object({
    * made without a majority, so two peers may both work on the task.
    */
   generation: z.object({ number: z.int(), forced: z.boolean() }),
+  /** Set if the task continues work that a person has replied to. At equal priority, such a task starts first. */
+  isReply: z.literal(true).exactOptional(),
   /** Set with `generation.forced` if claims at the git server keep two peers from both working on the task. */
   usesClaims: z.literal(true).exactOptional(),
   bids: z.array(bidJsonSchema),
@@ -348,6 +356,13 @@ export const taskJsonSchema = z.object({
    * the request.
    */
   cancelPending: z.boolean(),
+  /** Set if the task was cancelled, and a PC that is out of reach cannot learn that from the git server yet. */
+  isCancelUnclaimed: z.literal(true).exactOptional(),
+  /**
+   * Present if the result ignores what a person has asked for on a PC that was out of reach. `cancel`: the task was
+   * cancelled there. `notes`: the messages that no agent has received.
+   */
+  overruled: z.object({ cancel: z.boolean(), notes: z.array(z.string()) }).exactOptional(),
   /**
    * The saved work that `peer retry` would continue from, or null. `peers` lists the peers that store the work, and
    * `until` is its expiry time. `finished` means that the work can be published without running an agent.

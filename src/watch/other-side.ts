@@ -6,6 +6,8 @@ export interface OtherSide {
   exists(): boolean;
   /** Applies the ends of tasks that the repository's claims carry. Does nothing in a complete mesh. */
   readClaims(repository: RepositoryName, maxAgeMs?: number): Promise<void>;
+  /** Says that a poll has acted on every stop and closed issue, so the absent PCs' tasks may start here (O2). */
+  confirmPoll(repository: RepositoryName): Promise<void>;
   /** Returns the name of the PC that has claimed one of these issues or pull requests, or null. */
   findWorker(repository: RepositoryName, numbers: readonly (number | undefined)[]): string | null;
   /** Returns the keys of the issues that the other side has claimed. */

@@ -41,7 +41,7 @@ describe('a task that waits', () => {
     );
     expect(describeTask(task, nameOf)).toMatch(/^[0-9a-f]{16} {2}stalled$/m);
     expect(describeTask(task, nameOf)).toContain(
-      `stalled    2 of the 3 PCs that store it are unreachable. Start the peer on pc1 or pc2. If those PCs are permanently gone, run \`peer adopt ${task.id.slice(0, 8)}\`.`,
+      `stalled    2 of the 3 PCs that store it are unreachable. Start the peer on pc1 or pc2. To continue without those PCs, run \`peer adopt ${task.id.slice(0, 8)}\`.`,
     );
   });
 
@@ -49,7 +49,7 @@ describe('a task that waits', () => {
     const stalled = { type: 'unreachable', unreachable: 1, electors: 1 } as const;
     const task = taskJson(makeView('Fix it', { electors: electors(false), stalled }));
     expect(describeTask(task, nameOf)).toContain(
-      `the only PC that stores it is unreachable. Start the peer on pc0. If that PC is permanently gone, run \`peer adopt ${task.id.slice(0, 8)}\`.`,
+      `the only PC that stores it is unreachable. Start the peer on pc0. To continue without that PC, run \`peer adopt ${task.id.slice(0, 8)}\`.`,
     );
   });
 

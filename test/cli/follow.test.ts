@@ -216,7 +216,7 @@ describe('following a task', () => {
       ...waits,
       stalled: { type: 'unreachable', unreachable: 2, electors: 3 },
     });
-    const fix = `If those PCs are permanently gone, run \`peer adopt ${view.task.id.slice(0, 8)}\`.`;
+    const fix = `To continue without those PCs, run \`peer adopt ${view.task.id.slice(0, 8)}\`.`;
     service.emit({ type: 'peer-down', peer: beta, name: 'beta' });
     await waitFor('it stalls', () =>
       world.stdout.some((line) => line.includes('2 of the 3 PCs that store it are unreachable') && line.endsWith(fix)),

@@ -259,7 +259,7 @@ describe('peer logs', () => {
     service.logs.set(1, { text: 'one\n', whole: true });
     service.become(cancel(open.state, 'enough', null, wallMs(4_000)));
     expect(await followed).toBe(0);
-    const fix = `Start the peer on beta. If those PCs are permanently gone, run \`peer adopt ${short}\`.`;
+    const fix = `Start the peer on beta. To continue without those PCs, run \`peer adopt ${short}\`.`;
     expect(world.stderr).toEqual([`stalled: 2 of the 3 PCs that store it are unreachable. ${fix}`]);
   });
 

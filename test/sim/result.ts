@@ -1,10 +1,10 @@
 /** The options and results of a seeded run: the simulator's interface for its tools and tests. */
 
-export const Profiles = ['calm', 'distant', 'rough', 'hostile', 'rechecks', 'members', 'commuter'] as const;
+export const Profiles = ['calm', 'distant', 'rough', 'hostile', 'rechecks', 'members', 'commuter', 'nights'] as const;
 /**
  * How many faults occur: none, none but slow answers, those of a bad day, or all kinds all the time. `members` has
  * invitations, removals and cuts instead of tasks. `rechecks` is `hostile` with rechecks among its tasks. `commuter` is
- * a week with a laptop that leaves home.
+ * a week with a laptop that leaves home. In `nights`, all PCs are off at night, and any of them are on in the morning.
  */
 export type Profile = (typeof Profiles)[number];
 
@@ -69,7 +69,7 @@ export interface RunOptions {
   readonly onProgress?: (done: number, tasksEnded: number) => void;
 }
 
-/** `invariant` is one of I1 to I34. */
+/** `invariant` is one of I1 to I38. */
 export interface Violation {
   readonly invariant: string;
   readonly atMs: number;
@@ -171,6 +171,7 @@ export const NamedEvents = [
   'duplicate-records-met',
   'woke-with-held-lease',
   'two-pc-takeover',
+  'orphan-taken-over',
   'fork-met',
   'merged-before-late-push',
   'resumed-from-checkpoint',

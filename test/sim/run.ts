@@ -22,6 +22,7 @@ import { runCommuterWeek } from './scenario/commuter/run.ts';
 import { Faults } from './scenario/faults.ts';
 import { Holiday } from './scenario/holiday.ts';
 import { runMembership } from './scenario/membership-run.ts';
+import { runNights } from './scenario/nights/run.ts';
 import { drawPcs, specialtiesOf } from './scenario/pcs.ts';
 import { People, submitMs } from './scenario/people.ts';
 import { type Traits, traitsOf } from './scenario/profile.ts';
@@ -64,6 +65,7 @@ interface Unended {
 
 /** One run: a phase with faults and submissions, then a phase without faults in which every task must end. */
 export function run(options: RunOptions): RunResult {
+  if (options.profile === 'nights') return runNights(options);
   if (options.profile === 'commuter') return runCommuterWeek(options);
   return options.profile === 'members' ? runMembership(options) : new Run(options, traitsOf[options.profile]).result();
 }

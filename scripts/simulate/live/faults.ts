@@ -10,6 +10,7 @@ const calmMs: Readonly<Record<Profile, number>> = {
   distant: Number.POSITIVE_INFINITY,
   members: Number.POSITIVE_INFINITY,
   commuter: Number.POSITIVE_INFINITY,
+  nights: Number.POSITIVE_INFINITY,
   rough: 8_000,
   hostile: 3_000,
   rechecks: 3_000,

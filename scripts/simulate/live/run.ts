@@ -54,7 +54,12 @@ class LiveRun {
   constructor(options: RunOptions) {
     this.#options = options;
     this.#random = new Random(options.seed).fork(options.profile);
-    if (options.profile === 'members' || options.profile === 'rechecks' || options.profile === 'commuter')
+    if (
+      options.profile === 'members' ||
+      options.profile === 'rechecks' ||
+      options.profile === 'commuter' ||
+      options.profile === 'nights'
+    )
       throw usageError(`the profile ${options.profile} needs --engine core`);
     this.#traits = traitsOf[options.profile];
     this.#observers = new Observers((name) => this.#mesh.at(name).identity.peer);

@@ -5,6 +5,7 @@ import { leaseMutants } from './mistakes/lease.ts';
 import { memberMutants } from './mistakes/members.ts';
 import { moneyMutants } from './mistakes/money.ts';
 import { noteMutants } from './mistakes/notes.ts';
+import { orphanMutants } from './mistakes/orphans.ts';
 import { placementMutants } from './mistakes/placement.ts';
 import { pruningMutants } from './mistakes/pruning.ts';
 import { publishingMutants } from './mistakes/publishing.ts';
@@ -25,6 +26,7 @@ export const mutants: readonly Mutant[] = [
   ...placementMutants,
   ...workMoveMutants,
   ...claimMutants,
+  ...orphanMutants,
   ...moneyMutants,
   ...pruningMutants,
   ...watchMutants,

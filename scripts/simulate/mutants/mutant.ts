@@ -14,6 +14,7 @@ export const Invariants = [
   'I7',
   'I8',
   'I9',
+  'I10',
   'I11',
   'I12',
   'I13',
@@ -38,6 +39,10 @@ export const Invariants = [
   'I32',
   'I33',
   'I34',
+  'I35',
+  'I36',
+  'I37',
+  'I38',
 ] as const;
 export type Invariant = (typeof Invariants)[number];
 

@@ -260,6 +260,7 @@ export class Attempt {
       event: this.#eventId,
       executor,
       publisher,
+      onWorkMissing: () => this.#sendReport({ type: 'afresh' }),
     });
     for (const { path, reason } of openedWorkspace.workspace.atStart.submodules.missing)
       this.#reporter.reportProgress(`the submodule ${path} is skipped: ${reason}`);

@@ -28,6 +28,8 @@ export interface OpenWorkspaceDeps
   readonly event: string;
   readonly executor: Executor;
   readonly publisher: Publisher;
+  /** Called if the attempt starts afresh, because its saved work could not be fetched. */
+  readonly onWorkMissing: () => void;
 }
 
 export interface OpenedWorkspace extends Pick<StepDeps, 'workspace' | 'checkouts'> {
@@ -62,17 +64,21 @@ export async function openWorkspace(deps: OpenWorkspaceDeps): Promise<OpenedWork
       ? 'the work that you have handed over'
       : `what attempt ${checkpoint.attempt}${taskSuffix} has saved`;
     reportProgress(`fetching the repository, and ${description}`);
+    let isFetched = false;
     const openFromCheckpoint = async () => {
       // Work that a person hands back without their conversation continues the one of its branch.
       const branchSession = isHandover(job) && checkpoint.session === null ? resumableSession : undefined;
       const publishedWork = branchSession && (await fetchCheckpoint(deps, branchSession).catch(() => null));
-      return openFrom(deps, { savedWork: await fetchCheckpoint(deps, saved), publishedWork: publishedWork ?? null });
+      const savedWork = await fetchCheckpoint(deps, saved);
+      isFetched = true;
+      return openFrom(deps, { savedWork, publishedWork: publishedWork ?? null });
     };
     // If a user handed over their own work, do not fall back to a fresh clone: that would silently drop the work.
     const opened = await (handoverOf(job.task.body) === null || job.mustRestore
       ? tryRestore(deps, 'starting afresh', openFromCheckpoint)
       : openFromCheckpoint());
     if (opened !== null) return opened;
+    if (!isFetched) deps.onWorkMissing();
   }
   if (resumableSession !== undefined) {
     reportProgress(`fetching the repository, and the agent's session at task ${shortTaskId(resumableSession.task)}`);

@@ -4,7 +4,7 @@ import type { ControlClient } from '../../peer/control/client.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { taskName } from '../../view/text/task-name.ts';
 import { isEnded } from '../../view/text/task-text.ts';
-import { connectToMesh } from '../connection.ts';
+import { connectToMesh, type MeshConnection } from '../connection.ts';
 import type { Context } from '../context.ts';
 import { toExitReport } from '../errors.ts';
 import { applyRepoOption, repoOption } from '../forge/repo-option.ts';
@@ -41,7 +41,7 @@ export function addDismissCommand(program: Command, context: Context): void {
     .action((ids: readonly string[], flags: Flags) => forEachTask(context, ids, 'dismiss', flags, dismiss));
 }
 
-type TaskAction = (context: Context, client: ControlClient, id: string, flags: Flags) => Promise<void>;
+type TaskAction = (context: Context, connection: MeshConnection, id: string, flags: Flags) => Promise<void>;
 
 /** Applies `action` to each task. If it fails for a task, prints the error and continues with the next. */
 async function forEachTask(
@@ -55,7 +55,7 @@ async function forEachTask(
   const failureCodes: ExitCode[] = [];
   for (const id of ids) {
     try {
-      await action(context, connection.client, id, flags);
+      await action(context, connection, id, flags);
     } catch (error) {
       const { exitCode, message } = toExitReport(error, commandName);
       // If no peer is reachable, the remaining tasks would fail too.
@@ -70,7 +70,7 @@ async function forEachTask(
   context.setExitCode(failureCodes.length === 0 || failureCodes.length === ids.length ? firstCode : ExitCodes.failed);
 }
 
-async function dismiss(context: Context, client: ControlClient, id: string, { json }: Flags): Promise<void> {
+async function dismiss(context: Context, { client }: MeshConnection, id: string, { json }: Flags): Promise<void> {
   const { type, task, title } = await client.call('dismiss', { id: await resolveTaskToChange(context, client, id) });
   const jsonOutput = { id: task, title, result: type } satisfies JsonOutput['dismiss'];
   context.out(json === true ? JSON.stringify(jsonOutput) : `dismissed ${taskName(await client.task(task))}`);
@@ -80,14 +80,14 @@ async function dismiss(context: Context, client: ControlClient, id: string, { js
  * Cancels one task.
  * @throws CliError if the task was not cancelled.
  */
-async function cancel(context: Context, client: ControlClient, id: string, { json }: Flags): Promise<void> {
+async function cancel(context: Context, connection: MeshConnection, id: string, { json }: Flags): Promise<void> {
+  const { client } = connection;
   const taskRef = await resolveTaskToChange(context, client, id);
   const reply = await withProgress(
     context,
     'waiting for the PCs that store the task',
     client.call('cancel', { id: taskRef }),
   );
-  const shortId = reply.task.slice(0, 8);
   const task = await client.task(reply.task);
   const name = taskName(task);
   if (json === true)
@@ -97,18 +97,33 @@ async function cancel(context: Context, client: ControlClient, id: string, { jso
   switch (reply.type) {
     case 'cancelled':
       if (json !== true) context.out(`cancelled ${name}`);
+      if (task.isCancelUnclaimed) context.err(`note: ${unclaimedCancelText}`);
       return;
     case 'cancel-pending':
-      throw failedError(
-        `${name} will be cancelled when most of the PCs that store it are online. Keep this peer running until then. ` +
-          `If those PCs are permanently gone, run \`peer adopt ${shortId}\` and then \`peer cancel ${shortId}\`.`,
-      );
+      throw failedError(explainPendingCancel(task, connection));
     case 'publishing':
       throw failedError(`${name} was not cancelled: its result is already being published`);
     case 'ended':
     case 'unknown-task':
       throw await alreadyEndedError(client, task);
   }
+}
+
+const unclaimedCancelText =
+  'the git server does not have the cancellation yet, so a PC that is out of reach may still work on the task, ' +
+  'and its result would replace the cancellation.';
+
+function explainPendingCancel(task: TaskJson, { isTemporaryClient }: MeshConnection): string {
+  const takeover = task.waiting?.type === 'unreachable' ? task.waiting.takeover : undefined;
+  const shortId = task.id.slice(0, 8);
+  const state = `${taskName(task)} is not cancelled yet, because most of the PCs that store it are unreachable.`;
+  if (isTemporaryClient) return `${state} Run \`peer start\` on this PC, and cancel the task again.`;
+  const isClaimed = task.waiting?.type === 'declined' && task.waiting.declined[0]?.why.code === 'claimed';
+  const next =
+    isClaimed || (takeover !== undefined && takeover !== 'no-claims')
+      ? 'It cancels the task by itself within two minutes, if it can reach the git server.'
+      : `It cancels the task when those PCs are back. To cancel it without them, run \`peer adopt ${shortId}\` and then \`peer cancel ${shortId}\`.`;
+  return `${state} The peer on this PC keeps the request, also across a restart. ${next} For now, ${unclaimedCancelText}`;
 }
 
 /**

@@ -6,7 +6,14 @@ import type { TaskJson } from '../../view/task-json.ts';
 import { describeClaim } from '../../view/text/apart-text.ts';
 import { causeText, joinWords, serverOf } from '../../view/text/cause-text.ts';
 import { recentExtraUsageText } from '../../view/text/extra-usage-text.ts';
-import { agentsText, isCostUnknown, lostPeerText, versionsText } from '../../view/text/peer-text.ts';
+import {
+  absentPcText,
+  agentsText,
+  isCostUnknown,
+  listAbsentPcs,
+  lostPeerText,
+  versionsText,
+} from '../../view/text/peer-text.ts';
 import { describeQueue } from '../../view/text/placement/queue-text.ts';
 import { costText, createNameLookup, mayRunTwice } from '../../view/text/task-text.ts';
 import { alertsOf, describeGroups, isAlert } from './describe-groups.ts';
@@ -35,7 +42,7 @@ export function describeStatus(status: StatusJson, nowMs: number, columns: numbe
   );
   const text = joinSections(
     [`mesh ${sanitizeName(status.mesh)}, ${pluralize(status.peers.length, 'PC')}`],
-    [peerTable, ...lostPeerLines, ...refusedPeerLines],
+    [peerTable, ...lostPeerLines, ...absentPcLines(status), ...refusedPeerLines],
     problemLines(status),
     versionLines(status),
     watchLines(status),
@@ -71,6 +78,11 @@ function problemLines({ problems, peer, peers, names, lost, claims }: StatusJson
   return hasKnownOtherPeers
     ? ['No other PC is connected. Run `peer start` on your other PCs, or add a PC with `peer invite`.']
     : ['No other PC was found. To add a PC, run `peer invite`.'];
+}
+
+function absentPcLines(status: StatusJson): readonly string[] {
+  const names = listAbsentPcs(status).map(({ name }) => sanitizeName(name));
+  return names.length === 0 ? [] : [`${absentPcText}: ${names.join(', ')}`];
 }
 
 function versionLines({ versions, names }: StatusJson): readonly string[] {

@@ -43,10 +43,12 @@ export function printSubmission(
         : printActiveTask(context, task, 'already submitted', flags);
     case 'noted':
       return printActiveTask(context, task, 'passed on to the agent', flags);
-    case 'note-pending': {
-      const explanation = 'the PC that coordinates the task did not respond, perhaps because it runs an older version';
-      throw failedError(`${explanation}. Keep this peer running: it delivers your message when that PC responds.`);
-    }
+    case 'note-pending':
+      throw failedError(
+        'your message is not delivered yet, because too few of the PCs that store the task have answered. ' +
+          'The peer on this PC keeps it, also across a restart, and delivers it when the task continues. ' +
+          'If no peer runs on this PC, start one and send the message again.',
+      );
     case 'pending':
       if (flags.json !== true)
         context.out(`pending ${taskName(task)}: stored by ${reply.stored} of ${reply.electors} PCs so far`);

@@ -8,6 +8,7 @@ import { reportOn } from '../../view/report/report.ts';
 import { type ReportRow, rowMakerFor, rowText, withoutRepeatedLabels } from '../../view/report/row.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import {
+  absentPcText,
   agentsText,
   hasActiveWorker,
   isCostUnknown,
@@ -100,6 +101,7 @@ export function peerDetailLines(
 ): readonly Line[] {
   if ('peer' in row) return fieldLines(peerFields(state, row.peer), width, maxLinesPerField);
   if ('refused' in row) return [[span(row.refused)]];
+  if ('absent' in row) return fieldLines(field('now', absentPcText), width, maxLinesPerField);
   const fields = [
     ...field('now', `unexpectedly ${lostPeerText(row.lost, state.nowMs)}`),
     ...field('why', 'the PC was switched off, went to sleep, crashed or lost its network'),

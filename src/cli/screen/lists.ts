@@ -2,14 +2,14 @@ import { widthOf } from '../../base/text/width.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { groupHeadings, groupNotes } from '../../view/groups.ts';
 import type { PeerJson } from '../../view/peer-json.ts';
-import { isCostUnknown, lostPeerText, peerActivity, titlesByWorker } from '../../view/text/peer-text.ts';
+import { absentPcText, isCostUnknown, lostPeerText, peerActivity, titlesByWorker } from '../../view/text/peer-text.ts';
 import { isSpecial } from '../../view/text/review-text.ts';
 import { factSeparator, isUpForReview, rowLabel } from '../../view/text/status-label.ts';
 import { rowTitle } from '../../view/text/titles.ts';
 import type { StatusLabel } from '../../view/text/tone.ts';
 import { cannotTestText } from '../../view/text/unfit-text.ts';
 import { fitFacts, maxTitleWidthOf, reviewTitleWidthOf } from '../output/fit-facts.ts';
-import { type PeerRow, type TaskRow, taskRows } from './rows.ts';
+import { type PeerRow, pcNameOf, type TaskRow, taskRows } from './rows.ts';
 import type { ScreenState } from './state.ts';
 import { fitSpan, highlightLine, type Line, type Span, span, toneStyles } from './terminal/text.ts';
 
@@ -43,7 +43,7 @@ export function renderPeerTable(state: ScreenState, width: number, height: numbe
 
 function peerRowName(row: PeerRow): string {
   if ('peer' in row) return `${row.peer.name}${row.peer.self ? ' (here)' : ''}`;
-  return 'lost' in row ? row.lost.name : '';
+  return 'refused' in row ? '' : pcNameOf(row);
 }
 
 interface PeerColumns {
@@ -89,6 +89,7 @@ function renderPeerLine(
   const nameCells = [span('   '), fitSpan(span(peerRowName(row)), columns.nameWidth), span('  ')];
   if ('lost' in row)
     return [...nameCells, ...peerCells([], columns), span(lostPeerText(row.lost, state.nowMs), 'bold')];
+  if ('absent' in row) return [...nameCells, ...peerCells([], columns), span(absentPcText, 'dim')];
   const { peer } = row;
   const { executor, spentTodayUsd } = peer;
   const cost = isCostUnknown(peer) ? '-' : formatUsd(spentTodayUsd ?? 0);

@@ -2,6 +2,7 @@ import type { PeersJson } from '../../peer/control/schemas.ts';
 import { matchesAllWords, splitFilterWords } from '../../view/filter.ts';
 import { allocateLines, type Group, type GroupName, type WorkRow } from '../../view/groups.ts';
 import type { PeerJson } from '../../view/peer-json.ts';
+import { listAbsentPcs } from '../../view/text/peer-text.ts';
 import type { ListRow } from './list.ts';
 
 /** A row of the task list: a group heading (null id) or a piece of work. */
@@ -23,17 +24,24 @@ export function autoSelectedTaskId(groups: readonly Group[]): string | null {
 }
 
 /**
- * A row of the PC list: a mesh member, a peer that recently disconnected without notice (`lost`), or a message about a
- * rejected connection (`refused`).
+ * A row of the PC list: a mesh member, a peer that recently disconnected without notice (`lost`), a member that is off
+ * (`absent`), or a message about a rejected connection (`refused`).
  */
 export type PeerRow =
   | { readonly id: string; readonly peer: PeerJson }
   | { readonly id: string; readonly lost: LostPeer }
+  | { readonly id: string; readonly absent: { readonly name: string } }
   | { readonly id: string; readonly refused: string };
 
 type LostPeer = PeersJson['lost'][number];
 
-export function peerRows({ peers, lost, refused }: PeersJson, filter: string): readonly PeerRow[] {
+export function pcNameOf(row: Exclude<PeerRow, { refused: string }>): string {
+  if ('peer' in row) return row.peer.name;
+  return 'lost' in row ? row.lost.name : row.absent.name;
+}
+
+export function peerRows(mesh: PeersJson, filter: string): readonly PeerRow[] {
+  const { peers, lost, refused } = mesh;
   const words = splitFilterWords(filter);
   // List refused and lost peers first: in a large mesh, only the first rows are visible.
   return [
@@ -46,5 +54,8 @@ export function peerRows({ peers, lost, refused }: PeersJson, filter: string): r
     ...peers
       .filter(({ name, specialties, executor }) => matchesAllWords(words, [name, ...specialties, executor ?? '']))
       .map((peer) => ({ id: peer.peer, peer })),
+    ...listAbsentPcs(mesh)
+      .filter(({ name }) => matchesAllWords(words, [name]))
+      .map((absent) => ({ id: absent.peer, absent })),
   ];
 }

@@ -9,6 +9,7 @@ import { fieldLines, peerDetailLines, workFields } from './details.ts';
 import { layoutOf } from './layout.ts';
 import { renderPeerTable, renderTaskList, renderTaskScrollIndicator } from './lists.ts';
 import { renderPageLines } from './pages.ts';
+import { pcNameOf } from './rows.ts';
 import {
   logEndLine,
   type Pane,
@@ -64,7 +65,7 @@ function renderHeader(state: ScreenState): Line {
 
 function summaryText({ mesh, tasks }: ScreenState): string {
   const { meshUsd, meshDailyBudgetUsd } = mesh.spend;
-  const activeCount = [...tasks.values()].filter(({ state }) => state === 'assigned' || state === 'publishing').length;
+  const activeCount = [...tasks.values()].filter(({ status }) => status === 'working').length;
   const cost = meshUsd === 0 && meshDailyBudgetUsd === null ? [] : [`${formatUsd(meshUsd, meshDailyBudgetUsd)} today`];
   const isLocalPeerOff = mesh.peers.every(({ self }) => !self);
   const fix = mesh.problems.some(({ type }) => type === 'disk-full') ? 'its disk is full' : 'run `peer start`';
@@ -162,8 +163,7 @@ function renderDivider(title: string, width: number): Line {
 
 function detailsTitle(state: ScreenState): string {
   const peerRow = state.focusedPane === 'peers' ? selectedPeer(state) : null;
-  if (peerRow !== null)
-    return 'refused' in peerRow ? 'refused' : ('peer' in peerRow ? peerRow.peer : peerRow.lost).name;
+  if (peerRow !== null) return 'refused' in peerRow ? 'refused' : pcNameOf(peerRow);
   const task = selectedTask(state);
   return task === null ? '' : state.titleOf(task);
 }

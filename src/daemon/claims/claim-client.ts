@@ -95,6 +95,6 @@ export class ClaimClient {
       const task = verifyTask(record, verify, now);
       return 'invalid' in task || task.id !== summary.task || !isTerminal(summary.state) ? [] : { task, summary };
     });
-    return { holder: claim.value.holder, ends };
+    return { ...claim.value, ends, ...(ends.length < claim.value.ends.length && { hasUnreadableEnds: true }) };
   }
 }

@@ -34,6 +34,8 @@ function formatSentence(event: string, fields: LogFields): string | null {
     /** The task had forked during a network partition, and only one copy continues. */
     case 'fork-met':
       return `${task} was continued on two PCs that could not reach each other; now only one continues`;
+    case 'taken-over':
+      return `${task} continues on this side, because most of the PCs that store it are away`;
     case 'never-begun':
       return `${task} was given up before it started, because too few PCs had stored it: ${fields.title}; submit it again`;
     case 'stopped':

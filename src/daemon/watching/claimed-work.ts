@@ -3,6 +3,7 @@ import type { PeerService } from '../../peer/service.ts';
 import type { Repository } from '../../protocol/task/repository.ts';
 import type { TaskId, TaskKey } from '../../protocol/values/ids.ts';
 import { parseIssueKey } from '../../protocol/values/task-key.ts';
+import { watchKeyOf } from '../../protocol/watch.ts';
 import type { OtherSide } from '../../watch/other-side.ts';
 
 /** Reads the other side's work from this peer's claims. `server` is the id of this PC's forge. */
@@ -22,6 +23,10 @@ export class ClaimedWork implements OtherSide {
   async readClaims(name: RepositoryName, maxAgeMs = 0): Promise<void> {
     if (this.exists())
       await this.#service.sendCommand({ type: 'read-claims', repository: this.#toRepository(name), maxAgeMs });
+  }
+
+  async confirmPoll(name: RepositoryName): Promise<void> {
+    await this.#service.sendCommand({ type: 'polled', key: watchKeyOf(name) });
   }
 
   findWorker(name: RepositoryName, numbers: readonly (number | undefined)[]): string | null {

@@ -10,6 +10,8 @@ export interface QueuedTask {
   readonly specialties: readonly string[];
   /** Whether the work is finished, and waits for another PC to test it. */
   readonly isMoved: boolean;
+  /** Whether the task continues work that a person has replied to. */
+  readonly isReply: boolean;
 }
 
 /** On a PC, a task of its own specialty counts as this much older. */
@@ -19,8 +21,8 @@ const isOwn = ({ specialties }: QueuedTask, offered: readonly string[]): boolean
   specialties.some((specialty) => specialty !== 'general' && offered.includes(specialty));
 
 /**
- * Returns the order in which a PC with these specialties starts tasks: by priority, then moved work, then the oldest.
- * Waiting never raises a priority. Screens pass no specialties.
+ * Returns the order in which a PC with these specialties starts tasks: by priority, then moved work, then work
+ * that a person has replied to, then the oldest. Waiting never raises a priority. Screens pass no specialties.
  */
 export function queueOrderOf(specialties: readonly string[] = []): (a: QueuedTask, b: QueuedTask) => number {
   const waitsSince = (task: QueuedTask): number =>
@@ -28,6 +30,7 @@ export function queueOrderOf(specialties: readonly string[] = []): (a: QueuedTas
   return (a, b) =>
     priorityRank(b.priority) - priorityRank(a.priority) ||
     Number(b.isMoved) - Number(a.isMoved) ||
+    Number(b.isReply) - Number(a.isReply) ||
     waitsSince(a) - waitsSince(b) ||
     compareStrings(a.id, b.id);
 }

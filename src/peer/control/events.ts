@@ -117,6 +117,7 @@ export function toEventJson(service: PeerService, event: PeerEvent): unknown {
     case 'renamed':
     case 'lease':
     case 'generation':
+    case 'taken-over':
     case 'fork-met':
     case 'never-begun':
     case 'watches':

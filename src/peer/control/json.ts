@@ -15,7 +15,9 @@ import {
 import type { RankedAnswer, TaskHistoryEvent } from '../../protocol/summary.ts';
 import { discardedUsdOf, listDiscardedCosts } from '../../protocol/task/discarded-costs.ts';
 import { findOldFailures } from '../../protocol/task/old-failures.ts';
+import { findOverruledRequests } from '../../protocol/task/overruled.ts';
 import { findPlan, findSummary, isAttachedText } from '../../protocol/task/plan.ts';
+import { isReplyToWork } from '../../protocol/task/replies.ts';
 import { formatRepository } from '../../protocol/task/repository.ts';
 import { existingBranchOf, type TaskSource } from '../../protocol/task/source.ts';
 import type { Tombstone } from '../../protocol/tombstone.ts';
@@ -67,6 +69,7 @@ export function taskJson(
   const summary = findSummary(view);
   const oldFailures = findOldFailures(view);
   const details = findResultDetails(view);
+  const overruled = findOverruledRequests(view.state, view.story);
   const discardedCosts = listDiscardedCosts(view).map((cost) => ({ ...cost, at: toIsoTime(cost.at) }));
   const existing = existingBranchOf(body);
   const { resolution } = view;
@@ -99,6 +102,7 @@ export function taskJson(
     attempt: attemptsStarted,
     electors: view.electors.map(peerReachabilityJson),
     generation: { number: view.generation.number, forced: view.generation.forced },
+    ...(isReplyToWork(body) && { isReply: true }),
     ...(view.usesClaims && { usesClaims: true }),
     bids: view.answers.map(bidJson).sort(compareBids),
     attempts: attempts.map((attempt) => attemptJson(attempt, liveCostUsd, view.progress ?? {})),
@@ -129,6 +133,8 @@ export function taskJson(
     stalled: stalled && stallText(stalled, toIsoTime),
     waiting: stalled && stallJson(stalled),
     cancelPending: view.cancelPending,
+    ...(view.isCancelUnclaimed && { isCancelUnclaimed: true }),
+    ...(overruled && { overruled }),
     // The saved work of a retried task is shown on the retry instead.
     keptWork: retriedAs === null ? savedWorkJson(view.keptWork) : null,
     history: view.story.filter((event) => !isAttachedText(event)).map(historyEntryJson),

@@ -1,5 +1,6 @@
 import type { Advert } from '../../protocol/mesh/hello.ts';
 import type { PeerId, WallMs } from '../../protocol/values/ids.ts';
+import type { FirstPolls } from './claims/first-polls.ts';
 import type { AdvertStatus, Membership } from './mesh/membership.ts';
 import type { Step } from './step/step.ts';
 import type { Pollers } from './watches/pollers.ts';
@@ -26,18 +27,27 @@ export class Adverts {
   readonly #availability: Availability;
   readonly #funds: Funds;
   readonly #pollers: Pollers;
+  readonly #firstPolls: FirstPolls;
   #lastSentStatus: AdvertStatus | null = null;
   /** The name that other peers know this peer by, from its last advert or from its greeting on a new connection. */
   #advertisedName: string;
   #intervalsSinceChange = 0;
   #isDebouncing = false;
 
-  constructor(membership: Membership, worker: Worker, availability: Availability, funds: Funds, pollers: Pollers) {
+  constructor(
+    membership: Membership,
+    worker: Worker,
+    availability: Availability,
+    funds: Funds,
+    pollers: Pollers,
+    firstPolls: FirstPolls,
+  ) {
     this.#membership = membership;
     this.#worker = worker;
     this.#availability = availability;
     this.#funds = funds;
     this.#pollers = pollers;
+    this.#firstPolls = firstPolls;
     this.#advertisedName = membership.name;
   }
 
@@ -102,7 +112,7 @@ export class Adverts {
       running: runningCount,
       unavailable,
       ...this.#funds.toAdvert(now),
-      ...(advertisedPollIds.length > 0 && { polls: advertisedPollIds }),
+      ...(advertisedPollIds.length > 0 && { polls: advertisedPollIds, polled: this.#firstPolls.advertisedIds }),
       ...(membershipHash !== null && { circle: membershipHash }),
     };
   }
@@ -128,5 +138,6 @@ const isEqualIgnoringSpend = (a: AdvertStatus, b: AdvertStatus | null): boolean 
   a.circle === b.circle &&
   a.agents?.map(({ until }) => until).join() === b.agents?.map(({ until }) => until).join() &&
   a.polls?.join() === b.polls?.join() &&
+  a.polled?.join() === b.polled?.join() &&
   a.unavailable?.why.code === b.unavailable?.why.code &&
   a.unavailable?.until === b.unavailable?.until;

@@ -42,6 +42,7 @@ export class Core {
     step.setTimer({ type: 'sync' }, config.timing.syncIntervalMs);
     adverts.onIntervalTimer(step);
     submissions.resumeUnfinished(step);
+    this.#machines.requests.restore(step);
     this.#machines.claimKeeper.onPeersChanged(step);
     for (const task of registers.tasks()) {
       const state = registers.current(task)?.acceptor.accepted?.value;
@@ -91,12 +92,16 @@ export class Core {
 
   /** Returns whether the state of any task has changed in this step. */
   #applyStateChanges(step: Step): boolean {
-    const { catalogue, worker, salvage, claimedEnds } = this.#machines;
+    const { catalogue, worker, salvage, claimedEnds, requests, bidder } = this.#machines;
     const changes = catalogue.takeChanges();
     for (const { replaced, entry } of changes) {
       worker.onStateChange(replaced, entry, step);
       salvage.onStateChange(replaced, entry, step);
       claimedEnds.onStateChange(entry, step);
+      const { generation } = entry.state;
+      if (generation?.id === replaced.generation?.id) continue;
+      requests.onElectorsChanged((task) => task === entry.task.id, step);
+      if (generation?.forced) bidder.onForcedGeneration(entry, step);
     }
     return changes.length > 0;
   }
@@ -129,7 +134,7 @@ export class Core {
       case 'replicated':
         return worker.onReplicated(input, step);
       case 'claim-response':
-        return claimKeeper.onResponse(input, step);
+        return this.#onClaimResponse(input, step);
       case 'idle-cores':
         return this.#machines.bidder.setIdleCores(input.count);
       case 'woke':
@@ -142,14 +147,25 @@ export class Core {
     }
   }
 
+  #onClaimResponse(input: InputOf<'claim-response'>, step: Step): void {
+    const { claimKeeper, orphans, firstPolls, bidder } = this.#machines;
+    claimKeeper.onResponse(input, step);
+    if (input.response.type === 'read') orphans.onClaimsRead(input.repository, () => bidder.listNext(step), step);
+    // This PC may have been offline, and then its polls have failed too.
+    if (input.response.type === 'unreachable') firstPolls.forget(input.repository);
+  }
+
   #onPeerUp(peer: PeerId, hello: Hello, step: Step): void {
     const { membership, members, leaders, adverts, sync, incompatiblePeers, resolutions } = this.#machines;
+    const { catalogue, orphans, requests } = this.#machines;
     const { hasRestarted } = membership.onPeerUp(peer, hello, step);
     if (hasRestarted) leaders.onPeerGone(peer, 'its peer was restarted', step);
     adverts.recordPeerFunds(hello.advert);
     resolutions.sendToNewPeer(peer, step);
     members.onPeerUp(peer, step);
     this.#machines.claimKeeper.onPeersChanged(step);
+    orphans.track(step);
+    requests.onElectorsChanged((task) => catalogue.electorate(task).includes(peer), step);
     sync.onPeerUp(peer, step);
     incompatiblePeers.onPeerUp(peer, step);
     leaders.reevaluateAll(step);
@@ -159,6 +175,7 @@ export class Core {
     const { worker, bidder, funds, locator } = this.#machines;
     const known = worker.findClaimant(run);
     if (known !== undefined) bidder.onReport(known.task, report, step);
+    if (known !== undefined && report.type === 'afresh') locator.onStartedAfresh(known, step);
     const explained = known
       ? locator.applyReport(known, bidder.explainLackOfFunds(known.task, report, step), step)
       : report;
@@ -190,7 +207,7 @@ export class Core {
       case 'take':
         return requests.requestTakeover(id, command.task, command.by, step);
       case 'adopt':
-        return generations.adopt(id, command.task, step);
+        return generations.adoption.adopt(id, command.task, step);
       case 'spend':
         this.#machines.funds.spending.add(command.usd, step);
         this.#machines.worker.handOverRunsAtLimit(step);
@@ -211,6 +228,10 @@ export class Core {
         return members.remove(id, command.peer, command.key, step);
       case 'polls':
         pollers.setReadable(command.keys);
+        return step.reply(id, { type: 'polls-noted' });
+      case 'polled':
+        this.#machines.firstPolls.onPolled(command.key, step.monoMs);
+        this.#machines.orphans.track(step);
         return step.reply(id, { type: 'polls-noted' });
       case 'read-claims':
         return this.#machines.claimKeeper.read(id, command.repository, command.maxAgeMs, step);

@@ -5,6 +5,8 @@ import { Absences } from './claims/absences.ts';
 import { ClaimBook } from './claims/claim-book.ts';
 import { ClaimKeeper } from './claims/claim-keeper.ts';
 import { ClaimedEnds } from './claims/claimed-ends.ts';
+import { FirstPolls } from './claims/first-polls.ts';
+import { Orphans } from './claims/orphans.ts';
 import { Reservations } from './claims/reservations.ts';
 import { Salvage } from './claims/salvage.ts';
 import { WorkLocator } from './claims/work-locator.ts';
@@ -18,6 +20,7 @@ import { Leaders } from './leader/leaders.ts';
 import { Members } from './mesh/members.ts';
 import { Membership } from './mesh/membership.ts';
 import { Pruning } from './pruning.ts';
+import { Overruling } from './requests/overruling.ts';
 import { Requests } from './requests/requests.ts';
 import { Submissions } from './requests/submissions.ts';
 import type { ClaimEvent } from './step/claim-events.ts';
@@ -61,6 +64,9 @@ export interface Machines extends ElectorDeps {
   readonly locator: WorkLocator;
   readonly claimedEnds: ClaimedEnds;
   readonly claimKeeper: ClaimKeeper;
+  /** Takes over the tasks whose majority is away. */
+  readonly orphans: Orphans;
+  readonly firstPolls: FirstPolls;
   /** Keeps the work of a task or history that has lost. */
   readonly salvage: Salvage;
   readonly taskUpdates: TaskUpdates;
@@ -88,14 +94,15 @@ export function createMachines(config: CoreConfig, stored: StoredState, tasks: r
   const healer = new ElectorateHealer(config.timing, membership, config.random);
   const deps: ElectorDeps = { config, catalogue, membership, registers, healer };
   const seats = new Seats(deps);
-  const requests = new Requests(config, catalogue, membership);
+  const overruling = new Overruling(config.self, catalogue);
+  const requests = new Requests(config, catalogue, membership, overruling);
   const generations = new Generations(deps, seats, requests);
   const leaders = new Leaders(deps, seats, generations.moves);
   const funds = new Funds(config, catalogue, stored);
   const availability = new Availability(config, membership, funds);
   const watches = new Watches(config, membership, stored);
   const mover = new WorkMover(config, catalogue, membership, watches);
-  const salvage = new Salvage(config, catalogue, membership, requests);
+  const salvage = new Salvage(config, catalogue, membership, requests, overruling);
   const absences = new Absences(config.timing, membership, members);
   const locator = new WorkLocator({ config, catalogue, membership, members, absences });
   const worker = new Worker({
@@ -108,6 +115,11 @@ export function createMachines(config: CoreConfig, stored: StoredState, tasks: r
     onRunClosed: (run, step) => salvage.onRunClosed(run, step),
   });
   const claims = new ClaimBook({ config, catalogue, membership, absences, locator, runs: worker });
+  const incompatiblePeers = new IncompatiblePeers(config.timing, membership);
+  const pollers = new Pollers(config, membership, watches, incompatiblePeers, now.monoMs);
+  const firstPolls = new FirstPolls({ membership, absences, watches, pollers });
+  const { adoption } = generations;
+  const orphans = new Orphans({ config, catalogue, membership, absences, claims, firstPolls, runs: worker, adoption });
   const bidder = new Bidder({
     config,
     catalogue,
@@ -118,15 +130,14 @@ export function createMachines(config: CoreConfig, stored: StoredState, tasks: r
     claims,
     salvage,
     locator,
+    orphans,
     watches,
   });
-  const incompatiblePeers = new IncompatiblePeers(config.timing, membership);
-  const pollers = new Pollers(config, membership, watches, incompatiblePeers, now.monoMs);
   const pulls = new PullRequestCache(config.timing, catalogue);
   const resolutions = new Resolutions(catalogue, pulls);
   const pruning = new Pruning(deps, { seats, leaders, worker, bidder, resolutions }, pulls);
   const taskUpdates = new TaskUpdates(deps, { seats, generations, leaders, worker, bidder, pruning });
-  const claimedEnds = new ClaimedEnds({ config, catalogue, membership, absences, claims, taskUpdates });
+  const claimedEnds = new ClaimedEnds({ config, catalogue, membership, absences, claims, taskUpdates, overruling });
   const reservations = new Reservations({ config, catalogue, claims, locator, bids: bidder });
   const notify = (event: ClaimEvent, step: Step): void => dispatchClaimEvent(worker, bidder, event, step);
   const claimKeeper = new ClaimKeeper(
@@ -148,6 +159,8 @@ export function createMachines(config: CoreConfig, stored: StoredState, tasks: r
     locator,
     claimedEnds,
     claimKeeper,
+    orphans,
+    firstPolls,
     salvage,
     pruning,
     taskUpdates,
@@ -159,7 +172,7 @@ export function createMachines(config: CoreConfig, stored: StoredState, tasks: r
     pulls,
     resolutions,
     sync: new Sync(config, catalogue, membership, watches, members),
-    adverts: new Adverts(membership, worker, availability, funds, pollers),
+    adverts: new Adverts(membership, worker, availability, funds, pollers, firstPolls),
     drain: new Drain({
       bidder,
       worker,

@@ -35,7 +35,7 @@ export function dispatchTimer(machines: Machines, timer: Timer, step: Step): voi
     case 'install':
       return generations.moves.onTimer(timer.task, timer.generation, step);
     case 'adopt':
-      return generations.onAdoptTimer(timer.request, step);
+      return generations.adoption.onTimer(timer.request, step);
     case 'request':
       return requests.onTimer(timer.request, step);
     case 'offers':
@@ -53,6 +53,8 @@ export function tick(machines: Machines, step: Step): void {
   bidder.refresh(step);
   if (machines.locator.refresh(step)) bidder.scheduleBids(step);
   machines.claimKeeper.onTick(step);
+  machines.orphans.onTick(step);
+  if (machines.orphans.listStartable(step).length > 0) bidder.scheduleBids(step);
   machines.salvage.onTick(step);
   pruning.collectGarbage(step);
   generations.checkElectorates(step);

@@ -24,6 +24,7 @@ import type {
   UnfitView,
   WatchView,
 } from './step/io.ts';
+import { hasPendingCancel } from './step/stored.ts';
 import type { CatalogueEntry } from './tasks/catalogue.ts';
 import { sumTodayUsd } from './tasks/day-cost.ts';
 import { type Round, retentionStatusOf, roundOf } from './tasks/rounds.ts';
@@ -269,7 +270,7 @@ export class CoreView {
 export type View = Pick<CoreView, keyof CoreView>;
 
 function toTaskView(entry: CatalogueEntry, machines: Machines, now: Now): TaskView {
-  const { membership, requests, pulls, resolutions, config } = machines;
+  const { membership, pulls, resolutions, config } = machines;
   const { task, state, leader, answers, progress, story } = entry;
   const generation = generationOf(task, state);
   const describePeers = (peers: readonly PeerId[]): TaskView['electors'] =>
@@ -291,8 +292,10 @@ function toTaskView(entry: CatalogueEntry, machines: Machines, now: Now): TaskVi
     ...(entry.salvaged && { salvaged: entry.salvaged }),
     pull: pulls.statusOf(entry),
     resolution: resolutions.resolutionOf(entry),
-    stalled: claimStallOf(entry, machines, now) ?? stallOf(entry, electors, machines.worker.awaitsGrant(task.id)),
-    cancelPending: requests.isCancelPending(task.id),
+    stalled: claimStallOf(entry, machines, now) ?? stallOf(entry, electors, machines, now),
+    cancelPending: hasPendingCancel(entry) && !isTerminal(state),
+    ...(state.phase.name === 'cancelled' &&
+      machines.claimedEnds.isMissingFromClaim(entry, now.monoMs) && { isCancelUnclaimed: true }),
     keptWork: savedWork && {
       finished: savedWork.checkpoint.finished,
       until: workExpiryOf(entry, config.timing),
@@ -314,10 +317,12 @@ function claimStallOf({ task: { body }, state }: CatalogueEntry, { claims }: Mac
 
 /** Returns why the task is stalled, as far as this peer can tell, or null. */
 function stallOf(
-  { state, stalled }: Pick<CatalogueEntry, 'state' | 'stalled'>,
+  entry: CatalogueEntry,
   electors: TaskView['electors'],
-  isFinishedHere: boolean,
+  { worker, orphans }: Machines,
+  now: Now,
 ): Stall | null {
+  const { task, state, stalled } = entry;
   if (isTerminal(state)) return null;
   const unreachableCount = electors.filter(({ reachable }) => !reachable).length;
   if (electors.length - unreachableCount < majorityOf(electors.length)) {
@@ -325,7 +330,8 @@ function stallOf(
       type: 'unreachable',
       unreachable: unreachableCount,
       electors: electors.length,
-      ...(isFinishedHere && { isFinishedHere }),
+      ...(worker.awaitsGrant(task.id) && { isFinishedHere: true }),
+      ...(orphans.includes(entry) && { takeover: orphans.findWait(entry, now) }),
     };
   }
   return stalled && { type: 'declined', declined: stalled };

@@ -8,6 +8,7 @@ import { resolutionSchema } from '../../protocol/resolution.ts';
 import { taskStateSchema } from '../../protocol/state.ts';
 import { historyEventSchema, progressSchema, rankedAnswerSchema } from '../../protocol/summary.ts';
 import { tombstoneSchema } from '../../protocol/tombstone.ts';
+import { noteSchema } from '../../protocol/values/attempt/notes.ts';
 import { decodeCbor, encodeCbor } from '../../protocol/values/cbor.ts';
 import { type GenerationId, peerIdSchema, type TaskId, taskIdSchema, wallMsSchema } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
@@ -71,6 +72,10 @@ const registerSchema = z.object({
   promised: ballotSchema.nullable(),
   accepted: z.object({ version: versionSchema, valueVersion: versionSchema, value: taskStateSchema }).nullable(),
 });
+const storedRequestSchema = z.discriminatedUnion('type', [
+  z.object({ type: z.literal('cancel'), reason: z.string(), keepsWork: z.literal(true).optional() }),
+  z.object({ type: z.literal('note'), note: noteSchema }),
+]);
 /**
  * The latest known state of a task. `heardAt` is when this peer stored the state, `story` is the task's event history,
  * and `answers` are the peers' bids and declines.
@@ -85,6 +90,7 @@ const knownTaskStateSchema = z.object({
   progress: progressSchema.optional(),
   salvaged: salvagedWorkSchema.optional(),
   isEndUnwritten: z.boolean().optional(),
+  pendingRequests: z.array(storedRequestSchema).optional(),
 });
 const submissionSchema = z.literal(true);
 const peerSchema = z.object({
@@ -92,6 +98,7 @@ const peerSchema = z.object({
   addresses: z.array(z.string()),
   version: z.string().optional(),
   heardAt: wallMsSchema.optional(),
+  supportsNotes: z.boolean().optional(),
 });
 const spendSchema = z.object({ usd: totalCostSchema });
 /** An executor's usage limit, which applies until the time `until`. */

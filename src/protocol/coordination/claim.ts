@@ -32,19 +32,21 @@ export const claimHolderSchema = z.object({
 });
 export type ClaimHolder = z.infer<typeof claimHolderSchema>;
 
-export const claimSchema = z.object({
-  holder: claimHolderSchema.nullable(),
-  /** The holder counts even if this version cannot read the ends. */
-  ends: z
-    .array(z.object({ record: signedRecordSchema, summary: summarySchema }))
-    .max(Limits.endsPerClaim)
-    .catch([]),
-});
-export type Claim = z.infer<typeof claimSchema>;
+const endsSchema = z.array(z.object({ record: signedRecordSchema, summary: summarySchema })).max(Limits.endsPerClaim);
+
+export interface Claim {
+  readonly holder: ClaimHolder | null;
+  readonly ends: z.infer<typeof endsSchema>;
+  /** Only set by a reader. The holder counts even if this version cannot read the ends. */
+  readonly hasUnreadableEnds?: true;
+}
+
+export const claimSchema = z
+  .object({ holder: claimHolderSchema.nullable(), ends: endsSchema.nullable().catch(null) })
+  .transform(({ holder, ends }): Claim => (ends ? { holder, ends } : { holder, ends: [], hasUnreadableEnds: true }));
 
 /** A claim whose records the driver has verified and decoded. */
-export interface ReceivedClaim {
-  readonly holder: ClaimHolder | null;
+export interface ReceivedClaim extends Omit<Claim, 'ends'> {
   readonly ends: readonly { readonly task: Task; readonly summary: Summary }[];
 }
 

@@ -97,6 +97,11 @@ export const advertSchema = extensible({
   moves: z.literal(true).optional(),
   /** Ids of the watched GitHub repositories that the peer can poll. Absent if there are none. */
   polls: z.array(pollIdSchema).max(Limits.watches).readonly().optional(),
+  /**
+   * Those of `polls` that the peer has polled completely since their tasks lost their majority (O2). Absent without
+   * `polls`, and before 0.8.0.
+   */
+  polled: z.array(pollIdSchema).max(Limits.watches).readonly().optional(),
   version: z.string().max(50),
   /** The sender's wall clock time. Receivers compare it with their own to detect clock skew. */
   sentAt: wallMsSchema,

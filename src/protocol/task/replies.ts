@@ -34,6 +34,12 @@ export const repliesOf = (draft: Draft): readonly Reply[] =>
     ...((plan ?? message) !== undefined && { repliesTo: plan === undefined ? 'message' : 'plan' }),
   }));
 
+/** Whether the task continues work that a person has replied to: with an answer, an approval, a request or a review. */
+export function isReplyToWork({ source, answers }: Pick<Draft, 'source' | 'answers'>): boolean {
+  if (source.type === 'pull') return source.why === 'reviews' && source.isFromBot !== true;
+  return answers !== undefined || ('continues' in source && source.continues !== undefined);
+}
+
 /** Returns the agent's plan or message to which a reply refers, if the task still has it. */
 export function findRepliedText(draft: Draft, { id, repliesTo }: Reply): string | undefined {
   if (repliesTo === undefined) return undefined;

@@ -95,6 +95,8 @@ export const Limits = {
   /** A claim at the git server, in bytes. It keeps the newest ends that fit. */
   claim: 512 * 1024,
   endsPerClaim: 50,
+  /** Repositories in an advert's `polled`. They must fit into `unknownFields`. */
+  polledPerAdvert: 8,
   peersPerClaim: 64,
   /** Size of one member list entry, in bytes. */
   memberEntry: 1_000,

@@ -19,13 +19,13 @@ export function warnAboutUnreachedPcs(change: keyof typeof untilConnected, names
   ];
 }
 
-/** For example, `acme/shop#7 is running on desktop, which cannot be reached from here`. */
+/** For example, `acme/shop#7 was started on desktop, which cannot be reached from here`. That PC may be asleep. */
 export function describeClaim(claim: {
   readonly key: string;
   readonly name: string;
   readonly isRunning: boolean;
 }): string {
   const work = sanitizeLine(formatTaskKey(claim.key) ?? 'A prompt');
-  const state = claim.isRunning ? 'is running' : 'is waiting for a free slot';
+  const state = claim.isRunning ? 'was started' : 'is waiting for a free slot';
   return `${work} ${state} on ${sanitizeName(claim.name)}, which cannot be reached from here`;
 }

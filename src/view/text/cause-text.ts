@@ -317,7 +317,8 @@ export const joinWords = (words: readonly string[], conjunction: 'and' | 'or'): 
 export const serverOf = (cause: Cause): string | null =>
   'server' in cause && typeof cause.server === 'string' ? cause.server : null;
 
-export const describeRemoteWork = (pc: string): string => `${pc} works on this, and cannot be reached from here`;
+export const describeRemoteWork = (pc: string): string =>
+  `${pc} has claimed this work, and cannot be reached from here`;
 
 export const describeAbsentWork = (holder: string): string =>
   `the saved work is on ${holder}, which cannot be reached from here`;

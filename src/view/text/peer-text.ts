@@ -1,5 +1,6 @@
 import { runsCommand } from '../../base/agents/profiles.ts';
 import { formatElapsed, formatLocalTime, pluralize } from '../../base/console-text.ts';
+import { compareStrings } from '../../protocol/values/compare-strings.ts';
 import type { PeerJson } from '../peer-json.ts';
 import type { TaskJson } from '../task-json.ts';
 import { causeText, joinWords } from './cause-text.ts';
@@ -21,6 +22,21 @@ export const isCostUnknown = ({ executor, spentTodayUsd }: PeerJson): boolean =>
 
 /** As in `1 of 2 slots`. */
 export const slotsText = ({ running, capacity }: PeerJson): string => `${running} of ${pluralize(capacity, 'slot')}`;
+
+/** Returns the members of the last 30 days that are neither among `peers` nor among `lost`, sorted by name. */
+export function listAbsentPcs(mesh: {
+  readonly peers: readonly { readonly peer: string }[];
+  readonly lost: readonly { readonly peer: string }[];
+  readonly versions: Readonly<Record<string, string>>;
+  readonly names: Readonly<Record<string, string>>;
+}): readonly { readonly peer: string; readonly name: string }[] {
+  const shown = new Set([...mesh.peers, ...mesh.lost].map(({ peer }) => peer));
+  return Object.keys(mesh.versions)
+    .flatMap((peer) => (shown.has(peer) ? [] : { peer, name: mesh.names[peer] ?? peer }))
+    .sort((a, b) => compareStrings(a.name, b.name));
+}
+
+export const absentPcText = 'off or out of reach';
 
 export const lostPeerText = ({ lostAt }: LostPeer, nowMs: number): string =>
   `disconnected ${formatElapsed(nowMs - Date.parse(lostAt))} ago`;

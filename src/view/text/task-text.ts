@@ -10,6 +10,7 @@ import { inlineCode } from '../../base/lines.ts';
 import { mayBeDatabase } from '../../base/service-address.ts';
 import { majorityOf } from '../../election/majority.ts';
 import type { TestProblem } from '../../protocol/causes.ts';
+import { cancelOverruledEvent, noteOverruledEvent } from '../../protocol/task/overruled.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { type Attempt, hasMovedWork, isAboutBusyRefusal, ordinalOf, wasRefusedBeforeStart } from '../attempts.ts';
 import { isInParts } from '../parts.ts';
@@ -320,7 +321,13 @@ export function attemptName(task: Pick<TaskJson, 'attempts'>, number: number): s
   return isRefused ? 'an attempt' : `attempt ${ordinalOf(task, number)}`;
 }
 
-const eventWords: Readonly<Record<string, string>> = { stalled: 'waits', lapsed: 'lost', 'note-late': 'too late' };
+const eventWords: Readonly<Record<string, string>> = {
+  stalled: 'waits',
+  lapsed: 'lost',
+  'note-late': 'too late',
+  [noteOverruledEvent]: 'unheard',
+  [cancelOverruledEvent]: 'overruled',
+};
 
 /** Returns the display name of a history event. */
 export const eventWord = (event: string): string => eventWords[event] ?? event;

@@ -196,6 +196,7 @@ export class RepositoryWatcher {
       );
       await this.#laterChanges.follow(issue, this.#now(), heardAt);
     }
+    await this.#mesh.otherSide.confirmPoll(this.watch);
     await this.#priorityLabels.apply();
     await families.takeOrders();
     // Poll the pull requests first, because a merge may unblock an issue or a part.

@@ -29,7 +29,7 @@ it('refuses a note for a task that runs out of reach, and names the comment that
   await expect(
     createReplyService({}, service, () => {}).send(view.task.id, { words: 'In euros.', allowWorkflows: false }),
   ).rejects.toThrow(
-    'desktop works on this, and cannot be reached from here: comment `/peer` with your message on acme/shop#7',
+    'desktop has claimed this work, and cannot be reached from here: comment `/peer` with your message on acme/shop#7',
   );
   expect(service.commands).toEqual([]);
 });
@@ -51,7 +51,7 @@ it('names the PC for an issue that is known only from its claim', () => {
   service.views.clear();
   const status = statusJson(service);
   expect(status).toMatchObject({ tasks: [], claims: [{ name: 'desktop', isRunning: true }] });
-  expect(describeStatus(status, 0)).toContain('acme/shop#7 is running on desktop');
+  expect(describeStatus(status, 0)).toContain('acme/shop#7 was started on desktop');
   for (const reference of ['7', 'Acme/shop#7']) expect(describeClaimedIssue(service, reference)).toContain('desktop');
   for (const reference of ['17', 'acme/blog#7']) expect(describeClaimedIssue(service, reference)).toBeNull();
 });

@@ -36,7 +36,7 @@ export class VirtualClaimRefs {
     return [...this.#repositories.values()].flatMap((refs) => [...refs.values()].map(({ claim }) => claim));
   }
 
-  damageAll(claim: ClaimDefect): void {
+  damageAll(claim: Claim | ClaimDefect): void {
     for (const refs of this.#repositories.values())
       for (const [name, ref] of refs) refs.set(name, { ...ref, commit: this.#newCommit(), claim });
   }

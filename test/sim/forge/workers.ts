@@ -316,6 +316,7 @@ export class Workers implements VirtualAgents {
     const wanted = { task, blob: checkpoint.blob, holders };
     const isHere = yield* waitFor<boolean>((resume) => host.fetch(wanted, resume), true);
     const share = this.#saved.get(checkpoint.blob);
+    if (!isHere && !job.mustRestore) host.report(job.run, { type: 'afresh' });
     if (!isHere || share === undefined) return null;
     host.wentOn(job.run, checkpoint.blob);
     work.share = share;

@@ -111,6 +111,8 @@ function lineOf(observation: Observation): Omit<Line, 'at'> | null {
       const text = `${observation.peer} has a seat in ${forced ? 'forced ' : ''}generation ${number}: ${electorate.join(' ')}`;
       return { about: observation.task, text };
     }
+    case 'taken-over':
+      return { about: observation.task, text: `${observation.peer} takes it over` };
     case 'fork-met':
       return { about: observation.task, text: `${observation.peer} gives way to another copy of the task` };
     case 'agent-started':
@@ -186,6 +188,10 @@ function lineOf(observation: Observation): Omit<Line, 'at'> | null {
       const what = `${edit.count} by ${edit.by}: ${watch?.label ?? 'removed'}`;
       return { about: key, text: `${observation.peer} has ${key}, edit ${what}` };
     }
+    case 'issue-closed':
+      return { about: null, text: `${observation.key} is closed` };
+    case 'shows-open-tasks':
+    case 'shows-result':
     case 'watched':
     case 'leads':
     case 'declined':

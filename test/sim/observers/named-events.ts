@@ -35,6 +35,8 @@ export class NamedEventCounter implements Observer {
         return;
       case 'generation':
         return this.#onGeneration(observation);
+      case 'taken-over':
+        return this.#count('orphan-taken-over');
       case 'fork-met':
         return this.#count('fork-met');
       case 'record':

@@ -1,4 +1,4 @@
-import type { Command, PeerEvent, Reply, WatchView } from '../../../src/peer/core/step/io.ts';
+import type { Command, PeerEvent, Reply, TaskView, WatchView } from '../../../src/peer/core/step/io.ts';
 import type { StoredRegister } from '../../../src/peer/core/step/stored.ts';
 import type { Verdict } from '../../../src/project/judge/verdict.ts';
 import type { AgentReport, Job, PublishStep, StopReason } from '../../../src/protocol/agent.ts';
@@ -59,6 +59,7 @@ type PeerObservation =
   | { readonly type: 'claim-written'; readonly replaced: ClaimHolder | null; readonly claim: Claim }
   | OfEvent<'lease'>
   | OfEvent<'generation'>
+  | OfEvent<'taken-over'>
   | OfEvent<'fork-met'>
   | ({ readonly type: 'agent-started'; readonly job: Job; readonly running: number; readonly capacity: number } & Means)
   /** The agent side gets a note. Whether the agent hears it is in its reports. */
@@ -105,6 +106,10 @@ type PeerObservation =
   | { readonly type: 'granted'; readonly run: RunId; readonly step: PublishStep; readonly untilMs: number }
   /** At the end of the run: the phase in which this peer knows the task, or null if it does not know it. */
   | { readonly type: 'shows'; readonly task: TaskId; readonly phase: string | null }
+  /** From time to time: the tasks that have not ended, as far as this peer knows. None while it is off or asleep. */
+  | { readonly type: 'shows-open-tasks'; readonly tasks: readonly Pick<TaskView, 'task' | 'cancelPending'>[] }
+  /** At the end of the run: a task that is done. */
+  | { readonly type: 'shows-result'; readonly view: Pick<TaskView, 'task' | 'state' | 'story'> }
   /** After a holiday: what this peer knows about a task whose pull request was merged before. */
   | { readonly type: 'shows-merged-task'; readonly task: TaskId; readonly resolution: string | null }
   /** At the end of the run: from now on, a stolen PC must get nothing. `members`: what each living peer knows. */
@@ -131,6 +136,7 @@ type ForgeObservation =
   /** `by` is null for people and other meshes. */
   | { readonly type: 'pull-opened'; readonly place: string; readonly number: number; readonly by: RunId | null }
   | { readonly type: 'pull-ended'; readonly place: string; readonly number: number; readonly how: 'merged' | 'closed' }
+  | { readonly type: 'issue-closed'; readonly key: TaskKey }
   | { readonly type: 'branch-removed'; readonly place: string; readonly by: RunId | null };
 
 /** What happens to the network. */

@@ -3,7 +3,7 @@ import type { Checkpoint } from '../../../src/protocol/checkpoint.ts';
 import type { Ballot, Version } from '../../../src/protocol/coordination/ballot.ts';
 import type { Generation } from '../../../src/protocol/coordination/generation.ts';
 import { signTask, type Task } from '../../../src/protocol/record.ts';
-import { assign, endAttempt, initialState, type TaskState } from '../../../src/protocol/state.ts';
+import { assign, endAttempt, enterGeneration, initialState, type TaskState } from '../../../src/protocol/state.ts';
 import {
   type CommitId,
   type GenerationId,
@@ -88,6 +88,15 @@ export const generation = (electorate: readonly string[], fields: Partial<Genera
   forced: false,
   ...fields,
 });
+
+/** The origin's electors commit an attempt, and a forced generation begins without it. */
+export function forked(electorate: readonly string[] = ['gamma']): readonly Observation[] {
+  const initial = enterGeneration(initialState, generation(electorate, { forced: true }));
+  return [
+    ...majorityAccepts(versionOf(1, 0), assignedTo('alpha')),
+    accepts('gamma', versionOf(1, 0, 'gamma'), initial, { initial }),
+  ];
+}
 
 const purse = { wallMs: 1_000, day: 7, dailyUsd: null };
 

@@ -4,6 +4,7 @@ import { resultBranchOf } from '../../../src/protocol/task/branch-names.ts';
 import { formatRepository } from '../../../src/protocol/task/repository.ts';
 import type { GenerationId, PeerId, TaskId } from '../../../src/protocol/values/ids.ts';
 import type { Observation, Observer } from '../observers/observation.ts';
+import { Forks } from './election/forks.ts';
 
 /** `task` is null if the finding is not about a task. */
 export interface Finding {
@@ -16,35 +17,37 @@ export type Report = (finding: Finding) => void;
 /** The id of a peer, by the name used in observations. */
 export type IdOf = (peer: string) => PeerId;
 
-/** The invariants that hold only for electorates of 1, 3 and 5. */
-const quorate: readonly string[] = ['I1', 'I6', 'I9', 'I17'];
+/** The invariants that hold only within one history of a task. */
+const withinOneHistory: readonly string[] = ['I1', 'I6', 'I9', 'I17'];
 
-/** Tracks the tasks that ever had an electorate of two, or a generation created without a majority. */
+/** Tracks each task's first electorate, and whether the task has forked. */
 export class Electorates implements Observer {
+  readonly forks = new Forks();
+  readonly #idOf: IdOf;
   readonly #origins = new Map<TaskId, number>();
-  readonly #unquorate = new Set<TaskId>();
-  readonly #forced = new Set<TaskId>();
+  /** By peer and task: the generation of the peer's last own ballot. */
+  readonly #campaigns = new Map<string, GenerationId>();
 
-  see(observation: Observation): void {
-    if (observation.type === 'record') {
-      const { id, body } = observation.task;
-      this.#origins.set(id, body.electorate.length);
-      if (body.electorate.length === 2) this.#unquorate.add(id);
-    } else if (observation.type === 'register') {
-      const generation = observation.register.initial?.generation ?? null;
-      if (generation === null) return;
-      if (generation.forced) this.#forced.add(observation.task);
-      if (generation.forced || generation.electorate.length === 2) this.#unquorate.add(observation.task);
-    }
+  constructor(idOf: IdOf) {
+    this.#idOf = idOf;
   }
 
-  /** Whether the task may have forked into two copies. */
-  mayFork(task: TaskId): boolean {
-    return this.#forced.has(task);
+  see(observation: Observation): void {
+    if (observation.type === 'record') this.#origins.set(observation.task.id, observation.task.body.electorate.length);
+    if (observation.type === 'register' && observation.register.promised?.peer === this.#idOf(observation.peer))
+      this.#campaigns.set(`${observation.peer} ${observation.task}`, generationOfRegister(observation.register));
+    if (observation.type !== 'leads') return;
+    for (const leader of observation.leaders)
+      this.forks.onLeads(observation.task, this.#campaigns.get(`${leader} ${observation.task}`) ?? originGenerationId);
+  }
+
+  /** Whether two histories of the task have both committed. */
+  hasForked(task: TaskId): boolean {
+    return this.forks.hasForked(task);
   }
 
   isExempt(invariant: string, task: TaskId | null): boolean {
-    return task !== null && quorate.includes(invariant) && this.#unquorate.has(task);
+    return task !== null && withinOneHistory.includes(invariant) && this.forks.hasForked(task);
   }
 
   originSize(task: TaskId): number {

@@ -6,6 +6,8 @@ import { RunningAgents } from './claims/agents.ts';
 import { AnswersFindWork } from './claims/answers.ts';
 import { HealthyHolders, SalvagedWork } from './claims/kept-work.ts';
 import { OneFinisher, ShortOverlaps } from './claims/one-agent.ts';
+import { NoTaskIsLeft, StalePcsAsk, TakeoversSpareHolders } from './claims/orphans.ts';
+import { RequestsOutlast } from './claims/requests.ts';
 import { TakenOverAlone } from './election/alone.ts';
 import { LeadersApart } from './election/apart.ts';
 import { OneLeader } from './election/lease.ts';
@@ -43,13 +45,14 @@ const mostFindings = 20;
 export class Judge implements Observer {
   readonly findings: Finding[] = [];
   readonly registers: GrowingRegisters;
-  readonly #electorates = new Electorates();
+  readonly #electorates: Electorates;
   readonly #exempt: readonly string[];
   readonly #progress: Progress;
   readonly #oracles: Observer[];
 
   constructor(idOf: IdOf = peerIdOf, isPeaceful = false, exempt: readonly string[] = []) {
     this.#exempt = exempt;
+    this.#electorates = new Electorates(idOf);
     const report = (finding: Finding): void => this.#note(finding);
     this.registers = new GrowingRegisters(report, this.#electorates);
     this.#progress = new Progress(report);
@@ -87,14 +90,20 @@ export class Judge implements Observer {
     ];
   }
 
-  /** Adds I30 to I34, which hold only while every PC uses claims and the git server answers. */
+  /** Adds I30 to I38, which hold only while every PC uses claims and the git server answers. */
   watchClaims(): void {
     const report = (finding: Finding): void => this.#note(finding);
     const agents = new RunningAgents();
-    const oracles = [ShortOverlaps, HealthyHolders, SalvagedWork, AnswersFindWork].map(
-      (Oracle) => new Oracle(report, agents),
-    );
-    this.#oracles.push(agents, new OneFinisher(report), ...oracles);
+    const oracles = [
+      ShortOverlaps,
+      HealthyHolders,
+      SalvagedWork,
+      AnswersFindWork,
+      NoTaskIsLeft,
+      TakeoversSpareHolders,
+      StalePcsAsk,
+    ].map((Oracle) => new Oracle(report, agents));
+    this.#oracles.push(agents, new OneFinisher(report), new RequestsOutlast(report), ...oracles);
   }
 
   see(observation: Observation): void {

@@ -140,7 +140,7 @@ export class Driver {
       this.observe({ at: this.nowMs, peer: node.name, type: 'wants-grant', run, step: report.step });
     } else if (report.type === 'checkpoint') {
       this.#copies.keep(node, taskOfRun(run), report.checkpoint.blob);
-    } else if (!['progress', 'details', 'reserve', 'extra-usage', 'heard', 'tested'].includes(report.type)) {
+    } else if (!['progress', 'details', 'reserve', 'extra-usage', 'afresh', 'heard', 'tested'].includes(report.type)) {
       node.agents.delete(run);
       this.#noteEnded(node, run, report.type);
     }
@@ -300,7 +300,12 @@ export class Driver {
       case 'emit': {
         const { event } = effect;
         records?.events.push({ ...seen, event });
-        if (event.type === 'lease' || event.type === 'generation' || event.type === 'fork-met')
+        if (
+          event.type === 'lease' ||
+          event.type === 'generation' ||
+          event.type === 'taken-over' ||
+          event.type === 'fork-met'
+        )
           this.observe({ ...seen, ...event });
       }
     }

@@ -89,6 +89,7 @@ const lacking: Readonly<Record<Release, readonly string[]>> = {
 };
 
 const addedInTenth = ['prioritize', 'tested'];
+const addedSinceThirteenth = ['polled', 'afresh'];
 
 const releasedModules = [
   'peer/core/core.ts',
@@ -113,7 +114,7 @@ async function released(release: Release): Promise<Program> {
     decodeFrame: frameDecoderOf(exports),
     ...exports,
     ...renamed,
-    lacks: [...lacking[release], ...(isBefore(release, 'tenth') ? addedInTenth : [])],
+    lacks: [...lacking[release], ...(isBefore(release, 'tenth') ? addedInTenth : []), ...addedSinceThirteenth],
   };
 }
 

@@ -240,7 +240,7 @@ const hostile: Traits = {
 
 const rechecks: Traits = { ...hostile, people: { ...hostile.people, rechecks: 0.4 } };
 
-export const traitsOf: Readonly<Record<Exclude<Profile, 'members' | 'commuter'>, Traits>> = {
+export const traitsOf: Readonly<Record<Exclude<Profile, 'members' | 'commuter' | 'nights'>, Traits>> = {
   calm,
   distant,
   rough,

@@ -24,7 +24,13 @@ import type { retryRequestSchema, TaskRequest } from '../schemas.ts';
 import { describeIgnoredOptions, listDifferingOptions } from './ignored-options.ts';
 import { stopParts } from './parts.ts';
 import { changePriority, hasPriority } from './priority.ts';
-import { adviseOnAbsentWork, describeClaimedIssue, readClaims, requireWithinReach } from './remote-work.ts';
+import {
+  adviseOnAbsentWork,
+  awaitCancelInClaim,
+  describeClaimedIssue,
+  readClaims,
+  requireWithinReach,
+} from './remote-work.ts';
 import type { NoteSentReply } from './submission.ts';
 import { bindLocalPathToThisPc, type CreateDraft, submitReplyJson, waitForTask } from './submission.ts';
 
@@ -102,7 +108,9 @@ export function taskHandlers(
       requireWithinReach(service, task, '/peer stop');
       const order = found.type === 'found' && (await stopParts(service, followOrder(service.view(), found.view)));
       if (order) return { type: order.type === 'submitted' ? 'cancelled' : 'cancel-pending', task, title };
-      return { ...(await service.sendCommand({ type: 'cancel', task, reason: 'cancelled by a person' })), task, title };
+      const reply = await service.sendCommand({ type: 'cancel', task, reason: 'cancelled by a person' });
+      if (reply.type === 'cancelled') await awaitCancelInClaim(service, task);
+      return { ...reply, task, title };
     },
     adopt: async ({ id }) => {
       const { task, title } = identify(requireTask(service, id));

@@ -12,16 +12,28 @@ import { findWatchOf } from '../../../protocol/watch.ts';
 import { describeClaim } from '../../../view/text/apart-text.ts';
 import { describeAbsentWork, describeRemoteWork } from '../../../view/text/cause-text.ts';
 import type { PeerService } from '../../service.ts';
+import { waitUntil } from '../../wait-until.ts';
 import { ControlError } from '../errors.ts';
 
 /** A slow git server must not make a command time out. The worker's own claim still keeps the work from doubling. */
 const claimReadTimeoutMs = 3_000;
+const claimWriteTimeoutMs = 5_000;
 
 /** Learns what the other side has started or ended, which a PC without a watch or an open task has not read (C6). */
 export async function readClaims(service: PeerService, repository: Repository): Promise<void> {
   if (!service.view().isApart()) return;
   const read = service.sendCommand({ type: 'read-claims', repository, maxAgeMs: claimReadTimeoutMs });
   await Promise.race([read, sleep(claimReadTimeoutMs, undefined, { ref: false })]);
+}
+
+/** Gives the cancel a moment to reach the claim, so that the command need not warn that it is missing there (O2). */
+export async function awaitCancelInClaim(service: PeerService, id: TaskId): Promise<void> {
+  if (!service.view().isApart()) return;
+  const isSettled = (): boolean => {
+    const found = service.view().task(id);
+    return found === null || (isTerminal(found.state) && !found.isCancelUnclaimed);
+  };
+  await waitUntil(service, isSettled, claimWriteTimeoutMs);
 }
 
 /** @throws ControlError if the task's agent runs on a PC that no command from here can reach (C4). */

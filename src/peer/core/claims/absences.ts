@@ -22,6 +22,11 @@ export class Absences {
     return [...this.#missing];
   }
 
+  /** When this PC last woke, or its suspended process continued. */
+  get wokeAt(): number {
+    return this.#wokeAt;
+  }
+
   /** Whether other PCs may be working out of reach. After a sleep, a dead connection looks open until it times out. */
   isApart(now: MonoMs): boolean {
     const mayHaveDeadConnections = now - this.#wokeAt < detectionMs(this.#timing);

@@ -55,6 +55,10 @@ export class ClaimBook implements ClaimQueries {
     return this.usesClaims(repository) && fault?.type !== 'refused' && !hasOlderPc;
   }
 
+  hasReadFailed(repository: Repository): boolean {
+    return this.#caches.get(cacheKeyOf(repository))?.hasReadFailed === true;
+  }
+
   cacheOf(repository: Repository): ClaimCache {
     const cache = this.#caches.get(cacheKeyOf(repository)) ?? new ClaimCache(repository, this.#deps.config);
     this.#caches.set(cacheKeyOf(repository), cache);

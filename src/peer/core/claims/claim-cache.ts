@@ -22,6 +22,7 @@ export interface CachedClaim {
   readonly ends: MessageOf<'claim'>['ends'];
   readonly writtenAt: WallMs;
   readonly defect?: ClaimDefect;
+  readonly hasUnreadableEnds?: boolean;
   /** When this peer first saw the commit. Expiry counts from here, so the PCs' clocks need not agree. */
   seenAt: MonoMs;
   isExpired?: boolean;
@@ -50,6 +51,7 @@ export class ClaimCache {
   #fault: (ClaimFault & { readonly at: MonoMs }) | null = null;
   #refusalCount = 0;
   #isReadWanted = false;
+  #hasReadFailed = false;
   /** The commands that wait for the next read, and for the one in flight. */
   readonly #queuedReaders: CommandId[] = [];
   #readers: readonly CommandId[] = [];
@@ -65,6 +67,10 @@ export class ClaimCache {
 
   get isReadWanted(): boolean {
     return this.#isReadWanted;
+  }
+
+  get hasReadFailed(): boolean {
+    return this.#hasReadFailed;
   }
 
   faultAt(now: MonoMs): ClaimFault | null {
@@ -117,6 +123,7 @@ export class ClaimCache {
     this.#failedAt = response.type === 'unreachable' ? step.monoMs : -Infinity;
     if (request?.type === 'read') {
       this.#readAt = step.monoMs;
+      this.#hasReadFailed = response.type !== 'read';
       for (const reader of this.#readers) step.reply(reader, { type: 'claims-read' });
     }
     switch (response.type) {
@@ -174,7 +181,7 @@ export class ClaimCache {
     const ref = { commit, writtenAt, seenAt: step.monoMs };
     if (typeof claim === 'string') return void this.claims.set(name, { ...ref, holder: null, ends: [], defect: claim });
     const ends = claim.ends.map(({ summary: { task, state, version } }) => ({ task, stamp: stampOf(state, version) }));
-    this.claims.set(name, { ...ref, holder: claim.holder, ends });
+    this.claims.set(name, { ...ref, holder: claim.holder, ends, hasUnreadableEnds: claim.hasUnreadableEnds === true });
   }
 
   #onRefused(refusal: ClaimFault, step: Step): void {

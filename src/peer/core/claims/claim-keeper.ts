@@ -108,8 +108,10 @@ export class ClaimKeeper {
     for (const { content } of response.type === 'read' ? response.refs : [])
       if (typeof content?.claim === 'object') claimedEnds.apply(content.claim, step);
     const request = cache.onResponse(response, step);
-    if (request?.type === 'write' && response.type === 'written')
+    if (request?.type === 'write' && response.type === 'written') {
       this.#announce(cache, request.name, membership.neighbours(), step);
+      emitNewestEnd(cache.claims.get(request.name), step);
+    }
     // C8: an outage keeps no agent from starting.
     if (response.type === 'unreachable') for (const run of this.#runsIn(cache)) this.#supervise(run, true, step);
     notify({ type: 'claims-changed' }, step);
@@ -127,6 +129,7 @@ export class ClaimKeeper {
     const hasAllEnds = ends.every((end) => claimedEnds.isKnown(end));
     const times = { writtenAt: step.wallMs, seenAt: step.monoMs };
     cache.claims.set(name, { ...times, commit: hasAllEnds ? commit : null, holder, ends });
+    emitNewestEnd(cache.claims.get(name), step);
     notify({ type: 'claims-changed' }, step);
   }
 
@@ -244,4 +247,10 @@ export class ClaimKeeper {
   get #isLeaving(): boolean {
     return this.#deps.membership.isLeaving(this.#deps.config.self);
   }
+}
+
+/** A task's view says whether its claim has its end. */
+function emitNewestEnd(claim: CachedClaim | undefined, step: Step): void {
+  const end = claim?.holder === null ? claim.ends.at(-1) : undefined;
+  if (end !== undefined) step.emit({ type: 'task', task: end.task });
 }

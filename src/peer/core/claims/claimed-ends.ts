@@ -7,6 +7,7 @@ import type { MonoMs, TaskId } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 import { isRecheck } from '../../../protocol/values/task-key.ts';
 import type { Membership } from '../mesh/membership.ts';
+import type { Overruling } from '../requests/overruling.ts';
 import type { CoreConfig } from '../step/io.ts';
 import type { Step } from '../step/step.ts';
 import type { TaskUpdates } from '../task-updates.ts';
@@ -23,6 +24,7 @@ interface ClaimedEndsDeps {
   readonly absences: Absences;
   readonly claims: ClaimBook;
   readonly taskUpdates: TaskUpdates;
+  readonly overruling: Overruling;
 }
 
 /** Room for the holder and the encryption. */
@@ -103,15 +105,25 @@ export class ClaimedEnds {
 
   /** Applies the ends as sync would, and passes the new ones on to the PCs of this side. */
   apply({ ends }: ReceivedClaim, step: Step): void {
-    const { config, membership, taskUpdates } = this.#deps;
+    const { config, membership, taskUpdates, overruling } = this.#deps;
     for (const { task, summary } of ends) {
-      if (this.isKnown({ task: task.id, stamp: stampOf(summary.state, summary.version) })) continue;
+      if (this.isKnown({ task: task.id, stamp: stampOf(summary.state, summary.version) })) {
+        overruling.compare(task.id, summary.state, step);
+        continue;
+      }
       taskUpdates.onRecord(null, task, step);
       taskUpdates.onSummary(config.self, summary, step);
       const state = membership.downgradeForOldPeers(summary.state);
       step.sendAll(membership.neighbours(), { type: 'task', record: task.signed });
       step.sendAll(membership.neighbours(), { type: 'summary', summary: { ...summary, state } });
     }
+  }
+
+  /** Whether the task's end must still get into its claim, where a PC out of reach can learn of it. */
+  isMissingFromClaim({ task }: CatalogueEntry, now: MonoMs): boolean {
+    const { absences, claims } = this.#deps;
+    if (!absences.isApart(now) || !(this.#recentEnds.has(task.id) || this.#unwritten.has(task.id))) return false;
+    return claims.claimOf(task)?.ends.some((end) => end.task === task.id) !== true;
   }
 
   isKnown({ task, stamp }: TaskStamp): boolean {

@@ -3,6 +3,7 @@ import type { MessageOf } from '../../../protocol/messages.ts';
 import { requestOf, type Task } from '../../../protocol/record.ts';
 import {
   type AttemptRecord,
+  activePhase,
   hasNote,
   isDuplicate,
   isTerminal,
@@ -11,17 +12,17 @@ import {
   terminalPhaseOf,
 } from '../../../protocol/state.ts';
 import type { TaskHistoryEvent } from '../../../protocol/summary.ts';
-import { discardedUsdOf, isDiscardedAttempt, recordedCostOf } from '../../../protocol/task/discarded-costs.ts';
-import { isAttachedText } from '../../../protocol/task/plan.ts';
+import { discardedUsdOf, recordedCostOf } from '../../../protocol/task/discarded-costs.ts';
 import { type MonoMs, type PeerId, type TaskId, wallMs } from '../../../protocol/values/ids.ts';
-import { Limits } from '../../../protocol/values/limits.ts';
 import { addUsd, formatUsd } from '../../../protocol/values/money.ts';
 import type { Membership } from '../mesh/membership.ts';
+import type { Overruling } from '../requests/overruling.ts';
 import type { Requests } from '../requests/requests.ts';
 import type { ClosedRun, RunCost, SalvageQueries } from '../step/claim-events.ts';
 import type { CoreConfig } from '../step/io.ts';
 import type { Step } from '../step/step.ts';
 import type { Catalogue, CatalogueEntry } from '../tasks/catalogue.ts';
+import { mustReachAll, shareEvent } from '../tasks/late-events.ts';
 import { salvagedWorkOf } from '../tasks/saved-work.ts';
 
 type Offer = Omit<MessageOf<'salvaged'>, 'type'>;
@@ -48,16 +49,31 @@ export class Salvage implements SalvageQueries {
   readonly #catalogue: Catalogue;
   readonly #membership: Membership;
   readonly #requests: Requests;
+  readonly #overruling: Overruling;
   readonly #unconfirmed = new Map<Task, Offer>();
   /** The catalogue is not written at each checkpoint, so after a restart only the registers have the last one. */
   readonly #restoredStates = new Map<TaskId, TaskState>();
+  /** The last reported costs of the attempts that were running here when the previous process was killed. */
+  readonly #killedAttempts = new Map<TaskId, AttemptCost>();
   #unaudited: readonly { readonly task: TaskId; readonly cost: AttemptCost; readonly at: MonoMs }[] = [];
 
-  constructor(config: CoreConfig, catalogue: Catalogue, membership: Membership, requests: Requests) {
+  constructor(
+    config: CoreConfig,
+    catalogue: Catalogue,
+    membership: Membership,
+    requests: Requests,
+    overruling: Overruling,
+  ) {
     this.#config = config;
     this.#catalogue = catalogue;
     this.#membership = membership;
     this.#requests = requests;
+    this.#overruling = overruling;
+    for (const { task, state, progress } of catalogue.unendedTasks()) {
+      const active = activePhase(state);
+      if (active?.worker === config.self && progress?.costUsd)
+        this.#killedAttempts.set(task.id, { number: active.attempt, costUsd: progress.costUsd });
+    }
   }
 
   get unconfirmedTasks(): readonly Task[] {
@@ -123,6 +139,8 @@ export class Salvage implements SalvageQueries {
     const { self } = this.#config;
     const previous = this.#restoredStates.get(task.id) ?? replaced;
     this.#restoredStates.delete(task.id);
+    this.#keepCostOfKilledAttempt(task.id, state, step);
+    if (isTerminal(state)) this.#overruling.compare(task.id, previous, step);
     if (previous.generation?.id === state.generation?.id && !isDuplicate(terminalPhaseOf(state))) return;
     const ownAttempts = previous.attempts.filter(({ worker }) => worker === self);
     for (const attempt of ownAttempts) this.#keepCost(task.id, attempt, step);
@@ -160,10 +178,10 @@ export class Salvage implements SalvageQueries {
       this.#catalogue.annotate(survivor.task.id, { salvaged: { replaces, saved, notes, asOf } }, step);
   }
 
-  /** Sync compares only states, so it would not bring a cost that was added while the PC was away. */
+  /** Sync compares only states, so it would not bring a cost or a warning that was added while the PC was away. */
   onPeerReturned(peer: PeerId, step: Step): void {
     for (const { task, story } of this.#catalogue.all()) {
-      const summary = story.some(isDiscardedAttempt) ? this.#catalogue.summaryOf(task.id) : null;
+      const summary = story.some(mustReachAll) ? this.#catalogue.summaryOf(task.id) : null;
       if (summary !== null) step.send(peer, { type: 'summary', summary });
     }
   }
@@ -178,6 +196,14 @@ export class Salvage implements SalvageQueries {
   onExit(runs: readonly RunCost[], step: Step): void {
     for (const run of runs)
       this.#keepCost(run.task.id, { number: run.attempt, costUsd: run.costUsd, agent: run.agent }, step);
+  }
+
+  /** A leader asks a restarted worker for that cost, but a side that has taken the task over could not. */
+  #keepCostOfKilledAttempt(task: TaskId, state: TaskState, step: Step): void {
+    const [cost, active] = [this.#killedAttempts.get(task), activePhase(state)];
+    if (cost === undefined || (active?.worker === this.#config.self && active.attempt === cost.number)) return;
+    this.#killedAttempts.delete(task);
+    this.#keepCost(task, cost, step);
   }
 
   #share(offer: Offer, step: Step): void {
@@ -195,11 +221,6 @@ export class Salvage implements SalvageQueries {
     if (known.story.some(isKept)) return;
     const detail = `attempt ${attempt} of ${this.#membership.name} has cost ${formatUsd(costUsd)}`;
     const event = { at: step.wallMs, by: self, event: 'discarded', detail, attempt, costUsd, ...(agent && { agent }) };
-    const summary = {
-      ...known,
-      story: [...known.story.filter(isAttachedText).slice(1 - Limits.historyEventsPerSummary), event],
-    };
-    this.#catalogue.applySummary(summary, step);
-    step.broadcast({ type: 'summary', summary });
+    shareEvent(this.#catalogue, task, event, step);
   }
 }

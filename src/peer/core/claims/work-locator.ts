@@ -14,6 +14,7 @@ import type { EarlierWorkQueries } from '../step/claim-events.ts';
 import type { CoreConfig } from '../step/io.ts';
 import type { Step } from '../step/step.ts';
 import type { Catalogue, CatalogueEntry } from '../tasks/catalogue.ts';
+import { shareEvent } from '../tasks/late-events.ts';
 import { salvagedWorkOf, workExpiryOf } from '../tasks/saved-work.ts';
 import { type Absences, detectionMs } from './absences.ts';
 
@@ -95,9 +96,14 @@ export class WorkLocator implements EarlierWorkQueries {
 
   /** Tells people if the attempt starts without its work. A handover fails instead. */
   onRunStarted({ task, attempt }: Job, step: Step): void {
-    const { config, catalogue, membership } = this.#deps;
-    const entry = catalogue.get(task.id);
-    if (entry === undefined || isHandover(task) || !this.lacksWork(entry, attempt)) return;
+    const entry = this.#deps.catalogue.get(task.id);
+    if (entry !== undefined && !isHandover(task) && this.lacksWork(entry, attempt))
+      this.onStartedAfresh({ task, attempt }, step);
+  }
+
+  /** Also called by the run: after a takeover, only the fetch shows whether this side has the task's checkpoint. */
+  onStartedAfresh({ task, attempt }: Pick<Job, 'task' | 'attempt'>, step: Step): void {
+    const { config, membership } = this.#deps;
     const detail = `${membership.name} starts without the earlier work, because it reaches no PC that has a copy`;
     this.#unshared.push({
       task,
@@ -137,11 +143,10 @@ export class WorkLocator implements EarlierWorkQueries {
   #shareEvents(step: Step): void {
     const { catalogue } = this.#deps;
     for (const { task, event } of this.#unshared.splice(0)) {
-      const known = catalogue.summaryOf(task.id);
-      if (known === null) continue;
-      const summary = { ...known, story: [event] };
-      catalogue.applySummary(summary, step);
-      step.broadcast({ type: 'summary', summary });
+      const isKnown = catalogue
+        .get(task.id)
+        ?.story.some((known) => known.event === event.event && known.attempt === event.attempt);
+      if (!isKnown) shareEvent(catalogue, task.id, event, step);
     }
   }
 

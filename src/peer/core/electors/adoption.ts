@@ -1,31 +1,43 @@
+import { hasQuorum } from '../../../election/claims.ts';
 import { chooseElectorate } from '../../../election/electorate.ts';
 import { majorityOf } from '../../../election/majority.ts';
 import { compareNullableVersions } from '../../../protocol/coordination/ballot.ts';
-import { compareGenerations, generationOf } from '../../../protocol/coordination/generation.ts';
+import { compareGenerations, type Generation, generationOf } from '../../../protocol/coordination/generation.ts';
 import type { MessageOf } from '../../../protocol/messages.ts';
 import type { Task } from '../../../protocol/record.ts';
-import { enterGeneration, isTerminal, stripNoteText } from '../../../protocol/state.ts';
+import {
+  enterGeneration,
+  isInUnknownPhase,
+  isTerminal,
+  raiseRankForFork,
+  stripNoteText,
+  type TaskState,
+} from '../../../protocol/state.ts';
 import type { CommandId, PeerId, TaskId } from '../../../protocol/values/ids.ts';
 import type { Requests } from '../requests/requests.ts';
+import type { Reply } from '../step/io.ts';
 import { randomHex } from '../step/random.ts';
 import type { Step } from '../step/step.ts';
+import { hasPendingCancel } from '../step/stored.ts';
+import type { CatalogueEntry } from '../tasks/catalogue.ts';
 import type { ElectorDeps } from './deps.ts';
 import type { Moves } from './moves.ts';
 import type { RegisterValue } from './registers.ts';
 
 interface PendingAdoption {
-  readonly commandId: CommandId;
+  /** Null for an automatic takeover. */
+  readonly commandId: CommandId | null;
   readonly task: Task;
   readonly queriedElectors: readonly PeerId[];
   readonly valuesByElector: Map<PeerId, RegisterValue>;
 }
 
-type CancelRequests = Pick<Requests, 'withdrawCancel' | 'isCancelPending'>;
+type CancelRequests = Pick<Requests, 'withdrawCancel'>;
 
 /**
- * Handles `peer adopt`, by which a user declares that a majority of a task's electors is permanently gone. The task
- * continues with new electors, from the newest state that its reachable electors know. Adopting also withdraws this
- * peer's pending request to cancel the task.
+ * Continues a task without a majority of its electors. It gets new electors, and the newest state that its reachable
+ * electors know. `Orphans` decides when a PC takes a task over by itself. With `peer adopt`, a user decides, which also
+ * withdraws this peer's pending request to cancel the task.
  *
  * The missing electors may still be running the task elsewhere, so the task can fork. If those electors return, one of
  * the two forks is discarded.
@@ -43,23 +55,31 @@ export class Adoption {
   }
 
   adopt(commandId: CommandId, task: TaskId, step: Step): void {
-    const { catalogue, config, membership } = this.#deps;
+    const { catalogue, membership } = this.#deps;
     const entry = catalogue.get(task);
     if (entry === undefined)
       return step.reply(commandId, { type: catalogue.isPruned(task) ? 'ended' : 'unknown-task' });
     if (isTerminal(entry.state)) return step.reply(commandId, { type: 'ended' });
     const electorate = catalogue.electorate(task);
-    const queriedElectors = electorate.filter((peer) => membership.isConnected(peer));
-    if (queriedElectors.length >= majorityOf(electorate.length)) return step.reply(commandId, { type: 'has-quorum' });
+    const connectedCount = electorate.filter((peer) => membership.isConnected(peer)).length;
+    if (connectedCount >= majorityOf(electorate.length)) return step.reply(commandId, { type: 'has-quorum' });
+    this.#readElectors(commandId, entry.task, step);
+  }
 
+  takeOver(task: Task, step: Step): void {
+    if (!this.isUnderWay(task.id)) this.#readElectors(null, task, step);
+  }
+
+  isUnderWay(id: TaskId): boolean {
+    return [...this.#pendingByRequestId.values()].some(({ task }) => task.id === id);
+  }
+
+  #readElectors(commandId: CommandId | null, task: Task, step: Step): void {
+    const { catalogue, config, membership } = this.#deps;
+    const queriedElectors = catalogue.electorate(task.id).filter((peer) => membership.isConnected(peer));
     const requestId = randomHex(config.random);
-    this.#pendingByRequestId.set(requestId, {
-      commandId,
-      task: entry.task,
-      queriedElectors,
-      valuesByElector: new Map(),
-    });
-    step.sendAll(queriedElectors, { type: 'read', task, request: requestId });
+    this.#pendingByRequestId.set(requestId, { commandId, task, queriedElectors, valuesByElector: new Map() });
+    step.sendAll(queriedElectors, { type: 'read', task: task.id, request: requestId });
     step.setTimer(
       { type: 'adopt', request: requestId },
       queriedElectors.length === 0 ? 0 : config.timing.adoptReadTimeoutMs,
@@ -89,37 +109,62 @@ export class Adoption {
 
   #complete(requestId: string, { commandId, task, valuesByElector }: PendingAdoption, step: Step): void {
     this.#pendingByRequestId.delete(requestId);
-    const { catalogue, membership, healer } = this.#deps;
-    const entry = catalogue.get(task.id);
-    if (entry === undefined) return step.reply(commandId, { type: 'ended' });
-    const localValue: RegisterValue = { version: entry.stamp?.version ?? null, state: entry.state };
-    if (isTerminal(entry.state)) return step.reply(commandId, { type: 'ended' });
+    const entry = this.#deps.catalogue.get(task.id);
+    if (entry === undefined || isTerminal(entry.state))
+      return commandId === null ? undefined : step.reply(commandId, { type: 'ended' });
+    const values = [...valuesByElector.values()];
+    if (commandId === null) this.#completeTakeover(entry, values, step);
+    else step.reply(commandId, this.#completeAdoption(entry, values, step));
+  }
+
+  #completeTakeover(entry: CatalogueEntry, values: readonly RegisterValue[], step: Step): void {
+    const { config, membership } = this.#deps;
+    const { task } = entry;
+    const state = newestStateOf(entry, values);
+    const { electorate } = generationOf(task, state);
+    // Another PC of this side may have been faster.
+    const isNeeded = !hasQuorum(electorate, (peer) => membership.isLive(peer));
+    if (!isNeeded || isInUnknownPhase(state) || membership.isLeaving(config.self)) return;
+    const absentNames = electorate.flatMap((peer) => (membership.isLive(peer) ? [] : membership.nameOf(peer)));
+    const reason = `taken over without ${absentNames.join(', ')}, and without any work that is saved only there`;
+    step.emit({
+      type: 'taken-over',
+      task: task.id,
+      generation: this.#force(task, raiseRankForFork(state), reason, step),
+    });
+  }
+
+  #completeAdoption(entry: CatalogueEntry, values: readonly RegisterValue[], step: Step): Reply {
+    const { membership } = this.#deps;
+    const { task } = entry;
+    if (membership.electorCandidates().length === 0) return { type: 'refused', reason: 'this peer is about to stop' };
     // Ignore a `cancelled` state if this adoption withdraws the cancel request. An elector can hold that state
     // uncommitted, if a leader started to write it after losing its majority.
     const isWithdrawnCancel = ({ state }: RegisterValue): boolean =>
-      state.phase.name === 'cancelled' && this.#cancelRequests.isCancelPending(task.id);
-    const remoteValues = [...valuesByElector.values()].filter((value) => !isWithdrawnCancel(value));
-    const { state } = remoteValues.reduce(
-      (newest, value) => (isNewer(task, value, newest) ? value : newest),
-      localValue,
+      state.phase.name === 'cancelled' && hasPendingCancel(entry);
+    const state = newestStateOf(
+      entry,
+      values.filter((value) => !isWithdrawnCancel(value)),
     );
-    const lastGeneration = generationOf(task, state);
-    const electorate = chooseElectorate(membership.electorCandidates(), task.body.nonce);
-    if (electorate.length === 0)
-      return step.reply(commandId, { type: 'refused', reason: 'this peer is about to stop' });
-    const nextGeneration = healer.createForcedSuccessor(lastGeneration, electorate);
-    this.#cancelRequests.withdrawCancel(task.id);
-    const compatibleState = membership.allSupportNotes(electorate) ? state : stripNoteText(state);
-    this.#moves.begin(
-      task,
-      nextGeneration,
-      enterGeneration(compatibleState, nextGeneration),
-      'adopted by a person',
-      step,
-    );
-    const lostElectors = lastGeneration.electorate.filter((peer) => !membership.isConnected(peer));
-    step.reply(commandId, { type: 'adopted', task: task.id, givenUp: lostElectors });
+    this.#cancelRequests.withdrawCancel(task.id, step);
+    this.#force(task, state, 'adopted by a person', step);
+    const givenUp = generationOf(task, state).electorate.filter((peer) => !membership.isConnected(peer));
+    return { type: 'adopted', task: task.id, givenUp };
   }
+
+  #force(task: Task, state: TaskState, reason: string, step: Step): Generation {
+    const { membership, healer } = this.#deps;
+    const electorate = chooseElectorate(membership.electorCandidates(), task.body.nonce);
+    const next = healer.createForcedSuccessor(generationOf(task, state), electorate);
+    const compatibleState = membership.allSupportNotes(electorate) ? state : stripNoteText(state);
+    this.#moves.begin(task, next, enterGeneration(compatibleState, next), reason, step);
+    return next;
+  }
+}
+
+function newestStateOf({ task, stamp, state }: CatalogueEntry, values: readonly RegisterValue[]): TaskState {
+  const localValue: RegisterValue = { version: stamp?.version ?? null, state };
+  return values.reduce((newest, value) => (isNewer(task, value, newest) ? value : newest), localValue).state;
 }
 
 const isNewer = (task: Task, a: RegisterValue, b: RegisterValue): boolean =>

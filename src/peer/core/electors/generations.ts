@@ -1,8 +1,8 @@
 import type { Generation } from '../../../protocol/coordination/generation.ts';
 import type { MessageOf } from '../../../protocol/messages.ts';
-import { enterGeneration, isInUnknownPhase, isTerminal, ProgressRank } from '../../../protocol/state.ts';
+import { enterGeneration, isInUnknownPhase, isTerminal, raiseRankForFork } from '../../../protocol/state.ts';
 import { hasHadLeader } from '../../../protocol/summary.ts';
-import type { CommandId, PeerId, TaskId } from '../../../protocol/values/ids.ts';
+import type { PeerId, TaskId } from '../../../protocol/values/ids.ts';
 import type { Requests } from '../requests/requests.ts';
 import type { Step } from '../step/step.ts';
 import type { CatalogueEntry } from '../tasks/catalogue.ts';
@@ -20,21 +20,21 @@ type GenerationMessage = MessageOf<'need-install' | 'install' | 'installed' | 'r
  * - The leader moves its task as PCs join and leave. It first commits a seal: a final register value that names the
  *   next generation.
  * - The survivor of two electors takes over.
- * - A user adopts the task.
+ * - A user adopts the task, or a PC that needs it takes it over.
  */
 export class Generations {
   readonly #deps: ElectorDeps;
   readonly #seats: Seats;
-  readonly #adoption: Adoption;
   readonly #requests: Requests;
   readonly moves: Moves;
+  readonly adoption: Adoption;
 
   constructor(deps: ElectorDeps, seats: Seats, requests: Requests) {
     this.#deps = deps;
     this.#seats = seats;
     this.#requests = requests;
     this.moves = new Moves(deps);
-    this.#adoption = new Adoption(deps, this.moves, requests);
+    this.adoption = new Adoption(deps, this.moves, requests);
   }
 
   onMessage(from: PeerId, message: GenerationMessage, step: Step): void {
@@ -46,21 +46,13 @@ export class Generations {
       case 'installed':
         return this.moves.onInstalled(from, message);
       case 'read':
-        return this.#adoption.onRead(from, message, step);
+        return this.adoption.onRead(from, message, step);
       case 'read-answer':
-        return this.#adoption.onReadAnswer(from, message, step);
+        return this.adoption.onReadAnswer(from, message, step);
       case 'leaving':
         this.#deps.membership.markLeaving(from);
         return this.#scheduleElections(step);
     }
-  }
-
-  adopt(id: CommandId, task: TaskId, step: Step): void {
-    this.#adoption.adopt(id, task, step);
-  }
-
-  onAdoptTimer(requestId: string, step: Step): void {
-    this.#adoption.onTimer(requestId, step);
   }
 
   /** Announces that this peer is about to stop, so that other peers replace it as elector. */
@@ -142,17 +134,8 @@ export class Generations {
     const { state } = registers.read(register);
     if (entry === undefined || isInUnknownPhase(state)) return;
     const nextGeneration = healer.createForcedSuccessor(register.generation, [config.self]);
-    // Raise the progress rank to `publishing`, because the other elector may also take over and get further. Of two
-    // duplicate tasks, the one with the higher rank wins. If the two forks had different ranks, one fork could defeat a
-    // duplicate task while the other fork loses to it.
-    const progressRank = Math.max(state.furthest, ProgressRank.publishing);
-    this.moves.begin(
-      entry.task,
-      nextGeneration,
-      { ...enterGeneration(state, nextGeneration), furthest: progressRank },
-      'the other PC is gone',
-      step,
-    );
+    const initialState = raiseRankForFork(enterGeneration(state, nextGeneration));
+    this.moves.begin(entry.task, nextGeneration, initialState, 'the other PC is gone', step);
   }
 
   #onInstall(from: PeerId, message: MessageOf<'install'>, step: Step): void {

@@ -48,7 +48,9 @@ export function tryWriteNote(
 function findNoteRefusal({ generation, deps }: Tenure, state: TaskState): NoteResult | null {
   if (isTooLateForNotes(state)) return 'publishing';
   const worker = activePhase(state)?.worker;
-  const involvedPeers = worker === undefined ? generation.electorate : [...generation.electorate, worker];
+  // The attempt of an absent worker is about to lapse, and the next one gets the note.
+  const isWorkerLive = worker !== undefined && deps.membership.isLive(worker);
+  const involvedPeers = isWorkerLive ? [...generation.electorate, worker] : generation.electorate;
   if (!deps.membership.allSupportNotes(involvedPeers)) return 'outdated';
   return (state.notes?.length ?? 0) < Limits.notes ? null : 'full';
 }

@@ -23,13 +23,7 @@ const membershipTtlMs = 365 * dayMs;
 const maxRecentPeers = 200;
 
 /** A stored peer. Its `heardAt` is when the peer was last seen, rounded down to the day. */
-interface KnownPeer extends Omit<StoredPeer, 'peer'> {
-  /**
-   * Whether the peer's software can store notes (users' messages to a task). Not persisted, because the peer may run a
-   * different version by the next start.
-   */
-  readonly supportsNotes?: boolean;
-}
+type KnownPeer = Omit<StoredPeer, 'peer'>;
 
 /**
  * Persists the names and addresses of all peers ever seen. Users refer to a PC by name even while it is offline, and
@@ -96,8 +90,9 @@ export class KnownPeers {
    */
   recordAdvert({ peer, name, addresses, version, notes }: Advert, step: Step): void {
     const previous = this.#peers.get(peer);
-    const fields = { name, addresses, version, heardAt: wallMs(step.wallMs - (step.wallMs % dayMs)) };
-    const evicted = setBounded(this.#peers, peer, { ...fields, supportsNotes: notes === true }, maxKnownPeers);
+    const heardAt = wallMs(step.wallMs - (step.wallMs % dayMs));
+    const fields = { name, addresses, version, heardAt, supportsNotes: notes === true };
+    const evicted = setBounded(this.#peers, peer, fields, maxKnownPeers);
     if (addresses.length > 0 && !isSameRecord(previous, fields)) {
       const record = { kind: 'peer', peer, ...fields } as const;
       if (previous === undefined) step.persist(record);
@@ -112,6 +107,7 @@ const isSameRecord = (a: KnownPeer | undefined, b: KnownPeer): boolean =>
   a.name === b.name &&
   a.version === b.version &&
   a.heardAt === b.heardAt &&
+  a.supportsNotes === b.supportsNotes &&
   a.addresses.length === b.addresses.length &&
   a.addresses.every((address, index) => address === b.addresses[index]);
 

@@ -48,6 +48,7 @@ export interface AdvertStatus {
   readonly agents?: Advert['agents'];
   /** Ids of the watched repositories that the peer can poll. */
   readonly polls?: Advert['polls'];
+  readonly polled?: Advert['polled'];
   /** A hash of the live peers (`Membership.membershipHash`). */
   readonly circle?: Advert['circle'];
 }
@@ -343,7 +344,7 @@ export class Membership {
 
   /**
    * Whether all these peers can store notes (users' messages to a task). Older releases cannot. Returns false if any of
-   * the peers has not been seen since this peer started.
+   * the peers has never been seen.
    */
   allSupportNotes(peers: readonly PeerId[]): boolean {
     return peers.every((peer) => peer === this.#config.self || this.knownPeers.supportsNotes(peer));
@@ -470,6 +471,7 @@ export class Membership {
       ...(status.account && { account: status.account }),
       ...(status.agents && { agents: status.agents }),
       ...(status.polls && { polls: status.polls }),
+      ...(status.polled && { polled: status.polled }),
       ...(status.circle && { circle: status.circle }),
       notes: true,
       parts: true,

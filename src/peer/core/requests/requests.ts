@@ -1,20 +1,25 @@
 import type { MessageOf } from '../../../protocol/messages.ts';
-import { activePhase, isTerminal, terminalPhaseOf } from '../../../protocol/state.ts';
+import { activePhase, isDuplicate, isTerminal, terminalPhaseOf } from '../../../protocol/state.ts';
 import { type Draft, encodeDraft } from '../../../protocol/task/draft.ts';
 import type { Note } from '../../../protocol/values/attempt/notes.ts';
 import type { CommandId, PeerId, TaskId } from '../../../protocol/values/ids.ts';
+import { Limits } from '../../../protocol/values/limits.ts';
 import type { Priority } from '../../../protocol/values/names.ts';
 import type { Membership } from '../mesh/membership.ts';
 import type { Command, CoreConfig, Reply } from '../step/io.ts';
 import { randomHex } from '../step/random.ts';
 import type { Step } from '../step/step.ts';
+import type { StoredRequest } from '../step/stored.ts';
 import type { Catalogue } from '../tasks/catalogue.ts';
+import type { Overruling } from './overruling.ts';
 
 type CancelCommand = Extract<Command, { type: 'cancel' }>;
 
+/** A cancel or a note, which becomes pending if no leader answers in time. `id` is null if no caller waits. */
+type LastingCommand = StoredRequest & { readonly id: CommandId | null; readonly task: TaskId };
+
 type ElectorCommand =
-  | (CancelCommand & { readonly id: CommandId })
-  | { readonly type: 'note'; readonly id: CommandId | null; readonly task: TaskId; readonly note: Note }
+  | LastingCommand
   | { readonly type: 'prioritize'; readonly id: CommandId; readonly task: TaskId; readonly priority: Priority };
 
 /**
@@ -25,47 +30,56 @@ type ForwardedCommand =
   | ElectorCommand
   | { readonly type: 'submit'; readonly id: CommandId; readonly draft: Draft; readonly again: boolean };
 
-interface PendingRequest {
+interface OpenRequest {
   readonly command: ForwardedCommand;
   /** The peer that receives a submission. Null for commands that go to the electors. */
   readonly peer: PeerId | null;
   /** Number of resends left before the command times out and the caller gets a reply. */
   resendsLeft: number;
-  /**
-   * Whether the caller has received its reply. After a `pending` reply, the request is still resent until the task
-   * ends.
-   */
-  hasRepliedToCaller: boolean;
+  /** Set once the request is on disk and its caller has been told so. It is resent until it applies or the task ends. */
+  isPending: boolean;
 }
 
 /**
  * Forwards commands to other peers and resends them until they are answered. A cancel, a note or a new priority goes
  * to the task's electors. A client's submission goes to one peer.
+ *
+ * O3: A pending cancel or note outlives a restart. If it never applies, the task's history says so.
  */
 export class Requests {
   readonly #config: CoreConfig;
   readonly #catalogue: Catalogue;
   readonly #membership: Membership;
-  readonly #requests = new Map<string, PendingRequest>();
+  readonly #overruling: Overruling;
+  readonly #requests = new Map<string, OpenRequest>();
 
-  constructor(config: CoreConfig, catalogue: Catalogue, membership: Membership) {
+  constructor(config: CoreConfig, catalogue: Catalogue, membership: Membership, overruling: Overruling) {
     this.#config = config;
     this.#catalogue = catalogue;
     this.#membership = membership;
+    this.#overruling = overruling;
+  }
+
+  restore(step: Step): void {
+    for (const { task, pendingRequests = [] } of this.#catalogue.all())
+      for (const request of pendingRequests)
+        this.#resume({ ...request, id: null, task: task.id }, randomHex(this.#config.random), step);
+  }
+
+  /** Repeats the pending requests at once, so that a new majority has them before it assigns the task. */
+  onElectorsChanged(isAffected: (task: TaskId) => boolean, step: Step): void {
+    for (const [requestId, request] of this.#requests)
+      if (isLasting(request.command) && isAffected(request.command.task)) this.#send(requestId, request, step);
   }
 
   isResending(requestId: string): boolean {
     return this.#requests.has(requestId);
   }
 
-  /** Whether a cancel of this task was requested here and waits for a majority of its electors. */
-  isCancelPending(task: TaskId): boolean {
-    return this.#pendingCancelIds(task).length > 0;
-  }
-
   /** Stops resending the cancel request, so that it expires at the electors. */
-  withdrawCancel(task: TaskId): void {
-    for (const requestId of this.#pendingCancelIds(task)) this.#requests.delete(requestId);
+  withdrawCancel(task: TaskId, step: Step): void {
+    for (const [requestId, command] of this.#listPending(task))
+      if (command.type === 'cancel') this.#dropPending(requestId, task, step);
   }
 
   cancel(id: CommandId, command: CancelCommand, step: Step): void {
@@ -78,7 +92,7 @@ export class Requests {
 
   /** Sends a note that was lost with another task or history. No caller waits for the answer. */
   resendNote(task: TaskId, note: Note, step: Step): void {
-    this.#startRequest({ type: 'note', id: null, task, note }, null, step);
+    this.#makePending({ type: 'note', id: null, task, note }, step);
   }
 
   /** A later change replaces one that this peer still resends. */
@@ -115,13 +129,18 @@ export class Requests {
 
   onCancelAnswer(message: MessageOf<'cancel-answer'>, step: Step): void {
     const request = this.#requests.get(message.request);
-    if (request?.command.type === 'cancel')
+    // A pending cancel waits for the task's end, which shows whether it has applied.
+    if (request?.command.type === 'cancel' && !request.isPending)
       this.#finishRequest(message.request, request, { type: message.result }, step);
   }
 
   onNoteAnswer(message: MessageOf<'note-answer'>, step: Step): void {
     const request = this.#requests.get(message.request);
-    if (request?.command.type === 'note') this.#finishRequest(message.request, request, { type: message.result }, step);
+    if (request?.command.type !== 'note') return;
+    const entry = this.#catalogue.get(request.command.task);
+    if (entry !== undefined && request.isPending && message.result !== 'noted')
+      this.#overruling.record(entry, request.command, step);
+    this.#finishRequest(message.request, request, { type: message.result }, step);
   }
 
   onPrioritized(message: MessageOf<'prioritized'>, step: Step): void {
@@ -139,9 +158,12 @@ export class Requests {
     const request = this.#requests.get(requestId);
     if (request === undefined) return;
     const finalReply = this.#findReplyForEndedTask(request.command);
-    if (finalReply !== null) return this.#finishRequest(requestId, request, finalReply, step);
+    if (finalReply !== null) {
+      if (request.isPending && isLasting(request.command)) this.#passToSurvivor(request.command, step);
+      return this.#finishRequest(requestId, request, finalReply, step);
+    }
     request.resendsLeft -= 1;
-    if (request.resendsLeft > 0) return this.#send(requestId, request, step);
+    if (request.resendsLeft > 0 || request.isPending) return this.#sendAndRepeat(requestId, request, step);
     if (request.command.type === 'submit') {
       return this.#finishRequest(
         requestId,
@@ -154,9 +176,54 @@ export class Requests {
       const outdated = this.#findOutdatedElectors(request.command.task);
       return this.#finishRequest(requestId, request, { type: 'priority-unchanged', outdated }, step);
     }
-    if (!request.hasRepliedToCaller) step.emit({ type: 'task', task: request.command.task });
-    this.#reply(request, { type: `${request.command.type}-pending` }, step);
-    this.#send(requestId, request, step);
+    const { command } = request;
+    this.#requests.delete(requestId);
+    const reply = this.#makePending(command, step, requestId);
+    if (command.id !== null) step.reply(command.id, reply);
+  }
+
+  /** Stores the request, unless an equal one is pending: a poller repeats its requests with every poll. */
+  #makePending(command: LastingCommand, step: Step, requestId = randomHex(this.#config.random)): Reply {
+    const others = this.#listPending(command.task).filter(([, { type }]) => type === command.type);
+    const isKnown = others.some(([, other]) => noteKeyOf(other) === noteKeyOf(command));
+    if (!isKnown && others.length >= Limits.notes) return { type: 'full' };
+    if (!isKnown) {
+      this.#resume(command, requestId, step);
+      this.#persist(command.task, step);
+    }
+    return { type: `${command.type}-pending` };
+  }
+
+  #resume(command: LastingCommand, requestId: string, step: Step): void {
+    const request = { command, peer: null, resendsLeft: 0, isPending: true };
+    this.#requests.set(requestId, request);
+    this.#sendAndRepeat(requestId, request, step);
+  }
+
+  /** The task has ended, and no caller hears of that. A duplicate's request applies to the task that has replaced it. */
+  #passToSurvivor(command: LastingCommand, step: Step): void {
+    const entry = this.#catalogue.get(command.task);
+    if (entry === undefined) return;
+    const { key, round } = entry.task.body;
+    const survivor = isDuplicate(terminalPhaseOf(entry.state))
+      ? this.#catalogue
+          .findByKey(key)
+          .find(({ task, state }) => task.body.round === round && !isDuplicate(terminalPhaseOf(state)))
+      : entry;
+    if (survivor === undefined) return;
+    if (isTerminal(survivor.state)) this.#overruling.record(survivor, command, step);
+    else this.#makePending({ ...command, id: null, task: survivor.task.id }, step);
+  }
+
+  #dropPending(requestId: string, task: TaskId, step: Step): void {
+    this.#requests.delete(requestId);
+    this.#persist(task, step);
+  }
+
+  #persist(task: TaskId, step: Step): void {
+    const requests = this.#listPending(task).map(([, { id: _id, task: _task, ...request }]) => request);
+    this.#catalogue.annotate(task, { pendingRequests: requests.length > 0 ? requests : undefined }, step);
+    step.emit({ type: 'task', task });
   }
 
   /**
@@ -181,28 +248,32 @@ export class Requests {
       .flatMap(({ peer, moves }) => (!moves && deciders.includes(peer) ? [peer] : []));
   }
 
-  #pendingCancelIds(task: TaskId): readonly string[] {
-    const isPending = ({ command, hasRepliedToCaller }: PendingRequest): boolean =>
-      hasRepliedToCaller && command.type === 'cancel' && command.task === task;
-    return [...this.#requests].flatMap(([requestId, request]) => (isPending(request) ? [requestId] : []));
+  #listPending(task: TaskId): readonly (readonly [requestId: string, command: LastingCommand])[] {
+    return [...this.#requests].flatMap(([requestId, { command, isPending }]) =>
+      isPending && isLasting(command) && command.task === task ? [[requestId, command] as const] : [],
+    );
   }
 
   #startRequest(command: ForwardedCommand, peer: PeerId | null, step: Step): void {
     const { timing, random } = this.#config;
     const timeoutMs = command.type === 'submit' ? timing.submitTimeoutMs * 1.5 : timing.cancelTimeoutMs;
     const requestId = randomHex(random);
-    const request: PendingRequest = {
+    const request: OpenRequest = {
       command,
       peer,
       resendsLeft: Math.ceil(timeoutMs / timing.resendIntervalMs),
-      hasRepliedToCaller: false,
+      isPending: false,
     };
     this.#requests.set(requestId, request);
+    this.#sendAndRepeat(requestId, request, step);
+  }
+
+  #sendAndRepeat(requestId: string, request: OpenRequest, step: Step): void {
+    step.setTimer({ type: 'request', request: requestId }, this.#config.timing.resendIntervalMs);
     this.#send(requestId, request, step);
   }
 
-  #send(requestId: string, { command, peer }: PendingRequest, step: Step): void {
-    step.setTimer({ type: 'request', request: requestId }, this.#config.timing.resendIntervalMs);
+  #send(requestId: string, { command, peer }: OpenRequest, step: Step): void {
     switch (command.type) {
       case 'cancel': {
         return step.sendAll(this.#catalogue.electorate(command.task), {
@@ -238,13 +309,14 @@ export class Requests {
     }
   }
 
-  #finishRequest(requestId: string, request: PendingRequest, reply: Reply, step: Step): void {
+  #finishRequest(requestId: string, { command, isPending }: OpenRequest, reply: Reply, step: Step): void {
+    if (isPending && isLasting(command)) return this.#dropPending(requestId, command.task, step);
     this.#requests.delete(requestId);
-    this.#reply(request, reply, step);
-  }
-
-  #reply(request: PendingRequest, reply: Reply, step: Step): void {
-    if (!request.hasRepliedToCaller && request.command.id !== null) step.reply(request.command.id, reply);
-    request.hasRepliedToCaller = true;
+    if (command.id !== null) step.reply(command.id, reply);
   }
 }
+
+const isLasting = (command: ForwardedCommand): command is LastingCommand =>
+  command.type === 'cancel' || command.type === 'note';
+
+const noteKeyOf = (request: StoredRequest): string | null => (request.type === 'note' ? request.note.key : null);

@@ -8,7 +8,7 @@ import type { Checkpoint, SalvagedWork, SavedWork } from '../../../protocol/chec
 import type { Decline } from '../../../protocol/coordination/bids.ts';
 import type { Task } from '../../../protocol/record.ts';
 import type { Note } from '../../../protocol/values/attempt/notes.ts';
-import type { MonoMs, RunId } from '../../../protocol/values/ids.ts';
+import type { MonoMs, Now, RunId } from '../../../protocol/values/ids.ts';
 import type { CatalogueEntry } from '../tasks/catalogue.ts';
 import type { Step } from './step.ts';
 
@@ -63,6 +63,13 @@ export interface SalvageQueries {
   findFor(entry: CatalogueEntry): SalvagedWork | null;
   isHere(entry: CatalogueEntry): boolean;
   otherCostsOf(entry: CatalogueEntry): number;
+}
+
+export interface OrphanQueries {
+  /** Returns the tasks without a majority that this PC may take over for a free slot. */
+  listStartable(now: Now): readonly CatalogueEntry[];
+  /** Asks for the read of the claims that must precede the task's takeover. */
+  readClaimOf(task: Task, step: Step): void;
 }
 
 export interface BidQueries {

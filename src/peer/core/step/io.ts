@@ -4,6 +4,7 @@ import type { SalvagedWork } from '../../../protocol/checkpoint.ts';
 import type { Ballot } from '../../../protocol/coordination/ballot.ts';
 import type { ClaimRequest, ClaimResponse } from '../../../protocol/coordination/claim.ts';
 import type { Generation } from '../../../protocol/coordination/generation.ts';
+import type { TakeoverWait } from '../../../protocol/coordination/takeover.ts';
 import type { Advert, DaySpend, Hello } from '../../../protocol/mesh/hello.ts';
 import type { MemberListEntry, MeshKey, SignedMember, Voucher } from '../../../protocol/mesh/member.ts';
 import type { Gossip, Message, MessageOf, SubmitReply } from '../../../protocol/messages.ts';
@@ -189,6 +190,8 @@ export type Command =
   | { readonly type: 'remove-member'; readonly peer: PeerId | null; readonly key: Uint8Array }
   /** Tell the core which watched repositories this PC is able to poll. */
   | { readonly type: 'polls'; readonly keys: readonly WatchKey[] }
+  /** This PC has polled the repository, and has acted on every stop and every closed issue. */
+  | { readonly type: 'polled'; readonly key: WatchKey }
   /** Apply the repository's claims if a member is missing, unless they were read within `maxAgeMs`. */
   | { readonly type: 'read-claims'; readonly repository: Repository; readonly maxAgeMs: number }
   /** Record how a user resolved an ended task. */
@@ -267,6 +270,8 @@ export type PeerEvent =
     }
   /** This peer has joined a new generation (set of electors) of the task. */
   | { readonly type: 'generation'; readonly task: TaskId; readonly generation: Generation }
+  /** This peer has taken over a task whose majority is away (O1). */
+  | { readonly type: 'taken-over'; readonly task: TaskId; readonly generation: Generation }
   /** A fork was detected: the task had moved to two different sets of electors. `generation` is the set that lost. */
   | { readonly type: 'fork-met'; readonly task: TaskId; readonly generation: Generation }
   /**
@@ -433,6 +438,8 @@ export type Stall =
       readonly unreachable: number;
       readonly electors: number;
       readonly isFinishedHere?: true;
+      /** Absent on a client, and if one of two electors continues anyway. */
+      readonly takeover?: TakeoverWait;
     }
   | { readonly type: 'declined'; readonly declined: readonly DeclineGroup[] };
 
@@ -458,6 +465,8 @@ export interface TaskView {
   readonly stalled: Stall | null;
   /** Whether a cancel requested on this peer is waiting for a majority of the electors. */
   readonly cancelPending: boolean;
+  /** Set if the task was cancelled while a member is away, and its claim does not say so yet. */
+  readonly isCancelUnclaimed?: true;
   /** The work that a retry would continue from. Null if the task has not failed or saved nothing. */
   readonly keptWork: RetainedWork | null;
   readonly salvaged?: SalvagedWork;

@@ -7,6 +7,7 @@ import type { Resolution } from '../../../protocol/resolution.ts';
 import type { TaskState } from '../../../protocol/state.ts';
 import type { Progress, RankedAnswer, TaskHistoryEvent } from '../../../protocol/summary.ts';
 import type { Tombstone } from '../../../protocol/tombstone.ts';
+import type { Note } from '../../../protocol/values/attempt/notes.ts';
 import type { GenerationId, PeerId, TaskId, WallMs } from '../../../protocol/values/ids.ts';
 import type { WatchEntry, WatchKey } from '../../../protocol/watch.ts';
 
@@ -45,7 +46,16 @@ export interface TaskAnnotations {
   readonly salvaged?: SalvagedWork | undefined;
   /** Set while this peer must still write the task's end into its claim. */
   readonly isEndUnwritten?: boolean | undefined;
+  /** What was requested here, and still waits for a leader (O3). */
+  readonly pendingRequests?: readonly StoredRequest[] | undefined;
 }
+
+export type StoredRequest =
+  | { readonly type: 'cancel'; readonly reason: string; readonly keepsWork?: true | undefined }
+  | { readonly type: 'note'; readonly note: Note };
+
+export const hasPendingCancel = ({ pendingRequests = [] }: TaskAnnotations): boolean =>
+  pendingRequests.some(({ type }) => type === 'cancel');
 
 /** An executor's usage limit. It applies until `until`, even across restarts. */
 export interface StoredQuota {
@@ -64,6 +74,8 @@ export interface StoredPeer {
   readonly version?: string | undefined;
   /** When the peer was last seen, accurate to one day. */
   readonly heardAt?: WallMs | undefined;
+  /** Whether the peer's software can store notes (users' messages to a task). Missing in records before 0.8.0. */
+  readonly supportsNotes?: boolean | undefined;
 }
 
 /**

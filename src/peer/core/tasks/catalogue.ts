@@ -1,6 +1,6 @@
 import { workMovesOf } from '../../../election/placement/work-moves.ts';
 import type { Version } from '../../../protocol/coordination/ballot.ts';
-import { generationOf } from '../../../protocol/coordination/generation.ts';
+import { generationOf, originGenerationOf } from '../../../protocol/coordination/generation.ts';
 import type { Task, TaskBody } from '../../../protocol/record.ts';
 import type { Resolution } from '../../../protocol/resolution.ts';
 import {
@@ -15,6 +15,7 @@ import {
 } from '../../../protocol/state.ts';
 import {
   compareNullableStamps,
+  hasHadLeader,
   initialVersion,
   type Progress,
   type RankedAnswer,
@@ -23,7 +24,6 @@ import {
   stampOf,
   type TaskHistoryEvent,
 } from '../../../protocol/summary.ts';
-import { isDiscardedAttempt } from '../../../protocol/task/discarded-costs.ts';
 import { fitAgainEvent } from '../../../protocol/task/findings.ts';
 import { isAttachedText } from '../../../protocol/task/plan.ts';
 import { handoverOf } from '../../../protocol/task/source.ts';
@@ -36,6 +36,7 @@ import type { Membership } from '../mesh/membership.ts';
 import type { Step } from '../step/step.ts';
 import type { DurableRecord, StoredState, TaskAnnotations } from '../step/stored.ts';
 import { isAbandoned } from './age.ts';
+import { mustReachAll } from './late-events.ts';
 import { OpenTasks } from './open-tasks.ts';
 import { hasOwnEnd } from './rounds.ts';
 import { Tombstones } from './tombstones.ts';
@@ -105,7 +106,10 @@ export class Catalogue {
       const entry = this.#entries.get(task);
       if (entry === undefined) continue;
       const { version, heardAt: _heardAt, resolution = null, progress = null, ...fields } = knowledge;
-      const restoredEntry = { ...entry, ...fields, stamp: stampOf(fields.state, version), resolution, progress };
+      // A task that has had no summary is stored only for its annotations.
+      const stamp =
+        fields.state.generation === null && !hasHadLeader({ version }) ? null : stampOf(fields.state, version);
+      const restoredEntry = { ...entry, ...fields, stamp, resolution, progress };
       this.#entries.set(task, restoredEntry);
       this.#indexPhase(restoredEntry);
     }
@@ -260,7 +264,8 @@ export class Catalogue {
     if (entry === undefined) return;
     const updatedEntry = { ...entry, ...annotations };
     this.#entries.set(id, updatedEntry);
-    if (entry.stamp !== null) step.persist(toTaskStateRecord(updatedEntry, entry.stamp.version, step));
+    const version = entry.stamp?.version ?? initialVersion(originGenerationOf(entry.task));
+    step.persist(toTaskStateRecord(updatedEntry, version, step));
   }
 
   updateProgress(id: TaskId, attempt: number, progress: Progress, step: Step): void {
@@ -360,7 +365,7 @@ export class Catalogue {
 
   /**
    * Writes durably what this peer may be unable to get back after a crash. No register holds an agent's text, such as a
-   * plan. The registers do hold a task's end, but fewer than three electors cannot read them while one is away.
+   * plan. And a PC that has lost a task's end could take the task over, and run it again (O2).
    */
   #persistChange(
     previous: CatalogueEntry,
@@ -368,18 +373,15 @@ export class Catalogue {
     newEvents: readonly TaskHistoryEvent[],
     step: Step,
   ): void {
-    const { task, state, stamp } = entry;
+    const { state, stamp } = entry;
     if (stamp === null) return;
     const isNewEnd = isTerminal(state) && compareNullableStamps(stamp, previous.stamp) > 0;
-    if (
-      newEvents.some((event) => isAttachedText(event) || isDiscardedAttempt(event)) ||
-      (isNewEnd && this.electorate(task.id).length < 3)
-    )
+    if (isNewEnd || newEvents.some((event) => isAttachedText(event) || mustReachAll(event)))
       return step.persist(toTaskStateRecord(entry, stamp.version, step));
     const hasNewElectors = state.generation?.id !== previous.state.generation?.id;
     const hasNewPriority = state.priority !== previous.state.priority;
     const hasLateEvent = isTerminal(previous.state) && newEvents.some(({ event }) => event === fitAgainEvent);
-    if (isNewEnd || hasNewElectors || hasNewPriority || hasLateEvent)
+    if (hasNewElectors || hasNewPriority || hasLateEvent)
       step.persistLazily(toTaskStateRecord(entry, stamp.version, step));
   }
 
@@ -443,7 +445,7 @@ const progressIn = (state: TaskState, entry: CatalogueEntry): Progress | null =>
   state.attemptsStarted > entry.state.attemptsStarted ? null : entry.progress;
 
 const toTaskStateRecord = (
-  { task, state, story, answers, resolution, progress, salvaged, isEndUnwritten }: CatalogueEntry,
+  { task, state, story, answers, resolution, progress, salvaged, isEndUnwritten, pendingRequests }: CatalogueEntry,
   version: Version,
   step: Step,
 ): DurableRecord => ({
@@ -459,6 +461,7 @@ const toTaskStateRecord = (
     ...(progress && activePhase(state) && { progress }),
     ...(salvaged && { salvaged }),
     ...(isEndUnwritten && { isEndUnwritten }),
+    ...(pendingRequests && { pendingRequests }),
   },
 });
 

@@ -67,6 +67,10 @@ export class Pollers {
     return this.#advertisedPollIds;
   }
 
+  pollerOf(key: WatchKey): PeerId | undefined {
+    return this.#pollers.get(key);
+  }
+
   /** Replaces the set of watched repositories that this PC can read. */
   setReadable(keys: readonly WatchKey[]): void {
     this.#readableKeys = new Set(keys);

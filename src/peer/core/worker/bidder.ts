@@ -9,9 +9,16 @@ import { activePhase, type TaskState } from '../../../protocol/state.ts';
 import { isSupportedDraft } from '../../../protocol/task/draft.ts';
 import { type MonoMs, monoMs, type PeerId, type TaskId, type WallMs } from '../../../protocol/values/ids.ts';
 import type { Membership } from '../mesh/membership.ts';
-import type { BidQueries, ClaimQueries, EarlierWorkQueries, SalvageQueries } from '../step/claim-events.ts';
+import type {
+  BidQueries,
+  ClaimQueries,
+  EarlierWorkQueries,
+  OrphanQueries,
+  SalvageQueries,
+} from '../step/claim-events.ts';
 import type { CoreConfig } from '../step/io.ts';
 import type { Step } from '../step/step.ts';
+import { hasPendingCancel } from '../step/stored.ts';
 import type { Catalogue, CatalogueEntry } from '../tasks/catalogue.ts';
 import { taskTimeOf } from '../tasks/task-time.ts';
 import type { WatchEntries } from '../watches/entries.ts';
@@ -41,6 +48,7 @@ interface BidderDeps {
   readonly claims: ClaimQueries;
   readonly salvage: SalvageQueries;
   readonly locator: EarlierWorkQueries;
+  readonly orphans: OrphanQueries;
   readonly watches: Watches;
 }
 
@@ -71,7 +79,7 @@ export class Bidder implements BidQueries {
     this.#deps = deps;
     this.#seenWatches = deps.watches.entries;
     this.#idleCores = deps.config.idleCoresAtStart ?? 0;
-    this.#waiting = new WaitingTasks(deps.config.timing, deps.catalogue, deps.membership);
+    this.#waiting = new WaitingTasks(deps.config.timing, deps.catalogue, deps.membership, deps.orphans);
   }
 
   /**
@@ -94,12 +102,28 @@ export class Bidder implements BidQueries {
       mover.findDecline(entry, now) ??
       locator.findDecline(entry, attempt, step);
     return {
-      mayStart: availability.unavailability(now, needsAgent(entry)) === null && refusal === null,
+      mayStart:
+        availability.unavailability(now, needsAgent(entry)) === null && refusal === null && !hasPendingCancel(entry),
       mayRunAgent: availability.unavailability(now) === null,
       mustTest: availability.mustTest(entry.task),
       needsClaim: claims.needsClaim(entry.task, step.monoMs),
       ...locator.jobFieldsFor(entry, attempt, step.monoMs),
     };
+  }
+
+  /** Returns the tasks that this PC would start now, one for each free slot. */
+  listNext(step: Step): readonly TaskId[] {
+    return this.#canBid(step)
+      ? this.#pickNext(this.#shortlist(this.#waiting.list(step), step), step).map(({ id }) => id)
+      : [];
+  }
+
+  /** A task that was taken over keeps its place, although its new leader has yet to end the absent worker's attempt. */
+  onForcedGeneration({ task, state }: CatalogueEntry, step: Step): void {
+    this.#waiting.clearBids(task.id);
+    const worker = activePhase(state)?.worker;
+    if (worker !== undefined && !this.#deps.membership.isLive(worker))
+      this.#waiting.markInterrupted(task.id, state.attemptsStarted + 1, step);
   }
 
   lacksOnlySlot(entry: CatalogueEntry, step: Step): boolean {
@@ -144,7 +168,8 @@ export class Bidder implements BidQueries {
 
   /** Schedules bids if tasks are waiting and slots are free. Calls are debounced. */
   scheduleBids(step: Step): void {
-    if (!this.#waiting.isEmpty && this.#freeSlots > 0 && this.#canBid(step)) this.#scheduleCheck(bidDebounceMs, step);
+    if (this.#freeSlots > 0 && !this.#waiting.isEmpty(step) && this.#canBid(step))
+      this.#scheduleCheck(bidDebounceMs, step);
   }
 
   onTimer(timerSequence: number, step: Step): void {
@@ -152,8 +177,11 @@ export class Bidder implements BidQueries {
     this.#nextCheckAt = null;
     if (!this.#canBid(step)) return;
     this.#waiting.expireBids(step);
-    for (const { id, entry } of this.#shortlist(this.#waiting.list(step), step)) {
-      if (this.#waiting.hasPendingBid(id)) continue;
+    const tasks = this.#shortlist(this.#waiting.list(step), step);
+    for (const { entry, needsTakeover } of this.#pickNext(tasks, step))
+      if (needsTakeover) this.#deps.orphans.readClaimOf(entry.task, step);
+    for (const { id, entry, needsTakeover } of tasks) {
+      if (needsTakeover || this.#waiting.hasPendingBid(id)) continue;
       // Send a repeated bid to all electors: the first bid may have gone to an unresponsive elector.
       const recipients = this.#waiting.hasBidBefore(id) ? this.#deps.catalogue.electorate(id) : this.#likelyLeaders(id);
       this.#sendAnswer(id, entry.state.attemptsStarted + 1, this.#computeAnswer(entry, step), recipients, step);
@@ -247,6 +275,7 @@ export class Bidder implements BidQueries {
     const { id, body } = entry.task;
     if (!isSupportedDraft(body)) return decline({ code: 'outdated' });
     if (config.onlyAsked === true && !this.#requestedTasks.has(id)) return this.#busyDecline;
+    if (hasPendingCancel(entry)) return decline({ code: 'other' });
     const claimed = claims.findObstacle(entry.task, entry.state.attemptsStarted + 1, step);
     if (claimed !== null) return decline(claimed);
     const { noAccess, warm } = config.fitness(body.repository);
@@ -286,8 +315,13 @@ export class Bidder implements BidQueries {
         !isMoved &&
         seemsAble(advert, entry.task.body) &&
         this.#deps.watches.findDecline(entry.task.body.repository, advert) === null,
-      isStuck: ({ id }) => this.#waiting.isStuck(id, step),
+      isStuck: (task) => this.#waiting.isStuck(task, step),
     });
+  }
+
+  /** A shortlist also has the tasks that cannot start, and those that another free PC is as likely to get. */
+  #pickNext(tasks: readonly WaitingTask[], step: Step): readonly WaitingTask[] {
+    return tasks.filter((task) => !this.#waiting.isStuck(task, step)).slice(0, Math.max(0, this.#freeSlots));
   }
 
   /** Whether a slot remains for this task after the tasks ahead of it in the queue. */

@@ -109,4 +109,4 @@ export function sanitizeCost(report: AgentReport): AgentReport {
 }
 
 export const isFinalReport = ({ type }: AgentReport): boolean =>
-  !['progress', 'details', 'reserve', 'extra-usage', 'heard', 'checkpoint', 'tested', 'ready'].includes(type);
+  !['progress', 'details', 'reserve', 'extra-usage', 'afresh', 'heard', 'checkpoint', 'tested', 'ready'].includes(type);

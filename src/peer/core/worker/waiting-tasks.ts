@@ -2,9 +2,11 @@ import { majorityOf } from '../../../election/majority.ts';
 import type { QueuedTask } from '../../../election/placement/queue.ts';
 import { isMovedWork } from '../../../election/placement/work-moves.ts';
 import { activePhase, isTerminal, priorityOf } from '../../../protocol/state.ts';
+import { isReplyToWork } from '../../../protocol/task/replies.ts';
 import type { Timing } from '../../../protocol/timing.ts';
 import type { MonoMs, TaskId } from '../../../protocol/values/ids.ts';
 import type { Membership } from '../mesh/membership.ts';
+import type { OrphanQueries } from '../step/claim-events.ts';
 import type { Step } from '../step/step.ts';
 import { isAbandoned } from '../tasks/age.ts';
 import type { Catalogue, CatalogueEntry } from '../tasks/catalogue.ts';
@@ -12,6 +14,8 @@ import type { Catalogue, CatalogueEntry } from '../tasks/catalogue.ts';
 export interface WaitingTask extends QueuedTask {
   readonly id: TaskId;
   readonly entry: CatalogueEntry;
+  /** Set if the task has no majority. It keeps its place in the queue, and is taken over when its turn comes (O1). */
+  readonly needsTakeover?: true;
 }
 
 export function toWaitingTask(entry: CatalogueEntry): WaitingTask {
@@ -24,6 +28,7 @@ export function toWaitingTask(entry: CatalogueEntry): WaitingTask {
     createdAt,
     specialties: requires.specialties,
     isMoved: isMovedWork(task.body, state),
+    isReply: isReplyToWork(task.body),
   };
 }
 
@@ -32,6 +37,7 @@ export class WaitingTasks {
   readonly #timing: Timing;
   readonly #catalogue: Catalogue;
   readonly #membership: Membership;
+  readonly #orphans: OrphanQueries;
   /** Bids that may still lead to an assignment, and when they were made. */
   readonly #pendingBids = new Map<TaskId, MonoMs>();
   /** When this peer first bid for each waiting task. */
@@ -43,14 +49,16 @@ export class WaitingTasks {
    */
   readonly #interruptedTasks = new Map<TaskId, { readonly attempt: number; readonly since: MonoMs }>();
 
-  constructor(timing: Timing, catalogue: Catalogue, membership: Membership) {
+  constructor(timing: Timing, catalogue: Catalogue, membership: Membership, orphans: OrphanQueries) {
     this.#timing = timing;
     this.#catalogue = catalogue;
     this.#membership = membership;
+    this.#orphans = orphans;
   }
 
-  get isEmpty(): boolean {
-    return !this.#catalogue.hasWaitingTasks && this.#interruptedTasks.size === 0;
+  isEmpty(step: Step): boolean {
+    const hasTasks = this.#catalogue.hasWaitingTasks || this.#interruptedTasks.size > 0;
+    return !hasTasks && this.#orphans.listStartable(step).length === 0;
   }
 
   get hasPendingBids(): boolean {
@@ -68,9 +76,10 @@ export class WaitingTasks {
       const entry = this.#catalogue.get(id);
       return entry === undefined || activePhase(entry.state) === null ? [] : [entry];
     });
-    return [...this.#catalogue.waitingTasks(), ...interruptedEntries]
+    const orphans = new Set(this.#orphans.listStartable(step));
+    return [...new Set([...this.#catalogue.waitingTasks(), ...interruptedEntries, ...orphans])]
       .filter((entry) => !isAbandoned(entry, step, this.#timing))
-      .map(toWaitingTask);
+      .map((entry) => ({ ...toWaitingTask(entry), ...(orphans.has(entry) && { needsTakeover: true }) }));
   }
 
   /** Keeps the task's place in the queue until `attempt` starts. */
@@ -79,7 +88,8 @@ export class WaitingTasks {
   }
 
   /** Whether the task's electors lack a quorum, or this peer has bid for it in vain for `stallThresholdMs`. */
-  isStuck(task: TaskId, step: Step): boolean {
+  isStuck({ id: task, needsTakeover }: WaitingTask, step: Step): boolean {
+    if (needsTakeover) return false;
     const electors = this.#catalogue.electorate(task);
     const livePeers = this.#membership.livePeers();
     const lacksQuorum = electors.filter((elector) => livePeers.includes(elector)).length < majorityOf(electors.length);

@@ -192,6 +192,7 @@ export class Worker implements RunQueries {
   onAgentReport(id: RunId, report: AgentReport, step: Step): void {
     const run = this.#runs.get(id);
     if (run === undefined || !hasAgent(run.phase)) return;
+    if (report.type !== 'progress' && 'costUsd' in report) this.#persistFinalCost(run, report.costUsd ?? 0, step);
     switch (report.type) {
       case 'progress':
         return this.#onProgress(run, report, step);
@@ -200,6 +201,7 @@ export class Worker implements RunQueries {
         return;
       case 'reserve':
       case 'extra-usage':
+      case 'afresh':
         return;
       case 'heard':
         run.acknowledgedNoteKeys = report.keys;
@@ -369,6 +371,14 @@ export class Worker implements RunQueries {
     this.#catalogue.updateProgress(run.task.id, run.attempt, run.progress, step);
     // This write shares its fsync with that of the day's sum.
     if ((costUsd ?? 0) > (previousUsd ?? 0)) this.#catalogue.persistProgress(run.task.id, step);
+  }
+
+  /** Without a leader, the outcome may never be committed. The write shares its fsync with that of the day's sum. */
+  #persistFinalCost(run: Run, costUsd: number, step: Step): void {
+    if (costUsd <= (lastCostOf(run) ?? 0)) return;
+    const progress = { text: '', ...run.progress, costUsd, at: step.wallMs };
+    this.#catalogue.updateProgress(run.task.id, run.attempt, progress, step);
+    this.#catalogue.persistProgress(run.task.id, step);
   }
 
   #forwardNotes(run: Run, notes: readonly Note[], step: Step): void {

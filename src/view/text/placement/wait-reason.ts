@@ -1,5 +1,8 @@
 import { formatLocalTime, sanitizeLine, sanitizeName } from '../../../base/console-text.ts';
+import { majorityOf } from '../../../election/majority.ts';
 import type { Cause } from '../../../protocol/causes.ts';
+import type { TakeoverWait } from '../../../protocol/coordination/takeover.ts';
+import { defaultTiming } from '../../../protocol/timing.ts';
 import type { TaskJson } from '../../task-json.ts';
 import { joinWords, type StallInfo, stallText } from '../cause-text.ts';
 import { adviseOnSpecialties } from './specialty-hint.ts';
@@ -33,9 +36,30 @@ export const needsUserAction = (cause: Cause): boolean =>
 const isFailingOver = (waiting: TaskJson['waiting']): boolean =>
   waiting?.type === 'unreachable' && waiting.electors === 2 && waiting.unreachable === 1;
 
+type AbsentElectors = Extract<NonNullable<TaskJson['waiting']>, { type: 'unreachable' }>;
+
+const takeoverTexts: Readonly<Record<TakeoverWait, string>> = {
+  'free-slot': 'A PC that is on takes the task over when it can start it.',
+  'first-poll':
+    'A PC that is on takes the task over once the repository has been polled, in case the issue was stopped.',
+  'git-server': 'This PC takes the task over once it can reach the git server.',
+  claimed: 'Another PC has claimed the work. This PC takes the task over if that claim ends or expires.',
+  'no-claims': 'No PC takes the task over by itself, because claims at the git server do not work for its repository.',
+  'unreadable-claim':
+    'This PC does not take the task over by itself, because it cannot read its claim at the git server.',
+  'ended-elsewhere': 'No PC starts the task, because the same request has already ended on another PC.',
+  'too-old': `No PC takes the task over by itself, because it is more than ${defaultTiming.orphanMaxAgeMs / 86_400_000} days old.`,
+};
+
+/** These also hold back the takeover of work that runs here. */
+const claimObstacles: readonly TakeoverWait[] = ['git-server', 'claimed', 'no-claims', 'unreadable-claim'];
+
+const isTakenOverSoon = ({ takeover }: AbsentElectors): boolean =>
+  takeover === 'free-slot' || takeover === 'first-poll' || takeover === 'git-server' || takeover === 'claimed';
+
 /** Whether the task can continue only after a user acts. */
 export function isWaitingForUser({ waiting }: Pick<TaskJson, 'waiting'>): boolean {
-  if (waiting?.type !== 'declined') return waiting !== null && !isFailingOver(waiting);
+  if (waiting?.type !== 'declined') return waiting !== null && !isFailingOver(waiting) && !isTakenOverSoon(waiting);
   return (
     waiting.declined.length > 0 &&
     waiting.declined.every(({ why, until }) => needsUserAction(why) && (why.code !== 'paused' || until === null))
@@ -46,22 +70,30 @@ export function isWaitingForUser({ waiting }: Pick<TaskJson, 'waiting'>): boolea
 export function explainWait({ id, repository, requires, waiting, electors }: TaskJson): string | null {
   if (waiting === null) return null;
   const reason = formatWaitReason(waiting);
-  const shortId = id.slice(0, 8);
-  if (waiting.type === 'unreachable') {
-    if (isFailingOver(waiting)) return `${reason}. The other PC will soon continue alone.`;
-    if (waiting.isFinishedHere)
-      return `${reason}. The work is finished on this PC. To publish it from here, run \`peer adopt ${shortId}\`.`;
-    const unreachableNames = electors.filter(({ reachable }) => !reachable).map(({ name }) => sanitizeName(name));
-    const adoptHint = `If ${waiting.unreachable === 1 ? 'that PC is' : 'those PCs are'} permanently gone, run \`peer adopt ${shortId}\`.`;
-    return unreachableNames.length === 0
-      ? `${reason}. ${adoptHint}`
-      : `${reason}. Start the peer on ${joinWords(unreachableNames, 'or')}. ${adoptHint}`;
-  }
+  if (waiting.type === 'unreachable') return `${reason}. ${adviseOnAbsentElectors(id, waiting, electors)}`;
   // The groups of declining PCs are sorted by the number of missing specialties, in ascending order. If even the first
   // group lacks a specialty, no PC offers all that the task requires.
   const why = waiting.declined[0]?.why;
+  if (why?.code === 'claimed' && why.by !== undefined)
+    return `${reason}. If that PC is asleep or off, its claim expires after ${defaultTiming.claimTtlMs / 60_000} minutes.`;
   if (why?.code !== 'requires') return reason;
   if (why.isByWatch)
     return `${reason}. Start a peer that offers ${joinWords(why.missing, 'and')}, or run \`peer watch --repo ${sanitizeLine(repository)} --no-requires\`.`;
   return `${reason}. ${adviseOnSpecialties(id, requires, why.missing)}`;
+}
+
+function adviseOnAbsentElectors(id: string, waiting: AbsentElectors, electors: TaskJson['electors']): string {
+  if (isFailingOver(waiting)) return 'The other PC will soon continue alone.';
+  const { takeover, isFinishedHere } = waiting;
+  if (isFinishedHere && takeover && !claimObstacles.includes(takeover))
+    return 'The work is finished on this PC, which will soon take the task over and publish it.';
+  if (takeover && isTakenOverSoon(waiting)) return takeoverTexts[takeover];
+  const why = takeover ? `${takeoverTexts[takeover]} ` : '';
+  const adopt = `\`peer adopt ${id.slice(0, 8)}\``;
+  if (isFinishedHere) return `${why}The work is finished on this PC. To publish it from here, run ${adopt}.`;
+  const names = electors.filter(({ reachable }) => !reachable).map(({ name }) => sanitizeName(name));
+  const neededCount = majorityOf(waiting.electors) - (waiting.electors - waiting.unreachable);
+  const pcs = neededCount === 1 ? joinWords(names, 'or') : `${neededCount} of ${joinWords(names, 'and')}`;
+  const startHint = names.length === 0 ? '' : `Start the peer on ${pcs}. `;
+  return `${why}${startHint}To continue without ${waiting.unreachable === 1 ? 'that PC' : 'those PCs'}, run ${adopt}.`;
 }

@@ -163,9 +163,10 @@ it.each<[string, (home: Household) => void]>([
   expect(home.world.started.at(-1)?.job.task.id).toBe(task);
 });
 
-it('finished work without a quorum advises `peer adopt`, which publishes it', () => {
+it('finished work without a quorum and without claims advises `peer adopt`, which publishes it', () => {
   const home = new Household(['desktop', 'server'], { workMs: [2 * minuteMs, 2 * minuteMs] });
   for (const name of ['desktop', 'server']) home.world.command(name, { type: 'pause' });
+  home.server.mode = 'refuses';
   const task = home.submit('desktop');
   home.wait(0.2);
   home.leaveHome();

@@ -249,7 +249,12 @@ describe('adopt', () => {
     world.runFor(500);
     for (const name of ['alpha', 'beta', 'gamma']) world.kill(name);
     world.runFor(60_000);
-    expect(world.task('delta', task)?.stalled).toEqual({ type: 'unreachable', unreachable: 3, electors: 5 });
+    expect(world.task('delta', task)?.stalled).toEqual({
+      type: 'unreachable',
+      unreachable: 3,
+      electors: 5,
+      takeover: 'no-claims',
+    });
     const reply = world.reply(world.command('delta', { type: 'adopt', task }));
     expect(reply).toMatchObject({ type: 'adopted', task });
     world.until(

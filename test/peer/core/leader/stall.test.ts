@@ -149,6 +149,7 @@ describe('a task whose electors are gone', () => {
       expect(stallAt(world, name, task)).toEqual({
         type: 'unreachable',
         unreachable: lost,
+        takeover: 'no-claims',
         electors: size,
         ...(name === worker && { isFinishedHere: true }),
       });

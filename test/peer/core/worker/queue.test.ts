@@ -67,6 +67,20 @@ describe('the queue', () => {
     expect(backlog.starts()).toEqual(['old', 'own', 'recent', 'own but low'].map((title) => `${title} on alpha`));
   });
 
+  it('starts work that a person has replied to before older tasks of its priority', () => {
+    const backlog = new Backlog(alone);
+    const pull = { type: 'pull', number: 3, url: '', branch: 'peer/issue-1', threads: [] as number[] } as const;
+    backlog.add('new issue', {}, 90 * minuteMs);
+    backlog.add("bot's review", { source: { ...pull, why: 'reviews', isFromBot: true } });
+    backlog.add('failed check', { source: { ...pull, why: 'checks' } });
+    backlog.add('low answer', { priority: 'low', answers: [{ question: 'Which?', answer: 'This.' }] });
+    backlog.add('answer', { answers: [{ question: 'Which?', answer: 'This.' }] });
+    backlog.add('review', { source: { ...pull, why: 'reviews' } });
+    backlog.add('urgent', { priority: 'high' });
+    const order = ['urgent', 'answer', 'review', 'new issue', "bot's review", 'failed check', 'low answer'];
+    expect(backlog.starts()).toEqual(order.map((title) => `${title} on alpha`));
+  });
+
   it('gives no head start to the specialty general', () => {
     const backlog = new Backlog(alone);
     backlog.add('first', needing('frontend'));

@@ -31,6 +31,10 @@ export class RunningAgents implements Observer {
     return this.#awakeSince.get(peer) ?? 0;
   }
 
+  get all(): readonly RunningAgent[] {
+    return [...this.#agents.values()];
+  }
+
   find(peer: string, run: RunId): RunningAgent | undefined {
     return this.#agents.get(`${peer} ${run}`);
   }

@@ -37,7 +37,8 @@ export class HealthyHolders implements Observer {
 
 /**
  * I33: if the agent that holds a claim is stopped because the sides meet, the next agent continues from its last
- * checkpoint. That needs the holder's PC to stay within reach.
+ * checkpoint. That needs the holder's PC to stay within reach. A PC that has just started may not know that the holder's
+ * attempt lapsed while it was away, and then replaces it as in a failover.
  */
 export class SalvagedWork implements Observer {
   readonly #report: Report;
@@ -45,6 +46,7 @@ export class SalvagedWork implements Observer {
   /** Both by request. */
   readonly #holders = new Map<string, ClaimHolder>();
   readonly #stopped = new Map<string, RunningAgent>();
+  readonly #startedAt = new Map<string, number>();
   readonly #lastBlobs = new WeakMap<RunningAgent, BlobId>();
 
   constructor(report: Report, agents: RunningAgents) {
@@ -65,8 +67,10 @@ export class SalvagedWork implements Observer {
         if (agent !== undefined && report.type === 'checkpoint') this.#lastBlobs.set(agent, report.checkpoint.blob);
         return;
       }
-      case 'cut':
       case 'peer':
+        if (observation.change === 'started') this.#startedAt.set(observation.peer, observation.at);
+        return this.#stopped.clear();
+      case 'cut':
         return this.#stopped.clear();
       case 'agent-stopped':
         return this.#onStopped(observation);
@@ -87,6 +91,7 @@ export class SalvagedWork implements Observer {
   #onStarted({ at, peer, job: { task, saved, publication } }: ObservationOf<'agent-started'>): void {
     const stopped = this.#stopped.get(requestOf(task.body));
     this.#stopped.delete(requestOf(task.body));
+    if (at - (this.#startedAt.get(peer) ?? 0) < failoverMs) return;
     const blob = stopped && this.#lastBlobs.get(stopped);
     if (blob === undefined || saved?.checkpoint.blob === blob || saved?.checkpoint.finished || publication !== null)
       return;

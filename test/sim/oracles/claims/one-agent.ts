@@ -1,6 +1,6 @@
 import { requestOf } from '../../../../src/protocol/record.ts';
 import type { AttemptRecord } from '../../../../src/protocol/state.ts';
-import type { TaskId } from '../../../../src/protocol/values/ids.ts';
+import { type TaskId, taskOfRun } from '../../../../src/protocol/values/ids.ts';
 import type { Observation, ObservationOf, Observer } from '../../observers/observation.ts';
 import type { Report } from '../oracle.ts';
 import type { RunningAgent, RunningAgents } from './agents.ts';
@@ -8,6 +8,8 @@ import type { RunningAgent, RunningAgents } from './agents.ts';
 const maxOverlapMs = 60_000;
 /** A push and its answer take at most this long, also after a conflict. */
 const writeMs = 20_000;
+/** An end is written only once a member counts as missing. */
+const noticeMs = 30_000;
 
 /** I30: two agents work on one request at the same time for at most a minute. */
 export class ShortOverlaps implements Observer {
@@ -35,12 +37,14 @@ export class ShortOverlaps implements Observer {
 
 /**
  * I32: a request is ended by one agent, with a result, a question or a failure. The exception is an end that no other PC
- * can know of: its PC went to sleep before it could write that end into the claim.
+ * can know of: its PC went to sleep or off while it published, or before it could write that end into the claim.
  */
 export class OneFinisher implements Observer {
   readonly #report: Report;
   readonly #requests = new Map<TaskId, string>();
-  readonly #ends = new Map<string, { readonly attempt: AttemptRecord; readonly peer: string; readonly at: number }>();
+  readonly #ends = new Map<string, AttemptRecord>();
+  /** By peer, then by request: when the agent has ended by itself. Infinite while it publishes. */
+  readonly #finishedAt = new Map<string, Map<string, number>>();
   readonly #written = new Set<string>();
   readonly #excused = new Set<string>();
 
@@ -57,7 +61,12 @@ export class OneFinisher implements Observer {
         for (const { summary } of observation.claim.ends) this.#written.add(this.#requests.get(summary.task) ?? '');
         return;
       case 'peer':
-        return observation.change === 'slept' ? this.#onSleep(observation) : undefined;
+        return ['slept', 'crashed'].includes(observation.change) ? this.#onSleep(observation) : undefined;
+      case 'wants-grant':
+        return this.#onFinish(observation, Infinity);
+      case 'agent-ended':
+        if (observation.how === 'killed') return;
+        return this.#onFinish(observation, ['done', 'failed'].includes(observation.how) ? observation.at : -Infinity);
       case 'told-end':
         return this.#onEnd(observation);
       default:
@@ -65,16 +74,22 @@ export class OneFinisher implements Observer {
   }
 
   #onSleep({ at, peer }: ObservationOf<'peer'>): void {
-    for (const [request, end] of this.#ends)
-      if (end.peer === peer && at - end.at < writeMs && !this.#written.has(request)) this.#excused.add(request);
+    for (const [request, finishedAt] of this.#finishedAt.get(peer) ?? [])
+      if (at - finishedAt < noticeMs + writeMs && !this.#written.has(request)) this.#excused.add(request);
+    this.#finishedAt.delete(peer);
   }
 
-  #onEnd({ at, peer, task, state }: ObservationOf<'told-end'>): void {
+  #onFinish({ peer, run }: ObservationOf<'wants-grant' | 'agent-ended'>, at: number): void {
+    const finishedAt = this.#finishedAt.get(peer) ?? new Map<string, number>();
+    this.#finishedAt.set(peer, finishedAt.set(this.#requests.get(taskOfRun(run)) ?? '', at));
+  }
+
+  #onEnd({ at, task, state }: ObservationOf<'told-end'>): void {
     const [request, attempt] = [this.#requests.get(task), state.attempts.at(-1)];
     // An attempt without a cost has only published what another agent made.
     if (request === undefined || !attempt?.costUsd || state.phase.name === 'cancelled') return;
-    const first = this.#ends.get(request)?.attempt;
-    if (first === undefined) return void this.#ends.set(request, { attempt, peer, at });
+    const first = this.#ends.get(request);
+    if (first === undefined) return void this.#ends.set(request, attempt);
     if ((first.worker === attempt.worker && first.startedAt === attempt.startedAt) || this.#excused.has(request))
       return;
     this.#report({

@@ -40,6 +40,8 @@ export class TakenOverAlone implements Observer {
       case 'asked':
         if (observation.command.type === 'adopt') this.#adopted.add(observation.command.task);
         return;
+      case 'taken-over':
+        return void this.#adopted.add(observation.task);
       case 'record':
         return this.#note(observation.peer, observation.task.id, originGenerationOf(observation.task).electorate);
       case 'generation':

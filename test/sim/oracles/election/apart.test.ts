@@ -1,7 +1,17 @@
 import { describe, expect, it } from 'vitest';
-import { enterGeneration, initialState } from '../../../../src/protocol/state.ts';
 import type { Observation } from '../../observers/observation.ts';
-import { accepts, assignedTo, found, generation, names, recorded, starts, task, versionOf } from '../histories.ts';
+import {
+  accepts,
+  assignedTo,
+  forked,
+  found,
+  generation,
+  names,
+  recorded,
+  starts,
+  task,
+  versionOf,
+} from '../histories.ts';
 
 describe('I14 (a worker does not lead its own task)', () => {
   const up = names.map((peer): Observation => ({ at: 0, peer, type: 'peer', change: 'started', leases: 0 }));
@@ -32,9 +42,7 @@ describe('I14 (a worker does not lead its own task)', () => {
   });
 
   it('does not count a worker of one copy that leads the other', () => {
-    const initial = enterGeneration(initialState, generation(names, { forced: true }));
-    const copy = accepts('alpha', versionOf(1, 0), initial, { initial });
-    expect(found(recorded(), ...up, leads, copy, ...works)).not.toContain('I14');
+    expect(found(recorded(), ...up, leads, ...forked(names), ...works)).not.toContain('I14');
   });
 
   it('considers the latest electors, even if another peer receives the old record later', () => {

@@ -103,7 +103,7 @@ export class LeadersApart implements Observer {
   }
 
   #onStart(task: TaskId, peer: string, at: number): void {
-    if (this.#electorates.mayFork(task)) return;
+    if (this.#electorates.hasForked(task)) return;
     // While the agent waits for its claim, the peer may hand its lease over, and win it back from a slow elector.
     if (this.#assignments.get(task)?.releasers.has(peer)) return;
     const isCalm = this.#cuts.size === 0 && at - this.#troubledAt >= calmMs;

@@ -10,6 +10,7 @@ import type { Observation } from '../../observers/observation.ts';
 import {
   accepts,
   assignedTo,
+  forked,
   found,
   generation,
   majorityAccepts,
@@ -35,22 +36,34 @@ describe('I1 (one leader at a time)', () => {
     expect(found(recorded(), leads(['alpha', 'beta']))).toEqual(['I1']);
   });
 
-  it('is not guaranteed if the task had an electorate of two', () => {
+  it('holds for an electorate of two', () => {
     const two = taskOf(['alpha', 'beta']);
     const leaders: Observation = { at: 5, peer: 'alpha', type: 'leads', task: two.id, leaders: ['alpha', 'beta'] };
-    expect(found(recorded(two), leaders)).toEqual([]);
+    expect(found(recorded(two), leaders)).toEqual(['I1']);
   });
 
-  it('is not guaranteed if a generation was forced', () => {
-    const next = enterGeneration(initialState, generation(['alpha'], { forced: true }));
-    const installed: Observation = {
-      at: 2,
-      peer: 'alpha',
-      type: 'register',
-      task: task.id,
-      register: { initial: next, promised: null, accepted: null },
-    };
-    expect(found(recorded(), installed, leads(['alpha', 'beta']))).toEqual([]);
+  describe('after a forced generation', () => {
+    const assigned = assignedTo('alpha');
+    const initial = enterGeneration(assigned, generation(['beta', 'gamma'], { forced: true }));
+    const campaigns = (peer: string, round: number) => accepts(peer, versionOf(round, 0, peer), initial, { initial });
+    const takeover = [recorded(), ...majorityAccepts(versionOf(1, 0), assigned), campaigns('beta', 1)];
+
+    it('holds if that generation has begun with all that was committed', () => {
+      expect(found(...takeover, campaigns('gamma', 2), leads(['beta', 'gamma']))).toEqual(['I1']);
+    });
+
+    it('is not guaranteed if that generation lacks a committed state', () => {
+      expect(found(recorded(), ...forked(), leads(['alpha', 'beta']))).toEqual([]);
+    });
+
+    it('is not guaranteed once the former electors renew a lease', () => {
+      expect(found(...takeover, leads(['alpha', 'beta']))).toEqual([]);
+    });
+
+    it('is not guaranteed once the former electors commit again', () => {
+      const later = majorityAccepts(versionOf(1, 1), { ...assigned, priority: 'high' });
+      expect(found(...takeover, ...later, campaigns('gamma', 2), leads(['beta', 'gamma']))).toEqual([]);
+    });
   });
 });
 

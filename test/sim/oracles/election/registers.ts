@@ -86,6 +86,7 @@ export class GrowingRegisters implements Observer {
     const written: Written = known ?? { ...accepted, holders: new Set(), committed: false };
     if (known === undefined) {
       book.written.set(name, written);
+      this.#electorates.forks.onAccepted(observation.task, accepted.value);
       this.#noteOrigin(book, accepted, observation);
     } else if (known.value !== accepted.value) {
       this.#wrong(observation, `${name} has two values`);
@@ -124,6 +125,7 @@ export class GrowingRegisters implements Observer {
     const lost = latest === undefined ? null : lostSince(latest.value, accepted.value);
     if (lost !== null) this.#wrong(observation, `${describeVersion(accepted.version)} was committed and ${lost}`);
     book.committed.push(accepted);
+    this.#electorates.forks.onCommitted(observation.task, accepted.value);
   }
 
   #bookFor(observation: ObservationOf<'register'>): Book {
@@ -135,6 +137,7 @@ export class GrowingRegisters implements Observer {
     if (known !== undefined) return known;
     const generation = register.initial?.generation ?? null;
     if (generation !== null && !generation.forced) this.#checkSeal(books, observation);
+    if (register.initial !== null) this.#electorates.forks.onNewGeneration(task, register.initial);
     const size = generation?.electorate.length ?? this.#electorates.originSize(task);
     const book: Book = {
       majority: majorityOf(size),

@@ -120,7 +120,7 @@ export class TrueAccounts implements Observer {
     const { task, attempt, spendableUsd } = job;
     const state = this.#registers.committed(task.id).find(({ attemptsStarted }) => attemptsStarted === attempt);
     // After a fork, each copy of a task counts its own costs.
-    if (state === undefined || this.#electorates.mayFork(task.id)) return;
+    if (state === undefined || this.#electorates.hasForked(task.id)) return;
     const wrong = (text: string): void => this.#wrong(at, task.id, `attempt ${attempt} starts, and ${text}`);
     for (const { number, costUsd } of state.attempts) {
       const spent = this.#spentBy.get(runIdOf(task.id, number)) ?? 0;

@@ -2,7 +2,18 @@ import { describe, expect, it } from 'vitest';
 import { cancel, endAttempt, enterGeneration, initialState, type TaskState } from '../../../../src/protocol/state.ts';
 import { wallMs } from '../../../../src/protocol/values/ids.ts';
 import type { Observation } from '../../observers/observation.ts';
-import { accepts, assignedTo, commits, doneWith, found, generation, recorded, task, versionOf } from '../histories.ts';
+import {
+  accepts,
+  assignedTo,
+  commits,
+  doneWith,
+  forked,
+  found,
+  generation,
+  recorded,
+  task,
+  versionOf,
+} from '../histories.ts';
 
 describe('I4 (no acknowledged task is lost) and I5 (every task ends)', () => {
   const acknowledged: Observation = {
@@ -46,12 +57,13 @@ describe('I8 (what a person was told stays true)', () => {
     expect(found(recorded(), shown('alpha', end), shown('beta', doneWith(commits[1])))).toEqual(['I8']);
   });
 
-  it('lets a result replace another end if the task was forced to continue, but nothing may replace a result', () => {
+  it('lets a result replace another end if the task has forked, but nothing may replace a result', () => {
     const initial = enterGeneration(initialState, generation(['alpha'], { forced: true }));
     const forced = accepts('alpha', versionOf(1, 0), initial, { initial });
     const end = doneWith(commits[0]);
-    expect(found(recorded(), forced, shown('alpha', cancelled), shown('beta', end))).toEqual([]);
-    expect(found(recorded(), forced, shown('alpha', end), shown('beta', cancelled))).toEqual([]);
+    expect(found(recorded(), forced, shown('alpha', cancelled), shown('beta', end))).toEqual(['I8']);
+    expect(found(recorded(), ...forked(), shown('alpha', cancelled), shown('beta', end))).toEqual([]);
+    expect(found(recorded(), ...forked(), shown('alpha', end), shown('beta', cancelled))).toEqual([]);
     const other = endAttempt(
       assignedTo('alpha'),
       {
@@ -60,7 +72,7 @@ describe('I8 (what a person was told stays true)', () => {
       },
       wallMs(9),
     );
-    expect(found(recorded(), forced, shown('alpha', end), shown('beta', other))).toEqual(['I8']);
+    expect(found(recorded(), ...forked(), shown('alpha', end), shown('beta', other))).toEqual(['I8']);
   });
 
   it('is violated by a cancel that was reported as done but was not', () => {

@@ -6,7 +6,7 @@ import type { Electorates, Report } from '../oracle.ts';
 
 /**
  * I8: what a person was told is never taken back. This covers the end of a task on every peer, also after pruning, and
- * the answer to a `cancel`. If a task was forced to continue without a majority, a result may still replace another
+ * the answer to a `cancel`. If a task has forked, a result may still replace another
  * end. rounds.ts checks what later submissions start with.
  */
 export class EndsAreFinal implements Observer {
@@ -53,19 +53,19 @@ export class EndsAreFinal implements Observer {
 
   #onPruned({ at, peer, tombstone: { task, end } }: ObservationOf<'pruned'>): void {
     const known = this.#ends.get(task);
-    if (known === undefined || known.phase.name === end.name || this.#electorates.mayFork(task)) return;
+    if (known === undefined || known.phase.name === end.name || this.#electorates.hasForked(task)) return;
     const text = `ended ${known.text} for ${known.peer}, but is pruned as ${end.name} at ${peer}`;
     this.#report({ invariant: 'I8', at, task, text });
   }
 
   #onShown({ at, peer, task, phase }: ObservationOf<'shows'>): void {
-    if (phase === null || phase === 'cancelled' || !this.#cancelled.has(task) || this.#electorates.mayFork(task))
+    if (phase === null || phase === 'cancelled' || !this.#cancelled.has(task) || this.#electorates.hasForked(task))
       return;
     this.#report({ invariant: 'I8', at, task, text: `was reported as cancelled, but is ${phase} at ${peer}` });
   }
 
   #mayBeat(task: TaskId, one: Phase, other: Phase): boolean {
-    if (!this.#electorates.mayFork(task)) return false;
+    if (!this.#electorates.hasForked(task)) return false;
     if (one.name !== 'done') return other.name !== 'done';
     return other.name !== 'done' || one.result.pullRequest?.number === other.result.pullRequest?.number;
   }

@@ -1,4 +1,5 @@
 import type { Task } from '../../../../src/protocol/record.ts';
+import { isReplyToWork } from '../../../../src/protocol/task/replies.ts';
 import { defaultTiming } from '../../../../src/protocol/timing.ts';
 import type { TaskId } from '../../../../src/protocol/values/ids.ts';
 import type { Observation, Observer } from '../../observers/observation.ts';
@@ -24,8 +25,8 @@ export const mayTake = (specialties: readonly string[], { body: { requires } }: 
   !requires.explicit || requires.specialties.every((specialty) => specialties.includes(specialty));
 
 /**
- * I19: a PC starts the task with the highest priority. Of one priority it starts the oldest, and a task of its own
- * specialty counts as one hour older. Only for runs without faults.
+ * I19: a PC starts the task with the highest priority. Of one priority it starts work that a person has replied to, and
+ * then the oldest. A task of its own specialty counts as one hour older. Only for runs without faults.
  */
 export class StartsInOrder implements Observer {
   readonly #report: Report;
@@ -76,9 +77,11 @@ export class StartsInOrder implements Observer {
       (body.requires.specialties.some((one) => one !== 'general' && specialties.includes(one)) ? hourMs : 0);
     for (const other of this.#waiting.values()) {
       if (at - other.changedAt < closeMs || !mayTake(specialties, other.task)) continue;
-      const lead = priorities.indexOf(other.priority) - priorities.indexOf(started.priority);
+      const lead =
+        priorities.indexOf(other.priority) - priorities.indexOf(started.priority) ||
+        Number(isReplyToWork(other.task.body)) - Number(isReplyToWork(started.task.body));
       if (lead < 0 || (lead === 0 && ageOf(other) <= ageOf(started) + closeMs)) continue;
-      const why = lead > 0 ? 'has a lower priority' : 'comes later in its queue';
+      const why = lead > 0 ? 'is less urgent' : 'comes later in its queue';
       other.overtaken ??= { at, text: `${peer} took task ${task.slice(0, 8)}, which ${why}` };
     }
   }

@@ -3,7 +3,7 @@ import type { SavedWork } from '../../../../src/protocol/checkpoint.ts';
 import { isNewerCheckpoint } from '../../../../src/protocol/checkpoint.ts';
 import { generationOf } from '../../../../src/protocol/coordination/generation.ts';
 import type { Task } from '../../../../src/protocol/record.ts';
-import { AttemptLimits, type AttemptRecord } from '../../../../src/protocol/state.ts';
+import { AttemptLimits, type AttemptRecord, type TaskState } from '../../../../src/protocol/state.ts';
 import { type BlobId, type PeerId, type RunId, runIdOf, type TaskId } from '../../../../src/protocol/values/ids.ts';
 import type { Observation, ObservationOf, Observer } from '../../observers/observation.ts';
 import { peerIdOf } from '../../world.ts';
@@ -51,12 +51,20 @@ export class NewestCheckpoint implements Observer {
     const name = `attempt ${attempt} of ${peer}`;
     // Salvaged work is only on the PC that has saved it, and I33 watches it.
     if (saved !== null && this.#isSalvaged(task, saved)) return null;
+    // After a fork, only the history that has assigned this attempt counts, and only if it has had the checkpoint.
+    const isComparable = ({ attemptsStarted, attempts, phase }: TaskState): boolean =>
+      this.#electorates.hasForked(task.id)
+        ? phase.name === 'assigned' &&
+          phase.attempt === attempt &&
+          phase.worker === peerIdOf(peer) &&
+          attempts.some(({ checkpoints }) =>
+            checkpoints.some(({ commit, at }) => commit === checkpoint?.commit && at === checkpoint.at),
+          )
+        : attemptsStarted < attempt;
     const missed = states.find(
-      (state) =>
-        state.attemptsStarted < attempt && state.checkpoint !== null && isNewerCheckpoint(state.checkpoint, checkpoint),
+      (state) => isComparable(state) && state.checkpoint !== null && isNewerCheckpoint(state.checkpoint, checkpoint),
     );
-    // After a fork, each copy of a task has its own checkpoints.
-    if (missed !== undefined && !this.#electorates.mayFork(task.id))
+    if (missed !== undefined)
       return `${name} continues from ${checkpoint?.blob.slice(-6) ?? 'nothing'}, not from ${missed.checkpoint?.blob.slice(-6)}`;
     const assigned = states.find(({ attemptsStarted }) => attemptsStarted === attempt);
     const lapses = assigned === undefined ? 0 : lapsesInRow(assigned.attempts);

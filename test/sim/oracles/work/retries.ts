@@ -92,7 +92,8 @@ export class KeptForRetries implements Observer {
       this.#tasks.get(id),
       this.#failed.get(id) ?? (dropsSession ? this.#published.get(id) : undefined),
     ];
-    if (task === undefined || state === undefined || state.checkpoint === null || this.#electorates.mayFork(id)) return;
+    if (task === undefined || state === undefined || state.checkpoint === null || this.#electorates.hasForked(id))
+      return;
     const { key, round } = task.body;
     const isOld = wallMs >= (state.attempts.at(-1)?.endedAt ?? 0) + defaultTiming.savedWorkRetentionMs;
     const isElector = generationOf(task, state).electorate.includes(this.#idOf(peer));
@@ -116,7 +117,7 @@ export class KeptForRetries implements Observer {
     if (next === undefined || this.#afresh.has(next.body.key)) return;
     const { savedWork } = next.body;
     // Each copy of a forked task may have saved other work. A retry may continue from any of it.
-    if (savedWork !== undefined && this.#electorates.mayFork(savedWork.task)) return;
+    if (savedWork !== undefined && this.#electorates.hasForked(savedWork.task)) return;
     const before = [...this.#failed].flatMap(([task, state]) =>
       shown.has(task) ? this.#savedIn(task, state, next) : [],
     );
@@ -132,7 +133,7 @@ export class KeptForRetries implements Observer {
   #savedIn(id: TaskId, { checkpoint }: TaskState, next: Task): readonly SavedWork['checkpoint']['blob'][] {
     const task = this.#tasks.get(id);
     if (task?.body.key !== next.body.key || task.body.round !== next.body.round - 1) return [];
-    if (this.#electorates.mayFork(id)) return [];
+    if (this.#electorates.hasForked(id)) return [];
     const saved = checkpoint ?? task.body.savedWork?.checkpoint;
     return saved === undefined ? [] : [saved.blob];
   }

@@ -24,6 +24,9 @@ export class CommuterRepository implements Observer {
   readonly #followUps: FollowUps;
   readonly #issues: Draft[] = [];
   readonly #tasks = new Map<TaskId, Task>();
+  readonly #closed = new Set<TaskKey>();
+  /** By PC: the commands that its poll still waits for. */
+  readonly #unansweredCancels = new Map<string, Set<string>>();
   /** When each request's question is answered on the forge. */
   readonly #answeredAt = new Map<string, number>();
 
@@ -46,15 +49,27 @@ export class CommuterRepository implements Observer {
     this.#issues.push(draftOf({ key: issueKey(repository, number), title: `Issue ${number}`, source, repository }));
   }
 
-  /** Returns the issues for which this PC shows no result. */
+  /** Closes one of the three newest issues, which are the most likely to wait. */
+  closeIssue(observer: Observer): void {
+    if (this.#issues.length === 0) return;
+    const { key } = this.#random.pick(this.#issues.slice(-3));
+    this.#closed.add(key);
+    observer.see({ at: this.#world.nowMs, type: 'issue-closed', key });
+  }
+
+  /** Returns the open issues for which this PC shows neither a result nor a cancel. */
   listUnsolved(name: string): readonly TaskKey[] {
-    const isSolved = (key: TaskKey): boolean => this.#world.rounds(name, key).some(({ end }) => end?.name === 'done');
+    const isSolved = (key: TaskKey): boolean =>
+      this.#closed.has(key) ||
+      this.#world.rounds(name, key).some(({ end }) => end !== null && end.name !== 'failed' && !isDuplicate(end));
     return this.#issues.flatMap(({ key }) => (isSolved(key) ? [] : key));
   }
 
   see(observation: Observation): void {
     if (observation.type === 'replied' && observation.reply.type === 'claims-read')
       this.#world.queue.after(0, () => this.#decide(observation.peer));
+    if (observation.type === 'replied' && this.#unansweredCancels.get(observation.peer)?.delete(observation.id))
+      this.#world.queue.after(0, () => this.#finishPoll(observation.peer));
     if (observation.type === 'record') this.#tasks.set(observation.task.id, observation.task);
     const task = observation.type === 'told-end' ? this.#tasks.get(observation.task) : undefined;
     if (task !== undefined && !this.#answeredAt.has(requestOf(task.body)))
@@ -70,15 +85,31 @@ export class CommuterRepository implements Observer {
   }
 
   #decide(name: string): void {
+    const cancels: string[] = [];
+    const reason = 'the issue was closed';
     for (const draft of this.#issues) {
       if (!this.#world.isRunning(name) || this.#world.view(name)?.remoteHolder(repository, claimSubjectOf(draft)))
         continue;
       const [latest] = this.#world.rounds(name, draft.key).filter(({ end }) => !isDuplicate(end));
+      if (this.#closed.has(draft.key)) {
+        if (latest?.end === null)
+          cancels.push(this.#world.command(name, { type: 'cancel', task: latest.task, reason }));
+        continue;
+      }
       if (latest === undefined) this.#world.submit(name, draft);
       if (latest?.end?.name !== 'failed') continue;
       const answeredAt = this.#answeredAt.get(requestOf({ ...draft, round: latest.round })) ?? Infinity;
       if (answeredAt <= this.#world.nowMs) this.#world.retry(name, latest.task, { words: 'The left one.' });
     }
     this.#followUps.poll(name, watchKey);
+    this.#unansweredCancels.set(name, new Set(cancels));
+    this.#finishPoll(name);
+  }
+
+  /** Like the real poller, it waits for the replies to its cancels. */
+  #finishPoll(name: string): void {
+    if (this.#unansweredCancels.get(name)?.size !== 0) return;
+    this.#unansweredCancels.delete(name);
+    if (this.#world.isRunning(name)) this.#world.command(name, { type: 'polled', key: watchKey });
   }
 }

@@ -1,150 +1,28 @@
-import { isTerminal } from '../../../../src/protocol/state.ts';
-import { discardedUsdOf } from '../../../../src/protocol/task/discarded-costs.ts';
-import { addUsd } from '../../../../src/protocol/values/money.ts';
-import { VirtualClaimRefs } from '../../forge/claim-refs.ts';
-import { FollowUps } from '../../forge/follow-ups.ts';
-import { VirtualForge } from '../../forge/forge.ts';
-import { Maintainers } from '../../forge/maintainers.ts';
-import { Wire } from '../../forge/wire.ts';
-import { type AgentTraits, Workers } from '../../forge/workers.ts';
-import { Observers } from '../../observers/observers.ts';
-import { Trace } from '../../observers/trace.ts';
-import { ReportedCosts } from '../../oracles/claims/kept-work.ts';
-import { EventQueue } from '../../queue.ts';
-import { Random } from '../../random.ts';
-import type { Pc, RunOptions, RunResult, Violation } from '../../result.ts';
-import { World } from '../../world.ts';
-import { traitsOf } from '../profile.ts';
+import type { RunOptions, RunResult } from '../../result.ts';
 import { CommuterDays } from './days.ts';
-import { CommuterRepository } from './repository.ts';
+import { runHousehold } from './household.ts';
 
 const days = 7;
 const usualIssues = 21;
-const metMs = 5_000;
-const stretchMs = 60_000;
-/** The time limit of I5 for each issue that is left after the week. */
-const issueMs = 10 * 60_000;
-const retiredShare = 0.3;
-
-const { calm } = traitsOf;
-const agents: AgentTraits = {
-  ...calm.agents,
-  workMs: [60_000, 420_000],
-  failures: 0.03,
-  questions: 0.2,
-  shareBeforeQuestion: 0.5,
-};
 
 /**
  * The profile `commuter`: a week of a laptop that leaves home, and of PCs that stay there. A day lasts `durationMs`.
  * Labels, questions, answers and reviews arrive all the time.
  */
-export function runCommuterWeek(options: RunOptions): RunResult {
-  const { seed, durationMs: dayMs } = options;
-  const root = new Random(seed).fork('commuter');
-  const random = (purpose: string): Random => root.fork(purpose);
-  const pcs = drawHousehold(options, random('pcs'));
-  const names = pcs.map(({ name }) => name);
-  const retired = random('retired').chance(retiredShare) ? ['retired'] : [];
-
-  const [queue, trace, observers] = [new EventQueue(), new Trace(), new Observers()];
-  const forge = new VirtualForge(() => queue.nowMs, observers);
-  const wire = new Wire(queue, random('wire'), calm.wire);
-  const workers = new Workers(forge, wire, random('agents'), { ...agents, workMs: options.workMs ?? agents.workMs });
-  const maintainers = new Maintainers(queue, random('maintainers'), forge, { ...calm.maintainers, comments: 0.35 });
-  const world = new World([...pcs, ...retired.map((name) => ({ name }))], {
-    queue,
-    random,
-    agents: workers,
-    claimRefs: new VirtualClaimRefs(new Wire(queue, random('claims'), calm.wire)),
-    conditions: calm.conditions,
-    observer: observers,
-    trace,
-    recording: false,
+export const runCommuterWeek = (options: RunOptions): RunResult =>
+  runHousehold(options, {
+    pcRange: [2, 3],
+    retiredShare: 0.3,
+    live({ world, random, observers, repository, names }) {
+      const { durationMs: dayMs } = options;
+      const labels = random('labels');
+      for (let issue = 0; issue < (options.tasks || usualIssues); issue += 1)
+        world.queue.after(labels.between(0, days * dayMs), () => repository.label());
+      const commute = new CommuterDays(world, random('days'), observers, names.slice(1), dayMs);
+      for (let day = 1; day <= days; day += 1) {
+        commute.beginDay();
+        world.runFor(dayMs);
+        options.onProgress?.(day / days, observers.history.ended);
+      }
+    },
   });
-  const followUps = new FollowUps(world, forge);
-  const repository = new CommuterRepository(world, random('repository'), followUps);
-  const costs = new ReportedCosts();
-  for (const observer of [maintainers, followUps, repository, costs]) observers.add(observer);
-  observers.judge.watchClaims();
-
-  world.runFor(metMs);
-  for (const name of retired) world.kill(name);
-  repository.watch(names);
-  const labels = random('labels');
-  for (let issue = 0; issue < (options.tasks || usualIssues); issue += 1)
-    queue.after(labels.between(0, days * dayMs), () => repository.label());
-  const commute = new CommuterDays(world, random('days'), observers, names.slice(1), dayMs);
-  for (let day = 1; day <= days; day += 1) {
-    commute.beginDay();
-    world.runFor(dayMs);
-    options.onProgress?.(day / days, observers.history.ended);
-  }
-
-  workers.calmDown();
-  maintainers.calmDown();
-  const unsolved = finishWork(world, repository, names, observers);
-  const { judge, history, failovers, named, log } = observers;
-  return {
-    seed,
-    profile: 'commuter',
-    peers: world.names,
-    pcs,
-    virtualMs: world.nowMs,
-    events: trace.events,
-    violations: [...judge.violations, ...unsolved, ...names.flatMap((name) => checkCosts(world, name, costs))],
-    occurred: named.counts,
-    trace: trace.hash,
-    lastEvents: judge.findings.length === 0 ? [] : log.about(judge.suspect),
-    tasks: history.histories(
-      (task) => world.phase('desktop', task) ?? 'lost',
-      (task) => workers.durationsOf(task),
-    ),
-    faults: history.faults,
-    failoversMs: failovers.ms,
-    headlessFailoversMs: failovers.headlessMs,
-    agentTime: workers.agentTime.totals,
-    traffic: null,
-  };
-}
-
-/** The laptop comes first. */
-function drawHousehold({ peers }: RunOptions, random: Random): readonly Pc[] {
-  return Array.from({ length: Math.max(2, peers || random.whole(2, 3)) }, (_, index) => ({
-    name: ['laptop', 'desktop'][index] ?? `server${index - 1}`,
-    specialties: ['general'],
-    capacity: random.whole(1, 2),
-    speed: 1,
-  }));
-}
-
-/** With all PCs at home, every task must end, and every issue must get a result. */
-function finishWork(
-  world: World,
-  repository: CommuterRepository,
-  names: readonly string[],
-  observers: Observers,
-): readonly Violation[] {
-  const isBusy = (name: string): boolean =>
-    repository.listUnsolved(name).length > 0 || world.tasks(name).some(({ state }) => !isTerminal(state));
-  const untilMs = world.nowMs + (repository.listUnsolved('desktop').length + 3) * issueMs;
-  do world.runFor(stretchMs);
-  while (names.some(isBusy) && world.nowMs < untilMs);
-  const at = world.nowMs;
-  for (const task of observers.judge.acknowledged)
-    for (const peer of names) observers.see({ at, peer, type: 'shows', task, phase: world.phase(peer, task) });
-  return names.flatMap((name) =>
-    repository
-      .listUnsolved(name)
-      .map((key) => ({ invariant: 'I5', atMs: at, text: `${name} has no result for ${key}` })),
-  );
-}
-
-function checkCosts(world: World, name: string, { totalUsd }: ReportedCosts): readonly Violation[] {
-  const shownUsd = world
-    .tasks(name)
-    .flatMap((task) => [task.state.spentUsd, discardedUsdOf(task)])
-    .reduce(addUsd, 0);
-  const text = `${name} shows $${shownUsd}, and the agents have reported $${totalUsd}`;
-  return shownUsd === totalUsd ? [] : [{ invariant: 'I33', atMs: world.nowMs, text }];
-}

@@ -1,0 +1,156 @@
+import { claimSubjectOf } from '../../../../src/protocol/coordination/claim.ts';
+import { requestOf, type Task } from '../../../../src/protocol/record.ts';
+import type { TaskId, TaskKey } from '../../../../src/protocol/values/ids.ts';
+import type { Observation, ObservationOf, Observer } from '../../observers/observation.ts';
+import type { Report } from '../oracle.ts';
+import type { RunningAgent, RunningAgents } from './agents.ts';
+
+const maxIdleMs = 10 * 60_000;
+/** A claim that is this young may have been written after the other PC's read. */
+const readMs = 5_000;
+
+const subjectOf = ({ body }: Task): string => String(claimSubjectOf(body));
+
+/**
+ * I35: within ten minutes, an idle PC starts a task that it knows, and a pending cancel applies. The time counts while
+ * no agent works on the task's issue or pull request, and no PC has reserved it.
+ */
+export class NoTaskIsLeft implements Observer {
+  readonly #report: Report;
+  readonly #agents: RunningAgents;
+  /** By peer: since when each task has waited for it. */
+  readonly #waitingSince = new Map<string, ReadonlyMap<TaskId, number>>();
+  /** By request. */
+  readonly #reservedAt = new Map<string, number>();
+
+  constructor(report: Report, agents: RunningAgents) {
+    this.#report = report;
+    this.#agents = agents;
+  }
+
+  see(observation: Observation): void {
+    if (observation.type === 'peer' || observation.type === 'agent-started')
+      this.#waitingSince.delete(observation.peer);
+    if (observation.type === 'claim-written' && observation.claim.holder?.isReservation)
+      this.#reservedAt.set(requestOf(observation.claim.holder), observation.at);
+    if (observation.type === 'shows-open-tasks') this.#onSample(observation);
+  }
+
+  #onSample({ at, peer, tasks }: ObservationOf<'shows-open-tasks'>): void {
+    const awake = this.#agents.all.filter((agent) => this.#agents.awakeSince(agent.peer) <= at);
+    const isIdle = awake.every((agent) => agent.peer !== peer);
+    const waitingSince = new Map<TaskId, number>();
+    for (const { task, cancelPending } of tasks) {
+      const isAtWork = awake.some(({ job }) => subjectOf(job.task) === subjectOf(task));
+      if (!cancelPending && (!isIdle || isAtWork)) continue;
+      const since = this.#waitingSince.get(peer)?.get(task.id) ?? at;
+      waitingSince.set(task.id, since);
+      if (at - Math.max(since, this.#reservedAt.get(requestOf(task.body)) ?? 0) < maxIdleMs) continue;
+      const text = cancelPending ? `its cancel stays pending on ${peer}` : `${peer} is idle, and does not start it`;
+      this.#report({ invariant: 'I35', at, task: task.id, text });
+      waitingSince.delete(task.id);
+    }
+    this.#waitingSince.set(peer, waitingSince);
+  }
+}
+
+/** I36: no takeover stops an agent that held its claim at the time, and has been awake since, except to cancel. */
+export class TakeoversSpareHolders implements Observer {
+  readonly #report: Report;
+  readonly #agents: RunningAgents;
+  readonly #takenOver = new WeakMap<RunningAgent, { readonly by: string; readonly at: number }>();
+  readonly #cancelled = new Set<TaskId>();
+  /** By peer and task: since when the PC has held the claim with a quorum, and without a sleep. */
+  readonly #claimedAt = new Map<string, number>();
+
+  constructor(report: Report, agents: RunningAgents) {
+    this.#report = report;
+    this.#agents = agents;
+  }
+
+  see(observation: Observation): void {
+    switch (observation.type) {
+      case 'asked':
+        if (observation.command.type === 'cancel') this.#cancelled.add(observation.command.task);
+        return;
+      case 'claim-written':
+        return this.#onClaim(observation);
+      case 'taken-over':
+        return this.#onTakeover(observation);
+      case 'agent-stopped':
+        return this.#onStopped(observation);
+      default:
+    }
+  }
+
+  #onClaim({ at, peer, replaced, claim: { holder } }: ObservationOf<'claim-written'>): void {
+    const isRenewal = holder?.hasQuorum && holder.name === replaced?.name && holder.task === replaced.task;
+    if (replaced !== null && !isRenewal) this.#claimedAt.delete(`${replaced.name} ${replaced.task}`);
+    const key = `${peer} ${holder?.task}`;
+    const isHeld = (this.#claimedAt.get(key) ?? -1) >= this.#agents.awakeSince(peer);
+    if (holder?.name === peer && holder.hasQuorum && !isHeld) this.#claimedAt.set(key, at);
+  }
+
+  #onTakeover({ at, peer, task }: ObservationOf<'taken-over'>): void {
+    for (const agent of this.#agents.all) {
+      const claimedAt = this.#claimedAt.get(`${agent.peer} ${task}`) ?? Infinity;
+      const isHealthy = this.#agents.awakeSince(agent.peer) <= claimedAt && at - claimedAt >= readMs;
+      if (agent.job.task.id === task && agent.peer !== peer && isHealthy) this.#takenOver.set(agent, { by: peer, at });
+    }
+  }
+
+  #onStopped({ at, peer, run, reason }: ObservationOf<'agent-stopped'>): void {
+    const agent = this.#agents.find(peer, run);
+    const takeover = agent && this.#takenOver.get(agent);
+    if (agent === undefined || takeover === undefined || reason === 'draining') return;
+    const { id } = agent.job.task;
+    if (this.#cancelled.has(id) || this.#agents.awakeSince(peer) > takeover.at) return;
+    const text = `${peer} must stop, because ${takeover.by} took the task over while ${peer} held the claim`;
+    this.#report({ invariant: 'I36', at, task: id, text });
+  }
+}
+
+/**
+ * I37: a PC that takes over a task starts no agent for an issue that was closed while the PC was off or asleep. The
+ * exception is a claim that has expired for this PC, while another PC polls and still leaves the issue to its holder.
+ */
+export class StalePcsAsk implements Observer {
+  readonly #report: Report;
+  readonly #agents: RunningAgents;
+  readonly #closedAt = new Map<TaskKey, number>();
+  /** By peer and task. */
+  readonly #takenOverAt = new Map<string, number>();
+  readonly #claimed = new Set<TaskId>();
+  /** When each PC has last polled. */
+  readonly #pollers = new Map<string, number>();
+
+  constructor(report: Report, agents: RunningAgents) {
+    this.#report = report;
+    this.#agents = agents;
+  }
+
+  see(observation: Observation): void {
+    const { at } = observation;
+    if (observation.type === 'issue-closed') this.#closedAt.set(observation.key, at);
+    if (observation.type === 'asked' && observation.command.type === 'polled') this.#pollers.set(observation.peer, at);
+    if (observation.type === 'claim-written') {
+      const { replaced, claim } = observation;
+      if (replaced !== null) this.#claimed.delete(replaced.task);
+      if (claim.holder !== null) this.#claimed.add(claim.holder.task);
+    }
+    if (observation.type === 'taken-over') this.#onTakeover(observation);
+    if (observation.type !== 'agent-started') return;
+    const { peer, job } = observation;
+    const awakeSince = this.#agents.awakeSince(peer);
+    const isTakenOver = (this.#takenOverAt.get(`${peer} ${job.task.id}`) ?? -1) >= awakeSince;
+    if (isTakenOver && (this.#closedAt.get(job.task.body.key) ?? Infinity) < awakeSince)
+      this.#report({ invariant: 'I37', at, task: job.task.id, text: `${peer} starts an agent for a closed issue` });
+  }
+
+  #onTakeover({ at, peer, task }: ObservationOf<'taken-over'>): void {
+    const isPolledElsewhere = [...this.#pollers].some(
+      ([poller, polledAt]) => poller !== peer && polledAt >= this.#agents.awakeSince(poller),
+    );
+    if (!this.#claimed.has(task) || !isPolledElsewhere) this.#takenOverAt.set(`${peer} ${task}`, at);
+  }
+}

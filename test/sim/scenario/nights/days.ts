@@ -1,0 +1,145 @@
+import { isTerminal } from '../../../../src/protocol/state.ts';
+import type { Observation, Observer } from '../../observers/observation.ts';
+import type { Random } from '../../random.ts';
+import type { World } from '../../world.ts';
+import type { CommuterRepository } from '../commuter/repository.ts';
+
+const eveningShare = 0.05;
+const interruptionMs = 12_000;
+const sampleEveryMs = 30_000;
+/** A peer that has said goodbye exits within this time. */
+const shutdownMs = 10_000;
+const nightMs = 3 * 60_000;
+/** The rest of a night passes only on the wall clocks. */
+const skippedNightMs = 8 * 3_600_000;
+
+/**
+ * What happens to the PCs of a person who switches all of them off at night. They go off in any order and in any way,
+ * with tasks in the queue. Any of them are on in the morning, and the laptop may be away for most of the day.
+ */
+export class NightsAndDays implements Observer {
+  readonly #world: World;
+  readonly #random: Random;
+  readonly #observer: Observer;
+  readonly #repository: CommuterRepository;
+  readonly #dayMs: number;
+  #cuts = 0;
+  #notes = 0;
+  #eveningAt = 0;
+
+  constructor(world: World, random: Random, observer: Observer, repository: CommuterRepository, dayMs: number) {
+    this.#world = world;
+    this.#random = random;
+    this.#observer = observer;
+    this.#repository = repository;
+    this.#dayMs = dayMs;
+    this.#sample();
+  }
+
+  /** The worst moment for the other PCs to come on is right after a takeover. */
+  see({ type, at }: Observation): void {
+    if (type === 'taken-over' && at + interruptionMs < this.#eveningAt && this.#random.chance(0.15))
+      this.#world.queue.after(this.#random.between(0, interruptionMs), () => this.switchAllOn());
+  }
+
+  /** Runs a day, from a morning with some of the PCs until the end of its night. */
+  runDay(issues: number): void {
+    const { names } = this.#world;
+    this.#eveningAt = this.#world.nowMs + (1 - eveningShare) * this.#dayMs;
+    const first = this.#random.pick(names);
+    const share = this.#random.pick([0, 0, 0.3, 0.6]);
+    for (const name of names) {
+      const isEarly = name === first || this.#random.chance(share);
+      if (isEarly) this.#after(0, 0.02, () => this.#switchOn(name));
+      else if (this.#random.chance(0.6)) this.#after(0.05, 0.9, () => this.#switchOn(name));
+    }
+    const morningIssues = this.#random.whole(0, Math.floor((2 * issues) / 3));
+    const labelledAt = this.#random.between(0.02, 0.45);
+    this.#after(labelledAt, labelledAt, () => this.#label(morningIssues));
+    if (this.#random.chance(0.6)) this.#after(labelledAt + 0.02, labelledAt + 0.04, () => this.#leaveHome());
+    this.#after(0, 0.06, () => this.#steer());
+    this.#after(0, 0.9, () => this.#steer());
+    this.#world.runFor((1 - eveningShare) * this.#dayMs);
+    this.runEvening(issues - morningIssues);
+  }
+
+  /** Labels issues shortly before all PCs go off, and runs the night. */
+  runEvening(issues: number): void {
+    this.#after(0, 0.6 * eveningShare, () => this.#label(issues));
+    this.#after(0, eveningShare, () => this.#steer());
+    this.#world.runFor(eveningShare * this.#dayMs);
+    this.#switchAllOff();
+    if (this.#random.chance(0.5)) this.#repository.closeIssue(this.#observer);
+    this.#world.runFor(nightMs);
+    this.#world.leap(skippedNightMs);
+  }
+
+  switchAllOn(): void {
+    for (const name of this.#world.names) this.#switchOn(name);
+  }
+
+  #after(low: number, high: number, action: () => void): void {
+    this.#world.queue.after(this.#random.between(low, high) * this.#dayMs, action);
+  }
+
+  #label(count: number): void {
+    for (let issue = 0; issue < count; issue += 1) this.#repository.label();
+  }
+
+  #switchOn(name: string): void {
+    if (this.#world.isUp(name)) this.#world.wake(name);
+    else this.#world.start(name);
+  }
+
+  #switchAllOff(): void {
+    const world = this.#world;
+    const isPowerCut = this.#random.chance(0.2);
+    for (const name of this.#random.shuffled(world.names.filter((one) => world.isRunning(one)))) {
+      const way = isPowerCut ? 'power' : this.#random.pick(['shutdown', 'shutdown', 'lid', 'power']);
+      if (way === 'lid') world.sleep(name);
+      if (way === 'shutdown') {
+        world.leave(name);
+        world.runFor(shutdownMs);
+      }
+      if (way !== 'lid' && world.isUp(name)) world.kill(name);
+      if (isPowerCut) continue;
+      if (this.#random.chance(0.2)) this.#steer();
+      world.runFor(this.#random.magnitude(1_000, 120_000));
+    }
+  }
+
+  /** The laptop is back before the day ends. */
+  #leaveHome(): void {
+    const [peers, others] = [this.#world.names.slice(0, 1), this.#world.names.slice(1)];
+    this.#cuts += 1;
+    const id = this.#cuts;
+    const cut = this.#world.cut(peers, others);
+    this.#observer.see({ at: this.#world.nowMs, type: 'cut', id, kind: 'cut', peers, others });
+    this.#after(0.1, 0.45, () => {
+      this.#world.heal(cut);
+      this.#observer.see({ at: this.#world.nowMs, type: 'healed', id });
+    });
+  }
+
+  /** The person cancels a task, or writes to its agent, on any PC that is on. */
+  #steer(): void {
+    const world = this.#world;
+    const choices = world.names.flatMap((name) => this.#listOpenTasks(name).map(({ task }) => ({ name, task })));
+    if (choices.length === 0) return;
+    const { name, task } = this.#random.pick(choices);
+    this.#notes += 1;
+    const note = { key: `note-${this.#notes}`, by: null, at: world.wallMs(name), text: `Note ${this.#notes}` };
+    if (this.#random.chance(0.4)) world.command(name, { type: 'cancel', task: task.id, reason: 'a person asked' });
+    else world.command(name, { type: 'note', task: task.id, note });
+  }
+
+  #listOpenTasks(name: string) {
+    return this.#world.isRunning(name) ? this.#world.tasks(name).filter(({ state }) => !isTerminal(state)) : [];
+  }
+
+  #sample(): void {
+    this.#world.queue.after(sampleEveryMs, () => this.#sample());
+    for (const peer of this.#world.names)
+      this.#observer.see({ at: this.#world.nowMs, peer, type: 'shows-open-tasks', tasks: this.#listOpenTasks(peer) });
+  }
+}

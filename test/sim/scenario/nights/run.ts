@@ -1,0 +1,31 @@
+import type { RunOptions, RunResult } from '../../result.ts';
+import { runHousehold } from '../commuter/household.ts';
+import { NightsAndDays } from './days.ts';
+
+const days = 2;
+const usualIssuesPerDay = 6;
+const workMs = [40_000, 240_000] as const;
+
+/**
+ * The profile `nights`: an evening and two days of three to five PCs, which are all off at night. A day lasts `durationMs`. People
+ * label and close issues, answer questions, cancel tasks and send notes.
+ */
+export const runNights = (options: RunOptions): RunResult =>
+  runHousehold(
+    { ...options, workMs: options.workMs ?? workMs },
+    {
+      pcRange: [3, 5],
+      retiredShare: 0,
+      live({ world, random, observers, repository }) {
+        const life = new NightsAndDays(world, random('days'), observers, repository, options.durationMs);
+        observers.add(life);
+        const issues = Math.ceil(options.tasks / (days + 1)) || usualIssuesPerDay;
+        life.runEvening(issues);
+        for (let day = 1; day <= days; day += 1) {
+          life.runDay(issues);
+          options.onProgress?.(day / days, observers.history.ended);
+        }
+        life.switchAllOn();
+      },
+    },
+  );
