@@ -325,7 +325,7 @@ describe('the outcome of `peer submit`', () => {
     const short = open.id.slice(0, 8);
     expect(world.stdout).toEqual([short]);
     expect(world.stderr).toEqual([
-      `submitted: Fix the greeting\nspecialty: any\nTo see its state, run \`peer task ${short}\`.`,
+      `submitted: Fix the greeting\nspecialty: backend (label backend)\nTo see its state, run \`peer task ${short}\`.`,
     ]);
     expect(printSubmission(world.context(), reply, { follow: true })).toBe(open);
   });
