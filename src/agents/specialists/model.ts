@@ -17,8 +17,8 @@ const smallModelPattern = /haiku|-(?:luna|mini|nano)\b/i;
 
 /**
  * Selects the model. Precedence, highest first: the task, a specialist from the user or repository, config.json, a
- * built-in specialist. After a failure, the configured or default model replaces a specialist's small model. A task's
- * model or a specialist's larger model was chosen deliberately, so it stays.
+ * built-in specialist. The configured or default model replaces a specialist's small model after a failure, and if
+ * the specialty is only a guess. A task's model or a specialist's larger model was chosen deliberately, so it stays.
  */
 export function chooseModel(
   { body }: Task,
@@ -31,7 +31,9 @@ export function chooseModel(
     return { model: configuredModel };
   const own = { model: specialistModel, ...(specialist?.origin === 'built-in' && { isModelBuiltIn: true }) };
   if (!smallModelPattern.test(specialistModel)) return own;
-  return hasFailed ? { model: configuredModel } : { ...own, modelAfterFailure: configuredModel };
+  return hasFailed || body.requires.isGuess
+    ? { model: configuredModel }
+    : { ...own, modelAfterFailure: configuredModel };
 }
 
 /**

@@ -74,6 +74,8 @@ export const draftShape = {
      */
     explicit: z.boolean(),
     reason: z.string().max(Limits.line),
+    /** Set if the specialty comes only from the words of the issue, and no person has named it. */
+    isGuess: z.literal(true).exactOptional(),
     /**
      * The definition file of the submitter's custom specialist, for PCs that lack the file. Nested under `requires`
      * because older peers would reject an unknown top-level field of this size.

@@ -91,6 +91,7 @@ describe('if specialists have the same name', () => {
 });
 
 const requiring = (specialty: string) => ({ specialties: [specialty], explicit: false, reason: '' });
+const guessing = (specialty: string) => ({ ...requiring(specialty), isGuess: true as const });
 
 describe('the model', () => {
   it.each([
@@ -99,6 +100,15 @@ describe('the model', () => {
     ['a specialist of one’s own, before config.json', 'mobile', {}, 'opus', false, 'fable'],
     ['the task, before all others', 'mobile', { model: 'haiku' }, 'opus', true, 'haiku'],
     ['the agent, once work has failed on a small one', 'frontend', {}, null, true, null],
+    ['the agent, if a guess leads to a small one', 'frontend', { requires: guessing('frontend') }, null, false, null],
+    [
+      'a specialist also after a guess, if it is not small',
+      'mobile',
+      { requires: guessing('mobile') },
+      null,
+      false,
+      'fable',
+    ],
     ['a specialist also after a failure, if it is not small', 'mobile', {}, null, true, 'fable'],
   ])('is that of %s', async (_, specialty, asked, model, hasFailed, expected) => {
     own({ 'mobile.md': specialistFile('mobile', 'Mine.', 'model: fable\n') });

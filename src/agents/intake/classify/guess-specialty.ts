@@ -55,13 +55,14 @@ export function guessSpecialty(title: string, text: string): SpecialtyGuess | nu
 
 /**
  * Strips code blocks, HTML comments, block quotes and URLs, because pasted logs often mention tools unrelated to the
- * topic.
+ * topic. So do the headings and ticked boxes of an issue form, and the names of images.
  */
 const extractProse = (text: string): string =>
   text
     .replaceAll(/(```|~~~)[\s\S]*?(?:\1|$)/g, ' ')
     .replaceAll(/<!--[\s\S]*?(?:-->|$)/g, ' ')
-    .replaceAll(/^>.*$/gm, ' ')
+    .replaceAll(/^(?:>|#{1,6} |[-*] \[x\]).*$/gim, ' ')
+    .replaceAll(/<img\b[^<>]*>|!\[[^[\]]*\]/g, ' ')
     .replaceAll(/\bhttps?:[!-~]+/g, ' ');
 
 /** Returns the distinct keywords in the text. The longest phrase takes precedence over the words in it. */
@@ -98,11 +99,18 @@ const extendPhrases = (phrases: readonly string[], token: string): readonly stri
  * word "react", and a Japanese keyword is a phrase of characters, which needs no dictionary to find its boundaries.
  */
 const tokenPattern = /[\p{Script=Latin}\p{N}]+|\p{L}/gu;
+/** Without them, "add a test" matches the keyword "add test". */
+const articles = new Set(['a', 'an', 'the']);
 const finalLongVowelMark = /ー(?!\p{Script=Katakana})/gu;
 
 /** NFKC turns full-width letters (ＣＳＳ) and half-width katakana (ﾃｽﾄ) into their usual forms. */
 const toTokens = (text: string): readonly string[] =>
-  text.normalize('NFKC').toLowerCase().replaceAll(finalLongVowelMark, ' ').match(tokenPattern) ?? [];
+  text
+    .normalize('NFKC')
+    .toLowerCase()
+    .replaceAll(finalLongVowelMark, ' ')
+    .match(tokenPattern)
+    ?.filter((token) => !articles.has(token)) ?? [];
 
 const splitList = (list: string): readonly string[] =>
   list.split(',').map((item) => item.trim().replaceAll(/\s+/g, ' '));

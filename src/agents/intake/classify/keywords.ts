@@ -8,7 +8,7 @@ type KeywordWeight = (typeof keywordWeights)[number];
 export type KeywordLists = Readonly<Record<KnownSpecialty, Readonly<Record<KeywordWeight, string>>>>;
 
 /**
- * The keywords of each specialty by weight, in the singular. Case, plurals and hyphens are ignored. A phrase takes
+ * The keywords of each specialty by weight, in the singular. Case, plurals, hyphens and articles are ignored. A phrase takes
  * precedence over its single words. A word with an everyday meaning (page, worker, colour) has weight 1. A word that
  * two specialties use equally (table, row, field) is omitted.
  */
@@ -24,17 +24,22 @@ export const keywords: KeywordLists = {
       refresh token, middleware, microservice, message queue, job queue, background job, dead letter, kafka, rabbitmq,
       celery, sidekiq, rate limit, rate limiting, rate limited, idempotency, idempotent, soft delete, password hash,
       argon2, bcrypt, race condition, data race, nullpointerexception, request handler, authorization bypass,
-      password reset`,
+      password reset, 500 error, error 500, 500 status, http 500, return 500`,
     2: `http method, http status, server, query, transaction, migration, backfill, controller, auth, authentication,
       authorization, cors, pagination, cache invalidation, stale data, cached response, concurrent request, websocket,
       status code, internal server error, memory leak, goroutine, thread pool, serializer, tenant, replica, sharding,
       failover, file upload, smtp, django, rails, fastapi, flask, spring boot, express js, audit log, permission check,
       scheduled task, scheduled job, rds, redirect uri, callback url, session lifetime, session timeout, session expire,
-      ttl, batch insert, bulk insert, insert, ilike`,
+      ttl, batch insert, bulk insert, insert, ilike, duplicate record, duplicate entry, duplicate order, duplicate row,
+      duplication of order, created twice, charged twice, double charge, sent twice, send email, send mail,
+      email not sent, email are not sent, email is not sent, receive email, confirmation email, verification email,
+      delete account, account deletion, account removal, acl, access control, restrict access, limit access,
+      access data, own data, unauthorized, user right, wrong total, incorrect total, total calculation`,
     1: `api, request, response, schema, service, queue, worker, relation, cache, handler, timeout, time out, login,
       token, session, email, e mail, notification, retry, back off, stream, cursor, concurrent, concurrency, validation,
-      join, deadline, hash, curl, payload, http, permission, pool, lock, sent twice, account, null, membership, persist,
-      duplicate, at the same time, simultaneously, username, filter, sign up, subscription`,
+      join, deadline, hash, curl, payload, http, permission, pool, lock, account, null, membership, persist,
+      duplicate, at the same time, simultaneously, username, filter, sign up, subscription, record, mail, deliver, role, restrict,
+      other user, another user, authorize, forbidden, calculate, calculation, payment, refund, invoice, expire`,
   },
   devops: {
     3: `devops, ci, ci cd, continuous integration, github action, github workflow, gitlab ci, jenkins, circleci, travis,
@@ -47,12 +52,13 @@ export const keywords: KeywordLists = {
       workflow run, workflow file, workflow permission, ci pipeline, ci job, nightly build, semantic release, goreleaser,
       trusted publishing, rollout, blue green, staging, dependabot, renovate, security group, deploy, deployment,
       autoscaling, autoscaler, sidecar, cert manager, let s encrypt, logrotate, emptydir, pvc, storage class,
-      storageclass, node pool, network policy, pre commit hook`,
+      storageclass, node pool, network policy, pre commit hook, dev ops`,
     2: `pod, cluster, artifact, provision, provisioning, aws, gcp, azure, eks, gke, ecs, vpc, iam, rbac, dns, monitoring,
       tls certificate, ssl certificate, arm64, amd64, graviton, provenance, sbom, cron job, cronjob, build job,
       build cache, values yaml, self hosted, firewall, backup, deb package, rpm, homebrew formula, github token,
       ubuntu latest, windows latest, macos latest, release build, pypi, npm publish, publish to npm, cpu limit,
-      memory limit, alpine, apt get, canary, graceful shutdown`,
+      memory limit, alpine, apt get, canary, graceful shutdown, production environment, prod environment,
+      production server, hosting`,
     1: `workflow, pipeline, runner, registry, container, manifest, release, job, host, node, alert, digest, image,
       build, volume, environment variable, secret, restart, proxy, oom, nightly, daemon, cloud, vault, makefile, yml,
       binary, instance, disk, musl, drain`,
@@ -74,12 +80,13 @@ export const keywords: KeywordLists = {
       firefox, chrome, mobile, tablet, widget, form, input field, empty field, autocomplete, drag, keyboard shortcut,
       keyboard, arrow key, lazy loading, avatar, thumbnail, gallery, drawer, v model, svg, canvas, padding, misaligned,
       blurry, contrast, slider, picker, homepage, devtool, rtl, arabic, hebrew, service worker, zoom, pinch, swipe,
-      touch, caret, top bar, tapping, typing, stretched, squeezed, upload area`,
+      touch, caret, top bar, tapping, typing, stretched, squeezed, upload area, overlap, appearance, front page,
+      main page, not displayed, not displaying, displayed incorrectly, shown incorrectly, look weird, look bad`,
     1: `component, page, screen, input, press, blank, reload, render, color, colour, dashboard, navigation, html,
       accessible, shortcut, website, display, text, design, badge, card, grid, link, view, footer, header, tab, toggle,
       select, photo, mouse, tap, overflow, truncated, cut off, label, prop, hook, bundle, chunk, iphone, android, editor,
       sticky, focus, placeholder, margin, border, suggestion, finger, map, hide, hidden, visible, highlight, panel,
-      heading, axis, typed, jump, style`,
+      heading, axis, typed, jump, style, not shown, not showing, disappear, alignment`,
   },
   testing: {
     3: `testing, unit test, integration test, e2e, e2e test, end to end test, smoke test, load test, contract test,

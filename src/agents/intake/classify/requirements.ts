@@ -21,7 +21,8 @@ export function inferRequirements({ title, text, labels }: IssueContent): Requir
   if (fromLabels !== null) return preferredRequirements(fromLabels.specialties, fromLabels.reason);
   const guess = guessSpecialty(title, text);
   if (guess === null) return preferredRequirements([], 'no label or keyword names a specialty');
-  return preferredRequirements(guess.specialty === null ? [] : [guess.specialty], guess.reason);
+  if (guess.specialty === null) return preferredRequirements([], guess.reason);
+  return { ...preferredRequirements([guess.specialty], guess.reason), isGuess: true };
 }
 
 const preferredRequirements = (specialties: readonly string[], reason: string): Requirements => ({

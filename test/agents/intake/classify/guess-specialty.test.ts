@@ -15,3 +15,13 @@ test.each([
 ])('"%s" is a form of a %s keyword', (words, specialty) => {
   expect(guessSpecialty(words, '')?.specialty).toBe(specialty);
 });
+
+test.each([
+  ['Customers are charged twice', '', 'backend'],
+  ['Deleting an account leaves its orders behind', '', 'backend'],
+  ['The totals overlap', '### Deployment\n\nDocker\n\n- [x] I have tried the nightly build', 'frontend'],
+  ['Add a test for refunds', '', 'testing'],
+  ['The help is missing', '![image](a.png) <img alt="screen shot" src="b.png">', undefined],
+])('the symptom "%s" counts, and the form around it does not', (title, text, specialty) => {
+  expect(guessSpecialty(title, text)?.specialty).toBe(specialty);
+});

@@ -73,7 +73,8 @@ describe('words', () => {
     expect(of('Buttons overlap', 'The layout breaks, the CSS is to blame.')).toEqual({
       specialties: ['frontend'],
       explicit: false,
-      reason: 'title and text: button, css, layout',
+      reason: 'title and text: button, overlap, css, layout',
+      isGuess: true,
     });
   });
 
