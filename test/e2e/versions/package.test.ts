@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { startFakeGitHub } from '../../support/fake-github/server.ts';
 import { branchesOf, git, makeBareRepository } from '../../support/git/repository.ts';
 import { Mesh, type TaskJson } from '../../support/mesh.ts';
 import {
@@ -19,6 +20,7 @@ import {
   packBuild,
 } from '../../support/programs/install.ts';
 import { isLongRun, leftToLongRun } from '../../support/vitest/long-run.ts';
+import { waitFor } from '../../support/wait.ts';
 
 const run = promisify(execFile);
 const root = join(import.meta.dirname, '..', '..', '..');
@@ -49,6 +51,11 @@ describe.each([oldest, newest])('with nothing but $name, the package', ({ progra
     const prefix = join(at, 'prefix');
     await run('npm', ['uninstall', '--global', '--prefix', prefix, 'issue-mesh'], { cwd: at, env });
     expect(filesBelow(prefix).filter((name) => !name.endsWith('.package-lock.json'))).toEqual([]);
+  });
+
+  it.skipIf(program === null)('takes an issue to a verified pull request with only the login of gh', async () => {
+    const own = mkdtempSync(join(folder, 'gh-'));
+    await worksWithGh(await installGlobally(['--ignore-scripts', tarball], own, env), env, own);
   });
 
   it.skipIf(program === null)('works as a dependency of a project', async () => {
@@ -96,6 +103,44 @@ async function startsAndWorks({ bin }: Installed, env: NodeJS.ProcessEnv): Promi
   expect(task?.state).toBe('done');
   expect(branchesOf(bare)[task?.result?.branch ?? '']).toBe(task?.result?.commit);
   expect(await peer.end('SIGTERM')).toBe(0);
+}
+
+/** The steps of the quickstart, in a private repository. No variable has a token, and git has no credentials. */
+async function worksWithGh({ bin }: Installed, machine: NodeJS.ProcessEnv, at: string): Promise<void> {
+  const gitDir = makeBareRepository(join(at, 'app.git'), {
+    'package.json': '{"name": "app", "version": "1.0.0", "scripts": {"test": "node --test"}}',
+    'cart.js': 'exports.total = () => 0;\n',
+    'cart.test.js': 'require("node:test")("adds up", () => require("./cart.js").total());\n',
+  });
+  const issues = [{ number: 7, title: 'Change the cart' }];
+  const token = 'made-up-token-of-gh';
+  await using github = await startFakeGitHub({
+    repositories: [{ owner: 'acme', name: 'app', gitDir, issues, isPrivate: true, people: { anna: 'write' } }],
+    tokens: [token],
+  });
+  const ghFolder = join(at, 'gh');
+  mkdirSync(ghFolder);
+  writeFileSync(join(ghFolder, 'gh'), `#!/bin/sh\n[ "$1 $2" = "auth token" ] && echo ${token}\n`, { mode: 0o755 });
+  const servers = { GITHUB_API_URL: github.apiUrl, GITHUB_SERVER_URL: github.serverUrl };
+  const env = { ...machine, ...servers, PATH: `${ghFolder}:${machine.PATH}`, GITHUB_TOKEN: '', GH_TOKEN: '' };
+  await using mesh = Mesh.empty();
+  const args = ['--executor', 'command', '--command', 'echo "// more" >> cart.js; echo Done.'];
+  const peer = mesh.add({ name: 'solo', args, program: bin }, env);
+  await peer.start();
+  const succeed = async (...words: readonly string[]): Promise<string> => {
+    const { code, stdout, stderr } = await peer.cli([...words, '--repo', 'acme/app'], { cwd: at });
+    expect(code, stdout + stderr).toBe(0);
+    return stdout;
+  };
+  await succeed('watch');
+  github.label(7, 'peer', 'anna');
+  expect(await succeed('doctor')).toContain('npm test');
+  const { id } = await waitFor('the label starts a task', async () => (await peer.status()).tasks[0] ?? false);
+  expect((await peer.done(id)).result).toMatchObject({
+    verified: true,
+    pullRequest: { number: github.pulls()[0]?.number },
+  });
+  expect(await succeed('diff', '7')).toContain('+// more');
 }
 
 /** One command does a task, without a peer that keeps running. */
