@@ -224,6 +224,8 @@ export interface ScriptStep extends StepBase {
   readonly usesGit: boolean;
   /** Whether it seems to build, and to write no data that a second run would add to. */
   readonly seemsToBuild: boolean;
+  /** Set if it only lints or prints, so that no later step depends on it. */
+  readonly isOnlyLint?: true;
   /** Whether it seems to run tests in a browser. */
   readonly usesBrowser?: boolean;
 }

@@ -64,7 +64,11 @@ export class Verifier {
     if (!this.#canRunBeside || task.body.verify !== null || isPlanning(task.body) || expected.jobs.length === 0) return;
     const [start, baseline] = [await this.getStart(), await this.#reader.readStart()];
     const pipeline = await this.#reader.readPipeline(baseline.tree, null);
-    const target = { ...this.#toTarget(baseline, pipeline, [], 'in the baseline run, '), isBackground: true };
+    const target = {
+      ...this.#toTarget(baseline, pipeline, [], 'in the baseline run, '),
+      isBackground: true,
+      hasLowPriority: true,
+    };
     // A new warm checkout lacks the caches of earlier rehearsals.
     if (workspace.atStart.view.built === null && workspace.atStart.view.save !== null)
       for (const job of target.pipeline.jobs) start.remember(job, { isGreen: undefined });

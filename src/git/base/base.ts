@@ -3,6 +3,7 @@ import { readFileSync, type Stats } from 'node:fs';
 import { lstat, mkdir, readdir, readFile, rename, rm, utimes } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
 import { writeFileAtomic } from '../../base/files/atomic.ts';
 import { exists } from '../../base/files/inspect.ts';
@@ -16,7 +17,16 @@ import { type CommitId, commitIdSchema } from '../../protocol/values/ids.ts';
 import { isWithin } from '../../sandbox/files/visible-files.ts';
 import { type FreeSpaceReader, minFreeGibToKeepWarm } from '../disk-space.ts';
 import { attemptPaths, moveToTrash, removeFolderInBackground } from '../folders.ts';
-import { bytesOf, type FolderRecord, rescanEntry, restoreFolder, scanFolder, storeFolder, Walk } from './file-sync.ts';
+import {
+  bytesOf,
+  type FolderRecord,
+  hasSameFiles,
+  rescanEntry,
+  restoreFolder,
+  scanFolder,
+  storeFolder,
+  Walk,
+} from './file-sync.ts';
 
 const gib = 1024 ** 3;
 const maxSearchedBytes = 64 * 1024 ** 2;
@@ -24,7 +34,7 @@ export const maxBaseBytes = 4 * gib;
 
 /** The content of `base.json`. The file is absent while the base changes, so a killed peer leaves no partial base. */
 const stateSchema = z.object({
-  /** Changes with every save. */
+  /** Changes with every save that writes something. */
   version: z.string(),
   /** Hash of everything outside the repository that the setup depends on. */
   fingerprint: z.string(),
@@ -181,6 +191,13 @@ export class BaseFolder {
       const version = randomUUID();
       const keep = (folder: FolderRecord) => (hasClone ? folder : { ...folder, ctimeMs: 0, files: [], folders: [] });
       const record: ViewRecord = { version, home, clone: keep(clone), ...(others && { others: keep(others) }) };
+      const setup = onlyPaths ? (request.setup ?? taken?.setup) : request.setup;
+      const { commit, editedPaths = [], expiresAtMs } = (onlyPaths && taken) ?? request;
+      const isPristine = !hasRunCommands && lentFiles.length === 0 && (taken?.isPristine ?? true);
+      const facts = { fingerprint, commit, copies, hasClone, editedPaths, isPristine, expiresAtMs, setup };
+      // With a new version, every other view would be compared with the base once more.
+      if (taken !== null && previous?.version === taken.version && addsNothing(record, previous, facts, taken))
+        return taken;
       const bytes = totalBytesOf([record.home, record.clone, record.others]);
       // Old versions of packages accumulate. The next setup then starts with empty caches.
       if (bytes > maxBaseBytes) await this.#remove(this.#dir);
@@ -193,11 +210,7 @@ export class BaseFolder {
       }
       if (!onlyPaths) await copyRegularFile(paths.viewIndex, join(this.#dir, 'index'), Infinity);
       await this.#writeRecord(view, record);
-      const setup = onlyPaths ? (request.setup ?? taken?.setup) : request.setup;
-      const { commit, editedPaths = [], expiresAtMs } = (onlyPaths && taken) ?? request;
-      const isPristine = !hasRunCommands && lentFiles.length === 0 && (taken?.isPristine ?? true);
-      const contents = { commit, copies, hasClone, editedPaths, isPristine, expiresAtMs, setup };
-      const state: BaseState = { version, fingerprint, savedFrom: view, bytes, ...contents };
+      const state: BaseState = { ...facts, version, savedFrom: view, bytes };
       await writeFileAtomic(join(this.#dir, 'base.json'), JSON.stringify(state));
       return state;
     });
@@ -324,6 +337,14 @@ export class BaseFolder {
     this.#lastOperation = result.catch(() => {});
     return result;
   }
+}
+
+function addsNothing(record: ViewRecord, previous: ViewRecord, facts: Partial<BaseState>, taken: BaseState): boolean {
+  const asStored = (state: object): unknown => JSON.parse(JSON.stringify(state));
+  return (
+    isDeepStrictEqual(asStored({ ...taken, ...facts }), asStored(taken)) &&
+    partsOf(taken).every((part) => hasSameFiles(record[part], previous[part]))
+  );
 }
 
 function requirePart(record: ViewRecord, part: Part): FolderRecord {

@@ -128,6 +128,18 @@ export async function rescanEntry(
     : record;
 }
 
+/** Whether a folder that was scanned against `previous` has just the files that the base has already. */
+export function hasSameFiles(record: FolderRecord | undefined, previous: FolderRecord | undefined): boolean {
+  if (record === previous) return true;
+  if (record === undefined || previous === undefined || record.mode !== previous.mode) return false;
+  if (record.files.length !== previous.files.length || record.folders.length !== previous.folders.length) return false;
+  const known = foldersOf(previous);
+  return (
+    record.files.every(([, , , , baseCtimeMs]) => baseCtimeMs !== 0) &&
+    record.folders.every((folder) => hasSameFiles(folder, known.get(folder.name)))
+  );
+}
+
 /** Estimates the disk space that a copy of the folder takes. */
 export const bytesOf = ({ files, folders }: FolderRecord): number =>
   files.reduce((sum, [, , , size]) => sum + Math.ceil(size / diskBlockBytes) * diskBlockBytes, diskBlockBytes) +

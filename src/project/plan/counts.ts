@@ -1,5 +1,5 @@
 import { chooseWay, countBefore, countOf, hidesLostTests, skipsMore, stepsOf } from '../judge/suite.ts';
-import { jobsOf, type Suite, stepIdsOf } from '../pipeline.ts';
+import { jobsOf, type Pipeline, type Suite, stepIdsOf, usualWayOf } from '../pipeline.ts';
 import { findStep } from '../results.ts';
 import { hasAnyStep, toCount } from './jobs.ts';
 import type { PlannedJob, PlanState } from './state.ts';
@@ -9,6 +9,10 @@ export function planCounts(state: PlanState, moreIds: readonly string[]): readon
   const ids = [...state.pipeline.suites.flatMap((suite) => listUncountedIds(suite, state)), ...moreIds];
   return state.basePipeline.jobs.filter((job) => hasAnyStep(job, ids)).map((job) => toCount(job, ids));
 }
+
+/** The steps whose count on the base commit a change's verdict needs, unless its tests fail. */
+export const listCountedIds = ({ suites }: Pipeline): readonly string[] =>
+  stepIdsOf(suites.flatMap((suite) => [...usualWayOf(suite), ...(suite.standIn ? [suite.standIn] : [])]));
 
 function listUncountedIds(suite: Suite, state: PlanState): readonly string[] {
   const { basePipeline, change, start, counts, edits, mustPass } = state;

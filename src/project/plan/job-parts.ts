@@ -1,6 +1,6 @@
 /** Runs of a part of a job, and how their results add up. */
-import { isChecking, type Job, stepsThrough } from '../pipeline.ts';
-import { type JobResult, type StepResult, setupIdPrefix } from '../results.ts';
+import { isChecking, type Job, stepsThrough, type TestRun } from '../pipeline.ts';
+import { type JobResult, lacksInstall, type Results, type StepResult, setupIdPrefix } from '../results.ts';
 
 /** Leaves out the own commands that are not needed. A later check may read what one has written, such as its coverage. */
 export function keepCommands(job: Job, isNeeded: (stepId: string) => boolean): Job {
@@ -19,6 +19,19 @@ export const toRunnableIds = ({ steps }: Job, results: readonly StepResult[]): r
 /** Returns as much of the job as these steps need. */
 export const narrowJob = (job: Job, stepIds: readonly string[]): Job =>
   keepCommands({ ...job, steps: stepsThrough(job, stepIds) }, (id) => stepIds.includes(id));
+
+/** For the old tests and the proof, of which nobody reads more than the tests' results. */
+export function narrowToTests(job: Job, stepIds: readonly string[]): Job {
+  const { steps } = narrowJob(job, stepIds);
+  return { ...job, steps: steps.filter((step) => step.type !== 'script' || !step.isOnlyLint) };
+}
+
+/** Leaves out the jobs whose tests could not start on the change, because their install has failed. */
+export const withoutFailedInstalls = (way: readonly TestRun[], change: Results): readonly TestRun[] =>
+  way.filter(({ jobId, stepIds }) => {
+    const steps = change[jobId]?.steps.filter(({ id }) => stepIds.includes(id)) ?? [];
+    return steps.length === 0 || !steps.every(lacksInstall);
+  });
 
 /** A step keeps its earlier result if the later run has left it out. */
 export function mergeResults(earlier: JobResult | undefined, later: JobResult): JobResult {

@@ -4,6 +4,7 @@ import { chooseWay, chooseWays, findNeededRuns } from '../judge/suite.ts';
 import type { Verdict } from '../judge/verdict.ts';
 import { type Suite, stepIdsOf, type TestRun, usualWayOf } from '../pipeline.ts';
 import { listEditedPaths } from '../read/test-edits.ts';
+import { withoutFailedInstalls } from './job-parts.ts';
 import { findEnded, type PlannedWay, type PlanState, toKey } from './state.ts';
 
 function needsOldTests(state: PlanState): boolean {
@@ -24,16 +25,21 @@ function chooseOldWay(suite: Suite, state: PlanState): readonly TestRun[] {
   return [...chosen, ...withServices.filter((run) => chosen.every(({ jobId }) => jobId !== run.jobId))];
 }
 
+const chooseOldWays = (state: PlanState): readonly TestRun[] =>
+  state.oldTestsPipeline?.suites.flatMap((suite) => chooseOldWay(suite, state)) ?? [];
+
 export function planOldTests(state: PlanState): readonly PlannedWay[] {
   if (state.oldTestsPipeline === null || chooseWays(state).length === 0 || !needsOldTests(state)) return [];
-  const way = state.oldTestsPipeline.suites.flatMap((suite) => chooseOldWay(suite, state));
+  const way = withoutFailedInstalls(chooseOldWays(state), state.change);
   return [{ type: 'old-tests', key: toKey('old-tests', stepIdsOf(way)), way, limitMs: Infinity }];
 }
 
 export function withOldTests(verdict: Verdict, state: PlanState): Verdict {
   if (!needsOldTests(state)) return verdict;
   const [run] = planOldTests(state);
-  const outcome = run ? judgeOldTests(run.way, findEnded(state, run)?.results ?? {}, state) : noResult;
+  const found = run ? judgeOldTests(run.way, findEnded(state, run)?.results ?? {}, state) : noResult;
+  const isWhole = run?.way.length === chooseOldWays(state).length;
+  const outcome = found.result === 'pass' && !isWhole ? noResult : found;
   const judged = { ...verdict, oldTests: { ...outcome, paths: listEditedPaths(state.edits) } };
   return state.edits.editsTestSettings ? requireCount(judged, state) : judged;
 }

@@ -8,6 +8,7 @@ import type { Verdict } from '../judge/verdict.ts';
 import { jobsOf, stepIdsOf } from '../pipeline.ts';
 import { findStep, isTimeout, type Results, type StepResult } from '../results.ts';
 import { allowanceMsOf } from './allowance.ts';
+import { withoutFailedInstalls } from './job-parts.ts';
 import { hasAnyStep, toCount } from './jobs.ts';
 import { findEnded, type PlannedWay, type PlanState, type Run, toKey } from './state.ts';
 
@@ -27,6 +28,9 @@ const countNewTests = (state: PlanState): number =>
   (countOf(listPassedTests(state), 'passed') ?? Number.NaN) -
   (countBefore(chooseWays(state), state, 'passed') ?? Number.NaN);
 
+/** One such step is enough, so the proof ends there. */
+export const provesChange = (step: StepResult): boolean => step.role === 'test' && isOwnFailure(step);
+
 /** Returns what is known so far, and the runs that would tell more. `mayPass` is false once the tests have not passed. */
 export function planProof(state: PlanState, mayPass: boolean): Finding & { readonly runs?: readonly Run[] } {
   const { basePipeline, baseEndings, changedPaths, edits } = state;
@@ -40,13 +44,13 @@ export function planProof(state: PlanState, mayPass: boolean): Finding & { reado
   const testIds = listPassedTests(state).map(({ id }) => id);
   if (testIds.some((id) => baseEndings[id] === 'failed')) return { whyNoProof: 'fails-on-base' };
 
-  const way = chooseWays(state);
+  const way = withoutFailedInstalls(chooseWays(state), state.change);
   const limitMs = proofAllowances * allowanceMsOf(state);
   const run: PlannedWay = { type: 'proof', key: toKey('proof', stepIdsOf(way)), way, limitMs };
   const results = findEnded(state, run)?.results;
   if (results === undefined) return { whyNoProof: 'not-run', runs: [run] };
   const steps = stepsOf(way, results);
-  const failed = steps.find((step) => step.role === 'test' && isOwnFailure(step));
+  const failed = steps.find(provesChange);
   if (failed?.type !== 'failed') return steps.some(isTimeout) ? { whyNoProof: 'too-slow' } : judgePass(results, state);
 
   // An old test may be the one that fails.

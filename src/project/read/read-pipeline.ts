@@ -11,6 +11,7 @@ import { findBrowserCommands, findBrowserOnlyProjects } from './browsers/only-te
 import { isBuildCheck, listUpdateBuildIds } from './build-checks.ts';
 import { assignRoles, canRun, isFileTestJob, type PcFacts, type RoledJob, type RoledStep } from './ci-jobs.ts';
 import { ecosystemOf } from './commands/commands.ts';
+import { markLintSteps } from './commands/linters.ts';
 import { findOwnCommands, type OwnCommand, type OwnCommands, withRemovedCommands } from './own-commands.ts';
 import { markPackageBuilds } from './package-builds.ts';
 import { findProjects, findProjectsForFolder, type Project } from './projects.ts';
@@ -75,7 +76,7 @@ export async function readPipeline(request: PipelineRequest): Promise<Pipeline> 
   const startedJobs = ciJobs.filter(({ id }) => started.some((one) => one.id === id));
   const isDetected = settings.verify === null && settings.setup === null;
   const dependencyJobs = isDetected ? await listDependencyJobs(startedJobs, projects, start, tree) : [];
-  const withDownloads = await addHookDownloads(withLinters, start);
+  const withDownloads = await markLintSteps(await addHookDownloads(withLinters, start), tree);
   const jobs = markPackageBuilds([...withDownloads, ...dependencyJobs, ...lints.map(toLintJob)]);
   const otherCheckouts = ciJobs
     .filter(({ steps }) => isConfined && steps.some(isChecking))

@@ -11,7 +11,7 @@ import {
 } from '../pipeline.ts';
 import { tooSlow } from '../plan/allowance.ts';
 import { lacksDownload } from '../plan/downloads.ts';
-import { narrowJob } from '../plan/job-parts.ts';
+import { narrowJob, narrowToTests } from '../plan/job-parts.ts';
 import type { PlannedJob } from '../plan/state.ts';
 import { type InstallTimes, type JobResult, type Results, type StepResult, setupIdPrefix } from '../results.ts';
 import type { Checkout } from './checkouts/checkout.ts';
@@ -24,6 +24,13 @@ import { findTimeoutMs } from './time-limit.ts';
 /** `commit` is where the job has failed. Returns whether the job should run again. */
 export type Downloader = (jobId: string, commit: string, request: JobRequest) => Promise<boolean>;
 
+/** Tells a baseline run that the checks have begun. From then on, a job that is stopped still returns the steps that have ended. */
+export interface LastCall {
+  readonly signal: AbortSignal;
+  /** The tests that may still start once `signal` is aborted. */
+  readonly wantedIds: readonly string[];
+}
+
 export interface JobRequest extends Pick<PlannedJob, 'testIds' | 'restMs'>, Pick<LogPlace, 'label'> {
   readonly checkouts: Checkouts;
   /** Lets the trusted branch download what the job lacks. */
@@ -35,8 +42,9 @@ export interface JobRequest extends Pick<PlannedJob, 'testIds' | 'restMs'>, Pick
   readonly deadline: Deadline;
   /** Whether the warm checkout keeps what the job has downloaded and compiled, if the commit is trusted. */
   readonly keepsCaches?: boolean;
-  /** Once it is aborted, only the tests go on. */
-  readonly lastCall?: AbortSignal | undefined;
+  readonly lastCall?: LastCall | undefined;
+  /** The job ends after one of `testIds` for which this is true. */
+  readonly endsAfter?: (step: StepResult) => boolean;
   readonly onSetUp?: () => void;
   /** An install without a lock file that is older than this runs again. */
   readonly renewedSince?: InstallTimes;
@@ -56,13 +64,14 @@ const isTimedApart = (step: Step): boolean => isBuildStep(step) || hasOwnTime(st
 export async function runJob(target: Target, job: Job, request: JobRequest): Promise<JobRun> {
   const runOnce = () => retryCold((isCold) => runInCheckout(target, job, request, isCold));
   const run = await runOnce();
-  if (request.lastCall?.aborted || !lacksDownload(job, run.result)) return run;
+  if (request.lastCall?.signal.aborted || !lacksDownload(job, run.result)) return run;
   return (await request.downloader?.(job.id, target.commit, request)) ? runOnce() : run;
 }
 
 /** Goes on after a failed step, so that a broken one hides no later one. Only a change's failed tests end it early. */
 async function runInCheckout(target: Target, job: Job, request: JobRequest, isCold: boolean): Promise<JobRun> {
-  const { checkouts, testIds, deadline, label, base, renewedSince, lastCall } = request;
+  const { checkouts, testIds, deadline, label, base, renewedSince, endsAfter } = request;
+  const lastCall = request.lastCall?.signal;
   const setupDeadline = { ...deadline, remainingLimits: () => deadline.remainingLimits(setupTimeoutMs) };
   const needs = { ...job, renewedSince };
   await using opened = await checkouts.openForJob(target, needs, { isCold, label, deadline: setupDeadline });
@@ -84,7 +93,19 @@ async function runInCheckout(target: Target, job: Job, request: JobRequest, isCo
   const steps: StepResult[] = [];
   const tests = stepsThrough(job, testIds);
   const startedAt = performance.now();
-  for (const step of tests) steps.push(await run(step, deadline));
+  const isWanted = (step: Step): boolean =>
+    !lastCall?.aborted || narrowJob(job, request.lastCall?.wantedIds ?? []).steps.includes(step);
+  try {
+    for (const step of tests) {
+      if (!isWanted(step)) continue;
+      const result = await run(step, deadline);
+      steps.push(result);
+      if (testIds.includes(step.id) && endsAfter?.(result)) break;
+    }
+  } catch (error) {
+    if (!lastCall?.aborted) throw error;
+  }
+  const lacksTests = lastCall?.aborted === true && steps.length < tests.length;
   const testsMs = performance.now() - startedAt;
   const haveFailed = target.commit !== base && steps.some(({ id, type }) => type === 'failed' && testIds.includes(id));
   const rest = haveFailed || request.restMs <= 0 ? [] : job.steps.slice(tests.length);
@@ -105,9 +126,9 @@ async function runInCheckout(target: Target, job: Job, request: JobRequest, isCo
       if (mayStart(step)) steps.push(await run(step, isTimedApart(step) ? restDeadline : limited));
   } catch (error) {
     // The tests have ended, and their result must not be lost with a later step.
-    if (!lastCall?.aborted || deadline.signal.aborted) throw error;
+    if (!lastCall?.aborted) throw error;
   }
-  const cause = isOver() ? tooSlow : null;
+  const cause = lacksTests || isOver() ? tooSlow : null;
   const restMs = rest.length === 0 ? null : usedMs();
   const install = installs.find(({ type }) => type !== 'lacks-program')?.command;
   const toSetup = ({ name, folder }: Pick<StepResult, 'name' | 'folder'>) =>
@@ -118,7 +139,7 @@ async function runInCheckout(target: Target, job: Job, request: JobRequest, isCo
       steps.push({ ...toSetup(command), type: 'failed', failure });
   const result = { ...(await describeJob(checkout, runner, job, testIds)), steps, cause };
   // A save would conflict with the view that downloads for this job, which would then start again.
-  if (request.keepsCaches && !lacksDownload(job, result)) await checkout.keepCaches();
+  if (request.keepsCaches && !deadline.signal.aborted && !lacksDownload(job, result)) await checkout.keepCaches();
   return { result, testsMs, restMs, durationsMs };
 }
 
@@ -153,11 +174,14 @@ export async function describeJob(checkout: Checkout, runner: StepRunner, job: J
 export async function runWay(
   target: Target,
   way: readonly TestRun[],
-  options: Pick<JobRequest, 'checkouts' | 'base' | 'deadline' | 'label'>,
+  options: Pick<JobRequest, 'checkouts' | 'base' | 'deadline' | 'label' | 'endsAfter'>,
 ): Promise<Results> {
   const results: Record<string, JobResult> = {};
   const request = { ...options, testIds: stepIdsOf(way), restMs: 0 };
-  for (const job of jobsOf(target.pipeline, way))
-    results[job.id] = (await runJob(target, narrowJob(job, request.testIds), request)).result;
+  for (const job of jobsOf(target.pipeline, way)) {
+    const { result } = await runJob(target, narrowToTests(job, request.testIds), request);
+    results[job.id] = result;
+    if (result.steps.some((step) => request.testIds.includes(step.id) && options.endsAfter?.(step))) break;
+  }
   return results;
 }

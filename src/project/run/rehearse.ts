@@ -10,7 +10,7 @@ import { hasAnyStep, listTestIds } from '../plan/jobs.ts';
 import { createEmptyResult, isTimeout } from '../results.ts';
 import type { Target } from './checkouts/target.ts';
 import { createDownloader } from './downloads.ts';
-import type { JobRequest } from './job.ts';
+import type { JobRequest, LastCall } from './job.ts';
 import type { StartingCommit } from './starting-commit.ts';
 
 /** A harmless change behaves like the starting commit, so the results are compared with themselves. */
@@ -50,13 +50,19 @@ export interface RehearsalRequest extends Pick<JobRequest, 'checkouts' | 'deadli
   readonly onJob?: JobListener;
 }
 
+function endUnlessWanted(job: Job, signal: AbortSignal, lastCall: LastCall | undefined): AbortSignal {
+  const controller = new AbortController();
+  lastCall?.signal.addEventListener('abort', () => hasAnyStep(job, lastCall.wantedIds) || controller.abort());
+  return AbortSignal.any([signal, controller.signal]);
+}
+
 export async function rehearse(target: Target, start: StartingCommit, jobs: readonly Job[], request: RehearsalRequest) {
   const { pipeline } = target;
   const { checkouts, lastCall, onJob } = request;
   const downloader = createDownloader(target, checkouts);
   let [testsMs, usedMs] = [0, 0];
   for (const [index, job] of jobs.entries()) {
-    if (lastCall?.aborted) return;
+    if (lastCall?.signal.aborted) return;
     onJob?.(job, index + 1, jobs.length);
     const testIds = [...listTestIds(toJudgeInput(pipeline, start)), ...listStandInIds(pipeline)];
     const restMs = allowanceMsFor(testsMs);
@@ -64,15 +70,16 @@ export async function rehearse(target: Target, start: StartingCommit, jobs: read
       start.results[job.id] = createEmptyResult(tooSlow);
       continue;
     }
-    const signals = [request.deadline.signal, ...(lastCall && !hasAnyStep(job, testIds) ? [lastCall] : [])];
-    const deadline = { ...request.deadline, signal: AbortSignal.any(signals) };
+    const deadline = { ...request.deadline, signal: endUnlessWanted(job, request.deadline.signal, lastCall) };
     const limits = { testIds, restMs, deadline, lastCall };
-    const run = await start.run(target, job, { ...limits, checkouts, downloader, keepsCaches: true });
-    if (lastCall?.aborted && (run.result.cause !== null || !(job.id in start.results))) return;
+    // The checks may come to wait for the tests, and an ordinary user cannot raise a priority again.
+    const place = hasAnyStep(job, testIds) ? { ...target, hasLowPriority: false } : target;
+    const run = await start.run(place, job, { ...limits, checkouts, downloader, keepsCaches: true });
+    if (lastCall?.signal.aborted && start.results[job.id]?.cause !== null) return;
     [testsMs, usedMs] = [testsMs + run.testsMs, usedMs + (run.restMs ?? 0)];
     const { steps, cause } = run.result;
     const isGreen = steps.every((step) => step.type !== 'failed' || (cause !== null && isTimeout(step)));
-    // This run is cold and has low priority, so a lack of time says nothing about the job.
+    // This run is cold and shares the PC with an agent, so a lack of time says nothing about the job.
     start.remember(job, { isGreen, ...(cause === null && { durationMs: run.restMs ?? 0, cutOffAtMs: undefined }) });
   }
 }
@@ -84,10 +91,12 @@ export class Rehearsal {
   isRunning = true;
   readonly #stop = new AbortController();
   readonly #lastCall = new AbortController();
+  readonly #wantedIds: string[] = [];
 
   constructor(target: Target, start: StartingCommit, request: RehearsalRequest, log: (line: string) => void) {
     const signal = AbortSignal.any([request.deadline.signal, this.#stop.signal]);
-    const [deadline, lastCall] = [{ ...request.deadline, signal }, this.#lastCall.signal];
+    const deadline = { ...request.deadline, signal };
+    const lastCall = { signal: this.#lastCall.signal, wantedIds: this.#wantedIds };
     const jobs = listUnknownJobs(target.pipeline, start);
     const run = async (): Promise<void> => {
       if (jobs.length === 0) return;
@@ -95,20 +104,21 @@ export class Rehearsal {
       await nextTurn();
       log('has started');
       await rehearse(target, start, jobs, { ...request, deadline, lastCall });
-      log('has ended');
+      log(signal.aborted ? 'was stopped' : 'has ended');
     };
     this.start = start;
     this.ended = run()
       .catch((error: unknown) =>
-        log(signal.aborted || lastCall.aborted ? 'was stopped' : `has failed: ${messageOf(error)}`),
+        log(signal.aborted || lastCall.signal.aborted ? 'was stopped' : `has failed: ${messageOf(error)}`),
       )
       .then(() => {
         this.isRunning = false;
       });
   }
 
-  /** Lets the tests that are running come to their end, and starts nothing else. Only their pass is kept. */
-  finishTests(): void {
+  /** Lets the running job go on to these tests, and starts nothing else. Only the steps that pass are kept. */
+  finishTests(wantedIds: readonly string[]): void {
+    this.#wantedIds.push(...wantedIds);
     this.#lastCall.abort();
   }
 

@@ -5,6 +5,7 @@ import { copiesKeyOf, type OtherRepository } from '../../git/other-repositories.
 import { formatRepository, type Repository } from '../../protocol/task/repository.ts';
 import { findFailedService, findWhyUnable } from '../judge/step.ts';
 import { type Job, type Pipeline, type Suite, stepIdsOf, type TestRun } from '../pipeline.ts';
+import { tooSlow } from '../plan/allowance.ts';
 import { mergeResults } from '../plan/job-parts.ts';
 import type { BaseFacts } from '../plan/state.ts';
 import {
@@ -17,6 +18,7 @@ import {
   type Results,
   runsTests,
   type StepResult,
+  setupIdPrefix,
 } from '../results.ts';
 import type { Target } from './checkouts/target.ts';
 import { type JobRequest, type JobRun, runJob } from './job.ts';
@@ -42,6 +44,19 @@ const listTestSteps = (result: JobResult): readonly StepResult[] =>
     : result.steps.filter((step) => runsTests(step) && !isTimeout(step) && browserFaultsOf(step).length === 0);
 
 const isSuccess = (step: StepResult): boolean => hasPassed(step) || step.type === 'no-tests';
+
+/**
+ * Beside the change's tests, a failure may come from the lack of cores. So only the steps before it count. Returns null if
+ * those have run no tests, or if the setup has failed: a result without that failure would say that the setup works.
+ */
+function keepPasses(result: JobResult): JobResult | null {
+  const failed = result.steps.filter((step) => !hasPassed(step) && step.type !== 'skipped');
+  const [first] = failed;
+  if (first === undefined && result.cause === null) return result;
+  const steps = first === undefined ? result.steps : result.steps.slice(0, result.steps.indexOf(first));
+  const isUsable = steps.some(runsTests) && !failed.some(({ id }) => id.startsWith(setupIdPrefix));
+  return isUsable ? { ...result, steps, cause: tooSlow } : null;
+}
 
 /** What a job's result depends on besides the commit. */
 export interface PcState {
@@ -189,10 +204,8 @@ export class StartingCommit {
   async run(target: Target, job: Job, request: Omit<JobRequest, 'base'>, part = job): Promise<JobRun> {
     const [renewedSince, startedAtMs] = [this.#renewedSince, Date.now()];
     const run = await runJob(target, part, { ...request, base: this.commit, renewedSince });
-    const { result } = run;
-    // Beside the change's tests, a failure may come from the lack of cores.
-    if (request.lastCall?.aborted && !result.steps.every((step) => hasPassed(step) || step.type === 'skipped'))
-      return run;
+    const result = request.lastCall?.signal.aborted ? keepPasses(run.result) : run.result;
+    if (result === null) return run;
     const { unlockedInstalls = {} } = result;
     this.#hasRenewed ||= Object.keys(renewedSince).some((id) => (unlockedInstalls[id] ?? 0) >= startedAtMs);
     this.results[job.id] = mergeResults(this.results[job.id], result);

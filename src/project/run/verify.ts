@@ -7,8 +7,10 @@ import { isTestFile, mayHoldTests } from '../../ecosystems/table.ts';
 import type { Verdict } from '../judge/verdict.ts';
 import { jobsOf, withDependencyJobs } from '../pipeline.ts';
 import { learnDuration } from '../plan/allowance.ts';
+import { listCountedIds } from '../plan/counts.ts';
 import { collectResult, hasAnyStep, needsComparison } from '../plan/jobs.ts';
 import { conclude, planRuns } from '../plan/plan.ts';
+import { provesChange } from '../plan/proof.ts';
 import type { EndedRun, PlanInput, PlannedJob, PlannedWay, Run } from '../plan/state.ts';
 import type { CheckEdits, TestEdit } from '../read/test-edits.ts';
 import { hasPassed, isTimeout, type JobResult, lacksInstall, listSteps } from '../results.ts';
@@ -46,7 +48,7 @@ export interface VerifyRequest extends Pick<PlanInput, 'mustPass'> {
 
 export async function verifyChange(request: VerifyRequest): Promise<Verdict> {
   const { checkouts, before, change, start, rehearsal, edits, withoutEdits } = request;
-  if (rehearsal?.start === start) rehearsal.finishTests();
+  if (rehearsal?.start === start) rehearsal.finishTests(listCountedIds(change.pipeline));
   else await rehearsal?.stop();
   const oldTests = edits.tests.length === 0 ? null : await withoutEdits(edits.tests).catch(() => null);
   const pipeline = withDependencyJobs(before.pipeline, change.pipeline);
@@ -171,7 +173,7 @@ class Verification {
         this.#isInstalled = true;
       },
     });
-    // With its low priority, it would starve on a busy PC. So it gets only as long as a new count would take.
+    // It may hang, or have started with all projects of the repository. So it gets only as long as a new count would take.
     if (hasAnyStep(job, testIds)) rehearsal?.stopAfter(performance.now() - startedAt);
     // A comparison needs a run of its own, and a retry needs the whole PC.
     if (!run.result.steps.every((step) => hasPassed(step) || step.type === 'skipped')) await rehearsal?.stop();
@@ -188,7 +190,13 @@ class Verification {
       const target =
         run.type === 'proof' ? await withOnlyPaths(change.changedPaths.filter(isTestFile)) : this.#oldTests;
       const label = this.#toLabel(run.type === 'proof' ? 'proof' : 'old tests');
-      const request = { checkouts, base: start.commit, deadline: limitDeadline(deadline, run.limitMs), label };
+      const request = {
+        checkouts,
+        base: start.commit,
+        deadline: limitDeadline(deadline, run.limitMs),
+        label,
+        ...(run.type === 'proof' && { endsAfter: provesChange }),
+      };
       if (target === null) return ended;
       // A repair that leaves the tests alone has the same proof.
       const key = JSON.stringify([run.type, target.tree.hash(), run.way, jobsOf(target.pipeline, run.way)]);

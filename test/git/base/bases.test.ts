@@ -142,6 +142,27 @@ describe('a view', () => {
     expect((await take({ mirrorDir, tip: older })).state?.commit).toBe(newer);
   });
 
+  test('is saved only if a file or a fact would change', async () => {
+    await build();
+    const view = await take();
+    const request = { commit: key.tip, setup: null, lentFiles: [], hasRunCommands: true, signal, onlyPaths: ['made'] };
+    const writes = async (changes: Partial<SaveRequest> = {}): Promise<boolean> => {
+      const readState = () => readFileSync(join(downloads(), readdirSync(downloads())[0] ?? '', 'base.json'), 'utf8');
+      const before = readState();
+      expect(await view.lease.save(view.root, { ...request, ...changes })).toBe(true);
+      return readState() !== before;
+    };
+    expect(await writes()).toBe(false);
+    for (const script of ['mkdir made', 'echo 1 > made/a', 'echo 2 > made/a', 'chmod 700 made', 'rm made/a']) {
+      view.run(script);
+      expect([script, await writes(), await writes()]).toEqual([script, true, false]);
+    }
+    expect([await writes({ setup: 'second' }), await writes({ setup: 'second' })]).toEqual([true, false]);
+    view.run('echo left > made/behind');
+    await view.close();
+    expect((await take()).run('ls made')).toBe('');
+  });
+
   test('that loses a file between two tasks is repaired', async () => {
     const clean = await build();
     const [first, second] = [await take(), await take()];

@@ -2,7 +2,7 @@
 import { mayHoldTests } from '../../../src/ecosystems/table.ts';
 import { type Job, jobsOf, stepIdsOf, stepsThrough, withDependencyJobs } from '../../../src/project/pipeline.ts';
 import { tooSlow } from '../../../src/project/plan/allowance.ts';
-import { mergeResults, narrowJob } from '../../../src/project/plan/job-parts.ts';
+import { mergeResults, narrowToTests } from '../../../src/project/plan/job-parts.ts';
 import { planRuns } from '../../../src/project/plan/plan.ts';
 import type { EndedRun, KnownJob, PlanInput, Run } from '../../../src/project/plan/state.ts';
 import { findCheckEdits } from '../../../src/project/read/test-edits.ts';
@@ -75,7 +75,10 @@ function answer(run: Run, { basePipeline }: PlanInput, planCase: PlanCase): Ende
       ...more,
     });
   if ('way' in run) {
-    const results = jobsOf(basePipeline, run.way).map((job) => [job.id, toResult(narrowJob(job, stepIdsOf(run.way)))]);
+    const results = jobsOf(basePipeline, run.way).map((job) => [
+      job.id,
+      toResult(narrowToTests(job, stepIdsOf(run.way))),
+    ]);
     return { run, results: Object.fromEntries(results), testsMs: 0, restMs: null };
   }
   const { part, testIds } = run;

@@ -33,6 +33,8 @@ interface VerifyOptions {
   readonly mustPass?: boolean;
   /** Starts a baseline run on these files, and checks the change once that has created `~/rehearsing`. */
   readonly rehearses?: Texts;
+  /** What the baseline run takes for changed. By default it knows the change. */
+  readonly rehearsedPaths?: readonly string[];
   /** The base commit of an earlier check in the same attempt. */
   readonly start?: StartingCommit;
   /** What the PC has installed. */
@@ -52,9 +54,9 @@ export function useRepository({ hasGit = false } = {}) {
     const ran: string[] = [];
     const { signal } = new AbortController();
     const filesByCommit = new Map<string, Texts>();
-    const toTarget = async (label: string, files: Texts): Promise<Target> => {
+    const toTarget = async (label: string, files: Texts, paths = changedPaths): Promise<Target> => {
       const tree = treeOf(files);
-      const pipeline = await pipelineOf(tree, { start: treeOf(before), changedPaths, isInPlace: true });
+      const pipeline = await pipelineOf(tree, { start: treeOf(before), changedPaths: paths, isInPlace: true });
       const commit = tree.hash() as CommitId;
       filesByCommit.set(commit, files);
       return { commit, files: [], tree, pipeline, changedPaths: changedPaths ?? [], folder: '', logPrefix: label };
@@ -102,7 +104,10 @@ export function useRepository({ hasGit = false } = {}) {
       const { checkouts, ran, timeoutsMs, deadline, toTarget } = opened;
       const { start = opened.start, rehearses } = options;
       const rehearsed = rehearses === undefined || rehearses === files ? start : open(rehearses, null).start;
-      const baseline = rehearses && (await toTarget('baseline', rehearses));
+      const baseline = rehearses && {
+        ...(await toTarget('baseline', rehearses, options.rehearsedPaths)),
+        hasLowPriority: true,
+      };
       const rehearsal = baseline ? new Rehearsal(baseline, rehearsed, { checkouts, deadline }, () => {}) : null;
       if (rehearsal) await waitFor('the baseline run', () => existsSync(join(folder.path, 'rehearsing')));
       const [before, change] = [await toTarget('start', files), await toTarget('change', after)];

@@ -19,7 +19,7 @@ export function readTestArguments({ words }: ScriptCommand): string | undefined 
 }
 
 const expand = (root: Tree, { text, folder }: Pick<ScriptCommand, 'text' | 'folder'>) =>
-  expandCommand(root, { name: text, line: text, folder, program: null });
+  expandCommand(root, { name: text, folder });
 
 /** Returns the browsers that the projects need, and the jobs without what the setup does for those. */
 export async function readBrowsers(

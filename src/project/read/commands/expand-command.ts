@@ -55,7 +55,10 @@ const expandMakeTargets: Expander = async ([program, ...args], folder) => {
 };
 
 /** What cannot be followed stays as it is, such as `./run.sh` or `make $(TESTS)`. */
-export async function expandCommand(root: Tree, { name, folder }: ProjectCommand): Promise<readonly ScriptCommand[]> {
+export async function expandCommand(
+  root: Tree,
+  { name, folder }: Pick<ProjectCommand, 'name' | 'folder'>,
+): Promise<readonly ScriptCommand[]> {
   let expansionCount = 0;
   const expand = async (command: ScriptCommand): Promise<readonly ScriptCommand[]> => {
     if (expansionCount >= maxExpansions || command.text.includes('|')) return [command];

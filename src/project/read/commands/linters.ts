@@ -1,9 +1,12 @@
-/** Tells a detected test command that may run no tests. Such a command must prove itself with a test count. */
+/**
+ * Recognizes linters. A detected test command that may only lint must prove itself with a test count, and a step that only
+ * lints need not run for the proof.
+ */
 import { posix } from 'node:path';
 import type { ProjectCommand } from '../../../ecosystems/ecosystem.ts';
 import { ecosystems, mayHoldTests } from '../../../ecosystems/table.ts';
 import { folderOf, isInFolder, type Tree } from '../../../ecosystems/tree.ts';
-import { type Doubt, isProse } from '../../pipeline.ts';
+import { type Doubt, isProse, type Job, type Step } from '../../pipeline.ts';
 import { findRole, hasOwnRunners } from './commands.ts';
 import { expandCommand } from './expand-command.ts';
 import type { ScriptCommand } from './script.ts';
@@ -34,6 +37,33 @@ export const isNeutral = (command: ScriptCommand): boolean =>
 const isLinter = (command: ScriptCommand): boolean =>
   !hidesProgram(command) &&
   linterPatterns.some((pattern) => pattern.test(command.words.join(' ').replace(launcherPattern, '')));
+
+/** Without `--noEmit`, TypeScript's compiler writes the files that the tests may run. */
+function leavesNothing(command: ScriptCommand): boolean {
+  const line = command.words.join(' ');
+  const writes = command.text.includes('>') || (/\btsc\b/.test(line) && !/ --noEmit(?! false)(?: |$)/.test(line));
+  const onlyPrints = !hidesProgram(command) && /^(?:echo|printf|true|:|cd|set)(?: |$)/.test(line);
+  return !writes && (onlyPrints || isLinter(command));
+}
+
+async function onlyLints(step: Step, tree: Tree): Promise<boolean> {
+  // A later step may read the outcome of a step with an `id`.
+  if (step.type !== 'script' || step.key !== null || step.role === 'test') return false;
+  if (!/^(?:ba)?sh$/.test(step.shell[0] ?? '') || step.script.includes('${{')) return false;
+  return (await expandCommand(tree, { name: step.script, folder: step.folder })).every(leavesNothing);
+}
+
+/** Marks only the steps before a job's tests, because no run of the tests alone reaches the later ones. */
+export const markLintSteps = (jobs: readonly Job[], tree: Tree): Promise<readonly Job[]> =>
+  Promise.all(
+    jobs.map(async (job) => {
+      const lastTestIndex = job.steps.findLastIndex(({ role }) => role === 'test');
+      const steps = job.steps.map(async (step, index) =>
+        index < lastTestIndex && (await onlyLints(step, tree)) ? { ...step, isOnlyLint: true as const } : step,
+      );
+      return { ...job, steps: await Promise.all(steps) };
+    }),
+  );
 
 /** Shell scripts and their inputs follow no language's convention, as in `test.sh` and `testsuite/sum.in`. */
 const otherTestFilePattern = /(?:^|\/)(?:(?:run|unit)?tests?[.-][^/]*$|(?:testsuite|e2e)\/)|\.bats$/;

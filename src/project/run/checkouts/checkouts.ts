@@ -101,7 +101,7 @@ export class Checkouts {
 
   async #openView(target: LooseTarget, { isCold, deadline, label }: CheckoutRequest): Promise<InspectedView> {
     const { views, hostFor } = this.#options;
-    const { source, base, folder, changedPaths, isBackground } = target;
+    const { source, base, folder, changedPaths, hasLowPriority } = target;
     const host = hostFor({ ...target, label });
     await using resources = new DisposeStack();
     const { view, paths } = resources.use(await views.open(target, isCold, deadline.signal));
@@ -118,7 +118,7 @@ export class Checkouts {
       folder,
       changedPaths,
       pipeline: target.pipeline ?? (await this.#readOwnPipeline(tree)),
-      hasLowPriority: isBackground,
+      hasLowPriority,
       beforeChange: before && {
         ...before,
         ...(base && { findBaselineCommand: this.#findBaseCommand.bind(this, base) }),

@@ -8,7 +8,7 @@ export interface LogPlace {
   readonly logPrefix: string;
   /** Marks the lines of output, if other jobs may run beside it. */
   readonly label?: string | undefined;
-  /** Set for the baseline run beside an agent, which has low priority and logs no output. */
+  /** Set for the baseline run beside an agent, which logs no output. */
   readonly isBackground?: boolean | undefined;
 }
 
@@ -17,6 +17,8 @@ export interface Target extends ViewTarget, Omit<LogPlace, 'label'> {
   readonly tree: Tree;
   readonly pipeline: Pipeline;
   readonly changedPaths: readonly string[];
+  /** Whether its commands must not slow an agent down. */
+  readonly hasLowPriority?: boolean | undefined;
   /** The subfolder that the task is about. */
   readonly folder: string;
   /** Set for a commit of the agent: the base commit that it is compared with. */

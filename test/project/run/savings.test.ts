@@ -1,0 +1,80 @@
+// @module-tag slow
+// @module-tag ci
+
+/** Guards what the checks leave out, by counting commands. */
+import { readFileSync } from 'node:fs';
+import { getPriority } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { Rehearsal } from '../../../src/project/run/rehearse.ts';
+import { job, workflow } from '../support.ts';
+import { useRepository } from './repository.ts';
+
+const { verify, folder } = useRepository();
+
+/** Each file in `test/` is a test, which passes if `a.c` contains its text. */
+const projectIn = (folder: string, hooks = { before: ':', after: ':' }) => ({
+  [`${folder}Makefile`]: '.PHONY: test\ntest:\n\t@sh run.sh\n',
+  [`${folder}run.sh`]: `${hooks.before}; for f in test/*; do grep -qf $f a.c || exit 1; echo ok $f; done; ${hooks.after}`,
+  [`${folder}a.c`]: 'sum sort',
+  [`${folder}test/sum`]: 'sum',
+});
+const fixIn = (folder: string) => ({ [`${folder}a.c`]: 'sum sort fixed', [`${folder}test/sum`]: 'fixed' });
+const on = (place: string, ran: readonly string[]) => ran.filter((line) => line.startsWith(place));
+
+test('the old tests and the proof run without the steps that only lint or print', async () => {
+  const steps = ['sh -n run.sh', 'echo Testing', { id: 'read', run: 'sh -n Makefile' }, 'touch made', 'make test'];
+  const { type, proof, ran } = await verify({ ...projectIn(''), ...workflow({ ci: job(steps) }) }, fixIn(''));
+  expect([type, proof, on('change', ran).length]).toEqual(['passed', 'fails-without', 5]);
+  for (const place of ['old tests', 'proof'])
+    expect(on(place, ran)).toEqual(['sh -n Makefile', 'touch made', 'make test'].map((name) => `${place}: ${name}`));
+});
+
+test('the proof ends at its first failed test, and the old tests do not', async () => {
+  const { proof, ran } = await verify({ ...projectIn('a/'), ...projectIn('b/') }, { ...fixIn('a/'), ...fixIn('b/') });
+  expect([proof, on('proof', ran).length, on('old tests', ran).length]).toEqual(['fails-without', 1, 2]);
+});
+
+test("the baseline run's tests have normal priority, because the checks may wait for them", async () => {
+  const files = projectIn('', {
+    before: '[ -e "$HOME/rehearsing" ] || { nice > n; mv n "$HOME/rehearsing"; }',
+    after: ':',
+  });
+  await verify(files, { 'a.c': 'sum new' }, { rehearses: files });
+  expect(Number(readFileSync(join(folder.path, 'rehearsing'), 'utf8'))).toBe(getPriority());
+});
+
+describe('a baseline run of three projects that is still testing when the checks begin', () => {
+  const waitFor = (name: string) => `until [ -e "$HOME/${name}" ]; do sleep 0.05; done`;
+  const tellsOfChange = { before: ':', after: 'if grep -q new a.c; then touch "$HOME/tested"; fi' };
+  const holdsOnce = (line: string) => ({ before: `if mkdir "$HOME/rehearsing"; then ${line}; fi`, after: ':' });
+  const count = ({ ran }: { readonly ran: readonly string[] }) =>
+    ['baseline', 'change', 'start'].map((place) => on(place, ran).length);
+
+  test("starts only the changed project's tests", async () => {
+    // A slow machine must not end the wait.
+    const spy = vi.spyOn(Rehearsal.prototype, 'stopAfter').mockReturnValue();
+    onTestFinished(() => spy.mockRestore());
+    const files = {
+      ...projectIn('a/', holdsOnce(waitFor('tested'))),
+      ...projectIn('b/'),
+      ...projectIn('c/', tellsOfChange),
+    };
+    const verdict = await verify(
+      files,
+      { 'c/a.c': 'sum new' },
+      { rehearses: files, rehearsedPaths: ['a/', 'b/', 'c/'] },
+    );
+    expect([verdict.type, count(verdict)]).toEqual(['passed', [2, 1, 0]]);
+  });
+
+  test('keeps the tests that have passed if it must be stopped', async () => {
+    const files = { ...projectIn('a/'), ...projectIn('b/', holdsOnce('sleep 6000')), ...projectIn('c/') };
+    const verdict = await verify(
+      files,
+      { 'a/a.c': 'sum new' },
+      { rehearses: files, rehearsedPaths: ['a/', 'b/', 'c/'] },
+    );
+    expect([verdict.type, count(verdict)]).toEqual(['passed', [2, 1, 0]]);
+  });
+});
