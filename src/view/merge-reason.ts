@@ -45,7 +45,8 @@ export type ResultWarningType =
   | 'removed-tests'
   | 'tests-not-run'
   | 'edited-tests'
-  | 'work-left-out';
+  | 'work-left-out'
+  | 'request-ignored';
 
 type WithText<Type> = Type extends string ? { readonly type: Type; readonly text: string } : never;
 

@@ -314,6 +314,11 @@ export const taskJsonSchema = z.object({
       isUpdateBuilt: z.literal(true).exactOptional(),
       /** Set if the merge puts a new entry of a change log under a released version. */
       hasEntryInRelease: z.literal(true).exactOptional(),
+      /**
+       * Present if the result ignores what a person has asked for on a PC that was out of reach. `cancel`: the task was
+       * cancelled there. `notes`: the messages that no agent has received.
+       */
+      overruled: z.object({ cancel: z.boolean(), notes: z.array(z.string()) }).exactOptional(),
       /** Set if the tests had a database. It began empty, so no migration has met a row. */
       hasEmptyDatabase: z.literal(true).exactOptional(),
       /** Set if the agent left work unfinished or outside its commit. The merge then needs a person's approval. */
@@ -358,11 +363,6 @@ export const taskJsonSchema = z.object({
   cancelPending: z.boolean(),
   /** Set if the task was cancelled, and a PC that is out of reach cannot learn that from the git server yet. */
   isCancelUnclaimed: z.literal(true).exactOptional(),
-  /**
-   * Present if the result ignores what a person has asked for on a PC that was out of reach. `cancel`: the task was
-   * cancelled there. `notes`: the messages that no agent has received.
-   */
-  overruled: z.object({ cancel: z.boolean(), notes: z.array(z.string()) }).exactOptional(),
   /**
    * The saved work that `peer retry` would continue from, or null. `peers` lists the peers that store the work, and
    * `until` is its expiry time. `finished` means that the work can be published without running an agent.

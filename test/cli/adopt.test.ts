@@ -101,7 +101,24 @@ describe('peer cancel', () => {
   it('without a majority of the electors, leaves the cancel pending and names the next steps', async () => {
     service.reply = () => ({ type: 'cancel-pending' });
     expect(await world.run(['cancel', short])).toBe(1);
-    expect(world.stderr.at(-1)).toMatch(/ will be cancelled when most .*`peer adopt .*`peer cancel /);
+    expect(world.stderr.at(-1)).toMatch(/ is not cancelled yet.* across a restart.*`peer adopt .*`peer cancel /);
+  });
+
+  it('needs no next step if this PC can take the task over', async () => {
+    const stalled = { type: 'unreachable', unreachable: 2, electors: 3, takeover: 'free-slot' } as const;
+    service.views.set(id, { ...stranded, stalled });
+    service.reply = () => ({ type: 'cancel-pending' });
+    expect(await world.run(['cancel', short])).toBe(1);
+    expect(world.stderr.at(-1)).toMatch(/cancels the task by itself .* its result would replace the cancellation/);
+    expect(world.stderr.at(-1)).not.toContain('peer adopt');
+  });
+
+  it('says if the git server does not have the cancel yet', async () => {
+    service.reply = () => ({ type: 'cancelled' });
+    expect([await world.run(['cancel', short]), world.stderr]).toEqual([0, []]);
+    service.views.set(id, { ...stranded, isCancelUnclaimed: true });
+    expect(await world.run(['cancel', short])).toBe(0);
+    expect(world.stderr).toEqual([expect.stringMatching(/^note: the git server does not have the cancellation yet/)]);
   });
 
   describe('of several tasks', () => {

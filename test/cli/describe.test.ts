@@ -66,7 +66,7 @@ it('a pending cancel is shown, with the command that withdraws it', () => {
   const view = makeView('Fix it', { cancelPending: true });
   const mend = `To withdraw the cancellation, run \`peer adopt ${view.task.id.slice(0, 8)}\`.`;
   expect(describeTask(taskJson(view), nameOf)).toContain(
-    `cancel     pending until most of the PCs that store the task are online. ${mend}`,
+    `cancel     pending until this PC takes the task over, or most of the PCs that store it are online. ${mend}`,
   );
 });
 

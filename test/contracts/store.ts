@@ -127,6 +127,17 @@ export function storeContract(name: string, make: () => Promise<StoreWorld>): vo
       expect((await reopened(store)).knowledge[0]?.knowledge.state).toEqual(state);
     });
 
+    test('keeps pending requests', async () => {
+      const { store } = await open();
+      const note = { key: 'one', by: null, at: someKnowledge.heardAt, text: 'x'.repeat(1_000) };
+      const pendingRequests = [
+        { type: 'cancel', reason: 'enough', keepsWork: true },
+        { type: 'note', note },
+      ] as const;
+      await store.write([{ kind: 'knowledge', task: taskOf('a'), knowledge: { ...someKnowledge, pendingRequests } }]);
+      expect((await reopened(store)).knowledge[0]?.knowledge.pendingRequests).toEqual(pendingRequests);
+    });
+
     test('replaces a record that is written again, even within one call', async () => {
       const { store } = await open();
       const write = (round: number): DurableRecord => {

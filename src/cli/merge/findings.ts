@@ -2,6 +2,7 @@
  * `/peer merge` accepts all that stands on a pull request by then. So `peer merge` prints all of that right above its
  * question, and asks again if more has appeared meanwhile. This file is pure.
  */
+
 import { formatLocalTime, limitList, sanitizeName } from '../../base/console-text.ts';
 import { inlineCode, oneLine } from '../../base/lines.ts';
 import type { PullCheck } from '../../forge/reviews.ts';
@@ -20,6 +21,7 @@ import { groupWarnings, type KeyedWarning } from '../../watch/follow-up/plan/mer
 import { isFailing, listEvidentWarnings } from '../../watch/follow-up/plan/merge/ci.ts';
 import { explain } from '../../watch/follow-up/plan/merge/comments.ts';
 import { findBotVerdict, toRemovedCommitWarning } from '../../watch/follow-up/plan/merge/forge-warnings.ts';
+import { toIgnoredRequestWarning } from '../../watch/follow-up/plan/merge/result-warnings.ts';
 import type { PullState } from './pull-state.ts';
 
 /** The work and its pull request at one moment. `label` is that of the watch. */
@@ -183,7 +185,10 @@ function listWarnings(state: ReviewState): readonly Finding[] {
         text: `The review check ${inlineCode(name)} has failed without a finding on this commit, as it does without quota.`,
       }),
     ),
-    ...work.concerns.flatMap(({ level, text }) => (level === 'failure' ? [] : { label: level, text })),
+    ...work.concerns.flatMap(({ level, key, text }): Finding | [] => {
+      const isUnlisted = key === 'request-ignored' && !isListed(toIgnoredRequestWarning(text));
+      return level === 'failure' ? [] : { label: level, text, ...(isUnlisted && { needsSecondApproval: true }) };
+    }),
     ...listWarningsOf(pull.body).map(toWarning),
     ...(verdict === null ? [] : [toWarning(explain(verdict.warning))]),
     ...groupWarnings(unlisted).map((one): Finding => ({ ...toWarning(explain(one)), needsSecondApproval: true })),
@@ -198,6 +203,7 @@ const reasonsFoundAnew: readonly MergeReasonType[] = [
   'draft',
   'tests-failed',
   'work-left-out',
+  'request-ignored',
   'entry-in-release',
   'tests-not-run',
   'unapproved-untested',

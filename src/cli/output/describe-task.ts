@@ -1,5 +1,6 @@
 import { formatDateTime, formatLocalTime, sanitizeLine } from '../../base/console-text.ts';
 import { workMissingEvent } from '../../protocol/checkpoint.ts';
+import { noteOverruledEvent } from '../../protocol/task/overruled.ts';
 import { parseIssueKey } from '../../protocol/values/task-key.ts';
 import {
   type Attempt,
@@ -49,7 +50,13 @@ type DetailRow = readonly [label: string, text: string | null];
 
 const schedulingLabels = ['why', 'saved', 'submitted', 'started', 'priority', 'specialty', 'prefers', 'requires'];
 /** The events that tell a reviewer what the agent has heard, or has lost. */
-const eventsOfNote = ['note', eventWord('note-late'), eventWord('lapsed'), workMissingEvent];
+const eventsOfNote = [
+  'note',
+  eventWord('note-late'),
+  eventWord(noteOverruledEvent),
+  eventWord('lapsed'),
+  workMissingEvent,
+];
 
 /**
  * Formats the output of `peer task`: the report, and then the task's own record. `allTasks` has the other steps

@@ -14,6 +14,7 @@ import {
 } from '../../protocol/state.ts';
 import type { RankedAnswer, TaskHistoryEvent } from '../../protocol/summary.ts';
 import { discardedUsdOf, listDiscardedCosts } from '../../protocol/task/discarded-costs.ts';
+import { withInterruptions } from '../../protocol/task/interruptions.ts';
 import { findOldFailures } from '../../protocol/task/old-failures.ts';
 import { findOverruledRequests } from '../../protocol/task/overruled.ts';
 import { findPlan, findSummary, isAttachedText } from '../../protocol/task/plan.ts';
@@ -61,7 +62,8 @@ export function taskJson(
   watches: Watches = [],
 ): TaskJson {
   const { body, id } = view.task;
-  const { attempts, attemptsStarted } = view.state;
+  const { attemptsStarted } = view.state;
+  const { attempts, story } = withInterruptions(view);
   const phase = terminalPhaseOf(view.state) ?? view.state.phase;
   const liveCostUsd = activePhase(view.state) === null ? null : (view.progress?.costUsd ?? null);
   const question = (phase.name === 'failed' && phase.question) || null;
@@ -120,6 +122,7 @@ export function taskJson(
             ...resultJson(phase.result, endTimeOf(body, view.state), view.pull),
             ...branchStateJson(view),
             ...(details && { details }),
+            ...(overruled && { overruled }),
             ...(oldFailures && { oldFailures: { ...oldFailures, names: [...oldFailures.names] } }),
           }
         : null,
@@ -134,10 +137,9 @@ export function taskJson(
     waiting: stalled && stallJson(stalled),
     cancelPending: view.cancelPending,
     ...(view.isCancelUnclaimed && { isCancelUnclaimed: true }),
-    ...(overruled && { overruled }),
     // The saved work of a retried task is shown on the retry instead.
     keptWork: retriedAs === null ? savedWorkJson(view.keptWork) : null,
-    history: view.story.filter((event) => !isAttachedText(event)).map(historyEntryJson),
+    history: story.filter((event) => !isAttachedText(event)).map(historyEntryJson),
   });
 }
 

@@ -19,6 +19,7 @@ export type ResultFindings = Pick<
   | 'oldTests'
   | 'hasEntryInRelease'
   | 'incomplete'
+  | 'overruled'
   | 'details'
 >;
 
@@ -67,6 +68,19 @@ export function describeEntryInRelease({ details }: ResultFindings): string {
   const entry = details?.entryInRelease;
   const place = entry ? `: ${toCode(entry.heading)} in ${toCode(entry.path)}` : '';
   return `The merge puts a new change log entry under a released version${place}.`;
+}
+
+/** A message from a terminal is not quoted, because the forge has more readers. */
+export function describeOverruled(results: readonly ResultFindings[]): string {
+  const noteCount = results.reduce((sum, { overruled }) => sum + (overruled?.notes.length ?? 0), 0);
+  return [
+    results.some(({ overruled }) => overruled?.cancel) &&
+      'The task was cancelled on one PC, but another PC did not learn of that in time, and finished the work.',
+    noteCount > 0 &&
+      `The agent did not receive ${pluralize(noteCount, 'message')} from a PC that was out of reach. \`peer task\` shows the text.`,
+  ]
+    .filter(Boolean)
+    .join(' ');
 }
 
 export const untestedText = 'The mesh could not run the tests, and no CI has tested the change.';

@@ -12,6 +12,7 @@ import {
   describeFailure,
   describeLeftOut,
   describeOldFailures,
+  describeOverruled,
   describeRemovedTests,
   listNoteTexts,
   type ResultFindings,
@@ -54,6 +55,7 @@ export function listConcerns(input: ConcernInput): readonly Concern[] {
   // Not every task runs the old tests, so the last result that has them counts.
   const withOldTests = results.findLast(({ oldTests }) => oldTests);
   const warnings = [
+    ['request-ignored', describeOverruled(results)],
     ['removed-tests', removesTests && describeRemovedTests(head)],
     ['work-left-out', incomplete.length > 0 && describeLeftOut(incomplete)],
     ['edited-tests', withOldTests && needsApproval(withOldTests.oldTests) && describeEditedTests(withOldTests)],

@@ -62,7 +62,7 @@ export function listStateRows(
     ...state(
       'cancel',
       cancelPending &&
-        `pending until most of the PCs that store the task are online. To withdraw the cancellation, run \`peer adopt ${id.slice(0, 8)}\`.`,
+        `pending until this PC takes the task over, or most of the PCs that store it are online. To withdraw the cancellation, run \`peer adopt ${id.slice(0, 8)}\`.`,
     ),
     ...state(nextRoundWord(task), retriedAs && `as ${retriedAs.slice(0, 8)}`),
     ...state('now', progress && `${progress.text} · ${formatElapsed(nowMs - Date.parse(progress.at))} ago`),

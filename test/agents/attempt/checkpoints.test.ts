@@ -35,7 +35,9 @@ describe('an attempt that another one continues', () => {
     await first.said('two');
     const checkpoint = await first.handedOver();
     const reads = 'test -e b.txt && test -e c.txt && echo d > d.txt';
-    await pc.start(reads, { ...jobFor(first.job.task, 2), saved: savedWork(first.job.task, checkpoint) }).published();
+    const next = pc.start(reads, { ...jobFor(first.job.task, 2), saved: savedWork(first.job.task, checkpoint) });
+    await next.published();
+    expect(next.reports.of('afresh')).toEqual([]);
     expect(pc.filesOf(first.job.task)).toEqual(['a.txt', 'b.txt', 'c.txt', 'd.txt']);
   });
 
@@ -85,5 +87,6 @@ describe('an attempt that another one continues', () => {
     await reports.wait('ready');
     expect(await log()).toContain('Please add b.txt.');
     expect(await log()).not.toContain('You were interrupted');
+    expect(reports.of('afresh')).toHaveLength(1);
   });
 });

@@ -117,6 +117,7 @@ const cases: Readonly<Partial<Record<MergeReasonType, Case>>> = {
     { result: { incomplete: true, details: { omissions: { workflows: { names: ['ci.yml'], count: 1 } } } } },
     { prints: 'Not included: the change to `ci.yml`' },
   ],
+  'request-ignored': [{ result: { overruled: { cancel: true, notes: [] } } }, { prints: 'was cancelled on one PC' }],
   'entry-in-release': [{ result: { hasEntryInRelease: true } }, { prints: 'under a released version' }],
   'removed-commits': [{ removedCommit: commit(7) }, { prints: 'git rebase --onto origin/main 777777777777' }],
   'review-check-failed': [{ pull: redReview, botFindings: [finding] }, { prints: '`Greptile Review` has failed, and' }],

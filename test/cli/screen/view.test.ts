@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { shorten, widthOf, wrap } from '../../../src/base/text/width.ts';
+import { describeStatus } from '../../../src/cli/output/describe-status.ts';
 import { DiffFeed } from '../../../src/cli/screen/diff-feed.ts';
 import type { ScreenInput } from '../../../src/cli/screen/model.ts';
 import { initialState, reduceScreen } from '../../../src/cli/screen/model.ts';
@@ -187,6 +188,19 @@ it('a PC that was lost stays in the list, and its page says since when', () => {
   expect(shown()).toMatch(/gamma +disconnected 90 s ago/);
   for (const key of ['tab', 'g', 'enter']) state = reduceScreen(state, { type: 'key', key });
   expect(shown()).toMatch(/gamma\n now +unexpectedly disconnected 90 s ago/);
+});
+
+it('a PC that has been off since the start has a row, and its task does not count as running', () => {
+  const stalled = { type: 'unreachable', unreachable: 2, electors: 3 } as const;
+  const view = makeView('Fix it', { stalled });
+  const task = taskJson({ ...view, state: assign(view.state, 'gamma' as PeerId, wallMs(nowMs)) });
+  const { names, versions, ...rest } = statusJson(new FakeService());
+  const known = { names: { ...names, gamma: 'gamma' }, versions: { ...versions, gamma: '0.8.0' } };
+  const status = { ...rest, ...known, tasks: [task] };
+  const screen = press(stateOf(status, 100, 24), []);
+  expect(screen).toMatch(/gamma +off or out of reach/);
+  expect(screen).toContain('0 tasks running');
+  expect(describeStatus(status, nowMs)).toContain('off or out of reach: gamma');
 });
 
 it('with more PCs than fit, one that was lost is in sight', () => {

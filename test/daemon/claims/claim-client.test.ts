@@ -27,7 +27,9 @@ test('one of two PCs gets the claim, and only their mesh can read it', async () 
   expect(atob(git(bare, 'log', '--format=%b', commit))).not.toContain(body.title);
   expect(await connect({ meshSecret: 'theirs' }).read()).toEqual([]);
   expect(await connect({ meshKey: () => randomBytes(32) }).read()).toMatchObject([{ content: { claim: 'damaged' } }]);
-  expect(await connect({ verify: () => false }).read()).toMatchObject([{ content: { claim: { ends: [] } } }]);
+  expect(await connect({ verify: () => false }).read()).toMatchObject([
+    { content: { claim: { ends: [], hasUnreadableEnds: true } } },
+  ]);
   expect(await laptop.write(commit, null)).toEqual({ type: 'written', commit: null });
   expect(await desktop.read([commit])).toEqual([]);
 });

@@ -3,6 +3,7 @@
 import { describe, expect, test, vi } from 'vitest';
 import { PullRequestForge } from '../../../src/forge/pull-request-forge.ts';
 import { OldTestResults } from '../../../src/protocol/checks.ts';
+import { cancelOverruledEvent } from '../../../src/protocol/task/overruled.ts';
 import { branch, startWithPull as start } from './open-pull.ts';
 
 const redBase = { verified: false, testProblem: { code: 'fails-on-base', subject: 'npm test' } };
@@ -94,6 +95,18 @@ describe('the merge', () => {
     if (approval === '/peer merge') await mesh.say(approval);
     else mesh.approve();
     expect(await mesh.settle()).toBe('merged');
+  });
+
+  test('of a result that has replaced a cancel needs a `/peer merge` after the mesh has said so', async () => {
+    await using mesh = await start();
+    const [view = expect.unreachable()] = mesh.service.tasks();
+    const event = { at: mesh.clock.now(), by: view.task.body.submitter, event: cancelOverruledEvent, detail: '' };
+    mesh.service.change({ ...view, story: [...view.story, event] });
+    mesh.passCi();
+    expect(await mesh.reason()).toBe('request-ignored');
+    expect(mesh.notices().at(-1)).toContain('The task was cancelled on one PC');
+    await mesh.say('/peer merge');
+    expect(await mesh.reason()).toBe('merged');
   });
 
   test('asks again, and starts no agent, if the recheck finds a change log entry in a release', async () => {

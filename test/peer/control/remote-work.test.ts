@@ -4,7 +4,11 @@ import { emptyLedger, updateLedger } from '../../../src/daemon/costs/ledger.ts';
 import { createReplyService } from '../../../src/daemon/requests/replies.ts';
 import { formatNoWorkReason } from '../../../src/daemon/work/saved-work.ts';
 import { statusJson, taskJson } from '../../../src/peer/control/json.ts';
-import { adviseOnAbsentWork, describeClaimedIssue } from '../../../src/peer/control/tasks/remote-work.ts';
+import {
+  adviseOnAbsentWork,
+  describeClaimedIssue,
+  requireWithinReach,
+} from '../../../src/peer/control/tasks/remote-work.ts';
 import { splitPlan } from '../../../src/protocol/task/plan.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { issueKey } from '../../../src/protocol/values/task-key.ts';
@@ -32,6 +36,14 @@ it('refuses a note for a task that runs out of reach, and names the comment that
     'desktop has claimed this work, and cannot be reached from here: comment `/peer` with your message on acme/shop#7',
   );
   expect(service.commands).toEqual([]);
+});
+
+it('lets a cancel pass if the holder runs the same task, and not if it runs a twin', () => {
+  const { service, view } = awayFromDesktop();
+  const cancel = () => requireWithinReach(service, view.task.id, '/peer stop');
+  expect(cancel).toThrow('comment `/peer stop` on acme/shop#7');
+  service.holder &&= { ...service.holder, task: view.task.id };
+  expect(cancel).not.toThrow();
 });
 
 it.each([

@@ -39,6 +39,7 @@ export class WatchedWorld implements AsyncDisposable {
   /** Another PC that polls. */
   poller: { readonly name: string } | null = null;
   onStart: (key: TaskKey) => void = () => {};
+  onPollConfirmed: () => void = () => {};
   /** Whether too many tasks are open. */
   isFull = false;
   /** The time of the newest task that the mesh has forgotten. */
@@ -103,7 +104,11 @@ export class WatchedWorld implements AsyncDisposable {
     });
     this.mesh = {
       ...connectMesh({ ...env, PEER_HOME: this.#folder }, service, () => {}),
-      otherSide: { ...noOtherSide, listIssueKeys: () => [...this.takenSlots] },
+      otherSide: {
+        ...noOtherSide,
+        listIssueKeys: () => [...this.takenSlots],
+        confirmPoll: async () => this.onPollConfirmed(),
+      },
     };
     const watcher = new Watcher({
       server: this.server,

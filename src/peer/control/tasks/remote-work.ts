@@ -43,6 +43,8 @@ export function requireWithinReach(service: PeerService, id: TaskId, comment: '/
   const { body } = found.task;
   const holder = service.view().remoteHolder(body.repository, claimSubjectOf(body));
   if (holder === null || requestOf(holder) !== requestOf(body)) return;
+  // A cancel goes into the claim, where it stops a holder that runs this same task.
+  if (comment === '/peer stop' && holder.task === id) return;
   const place = findWatchOf(body.repository, service.view().watches()) && formatTaskKey(body.key);
   const onForge = place
     ? `comment \`${comment}\`${comment === '/peer' ? ' with your message' : ''} on ${place}, or `

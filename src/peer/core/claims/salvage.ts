@@ -13,6 +13,7 @@ import {
 } from '../../../protocol/state.ts';
 import type { TaskHistoryEvent } from '../../../protocol/summary.ts';
 import { discardedUsdOf, recordedCostOf } from '../../../protocol/task/discarded-costs.ts';
+import { interruptedEvent } from '../../../protocol/task/interruptions.ts';
 import { type MonoMs, type PeerId, type TaskId, wallMs } from '../../../protocol/values/ids.ts';
 import { addUsd, formatUsd } from '../../../protocol/values/money.ts';
 import type { Membership } from '../mesh/membership.ts';
@@ -178,7 +179,7 @@ export class Salvage implements SalvageQueries {
       this.#catalogue.annotate(survivor.task.id, { salvaged: { replaces, saved, notes, asOf } }, step);
   }
 
-  /** Sync compares only states, so it would not bring a cost or a warning that was added while the PC was away. */
+  /** Sync compares only states, so it would not bring an event that was added while the PC was away. */
   onPeerReturned(peer: PeerId, step: Step): void {
     for (const { task, story } of this.#catalogue.all()) {
       const summary = story.some(mustReachAll) ? this.#catalogue.summaryOf(task.id) : null;
@@ -192,10 +193,14 @@ export class Salvage implements SalvageQueries {
     for (const { task, cost } of due) this.#keepCost(task, cost, step);
   }
 
-  /** The peer exits. No leader has confirmed the ends of these runs, so their costs would be lost. */
+  /** The peer exits. No leader has confirmed the ends of these runs, so they and their costs would count as lost. */
   onExit(runs: readonly RunCost[], step: Step): void {
-    for (const run of runs)
-      this.#keepCost(run.task.id, { number: run.attempt, costUsd: run.costUsd, agent: run.agent }, step);
+    for (const { task, attempt, costUsd, agent } of runs) {
+      this.#keepCost(task.id, { number: attempt, costUsd, agent }, step);
+      const detail = `attempt ${attempt} of ${this.#membership.name}: its peer was stopped`;
+      const event = { at: step.wallMs, by: this.#config.self, event: interruptedEvent, detail, attempt };
+      shareEvent(this.#catalogue, task.id, event, step);
+    }
   }
 
   /** A leader asks a restarted worker for that cost, but a side that has taken the task over could not. */

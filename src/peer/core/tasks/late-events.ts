@@ -1,6 +1,8 @@
 /** History events that a PC adds without a leader. Sync compares only states, so they need a way of their own. */
+
 import type { Summary, TaskHistoryEvent } from '../../../protocol/summary.ts';
 import { isDiscardedAttempt } from '../../../protocol/task/discarded-costs.ts';
+import { interruptedEvent } from '../../../protocol/task/interruptions.ts';
 import { isOverruledRequest } from '../../../protocol/task/overruled.ts';
 import { isAttachedText } from '../../../protocol/task/plan.ts';
 import type { TaskId } from '../../../protocol/values/ids.ts';
@@ -14,7 +16,7 @@ interface Summaries {
 
 /** Whether the event must be on disk at once, and be sent to each PC that comes back. */
 export const mustReachAll = (event: TaskHistoryEvent): boolean =>
-  isDiscardedAttempt(event) || isOverruledRequest(event);
+  isDiscardedAttempt(event) || isOverruledRequest(event) || event.event === interruptedEvent;
 
 /** Adds the event here, and tells all live peers. Does nothing before the task's first summary. */
 export function shareEvent(catalogue: Summaries, task: TaskId, event: TaskHistoryEvent, step: Step): void {

@@ -288,6 +288,14 @@ export const mergeTable: MergeTable = {
     needs: () => 'a `/peer merge`, because the agent left some of its work out',
     explain: ({ text }) => text,
   },
+  'request-ignored': {
+    ...warning,
+    label: 'Missed a request',
+    text: 'the result ignores a cancellation or a message from another PC',
+    needs: () => 'a `/peer merge`, because the result ignores a cancellation or a message',
+    explain: ({ text }) => text,
+    inRow: 'first',
+  },
   'entry-in-release': {
     ...warning,
     label: 'Change log entry in a release',

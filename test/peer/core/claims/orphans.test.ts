@@ -329,3 +329,18 @@ describe('O2: a stale PC', () => {
     for (const name of ['desktop', 'server']) expect(jsonAt(home, name, late).isCancelUnclaimed).toBeUndefined();
   });
 });
+
+it('an attempt is not shown as lost if its peer was stopped while no leader was left', () => {
+  const home = new Mornings(10);
+  const task = home.queueOne();
+  home.resume('laptop');
+  home.wait(0.5);
+  for (const name of ['desktop', 'server']) home.world.kill(name);
+  home.shutDown('laptop');
+  for (const name of home.world.names) home.world.start(name);
+  home.wait(1);
+  expect(stateAt(home.world, 'desktop', task)?.attempts[0]?.outcome?.type).toBe('lapsed');
+  const { attempts, history } = jsonAt(home, 'desktop', task);
+  expect(attempts[0]).toMatchObject({ outcome: 'drained', reason: 'its peer was stopped' });
+  expect(history.map(({ event }) => event)).not.toContain('lapsed');
+});

@@ -6,7 +6,7 @@ import { Mornings } from '../claims/mornings.ts';
 import { phaseAt } from '../support.ts';
 
 const overruledAt = ({ world }: Mornings, name: string, task: TaskId) =>
-  taskJson(world.task(name, task) ?? expect.unreachable()).overruled;
+  taskJson(world.task(name, task) ?? expect.unreachable()).result?.overruled;
 
 const notesOfAgents = ({ world }: Mornings) => world.started.map(({ job }) => (job.notes ?? []).map(({ key }) => key));
 

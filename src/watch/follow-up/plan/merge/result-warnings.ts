@@ -20,17 +20,20 @@ import { type ApprovalState, isAutomatic, judgeMergeCommand, listDecisions } fro
 export function* listResultWarnings(input: PlanInput, state: ApprovalState): Rule<readonly KeyedWarning[]> {
   const open: KeyedWarning[] = [];
   for (const { level, key, text } of input.work?.concerns ?? [])
-    if (level === 'warning' && (yield* isOpen(key, input, state))) open.push(toWarning(key, input, text));
+    if (level === 'warning' && (yield* isOpen(key, text, input, state))) open.push(toWarning(key, input, text));
   return open;
 }
 
-function* isOpen(type: ResultWarningType, input: PlanInput, state: ApprovalState): Rule<boolean> {
+function* isOpen(type: ResultWarningType, text: string, input: PlanInput, state: ApprovalState): Rule<boolean> {
   if (type === 'removed-tests') return input.mayMerge && !(yield* isRemovalAccepted(input));
-  if (isAccepted(input, state, toWarning(type, input))) return false;
+  if (isAccepted(input, state, toWarning(type, input, text))) return false;
   switch (type) {
     case 'old-failures':
       // An outdated result causes no warning, because the tests may pass in the recheck.
       return isVerdictCurrent(input.work, input.baseTip) && !(yield* areOldFailuresAccepted(input));
+    case 'request-ignored':
+      // The pull request does not show it, because it becomes known only when the PCs meet.
+      return true;
     case 'work-left-out':
       return isOmissionUnseen(input, state);
     case 'edited-tests':
@@ -43,7 +46,12 @@ function* isOpen(type: ResultWarningType, input: PlanInput, state: ApprovalState
 }
 
 const toWarning = (type: ResultWarningType, { pull, work }: PlanInput, text = ''): KeyedWarning =>
-  withKey({ type, text }, pull.head, ...(type === 'removed-tests' ? [removedTestsOf(work?.head?.checkedBy)] : []));
+  type === 'request-ignored'
+    ? toIgnoredRequestWarning(text)
+    : withKey({ type, text }, pull.head, ...(type === 'removed-tests' ? [removedTestsOf(work?.head?.checkedBy)] : []));
+
+/** Its key changes with each further request, and not with a later commit. */
+export const toIgnoredRequestWarning = (text: string): KeyedWarning => withKey({ type: 'request-ignored', text }, text);
 
 /** Whether `/peer merge` may accept the result that holds the pull request back. */
 export const mayAcceptHold = ({ work, mayMerge }: PollInput): boolean =>
