@@ -17,7 +17,7 @@ const isRunningTime = (text: string): boolean => /^\d+ (?:s|min|h|d)$/.test(text
 
 const parentOf = ({ part, work }: WorkRow): Work => part?.parent ?? work;
 
-/** Keeps the work that has every word of the filter, such as `cart outdated`. A parent and its parts stay together. */
+/** Keeps the work that has every word of the filter, such as `cart conflict`. A parent and its parts stay together. */
 export function filterGroups(
   groups: readonly Group[],
   filter: string,

@@ -7,10 +7,12 @@ import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { quoteIfNeeded } from '../../src/base/console-text.ts';
 import { ControlClient } from '../../src/peer/control/client.ts';
 import { socketPath } from '../../src/peer/home/socket.ts';
 import { CliRun, type Env, runCli } from '../support/cli.ts';
 import { branchesOf, makeBareRepository } from '../support/git/repository.ts';
+import { TerminalRun } from '../support/system/terminal.ts';
 import { waitFor } from '../support/wait.ts';
 
 const idIn = (stdout: string): string => /submitted (\w+)/.exec(stdout)?.[1] ?? '';
@@ -45,6 +47,25 @@ describe('peer run', () => {
     expect(await runCli(['stop'], env)).toMatchObject({ code: 4 });
     // So that this PC can still join a mesh.
     expect(existsSync(join(folder, 'home', 'mesh.json'))).toBe(false);
+  });
+
+  it('says how to merge its result, and so does `peer merge`, which has no mesh to ask', async () => {
+    const home = { PEER_HOME: join(folder, 'home-with-result') };
+    await using run = new TerminalRun(
+      work('echo hi > greeting')
+        .map((word) => quoteIfNeeded(word))
+        .join(' '),
+      home,
+      'echo "exit=$?"',
+    );
+    await waitFor('the end of the run', () => run.output.includes('exit='));
+    const hint = `run \`git -C ${repository} merge peer/task-`;
+    expect(run.output).toContain(`To merge the change, ${hint}`);
+
+    await using merge = new TerminalRun('merge', home, 'echo "exit=$?"');
+    await waitFor('the end of the command', () => merge.output.includes('exit='));
+    expect(merge.output).toContain(`To merge "Fix the greeting", ${hint}`);
+    expect(merge.output).toContain('exit=4');
   });
 
   it('leaves alone what waits for another agent', async () => {

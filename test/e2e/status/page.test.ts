@@ -176,8 +176,8 @@ describe.skipIf(program === null)('the page, in Chromium if it is on the PATH', 
     await page.keyboard.press('Escape');
     await opened('PCs');
 
-    await page.keyboard.type('/outdated\n');
-    expect(await rows.allInnerTexts()).toEqual([expect.stringMatching(/^Accept postcodes(?!.*(?:verified|Ready))/s)]);
+    await page.keyboard.type('/base moved\n');
+    expect(await rows.allInnerTexts()).toEqual([expect.stringMatching(/^Accept postcodes(?!.*verified).*Ready/s)]);
     const [tab] = await Promise.all([context.waitForEvent('page'), page.keyboard.press('o')]);
     await tab.waitForURL('https://forge.test/acme/shop/pull/110');
   });
@@ -327,6 +327,17 @@ describe.skipIf(program === null)('the page, in Chromium if it is on the PATH', 
     const card = page.locator('p.card', { hasText: 'laptop' });
     expect(await card.locator('.facts').innerText()).toMatch(/^general\s+\d of 2 slots in use$/);
     await peer.cancel(id);
+  });
+
+  it("gives each task a line of its own on a PC's card", async () => {
+    await using context = await browser.newContext({ viewport: desktop });
+    // Two PCs share three tasks, so one PC has two.
+    const ids = await Promise.all(['Read A', 'Read B', 'Read C'].map((prompt) => submit(prompt)));
+    const page = await signIn(context, await linkOf());
+    await page.locator('p.card', { hasText: /Read \w.*Read \w/ }).waitFor();
+    for (const title of ['Read A', 'Read B', 'Read C'])
+      await page.locator('p.card').getByText(title, { exact: true }).waitFor();
+    for (const id of ids) await peer.cancel(id);
   });
 
   it('only reads with a plain link, which works once, and not after `peer status --sign-out`', async () => {

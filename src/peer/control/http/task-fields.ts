@@ -54,6 +54,8 @@ export const taskFieldDescriptions: Readonly<Record<string, string>> = {
     'For display only, and absent on a PC that has missed it. If the result was shortened to fit its size limit, this object has the full form of the fields with the same names, with up to 100 checks.',
   'result.details.notableChanges':
     'The changed files that declare dependencies, are database migrations, or instruct agents: the `first` path and the `count` of each kind. They are recognized by their paths, and block nothing.',
+  'result.details.omissions':
+    'What the commit lacks, by kind. Like the lists of test files, tests and lint settings, each has the first `names` and the `count` of all.',
   'result.failedTests': 'How many tests of one command have failed, and the name of one.',
   'result.oldFailures':
     'Set if the tests also fail on the base commit. `names` has up to ten tests that fail on both commits, and `omittedNames` counts the others. A count or `firstError` is null if the output does not have it.',
@@ -73,7 +75,7 @@ export const taskFieldDescriptions: Readonly<Record<string, string>> = {
     'Set if the merge puts a new entry of a change log under a released version. A person must accept that warning.',
   'result.hasEmptyDatabase': 'Set if the tests used a database, which always starts empty.',
   'result.incomplete':
-    "Set if the agent left work in a stash, a branch or a worktree. The merge then needs a person's approval.",
+    "Set if some work is missing: it was left in a stash, a branch or a worktree, a workflow was withheld, or a second agent's remarks are unanswered. The merge then needs a person's approval.",
   'result.pullRequest.waitsFor': 'What a person must do before the merge, as text.',
   'result.pullRequest.placeInLine':
     'Set if the pull request will be merged without a person. 1 is the next to be merged into its base branch.',
