@@ -6,9 +6,9 @@ import type { Watches } from '../peer/control/tasks/parts.ts';
 import type { TaskView } from '../peer/core/step/io.ts';
 import { noRoundLinks } from '../peer/core/tasks/rounds.ts';
 import type { PeerService } from '../peer/service.ts';
-import { terminalPhaseOf } from '../protocol/state.ts';
 import { conversationOf } from '../protocol/task/conversation.ts';
 import { repliesOf } from '../protocol/task/replies.ts';
+import { questionOf } from '../protocol/task-end.ts';
 import { parseCommentKey } from '../protocol/values/attempt/notes.ts';
 import { wallMs } from '../protocol/values/ids.ts';
 import { pollIntervalMs } from '../watch/intake/watcher.ts';
@@ -110,8 +110,7 @@ export function startProgressReporter(
 export function toReportedTask(view: TaskView, watches: Watches = []): ReportedTask {
   const { base, answers, source, order } = view.task.body;
   const isApproved = order === 'approve' || (source.type !== 'pull' && source.plan === 'approved');
-  const phase = terminalPhaseOf(view.state);
-  const question = phase?.name === 'failed' ? phase.question : null;
+  const question = questionOf(view.state);
   const { hasUnreadEdit, hasUnreadReply, unreadDigest } = conversationOf(view.task.body);
   const task = taskJson({ ...view, progress: null }, noRoundLinks, watches);
   const replyCommentId = parseCommentKey(repliesOf(view.task.body).at(-1)?.id ?? '');

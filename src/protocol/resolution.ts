@@ -17,9 +17,6 @@ export const resolutionSchema = z.object({
 });
 export type Resolution = Readonly<z.infer<typeof resolutionSchema>>;
 
-/** Formats the end reason of a task that a user took over. */
-export const formatUserTakeoverReason = (pcName: string): string => `a person continues the work on ${pcName}`;
-
 /**
  * Picks one of two resolutions, independent of their order, so that all peers agree. The state with the higher
  * `precedence` wins, then the earlier time.

@@ -110,10 +110,7 @@ const knownOutcomeSchema = z.discriminatedUnion('type', [
     question: z.string().max(Limits.question).optional(),
     /** Set if the question is about a plan. See `plan.ts`. */
     planLength: z.int().positive().optional(),
-    /**
-     * Name of the PC on which a user took over the work. If set, the agent did not really fail: it saved its work and
-     * stopped.
-     */
+    /** Name of the PC on which a user took over the work. The agent has saved its work and stopped. */
     takenBy: nameSchema.optional(),
   }),
   /** The leader gave up on the attempt, for example because the worker's heartbeats stopped. */
@@ -172,6 +169,7 @@ export const attemptSchema = extensible({
 });
 export type AttemptRecord = z.infer<typeof attemptSchema>;
 
+/** The stored forms of a task's end. `task-end.ts` decodes them. */
 const knownTerminalPhaseSchema = z.discriminatedUnion('name', [
   extensible({ name: z.literal('done'), result: resultSchema }),
   extensible({
@@ -530,7 +528,3 @@ function expectActivePhase(state: TaskState): ActivePhase {
   if (active === null) throw new Error(`bug: no attempt under way in phase ${state.phase.name}`);
   return active;
 }
-
-/** Returns why the task has failed. A question is no failure. */
-export const failureOf = ({ phase }: TaskState): string | undefined =>
-  phase.name === 'failed' && phase.question === undefined ? phase.reason : undefined;

@@ -3,7 +3,6 @@
  * `piecesOfWork` is the only code that decides which task speaks for the work. Every PC computes the same result.
  */
 
-import { isEndedByPull } from '../protocol/parts/cancel-causes.ts';
 import { addUsd } from '../protocol/values/money.ts';
 import { isRecheck, parsePullKey } from '../protocol/values/task-key.ts';
 import { type Concern, findAcceptableHold, listConcerns } from './concerns/concerns.ts';
@@ -11,6 +10,7 @@ import { isHeld, mayHideFailure } from './concerns/holds.ts';
 import { addsToBranch, type Head, headOf, isBad } from './head.ts';
 import type { MergeReasonType } from './merge-reason.ts';
 import { findParts, isInParts, type PartWith } from './parts.ts';
+import { endTypeOf } from './status.ts';
 import type { Status } from './statuses.ts';
 import type { PullJson, TaskJson } from './task-json.ts';
 import { rowOf } from './text/merge/merge-table.ts';
@@ -207,7 +207,7 @@ function stateOf(allSteps: readonly TaskJson[]): Omit<Work, 'id' | 'steps' | 'co
   // A later round on the same branch does not replace the branch.
   const isStillPublished =
     current === published && current.status === 'continued' && steps.some(({ id }) => id === current.retriedAs);
-  const ownStatus = isEndedByPull(current.reason) ? 'cancelled' : current.status;
+  const ownStatus = endTypeOf(current) === 'pull-ended' ? 'cancelled' : current.status;
   const status = isStillPublished ? 'in-review' : ownStatus;
   const headFails = needsFix(facts) || pull?.checks === 'failed';
   return { ...facts, failures, current, status, waitsFor: needOf(status, current, headFails) };
@@ -292,12 +292,12 @@ export const isRequested = ({ key }: Pick<TaskJson, 'key'>): boolean =>
  * history when the head moves, and the forge reports them anew if they remain.
  */
 function stillFails(step: TaskJson, steps: readonly TaskJson[], pull: PullJson | null): boolean {
-  if ((step.status !== 'failed' && step.status !== 'needs-answer') || isEndedByPull(step.reason)) return false;
+  if ((step.status !== 'failed' && step.status !== 'needs-answer') || endTypeOf(step) === 'pull-ended') return false;
   // A network split may give one round two tasks, of which only one can publish.
   if (steps.some(({ key, round, result }) => key === step.key && round === step.round && result !== null)) return false;
   const later = steps
     .slice(steps.indexOf(step) + 1)
-    .filter((one) => (one.state !== 'cancelled' && !isEndedByPull(one.reason)) || isInParts(one));
+    .filter((one) => (one.state !== 'cancelled' && endTypeOf(one) !== 'pull-ended') || isInParts(one));
   if (isRequested(step)) return !later.some(isRequested);
   const event = parsePullKey(step.key)?.event;
   if (later.some(({ key, result }) => key === step.key || (result !== null && result.commit !== event?.id)))

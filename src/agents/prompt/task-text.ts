@@ -7,9 +7,9 @@ import { replyFormatPrompt, replyInstructionFor } from '../../forge/text/replies
 import type { Task } from '../../protocol/record.ts';
 import { conversationOf, type Reply } from '../../protocol/task/conversation.ts';
 import { joinPassages, type Passage, PassageIds, passagesOf } from '../../protocol/task/passages.ts';
-import { planQuestion } from '../../protocol/task/plan.ts';
 import { findRepliedText, questionIdOf, repliesOf } from '../../protocol/task/replies.ts';
 import type { TaskSource } from '../../protocol/task/source.ts';
+import { planQuestion } from '../../protocol/task-end.ts';
 import { type Note, parseCommentKey } from '../../protocol/values/attempt/notes.ts';
 import { digestOf, type PassageVersion } from '../../protocol/values/attempt/passage-version.ts';
 import { formatForgeText, formatMaintainerText } from './forge-text.ts';

@@ -21,6 +21,7 @@ import { findPlan, findSummary, isAttachedText } from '../../protocol/task/plan.
 import { isReplyToWork } from '../../protocol/task/replies.ts';
 import { formatRepository } from '../../protocol/task/repository.ts';
 import { existingBranchOf, type TaskSource } from '../../protocol/task/source.ts';
+import { questionOf } from '../../protocol/task-end.ts';
 import type { Tombstone } from '../../protocol/tombstone.ts';
 import { type AttemptDetails, pickAttemptDetails } from '../../protocol/values/attempt/attempt-details.ts';
 import { compareStrings } from '../../protocol/values/compare-strings.ts';
@@ -66,7 +67,7 @@ export function taskJson(
   const { attempts, story } = withInterruptions(view);
   const phase = terminalPhaseOf(view.state) ?? view.state.phase;
   const liveCostUsd = activePhase(view.state) === null ? null : (view.progress?.costUsd ?? null);
-  const question = (phase.name === 'failed' && phase.question) || null;
+  const question = questionOf(view.state) || null;
   const plan = findPlan(view);
   const summary = findSummary(view);
   const oldFailures = findOldFailures(view);

@@ -10,12 +10,11 @@ import type { TaskState } from '../state.ts';
 import { withConversation } from '../task/conversation.ts';
 import type { Draft } from '../task/draft.ts';
 import { excerptOf } from '../task/excerpt.ts';
-import { planQuestion } from '../task/plan.ts';
 import { repliesOf, toReply, wholeAnswersOf, withReply } from '../task/replies.ts';
 import { buildsOnEarlierWork, withPlan } from '../task/source.ts';
+import { endOf, planQuestion } from '../task-end.ts';
 import { Limits } from '../values/limits.ts';
 import { type Watch, watchKeyOf } from '../watch.ts';
-import { decodeCancelCause } from './cancel-causes.ts';
 import { parseParts } from './sections.ts';
 
 export type Order = NonNullable<Draft['order']>;
@@ -53,11 +52,11 @@ export function toOrder(draft: Draft, order: Order, plan: string, words = plainA
 }
 
 /** Returns what a task orders. Null for other tasks, and for an approval that was withdrawn before it was recorded. */
-export function orderOf(draft: Draft, { phase }: TaskState) {
+export function orderOf(draft: Draft, state: TaskState) {
   const { order, answers = [] } = draft;
   const { plan } = answers.at(-1) ?? {};
   if (order === undefined || plan === undefined) return null;
-  if (phase.name === 'cancelled' && decodeCancelCause(phase.reason) !== 'recorded' && order === 'approve') return null;
+  if (state.phase.name === 'cancelled' && endOf(state)?.type !== 'order-recorded' && order === 'approve') return null;
   const said = wholeAnswersOf(draft).flatMap(({ question, answer }) =>
     question === '' || question === planQuestion ? (answer === plainApproval ? [] : answer) : `${question}\n${answer}`,
   );

@@ -6,9 +6,8 @@
 
 import type { TaskState } from '../state.ts';
 import type { TaskHistoryEvent } from '../summary.ts';
+import { endOf, planLengthOf } from '../task-end.ts';
 import { isOldFailuresPart } from './old-failures.ts';
-
-export const planQuestion = 'Do you approve my plan?';
 
 /** Any other answer corrects the plan, even one that agrees with it. */
 export const isApproval = (answer: string): boolean => /^approve[.!]?$/i.test(answer);
@@ -21,12 +20,6 @@ export const isAttachedText = (event: TaskHistoryEvent): boolean => isPlanPart(e
 /** 1,000 code points have a length of at most 2,000, which is the limit of an event's text. */
 export const splitPlan = (plan: string, origin: Pick<TaskHistoryEvent, 'at' | 'by' | 'attempt'>): TaskHistoryEvent[] =>
   (plan.match(/.{1,1000}/gsu) ?? []).map((detail) => ({ ...origin, event: 'plan', detail }));
-
-/** Returns the length of the plan with which the task has ended, or null if it has presented none. */
-export function planLengthOf({ attempts }: TaskState): number | null {
-  const outcome = attempts.at(-1)?.outcome;
-  return (outcome?.type === 'failed' && outcome.planLength) || null;
-}
 
 interface Told {
   readonly state: TaskState;
@@ -51,7 +44,6 @@ export function findPlan(task: Told): string | null {
 
 /** Returns the agent's last message, unless that is a plan. Null if it wrote none, or if this peer has missed it. */
 export function findSummary(task: Told): string | null {
-  const { phase } = task.state;
-  const hasAsked = phase.name === 'failed' && phase.question !== undefined && planLengthOf(task.state) === null;
-  return ((phase.name === 'done' || hasAsked) && joinParts(task)) || null;
+  const type = endOf(task.state)?.type;
+  return ((type === 'result' || type === 'question') && joinParts(task)) || null;
 }

@@ -93,7 +93,7 @@ export function statusWord(task: TaskJson): string {
 export const stepStatusWord = (step: TaskJson): string => (step.result ? 'done' : statusWord(step));
 
 /**
- * Returns why a task failed: the agent's question if it ended with one (answered or not), or else the failure reason.
+ * Returns why a task has ended without a result: the agent's question, answered or not, or else the reason.
  */
 export function failureText(task: TaskJson): string | null {
   const { question, answered, reason } = task;

@@ -1,9 +1,9 @@
-import { failureOf } from '../../protocol/state.ts';
 import { conversationOf, withConversation } from '../../protocol/task/conversation.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
 import { isPost, joinPassages, type Passage, passagesOf } from '../../protocol/task/passages.ts';
 import { withAnswer } from '../../protocol/task/replies.ts';
 import { toForgeNews } from '../../protocol/task/untrusted.ts';
+import { interruptionOf } from '../../protocol/task-end.ts';
 import type { KnownTask } from '../tasks/known-task.ts';
 import { toWithdrawnRequest } from './deleted.ts';
 import { historyOf } from './history.ts';
@@ -52,6 +52,6 @@ export function withWorkOf(draft: Draft, failed: KnownTask | null, news: readonl
   const words = joinPassages(news.filter((passage) => isRequestPassage(passage) || isPost(passage)));
   return withConversation(withAnswer(draft, toForgeNews(words, id)), {
     resumes: id,
-    lastFailure: failureOf(failed.state),
+    lastFailure: interruptionOf(failed.state),
   });
 }

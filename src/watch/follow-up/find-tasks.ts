@@ -1,10 +1,11 @@
 /** Searches the mesh's tasks for the pull requests that the mesh has opened, and for the follow-ups of each. */
+
 import type { RepositoryName } from '../../forge/names.ts';
-import { isEndedByPull } from '../../protocol/parts/cancel-causes.ts';
 import { endTimeOf, isTerminal, notesWithText, type TaskState } from '../../protocol/state.ts';
 import { discardedUsdOf } from '../../protocol/task/discarded-costs.ts';
 import { passagesOf } from '../../protocol/task/passages.ts';
 import { existingBranchOf } from '../../protocol/task/source.ts';
+import { endOf, isResumable, questionOf } from '../../protocol/task-end.ts';
 import { addUsd, remainingUsd } from '../../protocol/values/money.ts';
 import { isRecheck, pullKeyPrefix } from '../../protocol/values/task-key.ts';
 import { watchKeyOf } from '../../protocol/watch.ts';
@@ -91,7 +92,7 @@ export const toFollowUpTask = (
   askedLogin: requesterOf(known),
   isAnswer: findAnsweredTask(lookup, known) !== null,
   ...(hasWorkToKeep(known) &&
-    (isTerminal(known.state) ? known.state.phase.name === 'failed' : canKeepWork(versions)) && {
+    (isTerminal(known.state) ? isResumable(known.state) : canKeepWork(versions)) && {
       savedWorkOf: known.task.id,
     }),
   ...(!isTerminal(known.state) && {
@@ -105,8 +106,8 @@ export const toFollowUpTask = (
 export const hasWorkToKeep = ({ task: { body }, state }: KnownTask): boolean =>
   isRequested(body) && (state.checkpoint !== null || body.savedWork !== undefined);
 
-const isCancelled = ({ phase }: TaskState): boolean =>
-  phase.name === 'cancelled' || (phase.name === 'failed' && isEndedByPull(phase.reason));
+const isCancelled = (state: TaskState): boolean =>
+  state.phase.name === 'cancelled' || endOf(state)?.type === 'pull-ended';
 
 const describeTask = ({ task: { body }, state }: KnownTask): FollowUpTask => ({
   key: body.key,
@@ -114,7 +115,7 @@ const describeTask = ({ task: { body }, state }: KnownTask): FollowUpTask => ({
   isDone: state.phase.name === 'done',
   createdAt: body.createdAt,
   startedAt: state.attempts.at(-1)?.startedAt,
-  hasAsked: state.phase.name === 'failed' && state.phase.question !== undefined,
+  hasAsked: questionOf(state) !== null,
   hasReplies: (body.answers ?? []).length > 0,
   hadNoAgent: state.attempts.at(-1)?.noAgent === true,
   endedAt: endTimeOf(body, state),

@@ -1,11 +1,11 @@
 import { type RepositoryName, slugOf } from '../../forge/names.ts';
-import { cancelReasons } from '../../protocol/parts/cancel-causes.ts';
 import { isTerminal } from '../../protocol/state.ts';
 import { noAgentBudgetUsd, onlyResolvesConflict } from '../../protocol/task/conflict.ts';
 import { withConversation } from '../../protocol/task/conversation.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
 import { draftSchema } from '../../protocol/task/draft.ts';
 import { existingBranchOf } from '../../protocol/task/source.ts';
+import { isResumable, storedReasons } from '../../protocol/task-end.ts';
 import type { Note } from '../../protocol/values/attempt/notes.ts';
 import type { CommitId, TaskId, TaskKey } from '../../protocol/values/ids.ts';
 import { wallMs } from '../../protocol/values/ids.ts';
@@ -161,7 +161,7 @@ export class PullTasks {
     const lookup = lookupOf(this.#mesh);
     const last = findLatestTask(lookup, key);
     const pull = last && existingBranchOf(last.task.body)?.pull;
-    if (last?.state.phase.name !== 'failed' || !pull) return 'done';
+    if (last === null || !isResumable(last.state) || !pull) return 'done';
     const original = originalId && lookup.task(originalId);
     const wholeBudgetUsd = original ? original.task.body.limits.budgetUsd : repository.budgetUsd;
     const budgetUsd = findUnspentBudget(lookup, original, pullKeyPrefix(repository, pull.number), wholeBudgetUsd);
@@ -186,7 +186,7 @@ export class PullTasks {
   async endFollowUps(prefix: string, end: 'merged' | 'closed'): Promise<void> {
     for (const known of listTasksOnPull(lookupOf(this.#mesh), prefix).filter(({ state }) => !isTerminal(state))) {
       const cause = hasWorkToKeep(known)
-        ? ({ reason: cancelReasons.pullEnded, keepsWork: true } as const)
+        ? ({ reason: storedReasons['pull-ended'], keepsWork: true } as const)
         : { reason: `the pull request was ${end}` };
       await this.#mesh.send({ type: 'cancel', task: known.task.id, ...cause });
     }

@@ -1,13 +1,12 @@
 import { draftOf, type Task } from '../../protocol/record.ts';
 import { isTerminal } from '../../protocol/state.ts';
 import { buildsOnEarlierWork, withPlan } from '../../protocol/task/source.ts';
+import { endOf, storedReasons } from '../../protocol/task-end.ts';
 import type { TaskId } from '../../protocol/values/ids.ts';
 import { defaultLabel, watchKeyOf } from '../../protocol/watch.ts';
 import type { Mesh, MeshView } from '../mesh/mesh.ts';
 import { needsPlan } from '../tasks/issue-rounds.ts';
 import { findLatestTask } from '../tasks/known-task.ts';
-
-const reason = 'an older PC started it without a plan';
 
 /**
  * An older PC knows no plans, and submits ordinary work instead. This class cancels that work, and submits it again with
@@ -29,8 +28,8 @@ export class SkippedPlans {
       // Without a leader, the state may not have arrived yet, and the task may be long over.
       if (leader === null || this.#cancelling.has(id) || !skipsPlan(view, task)) return;
       this.#cancelling.add(id);
-      await this.#mesh.send({ type: 'cancel', task: id, reason });
-    } else if (this.#cancelling.delete(id) && state.phase.name === 'cancelled' && state.phase.reason === reason) {
+      await this.#mesh.send({ type: 'cancel', task: id, reason: storedReasons['plan-skipped'] });
+    } else if (this.#cancelling.delete(id) && endOf(state)?.type === 'plan-skipped') {
       if (view.rounds(task.body.key).some(({ round }) => round > task.body.round)) return;
       const draft = { ...draftOf(task), source: withPlan(task.body.source, 'wanted') };
       await this.#mesh.send({ type: 'submit', draft, again: true });

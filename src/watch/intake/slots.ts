@@ -1,8 +1,10 @@
 /** Finds the work that counts against a watch's `maxOpen`. This file is pure. */
+
 import type { RepositoryName } from '../../forge/names.ts';
 import { orderOf } from '../../protocol/parts/orders.ts';
 import { isTerminal } from '../../protocol/state.ts';
 import { existingBranchOf } from '../../protocol/task/source.ts';
+import { questionOf } from '../../protocol/task-end.ts';
 import type { TaskKey } from '../../protocol/values/ids.ts';
 import { issueKey, parseIssueKey } from '../../protocol/values/task-key.ts';
 import { watchKeyOf } from '../../protocol/watch.ts';
@@ -32,7 +34,7 @@ function isInProgress({ task: { id, body }, state, resolution, pull }: KnownTask
   const existing = existingBranchOf(body);
   if (existing?.isAdopted || (existing?.pull && parseIssueKey(body.key) === null)) return false;
   if (!isTerminal(state)) return true;
-  const hasAsked = state.phase.name === 'failed' && state.phase.question !== undefined;
+  const hasAsked = questionOf(state) !== null;
   // Between two parts, only the parent's last order shows that the work goes on.
   const hasParts = orderOf(body, state) !== null && !(pull?.isStopped ?? body.order === 'stop');
   return (hasAsked || hasParts) && resolution === null && findLatestTask(lookup, body.key)?.task.id === id;

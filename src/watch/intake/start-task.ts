@@ -2,10 +2,10 @@
 
 import { isTransient } from '../../base/retry.ts';
 import { ForgeError } from '../../forge/errors.ts';
-import { failureOf } from '../../protocol/state.ts';
 import { conversationOf } from '../../protocol/task/conversation.ts';
 import { draftSchema, withEarlierWork } from '../../protocol/task/draft.ts';
 import type { Trigger } from '../../protocol/task/source.ts';
+import { interruptionOf } from '../../protocol/task-end.ts';
 import type { TaskId } from '../../protocol/values/ids.ts';
 import { Priorities } from '../../protocol/values/names.ts';
 import { issueKey } from '../../protocol/values/task-key.ts';
@@ -58,7 +58,7 @@ async function sendReply({ mesh, replies, watch }: Sources, request: StartReques
   const last = findLatestTask(lookupOf(mesh), issueKey(watch(), request.issue));
   const { budgetUsd } = watch();
   // After a failure, a person may have raised the watch's budget.
-  const options = last && failureOf(last.state) !== undefined && budgetUsd !== null ? { budgetUsd } : {};
+  const options = last && interruptionOf(last.state) !== undefined && budgetUsd !== null ? { budgetUsd } : {};
   const reply = { ...replyFromIssue([...request.earlier, request]), followsStop: request.startsAnew === true, options };
   const outcome = await replies.send(last?.task.id ?? null, reply);
   if (outcome.type === 'refusal') return toResult(outcome.refusal);

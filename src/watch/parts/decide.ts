@@ -2,11 +2,13 @@
  * The rules of an issue that is built in parts. `decideParts` is pure: it turns the record and the state of each part
  * into what to create, start, ask or close. A poller may repeat it at any time, and so may a second one.
  */
+
 import type { Issue } from '../../forge/tracker.ts';
-import { cancelReasons, decodeCancelCause } from '../../protocol/parts/cancel-causes.ts';
 import type { Part } from '../../protocol/parts/sections.ts';
 import type { PartState } from '../../protocol/parts/status.ts';
+import { storedReasons } from '../../protocol/task-end.ts';
 import type { CommitId, TaskId } from '../../protocol/values/ids.ts';
+import { endTypeOf } from '../../view/status.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { isEnded } from '../../view/text/task-text.ts';
 import type { Work } from '../../view/work.ts';
@@ -114,7 +116,7 @@ const knownOf = ({ record }: Family, { number }: Part): Progress['parts'][number
   record.progress.parts[number - 1] ?? {};
 
 const wasCancelledByParent = (work: readonly Work[]): boolean =>
-  decodeCancelCause(work.at(-1)?.current.reason) === 'parentStopped';
+  work.slice(-1).some(({ current }) => endTypeOf(current) === 'parent-stopped');
 
 /** A person reopens the issue of a part that is done if its work was bad, and may have reverted it. */
 export const isReopened = (family: Family, part: PartFacts): boolean =>
@@ -201,7 +203,7 @@ const stopAll = ({ parts }: Family): readonly PartsAction[] =>
   parts
     .flatMap(({ work }) => work.flatMap(({ steps, origin }) => steps.filter(({ key }) => key === origin.key)))
     .filter((step) => !isEnded(step))
-    .map(({ id }) => ({ type: 'cancel', task: id, reason: cancelReasons.parentStopped }));
+    .map(({ id }) => ({ type: 'cancel', task: id, reason: storedReasons['parent-stopped'] }));
 
 /** A last pull request closes the parent by itself. */
 function finish(family: Family): readonly PartsAction[] {

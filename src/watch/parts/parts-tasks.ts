@@ -8,6 +8,7 @@ import type { Draft } from '../../protocol/task/draft.ts';
 import { draftSchema } from '../../protocol/task/draft.ts';
 import { excerptOf } from '../../protocol/task/excerpt.ts';
 import { type Trigger, withPlan } from '../../protocol/task/source.ts';
+import { endOf } from '../../protocol/task-end.ts';
 import type { Note } from '../../protocol/values/attempt/notes.ts';
 import type { TaskId, WallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
@@ -102,8 +103,8 @@ export class PartsTasks {
   /** Starts a new round, unless the issue has got a task beside the `knownTasks`. */
   async start(watch: Watch, task: PreparedTask, trigger: Trigger, knownTasks: readonly TaskId[]): Promise<void> {
     const draft = await this.#buildDraft(watch, task, trigger);
-    const isNew = ({ task: { id, body }, state: { phase } }: KnownTask): boolean =>
-      body.key === draft.key && !knownTasks.includes(id) && !(phase.name === 'cancelled' && phase.duplicateOf !== null);
+    const isNew = ({ task: { id, body }, state }: KnownTask): boolean =>
+      body.key === draft.key && !knownTasks.includes(id) && endOf(state)?.type !== 'duplicate';
     // Another poller may have started it, and it may even have ended, while this one read the forge.
     if (!this.#tasksOf(watch).some(isNew)) await this.#mesh.send({ type: 'submit', draft, again: true });
   }

@@ -19,9 +19,10 @@
 
 import { orderOf } from '../../protocol/parts/orders.ts';
 import { isTerminal } from '../../protocol/state.ts';
-import { findPlan, isApproval, planLengthOf } from '../../protocol/task/plan.ts';
+import { findPlan, isApproval } from '../../protocol/task/plan.ts';
 import type { ContinuedBranch } from '../../protocol/task/source.ts';
 import { existingBranchOf, handoverOf } from '../../protocol/task/source.ts';
+import { endOf, isResumable, questionOf } from '../../protocol/task-end.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
 import { isAboutPlan } from '../tasks/issue-rounds.ts';
 import type { KnownTask } from '../tasks/known-task.ts';
@@ -135,12 +136,11 @@ function decideForParts(work: WorkState, reply: PersonReply): ReplyDecision | nu
   return isTerminal(state) ? { type: 'resume-parts', task: work.last, plan: order.plan } : refuse('order-unread');
 }
 
-/** Only a task that has failed has saved work. A question and a plan count as failures too. */
 function startsFromNothing(work: WorkState, { intent, followsStop }: PersonReply): boolean {
   const { named, openBranch, watch, issue } = work;
   const { task, state, resolution, pull } = named;
   const wasGivenUp = resolution !== null || followsStop === true;
-  if (state.phase.name !== 'failed' || wasGivenUp) return true;
+  if (!isResumable(state) || wasGivenUp) return true;
   const isOnBranch = existingBranchOf(task.body) !== null;
   const hasPullEnded = (pull?.state ?? 'open') !== 'open' || (isOnBranch && openBranch === null);
   const isLabel = intent === 'label' || intent === 'plan-label';
@@ -158,7 +158,7 @@ function startsFromNothing(work: WorkState, { intent, followsStop }: PersonReply
 /** In a terminal, the single word "approve" is an approval too, provided that a plan waits. */
 const approves = ({ last }: WorkState, { channel, intent, text }: PersonReply): boolean =>
   intent === 'approve' ||
-  (channel === 'terminal' && intent === 'request' && isApproval(text) && planLengthOf(last.state) !== null);
+  (channel === 'terminal' && intent === 'request' && isApproval(text) && endOf(last.state)?.type === 'plan');
 
 function approvePlan(work: WorkState, { text }: PersonReply): ReplyDecision {
   const { named: task, isPlanInParts, issue } = work;
@@ -168,12 +168,12 @@ function approvePlan(work: WorkState, { text }: PersonReply): ReplyDecision {
   if (edit && !edit.isTrusted) return refuse('plan-editor-unknown');
   if (edit && isPlanInParts) return refuse('parts-edited');
   const approval = isPlanInParts ? 'parts' : 'plan';
-  return { type: 'next-round', task, text, question: questionOf(task), approval, editedPlan: edit?.text };
+  return { type: 'next-round', task, text, question: questionOf(task.state), approval, editedPlan: edit?.text };
 }
 
 /** A person's commits stay with their own task. */
 const canBeResumed = ({ task, state, resolution }: KnownTask): boolean =>
-  state.phase.name === 'failed' && resolution === null && handoverOf(task.body) === null;
+  isResumable(state) && resolution === null && handoverOf(task.body) === null;
 
 function decideForBranch(
   work: WorkState,
@@ -199,10 +199,7 @@ function nextRound(work: WorkState, task: KnownTask, { intent, text: words, isBa
   const edit = work.issue?.editedPlan;
   const editedPlan = edit?.isTrusted ? edit.text : undefined;
   const text = words || (intent === 'approve' ? 'Yes.' : editedPlan ? 'Use my edits.' : '');
-  return { type: 'next-round', task, text, question: text === '' ? null : questionOf(task), editedPlan };
+  return { type: 'next-round', task, text, question: text === '' ? null : questionOf(task.state), editedPlan };
 }
 
 const isAsking = ({ asking }: WorkState, { task }: KnownTask): boolean => asking.includes(task.id);
-
-const questionOf = ({ state: { phase } }: KnownTask): string | null =>
-  (phase.name === 'failed' && phase.question) || null;

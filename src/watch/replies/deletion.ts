@@ -1,6 +1,5 @@
 /** A deletion withdraws only its own words, on an issue and on a pull request alike. This file is pure. */
 
-import { cancelReasons } from '../../protocol/parts/cancel-causes.ts';
 import { notesWithText } from '../../protocol/state.ts';
 import { excerptOf } from '../../protocol/task/excerpt.ts';
 import { repliesOf } from '../../protocol/task/replies.ts';
@@ -26,8 +25,6 @@ export interface ReceivedWords {
   /** Whether the task has a reason to go on without any of these. */
   readonly goesOn: boolean;
 }
-
-export const deletedRequestReason = cancelReasons.requestDeleted;
 
 /** Returns `end` if nothing is left for which the task works. Otherwise returns the comments to withdraw. */
 export function decideDeletion({ requests, notes, goesOn }: ReceivedWords): 'end' | readonly ReceivedComment[] {

@@ -7,6 +7,7 @@ import type { Comment, Issue } from '../../forge/tracker.ts';
 import { notesWithText } from '../../protocol/state.ts';
 import { conversationOf } from '../../protocol/task/conversation.ts';
 import { PassageIds, passagesOf } from '../../protocol/task/passages.ts';
+import { storedReasons } from '../../protocol/task-end.ts';
 import { commentKey, type Note } from '../../protocol/values/attempt/notes.ts';
 import { digestOf } from '../../protocol/values/attempt/passage-version.ts';
 import type { TaskId, WallMs } from '../../protocol/values/ids.ts';
@@ -28,7 +29,7 @@ import type { KnownTask } from '../tasks/known-task.ts';
 import { noteCommentIds } from '../tasks/known-task.ts';
 import { type IssueRound, isMissingFromPrompt, readingMs } from '../tasks/rounds.ts';
 import type { ReceivedComment } from './deletion.ts';
-import { decideDeletion, deletedRequestReason, outlivesItsComments, toDeletionNote, toWithdrawal } from './deletion.ts';
+import { decideDeletion, outlivesItsComments, toDeletionNote, toWithdrawal } from './deletion.ts';
 
 export const maxEditNotes = 2;
 const maxRememberedIssues = 1_000;
@@ -95,7 +96,7 @@ export class LaterChanges {
       outlivesItsComments(lookupOf(this.#mesh), this.#mesh.view().versions(), task) ||
       (await this.#hasLaterRequest(comments, requestedAt));
     const decision = decideDeletion({ requests: isByBot ? [] : requests, notes, goesOn });
-    if (decision === 'end') await this.#mesh.send(toWithdrawal(task, deletedRequestReason));
+    if (decision === 'end') await this.#mesh.send(toWithdrawal(task, storedReasons.withdrawal));
     // A bare command has no words to withdraw.
     else
       for (const comment of decision.filter(({ text }) => text !== ''))

@@ -1,14 +1,16 @@
 /** Writes a reply into the draft of the next task. This file is pure. */
+
 import { plainApproval, toOrder } from '../../protocol/parts/orders.ts';
-import { failureOf, notesWithText } from '../../protocol/state.ts';
+import { notesWithText } from '../../protocol/state.ts';
 import { withConversation } from '../../protocol/task/conversation.ts';
 import { type Draft, withEarlierWork } from '../../protocol/task/draft.ts';
 import { cutMiddle } from '../../protocol/task/excerpt.ts';
 import { isPost, joinPassages, PassageIds, passagesOf } from '../../protocol/task/passages.ts';
-import { findPlan, findSummary, planLengthOf } from '../../protocol/task/plan.ts';
+import { findPlan, findSummary } from '../../protocol/task/plan.ts';
 import { replyOfNote, toReply, withAnswer, withReply } from '../../protocol/task/replies.ts';
 import { buildsOnEarlierWork, handoverOf, withPlan } from '../../protocol/task/source.ts';
 import { toForgeNews } from '../../protocol/task/untrusted.ts';
+import { endOf, interruptionOf, isResumable, questionOf } from '../../protocol/task-end.ts';
 import { versionOfNote } from '../../protocol/values/attempt/notes.ts';
 import { shortTaskId, type TaskId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
@@ -22,7 +24,7 @@ import type { PersonReply } from './reply.ts';
 /** `current` is the request of the ended task, with its conversation as it is now. */
 export function draftNextRound(round: NextRound, current: Draft, reply: PersonReply): Draft {
   const { task: last, question, approval, editedPlan } = round;
-  const { phase } = last.state;
+  const end = endOf(last.state);
   const request = withPlanNotice(withOptions(withOutcome(current, last, reply), reply), round);
   const words = toWords(round, request, reply);
   const plan = question === null ? null : (editedPlan && cutMiddle(editedPlan, Limits.plan)) || findPlan(last);
@@ -32,12 +34,12 @@ export function draftNextRound(round: NextRound, current: Draft, reply: PersonRe
     // Unless the person approves the plan, the round only presents a new one.
     return approval === 'plan' ? { ...next, source: withPlan(next.source, 'approved') } : next;
   }
-  if (phase.name === 'failed' || (phase.name === 'done' && phase.result.nothingToDo))
+  if (end?.isResumable || (end?.type === 'result' && end.result.nothingToDo))
     return words === null
       ? withoutAnswer(request, last)
       : withWords(request, words, { question, message: findSummary(last) });
   // Repeating finished work is new work, so it leaves the branch that it had added to.
-  const isRepeat = phase.name === 'done' && handoverOf(request) === null && buildsOnEarlierWork(request);
+  const isRepeat = end?.type === 'result' && handoverOf(request) === null && buildsOnEarlierWork(request);
   const next = isRepeat ? withEarlierWork(request, {}) : request;
   return words === null ? next : withWords(next, words);
 }
@@ -53,12 +55,12 @@ export function draftMoreWork(current: Draft, last: KnownTask, reply: PersonRepl
 /** Adds what has happened while the task ran: its plan, its failure and its notes. */
 function withOutcome(draft: Draft, { state }: KnownTask, { trigger }: PersonReply): Draft {
   // Also an agent that was not asked for a plan may present one. Its work then waits for an approval too.
-  const source = planLengthOf(state) === null ? draft.source : withPlan(draft.source, 'wanted');
+  const source = endOf(state)?.type === 'plan' ? withPlan(draft.source, 'wanted') : draft.source;
   let request = withConversation(
     { ...draft, source: trigger && source.type === 'issue' ? { ...source, trigger } : source },
-    { lastFailure: failureOf(state) },
+    { lastFailure: interruptionOf(state) },
   );
-  for (const note of state.phase.name === 'failed' ? notesWithText(state) : []) {
+  for (const note of isResumable(state) ? notesWithText(state) : []) {
     const isPassage = source.type !== 'prompt' && note.about !== undefined;
     const answer = note.by === null ? note.text : `${note.by}: ${note.text}`;
     request = withAnswer(isPassage ? request : withReply(request, replyOfNote(note)), { question: '', answer });
@@ -138,8 +140,8 @@ function withoutAnswer(draft: Draft, { task, state }: KnownTask): Draft {
     .filter((passage) => isPost(passage) || passage.id === PassageIds.description)
     .filter(({ id, digest }) => !heard.some((other) => other.id === id && other.digest === digest));
   const told = news.length === 0 ? draft : withAnswer(draft, toForgeNews(joinPassages(news), task.id));
-  const question = state.phase.name === 'failed' ? state.phase.question : undefined;
-  return question === undefined ? told : withReply(told, toReply(replyIdOf(task.id), '', question));
+  const question = questionOf(state);
+  return question === null ? told : withReply(told, toReply(replyIdOf(task.id), '', question));
 }
 
 const replyIdOf = (task: TaskId): string => `reply-${shortTaskId(task)}`;

@@ -4,12 +4,13 @@ import type { ForgeServer } from '../../forge/server.ts';
 import type { SubmitReply } from '../../protocol/messages.ts';
 import { toOrder } from '../../protocol/parts/orders.ts';
 import { draftOf } from '../../protocol/record.ts';
-import { failureOf, priorityOf } from '../../protocol/state.ts';
+import { priorityOf } from '../../protocol/state.ts';
 import { withConversation } from '../../protocol/task/conversation.ts';
 import { type Draft, withEarlierWork } from '../../protocol/task/draft.ts';
 import { passagesOf } from '../../protocol/task/passages.ts';
 import { findPlan } from '../../protocol/task/plan.ts';
 import type { ContinuedBranch } from '../../protocol/task/source.ts';
+import { interruptionOf } from '../../protocol/task-end.ts';
 import type { TaskId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { promptKey } from '../../protocol/values/task-key.ts';
@@ -184,7 +185,7 @@ const findOrigin = ({ tasks }: WorkState): Draft | undefined =>
 function takesPresentOptions({ task: { task, state }, text }: NextRound): boolean {
   const { source } = task.body;
   if (source.type === 'pull') return source.why === 'reviews' || text !== '';
-  return Boolean(source.continues?.pull) || (source.type === 'issue' && failureOf(state) !== undefined);
+  return Boolean(source.continues?.pull) || (source.type === 'issue' && interruptionOf(state) !== undefined);
 }
 
 /** Builds a request for a pull request that a person opened, and on which the mesh has only followed up. */

@@ -1,11 +1,11 @@
 /** Sums up the piece of work that a reply is about. This file is pure. */
 
-import { decodeCancelCause } from '../../protocol/parts/cancel-causes.ts';
 import { makesParts } from '../../protocol/parts/orders.ts';
-import { failureOf, isDuplicate } from '../../protocol/state.ts';
+import { isDuplicate } from '../../protocol/state.ts';
 import { conversationOf } from '../../protocol/task/conversation.ts';
 import { findPlan } from '../../protocol/task/plan.ts';
 import { handoverOf } from '../../protocol/task/source.ts';
+import { endOf, questionOf } from '../../protocol/task-end.ts';
 import type { TaskId } from '../../protocol/values/ids.ts';
 import { findWatchOf, type Watch } from '../../protocol/watch.ts';
 import { findLineage, findRoundToRetry, followOrder, type Lineage } from '../../view/lineage.ts';
@@ -46,11 +46,11 @@ export function describeWork(view: MeshView, named: KnownTask): WorkState {
   const watches = view.watches();
   // A comment on the pull request answers with a task of another key.
   const resumedIds = tasks.flatMap(({ task }) => conversationOf(task.body).resumes ?? []);
-  const isAsking = ({ task: { id, body }, state: { phase } }: KnownTask): boolean =>
-    phase.name === 'failed' &&
-    phase.question !== undefined &&
+  const isAsking = ({ task: { id, body }, state }: KnownTask): boolean =>
+    questionOf(state) !== null &&
     !resumedIds.includes(id) &&
     view.rounds(body.key).every(({ round, end }) => round <= body.round || isDuplicate(end));
+  const end = endOf(last.state);
   const isHandedOver = tasks.some(({ task }) => handoverOf(task.body) !== null);
   return {
     ...lineage,
@@ -58,7 +58,7 @@ export function describeWork(view: MeshView, named: KnownTask): WorkState {
     last,
     asking: [named, last, newest].filter(isAsking).map(({ task }) => task.id),
     isPlanInParts: makesParts(named.task.body, findPlan(named), watches),
-    hasLostApproval: carriesApproval(view, last) && decodeCancelCause(failureOf(last.state)) === 'requestDeleted',
+    hasLostApproval: carriesApproval(view, last) && end?.type === 'withdrawal' && end.isResumable,
     hasPersonsCommits: openBranch !== null && (openBranch.adopted === true || isHandedOver),
     watch: findWatchOf(named.task.body.repository, watches),
   };

@@ -2,13 +2,13 @@ import { inlineCode, oneLine } from '../../base/lines.ts';
 import { toQuote } from '../../forge/text/replies.ts';
 import { sanitizePlan, sanitizeSummary } from '../../forge/text/summary.ts';
 import { workMissingEvent } from '../../protocol/checkpoint.ts';
-import { decodeCancelCause, isEndedByPull } from '../../protocol/parts/cancel-causes.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { type PullEvent, parsePullKey } from '../../protocol/values/task-key.ts';
 import { countTries, findPendingMove, listMovedChecks } from '../../view/attempts.ts';
 import { removesTests } from '../../view/head.ts';
 import { isInParts } from '../../view/parts.ts';
+import { endTypeOf } from '../../view/status.ts';
 import type { PullJson, TaskJson } from '../../view/task-json.ts';
 import { rowOf } from '../../view/text/merge/merge-table.ts';
 import { mergeWaitText, polledReasonOf } from '../../view/text/merge/merge-text.ts';
@@ -176,7 +176,7 @@ export const listUnreadTexts = (task: ReportedTask | undefined): readonly string
 const restartHint = 'To try again, comment `/peer` or re-add the label.';
 
 function formatHint(task: TaskJson): string {
-  const { id, key, reason, plan, question, keptWork, continues, trigger } = task;
+  const { id, key, plan, question, keptWork, continues, trigger } = task;
   if (needsPermission(task)) return `${permissionHint(task)} A comment cannot give this permission.`;
   const shortId = id.slice(0, 8);
   const kind = parsePullKey(key)?.event.kind;
@@ -186,9 +186,9 @@ function formatHint(task: TaskJson): string {
       ? 'If this comment mentions you, answer in an ordinary comment. Anyone else must start the answer with `/peer`.'
       : 'To answer, write a comment that starts with `/peer`.';
   const retry = `comment \`/peer retry\` or run \`peer retry ${shortId}\``;
-  if (decodeCancelCause(reason) === 'requestDeleted')
+  if (endTypeOf(task) === 'withdrawal')
     return 'The earlier work is saved. To continue it, comment `/peer` followed by your instructions.';
-  if (isEndedByPull(reason)) return `To get the saved work, run \`peer checkout ${shortId}\`.`;
+  if (endTypeOf(task) === 'pull-ended') return `To get the saved work, run \`peer checkout ${shortId}\`.`;
   if (keptWork?.finished) return `The work is finished and saved. To publish it, fix the cause, and then ${retry}.`;
   if (continues === undefined && kind === undefined)
     return `To try again from any saved work, ${retry}. To start from nothing, comment \`/peer stop\`, and then \`/peer\`.`;
@@ -206,8 +206,7 @@ function formatState(task: TaskJson, nameOf: WorkerNameLookup): string {
   const location = nameOf === null || task.worker === null ? '' : ` on ${sanitizeLine(nameOf(task.worker))}`;
   if (task.resolution?.state === 'taken') return 'stopped, because someone took over the work.';
   if (isInParts(task)) return 'has split this issue into parts: see below.';
-  if (decodeCancelCause(task.reason) === 'parentStopped')
-    return `stopped, together with the parent issue #${task.part?.parent}.`;
+  if (endTypeOf(task) === 'parent-stopped') return `stopped, together with the parent issue #${task.part?.parent}.`;
   if (task.afterParts && task.result?.nothingToDo) return 'is done: see below.';
   const pull = parsePullKey(task.key);
   const goal = pull === null ? '' : ` to ${followUpGoals[pull.event.kind]} #${pull.number}`;

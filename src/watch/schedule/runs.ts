@@ -2,6 +2,7 @@ import { requireAgreeingClocks } from '../../forge/clock.ts';
 import type { ForgeServer } from '../../forge/server.ts';
 import { isDuplicate, isTerminal, terminalPhaseOf } from '../../protocol/state.ts';
 import { scheduledRunOf } from '../../protocol/task/source.ts';
+import { isResumable, questionOf } from '../../protocol/task-end.ts';
 import { writersOf } from '../commands/access/writers.ts';
 import { contentFromPrompt } from '../conversation/content.ts';
 import { listClosedRuns, withClosedRuns } from '../conversation/read/closed-runs.ts';
@@ -19,8 +20,8 @@ export function connectRuns(mesh: Mesh, server: ForgeServer): ScheduledRuns {
           const run = body.key.startsWith(prefix) ? scheduledRunOf(body) : null;
           if (run === null || isDuplicate(terminalPhaseOf(state))) return [];
           const known = { slot: run.slot, createdAt: body.createdAt, isOpen: !isTerminal(state) };
-          if (state.phase.name !== 'failed' || resolution !== null) return known;
-          return { ...known, problem: state.phase.question ? 'asked' : 'failed' } as const;
+          if (!isResumable(state) || resolution !== null) return known;
+          return { ...known, problem: questionOf(state) === null ? 'failed' : 'asked' } as const;
         }),
     async submitRun(watch, key, schedule, prompt) {
       const { owner, name, base, budgetUsd } = watch;

@@ -2,9 +2,9 @@
 
 import { isDuplicate } from '../../protocol/state.ts';
 import { conversationOf } from '../../protocol/task/conversation.ts';
-import { planLengthOf } from '../../protocol/task/plan.ts';
 import { repliesOf } from '../../protocol/task/replies.ts';
 import { isPlanning } from '../../protocol/task/source.ts';
+import { endOf, questionOf } from '../../protocol/task-end.ts';
 import type { KnownTask, TaskLookup } from './known-task.ts';
 
 /** Returns the task whose question or plan this task replies to. */
@@ -13,7 +13,7 @@ export function findAnsweredTask(lookup: TaskLookup, { task: { body } }: KnownTa
   // Each request on a pull request has a key of its own, and names the task that it resumes.
   const id = previous?.task ?? conversationOf(body).resumes;
   const asking = id === undefined ? null : lookup.task(id);
-  if (asking?.state.phase.name !== 'failed' || asking.state.phase.question === undefined) return null;
+  if (asking === null || questionOf(asking.state) === null) return null;
   const reply = repliesOf(body).at(-1);
   const hasAnswer = previous === undefined || (reply !== undefined && reply.question !== '' && reply.text !== '');
   return hasAnswer ? asking : null;
@@ -22,7 +22,7 @@ export function findAnsweredTask(lookup: TaskLookup, { task: { body } }: KnownTa
 /** Whether the task is the round that the approval of a plan has started. */
 export function carriesApproval(lookup: TaskLookup, known: KnownTask): boolean {
   const asking = findAnsweredTask(lookup, known);
-  return asking !== null && planLengthOf(asking.state) !== null && !isPlanning(known.task.body);
+  return asking !== null && endOf(asking.state)?.type === 'plan' && !isPlanning(known.task.body);
 }
 
 /** Returns who has asked for the task on the forge. The agent's question goes to that person. */

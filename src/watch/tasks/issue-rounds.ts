@@ -1,10 +1,9 @@
 /** Turns the tasks of an issue into its rounds. This file is pure. */
 
-import { isEndedByPull } from '../../protocol/parts/cancel-causes.ts';
 import { isDuplicate, notesWithText } from '../../protocol/state.ts';
 import { conversationOf } from '../../protocol/task/conversation.ts';
-import { planLengthOf } from '../../protocol/task/plan.ts';
 import { existingBranchOf, isPlanning } from '../../protocol/task/source.ts';
+import { decodeEnd, endOf, isResumable } from '../../protocol/task-end.ts';
 import { parseCommentKey, versionOfNote } from '../../protocol/values/attempt/notes.ts';
 import { type TaskId, type TaskKey, type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { hasPlanLabel } from '../../protocol/watch.ts';
@@ -21,7 +20,7 @@ import type { IssueRound } from './rounds.ts';
 
 /** Whether the task is to present a plan, or has presented one unasked. */
 export const isAboutPlan = ({ task: { body }, state }: KnownTask): boolean =>
-  body.order === undefined && (isPlanning(body) || planLengthOf(state) !== null);
+  body.order === undefined && (isPlanning(body) || endOf(state)?.type === 'plan');
 
 /** Whether new work on an issue begins with a plan. After a plan, a comment that starts again is not an approval. */
 export const needsPlan = (
@@ -68,9 +67,9 @@ export function listRounds(lookup: TaskLookup, key: TaskKey): readonly (IssueRou
       ...(continued !== null && { readUntil: continued.readUntil, answers }),
       ...(known !== null && wordsOf(lookup, known)),
       ...(known !== null && isAboutPlan(known) && { isPlanning: true }),
-      ...endOf(round, known, request.facts.requestedAt),
+      ...outcomeOf(round, known, request.facts.requestedAt),
       ...(!isResumedOnPull(lookup, known) &&
-        failureOf(
+        needOf(
           round,
           known,
           rounds.some((other) => other.round > round.round),
@@ -99,7 +98,8 @@ function wordsOf(lookup: TaskLookup, known: KnownTask) {
 
 /** A comment on the pull request may have answered the round's question, with a task that has another key. */
 const isResumedOnPull = (lookup: TaskLookup, known: KnownTask | null): boolean =>
-  known?.state.phase.name === 'failed' &&
+  known !== null &&
+  isResumable(known.state) &&
   existingBranchOf(known.task.body) !== null &&
   lookup
     .tasks()
@@ -124,7 +124,7 @@ function requestOf(known: KnownTask | null, previousEnd: WallMs, earlierTriggers
   return { isRetry, facts };
 }
 
-function endOf({ end, endedAt }: KnownRound, known: KnownTask | null, requestedAt: WallMs) {
+function outcomeOf({ end, endedAt }: KnownRound, known: KnownTask | null, requestedAt: WallMs) {
   const result = end?.name === 'done' ? end.result : null;
   const pull = result === null ? known && existingBranchOf(known.task.body)?.pull : result.pullRequest;
   const isMerged = known?.pull?.state === 'merged' && result?.pullRequest?.isPartial !== true;
@@ -140,11 +140,12 @@ function endOf({ end, endedAt }: KnownRound, known: KnownTask | null, requestedA
   };
 }
 
-function failureOf({ end }: KnownRound, known: KnownTask | null, isRetried: boolean) {
-  const hasAsked = end?.name === 'failed' && end.question !== undefined;
+function needOf(round: KnownRound, known: KnownTask | null, isRetried: boolean) {
+  const end = round.end && decodeEnd(round.end);
+  const hasAsked = end?.type === 'question' || end?.type === 'plan';
   const askedLogin = hasAsked ? triggerOf(known)?.by : undefined;
   const facts = { hasAsked, ...(askedLogin !== undefined && { askedLogin }) };
-  // A failure needs no person if the task was pruned or retried.
-  if (end?.name !== 'failed' || known === null || isRetried || isEndedByPull(end.reason)) return facts;
+  // A task that was pruned or retried needs no person.
+  if (!end?.isResumable || end.type === 'pull-ended' || known === null || isRetried) return facts;
   return { ...facts, ...(known.resolution === null ? { needsPerson: true } : { dismissedAt: known.resolution.at }) };
 }

@@ -34,7 +34,7 @@ const remarks = `printf 'I have read it.\\nREMARK: b.txt is too short,\\nand lac
 describe('a reviewer', () => {
   test('reads the change, and its remarks go back to the agent once', async () => {
     const { job, published } = start(reviewer(remarks));
-    const { commit } = await published();
+    const { commit, incomplete } = await published();
     expect(read('diff')).toContain('+work 0');
     expect(read('asked')).toContain('Please add b.txt.');
     expect(read('told-1')).toContain('- b.txt is too short,\nand lacks a full stop\n- no test fixes #45');
@@ -44,6 +44,7 @@ describe('a reviewer', () => {
       'Reviewed by command: 2 remarks, which the agent has answered:\n\n```text\n- b.txt is too short',
     );
     expect(body()).not.toContain('#45');
+    expect(incomplete).toBeUndefined();
     expect(commit).toBe(pc.onBranch(job.task, 'rev-parse'));
     expect(pc.trailerOf(job.task, 'Mesh-Review')).toBe('command 2');
   });
@@ -130,11 +131,10 @@ describe('the pull request opens and says that nobody has reviewed it', () => {
   });
 });
 
-test('remarks that the agent has had no turn to answer make the work incomplete, and answered ones do not', async () => {
+test('remarks that the agent has had no turn to answer make the work incomplete', async () => {
   const unanswered = start(dear('two', 'REMARK: no'), { spendableUsd: 2 }, dear('one', 'done'));
   expect(await unanswered.published()).toMatchObject({ incomplete: true });
   expect(body()).toContain('> Not answered: the remarks of the review by `two`.');
-  expect(await start(reviewer(remarks)).published()).not.toHaveProperty('incomplete');
 });
 
 test('a review costs what its agent costs', async () => {

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import { assign, cancel, endAttempt, initialState } from '../../../src/protocol/state.ts';
-import { planQuestion, splitPlan } from '../../../src/protocol/task/plan.ts';
+import { splitPlan } from '../../../src/protocol/task/plan.ts';
 import { withPlan } from '../../../src/protocol/task/source.ts';
+import { planQuestion } from '../../../src/protocol/task-end.ts';
 import { alpha, makeView } from '../../peer/control/fake-service.ts';
 import { watchedMesh } from './polling-pc.ts';
 

@@ -3,10 +3,10 @@ import { connectMesh } from '../../../src/daemon/watching/connect-mesh.ts';
 import { openForge } from '../../../src/forge/open.ts';
 import type { TaskView } from '../../../src/peer/core/step/io.ts';
 import type { Checkpoint } from '../../../src/protocol/checkpoint.ts';
-import { cancelReasons } from '../../../src/protocol/parts/cancel-causes.ts';
 import { assign, endAttempt, initialState } from '../../../src/protocol/state.ts';
 import type { Draft } from '../../../src/protocol/task/draft.ts';
 import type { TaskSource } from '../../../src/protocol/task/source.ts';
+import { storedReasons } from '../../../src/protocol/task-end.ts';
 import type { Tombstone } from '../../../src/protocol/tombstone.ts';
 import { type CommitId, type PeerId, type TaskKey, wallMs } from '../../../src/protocol/values/ids.ts';
 import { watchKeyOf } from '../../../src/protocol/watch.ts';
@@ -111,10 +111,10 @@ test('a merge ends a follow-up, but keeps the work that a person has asked for, 
   const prefix = 'github:acme/widgets!12:';
   await issuesOf(service).endFollowUps(prefix, 'merged');
   expect(service.commands).toEqual([
-    { type: 'cancel', task: requested.task.id, reason: cancelReasons.pullEnded, keepsWork: true },
+    { type: 'cancel', task: requested.task.id, reason: storedReasons['pull-ended'], keepsWork: true },
     { type: 'cancel', task: repair.task.id, reason: 'the pull request was merged' },
   ]);
-  const phase = { name: 'failed', reason: cancelReasons.pullEnded } as const;
+  const phase = { name: 'failed', reason: storedReasons['pull-ended'] } as const;
   service.views.set(requested.task.id, { ...requested, state: { ...state, phase } });
   expect(issuesOf(service).listFollowUps(prefix)).toContainEqual(
     expect.objectContaining({ cancelledAt: expect.any(Number), savedWorkOf: requested.task.id }),
@@ -130,7 +130,7 @@ test('no saved work is promised while a PC of 0.6.0 may still cancel the follow-
 
 test('a round that the end of its pull request has stopped needs no person', () => {
   const key = 'github:acme/widgets#7' as TaskKey;
-  const state = endedAs({ type: 'failed', reason: cancelReasons.pullEnded, final: true });
+  const state = endedAs({ type: 'failed', reason: storedReasons['pull-ended'], final: true });
   const service = new FakeService(makeView('More', { state }, { repository, key }));
   expect(roundsOf(meshOf(service), key).map(({ needsPerson }) => needsPerson)).toEqual([undefined]);
 });

@@ -140,7 +140,7 @@ export const morningChanges: readonly OrdinaryChange[] = [
   {
     title: 'Add a start script',
     files: {},
-    command: "npm pkg set scripts.start='node src/order.js'",
+    command: `sed -i 's|^    "test":|    "start": "node src/order.js",\\n&|' package.json`,
     lastMessage: 'Added `npm start`.',
   },
   {

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import type { TaskView } from '../../../src/peer/core/step/io.ts';
 import { roundOf } from '../../../src/peer/core/tasks/rounds.ts';
-import { cancelReasons } from '../../../src/protocol/parts/cancel-causes.ts';
 import { assign, endAttempt, initialState, type Outcome } from '../../../src/protocol/state.ts';
+import { storedReasons } from '../../../src/protocol/task-end.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { issueKey, pullKey } from '../../../src/protocol/values/task-key.ts';
 import { type PullRequestStatus, watchKeyOf } from '../../../src/protocol/watch.ts';
@@ -32,7 +32,7 @@ const status = (changes: Partial<PullRequestStatus>) => {
 };
 
 const recorded = {
-  state: { ...initialState, phase: { name: 'cancelled', reason: cancelReasons.recorded, duplicateOf: null } },
+  state: { ...initialState, phase: { name: 'cancelled', reason: storedReasons['order-recorded'], duplicateOf: null } },
 };
 const parent = (changes: Partial<PullRequestStatus> = {}) =>
   task(

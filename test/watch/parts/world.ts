@@ -13,7 +13,7 @@ import type { PeerService } from '../../../src/peer/service.ts';
 import { createVerdict } from '../../../src/project/judge/verdict.ts';
 import type { AgentReport, Job } from '../../../src/protocol/agent.ts';
 import { resultBranchOf } from '../../../src/protocol/task/branch-names.ts';
-import { planQuestion } from '../../../src/protocol/task/plan.ts';
+import { planQuestion } from '../../../src/protocol/task-end.ts';
 import type { TaskId } from '../../../src/protocol/values/ids.ts';
 import { type CommitId, type RunId, wallMs } from '../../../src/protocol/values/ids.ts';
 import { parseIssueKey } from '../../../src/protocol/values/task-key.ts';

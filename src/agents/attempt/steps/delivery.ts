@@ -5,7 +5,7 @@ import { toTestReport } from '../../../project/judge/retest.ts';
 import { createVerdict, isChangeAtFault, toVerifiedFlag, type Verdict } from '../../../project/judge/verdict.ts';
 import type { ResultDetails } from '../../../protocol/result-details.ts';
 import { leftUnfunded } from '../../../protocol/task/findings.ts';
-import { planQuestion } from '../../../protocol/task/plan.ts';
+import { planQuestion } from '../../../protocol/task-end.ts';
 import { type AttemptResult, askedResult, failedResult, refusedResult, withSummary } from '../../attempt-result.ts';
 import { restoreFindings } from '../../checkpoint/restore-progress.ts';
 import { noOutput, readOutput } from '../../description/output.ts';

@@ -1,11 +1,11 @@
 import { messageOf } from '../../../base/exit.ts';
 import type { SavedWork } from '../../../protocol/checkpoint.ts';
-import { formatUserTakeoverReason } from '../../../protocol/resolution.ts';
 import { isTerminal, notesWithText } from '../../../protocol/state.ts';
 import { conversationOf } from '../../../protocol/task/conversation.ts';
 import { isSupportedDraft } from '../../../protocol/task/draft.ts';
 import { isPost } from '../../../protocol/task/passages.ts';
 import { existingBranchOf, handoverOf } from '../../../protocol/task/source.ts';
+import { formatTakeoverReason } from '../../../protocol/task-end.ts';
 import { versionOfNote } from '../../../protocol/values/attempt/notes.ts';
 import {
   type PeerId,
@@ -174,7 +174,7 @@ async function takeOver(
   requireWithinReach(service, task, '/peer stop');
   const currentPhase = () => requireTaskView(service, task).state.phase.name;
   if (cancel && currentPhase() === 'open')
-    await service.sendCommand({ type: 'cancel', task, reason: formatUserTakeoverReason(by) });
+    await service.sendCommand({ type: 'cancel', task, reason: formatTakeoverReason(by) });
   if (cancel) await waitUntil(service, () => currentPhase() !== 'open', takeOverRetryMs);
   // Retry in a loop: the worker may change, and the message may be lost.
   for (

@@ -6,6 +6,7 @@ import { endTimeOf, isTerminal } from '../../../protocol/state.ts';
 import { conversationOf } from '../../../protocol/task/conversation.ts';
 import type { Draft } from '../../../protocol/task/draft.ts';
 import { handoverOf, sourceSuffixOf } from '../../../protocol/task/source.ts';
+import { questionOf } from '../../../protocol/task-end.ts';
 import type { Tombstone } from '../../../protocol/tombstone.ts';
 import type { CommandId, PeerId, TaskId, TaskKey, WallMs } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
@@ -135,13 +136,13 @@ export class Submissions {
    * Returns the agent's unanswered question, or null. A later round, or a duplicate task with a result, closes the
    * question.
    */
-  #findOpenQuestion({ task: { body }, state: { phase } }: CatalogueEntry): string | null {
+  #findOpenQuestion({ task: { body }, state }: CatalogueEntry): string | null {
     const [latestEntry] = this.#catalogue.findByKey(body.key);
     const isLatestWithoutResult = latestEntry?.task.body.round === body.round && endedWithoutResult(latestEntry.state);
     const hasNoRetryYet = isLatestWithoutResult && this.#findPreflight(body.key) === undefined;
     const tombstone = this.#catalogue.tombstones.latest(body.key);
     const isSuperseded = (tombstone?.round ?? 0) > body.round || isRoundDone(tombstone, body.round);
-    return hasNoRetryYet && !isSuperseded && phase.name === 'failed' ? (phase.question ?? null) : null;
+    return hasNoRetryYet && !isSuperseded ? questionOf(state) : null;
   }
 
   #findPreflight(key: TaskKey): Preflight | undefined {

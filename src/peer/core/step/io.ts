@@ -156,7 +156,7 @@ export type Command =
   | { readonly type: 'retry'; readonly task: TaskId; readonly draft: Draft; readonly isAnswer: boolean }
   /** Send a note to the task's current agent, or to its next agent. */
   | { readonly type: 'note'; readonly task: TaskId; readonly note: Note }
-  /** With `keepsWork`, the task ends as failed, so that its saved work and that of earlier rounds stay (I13). */
+  /** With `keepsWork`, the end is resumable, so that the saved work of the task and of earlier rounds stays (I13). */
   | { readonly type: 'cancel'; readonly task: TaskId; readonly reason: string; readonly keepsWork?: true }
   /** Change the priority of a task that has not ended. Later rounds inherit it. */
   | { readonly type: 'prioritize'; readonly task: TaskId; readonly priority: Priority }

@@ -1,9 +1,9 @@
 import type { AgentReport, Job, StopReason } from '../../../protocol/agent.ts';
 import type { Cause } from '../../../protocol/causes.ts';
 import type { MessageOf } from '../../../protocol/messages.ts';
-import { formatUserTakeoverReason } from '../../../protocol/resolution.ts';
 import { activePhase, isTerminal, type Outcome, type TaskState } from '../../../protocol/state.ts';
 import { toFindings } from '../../../protocol/task/findings.ts';
+import { formatTakeoverReason } from '../../../protocol/task-end.ts';
 import type { Note } from '../../../protocol/values/attempt/notes.ts';
 import { type PeerId, type RunId, runIdOf, type TaskId } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
@@ -180,7 +180,7 @@ export class Worker implements RunQueries {
    */
   onTakeover({ task, attempt, by }: MessageOf<'take'>, step: Step): void {
     const run = this.#runs.get(runIdOf(task, attempt));
-    const outcome: Outcome = { type: 'failed', reason: formatUserTakeoverReason(by), final: true, takenBy: by };
+    const outcome: Outcome = { type: 'failed', reason: formatTakeoverReason(by), final: true, takenBy: by };
     if (run !== undefined) this.#apply(run, { type: 'interrupted', reason: 'draining', outcome }, step);
   }
 

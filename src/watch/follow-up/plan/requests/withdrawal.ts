@@ -1,12 +1,13 @@
 /** What happens to an open task if one of its comments is deleted or edited. `replies/deletion.ts` has the rule. */
 
 import { isMeshPullComment } from '../../../../forge/text/replies.ts';
+import { storedReasons } from '../../../../protocol/task-end.ts';
 import { commentKey } from '../../../../protocol/values/attempt/notes.ts';
 import { wallMs } from '../../../../protocol/values/ids.ts';
 import { parsePullKey } from '../../../../protocol/values/task-key.ts';
 import { deletedDigest } from '../../../conversation/deleted.ts';
 import type { ReceivedComment } from '../../../replies/deletion.ts';
-import { decideDeletion, deletedRequestReason, toDeletionNote } from '../../../replies/deletion.ts';
+import { decideDeletion, toDeletionNote } from '../../../replies/deletion.ts';
 import type { FollowUpTask } from '../../tracked-pull.ts';
 import type { PlanInput } from '../input.ts';
 import { hasEditedRequest, hasReceived } from '../posts.ts';
@@ -29,7 +30,8 @@ export function planWithdrawal(input: PlanInput): PullAction | null {
   const decision = decideDeletion({ requests, notes, goesOn: outlivesItsComments || hasNewRequest(input, task) });
   // A new follow-up gets the remaining requests, so that no agent reads the deleted one.
   const restarts = isFresh(task) && !outlivesItsComments && requests.some(({ isDeleted }) => isDeleted);
-  if (decision === 'end' || restarts) return { type: 'withdraw', id: 'withdraw', key, reason: deletedRequestReason };
+  if (decision === 'end' || restarts)
+    return { type: 'withdraw', id: 'withdraw', key, reason: storedReasons.withdrawal };
   const tells = decision.map((comment) => {
     const note = toDeletionNote(comment, input.pull.number, createdAt);
     return unlessPerformed(input, { type: 'tell', id: `tell ${createdAt} ${note.key}`, key, note });

@@ -1,0 +1,87 @@
+/**
+ * How a task can end. Released versions store only three terminal phases: `done`, `cancelled`, and `failed` for every
+ * end whose saved work stays. This module alone decodes those stored forms into `TaskEnd`, which the rules and views use.
+ * Stamps, ranks and retention use the stored phase, because every version must agree on them.
+ */
+import { type TaskResult, type TaskState, type TerminalPhase, terminalPhaseOf } from './state.ts';
+import type { TaskId } from './values/ids.ts';
+
+/** If an end `isResumable`, the saved work stays, and the next round continues it. */
+export type TaskEnd =
+  /** The agent has finished. It has published its work, or has found nothing to do. */
+  | { readonly type: 'result'; readonly result: TaskResult; readonly isResumable: false }
+  /** The agent waits for an answer, or for the approval of its plan. The reply starts the next round. */
+  | { readonly type: 'question' | 'plan'; readonly question: string; readonly isResumable: true }
+  /** The attempts have failed, or a limit is reached. Also any end that only a newer version knows. */
+  | { readonly type: 'failure'; readonly reason: string; readonly isResumable: true }
+  /** A person has cancelled the task, stopped the work or closed the issue. */
+  | { readonly type: 'cancel'; readonly reason: string; readonly isResumable: false }
+  /** Another task does the same work. */
+  | { readonly type: 'duplicate'; readonly of: TaskId; readonly isResumable: false }
+  /** A person continues the work in their own clone. It is resumable if an agent was stopped for that. */
+  | { readonly type: 'takeover'; readonly reason: string; readonly isResumable: boolean }
+  /** The mesh has ended the task, for one of the `storedReasons`. It is resumable if there was work to keep. */
+  | { readonly type: MeshCancel; readonly reason: string; readonly isResumable: boolean };
+
+/** These sentences are stored, so they must never change. The same holds for the two below them. */
+export const storedReasons = {
+  /** The only comment that asked for the task was deleted. */
+  withdrawal: 'its request was deleted',
+  /** The task was a follow-up, and nobody needs to act on it any more. */
+  'pull-ended': 'its pull request was merged or closed',
+  /** The task was an order about an issue in parts, and the poller has written it into the record. */
+  'order-recorded': 'its parts are issues of their own',
+  /** The task was a part, and starts again when its parent is resumed. */
+  'parent-stopped': 'its parent issue is stopped',
+  /** The task is submitted again, with a plan first. */
+  'plan-skipped': 'an older PC started it without a plan',
+} as const;
+type MeshCancel = keyof typeof storedReasons;
+
+export const planQuestion = 'Do you approve my plan?';
+const takeoverPrefix = 'a person continues the work on ';
+
+export const formatTakeoverReason = (pcName: string): string => `${takeoverPrefix}${pcName}`;
+
+/** Returns the length of the plan with which the task has ended, or null if it has presented none. */
+export function planLengthOf({ attempts }: TaskState): number | null {
+  const outcome = attempts.at(-1)?.outcome;
+  return (outcome?.type === 'failed' && outcome.planLength) || null;
+}
+
+/** Returns null while the task has not ended. */
+export function endOf(state: TaskState): TaskEnd | null {
+  const phase = terminalPhaseOf(state);
+  return phase && decodeEnd(phase, planLengthOf(state) !== null);
+}
+
+/** A tombstone has only the phase, so there the question alone tells a plan. */
+export function decodeEnd(phase: TerminalPhase, hasPlan?: boolean): TaskEnd {
+  if (phase.name === 'done') return { type: 'result', result: phase.result, isResumable: false };
+  if (phase.name === 'cancelled' && phase.duplicateOf !== null)
+    return { type: 'duplicate', of: phase.duplicateOf, isResumable: false };
+  if (phase.name === 'failed' && phase.question !== undefined) {
+    const { question } = phase;
+    return { type: (hasPlan ?? question === planQuestion) ? 'plan' : 'question', question, isResumable: true };
+  }
+  const { reason } = phase;
+  const isResumable = phase.name === 'failed';
+  const type = (Object.keys(storedReasons) as MeshCancel[]).find((key) => storedReasons[key] === reason);
+  if (type !== undefined) return { type, reason, isResumable };
+  if (reason.startsWith(takeoverPrefix)) return { type: 'takeover', reason, isResumable };
+  return isResumable ? { type: 'failure', reason, isResumable } : { type: 'cancel', reason, isResumable };
+}
+
+export const isResumable = (state: TaskState): boolean => endOf(state)?.isResumable === true;
+
+/** Returns what the agent has asked. For a plan, that is whether the person approves it. */
+export function questionOf(state: TaskState): string | null {
+  const end = endOf(state);
+  return end?.type === 'question' || end?.type === 'plan' ? end.question : null;
+}
+
+/** Returns why resumable work has stopped before its agent had finished or asked. */
+export function interruptionOf(state: TaskState): string | undefined {
+  const end = endOf(state);
+  return end?.isResumable && 'reason' in end ? end.reason : undefined;
+}
