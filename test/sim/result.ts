@@ -83,6 +83,19 @@ export interface AttemptSpan {
   readonly startedMs: number;
   readonly endedMs: number | null;
   readonly how: string | null;
+  /** The last answer of each peer to the call for this attempt. */
+  readonly answers?: readonly AuctionAnswer[];
+  /** Whether it has started from the saved work of an earlier attempt. */
+  readonly isResumed?: boolean;
+  /** Why the leader has given it up, such as `no heartbeat for 3.0 s`. */
+  readonly lapseReason?: string;
+}
+
+export interface AuctionAnswer {
+  readonly peer: string;
+  readonly atMs: number;
+  /** Null if the peer has declined. */
+  readonly score: number | null;
 }
 
 /** The time in which a peer believed that it led. */

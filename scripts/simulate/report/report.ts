@@ -1,8 +1,10 @@
 import type { RunResult } from '../../../test/sim/result.ts';
 import { NamedEvents } from '../../../test/sim/result.ts';
 import { type Distribution, histogram } from './distribution.ts';
+import { eventNames } from './event-names.ts';
 import { agentTimeText, bytes, clock, count, duration, plural } from './format.ts';
 import { pcLines, scheduleLines } from './schedule-text.ts';
+import { storyLines } from './story.ts';
 import { type Summary, submitToStart } from './summary.ts';
 import { violationText } from './violations.ts';
 
@@ -10,6 +12,7 @@ import { violationText } from './violations.ts';
 export function reportOf(summary: Summary, result: RunResult): string {
   return [
     heading(summary),
+    section('One task', storyLines(result)),
     section('Tasks', taskLines(summary)),
     section('Submit → start', distributionLines(summary.submitToStartMs, submitToStart(result))),
     section('Failover', failoverLines(summary, result)),
@@ -18,7 +21,7 @@ export function reportOf(summary: Summary, result: RunResult): string {
     section('PCs', pcLines(summary.schedule, result.pcs)),
     section('Traffic', trafficLines(summary)),
     section('Faults', tallyLines(summary.faults)),
-    section('Named events', eventLines(summary)),
+    section('Events', eventLines(summary)),
     section('Trace', traceLines(summary)),
     verdict(summary),
   ]
@@ -86,7 +89,9 @@ const tallyLines = (tally: Readonly<Record<string, number>>): readonly string[] 
 
 /** Events that did not occur are left out. */
 const eventLines = ({ occurred }: Summary): readonly string[] =>
-  NamedEvents.filter((name) => occurred[name] > 0).map((name) => `${count(occurred[name]).padStart(6)}  ${name}`);
+  NamedEvents.filter((name) => occurred[name] > 0).map(
+    (name) => `${count(occurred[name]).padStart(6)}  ${eventNames[name]}`,
+  );
 
 /** A run in real time has no trace that could be compared. */
 const traceLines = ({ engine, trace, events }: Summary): readonly string[] =>

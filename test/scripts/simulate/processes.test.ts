@@ -1,6 +1,7 @@
 // @module-tag slow
 // @module-tag ci
 
+import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
 import { run as start } from '../../../src/base/processes/run.ts';
@@ -25,4 +26,13 @@ it('the simulator describes wrong usage, and exits with 2', async () => {
   const { exitCode, stdout, stderr } = await simulate('--profile', 'mad');
   expect(stderr.split('\n')).toEqual([expect.stringContaining('expected one of calm, distant, rough, hostile')]);
   expect([exitCode, stdout]).toEqual([2, '']);
+});
+
+it("the README's command tells of bids by specialists, a lease and a failover", async () => {
+  const readme = readFileSync(new URL('../../../README.md', import.meta.url), 'utf8');
+  const [, line = ''] = /`npm run simulate -- ([^`]+)`/.exec(readme) ?? [];
+  const { stdout } = await start(process.execPath, [script, ...line.split(' ')], { timeoutMs: patientMs });
+  const [, story] = stdout.split('\n\n');
+  for (const pattern of [/bids, best first: \w+ \((?!general)/, /lease/, /the leader gives up/, /gets the task next/])
+    expect(story).toMatch(pattern);
 });

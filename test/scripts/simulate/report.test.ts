@@ -5,6 +5,7 @@ import { reportOf } from '../../../scripts/simulate/report/report.ts';
 import { summaryOf } from '../../../scripts/simulate/report/summary.ts';
 import { exitCodeOf } from '../../../scripts/simulate/report/violations.ts';
 import type { RunResult } from '../../sim/result.ts';
+import { equalPc } from '../../sim/scenario/pcs.ts';
 import { attempt, optionsOf, resultOf, stuck, taskOf, unsafe } from './sample.ts';
 
 const reported = (fields: Partial<RunResult>): string => {
@@ -54,6 +55,40 @@ describe('the report', () => {
     expect(text).toMatch(/0 violations$/);
   });
 
+  it('starts with the story of a task that has failed over', () => {
+    const answer = (peer: string, atMs: number, score: number | null) => ({ peer, atMs, score });
+    const lost = {
+      ...attempt(1, 'ada', 200, 5_000, 'killed'),
+      answers: [answer('bob', 100, 0.2), answer('ada', 101, 0.9), answer('cid', 102, null)],
+      lapseReason: 'no heartbeat for 3.0 s',
+    };
+    const next = { ...attempt(2, 'bob', 8_100, 60_000), answers: [answer('bob', 8_000, 0.2)], isResumed: true };
+    const leaders = [{ peer: 'cid', fromMs: 150, untilMs: null }];
+    const task = taskOf({ submittedMs: 0, endedMs: 60_000, specialty: 'backend', leaders, attempts: [lost, next] });
+    const text = reported({
+      pcs: ['backend', 'general'].map((one, index) => equalPc(index === 0 ? 'ada' : 'bob', 0, [one])),
+      tasks: [taskOf({ attempts: [next] }), task],
+      faults: [{ kind: 'crash', peers: ['ada'], fromMs: 5_000, untilMs: null }],
+    });
+    expect(
+      text
+        .split('\n\n')[1]
+        ?.split('\n')
+        .map((line) => line.slice(17)),
+    ).toEqual([
+      '0:00.000  somebody submits a task that prefers backend',
+      '0:00.100  bids, best first: ada (backend), bob (general)',
+      '0:00.100  declines: cid',
+      "0:00.150  cid wins the vote for the task's lease, and so leads it",
+      '0:00.200  ada gets the task, and starts its agent',
+      '0:05.000  ada crashes',
+      '0:08.000  the leader gives up on ada: no heartbeat for 3.0 s',
+      '0:08.000  bids, best first: bob (general)',
+      '0:08.100  bob gets the task next, and continues the saved work',
+      '1:00.000  bob publishes the result, and the task is done',
+    ]);
+  });
+
   it('separates failovers that had to wait for a majority from the others', () => {
     const text = reported({ failoversMs: [1_000], headlessFailoversMs: [60_000, 90_000] });
     expect(text).toMatch(/Failover +p50 1 s .* of 1\n/);
@@ -62,7 +97,7 @@ describe('the report', () => {
 
   it('leaves out what was not measured or did not happen', () => {
     const text = reported({});
-    expect(text).not.toMatch(/Traffic|Faults|Named events/);
+    expect(text).not.toMatch(/Traffic|Faults|Events|One task/);
     expect(text).toMatch(/Failover +none/);
   });
 

@@ -1,6 +1,6 @@
 import type { Task } from '../../../src/protocol/record.ts';
 import { type RunId, type TaskId, taskOfRun } from '../../../src/protocol/values/ids.ts';
-import type { AttemptSpan, FaultSpan, LeaderSpan, TaskHistory } from '../result.ts';
+import type { AttemptSpan, AuctionAnswer, FaultSpan, LeaderSpan, TaskHistory } from '../result.ts';
 import type { Observation, ObservationOf, Observer } from './observation.ts';
 
 type Open<Span> = { -readonly [Field in keyof Span]: Span[Field] };
@@ -25,6 +25,8 @@ const isFault = (change: string): change is keyof typeof kindOf => Object.hasOwn
 /** Records what happened to every task and every peer, for reports and pictures. */
 export class History implements Observer {
   readonly #lives = new Map<TaskId, Life>();
+  /** By task and attempt, until that attempt starts or the task ends. */
+  readonly #answers = new Map<TaskId, Map<number, Map<string, AuctionAnswer>>>();
   readonly #asked = new Map<string, number>();
   readonly #faults: Open<FaultSpan>[] = [];
   /** The current fault of each peer. */
@@ -68,6 +70,8 @@ export class History implements Observer {
         return this.#onRecord(observation);
       case 'told-end':
         return this.#onEnd(observation);
+      case 'answered':
+        return this.#onAnswer(observation);
       case 'agent-started':
         return this.#onStart(observation);
       case 'agent-ended':
@@ -111,17 +115,32 @@ export class History implements Observer {
     });
   }
 
-  #onEnd({ at, task, state: { phase } }: ObservationOf<'told-end'>): void {
+  #onEnd({ at, task, state: { phase, attempts } }: ObservationOf<'told-end'>): void {
     const life = this.#lives.get(task);
     if (life === undefined || life.endedMs !== null) return;
     life.endedMs = at;
     life.isVerified = phase.name === 'done' && phase.result.verified === true;
+    for (const attempt of life.attempts) {
+      const { outcome } = attempts.find(({ number }) => number === attempt.number) ?? {};
+      if (outcome?.type === 'lapsed') attempt.lapseReason = outcome.reason;
+    }
+    this.#answers.delete(task);
     this.ended += 1;
+  }
+
+  #onAnswer({ at, peer, task, attempt, answer }: ObservationOf<'answered'>): void {
+    const byAttempt = this.#answers.get(task) ?? new Map<number, Map<string, AuctionAnswer>>();
+    const byPeer = byAttempt.get(attempt) ?? new Map<string, AuctionAnswer>();
+    byPeer.set(peer, { peer, atMs: at, score: answer.type === 'bid' ? answer.score : null });
+    this.#answers.set(task, byAttempt.set(attempt, byPeer));
   }
 
   #onStart({ at, peer, job }: ObservationOf<'agent-started'>): void {
     const { run, attempt: number, task } = job;
-    this.#lives.get(task.id)?.attempts.push({ run, number, worker: peer, startedMs: at, endedMs: null, how: null });
+    const answers = [...(this.#answers.get(task.id)?.get(number)?.values() ?? [])];
+    this.#answers.get(task.id)?.delete(number);
+    const span = { number, worker: peer, startedMs: at, endedMs: null, how: null };
+    this.#lives.get(task.id)?.attempts.push({ ...span, run, answers, isResumed: job.saved !== null });
   }
 
   #onAgentEnd({ at, peer, run, how }: ObservationOf<'agent-ended'>): void {

@@ -194,6 +194,7 @@ function lineOf(observation: Observation): Omit<Line, 'at'> | null {
     case 'shows-result':
     case 'watched':
     case 'leads':
+    case 'answered':
     case 'declined':
     case 'asked':
     case 'spent':

@@ -4,6 +4,7 @@ import type { Verdict } from '../../../src/project/judge/verdict.ts';
 import type { AgentReport, Job, PublishStep, StopReason } from '../../../src/protocol/agent.ts';
 import type { Cause } from '../../../src/protocol/causes.ts';
 import type { Version } from '../../../src/protocol/coordination/ballot.ts';
+import type { BidAnswer } from '../../../src/protocol/coordination/bids.ts';
 import type { Claim, ClaimHolder } from '../../../src/protocol/coordination/claim.ts';
 import type { Task } from '../../../src/protocol/record.ts';
 import type { TaskState } from '../../../src/protocol/state.ts';
@@ -53,6 +54,8 @@ type PeerObservation =
   | { readonly type: 'pruned'; readonly tombstone: Tombstone }
   /** This peer believes that it leads, as do all peers in `leaders`, which includes itself. */
   | { readonly type: 'leads'; readonly task: TaskId; readonly leaders: readonly string[] }
+  /** This peer answers a call for bids. */
+  | { readonly type: 'answered'; readonly task: TaskId; readonly attempt: number; readonly answer: BidAnswer }
   /** This peer answers a call for bids without a bid. */
   | { readonly type: 'declined'; readonly task: TaskId; readonly why: Cause }
   /** The git server has accepted this peer's claim. `replaced` held the claim until then. */

@@ -334,6 +334,7 @@ export class Driver {
     const target = this.at(to);
     this.#parts.records?.sent.push({ at: this.nowMs, from: node.name, to: target.name, message });
     if (message.type === 'summary') this.observe({ at: this.nowMs, peer: node.name, type: 'said', ...message.summary });
+    if (message.type === 'answer') this.observe({ at: this.nowMs, peer: node.name, ...message, type: 'answered' });
     if (message.type === 'answer' && message.answer.type === 'decline')
       this.observe({ at: this.nowMs, peer: node.name, type: 'declined', task: message.task, why: message.answer.why });
     const deliver = (): void => {

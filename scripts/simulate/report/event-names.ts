@@ -1,0 +1,30 @@
+import type { NamedEvent } from '../../../test/sim/result.ts';
+
+/** What a report for people calls each event. JSON has the keys. */
+export const eventNames: Readonly<Record<NamedEvent, string>> = {
+  'lease-lost-while-publishing': 'a leader lost its lease while the result was being published',
+  'late-push-refused': 'the git server refused the push of a replaced attempt',
+  'generation-moved': "a task's votes moved to other PCs",
+  'restart-with-live-lease': 'a PC restarted while a lease that it had granted was valid',
+  'duplicate-records-met': 'two PCs had submitted the same task',
+  'woke-with-held-lease': 'a PC woke up that had fallen asleep as a leader',
+  'two-pc-takeover': 'one of two PCs continued a task alone',
+  'orphan-taken-over': 'a PC took over a task whose voters were off',
+  'fork-met': 'two histories of one task met',
+  'merged-before-late-push': 'a late push came after the merge',
+  'resumed-from-checkpoint': 'an attempt continued from saved work',
+  'retry-went-on': 'a retry continued the work of an earlier task',
+  'question-answered': "somebody answered an agent's question",
+  'two-answers-met': 'two people had answered the same question',
+  'follow-up-published': 'an agent added to an open pull request',
+  'follow-up-noticed-twice': 'two PCs had noticed the same review or failed check',
+  'handed-over-for-quota': 'a PC handed over work because its budget was spent',
+  'task-budget-spent': "a task's budget was spent",
+  'disk-lost': 'a PC lost its disk',
+  'end-learned-from-tombstone': "a PC learned of a task's end after the others had deleted the task",
+  'next-round-after-pruning': 'work started again after its old task was deleted',
+  'too-many-open': 'a task was refused because too many were open',
+  'work-moved': 'finished work moved to a PC that could test it',
+  'bug-found-after-move': 'a PC found a bug in work that had moved to it',
+  'priority-changed': "somebody changed a task's priority",
+};
