@@ -203,8 +203,7 @@ const toCiWays = (testSteps: readonly TestStep[], { ecosystem, folder }: Subject
   serviceRuns: toServiceRuns(testSteps),
 });
 
-const usesStepsOf = ({ job }: TestStep, { usesSteps }: WayRules): boolean =>
-  usesSteps && (job.obstacle === null || job.obstacle.code === 'missing-program');
+const usesStepsOf = ({ job }: TestStep, { usesSteps }: WayRules): boolean => usesSteps && job.obstacle === null;
 
 /** Commands with the same environment share a job, and so a view. */
 const ownJobIdOf = ({ chosen }: Choice, rules: WayRules): string =>
