@@ -123,13 +123,7 @@ const workRules = ({ body }: Task, { checkCommands, merge, mayHaveParts }: Promp
       'Do what the task asks for, in the conventions of the code that is there. Add or change tests where the repository has tests.',
   },
   mayHaveParts && proposalRule,
-  checkCommands.length === 1 &&
-    `This command must pass when you are done: \`${checkCommands[0]}\`. It runs again on your commit.`,
-  checkCommands.length > 1 &&
-    [
-      "These are the repository's checks, and they run on your commit afterwards. Do not break one that works.",
-      ...checkCommands.map((command) => `  - \`${command.replaceAll('\n', '\n    ')}\``),
-    ].join('\n'),
+  formatChecks(checkCommands, body.verify !== null),
   existingBranchOf(body) === null
     ? 'Commit your work, new files included, with a message in the style of the earlier ones. To correct it later, amend your own commit.'
     : 'The commits that are here are published: do not amend or rebase them. Add a commit, new files included, whose message says what it changes.',
@@ -140,6 +134,19 @@ const workRules = ({ body }: Task, { checkCommands, merge, mayHaveParts }: Promp
       'Change CI workflows (`.github/workflows` and the like) only where the task asks for it. The reviewer gets those changes as a patch, and the checks run without them.',
   },
 ];
+
+/** Only the user's own command must pass whatever it did before. The specialists' prompts excuse other old failures. */
+function formatChecks(commands: readonly string[], mustPass: boolean): string | null {
+  if (commands.length === 0) return null;
+  if (commands.length === 1)
+    return mustPass
+      ? `This command must pass when you are done, even if it failed before you came: \`${commands[0]}\`. It runs again on your commit.`
+      : `This command checks your commit afterwards: \`${commands[0]}\`. Do not break what works.`;
+  return [
+    "These are the repository's checks, and they run on your commit afterwards. Do not break one that works.",
+    ...commands.map((command) => `  - \`${command.replaceAll('\n', '\n    ')}\``),
+  ].join('\n');
+}
 
 /** Only for a person's request on the mesh's own pull request. Other people's pull requests get no such line. */
 function recordsGeneralRules(body: Task['body']): boolean {

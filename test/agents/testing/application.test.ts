@@ -138,7 +138,7 @@ describe.skipIf(whyNoPostgres !== null)(whyNoPostgres ?? 'an application', () =>
     const { '.github/workflows/ci.yml': checks = '', ...files }: Record<string, string> = shop();
     pc.personPushes({ ...files, 'right.yml': checks });
     // Its prompt must not demand the checks that the file replaces.
-    const agent = `p=$(cat); case $p in *'must pass when'*) exit 1;; esac; mkdir -p .peer; if echo "$p" | grep -q 'line 1'; then cp right.yml .peer/checks.yml; else echo 'job:' > .peer/checks.yml; fi`;
+    const agent = `p=$(cat); case $p in *'checks your commit'*) exit 1;; esac; mkdir -p .peer; if echo "$p" | grep -q 'line 1'; then cp right.yml .peer/checks.yml; else echo 'job:' > .peer/checks.yml; fi`;
     const options = { sandboxes: await sandboxesFor(pc.home) };
     const fixing = pc.start(agent, jobFor(pc.task({ writesChecks: true })), options);
     expect(await fixing.published()).toMatchObject({ verified: true, testCounts: [2] });

@@ -12,7 +12,7 @@ describe('the test command', () => {
     const { published, log } = start({ executor: 'cat >&2; echo good > b.txt' });
     expect(await published()).toMatchObject({ verified: true });
     expect(pc.forge.pulls[0]?.body).toContain('| `make test` | passes |');
-    expect(await log()).toContain('This command must pass when you are done: `make test`');
+    expect(await log()).toContain('This command checks your commit afterwards: `make test`. Do not break what works.');
   });
 
   test('is `npm test`, after installing the dependencies', async () => {
