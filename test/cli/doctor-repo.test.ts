@@ -7,7 +7,7 @@ import { shop, whyNoPostgres } from '../agents/testing/shop.ts';
 import { job, workflow } from '../project/support.ts';
 import { whyNoSandbox } from '../sandbox/support.ts';
 import { CliRun, runCli } from '../support/cli.ts';
-import { makeBareRepository } from '../support/git/repository.ts';
+import { git, makeBareRepository } from '../support/git/repository.ts';
 import { waitFor } from '../support/wait.ts';
 import { World } from './world.ts';
 
@@ -206,21 +206,36 @@ it.skipIf((await whyNoSandbox()) !== null)('leaves the jobs that cannot run here
   expect(checksFile).not.toContain('no-such-linter');
 });
 
-it.skipIf((await whyNoSandbox()) !== null)('leaves its install to the first task', async () => {
-  const manifest = { scripts: { test: 'echo ok 1' }, dependencies: { local: 'file:local' } };
-  const repo = repositoryWith({
-    '.npmrc': 'offline=true\naudit=false\nupdate-notifier=false\n',
-    '.gitignore': 'node_modules',
-    'package.json': JSON.stringify(manifest),
-    'local/package.json': '{"name": "local", "version": "1.0.0"}',
-  });
-  const env = { PEER_HOME: world.home };
-  await runCli(['doctor', '--repo', repo], env);
-  await runCli(['run', '--prompt', 'Add a file', '--repo', repo, '--command', 'echo b > b.txt'], env);
-  const logs = globSync(join(world.home, 'logs', '**', '*.log')).map((file) => readFileSync(file, 'utf8'));
-  expect(logs.join()).toContain('set up from an earlier task: npm install');
-  expect(logs.join()).not.toContain('setting up: npm install');
-});
+it.skipIf((await whyNoSandbox()) !== null)(
+  'leaves its install to the first task, in a clone with its own git identity',
+  async () => {
+    const manifest = { scripts: { test: 'echo ok 1' }, dependencies: { local: 'file:local' } };
+    const repo = repositoryWith({
+      '.npmrc': 'offline=true\naudit=false\nupdate-notifier=false\n',
+      '.gitignore': 'node_modules',
+      'package.json': JSON.stringify(manifest),
+      'local/package.json': '{"name": "local", "version": "1.0.0"}',
+    });
+    const env = { PEER_HOME: world.home };
+    git(
+      world.folder,
+      'clone',
+      '--quiet',
+      '--config',
+      'user.name=Ann',
+      '--config',
+      'user.email=ann@work.test',
+      repo,
+      'mine',
+    );
+    const options = { cwd: join(world.folder, 'mine') };
+    await runCli(['doctor', '--repo', repo], env, options);
+    await runCli(['run', '--prompt', 'Add a file', '--repo', repo, '--command', 'echo b > b.txt'], env, options);
+    const logs = globSync(join(world.home, 'logs', '**', '*.log')).map((file) => readFileSync(file, 'utf8'));
+    expect(logs.join()).toContain('set up from an earlier task: npm install');
+    expect(logs.join()).not.toContain('setting up: npm install');
+  },
+);
 
 it('names the package in its last row if the install fails', async () => {
   const repo = repositoryWith({

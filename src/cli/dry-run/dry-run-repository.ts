@@ -28,6 +28,7 @@ import { noSandboxFactory } from '../../sandbox/sandbox.ts';
 import { withSharedAccess } from '../../sandbox/sharing.ts';
 import { type Context, clientOf } from '../context.ts';
 import { findWatchJson, parseOtherRepositories, requireOnForge } from '../forge/other-repositories.ts';
+import { rememberCloneOrWarn } from '../work/local-work.ts';
 import { describePipeline, findErrorLine, orderChecks, summarizeDryRun } from './checks.ts';
 import { buildFixPrompt } from './fix-prompt.ts';
 import { compareWithMesh } from './mesh-findings.ts';
@@ -88,6 +89,8 @@ export async function dryRunRepository(
   let isWarmingUp = false;
   process.once('SIGINT', onSignal).once('SIGTERM', onSignal);
   try {
+    // The warm checkout has the git identity, so it is of use only to a task with the same one.
+    await rememberCloneOrWarn(context, repository);
     err(`cloning ${sanitizeLine(formatRepository(repository))} …`);
     const dryRunResult = await dryRun({
       repository,
