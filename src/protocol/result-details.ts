@@ -63,6 +63,8 @@ export const resultDetailsSchema = z.object({
   lintSettings: nameListSchema.exactOptional(),
   /** New test files with which the number of passing tests has not grown. */
   uncountedTestFiles: nameListSchema.exactOptional(),
+  /** The first error of the new tests on the old code. */
+  proofError: z.string().exactOptional(),
   checks: z.array(checkRowSchema).exactOptional(),
   omittedChecks: z.int().exactOptional(),
   failedTests: z.object({ count: z.int(), name: z.string().nullable() }).exactOptional(),

@@ -96,6 +96,7 @@ export const verdicts: fc.Arbitrary<Verdict> = fc
       { freq: 3 },
     ),
     proof: optional(fc.constantFrom(...Proofs)),
+    proofError: optional(names),
     oldTests: optional(fc.constantFrom(...OldTestResults).map((result) => ({ result, paths: [], failureLines: [] }))),
     removedTests: optional(fc.integer({ min: 1, max: 100_000 })),
     untestedPaths: optional(fc.tuple(names)),

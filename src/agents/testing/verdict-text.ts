@@ -27,11 +27,12 @@ import {
   checkResultText,
   describeOldFailures,
   oldTestsPassText,
+  type ProofFacts,
   proofText,
 } from '../../view/text/checks/check-text.ts';
 import { allowHostsText, hasWayOut, testProblemText, wayOutText } from '../../view/text/checks/test-problem-text.ts';
 import { questionPrefix } from '../prompt/last-message.ts';
-import { toFindings } from './concern-details.ts';
+import { toDetailedName, toFindings } from './concern-details.ts';
 
 const maxShownFailures = 5;
 /** Characters of output for all failures together: enough to show them, and small enough for an agent's context. */
@@ -166,10 +167,16 @@ const listGaps = ({
   ...namePaths('The checks did not run', unrunPaths),
 ];
 
+const toProofFacts = ({ proof, whyNoProof, proofError }: Verdict): ProofFacts => ({
+  proof,
+  whyNoProof,
+  proofError: proofError && toDetailedName(proofError),
+});
+
 /** Returns the lines for the log. Each check gets one, unless the verdict itself names the only check. */
 export function describeChecks(verdict: Verdict): readonly string[] {
   const { problem, checks, oldTests, environment = [] } = verdict;
-  const proof = proofText(verdict);
+  const proof = proofText(toProofFacts(verdict));
   const rows = checks.map(
     (check) => `${label(nameCheck({ ...check, folder: '' }), check.folder)}: ${describeResult(check)}`,
   );
@@ -231,7 +238,7 @@ export function formatVerdictSection(
   repository: Repository,
   { omissions, mustPass, hasEarlierResults }: MergeFacts = {},
 ): string | null {
-  const { type, base, proof, whyNoProof, oldTests, environment = [], hasEmptyDatabase } = verdict;
+  const { type, base, oldTests, environment = [], hasEmptyDatabase } = verdict;
   const reason = type === 'passed' ? '' : unverifiedReasonOf(verdict);
   if (reason === null) return null;
   const rows = toCheckRows(verdict);
@@ -252,8 +259,7 @@ export function formatVerdictSection(
     failedTests: failedTestsOf(verdict),
     oldFailures: oldFailuresOf(verdict),
     oldTests: oldTests?.result,
-    proof,
-    whyNoProof,
+    ...toProofFacts(verdict),
     hasEmptyDatabase,
     notableChanges: verdict.notableChanges,
   };

@@ -187,6 +187,7 @@ function collectDetails(result: TaskResult, verdict: Verdict): ResultDetails {
     ...collectConcernDetails(verdict),
     ...(notableChanges && { notableChanges: Object.fromEntries(changes) }),
     ...(changedFiles && { changedFiles: { ...changedFiles, paths: changedFiles.paths.map(toDetailedName) } }),
+    ...(verdict.proofError && { proofError: toDetailedName(verdict.proofError) }),
     ...(verdict.lastWords && { lastWords: verdict.lastWords }),
     ...(!isDeepStrictEqual(checks, unpackChecks(result)) && {
       checks,

@@ -56,6 +56,7 @@ export const taskFieldDescriptions: Readonly<Record<string, string>> = {
     'The changed files that declare dependencies, are database migrations, or instruct agents: the `first` path and the `count` of each kind. They are recognized by their paths, and block nothing.',
   'result.details.omissions':
     'What the commit lacks, by kind. Like the lists of test files, tests and lint settings, each has the first `names` and the `count` of all.',
+  'result.details.proofError': 'The first error of the new tests on the old code.',
   'result.failedTests': 'How many tests of one command have failed, and the name of one.',
   'result.oldFailures':
     'Set if the tests also fail on the base commit. `names` has up to ten tests that fail on both commits, and `omittedNames` counts the others. A count or `firstError` is null if the output does not have it.',

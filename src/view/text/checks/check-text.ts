@@ -99,10 +99,12 @@ const proofObstacleTexts: Readonly<Record<ProofObstacle, string>> = {
 export interface ProofFacts {
   readonly proof?: Proof | null | undefined;
   readonly whyNoProof?: ProofObstacle | undefined;
+  readonly proofError?: string | undefined;
 }
 
 /** Says what the new tests do on the old code, or why that is not known. */
-export function proofText({ proof, whyNoProof }: ProofFacts): string | null {
+export function proofText({ proof, whyNoProof, proofError }: ProofFacts): string | null {
+  if (proof === 'fails-without' && proofError) return `${proofTexts[proof]} First error: ${inlineCode(proofError)}`;
   if (proof) return proofTexts[proof];
   if (whyNoProof === undefined) return null;
   return `It is not known whether the new tests fail on the old code, because ${proofObstacleTexts[whyNoProof]}.`;
