@@ -83,7 +83,8 @@ export function TaskActions({ task, workId }: { task: TaskJson; workId: string }
     )
       return '';
     const { type } = await call('cancel', { id });
-    if (type === 'cancel-pending') return 'The task will be cancelled when most of the PCs that store it are online.';
+    if (type === 'cancel-pending')
+      return 'The task is not cancelled yet, because too few PCs have answered. This PC keeps trying.';
     return type !== 'cancelled'
       ? 'It is too late to cancel.'
       : hasParts

@@ -20,7 +20,7 @@ interface Flags {
 export function addAdoptCommand(program: Command, context: Context): void {
   program
     .command('adopt')
-    .description('continue a task after most of the PCs that store it are permanently gone')
+    .description('continue a task without the PCs that store it, if no PC takes it over by itself')
     .argument('<id>', taskArgumentHelp, parseTaskReference)
     .option(...repoOption)
     .hook('preAction', applyRepoOption(context))

@@ -14,6 +14,7 @@ import { rowOf } from '../../view/text/merge/merge-table.ts';
 import { mergeWaitText, polledReasonOf } from '../../view/text/merge/merge-text.ts';
 import { describeProposal } from '../../view/text/parts-text.ts';
 import { needsPermission, permissionHint, permissionReason } from '../../view/text/permission-text.ts';
+import { isTakenOverSoon } from '../../view/text/placement/wait-reason.ts';
 import { isEnded, modelsText, unchangedText } from '../../view/text/task-text.ts';
 import type { Work } from '../../view/work.ts';
 import { lastMessageOf, needsFix } from '../../view/work.ts';
@@ -253,7 +254,10 @@ function formatWorkingSince({ attempts, history }: TaskJson): string {
 
 function formatWaiting(id: string, waiting: NonNullable<TaskJson['waiting']>): string {
   const detailsHint = `For details, run \`peer task ${id.slice(0, 8)}\`.`;
-  if (waiting.type === 'unreachable') return `is waiting for more PCs to come online. ${detailsHint}`;
+  if (waiting.type === 'unreachable')
+    return isTakenOverSoon(waiting)
+      ? 'is waiting for a free PC.'
+      : `is waiting for more PCs to come online. ${detailsHint}`;
   const declineReasons = waiting.declined.map(({ why: reason }) => reason);
   if (declineReasons.some(({ code }) => code === 'work-elsewhere'))
     return `is waiting for the PC that has the saved work. ${detailsHint}`;

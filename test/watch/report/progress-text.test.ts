@@ -48,6 +48,11 @@ test.each<[phase: TaskState['phase'], stalled: TaskView['stalled'], publicText: 
     'is waiting for more PCs to come online. For details, run `peer task ID`.',
   ],
   [
+    { name: 'open' },
+    { type: 'unreachable', unreachable: 2, electors: 3, takeover: 'free-slot' },
+    'is waiting for a free PC.',
+  ],
+  [
     { name: 'assigned', attempt: 2, worker },
     null,
     'has been working since 2026-01-02 03:04 UTC.',

@@ -81,8 +81,11 @@ export class Orphans implements OrphanQueries {
   }
 
   readClaimOf({ id, body }: Task, step: Step): void {
-    const cache = this.#deps.claims.cacheOf(body.repository);
-    if (!cache.isBackingOff(step.monoMs) && !this.#deps.adoption.isUnderWay(id)) cache.refresh(0, null, step);
+    const { config, claims, adoption } = this.#deps;
+    const cache = claims.cacheOf(body.repository);
+    // Each read makes the bidder ask again. So a read that leads to no takeover must not start the next one at once.
+    if (!cache.isBackingOff(step.monoMs) && !adoption.isUnderWay(id))
+      cache.refresh(config.timing.resendIntervalMs, null, step);
   }
 
   /**

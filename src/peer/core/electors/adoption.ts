@@ -121,7 +121,7 @@ export class Adoption {
     const { config, membership } = this.#deps;
     const { task } = entry;
     const state = newestStateOf(entry, values);
-    const { electorate } = generationOf(task, state);
+    const { electorate } = generationOf(task, entry.state);
     // Another PC of this side may have been faster.
     const isNeeded = !hasQuorum(electorate, (peer) => membership.isLive(peer));
     if (!isNeeded || isInUnknownPhase(state) || membership.isLeaving(config.self)) return;

@@ -54,6 +54,11 @@ export class Worker implements RunQueries {
     this.#onRunClosed = onRunClosed;
     this.#jobs = new Jobs(funds, mover, salvage);
     this.#reporter = new Reporter(config, catalogue);
+    // Another history may assign a number that this PC has used before its restart. Costs are kept by that number.
+    for (const { task, state, progress } of catalogue.unendedTasks()) {
+      const own = state.attempts.findLast(({ worker, endedAt }) => worker === config.self && (endedAt ?? progress));
+      if (own !== undefined) this.#lastAcceptedAttempt.set(task.id, own.number);
+    }
   }
 
   /** The number of runs that have not ended. Must never exceed this peer's capacity (invariant I7). */

@@ -54,7 +54,7 @@ const takeoverTexts: Readonly<Record<TakeoverWait, string>> = {
 /** These also hold back the takeover of work that runs here. */
 const claimObstacles: readonly TakeoverWait[] = ['git-server', 'claimed', 'no-claims', 'unreadable-claim'];
 
-const isTakenOverSoon = ({ takeover }: AbsentElectors): boolean =>
+export const isTakenOverSoon = ({ takeover }: AbsentElectors): boolean =>
   takeover === 'free-slot' || takeover === 'first-poll' || takeover === 'git-server' || takeover === 'claimed';
 
 /** Whether the task can continue only after a user acts. */

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { taskJson } from '../../../../src/peer/control/json.ts';
 import { workMissingEvent } from '../../../../src/protocol/checkpoint.ts';
 import { ProgressRank } from '../../../../src/protocol/state.ts';
+import { discardedUsdOf } from '../../../../src/protocol/task/discarded-costs.ts';
 import type { TaskId } from '../../../../src/protocol/values/ids.ts';
 import { watchKeyOf } from '../../../../src/protocol/watch.ts';
 import { explainWait, isWaitingForUser } from '../../../../src/view/text/placement/wait-reason.ts';
@@ -343,4 +344,39 @@ it('an attempt is not shown as lost if its peer was stopped while no leader was 
   const { attempts, history } = jsonAt(home, 'desktop', task);
   expect(attempts[0]).toMatchObject({ outcome: 'drained', reason: 'its peer was stopped' });
   expect(history.map(({ event }) => event)).not.toContain('lapsed');
+});
+
+it('polls make a complete, idle mesh send no message, and no request to the git server', () => {
+  const countMessages = (isPolled: boolean): number => {
+    const home = new Mornings();
+    home.watch();
+    home.queue(2);
+    home.world.command('laptop', { type: 'polls', keys: [watchKeyOf(repository)] });
+    home.wait(1);
+    const before = home.world.sent.length;
+    for (let poll = 0; poll < 10; poll += 1) {
+      if (isPolled) home.poll('laptop');
+      home.wait(0.5);
+    }
+    expect(home.server.requestCounts).toEqual({ read: 0, write: 0 });
+    return home.world.sent.length - before;
+  };
+  expect(countMessages(true)).toBe(countMessages(false));
+});
+
+it("counts a killed attempt's cost, although the surviving history gives its PC the same attempt number", () => {
+  const home = new Mornings(3, ['desktop']);
+  const task = home.queueOne();
+  home.world.kill('laptop');
+  home.resume('desktop');
+  home.world.until('a cost', () => Boolean(home.world.task('desktop', task)?.progress?.costUsd), 2 * minuteMs);
+  const killedUsd = home.world.task('desktop', task)?.progress?.costUsd ?? 0;
+  home.world.kill('desktop');
+  home.world.start('laptop', { capacity: 0 });
+  home.wait(1);
+  home.world.start('desktop');
+  home.wait(5);
+  const { state, story } = home.world.task('laptop', task) ?? expect.unreachable();
+  expect(state.attempts[0]?.outcome?.type).toBe('refused');
+  expect([state.phase.name, discardedUsdOf({ state, story })]).toEqual(['done', killedUsd]);
 });

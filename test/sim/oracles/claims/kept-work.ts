@@ -1,6 +1,6 @@
 import type { ClaimHolder } from '../../../../src/protocol/coordination/claim.ts';
 import { requestOf } from '../../../../src/protocol/record.ts';
-import { type BlobId, runIdOf } from '../../../../src/protocol/values/ids.ts';
+import { type BlobId, runIdOf, type TaskId } from '../../../../src/protocol/values/ids.ts';
 import { addUsd } from '../../../../src/protocol/values/money.ts';
 import type { Observation, ObservationOf, Observer } from '../../observers/observation.ts';
 import type { Report } from '../oracle.ts';
@@ -38,7 +38,8 @@ export class HealthyHolders implements Observer {
 /**
  * I33: if the agent that holds a claim is stopped because the sides meet, the next agent continues from its last
  * checkpoint. That needs the holder's PC to stay within reach. A PC that has just started may not know that the holder's
- * attempt lapsed while it was away, and then replaces it as in a failover.
+ * attempt lapsed while it was away, and then replaces it as in a failover. After a takeover, a checkpoint that
+ * only the absent PCs had may win too.
  */
 export class SalvagedWork implements Observer {
   readonly #report: Report;
@@ -47,6 +48,8 @@ export class SalvagedWork implements Observer {
   readonly #holders = new Map<string, ClaimHolder>();
   readonly #stopped = new Map<string, RunningAgent>();
   readonly #startedAt = new Map<string, number>();
+  readonly #takenOver = new Set<TaskId>();
+  readonly #authors = new Map<BlobId, string>();
   readonly #lastBlobs = new WeakMap<RunningAgent, BlobId>();
 
   constructor(report: Report, agents: RunningAgents) {
@@ -64,9 +67,13 @@ export class SalvagedWork implements Observer {
       case 'told': {
         const { peer, run, report } = observation;
         const agent = this.#agents.find(peer, run);
-        if (agent !== undefined && report.type === 'checkpoint') this.#lastBlobs.set(agent, report.checkpoint.blob);
+        if (agent === undefined || report.type !== 'checkpoint') return;
+        this.#lastBlobs.set(agent, report.checkpoint.blob);
+        this.#authors.set(report.checkpoint.blob, peer);
         return;
       }
+      case 'taken-over':
+        return void this.#takenOver.add(observation.task);
       case 'peer':
         if (observation.change === 'started') this.#startedAt.set(observation.peer, observation.at);
         return this.#stopped.clear();
@@ -95,6 +102,11 @@ export class SalvagedWork implements Observer {
     const blob = stopped && this.#lastBlobs.get(stopped);
     if (blob === undefined || saved?.checkpoint.blob === blob || saved?.checkpoint.finished || publication !== null)
       return;
+    const isOfAbsentPc =
+      saved !== null &&
+      this.#authors.get(saved.checkpoint.blob) !== stopped?.peer &&
+      saved.checkpoint.blob !== stopped?.job.saved?.checkpoint.blob;
+    if (isOfAbsentPc && stopped !== undefined && this.#takenOver.has(stopped.job.task.id)) return;
     const text = `${peer} does not continue from ${blob.slice(-6)}, which ${stopped?.peer} has saved under its claim`;
     this.#report({ invariant: 'I33', at, task: task.id, text });
   }
