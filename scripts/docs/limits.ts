@@ -150,7 +150,7 @@ limit only if its row names a setting.
 | Allowed bots for each watched repository | ${Limits.botsPerWatch} |
 | Largest value of \`--max-open\` | ${Limits.maxOpen} |
 | Other repositories that a task can read with \`--with\` | ${Limits.otherRepositories} |
-| Size of the options of one watched repository | ${Limits.unknownFields} bytes. The values of \`--base\`, \`--with\`, \`--requires\`, \`--ignore-check\`, \`--review-bot\` and \`--only-from\` share about 150 of these bytes. Each login for \`--only-from\` takes its own length, plus up to 12 bytes. |
+| Size of the options of one watched repository | ${Limits.unknownFields} bytes for each of \`--requires\`, \`--ignore-check\`, \`--review-bot\` and \`--only-from\`. Each login for \`--only-from\` takes its own length, plus up to 12 bytes. While the mesh has a PC with a version before 0.6.0, these options, \`--base\` and \`--with\` share about 150 bytes. |
 | Length of the branch name for \`peer watch --base\` | ${Limits.baseBranchName} bytes, if the name also fits into the size of the options |
 | Time between two polls of a repository | [${duration(pollIntervalMs)}, or ${duration(activePollIntervalMs)}](../guides/github.md#polling) after activity |
 | Newly labelled issues that one poll takes in | [${maxTurnsPerPoll}](../guides/github.md#rate-limits) |

@@ -5,6 +5,7 @@ import { persistentFailures } from '../base/supervisor.ts';
 import { isMac, localNetworkPermissionHint } from '../base/systems/macos.ts';
 import { type PeerId, shortPeerId } from '../protocol/values/ids.ts';
 import { Limits } from '../protocol/values/limits.ts';
+import { dropsLargeWatches, excessBytesOf } from '../protocol/watch.ts';
 import { formatBothTimes, formatSkew, formatTimeSpan } from '../view/text/clock-text.ts';
 import type { ClaimFault } from './core/claims/claim-cache.ts';
 import type { PeerClock } from './core/step/io.ts';
@@ -86,12 +87,20 @@ interface ClaimProblem {
   readonly fault: ClaimFault;
 }
 
+/** The named PC has a version that drops the watches of these repositories. */
+interface LargeWatchProblem {
+  readonly type: 'watch-too-large';
+  readonly name: string;
+  readonly repositories: readonly string[];
+}
+
 /** A problem that the user must fix before the PCs can work together. */
 export type Problem =
   | ConnectionObstacle
   | ClockProblem
   | ForgeClockProblem
   | ClaimProblem
+  | LargeWatchProblem
   | OverloadProblem
   | LockedOutProblem
   | RepeatedFailure
@@ -106,6 +115,19 @@ interface NetworkSymptoms {
   readonly obstacles: readonly ConnectionObstacle[];
   /** The peers that were recently rate limited. */
   readonly throttledPeers: readonly PeerId[];
+}
+
+function findLargeWatchProblems(
+  view: View,
+  self: PeerId,
+  nameOf: (id: PeerId) => string,
+): readonly LargeWatchProblem[] {
+  const olderPeers = view.versions().filter(([peer, version]) => peer !== self && dropsLargeWatches(version));
+  if (olderPeers.length === 0) return [];
+  const repositories = view.watches().flatMap(({ key, watch }) => (excessBytesOf(watch) > 0 ? key : []));
+  return repositories.length === 0
+    ? []
+    : olderPeers.map(([peer]) => ({ type: 'watch-too-large', name: nameOf(peer), repositories }));
 }
 
 export function findPeerProblems(
@@ -125,6 +147,7 @@ export function findPeerProblems(
     ...(paths.length > 0 ? [{ type: 'undeletable-files', paths } as const] : []),
     ...findClockProblems(view.clocks()),
     ...view.claimFaults().map((fault) => ({ type: 'claim-failed' as const, ...fault })),
+    ...findLargeWatchProblems(view, peer.self, nameOf),
     ...throttledPeers.map((id) => ({ type: 'sends-too-much' as const, name: nameOf(id) })),
     ...view
       .peersAtTaskLimit()
@@ -193,6 +216,8 @@ export function formatProblem(problem: Problem): string {
       return describeUndeletable(problem.paths);
     case 'claim-failed':
       return formatClaimFault(problem);
+    case 'watch-too-large':
+      return `${problem.name} has an older version of issue-mesh, which cannot receive the settings for ${limitList(problem.repositories, maxListedRepositories).join(', ')}: update issue-mesh there`;
     case 'store-lost':
       return formatLostStore(problem);
     case 'keeps-failing':

@@ -45,11 +45,11 @@ export const requiredSpecialtiesSchema = z.array(specialtySchema).max(Limits.spe
 
 export const maxOpenSchema = z.int().min(0).max(Limits.maxOpen);
 
-/** The names of checks or workflows. `excessBytesOf` limits them further. */
+/** The names of checks or workflows. `fitsUnknownFields` limits them further. */
 export const ignoredChecksSchema = z.array(z.string().trim().min(1).max(Limits.unknownFields)).max(100);
 
 /** No peer sends a larger list, and the bound keeps all watches within one frame. */
-const fitsUnknownFields = (list: readonly unknown[]): boolean => encodeCbor(list).length <= Limits.unknownFields;
+export const fitsUnknownFields = (list: readonly unknown[]): boolean => encodeCbor(list).length <= Limits.unknownFields;
 
 export const watchKeySchema = z
   .string()
@@ -118,6 +118,9 @@ export type Watch = Readonly<z.infer<typeof watchSchema>>;
 export function excessBytesOf({ owner, name, label, since, bots, budgetUsd, ...laterFields }: Watch): number {
   return Math.max(0, encodeCbor(laterFields).length - Limits.unknownFields);
 }
+
+/** Whether a PC with this version may drop a watch that has excess bytes. Version 0.6.0 knows every field. */
+export const dropsLargeWatches = (version: string): boolean => /^0\.[0-5]\./.test(version);
 
 /**
  * Whether a PC with this version of issue-mesh polls by older rules than this one. Before 0.3.0, a poller ignores

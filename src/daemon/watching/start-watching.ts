@@ -16,7 +16,14 @@ import type { UpdateTimes } from '../../peer/home/update-time.ts';
 import type { PeerService } from '../../peer/service.ts';
 import { endTimeOf } from '../../protocol/state.ts';
 import { wallMs } from '../../protocol/values/ids.ts';
-import { excessBytesOf, serverHashOf, type Watch, type WatchKey, watchKeyOf } from '../../protocol/watch.ts';
+import {
+  dropsLargeWatches,
+  excessBytesOf,
+  serverHashOf,
+  type Watch,
+  type WatchKey,
+  watchKeyOf,
+} from '../../protocol/watch.ts';
 import { toIsoTime } from '../../view/text/cause-text.ts';
 import type { Clock } from '../../watch/clock.ts';
 import { PullTasks } from '../../watch/follow-up/pull-tasks.ts';
@@ -31,6 +38,7 @@ import type { KnownPulls } from './known-pulls.ts';
 import { watchSchedules } from './schedules.ts';
 import { unwatchedPullsPoll } from './unwatched-pulls.ts';
 import {
+  listOlderPcs,
   requireAgentInMesh,
   requireCurrentMembers,
   requireNoOlderPoller,
@@ -168,7 +176,12 @@ export function startWatching(
         if (watchOptions.requires?.length) requireNoOlderWorker(service);
         if (watchOptions.reviewBots?.length) requireReviewBotSupport(service);
         const [owner = '', name = ''] = repo.split('/');
-        const { watch, notes } = await prepareWatch(openForge(context.env), { owner, name, ...watchOptions }, existing);
+        const { watch, notes } = await prepareWatch(
+          openForge(context.env),
+          { owner, name, ...watchOptions },
+          existing,
+          listOlderPcs(service, dropsLargeWatches),
+        );
         return { watch, notes: [...notes, ...warnOfUnmetRequirement(service, watch)] };
       }),
     submitBacklog: (watch) =>
@@ -201,7 +214,9 @@ async function updateWatchName(service: PeerService, key: WatchKey, { owner, nam
   if (newKey === key) return isWatchAccepted(await service.sendCommand({ type: 'watch', watch: updatedWatch }));
   // The repository was renamed. Record the old name in `formerly` if older peers have room for it. Otherwise set
   // `since` to now, so that past events start no work.
-  const hasRoomForFormerName = excessBytesOf({ ...updatedWatch, ...watches.get(newKey), formerly: key }) === 0;
+  const hasRoomForFormerName =
+    listOlderPcs(service, dropsLargeWatches).length === 0 ||
+    excessBytesOf({ ...updatedWatch, ...watches.get(newKey), formerly: key }) === 0;
   const historyFields = hasRoomForFormerName ? { formerly: key } : { since: wallMs(Date.now()) };
   const watch = { ...updatedWatch, ...watches.get(newKey), ...historyFields };
   if (!isWatchAccepted(await service.sendCommand({ type: 'watch', watch }))) return false;

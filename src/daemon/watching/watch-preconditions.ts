@@ -53,17 +53,22 @@ export const requireNoOlderWorker = (service: PeerService): void =>
 export const requireReviewBotSupport = (service: PeerService): void =>
   requireVersion(service, '--review-bot', '0.6.0', (version) => /^0\.[0-5]\./.test(version));
 
+/** Lists PCs of the last 30 days, such as `laptop (0.5.0)`. */
+export function listOlderPcs(service: PeerService, isOlder: (version: string) => boolean): readonly string[] {
+  const names = new Map(service.view().names());
+  return service
+    .view()
+    .versions()
+    .flatMap(([peer, version]) => (peer !== service.self && isOlder(version) ? `${names.get(peer)} (${version})` : []));
+}
+
 function requireVersion(
   service: PeerService,
   flag: string,
   minVersion: string,
   isOlder: (version: string) => boolean,
 ): void {
-  const names = new Map(service.view().names());
-  const older = service
-    .view()
-    .versions()
-    .flatMap(([peer, version]) => (peer !== service.self && isOlder(version) ? `${names.get(peer)} (${version})` : []));
+  const older = listOlderPcs(service, isOlder);
   if (older.length === 0) return;
   throw new ControlError(
     'conflict',

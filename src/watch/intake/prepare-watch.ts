@@ -5,9 +5,11 @@ import { resolveOtherRepositories } from '../../forge/other-repositories.ts';
 import { findReviewBot } from '../../forge/review-bots.ts';
 import type { ForgeRepository, ForgeServer } from '../../forge/server.ts';
 import { wallMs } from '../../protocol/values/ids.ts';
+import { Limits } from '../../protocol/values/limits.ts';
 import {
   defaultLabel,
   excessBytesOf,
+  fitsUnknownFields,
   mergeLabelOf,
   planLabelOf,
   serverHashOf,
@@ -44,7 +46,8 @@ export interface WatchOptions extends RepositoryName {
 
 /**
  * Validates a watch request, and returns the watch and notices for the user. Creates the labels if they are
- * missing. `watchWithSameName` is the stored watch for this repository name, if any.
+ * missing. `watchWithSameName` is the stored watch for this repository name, if any. `olderPcs` names the PCs that
+ * would drop a large watch.
  *
  * @throws ForgeError
  */
@@ -67,6 +70,7 @@ export async function prepareWatch(
     backlog = false,
   }: WatchOptions,
   watchWithSameName: Watch | null,
+  olderPcs: readonly string[] = [],
 ): Promise<{ readonly watch: Watch; readonly notes: string[] }> {
   const info = await server.repository({ owner, name }).host.fetchInfo();
   // Ignore the existing watch if another repository has taken over its name.
@@ -109,7 +113,8 @@ export async function prepareWatch(
     // If the label changed, ignore earlier events: adding the new label was not yet a request to start work.
     since: isSameLabel ? existingWatch.since : info.readAt,
   };
-  requireRoomFor(watch);
+  requireShortLists(watch);
+  if (olderPcs.length > 0) requireRoomOn(olderPcs, watch);
   // Keep all validation above this point, because `ensureLabel` may change the repository.
   const notes = await ensureLabel(forge, effectiveLabel, 'Starts work on an issue');
   notes.push(...(await ensureLabel(forge, planLabelOf(effectiveLabel), 'Starts work with a plan to approve')));
@@ -137,7 +142,17 @@ function parseSlug(slug: string): RepositoryName {
   return { owner, name };
 }
 
-function requireRoomFor(watch: Watch): void {
+function requireShortLists({ ignored, reviewBots, from, requires }: Watch): void {
+  const lists = { '--ignore-check': ignored, '--review-bot': reviewBots, '--only-from': from, '--requires': requires };
+  for (const [flag, list = []] of Object.entries(lists))
+    if (!fitsUnknownFields(list)) {
+      const fix =
+        flag === '--ignore-check' ? 'give the name of a workflow, which covers all its jobs' : 'give fewer names';
+      throw invalidError(`the names of ${flag} need more than ${Limits.unknownFields} bytes together`, fix);
+    }
+}
+
+function requireRoomOn(olderPcs: readonly string[], watch: Watch): void {
   const excessBytes = excessBytesOf(watch);
   if (excessBytes === 0) return;
   const remedies = [
@@ -151,8 +166,9 @@ function requireRoomFor(watch: Watch): void {
   const fix =
     watch.formerly === undefined
       ? `use ${remedies.join(', or ')}`
-      : `the settings include the former name ${watch.formerly}: run \`peer unwatch\`, and watch the repository again`;
-  throw invalidError(`the settings for ${slugOf(watch)} are ${excessBytes} bytes too large to share between PCs`, fix);
+      : `drop the former name ${watch.formerly}: run \`peer unwatch\`, and watch the repository again`;
+  const problem = `the settings for ${slugOf(watch)} are ${excessBytes} bytes too large for the version on ${olderPcs.join(', ')}`;
+  throw invalidError(problem, `update issue-mesh there, or ${fix}`);
 }
 
 async function findRequiredNotes(

@@ -25,6 +25,8 @@ export interface PeerSpec {
   /** Why its login to GitHub does not work now. */
   readonly noGitHub?: () => Cause | null;
   readonly forgeClockOffsetMs?: () => number;
+  /** The number that it tells the others, whatever its program is. */
+  readonly advertisedVersion?: string;
   /** Its budgets, in USD. */
   readonly dailyUsd?: number;
   readonly meshDailyUsd?: number;

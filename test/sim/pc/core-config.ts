@@ -15,7 +15,7 @@ export function configOf(
     role: spec.role ?? 'peer',
     name: spec.called ?? spec.name,
     host: `host-${spec.name}` as HostId,
-    version: '0.5.0',
+    version: spec.advertisedVersion ?? '0.5.0',
     specialties: spec.specialties ?? ['general'],
     capacity: spec.capacity ?? 1,
     executor: {
