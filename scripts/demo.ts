@@ -65,6 +65,7 @@ const taskSummary = (mesh: DemoMesh['mesh'], task: TaskJson) => ({
   worker: nameOf(mesh, task.worker),
   attempts: task.attempt,
   pullRequest: task.result?.pullRequest?.url ?? null,
+  proof: task.result?.proof ?? null,
 });
 
 const summary = (

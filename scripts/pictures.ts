@@ -35,7 +35,7 @@ const save = (name: string, svg: string): void =>
 /** What the demo prints about an issue whose worker is killed. */
 async function drawDemo(demo: DemoMesh): Promise<void> {
   const said: string[] = [];
-  await solve(demo, cents, true, (text = '') => said.push(text.replace(/^\n/, '')));
+  await solve(demo, discount, true, (text = '') => said.push(text.replace(/^\n/, '')));
   const terminal = new headless.Terminal({
     cols: Math.max(...said.map(({ length }) => length)),
     rows: said.length,
@@ -49,8 +49,8 @@ async function drawDemo(demo: DemoMesh): Promise<void> {
 function colourOf(line: string): string {
   const [red, green, cyan, none] = ['31', '32', '36', '0'];
   if (line.startsWith('──')) return cyan;
-  if (/^ +(?:kill |- )/.test(line)) return red;
-  return /^ +(?:attempt |done |\+ )/.test(line) ? green : none;
+  if (/^ +(?:kill |-(?!-))/.test(line)) return red;
+  return /^ +(?:attempt |done |commit |\+(?!\+))/.test(line) ? green : none;
 }
 
 /** The live screen when one PC has just been killed, with tasks in every state. */
@@ -62,7 +62,7 @@ async function drawScreen({ mesh, slug }: DemoMesh, opened: DisposeStack): Promi
     /^(?:reading|changing)/.test(progress?.text ?? '');
 
   await mesh.makeWhole();
-  await here.done(await submit(`${discount.number}`));
+  await here.done(await submit(`${cents.number}`));
   const interrupted = await submit(`${tax.number}`);
   const { worker } = await here.taskWhere(interrupted, 'the first attempt works', isAtWork);
   // The screen follows the task that has been under way the longest: this one.

@@ -1,8 +1,8 @@
 /**
- * The demo's agent: a script, not a model. The last sentence of each sample issue says what to replace. The agent does
- * that, slowly enough to watch. It has a plan in parts for one issue, and writes any other prompt into a file.
+ * The demo's agent: a script, not a model. Each sample issue says what to replace, and which test to add. The agent
+ * does that, slowly enough to watch. It has a plan in parts for one issue, and writes any other prompt into a file.
  */
-import { readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 
 const stepMs = Number(process.argv[2] ?? 400);
@@ -42,7 +42,14 @@ async function replace(file: string, before: string, after: string): Promise<voi
     writeFileSync(file, lines.with(found, changed).join('\n'));
     console.log(`- ${line.trim()}\n+ ${changed.trim()}`);
   }
-  console.log(`done: ${file}`);
+}
+
+async function addTest(file: string, name: string, assertion: string): Promise<void> {
+  console.log(`writing a test into ${file}`);
+  await delay(stepMs);
+  const test = `\ntest('${name}', () => {\n  ${assertion};\n});\n`;
+  // An earlier attempt may have added it.
+  if (!readFileSync(file, 'utf8').includes(test)) appendFileSync(file, test);
 }
 
 async function write(prompt: string): Promise<void> {
@@ -62,9 +69,14 @@ const task: { readonly prompt: string; readonly afterParts?: boolean } = JSON.pa
   readFileSync(process.env.PEER_TASK_FILE ?? '', 'utf8'),
 );
 const [, file, before, after] = /In (\S+), replace `([^`]+)` with `([^`]+)`/.exec(task.prompt) ?? [];
+const [, testFile, name, assertion] = /In (\S+), add the test "([^"]+)" with `([^`]+)`/.exec(task.prompt) ?? [];
 const [, newFile, text] = /^Create (\S+) with `([^`]+)`/.exec(task.prompt) ?? [];
 if (task.afterParts) console.log('NOTHING TO DO: The rule, the page and the test are there.');
 else if (newFile !== undefined && text !== undefined) await create(newFile, text);
 else if (task.prompt.includes('three pull requests, please')) console.log(`PLAN:\n${featurePlan}`);
-else if (file !== undefined && before !== undefined && after !== undefined) await replace(file, before, after);
-else await write(task.prompt);
+else if (file === undefined && testFile === undefined) await write(task.prompt);
+else {
+  if (file && before && after) await replace(file, before, after);
+  if (testFile && name && assertion) await addTest(testFile, name, assertion);
+  console.log(`done: ${[file, testFile].filter(Boolean).join(', ')}`);
+}

@@ -1,4 +1,4 @@
-/** The demo's repository and its issues. The scripted agent follows the last sentence of each issue. */
+/** The demo's repository and its issues. The scripted agent follows the sentences at the end of each issue. */
 
 export interface SampleIssue {
   readonly number: number;
@@ -18,10 +18,14 @@ export const taxed = (price) => price * 1.16;
 `,
   'test/price.test.js': `import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { discounted } from '../src/price.js';
+import { discounted, taxed } from '../src/price.js';
 
 test('without a discount the price is the same', () => {
   assert.equal(discounted(100, 0), 100);
+});
+
+test('a free widget has no tax', () => {
+  assert.equal(taxed(0), 0);
 });
 `,
   'test/format.test.js': `import assert from 'node:assert/strict';
@@ -50,7 +54,8 @@ export const sampleIssues: readonly SampleIssue[] = [
     title: 'The discount raises the price',
     body: `A discount of 20 % on 100 gives 120, and should give 80.
 
-In src/price.js, replace \`price + (price\` with \`price - (price\`.`,
+In src/price.js, replace \`price + (price\` with \`price - (price\`.
+In test/price.test.js, add the test "a discount lowers the price" with \`assert.equal(discounted(100, 20), 80)\`.`,
     labels: ['backend', 'bug'],
   },
   {
@@ -62,13 +67,14 @@ In src/price.js, replace \`price + (price\` with \`price - (price\`.`,
   {
     number: 3,
     title: 'Nothing tests that cents have two digits',
-    body: "In test/format.test.js, replace `formatted(2), '2.00'` with `formatted(1.5), '1.50'`.",
+    body: `In test/format.test.js, add the test "cents have two digits" with \`assert.equal(formatted(1.5), '1.50')\`.`,
     labels: ['testing'],
   },
   {
     number: 4,
     title: 'The tax is 19 %, not 16 %',
-    body: 'In src/price.js, replace `1.16` with `1.19`.',
+    body: `In src/price.js, replace \`1.16\` with \`1.19\`.
+In test/price.test.js, add the test "the tax is 19 %" with \`assert.equal(taxed(100), 119)\`.`,
     labels: ['backend', 'bug'],
   },
   {

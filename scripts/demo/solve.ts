@@ -1,3 +1,6 @@
+import { piecesOfWork } from '../../src/view/work.ts';
+import { rowText } from '../../src/view/report/row.ts';
+import { reportOn } from '../../src/view/report/report.ts';
 import { branchesOf, git } from '../../test/support/git/repository.ts';
 import type { Mesh, PeerProcess, TaskJson } from '../../test/support/mesh.ts';
 import { waitFor } from '../../test/support/wait.ts';
@@ -65,6 +68,8 @@ function showResult(say: Say, mesh: Mesh, bare: string, task: TaskJson): void {
   const main = branchesOf(bare).main ?? '';
   const diff = git(bare, 'diff', '--unified=0', '--no-color', main, branch).split('\n');
   for (const line of diff.filter((text) => /^[-+]/.test(text))) say(`    ${line}`);
+  const rows = piecesOfWork([task]).flatMap((work) => reportOn({ work }, (peer) => nameOf(mesh, peer), Date.now()));
+  for (const row of rows.filter(({ label }) => label === 'head')) say(`  commit ${rowText(row)}`);
 }
 
 export const nameOf = (mesh: Mesh, peer: string | null): string => (peer === null ? 'nobody' : mesh.peer(peer).name);
