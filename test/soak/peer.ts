@@ -3,8 +3,8 @@
  * the control API, the book of costs and the notifications. Only its agents do nothing.
  */
 
-import { readdirSync } from 'node:fs';
-import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
+import { readdirSync, readFileSync } from 'node:fs';
+import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { NoopAgents } from '../../scripts/bench/support/noop-agents.ts';
 import { openCostLedger } from '../../src/daemon/costs/ledger-file.ts';
@@ -44,6 +44,10 @@ export interface Usage {
   /** What its objects take after a garbage collection, without compiled code, and what the process has. */
   readonly heapMb: number;
   readonly memoryMb: number;
+  /** The three parts of `memoryMb`: V8's pages, mapped files, and the rest, which is mostly malloc's. */
+  readonly v8Mb: number;
+  readonly filesMb: number;
+  readonly nativeMb: number;
   readonly diskMb: number;
   readonly descriptors: number;
 }
@@ -132,11 +136,16 @@ async function usage(): Promise<Usage> {
   collectGarbage({ type: 'major', execution: 'sync', flavor: 'last-resort' });
   await store.compact();
   const { external, rss } = process.memoryUsage();
+  const v8Bytes = getHeapStatistics().total_physical_size;
+  const fileBytes = 1024 * Number(/^RssFile:\s*(\d+)/m.exec(readFileSync('/proc/self/status', 'utf8'))?.[1]);
   const objects = getHeapSpaceStatistics().filter(({ space_name: name }) => !/code|trusted/.test(name));
   const heapUsed = objects.reduce((sum, { space_used_size: bytes }) => sum + bytes, 0);
   return {
     heapMb: (heapUsed + external) / 2 ** 20,
     memoryMb: rss / 2 ** 20,
+    v8Mb: v8Bytes / 2 ** 20,
+    filesMb: fileBytes / 2 ** 20,
+    nativeMb: (rss - v8Bytes - fileBytes) / 2 ** 20,
     diskMb: bytesIn(options.home) / 2 ** 20,
     descriptors: readdirSync('/proc/self/fd').length,
   };
