@@ -86,8 +86,8 @@ limit only if its row names a setting.
 | Time for which the mesh follows a pull request | [${duration(pullTrackingMs)}](comments-and-labels.md#how-long-the-mesh-follows-a-pull-request) |
 | Follow-ups on one pull request | [${maxFollowUps}](../guides/costs.md#what-does-an-issue-cost), one at a time |
 | Repairs of CI in a row, before the mesh waits for a commit from you | [${maxCheckFixes}](../guides/pull-requests.md#when-ci-fails) |
-| Conflict repairs by agents while a pull request needs a person | [${maxUnattendedRepairs}](merge-rules.md#the-line) |
-| Time without a change of the base branch before such a repair | [${duration(quietBaseMs)}](merge-rules.md#the-line) |
+| Conflict repairs by agents while a pull request needs a person | [${maxUnattendedRepairs}](merge-rules.md#the-order-of-merges) |
+| Time without a change of the base branch before such a repair | [${duration(quietBaseMs)}](merge-rules.md#the-order-of-merges) |
 | Replies from the mesh in one review thread | ${maxRepliesPerThread} |
 | Delay between your last line comment and the start of an agent | [${duration(lineCommentDebounceMs)}](../guides/pull-requests.md#ask-for-changes) |
 | Time that the mesh waits for an expected CI check to start | [${duration(missingCheckTimeoutMs)}](merge-rules.md#checks-that-have-not-started) |

@@ -94,7 +94,7 @@ export function addAnswerCommand(program: Command, context: Context): void {
     .addHelpText(
       'after',
       `
-You can use this command at any time. A running agent receives your message.
+A running agent receives your message, unless its work is already finished.
 After a question or a failure, the agent continues from its saved work. After a
 result, the agent adds to the same branch and pull request. The agent keeps its
 conversation, on any PC. On GitHub, a comment that starts with /peer does the

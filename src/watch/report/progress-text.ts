@@ -192,7 +192,7 @@ function formatHint(task: TaskJson): string {
   if (endTypeOf(task) === 'pull-ended') return `To get the saved work, run \`peer checkout ${shortId}\`.`;
   if (keptWork?.finished) return `The work is finished and saved. To publish it, fix the cause, and then ${retry}.`;
   if (continues === undefined && kind === undefined)
-    return `To try again from any saved work, ${retry}. To start from nothing, comment \`/peer stop\`, and then \`/peer\`.`;
+    return `To try again from any saved work, ${retry}. To start from scratch, comment \`/peer stop\`, and then \`/peer\`.`;
   const alternative = kind === 'checks' || kind === 'conflict' ? 'push your own commit' : 'write another review';
   return `To try again from any saved work, ${retry}. You can also ${alternative}.`;
 }

@@ -75,7 +75,7 @@ test.each<[phase: TaskState['phase'], stalled: TaskView['stalled'], publicText: 
 test('the notice of a failure has its reason, as text', () => {
   const task = taskIn({ name: 'failed', reason: 'it said: @ann, see <img src=x> https://evil.test' }, null);
   expect(formatNotice(task)).toBe(
-    `**issue-mesh** failed: it said: @\u200Bann, see \\[image\\] <https://evil.test>\n\nTo try again from any saved work, comment \`/peer retry\` or run \`peer retry ${task.id.slice(0, 8)}\`. To start from nothing, comment \`/peer stop\`, and then \`/peer\`.`,
+    `**issue-mesh** failed: it said: @\u200Bann, see \\[image\\] <https://evil.test>\n\nTo try again from any saved work, comment \`/peer retry\` or run \`peer retry ${task.id.slice(0, 8)}\`. To start from scratch, comment \`/peer stop\`, and then \`/peer\`.`,
   );
 });
 

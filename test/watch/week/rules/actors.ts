@@ -5,6 +5,10 @@ import { findMergeReason, type Work } from '../../../../src/view/work.ts';
 import { type MemoryForge, meshAccount, type StoredPull } from '../forge.ts';
 import type { Consent } from '../people/consent.ts';
 
+/** Correct changes earn these warnings too, and one approval accepts them. */
+const ordinaryWarningPattern =
+  /to merge although|because (?:tests fail both|the change removes tests)|read the changed tests/;
+
 const actorIn = (text: string): string | undefined => /waits for (you|CI|the mesh):/.exec(text)?.[1];
 
 /** A pull request that lacks nothing but a decision is ready. */
@@ -16,7 +20,8 @@ export function listDisagreements(forge: MemoryForge, consent: Consent, pull: St
   const actor = actorIn(status);
   // A failed step or a question speaks for the work, and not the merge.
   if (actor === undefined || (row.waitsFor !== 'review' && row.waitsFor !== 'fix')) return [];
-  const isReady = readyPattern.test(status) && row.head?.verdict !== 'unchecked';
+  const isReady =
+    (readyPattern.test(status) || ordinaryWarningPattern.test(status)) && row.head?.verdict !== 'unchecked';
   const isReadyOnPage = row.waitsFor === 'review' && findMergeReason(row) === null;
   const title = newsOf(row)?.title ?? '';
   const saidOn = (place: number) => forge.commentsOn(place).filter(({ by }) => by === meshAccount);

@@ -1,4 +1,5 @@
 /** The rules. Each compares what the mesh says with what has happened on the forge, and returns its violations. */
+
 import { formatTaskText } from '../../../../src/agents/prompt/prompt.ts';
 import type { Notice } from '../../../../src/daemon/notify/notice.ts';
 import type { Comment } from '../../../../src/forge/tracker.ts';
@@ -6,7 +7,7 @@ import type { TaskView } from '../../../../src/peer/core/step/io.ts';
 import { notesWithText } from '../../../../src/protocol/state.ts';
 import { parseIssueKey } from '../../../../src/protocol/values/task-key.ts';
 import { mergeWaitText } from '../../../../src/view/text/merge/merge-text.ts';
-import { isRequested, type Work } from '../../../../src/view/work.ts';
+import { isRequested, needsFix, type Work } from '../../../../src/view/work.ts';
 import { wishesIn } from '../agents.ts';
 import type { Decision } from '../decisions.ts';
 import {
@@ -120,8 +121,17 @@ const allAgreeWithTheHead: Rule = ({ forge, rows, prunedNumbers }) =>
           wrong('the progress comment'),
       ];
     const claims = Object.entries(headlines).flatMap(([verdict, headline]) => (headline.test(body) ? verdict : []));
+    // `/peer merge` accepts old failures and removed tests, unless they may hide the failure of an earlier commit.
+    const hasWarning =
+      head.verdict === 'failed'
+        ? body.includes('adds no failure')
+        : head.verdict === 'unverified' && !!head.removedTests;
+    const mayHideFailure = historyOf(head).some(
+      (commit) => commit !== head && (commit.verdict === 'failed' || ciOf(commit) === 'failed'),
+    );
     const fails =
-      head.verdict === 'failed' || ciOf(head) === 'failed' || (head.verdict === 'unverified' && !!head.removedTests);
+      ciOf(head) === 'failed' ||
+      (hasWarning ? mayHideFailure && row !== undefined && needsFix(row) : head.verdict === 'failed');
     const isRowTrue =
       row?.head?.commit === head.id &&
       row.head.verdict === head.verdict &&
