@@ -3,9 +3,9 @@
 # install what the build needs if the command has `--global`.
 if ! [ -d node_modules/rolldown ]; then
   echo 'issue-mesh: the packages that build it are missing. This installs the `peer` command from its git URL:' >&2
-  echo '    npm install -g --ignore-scripts "$(npm pack --silent git+URL)"' >&2
+  echo '    npm install -g --ignore-scripts "$(npm pack --quiet --foreground-scripts=false git+URL)"' >&2
   echo 'Or, in a clone:' >&2
-  echo '    npm ci && npm install -g --ignore-scripts "$(npm pack --silent)"' >&2
+  echo '    npm ci && npm install -g --ignore-scripts "$(npm pack --quiet --foreground-scripts=false)"' >&2
   exit 1
 fi
 exec node scripts/build.ts

@@ -158,7 +158,7 @@ async function works({ bin }: Pick<Installed, 'bin'>, env: NodeJS.ProcessEnv): P
 describe.runIf(isLongRun)(isLongRun ? 'from a git repository, npm' : leftToLongRun, () => {
   const source = join(folder, 'source');
   const spec = `git+file://${source}`;
-  const installLine = 'npm install -g --ignore-scripts "$(npm pack --silent git+URL)"';
+  const installLine = 'npm install -g --ignore-scripts "$(npm pack --quiet --foreground-scripts=false git+URL)"';
 
   beforeAll(() => {
     const isNeeded = (path: string): boolean => !/\/(?:node_modules|dist|test|\.[^/]+|[^/]+\.tgz)$/.test(path);
@@ -195,6 +195,8 @@ describe.runIf(isLongRun)(isLongRun ? 'from a git repository, npm' : leftToLongR
     const at = mkdtempSync(join(folder, 'machine-'));
     const install = installGlobally([spec], at, emptyMachine(at, oldest.program ?? ''));
     await expect(install).rejects.toThrow(installLine);
-    await expect(install).rejects.toThrow('npm ci && npm install -g --ignore-scripts "$(npm pack --silent)"');
+    await expect(install).rejects.toThrow(
+      'npm ci && npm install -g --ignore-scripts "$(npm pack --quiet --foreground-scripts=false)"',
+    );
   });
 });
