@@ -7,15 +7,15 @@ import { nullIfFailed, nullIfInaccessible, nullOn } from '../../forge/errors.ts'
 import { openForge } from '../../forge/open.ts';
 import type { Pull } from '../../forge/reviews.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
-import { isByMesh } from '../../forge/text/replies.ts';
+import { parsePullMarker } from '../../forge/text/pull-marker.ts';
+import type { Comment } from '../../forge/tracker.ts';
 import type { WatchJson } from '../../peer/control/watch-schemas.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import type { Work } from '../../view/work.ts';
 import { Writers } from '../../watch/commands/access/writers.ts';
-import { idOfPost, toPost } from '../../watch/conversation/posts.ts';
-import type { OpenPull } from '../../watch/follow-up/open-pull.ts';
+import { idOfPost, type Post } from '../../watch/conversation/posts.ts';
 import { hasWords } from './findings.ts';
-import { type PullState, readPullState } from './pull-state.ts';
+import { type PullState, readPullOfWork, readPullState } from './pull-state.ts';
 
 /** An App's variables win over every token. */
 const withoutAppAdvice = 'run `env -u GITHUB_APP_ID -u GITHUB_APP_PRIVATE_KEY_FILE peer merge` with your own token';
@@ -91,24 +91,31 @@ export class Approver {
    * more.
    * @throws CliError if a push or a comment may have come first. The approval is then deleted.
    */
-  async approve(shown: OpenPull): Promise<void> {
-    const id = await this.#forge.tracker.postComment(shown.number, '/peer merge');
-    const cause = await nullIfFailed(this.#findRace(shown));
+  async approve(work: Work, shown: PullState): Promise<void> {
+    const id = await this.#forge.tracker.postComment(shown.pull.number, '/peer merge');
+    const cause = await nullIfFailed(this.#findRace(work, shown, id));
     if (cause === false) return;
     const text = cause ?? 'it could not be read again';
     const isDeleted = await nullIfFailed(this.#forge.tracker.deleteComment(id).then(() => true));
     throw failedError(isDeleted ? text : `${text}: delete your comment \`/peer merge\` now, or the mesh may merge it`);
   }
 
-  async #findRace({ number, head, base, posts }: OpenPull): Promise<string | false> {
-    const [pull, comments] = await Promise.all([this.#readPull(number), this.#forge.tracker.listComments(number)]);
+  async #findRace(work: Work, shown: PullState, approvalId: number): Promise<string | false> {
+    const { number, head, base } = shown.pull;
+    const pull = await this.#readPull(number);
     if (pull.state !== 'open') return false;
     if (pull.head !== head) return 'it has just got a new commit';
     if (pull.base !== base) return 'it has just got another base branch';
-    const known = new Set(posts.map(idOfPost));
-    const news = comments.flatMap((one) => (isByMesh(one.body) ? [] : toPost(one, 'conversation')));
-    for (const post of news.filter((one) => hasWords(one) && !known.has(idOfPost(one))))
+    const { posts, conversation } = await readPullOfWork(this.#forge, work, pull);
+    const isShown = (post: Post) =>
+      shown.posts.some((one) => idOfPost(one) === idOfPost(post) && one.body === post.body);
+    for (const post of posts.filter((one) => hasWords(one) && !isShown(one)))
       if (await this.#writers.has(post.by)) return `${sanitizeName(post.by)} has just commented`;
-    return false;
+    // An approval accepts only the lists that come before it.
+    const isNewList = ({ id, body }: Comment): boolean =>
+      id < approvalId &&
+      parsePullMarker(body)?.type === 'warnings' &&
+      !shown.pull.conversation.some((one) => one.id === id);
+    return conversation.some(isNewList) && 'the mesh has just listed a warning';
   }
 }

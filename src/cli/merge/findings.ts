@@ -115,11 +115,15 @@ function describeStop({ type, source, by, at, issue }: Command, { label, nowMs }
   return { label: 'stop', text, id: `${deed} ${at}` };
 }
 
-/** Whether the last command is a stop. The poller may not have seen it yet. */
+/**
+ * Whether the work is stopped, or the last command is a stop that the poller may not have seen yet. Only the poller can tell
+ * whether closing the issue was a stop, because the merge of another pull request closes it too.
+ */
 export function isStopped(state: ReviewState): boolean {
   const issue = parseIssueKey(state.work.origin.key)?.number;
-  const commands = [...listEventCommands(state), ...state.posts.map((post) => ({ ...post, type: commandTypeOf(post) }))]
-    .filter((one) => one.at >= startOf(state) && [state.pull.number, issue, undefined].includes(one.issue))
+  const events = listEventCommands(state).filter(({ source }) => source !== 'closed');
+  const commands = [...events, ...state.posts.map((post) => ({ ...post, type: commandTypeOf(post) }))]
+    .filter((one) => one.at >= state.pull.openedAt && [state.pull.number, issue, undefined].includes(one.issue))
     .filter(({ type }) => type === 'stop' || type === 'start' || type === 'merge')
     .toSorted((a, b) => a.at - b.at);
   return state.work.pull?.stopped === true || commands.at(-1)?.type === 'stop';
@@ -164,21 +168,24 @@ function describeCi(state: ReviewState): Finding {
 }
 
 function listWarnings(state: ReviewState): readonly Finding[] {
-  const { work, pull, notices, botFindings, removedCommit, nowMs } = state;
+  const { work, pull, notices, botFindings, removedCommit, requiredChecks, nowMs } = state;
   const lists = notices.flatMap(({ body }) => {
     const marker = parsePullMarker(body);
     return marker?.type === 'warnings' || marker?.type === 'overdue-checks' ? { marker, body } : [];
   });
   const isListed = ({ key }: KeyedWarning): boolean =>
     lists.some(({ marker }) => marker.type === 'warnings' && marker.keys.includes(key));
-  const unlisted = [
+  // The missing result of a required check is no warning, because no approval can accept it.
+  const checks = pull.checks.filter(({ name }) => !requiredChecks.has(name));
+  const present = [
     ...(removedCommit === null ? [] : [toRemovedCommitWarning(pull, removedCommit)]),
-    ...listEvidentWarnings(pull, nowMs),
-  ].filter((warning) => !isListed(warning));
+    ...listEvidentWarnings({ ...pull, checks }, nowMs),
+  ];
+  const unlisted = present.filter((warning) => !isListed(warning));
   const verdict = findBotVerdict(pull, botFindings);
   const failedReviews = verdict === null ? (pull.failedReviewChecks ?? []) : [];
   const toWarning = (text: string): Finding => ({ label: 'warning', text });
-  return [
+  const current = [
     ...failedReviews.map(
       ({ name }): Finding => ({
         label: 'note',
@@ -192,9 +199,13 @@ function listWarnings(state: ReviewState): readonly Finding[] {
     ...listWarningsOf(pull.body).map(toWarning),
     ...(verdict === null ? [] : [toWarning(explain(verdict.warning))]),
     ...groupWarnings(unlisted).map((one): Finding => ({ ...toWarning(explain(one)), needsSecondApproval: true })),
-    // An approval accepts the warnings of every earlier list, and some of them outlive a push.
-    ...lists.flatMap(({ body }) => body.match(/(?<=^- ).+/gm) ?? visibleText(body)).map(toWarning),
-  ];
+    ...groupWarnings(present.filter(isListed)).map((one) => toWarning(explain(one))),
+  ] as const;
+  // An approval accepts the warnings of every earlier list, and some of them outlive a push.
+  const earlier = lists
+    .flatMap(({ body }) => body.match(/(?<=^- ).+/gm) ?? visibleText(body))
+    .filter((text) => !current.some((finding) => finding.text === text));
+  return [...current, ...earlier.map((text) => toWarning(`Listed earlier by the mesh: ${text}`))];
 }
 
 /** The command finds these itself, in the results or on the forge, which are newer than the last poll. */

@@ -1,4 +1,5 @@
 import { BaseChecks } from '../../forge/checks/base-checks.ts';
+import type { CheckSelection } from '../../forge/checks/counted-checks.ts';
 import { MeshComments } from '../../forge/comments.ts';
 import { nullIfInaccessible } from '../../forge/errors.ts';
 import { changesFile } from '../../forge/pulls/pull-commits.ts';
@@ -30,8 +31,18 @@ export interface PullState {
   readonly inheritedFailures: readonly PullCheck[];
   readonly botFindings: readonly LineComment[];
   readonly removedCommit: CommitId | null;
+  readonly requiredChecks: ReadonlySet<string>;
   readonly lacksReview: boolean;
   readonly editsChecksFile: boolean;
+}
+
+/** Reads the pull request with the comments on the work's issue and on its parent. @throws ForgeError */
+export function readPullOfWork(forge: ForgeRepository, { origin }: Work, pull: Pull, selection?: CheckSelection) {
+  const now = wallMs(Date.now());
+  const number = parseIssueKey(origin.key)?.number;
+  const issue =
+    number === undefined ? null : { number, askedAt: now, ...(origin.part && { parent: origin.part.parent }) };
+  return readOpenPull(forge, pull, now, () => false, issue, selection);
 }
 
 /** @throws ForgeError */
@@ -48,13 +59,9 @@ export async function readPullState(
   const [rules, baseBranch] = await Promise.all([reviews.fetchMergeRules(base), host.findBranch(base)]);
   const baseTip = baseBranch?.commit ?? null;
   const selection = { ...rules, ignoredChecks, reviewBots };
-  const { key, part } = work.origin;
-  const issueNumber = parseIssueKey(key)?.number;
-  const issue =
-    issueNumber === undefined ? null : { number: issueNumber, askedAt: now, ...(part && { parent: part.parent }) };
-  const places = [number, issueNumber ?? [], part?.parent ?? []].flat();
+  const places = [number, parseIssueKey(work.origin.key)?.number ?? [], work.origin.part?.parent ?? []].flat();
   const [pull, events, removedCommit, ruleState, editsChecksFile] = await Promise.all([
-    readOpenPull(forge, listed, now, () => false, issue, selection),
+    readPullOfWork(forge, work, listed, selection),
     Promise.all(places.map((place) => tracker.listEvents(place))),
     findRemovedCommit(forge, listed, baseTip, listRecordedBases(work)),
     nullIfInaccessible(reviews.fetchRuleState(number)),
@@ -77,6 +84,7 @@ export async function readPullState(
     inheritedFailures: failing.filter((check) => onBase.every((checks) => failsAlike(checks, check))),
     botFindings: listBotFindings(pull, threads, { reviewBots }),
     removedCommit,
+    requiredChecks: rules.requiredChecks,
     lacksReview: ruleState?.wait === 'review',
     editsChecksFile,
   };

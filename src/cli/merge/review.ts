@@ -109,7 +109,7 @@ export class Review {
 
   /** Approves the state that was last read. */
   approve(): Promise<void> {
-    return this.#facts.approver.approve(this.#state.pull);
+    return this.#facts.approver.approve(this.#state.work, this.#state);
   }
 
   /** Approves for a caller who has seen nothing but the commit's id. */

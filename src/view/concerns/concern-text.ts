@@ -86,10 +86,11 @@ export function describeOverruled(results: readonly ResultFindings[]): string {
 export const untestedText = 'The mesh could not run the tests, and no CI has tested the change.';
 
 const omissionTexts: Readonly<Record<OmissionKind, (names: string) => string>> = {
-  workflows: (names) => `Not included: the change to ${names}, because workflows need \`--allow-workflows\`.`,
-  strandedWork: (names) => `Not included: work that the agent left outside its commit (${names}).`,
-  openItems: (names) => `Not finished: the agent stopped before the end of ${names}.`,
-  unansweredReview: (names) => `Not answered: the remarks of the review by ${names}.`,
+  // A later commit may add what is missing, so these say only what has happened.
+  workflows: (names) => `The agent’s change to ${names} was withheld, because workflows need \`--allow-workflows\`.`,
+  strandedWork: (names) => `The agent left work outside its commit (${names}).`,
+  openItems: (names) => `The agent stopped before the end of ${names}.`,
+  unansweredReview: (names) => `The agent did not answer the remarks of the review by ${names}.`,
   ignoredPaths: (names) => `Not included: ${names}, which git ignores.`,
   unfinishedPaths: (names) => `Not included: the last edits to ${names}, which the agent did not finish.`,
 };

@@ -37,7 +37,8 @@ export class BaseRewrites {
       const shared = await nullIfRefused(this.#forge.host.findMergeBase(seen, compared));
       for (const entry of entries) {
         entry.compared = seen;
-        if (shared !== null && shared !== compared) entry.rewritten = seen;
+        // After a rewrite from the first commit, the tips share none.
+        if (shared !== compared) entry.rewritten = seen;
       }
     }
   }

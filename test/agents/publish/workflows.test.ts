@@ -15,7 +15,7 @@ describe('a job whose agent adds a workflow', () => {
     const { job, published, log } = start({ executor, body: { verify: 'test ! -e .github' } });
     // With its base, the result needs no recheck.
     expect(await published()).toMatchObject({ verified: true, incomplete: true, base: expect.any(String) });
-    expect(pc.forge.pulls[0]?.body).toContain('> Not included: the change to `.github/workflows/new.yml`');
+    expect(pc.forge.pulls[0]?.body).toContain('> The agent’s change to `.github/workflows/new.yml` was withheld');
     expect(pc.filesOf(job.task)).toEqual(['a.txt', 'b.txt']);
     expect(pc.forge.pulls).toMatchObject([{ isDraft: false, body: expect.stringMatching(patch) }]);
     expect(await log()).toMatch(

@@ -134,7 +134,7 @@ describe('the pull request opens and says that nobody has reviewed it', () => {
 test('remarks that the agent has had no turn to answer make the work incomplete', async () => {
   const unanswered = start(dear('two', 'REMARK: no'), { spendableUsd: 2 }, dear('one', 'done'));
   expect(await unanswered.published()).toMatchObject({ incomplete: true });
-  expect(body()).toContain('> Not answered: the remarks of the review by `two`.');
+  expect(body()).toContain('> The agent did not answer the remarks of the review by `two`.');
 });
 
 test('a review costs what its agent costs', async () => {

@@ -39,6 +39,7 @@ function stateOf({ result, polled, pull, isOthers, ...rest }: Situation = {}): R
     inheritedFailures: [],
     botFindings: [],
     removedCommit: null,
+    requiredChecks: new Set(),
     lacksReview: false,
     editsChecksFile: false,
     label: 'peer',
@@ -115,7 +116,7 @@ const cases: Readonly<Partial<Record<MergeReasonType, Case>>> = {
   'edited-tests': [{ result: { oldTests: 'fail' } }, { prints: 'Existing tests have changed' }],
   'work-left-out': [
     { result: { incomplete: true, details: { omissions: { workflows: { names: ['ci.yml'], count: 1 } } } } },
-    { prints: 'Not included: the change to `ci.yml`' },
+    { prints: 'change to `ci.yml` was withheld' },
   ],
   'request-ignored': [{ result: { overruled: { cancel: true, notes: [] } } }, { prints: 'was cancelled on one PC' }],
   'entry-in-release': [{ result: { hasEntryInRelease: true } }, { prints: 'under a released version' }],
@@ -287,4 +288,23 @@ describe('ID@COMMIT', () => {
     expect(judge(post('Do not merge this.'), { isRequest: false })).toBe('anna has commented');
     expect(judge(post('/peer stop'), { isRequest: true })).toBe('anna has stopped the work before');
   });
+});
+
+describe('what no longer holds', () => {
+  test('a stop from before the pull request is shown, and `m` is offered', () => {
+    const situation = { posts: [post('/peer stop', 1, { place: 'issue', issue: 1 })] };
+    expect(summaryOf(situation)).toContain('| /peer stop');
+    expect(findObstacle(stateOf(situation))).toBeNull();
+  });
+
+  test('a listed warning that the pull request no longer shows is not stated as a fact', () => {
+    const notices = listOf('The pull request contains commit 1234567.');
+    expect(summaryOf({ notices })).toContain('Listed earlier by the mesh: The pull request contains');
+  });
+});
+
+test('a required check without a result is a wait, and no approval is promised to accept it', () => {
+  const pull = { checks: [check('build', 'running', { heardAt: timeOf(2) })] };
+  expect(summaryOf({ pull })).toContain('only a second approval');
+  expect(summaryOf({ pull, requiredChecks: new Set(['build']) })).not.toContain('only a second approval');
 });

@@ -160,7 +160,7 @@ describe('approves nothing', () => {
     [
       'a list of warnings',
       ({ number }) => setup.github.comment(number, 'mesh-bot', warningList),
-      'warning +`lint` has not started',
+      'warning .*`lint` has not started',
     ],
   ])('after %s between the diff and the key', async (_, meanwhile, cause) => {
     const pull = publish(1);
@@ -169,16 +169,14 @@ describe('approves nothing', () => {
     expect([code, listApproved()]).toEqual([130, []]);
   });
 
-  test('after a comment that comes in the same moment as the approval', async () => {
+  test.each<[string, (pull: number) => unknown, string]>([
+    ['a comment', (pull) => setup.github.comment(pull, 'anna', 'Wait.'), 'anna has just commented'],
+    ['a comment on the issue', () => setup.github.comment(1, 'anna', 'Wait.'), 'anna has just commented'],
+    ['a list of warnings', (pull) => setup.github.comment(pull, 'mesh-bot', warningList), 'has just listed a warning'],
+  ])('after %s that comes in the same moment as the approval', async (_, write, cause) => {
     const { id, number } = publish(1);
-    setup.github.plan('issues/create-comment', {
-      type: 'first',
-      run: () => void setup.github.comment(number, 'anna', 'Wait.'),
-    });
-    expect([(await merge([id])).text, listApproved()]).toEqual([
-      expect.stringContaining('anna has just commented'),
-      [],
-    ]);
+    setup.github.plan('issues/create-comment', { type: 'first', run: () => void write(number) });
+    expect([(await merge([id])).text, listApproved()]).toEqual([expect.stringContaining(cause), []]);
   });
 
   test.each<[Partial<TaskResult>, string]>([

@@ -85,6 +85,7 @@ const normalize = (text: string): string =>
     .replaceAll(/127\.0\.0\.1:\d+/g, 'forge.test')
     .replaceAll(/(?<=[Nn]ode\S* )\d+[\d.]*/g, 'N')
     .replaceAll(/(?<=Output<\/summary>\s+)```.*?```/gs, '(the log)')
+    .replaceAll(/^(?:reading the pull request|fetching the diff) …\n/gm, '')
     .replaceAll(/ +$/gm, '');
 
 describe('every change of an ordinary day merges with one key', () => {

@@ -141,6 +141,7 @@ export function foldChecks(checks: readonly CheckRow[], omittedCount = 0) {
   // A result that is too large loses what is left to CI first.
   const hasNoneRun = ran.length === shown.length && (omittedCount === 0 || folded.length > 0);
   // Only a workflow has `ci-only` rows. With any other, the repository may have no CI.
-  const word = folded.every(({ result }) => result === 'ci-only') ? 'left to CI' : 'not run';
+  const areAll = (wanted: string): boolean => folded.every(({ result }) => result === wanted);
+  const word = areAll('ci-only') ? 'left to CI' : areAll('untouched') ? 'unaffected by the change' : 'not run';
   return { shown, folded, summary: count === 0 ? null : `${count} ${hasNoneRun ? word : 'more'}` };
 }
