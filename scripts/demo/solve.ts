@@ -1,6 +1,6 @@
-import { piecesOfWork } from '../../src/view/work.ts';
-import { rowText } from '../../src/view/report/row.ts';
 import { reportOn } from '../../src/view/report/report.ts';
+import { rowText } from '../../src/view/report/row.ts';
+import { piecesOfWork } from '../../src/view/work.ts';
 import { branchesOf, git } from '../../test/support/git/repository.ts';
 import type { Mesh, PeerProcess, TaskJson } from '../../test/support/mesh.ts';
 import { waitFor } from '../../test/support/wait.ts';
