@@ -47,7 +47,8 @@ describe('I35 (no task is left)', () => {
   });
 
   it('is violated by a cancel that stays pending', () => {
-    expect(breaks('I35', starts('beta', 1), shows(1, true), shows(11, true))).toBe(true);
+    expect(breaks('I35', starts('beta', 1), shows(1, true), shows(4.5, true))).toBe(false);
+    expect(breaks('I35', starts('beta', 1), shows(1, true), shows(5, true))).toBe(true);
   });
 });
 

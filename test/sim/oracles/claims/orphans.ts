@@ -6,20 +6,23 @@ import type { Report } from '../oracle.ts';
 import type { RunningAgent, RunningAgents } from './agents.ts';
 
 const maxIdleMs = 10 * 60_000;
+/** A minute until the takeover, and at worst the wait for an absent worker's publish grant. */
+const maxPendingMs = 4 * 60_000;
 /** A claim that is this young may have been written after the other PC's read. */
 const readMs = 5_000;
 
 const subjectOf = ({ body }: Task): string => String(claimSubjectOf(body));
 
 /**
- * I35: within ten minutes, an idle PC starts a task that it knows, and a pending cancel applies. The time counts while
- * no agent works on the task's issue or pull request, and no PC has reserved it.
+ * I35: within ten minutes, an idle PC starts a task that it knows, while no agent works on its issue or pull request,
+ * and no PC has reserved it. A pending cancel applies within four minutes.
  */
 export class NoTaskIsLeft implements Observer {
   readonly #report: Report;
   readonly #agents: RunningAgents;
   /** By peer: since when each task has waited for it. */
   readonly #waitingSince = new Map<string, ReadonlyMap<TaskId, number>>();
+  readonly #pendingSince = new Map<string, ReadonlyMap<TaskId, number>>();
   /** By request. */
   readonly #reservedAt = new Map<string, number>();
 
@@ -31,22 +34,35 @@ export class NoTaskIsLeft implements Observer {
   see(observation: Observation): void {
     if (observation.type === 'peer' || observation.type === 'agent-started')
       this.#waitingSince.delete(observation.peer);
+    if (observation.type === 'peer') this.#pendingSince.delete(observation.peer);
     if (observation.type === 'claim-written' && observation.claim.holder?.isReservation)
       this.#reservedAt.set(requestOf(observation.claim.holder), observation.at);
-    if (observation.type === 'shows-open-tasks') this.#onSample(observation);
+    if (observation.type !== 'shows-open-tasks') return;
+    this.#checkStarts(observation);
+    this.#checkCancels(observation);
   }
 
-  #onSample({ at, peer, tasks }: ObservationOf<'shows-open-tasks'>): void {
+  #checkCancels({ at, peer, tasks }: ObservationOf<'shows-open-tasks'>): void {
+    const pendingSince = new Map<TaskId, number>();
+    for (const { task } of tasks.filter(({ cancelPending }) => cancelPending)) {
+      const since = this.#pendingSince.get(peer)?.get(task.id) ?? at;
+      if (at - since < maxPendingMs) pendingSince.set(task.id, since);
+      else this.#report({ invariant: 'I35', at, task: task.id, text: `its cancel stays pending on ${peer}` });
+    }
+    this.#pendingSince.set(peer, pendingSince);
+  }
+
+  #checkStarts({ at, peer, tasks }: ObservationOf<'shows-open-tasks'>): void {
     const awake = this.#agents.all.filter((agent) => this.#agents.awakeSince(agent.peer) <= at);
     const isIdle = awake.every((agent) => agent.peer !== peer);
     const waitingSince = new Map<TaskId, number>();
-    for (const { task, cancelPending } of tasks) {
+    for (const { task } of tasks) {
       const isAtWork = awake.some(({ job }) => subjectOf(job.task) === subjectOf(task));
-      if (!cancelPending && (!isIdle || isAtWork)) continue;
+      if (!isIdle || isAtWork) continue;
       const since = this.#waitingSince.get(peer)?.get(task.id) ?? at;
       waitingSince.set(task.id, since);
       if (at - Math.max(since, this.#reservedAt.get(requestOf(task.body)) ?? 0) < maxIdleMs) continue;
-      const text = cancelPending ? `its cancel stays pending on ${peer}` : `${peer} is idle, and does not start it`;
+      const text = `${peer} is idle, and does not start it`;
       this.#report({ invariant: 'I35', at, task: task.id, text });
       waitingSince.delete(task.id);
     }
