@@ -61,7 +61,7 @@ const parts: readonly (readonly [string, () => Promise<readonly Figure[]>])[] = 
   ['beside the release: three PCs', () => idleBesideRelease(quick ? 3 : 10, quick ? 15 : 60)],
   ['beside the release: failover', () => failoverBesideRelease(quick ? 2 : 7)],
   ['tenfold the files', () => tenfoldFiles(quick ? 1 : 3, quick ? 5_000 : 50_000)],
-  ['a tested task', () => testedTasks(quick ? 2 : 5, quick ? 0.1 : 1, values.project)],
+  ['a tested task', () => testedTasks(quick ? 1 : 3, quick ? 0.1 : 1, values.project)],
   ['an application', () => applicationTasks(quick ? 2 : 5)],
   ['work that is not repeated', () => repeatedWork(quick ? 5 : 20)],
   ['a comment on Gitea', () => commentToAgent(quick ? 3 : 10)],
@@ -96,7 +96,7 @@ for (const [name, measure] of parts.filter(([part]) => part.includes(values.only
   for (const one of await measure()) {
     figures.push(one);
     const aim = one.aim === null ? '' : `   (aim ${one.aim})`;
-    say(`  ${one.name.padEnd(56)} ${String(one.value).padStart(9)} ${one.unit}${aim}\n`);
+    say(`  ${one.name.padEnd(76)} ${String(one.value).padStart(9)} ${one.unit}${aim}\n`);
   }
 }
 if (values.json === true) console.log(JSON.stringify({ node: process.version, figures }));

@@ -1,10 +1,12 @@
 import { execFile } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { Mesh } from '../../test/support/mesh.ts';
+import { Mesh, type PeerProcess } from '../../test/support/mesh.ts';
+import { latestRelease, releasedProgram } from '../../test/support/programs/other-programs.ts';
 import { type Figure, figure, quantile } from './figures.ts';
 import { type BenchProject, type GeneratedProject, generateProjects } from './support/projects.ts';
 
@@ -37,67 +39,141 @@ export async function measureProject(project: GeneratedProject, rounds: number):
   }
 }
 
+/** A slow agent outlasts the baseline run. `edit` is a slow one that also edits a test. */
+type Agent = 'instant' | 'slow' | 'edit';
+
+interface Cost {
+  readonly seconds: number;
+  readonly cpu: number;
+}
+
+interface TaskCost extends Cost {
+  readonly sinceAgentsEnd: number;
+  readonly cpuAfterwards: number;
+}
+
+interface Round {
+  readonly agent: Agent;
+  readonly now: TaskCost;
+  readonly released: TaskCost;
+  readonly byHand: Cost;
+}
+
 /**
- * Measures tasks whose agent changes one file and ends at once, in turn with a clean build and test by hand.
- * Before each round, somebody pushes one commit. The first round, which installs and builds, is not counted. `flags` go
- * to `peer submit`: with `--verify`, a repository that has a CI runs the same test command as by hand.
+ * Gives each task to this build and to the latest release, and then does it by hand. Before that, somebody pushes one
+ * commit. The first round, which installs and builds, is not counted.
  */
-export async function compareWithHand(
-  project: BenchProject,
-  source: string,
-  rounds: number,
-  flags: readonly string[] = [],
-) {
-  const { name, install, test, movedFile, editedFile } = project;
-  const args = ['--no-mdns', '--no-notify', '--command', `${edit(editedFile)}; date +%s%3N`];
+async function compareWithHand(project: BenchProject, source: string, rounds: number): Promise<readonly Figure[]> {
+  const args = ['--no-mdns', '--no-notify', '--command', toAgentCommand(project)];
   await using mesh = await Mesh.start([{ name: 'solo', args }]);
-  const peer = mesh.peer('solo');
-  const bare = join(mesh.folder, 'project.git');
+  await using oldMesh = await Mesh.start([{ name: 'solo', args, program: releasedProgram(latestRelease) }]);
+  const [bare, mine] = [join(mesh.folder, 'project.git'), join(mesh.folder, 'mine')];
   await shell(mesh.folder, `git clone --quiet --bare '${source}' project.git`);
   await shell(mesh.folder, `git clone --quiet project.git other && git clone --quiet project.git mine`);
-  await shell(join(mesh.folder, 'mine'), install);
-  const times: Readonly<Record<'byMesh' | 'verdict' | 'meshCpu' | 'afterwards' | 'byHand' | 'handCpu', number>>[] = [];
-  const readCpu = (): number => cpuSecondsOf(peer.pid) + cpuSecondsOf(process.pid, true);
-  for (let round = 0; round <= rounds; round += 1) {
-    await shell(join(mesh.folder, 'other'), `${edit(movedFile)} && ${commit} && git push --quiet`);
-    let verdict = NaN;
-    const [byMesh, meshCpu] = await measure(readCpu, async () => {
-      const { id } = await peer.json<{ id: string }>(['submit', '--prompt', `Note ${round}`, '--repo', bare, ...flags]);
-      const { result, summary, attempts } = await peer.done(id);
-      // The agent's last message is the time of its end.
-      verdict = (Date.parse(attempts.at(-1)?.endedAt ?? '') - Number(summary)) / 1_000;
-      if (result?.verified !== true) throw new Error(`the task is not verified: ${JSON.stringify(result)}`);
-    });
-    const afterwards = await cpuSecondsUntilIdle(peer.pid);
-    const pull = `git fetch --quiet && git switch --quiet --create hand-${round} origin/HEAD`;
-    const steps = `${pull} && ${edit(editedFile)} && (${test}) && ${commit} && git push --quiet origin HEAD`;
-    const [byHand, handCpu] = await measure(readCpu, () => shell(join(mesh.folder, 'mine'), steps));
-    times.push({ byMesh, verdict, meshCpu, afterwards, byHand, handCpu });
+  await shell(mine, project.install);
+  const agents: readonly Agent[] = project.testEdit ? ['instant', 'slow', 'edit'] : ['instant'];
+  const measured: Round[] = [];
+  for (const agent of ['instant' as const, ...Array.from({ length: rounds }, () => agents).flat()]) {
+    await shell(join(mesh.folder, 'other'), `${edit(project.movedFile)} && ${commit} && git push --quiet`);
+    // A whole task with an instant agent takes longer than its baseline run.
+    const instant = measured.findLast((round) => round.agent === 'instant');
+    const waitSeconds = agent === 'instant' ? 0 : Math.ceil(instant?.released.seconds ?? 0);
+    const run = (one: Mesh) => runTask(one.peer('solo'), bare, agent, waitSeconds);
+    const [now, released] = [await run(mesh), await run(oldMesh)];
+    const steps = toStepsByHand(project, agent, `hand-${measured.length}`);
+    const byHand = await measure(mesh.peer('solo'), () => shell(mine, steps));
+    measured.push({ agent, now, released, byHand });
   }
-  // At its end, the mesh would search half a million files for credentials.
-  await peer.end();
-  await shell(mesh.folder, 'rm -rf mine solo/downloads');
-  const median = (what: keyof (typeof times)[number]): number =>
-    quantile(
-      times.slice(1).map((one) => one[what]),
-      0.5,
-    );
-  const aimWith = (seconds: number): number => Math.round((1.2 * median('byHand') + seconds) * 10) / 10;
+  // At its end, a mesh would search half a million files for credentials.
+  for (const one of [mesh, oldMesh]) {
+    await one.peer('solo').end();
+    await shell(one.folder, 'rm -rf mine solo/downloads');
+  }
+  return agents.flatMap((agent) => toFigures(project, agent, measured.slice(1)));
+}
+
+/** The agent's last message is the time of its end. */
+const toAgentCommand = ({ editedFile, testEdit }: BenchProject): string =>
+  [
+    `set -- $(sed -n 's/.*As the agent \\([a-z]*\\), wait \\([0-9]*\\) s.*/\\1 \\2/p')`,
+    'sleep "$2"',
+    edit(editedFile),
+    ...(testEdit ? [`if [ "$1" = edit ]; then ${testEdit.line}; fi`] : []),
+    'date +%s%3N',
+  ].join('; ');
+
+async function runTask(peer: PeerProcess, repo: string, agent: Agent, waitSeconds: number): Promise<TaskCost> {
+  let sinceAgentsEnd = NaN;
+  const cost = await measure(peer, async () => {
+    const prompt = `As the agent ${agent}, wait ${waitSeconds} s. ${randomUUID()}`;
+    const { id } = await peer.json<{ id: string }>(['submit', '--prompt', prompt, '--repo', repo]);
+    const { result, summary, attempts } = await peer.done(id);
+    sinceAgentsEnd = (Date.parse(attempts.at(-1)?.endedAt ?? '') - Number(summary)) / 1_000;
+    const hasAll = agent !== 'edit' || (result?.proof === 'fails-without' && result.oldTests === 'pass');
+    if (result?.verified !== true || !hasAll) throw new Error(`the checks are incomplete: ${JSON.stringify(result)}`);
+  });
+  return { ...cost, sinceAgentsEnd, cpuAfterwards: await cpuSecondsUntilIdle(peer.pid) };
+}
+
+/** After the edit of a test, the old tests run on the new code, and the new tests on the old code. */
+function toStepsByHand({ test, editedFile, testEdit }: BenchProject, agent: Agent, branch: string): string {
+  const without = (file: string, line: string): string =>
+    `git ${person} stash push --quiet -- ${file} && ${line} && git stash pop --quiet`;
+  const checks =
+    agent === 'edit' && testEdit
+      ? [testEdit.line, `(${test})`, without(testEdit.file, `(${test})`), without(editedFile, `! (${test})`)]
+      : [`(${test})`];
+  const pull = `git fetch --quiet && git switch --quiet --create ${branch} origin/HEAD`;
+  return [pull, edit(editedFile), ...checks, commit, 'git push --quiet origin HEAD'].join(' && ');
+}
+
+const agentNames = { instant: 'instant agent', slow: 'slow agent', edit: 'edited test' } as const;
+
+function toFigures({ name, aims, hasServices }: BenchProject, agent: Agent, all: readonly Round[]): readonly Figure[] {
+  const rounds = all.filter((round) => round.agent === agent);
+  const prefix = `${name}, ${agentNames[agent]}`;
+  const median = (read: (round: Round) => number): number => quantile(rounds.map(read), 0.5);
+  const byHand = median((round) => round.byHand.seconds);
+  const both = (what: string, field: keyof TaskCost, aim: number | null = null) => [
+    figure(
+      `${prefix}: ${what}`,
+      median(({ now }) => now[field]),
+      's',
+      aim,
+    ),
+    figure(
+      `${prefix}: ${what}, the release`,
+      median(({ released }) => released[field]),
+      's',
+    ),
+  ];
+  const compare = (what: string, field: keyof TaskCost, aim: number | null = null) => [
+    ...both(what, field),
+    figure(`${prefix}: compared with by hand`, median(({ now }) => now[field]) / byHand, '×', aim),
+    figure(`${prefix}: compared with by hand, the release`, median(({ released }) => released[field]) / byHand, '×'),
+  ];
+  const handFigure = figure(`${prefix}: by hand`, byHand, 's');
+  if (agent !== 'instant') return [handFigure, ...compare("agent's end to done", 'sinceAgentsEnd', aims?.slow)];
   return [
-    figure(`${name}: by hand`, median('byHand'), 's'),
-    figure(`${name}: submit to done`, median('byMesh'), 's', project.hasServices ? undefined : aimWith(3)),
-    figure(`${name}: agent's end to done`, median('verdict'), 's', project.hasServices ? aimWith(3) : undefined),
-    figure(`${name}: CPU by hand`, median('handCpu'), 's'),
-    figure(`${name}: CPU outside the sandbox`, median('meshCpu'), 's'),
-    figure(`${name}: CPU afterwards`, median('afterwards'), 's', 3),
+    handFigure,
+    ...compare('submit to done', 'seconds', aims?.instant),
+    ...both("agent's end to done", 'sinceAgentsEnd', hasServices && Math.round((1.2 * byHand + 3) * 10) / 10),
+    figure(
+      `${prefix}: CPU by hand`,
+      median((round) => round.byHand.cpu),
+      's',
+    ),
+    ...both('CPU outside the sandbox', 'cpu'),
+    ...both('CPU afterwards', 'cpuAfterwards', 3),
   ];
 }
 
-/** Returns the seconds that passed, and those of CPU, which depend less on what else the machine does. */
-async function measure(readCpu: () => number, work: () => Promise<unknown>): Promise<readonly [number, number]> {
+/** The seconds of CPU depend less on what else the machine does. */
+async function measure(peer: PeerProcess, work: () => Promise<unknown>): Promise<Cost> {
+  const readCpu = (): number => cpuSecondsOf(peer.pid) + cpuSecondsOf(process.pid, true);
   const [begun, cpu] = [performance.now(), readCpu()];
   await work();
-  return [(performance.now() - begun) / 1_000, readCpu() - cpu];
+  return { seconds: (performance.now() - begun) / 1_000, cpu: readCpu() - cpu };
 }
 
 /** The CPU time of a process and its finished children. Linux only. */

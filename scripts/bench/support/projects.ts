@@ -10,6 +10,10 @@ export interface BenchProject {
   readonly editedFile: string;
   /** The agent then gets a migrated database too, which the job by hand does not include. */
   readonly hasServices?: true;
+  /** Shell lines that add a function to `editedFile`, and its test to the existing `file`. */
+  readonly testEdit?: { readonly file: string; readonly line: string };
+  /** The most time of a task, compared with by hand: from a slow agent's end, and in all with an instant agent. */
+  readonly aims?: { readonly slow: number; readonly instant: number };
 }
 
 export interface GeneratedProject extends BenchProject {
@@ -43,6 +47,11 @@ function manyFiles(tracked: number, installed: number): GeneratedProject {
     pack: 'tar czf large.tgz package && rm -r package',
     movedFile: 'src/0/0.js',
     editedFile: 'src/0/1.js',
+    testEdit: {
+      file: 'a.test.js',
+      line: `echo 'exports.added = 1;' >> src/0/1.js && echo "require('node:test')('added', (t) => t.assert.ok(require('./src/0/1.js').added));" >> a.test.js`,
+    },
+    aims: { slow: 3, instant: 7 },
     files: {
       ...Object.fromEntries(sources),
       '.gitignore': 'node_modules\n',
@@ -66,7 +75,7 @@ function cmake(units: number): GeneratedProject {
   const lists = [
     'cmake_minimum_required(VERSION 3.10)',
     'project(w C)',
-    `add_executable(w main.c ${sources.map(([name]) => name).join(' ')})`,
+    `add_executable(w test/main.c ${sources.map(([name]) => name).join(' ')})`,
     'enable_testing()',
     'add_test(NAME w COMMAND w)',
   ];
@@ -80,10 +89,15 @@ function cmake(units: number): GeneratedProject {
     ].join(' && '),
     movedFile: 'u0.c',
     editedFile: 'u1.c',
+    testEdit: {
+      file: 'test/main.c',
+      line: "echo 'int added(void) { return 0; }' >> u1.c && echo 'int added(void); int main(void) { return added(); }' > test/main.c",
+    },
+    aims: { slow: 1.3, instant: 2.4 },
     files: {
       ...Object.fromEntries(sources),
       '.gitignore': 'build\n',
-      'main.c': 'int main(void) { return 0; }\n',
+      'test/main.c': 'int main(void) { return 0; }\n',
       'CMakeLists.txt': lists.join('\n'),
     },
   };
@@ -105,8 +119,14 @@ function cargo(crates: number): GeneratedProject {
     test: 'rm -rf target && cargo test --workspace',
     movedFile: 'c1/src/lib.rs',
     editedFile: 'c2/src/lib.rs',
+    testEdit: {
+      file: 'c2/tests/all.rs',
+      line: "echo 'pub fn added() {}' >> c2/src/lib.rs && echo '#[test] fn added() { c2::added(); }' >> c2/tests/all.rs",
+    },
+    aims: { slow: 1.4, instant: 2.5 },
     files: {
       ...Object.fromEntries(members),
+      'c2/tests/all.rs': '#[test]\nfn adds() { assert_eq!(c2::f2(1), "3"); }\n',
       '.gitignore': 'target\nCargo.lock\n',
       'Cargo.toml': `[workspace]\nresolver = "2"\nmembers = ${JSON.stringify(range(crates).map((i) => `c${i}`))}\n`,
     },
@@ -117,13 +137,14 @@ function cargo(crates: number): GeneratedProject {
 function monorepo(packages: number): GeneratedProject {
   const scripts = {
     build: `node -e "fs.cpSync('src', 'dist', { recursive: true })"`,
-    test: 'node dist/index.js && echo ok 1',
+    test: 'node index.test.js && echo ok 1',
   };
   const members = range(packages).flatMap((i) => {
     const dependencies = i === 0 ? {} : { p0: '1.0.0' };
     const manifest = { name: `p${i}`, version: '1.0.0', main: 'dist/index.js', dependencies, scripts };
     return [
       [`packages/p${i}/package.json`, JSON.stringify(manifest)],
+      [`packages/p${i}/index.test.js`, "require('./dist');\n"],
       [`packages/p${i}/src/index.js`, i === 0 ? 'exports.n = 0;\n' : "require('p0');\n"],
     ];
   });
@@ -133,6 +154,11 @@ function monorepo(packages: number): GeneratedProject {
     test: 'rm -rf packages/*/dist && npm run build --workspaces && npm test -w p2',
     movedFile: 'packages/p1/src/index.js',
     editedFile: 'packages/p2/src/index.js',
+    testEdit: {
+      file: 'packages/p2/index.test.js',
+      line: `echo 'exports.added = () => {};' >> packages/p2/src/index.js && echo "require('./dist').added();" >> packages/p2/index.test.js`,
+    },
+    aims: { slow: 1.5, instant: 2.8 },
     files: {
       ...Object.fromEntries(members),
       '.gitignore': 'node_modules\ndist\n',
