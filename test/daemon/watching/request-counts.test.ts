@@ -4,6 +4,7 @@
  * What a repository with 200 labelled issues costs. The bounds are measured, and a restart may cost a fifth more.
  * `quota.test.ts` counts the requests for pull requests.
  */
+import { maxTurnsPerPoll } from '../../../src/watch/intake/turns.ts';
 import { expect, test } from 'vitest';
 import { assign, endAttempt, initialState } from '../../../src/protocol/state.ts';
 import { alpha } from '../../peer/control/fake-service.ts';
@@ -17,7 +18,7 @@ const numbers = Array.from({ length: 200 }, (_, index) => index + 1);
 async function labelAll({ github, clock, submitted }: Mesh, poll: () => Promise<void>): Promise<void> {
   await clock.pass(2_000);
   for (const issue of numbers) github.label(issue, 'peer', 'anna');
-  await poll();
+  for (let count = 0; count < numbers.length / maxTurnsPerPoll; count += 1) await poll();
   expect(submitted()).toHaveLength(numbers.length);
 }
 
@@ -35,7 +36,7 @@ const situations = {
 
 test.each<readonly [situation: keyof typeof situations, idle: number, restart: number]>([
   ['were labelled before the watch', 8, 209],
-  ['wait for an agent', 824, 420],
+  ['wait for an agent', 104, 61],
   ['have failed', 32, 26],
 ])(
   '200 issues that %s cost %i requests in four idle polls, and about %i in the first two polls after a restart',
