@@ -25,6 +25,8 @@ export interface Pull {
   readonly autoMergeBy: string | null;
   /** False only for a conflict. Null while the forge is computing it: the poller then asks again at every poll. */
   readonly isMergeable: boolean | null;
+  /** Set if `isMergeable` is null only because the forge reports a conflict and its search for one alike. */
+  readonly mayConflict?: true;
   /** Whether the branch is behind a base that requires up-to-date branches. */
   readonly isBehind: boolean;
   readonly isEmpty: boolean;

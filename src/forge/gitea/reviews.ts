@@ -75,7 +75,8 @@ export class GiteaReviews implements Reviews {
     const order = timeline.findLast(isAboutAutoMerge);
     const autoMergeBy = order?.type === mergeScheduled ? loginOf(order.user) : null;
     const isMergeable = await this.#conflicts.isMergeable(pull);
-    const ownPull = { ...this.#toPull(pull), autoMergeBy, isMergeable, isBehind: await this.#isBehind(pull) };
+    const doubt = isMergeable === null && pull.merge_base !== pull.base.sha && ({ mayConflict: true } as const);
+    const ownPull = { ...this.#toPull(pull), autoMergeBy, isMergeable, ...doubt, isBehind: await this.#isBehind(pull) };
     const { repo, label: branch, sha } = pull.head;
     if (repo == null || repo.id === pull.base.repo_id) return ownPull;
     // A push appears in the timeline some time after the pull request shows its commit.

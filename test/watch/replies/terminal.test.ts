@@ -56,6 +56,17 @@ test.each(['comment', 'terminal'])(
     }),
 );
 
+test.each([true, false])(
+  'a request from a terminal merges the base only if the forge suspects a conflict: %s',
+  (mayConflict) =>
+    inWorld(async (world) => {
+      Object.assign(await openPull(world), { mayConflict });
+      await world.useTerminal({ answer: 'Round it.' });
+      const { job } = world.agent.turn ?? expect.unreachable();
+      expect(existingBranchOf(job.task.body)?.mergesTarget).toBe(mayConflict);
+    }),
+);
+
 test.each(['comment', 'terminal'])('a request by %s follows the labels as they are now', (channel) =>
   inWorld(async (world) => {
     await openPull(world);

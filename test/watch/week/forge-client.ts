@@ -248,7 +248,7 @@ function reviewsOf(forge: MemoryForge, seen: Seen): Reviews {
     author: pull.author?.login ?? forge.meshLogin,
     head: (pull.lagging ?? pull).head.id,
     fork: null,
-    isMergeable: !(pull.lagging ?? pull).hasConflict,
+    isMergeable: pull.mayConflict ? null : !(pull.lagging ?? pull).hasConflict,
     isBehind: false,
     isEmpty: false,
     pendingReviewerCount: 0,

@@ -99,6 +99,8 @@ export type Change = Pick<Comment, 'issue' | 'by' | 'at'> &
 
 type MutablePullFields = 'title' | 'body' | 'state' | 'endedAt' | 'mergedBy' | 'isDraft' | 'autoMergeBy';
 export type StoredPull = { -readonly [Field in MutablePullFields]: Pull[Field] } & {
+  /** As on Gitea, which reports a conflict and its search for one alike. */
+  mayConflict?: true;
   readonly number: number;
   /** Null if the mesh has opened it. */
   readonly author: Account | null;

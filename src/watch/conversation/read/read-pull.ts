@@ -50,9 +50,9 @@ export async function readPullContext(
   };
 }
 
-function withConflict(draft: Draft, { isMergeable, base }: Pull): Draft {
-  // Null means that the forge has not computed it yet.
-  if (isMergeable === null) return draft;
+function withConflict(draft: Draft, { isMergeable, mayConflict, base }: Pull): Draft {
+  // A person cannot wait until the forge is sure. A needless merge costs less than a second turn of the agent.
+  if (isMergeable === null && !mayConflict) return draft;
   const { source } = draft;
   const hasConflict = isMergeable ? undefined : (true as const);
   const withBase = hasConflict ? { ...draft, base } : draft;
