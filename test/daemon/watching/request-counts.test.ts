@@ -4,9 +4,9 @@
  * What a repository with 200 labelled issues costs. The bounds are measured, and a restart may cost a fifth more.
  * `quota.test.ts` counts the requests for pull requests.
  */
-import { maxTurnsPerPoll } from '../../../src/watch/intake/turns.ts';
 import { expect, test } from 'vitest';
 import { assign, endAttempt, initialState } from '../../../src/protocol/state.ts';
+import { maxTurnsPerPoll } from '../../../src/watch/intake/turns.ts';
 import { alpha } from '../../peer/control/fake-service.ts';
 import { watchedMesh } from './polling-pc.ts';
 
