@@ -20,7 +20,7 @@ const warn = (text: string): StatusLabel => ({ text, tone: 'warn' });
 
 export const proofs: Readonly<Record<Proof, StatusLabel>> = {
   'fails-without': { text: 'new tests need the change', tone: 'good' },
-  'passes-without': warn('new tests pass without the change'),
+  'passes-without': warn('its tests pass without the change'),
   'no-new-tests': plain('no new tests'),
 };
 

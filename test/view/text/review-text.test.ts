@@ -19,7 +19,7 @@ test.each<[Findings, Partial<PullJson>, string]>([
   [
     { proof: 'passes-without' },
     { checks: 'passed' },
-    'new tests pass without the change · SIZE · verified · CI passed',
+    'its tests pass without the change · SIZE · verified · CI passed',
   ],
   [{ proof: 'no-new-tests' }, { base: 'b', waitsFor: 'a `/peer merge`' }, 'SIZE · base moved · no new tests'],
   [{ oldTests: 'fail' }, { merge: 'expectations' }, 'changes tests · SIZE · verified'],

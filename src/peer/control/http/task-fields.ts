@@ -62,7 +62,7 @@ export const taskFieldDescriptions: Readonly<Record<string, string>> = {
     'Set if the tests also fail on the base commit. `names` has up to ten tests that fail on both commits, and `omittedNames` counts the others. A count or `firstError` is null if the output does not have it.',
   'result.proof': withList('What the new tests do on the old code. Null if the peer cannot tell.', [
     '`fails-without`: The new tests fail, or do not compile.',
-    '`passes-without`: The new tests also pass on the old code.',
+    '`passes-without`: The new or edited tests also pass on the old code.',
     '`no-new-tests`: The change does not add or edit any test.',
   ]),
   'result.whyNoProof': 'Why a change with new tests has no `proof`.',

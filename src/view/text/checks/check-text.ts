@@ -83,7 +83,7 @@ export function describeOldFailures(facts: OldFailures | undefined): readonly st
 
 const proofTexts: Readonly<Record<Proof, string>> = {
   'fails-without': 'The new tests fail on the old code, and pass on the new.',
-  'passes-without': 'The new tests pass on the old code too.',
+  'passes-without': 'The new or edited tests pass on the old code too.',
   'no-new-tests': 'This change adds or changes no test.',
 };
 
