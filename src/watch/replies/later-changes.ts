@@ -62,9 +62,8 @@ export class LaterChanges {
     const listed = await nullIfNotFound(this.#forge.tracker.listComments(issue.number));
     if (listed === null) return;
     const comments = dropUnmeantQuotes(listed, listed);
-    if ((await this.#followDeletions(task, round, issue.number, comments, now)) === 'ended' || round.pull !== null)
-      return;
-    for (const comment of comments) {
+    if ((await this.#followDeletions(task, round, issue.number, comments, now)) === 'ended') return;
+    for (const comment of comments.filter(({ id }) => round.pull === null || requestIds.includes(id))) {
       const note = findNote(comment, round, task, now);
       if (note === null || comment.isUnconfirmed || !(await this.#writers.has(note.by ?? ''))) continue;
       const isEditorUnknown = comment.editedAt > comment.at && (await this.#forge.tracker.hasUnseenEditors?.());

@@ -183,6 +183,21 @@ test('a retry of a follow-up whose request is gone is not ended again', () =>
     expect(phasesOf(world)).toEqual(['done', 'failed', 'assigned']);
   }));
 
+test('an answer on the issue can be corrected although its task adds to a pull request', () =>
+  inWorld(async (world) => {
+    await world.start();
+    await world.endTurn('passed');
+    await world.useTerminal({ answer: 'Round the total.' });
+    await world.waitForAgent();
+    await world.endTurn('asks');
+    const id = world.forge.comment(1, anna, '/peer Up.');
+    await world.waitForAgent();
+    await world.pass(1);
+    world.editComment(id, '/peer Down.');
+    await world.pass();
+    expect(sessionOf(world).match(/I have corrected my request. It now says:\s+Down\./g)).toHaveLength(1);
+  }));
+
 test('the deletion of an edited answer withdraws its new text too, once', () =>
   inWorld(async (world) => {
     await world.start();
