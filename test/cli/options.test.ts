@@ -228,6 +228,7 @@ describe('a draft', () => {
     expect((await draft(world, said)).requires).toEqual({
       specialties: ['frontend'],
       explicit: false,
+      isGuess: true,
       reason: 'title and text: sidebar, css',
     });
     expect((await draft(world, { ...said, requires: ['mobile'] })).requires).toMatchObject({ specialties: ['mobile'] });

@@ -1,5 +1,6 @@
 /** The report on a piece of work. `peer task`, `--follow`, the live screen and the web page only lay out its rows. */
 
+import { inlineCode } from '../../base/lines.ts';
 import type { ResultDetails } from '../../protocol/result-details.ts';
 import { explainsVerdict, findAcceptableHold, hasConcern, listConcerns } from '../concerns/concerns.ts';
 import { type Head, isBad } from '../head.ts';
@@ -89,9 +90,12 @@ function listHeadRows(work: Work, head: Head, checks: readonly ReportRow[], fact
   const isVerified = head.verdict === 'passed' && !isBad(head);
   const folded = checks.filter((row) => isDetail(row, facts, isVerified));
   const hold = findAcceptableHold(work.concerns);
-  const verdict = [head.commit?.slice(0, 10), hold ? 'not verified' : verdictText(head)].filter(Boolean).join(': ');
-  const text = [verdict, ...(isVerified ? sumUpPassingDetails(facts) : [])].join(' · ');
   const isCauseInWarning = hold && (testProblem?.code === 'removed' || testProblem?.code === 'fails-on-base');
+  const byCommand = isCauseInWarning && testProblem.subject ? ` by ${inlineCode(testProblem.subject)}` : '';
+  const verdict = [head.commit?.slice(0, 10), hold ? `not verified${byCommand}` : verdictText(head)]
+    .filter(Boolean)
+    .join(': ');
+  const text = [verdict, ...(isVerified ? sumUpPassingDetails(facts) : [])].join(' · ');
   const cause = testProblem ? testProblemText(testProblem) : untestedFile && untestedText(untestedFile);
   return [
     ...evidence('head', text, verdictToneOf(work)).map((row) => (folded.length > 0 ? { ...row, folded } : row)),

@@ -21,14 +21,14 @@ const commentsOf = ({ forge }: World): string =>
     .map(({ body }) => body)
     .join('\n');
 
-test('a retry says why the last round failed, and the notice says how to continue or start from nothing', () =>
+test('a retry says why the last round failed, and the notice says how to continue or start from scratch', () =>
   inWorld(async (world) => {
     await world.start();
     await world.endTurn('crashes');
     await world.waitForAgent();
     expect(world.agent.turn?.message).toMatch(/^Your last attempt failed/);
     await world.endTurn('quits');
-    expect(commentsOf(world)).toMatch(/saved work, comment `\/peer retry`.*from nothing, comment `\/peer stop`/);
+    expect(commentsOf(world)).toMatch(/saved work, comment `\/peer retry`.*from scratch, comment `\/peer stop`/);
     const message = await world.ask('/peer retry');
     expect(message).toMatch(/The last try failed.*the agent quits/);
     expect(message).not.toMatch(/interrupted|Round the sum/);
