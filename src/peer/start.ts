@@ -109,6 +109,7 @@ export async function startPeer(options: PeerOptions): Promise<PeerService> {
       folder: checkpointFolder,
       network,
       isNeeded: shouldKeepCheckpoints,
+      findCommitted: (id) => core.view(readClocks()).task(id)?.state.checkpoint?.blob,
       shouldAccept: shouldAcceptCheckpoint,
       log: logDebug,
     });

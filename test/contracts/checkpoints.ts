@@ -4,7 +4,7 @@ import type { BlobId, TaskId } from '../../src/protocol/values/ids.ts';
 /** The checkpoints on one PC: on its disk or in the simulator. */
 export interface CheckpointWorld {
   /** Saves a checkpoint that this PC has made. */
-  keep(task: TaskId, content: string): Promise<BlobId>;
+  keep(task: TaskId, content: string, committed?: BlobId): Promise<BlobId>;
   /** Saves a copy of another PC's checkpoint. */
   receive(task: TaskId, content: string): Promise<BlobId>;
   has(task: TaskId, blob: BlobId): Promise<boolean>;
@@ -51,6 +51,15 @@ export function checkpointContract(name: string, make: () => Promise<CheckpointW
       const elsewhere = await world.keep(other, '4');
       expect(await kept(task, [one, two, three])).toEqual([true, false, true]);
       expect(await kept(other, [elsewhere])).toEqual([true]);
+    });
+
+    it('also keeps the checkpoint that the task’s state names, until a newer one is committed', async () => {
+      const committed = await world.keep(task, '1');
+      const blobs = [committed];
+      for (const content of ['2', '3', '4']) blobs.push(await world.keep(task, content, committed));
+      expect(await kept(task, blobs)).toEqual([true, false, true, true]);
+      await world.keep(task, '5', blobs.at(-1));
+      expect(await kept(task, blobs)).toEqual([false, false, false, true]);
     });
 
     it('keeps the checkpoints of open tasks after a crash, and removes those of ended tasks', async () => {

@@ -35,16 +35,21 @@ export class CheckpointFolder {
   }
 
   /**
-   * Moves the file into checkpoint storage, and returns its hash and size.
+   * Moves the file into checkpoint storage, and returns its hash and size. `blobToKeep` is the checkpoint that the task's
+   * state names. A worker that is cut off from its electors cannot commit newer ones, so a retry still needs it (I34).
    * @throws CheckpointError `too-large` or `disk-full`.
    */
-  async save(task: TaskId, file: string): Promise<{ readonly blob: BlobId; readonly bytes: number }> {
+  async save(
+    task: TaskId,
+    file: string,
+    blobToKeep?: BlobId,
+  ): Promise<{ readonly blob: BlobId; readonly bytes: number }> {
     const { size: bytes } = await stat(file);
     if (bytes > this.#maxBytes) throw tooLargeError(bytes);
     await this.#checkSpace();
     const blob = (await hashFile(file)) as BlobId;
     await syncToDisk(file);
-    await this.#moveIntoPlace(task, blob, file);
+    await this.#moveIntoPlace(task, blob, file, blobToKeep);
     return { blob, bytes };
   }
 
@@ -117,18 +122,18 @@ export class CheckpointFolder {
    * Moves an fsynced file into place and fsyncs the folder. Both the content and the directory entry must be durable
    * before the checkpoint is reported as stored.
    */
-  async #moveIntoPlace(task: TaskId, blob: BlobId, file: string): Promise<string> {
+  async #moveIntoPlace(task: TaskId, blob: BlobId, file: string, blobToKeep?: BlobId): Promise<string> {
     const folder = join(this.#folder, task);
     const path = join(folder, blob);
     await mkdir(folder, { recursive: true, mode: 0o700 });
     await rename(file, path);
     await syncToDisk(folder);
-    await this.#prune(folder);
+    await this.#prune(folder, blobToKeep);
     return path;
   }
 
   /** Deletes all but the most recently stored checkpoints. */
-  async #prune(folder: string): Promise<void> {
+  async #prune(folder: string, blobToKeep?: BlobId): Promise<void> {
     const names = await readdir(folder);
     if (names.length <= maxCheckpointsPerTask) return;
     const entries = await Promise.all(
@@ -137,7 +142,7 @@ export class CheckpointFolder {
     const oldEntries = entries
       .sort((a, b) => b.at - a.at || compareStrings(a.name, b.name))
       .slice(maxCheckpointsPerTask);
-    for (const { name } of oldEntries) await cleanUp(join(folder, name));
+    for (const { name } of oldEntries) if (name !== blobToKeep) await cleanUp(join(folder, name));
   }
 }
 

@@ -12,6 +12,8 @@ export interface CheckpointTransfersDeps {
   readonly folder: CheckpointFolder;
   readonly network: Pick<Network, 'put' | 'get'>;
   readonly isNeeded: (task: TaskId) => boolean;
+  /** Returns the checkpoint that the task's state names. */
+  readonly findCommitted: (task: TaskId) => BlobId | undefined;
   /** Whether to store a copy that the peer `from` sends. */
   readonly shouldAccept: (task: TaskId, blob: BlobId, from: PeerId) => Promise<boolean>;
   readonly log: (event: string, fields: Readonly<Record<string, unknown>>) => void;
@@ -37,7 +39,7 @@ export class CheckpointTransfers {
   }
 
   async store(task: TaskId, file: string): Promise<{ readonly blob: BlobId; readonly bytes: number }> {
-    const storedBlob = await this.#deps.folder.save(task, file);
+    const storedBlob = await this.#deps.folder.save(task, file, this.#deps.findCommitted(task));
     await this.#removeIfUnneeded(task);
     return storedBlob;
   }

@@ -38,10 +38,10 @@ checkpointContract('the folder', async () => {
     return idOf(content);
   };
   return {
-    keep: (of, content) =>
+    keep: (of, content, committed) =>
       later(content, () => {
         writeFileSync(join(root, 'made'), content);
-        return kept.save(of, join(root, 'made'));
+        return kept.save(of, join(root, 'made'), committed);
       }),
     receive: (of, content) => later(content, () => kept.receive(of, idOf(content), chunksOf(content))),
     has: async (of, blob) => (await kept.find(of, blob)) !== null,

@@ -47,7 +47,15 @@ beforeEach(() => {
       const takes = async (id: TaskId, _: BlobId, from: PeerId): Promise<boolean> => isKept(id) && from !== stranger;
       return [
         self,
-        new CheckpointTransfers({ self, folder, network, isNeeded: isKept, shouldAccept: takes, log: () => {} }),
+        new CheckpointTransfers({
+          self,
+          folder,
+          network,
+          isNeeded: isKept,
+          findCommitted: () => undefined,
+          shouldAccept: takes,
+          log: () => {},
+        }),
       ];
     }),
   );

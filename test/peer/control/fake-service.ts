@@ -260,7 +260,8 @@ export class FakeService implements PeerService, View {
   }
 
   async sendCommand(command: Command): Promise<Reply> {
-    this.commands.push(command);
+    // A poller confirms every poll, which says nothing about what it has done.
+    if (command.type !== 'polled') this.commands.push(command);
     return this.reply(command);
   }
 

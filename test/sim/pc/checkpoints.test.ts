@@ -24,8 +24,8 @@ const idOf = (content: string): BlobId => createHash('sha256').update(content).d
 
 checkpointContract('the virtual folder', async () => {
   const folder = new VirtualFolder();
-  const keep = async (task: TaskId, content: string): Promise<BlobId> => {
-    folder.keep(task, idOf(content));
+  const keep = async (task: TaskId, content: string, committed?: BlobId): Promise<BlobId> => {
+    folder.keep(task, idOf(content), committed);
     return idOf(content);
   };
   return {

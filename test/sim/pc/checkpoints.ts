@@ -11,9 +11,10 @@ export class VirtualFolder {
   /** If set, new copies are refused. */
   isFull = false;
 
-  keep(task: TaskId, blob: BlobId): void {
+  keep(task: TaskId, blob: BlobId, committed?: BlobId): void {
     const others = (this.#blobs.get(task) ?? []).filter((one) => one !== blob);
-    this.#blobs.set(task, [...others, blob].slice(-keptPerTask));
+    const isKept = (one: BlobId, index: number): boolean => one === committed || index > others.length - keptPerTask;
+    this.#blobs.set(task, [...others, blob].filter(isKept));
   }
 
   has(task: TaskId, blob: BlobId): boolean {

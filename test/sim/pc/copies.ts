@@ -42,8 +42,8 @@ export class VirtualCopies {
     this.#lossShare = lossShare;
   }
 
-  keep(node: Node, task: TaskId, blob: BlobId): void {
-    node.checkpoints.keep(task, blob);
+  keep(node: Node, task: TaskId, blob: BlobId, committed?: BlobId): void {
+    node.checkpoints.keep(task, blob, committed);
     this.#host.observe({ at: this.#host.nowMs, peer: node.name, type: 'checkpoint-kept', task, blob });
   }
 

@@ -139,7 +139,9 @@ export class Driver {
     if (report.type === 'ready') {
       this.observe({ at: this.nowMs, peer: node.name, type: 'wants-grant', run, step: report.step });
     } else if (report.type === 'checkpoint') {
-      this.#copies.keep(node, taskOfRun(run), report.checkpoint.blob);
+      const task = taskOfRun(run);
+      const committed = node.core?.view(node.clock.read(this.nowMs)).task(task)?.state.checkpoint?.blob;
+      this.#copies.keep(node, task, report.checkpoint.blob, committed);
     } else if (!['progress', 'details', 'reserve', 'extra-usage', 'afresh', 'heard', 'tested'].includes(report.type)) {
       node.agents.delete(run);
       this.#noteEnded(node, run, report.type);
