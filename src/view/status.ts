@@ -1,5 +1,3 @@
-import { decodeEnd, type TaskEnd } from '../protocol/task-end.ts';
-import type { TaskId } from '../protocol/values/ids.ts';
 import { isInParts } from './parts.ts';
 import type { Status } from './statuses.ts';
 import type { TaskJson } from './task-json.ts';
@@ -38,17 +36,6 @@ function resultStatus({ result, retriedAs }: StatusInput): Status {
   const resultState = result?.pullRequest?.state ?? result?.branchState;
   if (resultState === undefined) return retriedAs === null ? 'in-review' : 'continued';
   return resultState === 'merged' ? 'merged' : resultState === 'open' ? 'in-review' : 'closed';
-}
-
-/** Returns null while the task has not ended. The JSON drops the question of a task that is dismissed or pruned. */
-export function endTypeOf({ state, reason, duplicateOf, question, answered, plan }: TaskJson): TaskEnd['type'] | null {
-  if (state === 'done') return 'result';
-  if (reason === null) return null;
-  const phase =
-    state === 'cancelled'
-      ? { name: state, reason, duplicateOf: duplicateOf as TaskId | null }
-      : ({ name: 'failed', reason, question: question ?? answered } as const);
-  return decodeEnd(phase, plan !== undefined).type;
 }
 
 export const withStatus = (task: Omit<TaskJson, 'status'>): TaskJson => ({ ...task, status: statusOf(task) });

@@ -37,19 +37,21 @@ function start(args: readonly string[]): void {
 
 const isFollowed = () => waitFor('somebody follows', () => service.listeners.size > 0);
 
+const specialtyLine = 'specialty: backend (label backend)\n';
+
 async function interrupted(): Promise<readonly unknown[]> {
   child.child.kill('SIGINT');
   return [await child.ended(), child.stderr];
 }
 
 it.each([
-  ['peer submit --follow', ['submit', '--prompt', 'Fix it', '--repo', './r.git', '--follow']],
-  ['peer retry --follow', ['retry', old.task.id, '--follow', '--json']],
-])('Ctrl-C ends %s and says that the task continues', async (_, args) => {
+  ['peer submit --follow', ['submit', '--prompt', 'Fix it', '--repo', './r.git', '--follow'], specialtyLine],
+  ['peer retry --follow', ['retry', old.task.id, '--follow', '--json'], ''],
+])('Ctrl-C ends %s and says that the task continues', async (_, args, before) => {
   makeBareRepository(join(world.folder, 'r.git'), { a: 'a' });
   start(args);
   await isFollowed();
-  expect(await interrupted()).toEqual([130, goesOn(short)]);
+  expect(await interrupted()).toEqual([130, before + goesOn(short)]);
   expect(service.commands.map(({ type }) => type)).toEqual([args[0]]);
 });
 
@@ -60,5 +62,5 @@ it('Ctrl-C names the original if the followed task is a duplicate', async () => 
   start(['retry', old.task.id, '--follow']);
   const carriedOver = `this task is a duplicate of task ${winner.task.id.slice(0, 8)}`;
   await waitFor('the winner is followed', () => child.stdout.includes(carriedOver));
-  expect(await interrupted()).toEqual([130, goesOn(winner.task.id.slice(0, 8))]);
+  expect(await interrupted()).toEqual([130, specialtyLine + goesOn(winner.task.id.slice(0, 8))]);
 });

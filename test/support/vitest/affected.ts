@@ -4,7 +4,7 @@ import { posix } from 'node:path';
 const endToEndFolders: Readonly<Record<string, readonly string[]>> = {
   agents: ['e2e/agents', 'e2e/handover', 'e2e/security'],
   base: ['e2e/agents', 'e2e/security'],
-  cli: ['e2e/status', 'e2e/handover', 'e2e/forge'],
+  cli: ['e2e/status', 'e2e/handover', 'e2e/forge', 'e2e/review'],
   'cli/update': ['e2e/versions'],
   daemon: ['e2e/mesh', 'e2e/forge', 'chaos'],
   'daemon/updater': ['e2e/versions'],
@@ -17,8 +17,8 @@ const endToEndFolders: Readonly<Record<string, readonly string[]>> = {
   project: ['e2e/agents'],
   protocol: ['e2e/mesh', 'e2e/versions', 'fuzz'],
   sandbox: ['e2e/agents', 'e2e/security'],
-  view: ['e2e/status', 'e2e/forge'],
-  watch: ['e2e/forge', 'e2e/live'],
+  view: ['e2e/status', 'e2e/forge', 'e2e/review'],
+  watch: ['e2e/forge', 'e2e/review', 'e2e/live'],
 };
 
 /**

@@ -5,6 +5,7 @@ import { isSameRepository, type RepositoryName } from '../../../src/forge/names.
 import type { Pull, PullCheck, PullFingerprint, Reviews } from '../../../src/forge/reviews.ts';
 import type { ForgeRepository, ForgeServer } from '../../../src/forge/server.ts';
 import type { Comment, Issue, IssueEvent, Tracker } from '../../../src/forge/tracker.ts';
+import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import {
   anna,
   carol,
@@ -95,6 +96,14 @@ export function openMemoryForge(forge: MemoryForge, wire: Wire): ForgeServer {
   return server;
 }
 
+/** Newest first, with the commit itself. `id` may be a tip of main. */
+function listAncestors({ commits, earlierTips, main }: MemoryForge, id: CommitId): readonly CommitId[] {
+  const history = historyOf(commits.get(id) ?? null);
+  const tips = [main.id, ...earlierTips.toReversed()];
+  const forkPoint = history.length === 0 ? id : history.find(({ buildsOn }) => buildsOn)?.buildsOn;
+  return [...history.map((commit) => commit.id), ...tips.slice(Math.max(0, tips.indexOf(forkPoint ?? main.id)))];
+}
+
 const hasBranch = (forge: MemoryForge, name: string): boolean =>
   forge.branches.has(name) || longLivedBranches.includes(name);
 
@@ -120,10 +129,12 @@ const hostOf = (forge: MemoryForge, seen: Seen): CodeHost => ({
     return { name, commit: id };
   },
   // A person's commit does not record where it began. CI never fails on main, so any of its commits will do.
-  findMergeBase: async (base, head) =>
-    hasBranch(forge, base)
-      ? (historyOf(forge.commits.get(head) ?? null).find(({ buildsOn }) => buildsOn)?.buildsOn ?? forge.main.id)
-      : null,
+  findMergeBase: async (base, head) => {
+    const ids = [...forge.commits.keys(), ...forge.earlierTips, forge.main.id];
+    const start = hasBranch(forge, base) ? forge.main.id : ids.find((id) => id.startsWith(base));
+    const ancestors = start === undefined ? [] : listAncestors(forge, start);
+    return listAncestors(forge, head).find((id) => ancestors.includes(id)) ?? null;
+  },
   findParent: async (id) => {
     const { parent, buildsOn } = forge.commits.get(id) ?? {};
     return parent?.id ?? buildsOn ?? null;

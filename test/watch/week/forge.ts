@@ -154,6 +154,8 @@ export class MemoryForge {
   /** Every write of the mesh, in words. */
   readonly writes: string[] = [];
   main: Tip = { id: 'a'.repeat(40) as CommitId, version: 1, isBroken: false };
+  /** Oldest first. */
+  readonly earlierTips: CommitId[] = [];
   /** The heads and tips on whose merge the mesh has seen no failure. */
   readonly checkedPairs = new Set<string>();
   /** Those on whose merge it has seen only the failures of main. `/peer merge` may merge them. */
@@ -447,6 +449,7 @@ export class MemoryForge {
   }
 
   moveMain(changes: Partial<Tip>): void {
+    this.earlierTips.push(this.main.id);
     this.main = { ...this.main, ...changes, id: commitIdOf(this.main.id) };
     this.#tell(`main is at ${this.main.id.slice(0, 7)}${this.main.isBroken ? ', and broken' : ''}`);
     if (this.overlap) for (const pull of this.openPulls()) pull.hasConflict = true;
