@@ -10,7 +10,6 @@ import { inlineCode } from '../../base/lines.ts';
 import { mayBeDatabase } from '../../base/service-address.ts';
 import { majorityOf } from '../../election/majority.ts';
 import type { TestProblem } from '../../protocol/causes.ts';
-import { cancelOverruledEvent, noteOverruledEvent } from '../../protocol/task/overruled.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { type Attempt, hasMovedWork, isAboutBusyRefusal, ordinalOf, wasRefusedBeforeStart } from '../attempts.ts';
 import { isInParts } from '../parts.ts';
@@ -325,8 +324,8 @@ const eventWords: Readonly<Record<string, string>> = {
   stalled: 'waits',
   lapsed: 'lost',
   'note-late': 'too late',
-  [noteOverruledEvent]: 'unheard',
-  [cancelOverruledEvent]: 'overruled',
+  'note-overruled': 'unheard',
+  'cancel-overruled': 'overruled',
 };
 
 /** Returns the display name of a history event. */

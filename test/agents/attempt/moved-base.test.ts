@@ -109,7 +109,7 @@ describe('if the base branch moves while the agent works', () => {
     pc.personPushes(changeLog('- a', '- b'));
     const done = await work({ first: addsEntry, meanwhile: changeLog('## 1.1.0', '- a', '- b') });
     expect(done).toMatchObject({ verified: true, reruns: 0, result: { inRelease: true } });
-    expect(done.body).toMatch(/\[!WARNING\]\n> .*In `NEWS.md`, the entry is under `## 1.1.0`/);
+    expect(done.body).toMatch(/\[!WARNING\]\n> .*released version: `## 1.1.0` in `NEWS.md`/);
   });
 
   test('that warning stays once the branch has merged the release', async () => {
@@ -227,7 +227,7 @@ test('a pull request says at its top that the old test command fails with the ch
   const done = await work({ first, later: "sed -i 's|test/[*]|test/new.sh|' Makefile" });
   // The new command counts no tests, so nothing shows that it runs any.
   expect(done).toMatchObject({ verified: null, reruns: 1 });
-  expect(done.body).toMatch(/^<!--.*-->\n\n> \[!WARNING\]\n> The old tests fail on the new code.*`Makefile`/);
+  expect(done.body).toMatch(/^<!--.*-->\n\n> \[!WARNING\]\n> Existing tests have changed in `Makefile`. Their old versions do not pass/);
 });
 
 describe('if the base branch moves between two attempts, a failure that only the new merge has', () => {

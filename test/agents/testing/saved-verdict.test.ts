@@ -37,7 +37,7 @@ async function resume(job: Job, meshSecret = 'ours') {
 
 const warned = {
   oldTests: OldTestResults.indexOf('fail'),
-  body: expect.stringContaining('> The old tests fail on the new code'),
+  body: expect.stringContaining('Their old versions do not pass on the new code'),
 };
 
 test.each([false, true])('saved work is published with its whole verdict (pushed: %s)', async (hasPushed) => {
