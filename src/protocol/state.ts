@@ -20,7 +20,7 @@ import {
 } from './values/ids.ts';
 import { Limits } from './values/limits.ts';
 import { addUsd, formatUsd } from './values/money.ts';
-import { Priorities, type Priority } from './values/names.ts';
+import { Priorities, type Priority, unknownEndReason } from './values/names.ts';
 import { openEnum, openUnion } from './values/newer.ts';
 import { costSchema, lineCountsSchema, nameSchema, totalCostSchema } from './values/schemas.ts';
 
@@ -94,8 +94,6 @@ export const resultSchema = extensible({
   }).optional(),
 });
 export type TaskResult = z.infer<typeof resultSchema>;
-
-const unknownEndReason = 'newer: only later versions of issue-mesh know how it ended';
 
 const knownOutcomeSchema = z.discriminatedUnion('type', [
   extensible({ type: z.literal('done'), result: resultSchema, findings: findingsSchema.optional().catch(undefined) }),

@@ -3,8 +3,10 @@
  * end whose saved work stays. This module alone decodes those stored forms into `TaskEnd`, which the rules and views use.
  * Stamps, ranks and retention use the stored phase, because every version must agree on them.
  */
-import { type TaskResult, type TaskState, type TerminalPhase, terminalPhaseOf } from './state.ts';
+
+import type { TaskResult, TaskState, TerminalPhase } from './state.ts';
 import type { TaskId } from './values/ids.ts';
+import { unknownEndReason } from './values/names.ts';
 
 /** If an end `isResumable`, the saved work stays, and the next round continues it. */
 export type TaskEnd =
@@ -29,7 +31,7 @@ export const storedReasons = {
   withdrawal: 'its request was deleted',
   /** The task was a follow-up, and nobody needs to act on it any more. */
   'pull-ended': 'its pull request was merged or closed',
-  /** The task was an order about an issue in parts, and the poller has written it into the record. */
+  /** The task carried a person's decision about a plan in parts, and the poller has written that onto the parent issue. */
   'order-recorded': 'its parts are issues of their own',
   /** The task was a part, and starts again when its parent is resumed. */
   'parent-stopped': 'its parent issue is stopped',
@@ -51,8 +53,10 @@ export function planLengthOf({ attempts }: TaskState): number | null {
 
 /** Returns null while the task has not ended. */
 export function endOf(state: TaskState): TaskEnd | null {
-  const phase = terminalPhaseOf(state);
-  return phase && decodeEnd(phase, planLengthOf(state) !== null);
+  const { phase, endedAt } = state;
+  if (phase.name === 'newer') return endedAt === null ? null : decodeEnd({ name: 'failed', reason: unknownEndReason });
+  const hasEnded = phase.name === 'done' || phase.name === 'failed' || phase.name === 'cancelled';
+  return hasEnded ? decodeEnd(phase, planLengthOf(state) !== null) : null;
 }
 
 /** A tombstone has only the phase, so there the question alone tells a plan. */

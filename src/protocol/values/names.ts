@@ -35,3 +35,5 @@ export const knownOrNewer = <Known extends string>(
   value: Known | UnknownEnumValue,
   knownValues: readonly Known[],
 ): Known | 'newer' => knownValues.find((candidate) => candidate === value) ?? 'newer';
+
+export const unknownEndReason = 'newer: only later versions of issue-mesh know how it ended';

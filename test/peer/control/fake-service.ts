@@ -261,7 +261,8 @@ export class FakeService implements PeerService, View {
 
   async sendCommand(command: Command): Promise<Reply> {
     // A poller confirms every poll, which says nothing about what it has done.
-    if (command.type !== 'polled') this.commands.push(command);
+    if (command.type === 'polled') return { type: 'polls-noted' };
+    this.commands.push(command);
     return this.reply(command);
   }
 
