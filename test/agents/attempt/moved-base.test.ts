@@ -227,7 +227,9 @@ test('a pull request says at its top that the old test command fails with the ch
   const done = await work({ first, later: "sed -i 's|test/[*]|test/new.sh|' Makefile" });
   // The new command counts no tests, so nothing shows that it runs any.
   expect(done).toMatchObject({ verified: null, reruns: 1 });
-  expect(done.body).toMatch(/^<!--.*-->\n\n> \[!WARNING\]\n> Existing tests have changed in `Makefile`. Their old versions do not pass/);
+  expect(done.body).toMatch(
+    /^<!--.*-->\n\n> \[!WARNING\]\n> Existing tests have changed in `Makefile`. Their old versions do not pass/,
+  );
 });
 
 describe('if the base branch moves between two attempts, a failure that only the new merge has', () => {

@@ -48,7 +48,8 @@ test('a pull request that waits is not read, however often main moves, and waits
     for (let count = 0; count < 2; count += 1) await moveMain(morning, 5);
     const before = morning.cost.requests;
     for (let count = 0; count < 10; count += 1) await moveMain(morning, 5);
-    expect(morning.cost.requests - before).toBeLessThanOrEqual(10 * idleRequests);
+    // Each move costs one request, which tells whether it was a force push.
+    expect(morning.cost.requests - before).toBeLessThanOrEqual(10 * (idleRequests + 1));
     await moveMain(morning, 4);
     expect(conflictsOf(morning)).toEqual([true, false, false]);
   }));
