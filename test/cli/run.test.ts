@@ -60,11 +60,12 @@ describe('peer run', () => {
     );
     await waitFor('the end of the run', () => run.output.includes('exit='));
     const hint = `run \`git -C ${repository} merge peer/task-`;
-    expect(run.output).toContain(`To merge the change, ${hint}`);
+    const unwrap = ({ output }: TerminalRun): string => output.replaceAll(/\s+/g, ' ');
+    expect(unwrap(run)).toContain(`To merge the change, ${hint}`);
 
     await using merge = new TerminalRun('merge', home, 'echo "exit=$?"');
     await waitFor('the end of the command', () => merge.output.includes('exit='));
-    expect(merge.output).toContain(`To merge "Fix the greeting", ${hint}`);
+    expect(unwrap(merge)).toContain(`To merge "Fix the greeting", ${hint}`);
     expect(merge.output).toContain('exit=4');
   });
 
@@ -144,7 +145,7 @@ describe('peer run', () => {
     const text = '| # Greet\n|\n| It is polite.\n';
     expect(stdout).toContain(`${text}|\n| Done.\n`);
     expect((await runCli(['task', idIn(stdout)], env)).stdout).toMatch(
-      /\| It is polite\.\n\nhead .*\nfiles +greeting\n/s,
+      /\| It is polite\.\n\nThe agent’s last message:\n\| Done\.\n\nhead .*\nfiles +greeting\nnext +Review the branch/s,
     );
   });
 

@@ -47,13 +47,14 @@ async function reviewTwelve(peer: PeerProcess, repository: string, person: Env):
       () => terminal.lines,
     );
     expect(terminal.output).toContain(`feature${feature}.txt`);
-    // A second press must not answer the next question.
-    terminal.press({ 1: 'c', 2: 's', 4: 'mm' }[Number(feature)] ?? 'm');
+    terminal.press({ 1: 'c', 2: 's' }[Number(feature)] ?? 'm');
     if (feature === '1') {
       await terminal.shows(/What should the agent change\?/);
       // A terminal sends a pasted text at once, with a carriage return for each new line.
       terminal.press('Be polite.\rSay it twice.\r');
     }
+    // A second press must not answer the next question.
+    if (feature === '4') await terminal.shows(/feature4\nhead [^[]*\[m\].*\? m$/m).then(() => terminal.press('m'));
   }
   await terminal.ended();
   expect(terminal.output).toMatch(/10 approved, 1 sent back, 1 skipped\.\s+exit=0/);
