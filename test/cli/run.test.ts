@@ -69,6 +69,12 @@ describe('peer run', () => {
     expect(merge.output).toContain('exit=4');
   });
 
+  it('says how to permit a change of only workflows', async () => {
+    const home = { PEER_HOME: join(folder, 'home-with-workflow') };
+    const { stdout, stderr } = await runCli(work('mkdir -p .github/workflows; echo a > .github/workflows/a.yml'), home);
+    expect(stderr).toContain(`\n  peer retry ${idIn(stdout)} --allow-workflows --follow\n`);
+  });
+
   it('leaves alone what waits for another agent', async () => {
     const options = ['--no-mdns', '--listen', '127.0.0.1:0', '--executor', 'command', '--command', 'true'];
     const home = { PEER_HOME: join(folder, 'home-with-tasks') };

@@ -162,7 +162,7 @@ async function startNextRound(
   if (isAnswer && reply.type === 'submitted' && reply.view !== undefined && flags.json !== true)
     context.err(`note: ${explainNextRound(reply.view)}`);
   if (request?.allowWorkflows && reply.type === 'submitted')
-    context.err('note: the follow-ups on the pull request may change workflows too.');
+    context.err('note: later changes to this work may change workflows too.');
   // The warning about repeating was printed before the request.
   const notes = 'notes' in reply ? reply.notes?.filter((note) => note !== warning) : [];
   for (const note of notes ?? []) context.err(`note: ${sanitizeLine(note)}`);

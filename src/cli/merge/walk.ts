@@ -64,7 +64,7 @@ export async function explainResultsWithoutMesh(context: Context, repository: st
   await using reader = await openReader(context, undefined);
   const results = listResults((await reader?.client.tasks()) ?? [], repository);
   for (const work of results) context.err(formatByHandLine(work));
-  if (results.length > 0) throw new CliError(ExitCodes.noPeer, 'no peer is running, so the mesh cannot merge for you');
+  if (results.length > 0) throw new CliError(ExitCodes.noPeer, 'this PC has no mesh, so merge these results yourself');
 }
 
 /** Returns the results that wait for a review, the oldest first. */

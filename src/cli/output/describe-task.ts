@@ -82,7 +82,7 @@ export function describeTask(
     ),
   );
   const attempts = listShownAttempts(task);
-  const needsOnlyGit = work?.waitsFor === 'review' && work.pull === null && task.result?.testProblem === undefined;
+  const needsOnlyGit = work?.waitsFor === 'review' && work.pull === null;
   const details: readonly DetailRow[] = [
     ...rows.map((row) => withFirstStep([row.label, rowText(row)], needsOnlyGit ? null : firstStep)),
     savedWorkRow(task),

@@ -3,6 +3,7 @@ import { quoteIfNeeded } from '../../base/console-text.ts';
 import type { StartFlags } from '../../daemon/startup/start-options.ts';
 import { locateHome } from '../../peer/home/home.ts';
 import type { TaskJson } from '../../view/task-json.ts';
+import { needsPermission } from '../../view/text/permission-text.ts';
 import type { Context } from '../context.ts';
 import { loadSavedStartFlags } from '../start/saved-flags.ts';
 
@@ -49,9 +50,14 @@ export async function startPeerHint(context: Context, tasks: readonly TaskJson[]
 export const canBeContinued = ({ question, keptWork, attempts, state }: TaskJson): boolean =>
   question !== null || (state === 'failed' && (keptWork !== null || attempts.some(({ keptIn }) => keptIn !== null)));
 
-function nextStepOf({ id, question, plan }: TaskJson) {
+function nextStepOf(task: TaskJson) {
+  const { id, question, plan } = task;
   const shortId = id.slice(0, 8);
   const answer = `peer answer ${shortId} 'YOUR ANSWER' --follow`;
+  if (needsPermission(task)) {
+    const command = `peer retry ${shortId} --allow-workflows --follow`;
+    return { goal: 'publish the workflows', command, notes: [`To read them first, run \`peer diff ${shortId}\`.`] };
+  }
   if (question === null) {
     const note = `To see where and for how long the work is saved, run \`peer task ${shortId}\`.`;
     return { goal: 'continue from the saved work', command: `peer retry ${shortId} --follow`, notes: [note] };

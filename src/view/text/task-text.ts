@@ -157,8 +157,8 @@ export function nextStepText(task: TaskJson, nameOf: PeerNameLookup): string | n
 /** Says where a failed task's work is saved and how to use it. Returns null if no work is left. */
 export function savedWorkText(task: TaskJson, nameOf: PeerNameLookup): string | null {
   const { id, keptWork, attempts, retriedAs } = task;
-  if (needsPermission(task)) return permissionHint(task);
   if (retriedAs !== null) return null;
+  if (needsPermission(task)) return permissionHint(task);
   const retryCommand = `\`peer retry ${id.slice(0, 8)}\``;
   const attemptWithLocalWork = attempts.findLast(({ keptIn }) => keptIn !== null);
   const locationText =

@@ -123,7 +123,7 @@ describe('a stash', () => {
     const { published, prompts, reports, log } = start(keepsStash);
     expect(await published()).toMatchObject({ incomplete: true, pullRequest: { isPartial: true } });
     expect(pc.forge.pulls[0]?.body).toMatch(/^Part of #7\..*c is not ready\..*Not included.*the stash: c\.txt/s);
-    expect((await reports.wait('done')).summary).toContain('the stash: c.txt');
+    expect((await reports.wait('done')).resultDetails?.omissions?.strandedWork?.names).toEqual(['the stash: c.txt']);
     expect(await log()).toContain('+++ b/c.txt\n@@ -0,0 +1 @@\n+lost\n');
     expect(prompts).toHaveLength(2);
   });

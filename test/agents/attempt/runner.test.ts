@@ -257,7 +257,11 @@ describe('the fitness of this PC for a repository', () => {
     rmSync(pc.origin, { recursive: true });
     mkdirSync(pc.origin);
     const { reports } = pc.start(writes);
-    expect(await reports.wait('refused')).toEqual({ type: 'refused', why: { code: 'no-repository' } });
+    expect(await reports.wait('refused')).toEqual({
+      type: 'refused',
+      why: { code: 'no-repository' },
+      isBeforeAgent: true,
+    });
   });
 });
 

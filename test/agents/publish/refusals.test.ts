@@ -115,7 +115,7 @@ describe('a refusal that passes by itself is tried again:', () => {
     const { ending, next } = await attempt(writes);
     expect(ending).toEqual({ type: 'refused', why: { code: 'rate-limit' } });
     const asked = github.requests.length;
-    expect((await attempt('exit 1', next)).ending).toEqual(ending);
+    expect((await attempt('exit 1', next)).ending).toEqual({ ...ending, isBeforeAgent: true });
     expect(github.requests).toHaveLength(asked);
     const later = await onGitHub();
     expect((await later.attempt('exit 1', next)).ending).toMatchObject(opened);
@@ -217,7 +217,7 @@ describe('before an agent starts', () => {
   test('a token that may only read contents is refused', async () => {
     const { attempt, told } = await onGitHub({}, { contents: 'read' });
     expect([(await attempt(writes)).ending, told()]).toEqual([
-      { type: 'refused', why: { code: 'token-rights' } },
+      { type: 'refused', why: { code: 'token-rights' }, isBeforeAgent: true },
       null,
     ]);
   });

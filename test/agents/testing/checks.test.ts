@@ -54,7 +54,7 @@ describe.skipIf(reason !== null)('in a sandbox', () => {
     expect(log).toContain("These jobs of the repository's CI also run on your commit: `style`.");
     expect(log).not.toContain('`rm -rf');
     expect(body).toContain('| `make test` | 2 tests pass |\n| `style` | passes |\n| proof |');
-    expect(body).toContain('1 left to CI</summary>');
+    expect(body).toContain('Checks left to CI: `test: npm publish`.');
   });
 
   test('the warm checkout keeps the downloads of the rehearsal, and nothing else of it', async () => {
