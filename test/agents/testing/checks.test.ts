@@ -1,6 +1,5 @@
 // @module-tag slow
 
-import { getPriority } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { unpackChecks } from '../../../src/protocol/checks.ts';
@@ -74,11 +73,9 @@ describe.skipIf(reason !== null)('in a sandbox', () => {
     expect(text).not.toContain('without the change');
   });
 
-  test('the count of the base commit fills the caches that a stopped rehearsal has left cold', async () => {
-    // Only the rehearsal has a lower priority than this test, and so it never ends.
-    const wait = `[ $(nice) = ${getPriority()} ] || sleep 600`;
+  test('the tests of the base commit fill the caches for the next task, although the agent ends first', async () => {
     const compile = '[ -e ~/.cache/go-build ] || echo compiling; mkdir -p ~/.cache/go-build';
-    pc.personPushes({ ...suite, 'run.sh': `${wait}; ${compile}; echo ok 1` });
+    pc.personPushes({ ...suite, 'run.sh': `${compile}; echo ok 1` });
     const logs: string[] = [];
     for (const title of ['first', 'second']) {
       const options = { sandboxes: await sandboxesFor(pc.home), freeBytes: async () => 100 * 1024 ** 3 };
@@ -87,7 +84,8 @@ describe.skipIf(reason !== null)('in a sandbox', () => {
       logs.push(await log());
       await agents.close();
     }
-    expect(logs.map((log) => /^compiling$/m.test(log))).toEqual([true, false]);
+    // The first task's own checkout may be made before or after the caches are saved.
+    expect(logs[1]).toMatch(/verifying: make test\nok 1$/m);
   });
 
   test('a checkpoint does not suspend the rehearsal, because `script` would not go on afterwards', async () => {
