@@ -35,8 +35,10 @@ test.each<[string, string, Partial<Job>]>([
   if (agent !== 'rm half.txt') pc.personPushes({ 'other.txt': 'new\n' });
   const last = pc.start(agent, { ...job, ...changes });
   expect(await last.answered()).toMatchObject({ verified: false });
-  expect(last.reports.of('done')).toMatchObject([
-    { summary: expect.stringMatching(agent === 'rm half.txt' ? /^Adds b\.$/ : /half\.txt.*Adds b\.$/s) },
+  const [done] = last.reports.of('done');
+  expect([done?.summary, done?.resultDetails?.omissions?.unfinishedPaths?.names]).toEqual([
+    'Adds b.',
+    agent === 'rm half.txt' ? undefined : ['half.txt'],
   ]);
   expect([pc.filesOf(job.task), pc.trailerOf(job.task, 'Mesh-Attempt')]).toEqual([['a.txt', 'b.txt'], '3']);
   expect(readFileSync(checksFile(), 'utf8')).toBe(checks);

@@ -175,7 +175,11 @@ test('a server with a company’s certificate is used once git trusts it, and un
   try {
     const address = server.address();
     const url = `https://localhost:${address !== null && typeof address === 'object' ? address.port : 0}/origin.git`;
-    expect(await startAt(url).reports.wait('refused')).toEqual({ type: 'refused', why: { code: 'certificate' } });
+    expect(await startAt(url).reports.wait('refused')).toEqual({
+      type: 'refused',
+      why: { code: 'certificate' },
+      isBeforeAgent: true,
+    });
     setting('http.sslCAInfo', cert);
     const task = pc.task({ round: 2 });
     await startAt(url, task).published();

@@ -135,7 +135,7 @@ test('the pull request says what ran, and what did not', async () => {
   const tested = JSON.stringify({ scripts: { test: 'echo ok 1' } });
   pc.personPushes({ 'api/package.json': tested, 'web/package.json': tested });
   expect(await start({ executor: does('echo > web/a.js') }).published()).toMatchObject({ verified: true });
-  expect(body()).toContain('<details><summary>Checks · 1 test · no new tests · 1 unaffected by the change</summary>');
+  expect(body()).toContain('<details><summary>Checks · 1 test · no new tests</summary>');
   expect(body()).toContain('| `npm test in web` | 1 test passes |');
   expect(body()).toContain('\n- `npm test in api`: not run, because');
 });
