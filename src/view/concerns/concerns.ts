@@ -1,6 +1,6 @@
 /**
  * What the mesh's own results have against a merge. The poller, the report, the pull request and `peer merge` all use
- * this list. Keys and levels come from the results, and their details only add names to the texts. CI is no part of it,
+ * this list. Keys and levels come from the results, and their details only add names to the texts. The list omits CI,
  * and `decideMerge` says when a warning counts as accepted.
  */
 import { needsApproval } from '../../protocol/checks.ts';
