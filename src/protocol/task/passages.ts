@@ -17,6 +17,12 @@ export const PassageIds = {
 /** Whether the passage is a comment or a review. */
 export const isPost = ({ id }: Pick<Passage, 'id'>): boolean => /^(?:comment|review|line)-/.test(id);
 
+/** Returns the text of a post's passage without its heading. */
+export const bodyOf = ({ text }: Pick<Passage, 'text'>): string => text.slice(text.indexOf('\n') + 1);
+
+/** The digest of a passage whose comment is gone. */
+export const deletedDigest = 'deleted';
+
 export const passageSeparator = '\n\n';
 
 export const toPassage = (id: string, text: string, kind?: Passage['kind']): Passage => ({

@@ -1,9 +1,7 @@
 /** The passages that stand in for deleted comments. This file is pure. */
 
-import type { Passage } from '../../protocol/task/passages.ts';
+import { deletedDigest, type Passage } from '../../protocol/task/passages.ts';
 import type { Post } from './posts.ts';
-
-export const deletedDigest = 'deleted';
 
 /** Whether a follow-up's request quotes a comment, a review or a thread that is gone. */
 export function isDeletedRequest({ id }: Passage, deleted: readonly Passage[], posts: readonly Post[]): boolean {

@@ -33,7 +33,7 @@ export function joinWithHistory(draft: Draft, news: readonly Passage[], earlier:
 }
 
 /** Whether the passage quotes a review, a comment or a thread that a follow-up is to answer. */
-export const isRequestPassage = ({ id }: Passage): boolean => /^(?:request|thread)-/.test(id);
+const isRequestPassage = ({ id }: Passage): boolean => /^(?:request|thread)-/.test(id);
 
 /** Lists the requests of a failed follow-up that are not among the `news` of the one that continues its work. */
 export function listWithdrawnRequests(failed: KnownTask | null, news: readonly Passage[]): readonly Passage[] {

@@ -12,7 +12,7 @@ import { Writers } from '../commands/access/writers.ts';
 import { parseMessage } from '../commands/syntax/grammar.ts';
 import type { Mesh } from '../mesh/mesh.ts';
 import { lookupOf } from '../mesh/mesh-tasks.ts';
-import { type CommentNote, listAgentTasks, type TaskLookup } from '../tasks/known-task.ts';
+import { listAgentTasks, type TaskLookup } from '../tasks/known-task.ts';
 import { fitPassages } from './fit.ts';
 import { passagesWithNotes } from './history.ts';
 import { formatDescription, idOfPost, listPullPosts, type Post, toPost } from './posts.ts';
@@ -36,13 +36,6 @@ export function withQuote(note: Note, id: string, issue: number, text: string, i
 export function toPostNote(post: Post, issue: number, intro = ''): Note {
   const { text } = parseMessage(post.body);
   return withQuote(toRemarkNote(post.id, post.by, post.editedAt, intro + text), idOfPost(post), issue, text, intro);
-}
-
-/** Whether the comment was edited after it was sent as this note. An older peer has sent its start, and no digest. */
-export function isNoteOutdated(note: CommentNote, body: string): boolean {
-  const { text } = parseMessage(body);
-  if (note.digest !== undefined) return note.digest !== digestOf(text);
-  return ![excerptOf(text, maxExcerptLength), text.slice(0, Limits.answer).toWellFormed()].includes(note.text);
 }
 
 /** Returns the note with all of its text and its linked issues. An edited comment is left to a later note. @throws ForgeError */

@@ -58,9 +58,6 @@ export function passageOfPost(post: Post, label = post.place === 'review' ? 'Rev
   return { id: idOfPost(post), digest: digestOf(text), text: text && `${heading}\n${text}` };
 }
 
-/** Returns the text of a post's passage without its heading. */
-export const bodyOf = ({ text }: Pick<Passage, 'text'>): string => text.slice(text.indexOf('\n') + 1);
-
 export const titleOf = ({ title, number }: Issue): string => visibleTitle(title, Limits.title) || `Issue ${number}`;
 
 /** The digest of the description also covers the title, because one note tells of both. */

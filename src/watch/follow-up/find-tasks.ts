@@ -3,7 +3,6 @@
 import type { RepositoryName } from '../../forge/names.ts';
 import { endTimeOf, isTerminal, notesWithText, type TaskState } from '../../protocol/state.ts';
 import { discardedUsdOf } from '../../protocol/task/discarded-costs.ts';
-import { passagesOf } from '../../protocol/task/passages.ts';
 import { existingBranchOf } from '../../protocol/task/source.ts';
 import { endOf, isResumable, questionOf } from '../../protocol/task-end.ts';
 import { addUsd, remainingUsd } from '../../protocol/values/money.ts';
@@ -11,14 +10,13 @@ import { isRecheck, pullKeyPrefix } from '../../protocol/values/task-key.ts';
 import { watchKeyOf } from '../../protocol/watch.ts';
 import { pullTrackingMs } from '../../view/groups.ts';
 import { isRequested } from '../../view/work.ts';
-import { isRequestPassage } from '../conversation/follow-up.ts';
 import type { MeshView } from '../mesh/mesh.ts';
 import { canKeepWork, outlivesItsComments } from '../replies/deletion.ts';
+import { listHeardPosts } from '../tasks/agent-task.ts';
 import { findAnsweredTask, requesterOf } from '../tasks/answered-task.ts';
 import { listRounds } from '../tasks/issue-rounds.ts';
 import {
   commentIdsToAnswer,
-  commentNotesOf,
   type KnownTask,
   listAgentTasks,
   noteCommentIds,
@@ -89,6 +87,7 @@ export const toFollowUpTask = (
   known: KnownTask,
 ): FollowUpTask => ({
   ...describeTask(known),
+  heard: listHeardPosts(known),
   askedLogin: requesterOf(known),
   isAnswer: findAnsweredTask(lookup, known) !== null,
   ...(hasWorkToKeep(known) &&
@@ -98,7 +97,6 @@ export const toFollowUpTask = (
   ...(!isTerminal(known.state) && {
     hasEarlierWork: known.task.body.savedWork !== undefined,
     outlivesItsComments: outlivesItsComments(lookup, versions, known),
-    requests: passagesOf(known.task.body).filter(isRequestPassage),
   }),
 });
 
@@ -122,10 +120,8 @@ const describeTask = ({ task: { body }, state }: KnownTask): FollowUpTask => ({
   ...(body.source.type === 'pull' && {
     isFromBot: body.source.isFromBot === true,
     threadIds: body.source.threads,
-    commentIds: body.source.comments ?? [],
     readUntil: body.source.readUntil ?? body.createdAt,
   }),
-  notes: commentNotesOf(state),
   messages: [
     ...(body.source.type === 'pull' ? [] : (body.answers ?? []).map(({ answer }) => answer)),
     ...notesWithText(state).flatMap(({ by, text }) => (by === null ? text : [])),

@@ -2,7 +2,7 @@ import type { Passage } from '../../protocol/task/passages.ts';
 import type { TaskSource } from '../../protocol/task/source.ts';
 import type { CommitId, TaskId, TaskKey, WallMs } from '../../protocol/values/ids.ts';
 import type { PullRequestStatus, Watch } from '../../protocol/watch.ts';
-import type { CommentNote } from '../tasks/known-task.ts';
+import type { AgentTask } from '../tasks/agent-task.ts';
 
 /**
  * A pull request that the mesh follows. Either the mesh opened it, or it is adopted: a user asked the mesh to follow
@@ -36,7 +36,7 @@ export interface ExpiredPull {
   readonly expiredAt: number;
 }
 
-export interface FollowUpTask {
+export interface FollowUpTask extends AgentTask {
   readonly key: TaskKey;
   readonly hasEnded: boolean;
   /** Whether the task has finished successfully. */
@@ -51,22 +51,8 @@ export interface FollowUpTask {
   readonly messages?: readonly string[];
   /** The review threads that the task addresses. */
   readonly threadIds?: readonly number[];
-  /** The ids of the top-level comments in the task's prompt, whether or not the agent has answered them. */
-  readonly commentIds?: readonly number[];
-  /** The comments that were sent to the agent after the prompt, with the text that they had at that time. */
-  readonly notes?: readonly CommentNote[];
-  /** The task's prompt contains the comments as they were at this time. Later edits are missing. */
-  readonly readUntil?: WallMs;
-  readonly createdAt?: WallMs;
-  /** When the task's last attempt began. Absent if no attempt has begun. */
-  readonly startedAt?: WallMs | undefined;
-  readonly endedAt?: WallMs | null;
   /** Whether a review bot's threads have started it. */
   readonly isFromBot?: boolean;
-  /** Whether the agent has stopped to ask a question. */
-  readonly hasAsked?: boolean;
-  /** The person whom its question is for. Absent if an older peer has made a follow-up. */
-  readonly askedLogin?: string | undefined;
   /** Whether it has got an answer, a hint or a note from an earlier round of its key. */
   readonly hasReplies?: boolean;
   /** Whether it carries the answer to an earlier task's question. */
@@ -75,8 +61,6 @@ export interface FollowUpTask {
   readonly hasEarlierWork?: boolean;
   /** Whether it goes on even if all of its comments are deleted. */
   readonly outlivesItsComments?: boolean;
-  /** The requests in an open task's prompt. */
-  readonly requests?: readonly Passage[];
   /** Whether the peer has resolved the task's conflict by itself. */
   readonly hadNoAgent?: boolean;
 }

@@ -2,35 +2,24 @@
 
 import { notesWithText } from '../../protocol/state.ts';
 import { excerptOf } from '../../protocol/task/excerpt.ts';
+import { deletedDigest } from '../../protocol/task/passages.ts';
 import { repliesOf } from '../../protocol/task/replies.ts';
 import type { Note } from '../../protocol/values/attempt/notes.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
-import { deletedDigest } from '../conversation/deleted.ts';
 import { toRemarkNote } from '../conversation/notes.ts';
 import type { MeshCommand, MeshView } from '../mesh/mesh.ts';
+import type { AgentTask, HeardPost } from '../tasks/agent-task.ts';
 import { carriesApproval, findAnsweredTask } from '../tasks/answered-task.ts';
 import type { KnownTask, TaskLookup } from '../tasks/known-task.ts';
+import { triggerCommentsOf } from '../tasks/known-task.ts';
 
-/** A comment that an open task has received. `id` names its passage. */
-export interface ReceivedComment {
-  readonly id: string;
-  readonly text: string;
-  readonly isDeleted: boolean;
-}
-
-export interface ReceivedWords {
-  /** The comments that have started the task. */
-  readonly requests: readonly ReceivedComment[];
-  readonly notes: readonly ReceivedComment[];
-  /** Whether the task has a reason to go on without any of these. */
-  readonly goesOn: boolean;
-}
-
-/** Returns `end` if nothing is left for which the task works. Otherwise returns the comments to withdraw. */
-export function decideDeletion({ requests, notes, goesOn }: ReceivedWords): 'end' | readonly ReceivedComment[] {
-  const all = [...requests, ...notes];
-  const deleted = all.filter(({ isDeleted }) => isDeleted);
-  return !goesOn && requests.length > 0 && deleted.length === all.length ? 'end' : deleted;
+/**
+ * Returns `end` if nothing is left for which the task works. Otherwise returns the comments to withdraw. A task that
+ * `goesOn` has a reason to work without any of them.
+ */
+export function decideDeletion({ heard = [] }: AgentTask, deleted: readonly HeardPost[], goesOn: boolean) {
+  const isWanted = goesOn || heard.some((post) => post.role !== 'context' && !deleted.includes(post));
+  return !isWanted && deleted.some(({ role }) => role === 'request') ? 'end' : deleted;
 }
 
 /** An older leader ignores `keepsWork`, and its cancellation deletes the saved work of all rounds. */
@@ -50,10 +39,11 @@ export function outlivesItsComments(
   const hasTypedWords = [...notesWithText(known.state), ...(body.source.type === 'pull' ? repliesOf(body) : [])].some(
     isTyped,
   );
+  const isByLabel = body.source.type === 'issue' && triggerCommentsOf(body.source).includes(null);
   const wouldLoseWork = body.savedWork !== undefined && !canKeepWork(versions);
   // The approval of a plan is a request. Without it, no agent may build the plan.
-  if (carriesApproval(lookup, known)) return hasTypedWords;
-  return findAnsweredTask(lookup, known) !== null || hasTypedWords || wouldLoseWork;
+  if (carriesApproval(lookup, known)) return isByLabel || hasTypedWords;
+  return findAnsweredTask(lookup, known) !== null || isByLabel || hasTypedWords || wouldLoseWork;
 }
 
 /** Ends a task whose request is gone. The saved work of earlier rounds stays. */
@@ -68,7 +58,7 @@ export const toWithdrawal = ({ task }: KnownTask, reason: string): MeshCommand =
 const maxQuoteLength = 1_000;
 
 /** The note quotes the comment, because an agent cannot tell its comments apart by their ids. */
-export function toDeletionNote({ id, text }: ReceivedComment, issue: number, at: WallMs): Note {
+export function toDeletionNote({ id, text }: HeardPost, issue: number, at: WallMs): Note {
   const quote = text === '' ? '' : `\n\n${excerptOf(text, maxQuoteLength).replaceAll(/^/gm, '> ')}`;
   const words = `${text === '' ? 'My last' : 'This'} comment was deleted, and no longer counts. All else that you were told still holds.${quote}`;
   return { ...toRemarkNote(id, 'Somebody', at, words), about: { id, digest: deletedDigest, issue, isCut: false } };

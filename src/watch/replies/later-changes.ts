@@ -6,9 +6,8 @@ import { isByMesh } from '../../forge/text/replies.ts';
 import type { Comment, Issue } from '../../forge/tracker.ts';
 import { notesWithText } from '../../protocol/state.ts';
 import { conversationOf } from '../../protocol/task/conversation.ts';
-import { PassageIds, passagesOf } from '../../protocol/task/passages.ts';
+import { PassageIds } from '../../protocol/task/passages.ts';
 import { storedReasons } from '../../protocol/task-end.ts';
-import { commentKey, type Note } from '../../protocol/values/attempt/notes.ts';
 import { digestOf } from '../../protocol/values/attempt/passage-version.ts';
 import type { TaskId, WallMs } from '../../protocol/values/ids.ts';
 import { setBounded } from '../../protocol/values/set-bounded.ts';
@@ -16,22 +15,21 @@ import { issueKey } from '../../protocol/values/task-key.ts';
 import type { Writers } from '../commands/access/writers.ts';
 import { hasPeerCommand, isOnlyCommand, parsePeerCommand } from '../commands/syntax/grammar.ts';
 import { dropUnmeantQuotes } from '../commands/syntax/quotes.ts';
-import { deletedDigest } from '../conversation/deleted.ts';
 import { passagesWithNotes } from '../conversation/history.ts';
-import { isNoteOutdated, tellAgent, toPostNote, withQuote } from '../conversation/notes.ts';
-import { bodyOf, formatDescription, toPost } from '../conversation/posts.ts';
+import { tellAgent, withQuote } from '../conversation/notes.ts';
+import { formatDescription, toPost } from '../conversation/posts.ts';
 import { findTrustedEditor } from '../conversation/read/approval.ts';
 import { hasOtherDescription } from '../conversation/read/reread.ts';
+import { findUnheard, toUnheardNote } from '../conversation/unheard.ts';
 import type { Mesh } from '../mesh/mesh.ts';
 import { lookupOf, roundsOf } from '../mesh/mesh-tasks.ts';
+import { type HeardPost, readingMs } from '../tasks/agent-task.ts';
 import { requesterOf } from '../tasks/answered-task.ts';
 import type { KnownTask } from '../tasks/known-task.ts';
-import { noteCommentIds } from '../tasks/known-task.ts';
-import { type IssueRound, isMissingFromPrompt, readingMs } from '../tasks/rounds.ts';
-import type { ReceivedComment } from './deletion.ts';
+import type { IssueRound } from '../tasks/rounds.ts';
 import { decideDeletion, outlivesItsComments, toDeletionNote, toWithdrawal } from './deletion.ts';
 
-export const maxEditNotes = 2;
+const maxEditNotes = 2;
 const maxRememberedIssues = 1_000;
 
 /** Its async methods throw ForgeError. */
@@ -53,54 +51,55 @@ export class LaterChanges {
     const key = issueKey(this.#forge.name, issue.number);
     const round = roundsOf(this.#mesh, key).find(({ endedAt }) => endedAt === null);
     const task = round?.task === undefined ? null : lookupOf(this.#mesh).task(round.task);
-    if (task !== null) await this.#tellEdit(task, issue, now);
     if (round === undefined || task === null) return;
-    const { requestIds = [], notes = [], requestedAt, readUntil = requestedAt } = round;
+    await this.#tellEdit(task, issue, now);
+    const { heard = [], pull, requestedAt, createdAt = requestedAt, readUntil = requestedAt } = round;
     // The follower of a pull request looks after the other comments of the tasks on its branch.
-    const hasNews = round.pull === null && (heardAt > readUntil || notes.length > 0);
-    if (!hasNews && requestIds.every((id) => id === null)) return;
+    const isOurs = ({ role }: Pick<HeardPost, 'role'>): boolean => pull === null || role === 'request';
+    const hasNews = pull === null && heardAt > readUntil;
+    if (!hasNews && !heard.some((post) => post.role !== 'context' && isOurs(post))) return;
     const listed = await nullIfNotFound(this.#forge.tracker.listComments(issue.number));
     if (listed === null) return;
     const comments = dropUnmeantQuotes(listed, listed);
-    if ((await this.#followDeletions(task, round, issue.number, comments, now)) === 'ended') return;
-    for (const comment of comments.filter(({ id }) => round.pull === null || requestIds.includes(id))) {
-      const note = findNote(comment, round, task, now);
-      if (note === null || comment.isUnconfirmed || !(await this.#writers.has(note.by ?? ''))) continue;
-      const isEditorUnknown = comment.editedAt > comment.at && (await this.#forge.tracker.hasUnseenEditors?.());
-      if (!isEditorUnknown) await tellAgent(this.#mesh, key, note);
+    const posts = comments.map((comment) => toPost(comment, 'issue'));
+    // A webhook may bring a comment before the forge lists it.
+    const isCovered = (post: HeardPost): boolean =>
+      now - createdAt > readingMs && (post.issue ?? issue.number) === issue.number;
+    const { added, edited, deleted } = findUnheard({ ...round, readUntil }, posts, isCovered);
+
+    const decision = deleted.length === 0 ? [] : await this.#decideDeletion(task, round, deleted, comments);
+    if (decision === 'end') return void (await this.#mesh.send(toWithdrawal(task, storedReasons.withdrawal)));
+    // A bare command has no words to withdraw.
+    for (const post of decision.filter(({ text }) => text !== ''))
+      await tellAgent(this.#mesh, key, toDeletionNote(post, issue.number, requestedAt));
+    const remarks = added.filter(({ body }) => pull === null && !hasPeerCommand(body));
+    for (const post of [...remarks, ...edited.filter(isOurs)]) {
+      const note = toUnheardNote(post, issue.number);
+      if (note.text !== '' && (await this.#isTrusted(comments.find(({ id }) => id === post.id))))
+        await tellAgent(this.#mesh, key, note);
     }
   }
 
-  async #followDeletions(task: KnownTask, round: IssueRound, issue: number, comments: readonly Comment[], now: WallMs) {
-    const { requestIds = [], requestedAt, createdAt = requestedAt } = round;
-    const passages = passagesOf(task.task.body);
-    const receive = (id: number, text: string): ReceivedComment => ({
-      id: commentKey(id),
-      text: [text, ...listCorrections(task, commentKey(id))].join('\n\n'),
-      // A webhook may bring a comment before the forge lists it.
-      isDeleted: now - createdAt > readingMs && !comments.some((comment) => comment.id === id),
-    });
-    const textOf = (id: number): string =>
-      bodyOf(passages.find((passage) => passage.id === commentKey(id)) ?? { text: '' });
-    const requests = requestIds.flatMap((id) => (id === null ? [] : receive(id, textOf(id))));
-    const notes = (round.notes ?? []).flatMap(({ id, text, issue: place = issue }) =>
-      place === issue ? receive(id, text) : [],
-    );
-    if (![...requests, ...notes].some(({ isDeleted }) => isDeleted)) return 'open';
+  /** Whether the comment has words for the agent, and all of them are by a user with write access. */
+  async #isTrusted(comment: Comment | undefined): Promise<boolean> {
+    if (!comment?.by || comment.by.isBot || comment.isUnconfirmed) return false;
+    if (isByMesh(comment.body) || isOnlyCommand(comment.body) || !(await this.#writers.has(comment.by.login)))
+      return false;
+    return comment.editedAt <= comment.at || !(await this.#forge.tracker.hasUnseenEditors?.());
+  }
+
+  async #decideDeletion(
+    task: KnownTask,
+    round: IssueRound,
+    deleted: readonly HeardPost[],
+    comments: readonly Comment[],
+  ) {
     // A bot that may start work has no write access. It may delete its comment in order to post a new one.
     const isByBot = !(await this.#writers.hasKnown(requesterOf(task) ?? null));
     const goesOn =
-      requestIds.includes(null) ||
-      notes.length < (round.notes?.length ?? 0) ||
       outlivesItsComments(lookupOf(this.#mesh), this.#mesh.view().versions(), task) ||
-      (await this.#hasLaterRequest(comments, requestedAt));
-    const decision = decideDeletion({ requests: isByBot ? [] : requests, notes, goesOn });
-    if (decision === 'end') await this.#mesh.send(toWithdrawal(task, storedReasons.withdrawal));
-    // A bare command has no words to withdraw.
-    else
-      for (const comment of decision.filter(({ text }) => text !== ''))
-        await tellAgent(this.#mesh, task.task.body.key, toDeletionNote(comment, issue, requestedAt));
-    return decision === 'end' ? 'ended' : 'open';
+      (await this.#hasLaterRequest(comments, round.requestedAt));
+    return decideDeletion(round, isByBot ? deleted.filter(({ role }) => role === 'note') : deleted, goesOn);
   }
 
   /** The comment that replaces a deleted one may not have become a note yet. */
@@ -134,35 +133,4 @@ export class LaterChanges {
     if (notesWithText(known.state).at(-1)?.text !== note.text) await tellAgent(this.#mesh, body.key, note);
     setBounded(this.#settledDigests, id, rawDigest, maxRememberedIssues);
   }
-}
-
-/** Lists the notes that have told the agent of the comment's edits. A deletion withdraws those too. */
-const listCorrections = ({ state }: KnownTask, id: string): readonly string[] =>
-  notesWithText(state).flatMap(({ key, about, text }) =>
-    key !== id && about?.id === id && about.digest !== deletedDigest ? text : [],
-  );
-
-/** Returns a note for a comment that was edited, or for a remark from before the agent's start that its prompt lacks. */
-function findNote(comment: Comment, round: IssueRound, task: KnownTask, now: WallMs): Note | null {
-  const { id, issue, by, at, editedAt, body } = comment;
-  const { requestIds = [], notes = [], createdAt = 0, startedAt = now } = round;
-  if (by === null || by.isBot || isByMesh(body)) return null;
-  const { outline = [] } = conversationOf(task.task.body);
-  const isInPrompt = requestIds.includes(id) || outline.some((passage) => passage.id === commentKey(id));
-  const isCorrected =
-    (isInPrompt && editedAt > Math.max(at, createdAt - readingMs)) ||
-    notes.some((note) => note.id === id && isNoteOutdated(note, body));
-  const isLeftOut =
-    at <= startedAt &&
-    !isInPrompt &&
-    !noteCommentIds(task.state).includes(id) &&
-    isMissingFromPrompt({ at, text: body }, round) &&
-    !hasPeerCommand(body);
-  if (!(isCorrected || isLeftOut) || isOnlyCommand(body)) return null;
-  const note = toPostNote(
-    toPost(comment, 'issue'),
-    issue,
-    isCorrected ? 'I have corrected my request. It now says:\n\n' : '',
-  );
-  return note.text === '' ? null : note;
 }

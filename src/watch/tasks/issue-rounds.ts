@@ -1,21 +1,14 @@
 /** Turns the tasks of an issue into its rounds. This file is pure. */
 
-import { isDuplicate, notesWithText } from '../../protocol/state.ts';
+import { isDuplicate } from '../../protocol/state.ts';
 import { conversationOf } from '../../protocol/task/conversation.ts';
 import { existingBranchOf, isPlanning } from '../../protocol/task/source.ts';
 import { decodeEnd, endOf, isResumable } from '../../protocol/task-end.ts';
-import { parseCommentKey, versionOfNote } from '../../protocol/values/attempt/notes.ts';
 import { type TaskId, type TaskKey, type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { hasPlanLabel } from '../../protocol/watch.ts';
+import { listHeardPosts } from './agent-task.ts';
 import { findAnsweredTask, requesterOf } from './answered-task.ts';
-import {
-  commentIdsToAnswer,
-  commentNotesOf,
-  type KnownRound,
-  type KnownTask,
-  noteCommentIds,
-  type TaskLookup,
-} from './known-task.ts';
+import type { KnownRound, KnownTask, TaskLookup } from './known-task.ts';
 import type { IssueRound } from './rounds.ts';
 
 /** Whether the task is to present a plan, or has presented one unasked. */
@@ -65,7 +58,7 @@ export function listRounds(lookup: TaskLookup, key: TaskKey): readonly (IssueRou
       task: round.task,
       ...request.facts,
       ...(continued !== null && { readUntil: continued.readUntil, answers }),
-      ...(known !== null && wordsOf(lookup, known)),
+      ...(known !== null && wordsOf(lookup, known, !request.isRetry)),
       ...(known !== null && isAboutPlan(known) && { isPlanning: true }),
       ...outcomeOf(round, known, request.facts.requestedAt),
       ...(!isResumedOnPull(lookup, known) &&
@@ -78,19 +71,11 @@ export function listRounds(lookup: TaskLookup, key: TaskKey): readonly (IssueRou
   });
 }
 
-function wordsOf(lookup: TaskLookup, known: KnownTask) {
+function wordsOf(lookup: TaskLookup, known: KnownTask, isTriggered: boolean) {
   const { source } = known.task.body;
-  const { outline = [] } = conversationOf(known.task.body);
-  const passageIds = [...outline, ...notesWithText(known.state).map(versionOfNote)].map(({ id }) => id);
-  const requestIds = source.type === 'pull' ? commentIdsToAnswer(source) : [triggerOf(known)?.comment ?? []].flat();
   const asking = findAnsweredTask(lookup, known);
   return {
-    heardCommentIds: [
-      ...passageIds.flatMap((id) => parseCommentKey(id) ?? []),
-      ...noteCommentIds(known.state),
-      ...requestIds,
-    ],
-    ...(known.state.notes && { notes: commentNotesOf(known.state) }),
+    heard: listHeardPosts(known, isTriggered),
     ...(asking !== null && { answerers: [asking, known].flatMap((one) => requesterOf(one) ?? []) }),
     ...(source.type === 'issue' && { author: source.author }),
   };
@@ -116,12 +101,8 @@ function requestOf(known: KnownTask | null, previousEnd: WallMs, earlierTriggers
   const trigger = triggerOf(known);
   // If the forge's clock is ahead, a short task may end before the time of its own trigger.
   const isRetry = trigger === undefined || trigger.at <= previousEnd || earlierTriggers.includes(trigger.at);
-  const facts = {
-    requestedAt: wallMs(Math.max(previousEnd, isRetry ? createdAt : trigger.at)),
-    createdAt,
-    ...(!isRetry && { requestIds: [...(trigger.earlier ?? []), trigger.comment ?? null] }),
-  };
-  return { isRetry, facts };
+  const requestedAt = wallMs(Math.max(previousEnd, isRetry ? createdAt : trigger.at));
+  return { isRetry, facts: { requestedAt, createdAt } };
 }
 
 function outcomeOf({ end, endedAt }: KnownRound, known: KnownTask | null, requestedAt: WallMs) {

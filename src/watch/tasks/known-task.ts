@@ -1,6 +1,6 @@
 import type { Task } from '../../protocol/record.ts';
 import type { Resolution } from '../../protocol/resolution.ts';
-import { isDuplicate, notesWithText, type TaskState, type TerminalPhase } from '../../protocol/state.ts';
+import { isDuplicate, type TaskState, type TerminalPhase } from '../../protocol/state.ts';
 import type { TaskHistoryEvent } from '../../protocol/summary.ts';
 import type { TaskSource } from '../../protocol/task/source.ts';
 import { parseCommentKey } from '../../protocol/values/attempt/notes.ts';
@@ -49,20 +49,11 @@ export const commentIdsToAnswer = ({
   comments = [],
 }: Extract<TaskSource, { type: 'pull' }>): readonly number[] => [...reviews, ...comments];
 
+/** Lists the comments that have started work on an issue. Null stands for a label or a terminal. */
+export const triggerCommentsOf = ({ trigger }: Extract<TaskSource, { type: 'issue' }>): readonly (number | null)[] => [
+  ...(trigger?.earlier ?? []),
+  trigger?.comment ?? null,
+];
+
 export const noteCommentIds = ({ notes = [] }: TaskState): readonly number[] =>
   notes.flatMap(({ key }) => parseCommentKey(key) ?? []);
-
-/** A comment that was sent to an agent, as it was then. */
-export interface CommentNote {
-  readonly id: number;
-  readonly text: string;
-  readonly digest?: string | undefined;
-  /** The issue or pull request that has the comment. */
-  readonly issue?: number | undefined;
-}
-
-export const commentNotesOf = (state: TaskState): readonly CommentNote[] =>
-  notesWithText(state).flatMap(({ key, text, about }) => {
-    const id = parseCommentKey(key);
-    return id === null ? [] : { id, text, digest: about?.digest, issue: about?.issue };
-  });

@@ -2,34 +2,19 @@
 import type { TaskId, WallMs } from '../../protocol/values/ids.ts';
 import type { Command } from '../commands/command.ts';
 import { parseMessage } from '../commands/syntax/grammar.ts';
-import type { CommentNote } from './known-task.ts';
+import { type AgentTask, roleOf } from './agent-task.ts';
 
 /** One task of an issue. An issue gets a new task, called a round, each time work on it starts again. */
-export interface IssueRound {
+export interface IssueRound extends AgentTask {
   readonly task?: TaskId;
-  /** When the task was requested. */
+  /** When the task was requested. After `--backlog` or a wait for other issues, it is submitted much later. */
   readonly requestedAt: WallMs;
-  /** When it was submitted. After `--backlog` or a wait for other issues, that is much later. */
-  readonly createdAt?: WallMs;
-  /** Set for a retry that could not read the forge. Its task lacks the issue's comments from this time on. */
-  readonly readUntil?: WallMs;
-  /** The answers and notes that its prompt has from earlier rounds. */
+  /** Set with `readUntil`, for a retry that could not read the forge: the answers and notes of earlier rounds. */
   readonly answers?: readonly string[];
-  /** The comments that its agent has, in the prompt or as notes. */
-  readonly heardCommentIds?: readonly number[];
-  /** The comments that were sent to its agent, with the texts that they had then. */
-  readonly notes?: readonly CommentNote[];
-  /** The comments that have started it. Null stands for a label. */
-  readonly requestIds?: readonly (number | null)[];
   /** Set if it carries an answer: who was asked, and who has answered. They may correct that without `/peer`. */
   readonly answerers?: readonly string[];
   /** Who has opened the issue. */
   readonly author?: string;
-  /** When the last attempt of an open task began. */
-  readonly startedAt?: WallMs | undefined;
-  /** The person whom its question mentions. */
-  readonly askedLogin?: string;
-  /** Null while the task is open. */
   readonly endedAt: WallMs | null;
   /** Number of the pull request that the task opened, or adds to. */
   readonly pull: number | null;
@@ -45,8 +30,6 @@ export interface IssueRound {
   readonly wasCancelled?: boolean;
   /** True if its agent found nothing to do. */
   readonly hadNothingToDo?: boolean;
-  /** True if the task ended with a question to the user. */
-  readonly hasAsked?: boolean;
   /** True if the task failed or asked a question, and no user has responded yet. */
   readonly needsPerson?: boolean;
   /** When a user dismissed the failure or question. */
@@ -90,15 +73,11 @@ export const isMissingFromPrompt = ({ at, text }: Said, { requestedAt, readUntil
 export const isInstructionDuring = (command: Command, round: IssueRound): boolean =>
   command.hasInstructions && !hasEndedBefore(command.at, round) && isMissingFromPrompt(command, round);
 
-export const hasHeard = ({ heardCommentIds = [] }: IssueRound, { comment }: Command): boolean =>
-  comment !== null && heardCommentIds.includes(comment);
+export const hasHeard = (round: IssueRound, { comment }: Command): boolean => roleOf(round, comment) !== undefined;
 
 /** Returns the open round whose agent lacks the command's instructions. */
 export const findRoundToTell = (command: Command, rounds: readonly IssueRound[]): IssueRound | undefined =>
   rounds.find((round) => round.endedAt === null && isInstructionDuring(command, round) && !hasHeard(round, command));
-
-/** A task is made a moment after its issue was read. */
-export const readingMs = 10_000;
 
 /** Whether the last round has ended without the comment, and without a pull request on which it could follow. */
 export function wasMissed(command: Command, rounds: readonly IssueRound[]): boolean {

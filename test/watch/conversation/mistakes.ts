@@ -53,8 +53,8 @@ export class Mistakes {
     if (world.agent.turn?.session.text.endsWith('Thanks!')) this.#fail('thanks have become a note');
   }
 
-  /** Deletes a reply while its agent works, and writes the right one. */
-  async replaceReply(isAnswer: boolean): Promise<void> {
+  /** Deletes a reply while its agent works, and writes the right one. `goesOn` is null if that depends on the channel. */
+  async replaceReply(goesOn: boolean | null): Promise<void> {
     const world = this.#world;
     const wrong = this.#write('a wrong reply', 'free');
     const id = this.#replies.comment(wrong);
@@ -66,8 +66,8 @@ export class Mistakes {
     world.deleteComment(id);
     if (this.#random.chance(0.6)) {
       await world.pass();
-      if (this.#isWorking() !== isAnswer)
-        this.#fail(isAnswer ? 'a deleted answer has ended its round' : 'a deleted request goes on');
+      if (goesOn !== null && this.#isWorking() !== goesOn)
+        this.#fail(goesOn ? 'a deleted answer has ended its round' : 'a deleted request goes on');
       if (!this.#isWorking()) await world.endTurn('stopped');
     }
     const right = this.#write('the right reply');
@@ -81,15 +81,41 @@ export class Mistakes {
     if (isStillValid) this.#fail('the agent still believes a deleted reply');
   }
 
-  /** Edits an answer on the issue while its agent works. */
-  async editAnswer(): Promise<void> {
-    const wrong = this.#write('an answer with a typing error', 'free');
-    const id = this.#replies.comment(wrong);
-    await this.#world.waitForAgent();
-    await this.#world.pass(1);
-    const right = this.#write('an edited answer');
-    this.#world.editComment(id, `/peer ${right.text}`);
-    await this.#expectHeard(right);
+  /**
+   * Edits a reply while its agent works. Returns false if only the next follow-up has got the new text. That depends on
+   * the channel of earlier replies, so the conversation cannot be compared any further.
+   */
+  async editReply(): Promise<boolean> {
+    const world = this.#world;
+    const { pull } = world;
+    const wrong = this.#write('a reply with a typing error', 'free');
+    const id = this.#replies.comment(wrong, '/peer ', this.#random.pick([1, pull?.number ?? 1]));
+    await world.waitForAgent();
+    await world.pass(1);
+    const right = Object.assign(this.#write('an edited reply', 'free'), { awaitsReply: true });
+    world.editComment(id, `/peer ${right.text}`);
+    await world.pass();
+    const fate = this.#random.pick(['passed', 'asks', 'quits'] as const);
+    if (pull !== undefined && !world.agent.turn?.session.text.includes(right.text)) {
+      await world.endTurn(fate);
+      await world.waitForAgent();
+    }
+    right.standing = 'due';
+    world.ledger.checkSession(world.agent.turn?.session.text ?? '', [right]);
+    return pull === undefined;
+  }
+
+  /** Deletes a note to the working agent, which goes on. */
+  async deleteNote(): Promise<void> {
+    const world = this.#world;
+    const id = this.#replies.comment(this.#write('a wrong note', 'free'));
+    await world.pass();
+    const heardBefore = world.agent.turn?.session.text.length;
+    world.deleteComment(id);
+    await world.pass();
+    if (!this.#isWorking()) this.#fail('a deleted note has ended its task');
+    else if (!world.agent.turn?.session.text.slice(heardBefore).includes('no longer counts'))
+      this.#fail('the agent still believes a deleted note');
   }
 
   /** Passes on a stranger's comment. */

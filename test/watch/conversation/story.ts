@@ -52,10 +52,11 @@ class Story {
   #description: Planted;
   #admitted: Planted;
   readonly #remarks = new Map<number, Planted>();
-  readonly #outdated: Planted[] = [];
   readonly #byAuthor: Planted[] = [];
   readonly #byBot: Planted[] = [];
-  readonly #editedTasks = new Set<string>();
+  /** The standing that each text gets in the next round. */
+  readonly #deferred = new Map<Planted, Standing>();
+  readonly #editCounts = new Map<string, number>();
   #approvedPlan: string | null = null;
   #isOver = false;
 
@@ -82,6 +83,7 @@ class Story {
       this.#recordTurn(session);
       if (turns === 0) return;
       if (random.chance(0.4)) await this.#interrupt();
+      if (this.#isOver) return;
       if (random.chance(0.1)) await world.restartPoller();
       world.agent.losesSession = random.chance(0.25);
       await this.#endTurnAndGoOn();
@@ -149,47 +151,74 @@ class Story {
       forge.comment(1, mallory, planted.text);
     }
     if (random.chance(0.25) && this.#remarks.size > 0) this.#changeRemark();
-    if (random.chance(0.4)) {
-      const planted = this.#write('a remark', 'due');
-      this.#remarks.set(forge.comment(place(), bert, planted.text), planted);
-    }
+    if (random.chance(0.4)) this.#addRemark();
     await this.#world.pass(1);
     if (this.#world.tasks.length > taskCount) this.#world.ledger.violations.push('an agent has started unasked');
     if (taskCount > 0 && random.chance(0.05)) await this.#mistakes.typeCommand();
   }
 
-  #changeRemark(): void {
+  #addRemark(): Planted {
+    const { forge, pull } = this.#world;
+    const planted = this.#write('a remark', 'due');
+    this.#remarks.set(forge.comment(this.#random.pick([1, pull?.number ?? 1]), bert, planted.text), planted);
+    return planted;
+  }
+
+  /** Returns the texts whose standing has changed. */
+  #changeRemark(): readonly Planted[] {
     const [id, old] = this.#random.pick([...this.#remarks]);
-    if (!this.#world.forge.comments.has(id)) return;
+    if (!this.#world.forge.comments.has(id)) return [];
     old.standing = 'barred';
-    if (this.#random.chance(0.4)) return this.#world.deleteComment(id);
+    if (this.#random.chance(0.4)) {
+      this.#world.deleteComment(id);
+      return [old];
+    }
     const planted = this.#write('an edited remark', 'due');
     this.#remarks.set(id, planted);
     this.#world.editComment(id, planted.text, bert);
+    return [old, planted];
   }
 
   /** What people write to a working agent. */
   async #interrupt(): Promise<void> {
-    const { agent, pull, ledger } = this.#world;
-    const task = agent.turn?.job.task.id ?? '';
-    const kind = this.#random.weighted({ note: 3, quote: 1, edit: pull || this.#editedTasks.has(task) ? 0 : 2 });
+    const { agent, ledger } = this.#world;
+    const weights = { note: 6, quote: 2, edit: 4, editsNote: 1, deletesNote: 1, remark: 1, changesRemark: 1 };
+    const kind = this.#random.weighted(weights);
     if (kind === 'quote') await this.#mistakes.quoteStranger();
     if (kind === 'note') {
       const planted = this.#write('a note', 'due');
       await this.#replies.send(planted, planted.words.length === 1);
     }
-    if (kind === 'edit') {
-      const earlier = this.#admitted;
-      this.#editedTasks.add(task);
-      this.#editDescription(this.#random.pick([anna, this.#author]));
-      if (earlier !== this.#admitted) {
-        // Another attempt of this task gets its first text, and then the note.
-        earlier.standing = 'free';
-        this.#outdated.push(earlier);
-      }
-    }
+    if (kind === 'edit') this.#editWhileWorking();
+    if (kind === 'editsNote') await this.#editReply();
+    if (kind === 'deletesNote') await this.#mistakes.deleteNote();
+    if (kind === 'remark') this.#defer(this.#addRemark());
+    if (kind === 'changesRemark' && this.#remarks.size > 0) this.#defer(...this.#changeRemark());
+    if (this.#isOver) return;
     await this.#world.pass();
     ledger.checkSession(agent.turn?.session.text ?? '');
+  }
+
+  /** The agent gets its task's first two edits at once, unless a pull request is open. */
+  #editWhileWorking(): void {
+    const { agent, pull } = this.#world;
+    const [task, earlier] = [agent.turn?.job.task.id ?? '', this.#admitted];
+    const count = (this.#editCounts.get(task) ?? 0) + 1;
+    this.#editCounts.set(task, count);
+    this.#editDescription(this.#random.pick([anna, this.#author]));
+    if (earlier !== this.#admitted) this.#defer(earlier, ...(pull || count > 2 ? [this.#admitted] : []));
+  }
+
+  /** Another attempt of this task still gets its first prompt. So the texts get their standing when the task ends. */
+  #defer(...texts: readonly Planted[]): void {
+    for (const planted of texts) {
+      this.#deferred.set(planted, planted.standing);
+      planted.standing = 'free';
+    }
+  }
+
+  async #editReply(): Promise<void> {
+    this.#isOver = !(await this.#mistakes.editReply());
   }
 
   async #endTurnAndGoOn(): Promise<void> {
@@ -199,9 +228,10 @@ class Story {
     const fate = random.weighted({ asks: 4, quits: 3, passed: 3, crashes: isFirstAttempt ? 1 : 0 });
     await world.endTurn(fate);
     if (fate === 'crashes') return;
-    for (const planted of this.#outdated) planted.standing = 'barred';
+    for (const [planted, standing] of this.#deferred) planted.standing = standing;
+    this.#deferred.clear();
     await this.#chat();
-    if (world.pull === undefined && random.chance(0.1)) return this.#stopAndRestart();
+    if (random.chance(0.1)) return this.#stopAndRestart();
     if (fate === 'quits') return this.#retry();
     if (job && isPlanning(job.task.body))
       return random.chance(0.7) ? this.#approve() : this.#replies.send(this.#write('feedback on the plan', 'due'));
@@ -209,29 +239,33 @@ class Story {
   }
 
   async #answer(): Promise<void> {
-    const edits = this.#world.pull === undefined ? 1 : 0;
-    const way = this.#random.weighted({ answers: 5, corrects: 2, replaces: 2, quotes: 1, edits });
+    const way = this.#random.weighted({ answers: 5, corrects: 2, replaces: 2, quotes: 1, edits: 1 });
     if (way === 'answers') await this.#replies.send(this.#write('an answer', 'due'));
     if (way === 'corrects') await this.#mistakes.correctAnswer();
     if (way === 'replaces') await this.#mistakes.replaceReply(true);
     if (way === 'quotes') await this.#mistakes.quoteStranger();
-    if (way === 'edits') await this.#mistakes.editAnswer();
+    if (way === 'edits') await this.#editReply();
   }
 
   async #stopAndRestart(): Promise<void> {
     this.#command('/peer stop');
     await this.#world.pass(this.#random.pick([0, 2]));
-    this.#startAnew();
-    this.#command('/peer');
+    if (this.#world.pull === undefined) {
+      this.#startAnew();
+      return this.#command('/peer');
+    }
+    // The pull request keeps its conversation. A bare `/peer` would start no agent there.
+    this.#giveUpWork();
+    this.#replies.comment(this.#write('a request after a stop', 'due'));
   }
 
   async #retry(): Promise<void> {
-    // On a pull request, the failed request is still open beside the deleted one.
-    const replaces = this.#world.pull === undefined ? 2 : 0;
-    const way = this.#random.weighted({ retries: 4, hints: 4, replaces, quotes: 1, mails: 1 });
+    const way = this.#random.weighted({ retries: 4, hints: 4, replaces: 2, edits: 1, quotes: 1, mails: 1 });
     if (way === 'retries') await this.#replies.command('retry');
     if (way === 'hints') await this.#replies.send(this.#write('a hint', 'due'));
-    if (way === 'replaces') await this.#mistakes.replaceReply(false);
+    // On a pull request, a failed comment is still an open request beside the deleted one. A terminal's is not.
+    if (way === 'replaces') await this.#mistakes.replaceReply(this.#world.pull === undefined ? false : null);
+    if (way === 'edits') await this.#editReply();
     if (way === 'quotes') await this.#mistakes.quoteStranger();
     if (way === 'mails') this.#mistakes.retryByMail();
   }
@@ -247,11 +281,12 @@ class Story {
     this.#approvedPlan = null;
     this.#replies.settle();
     for (const planted of this.#byBot) planted.standing = 'free';
-    const way = random.weighted({ asks: 8, quotes: 1, replaces: 1, closes: 2, merges: 1, approves: 2 });
+    const way = random.weighted({ asks: 8, quotes: 1, replaces: 1, edits: 1, closes: 2, merges: 1, approves: 2 });
     this.#isOver = way === 'merges' || way === 'approves';
     if (way === 'asks') await this.#askForMore(pull);
     if (way === 'quotes') await this.#mistakes.quoteStranger();
     if (way === 'replaces') await this.#mistakes.replaceReply(false);
+    if (way === 'edits') await this.#editReply();
     if (way === 'closes') await this.#closeAndRestart(pull);
     if (way === 'merges') await this.#mistakes.mergeTooEarly();
     if (way === 'approves') await this.#approveAndRetryRepair(pull);

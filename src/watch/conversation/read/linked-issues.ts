@@ -4,12 +4,11 @@ import type { ForgeRepository } from '../../../forge/server.ts';
 import { visibleProse, visibleText, visibleTitle } from '../../../forge/text/issue-text.ts';
 import type { Issue } from '../../../forge/tracker.ts';
 import { cutMiddle } from '../../../protocol/task/excerpt.ts';
-import { isPost, type Passage, PassageIds, toPassage } from '../../../protocol/task/passages.ts';
+import { bodyOf, isPost, type Passage, PassageIds, toPassage } from '../../../protocol/task/passages.ts';
 import { digestOf } from '../../../protocol/values/attempt/passage-version.ts';
 import { wallMs } from '../../../protocol/values/ids.ts';
 import { Writers } from '../../commands/access/writers.ts';
 import { canQuote } from '../../comments.ts';
-import { bodyOf } from '../posts.ts';
 import { withoutUnseenEdits } from './approval.ts';
 
 /** How many issues to fetch of those that the description mentions, and again of those in comments. */

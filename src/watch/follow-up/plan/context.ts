@@ -4,13 +4,14 @@ import { type CommitId, type TaskKey, wallMs } from '../../../protocol/values/id
 import { addTimestampToKey, parsePullKey } from '../../../protocol/values/task-key.ts';
 import { isRequested } from '../../../view/work.ts';
 import { hasPeerCommand } from '../../commands/syntax/grammar.ts';
+import { roleOf } from '../../tasks/agent-task.ts';
 import type { OpenPull } from '../open-pull.ts';
 import { type FollowUpContext, type FollowUpNeed, findNeed } from '../pull-to-task.ts';
 import type { FollowUpTask } from '../tracked-pull.ts';
 import { isAdmitted } from './admission.ts';
 import { findRetryTime } from './empty-repairs.ts';
 import { findNotice, type PlanInput } from './input.ts';
-import { hasEditedRequest, hasOldText, wasWithdrawn } from './posts.ts';
+import { hasEditedRequest, listEditedRequests, wasWithdrawn } from './posts.ts';
 
 export function buildFollowUpContext(input: PlanInput): FollowUpContext {
   const { pull, trackedPull, tasks, writers, resumedAt, performedActions, now } = input;
@@ -34,18 +35,20 @@ export function buildFollowUpContext(input: PlanInput): FollowUpContext {
     !task.isDone &&
     task.cancelledAt === null &&
     (isRequested(task) || task.hasAsked === true) &&
-    task.notes?.some((note) => note.id === id) === true;
+    roleOf(task, id) === 'note';
+  const hasOldText = (task: FollowUpTask, id: number): boolean =>
+    listEditedRequests(task, pull).some((post) => post.id === id);
   const hasAnswered = (task: FollowUpTask, id: number): boolean =>
     (task.answeredCommentIds.includes(id) ||
       (hasFailedWith(task, id) && retriesOf(task).some(({ isDone }) => isDone))) &&
-    !pull.posts.some((post) => post.id === id && hasOldText(task, post));
+    !hasOldText(task, id);
   const isFailedNote = (key: TaskKey): boolean => {
     const event = parsePullKey(key)?.event;
     const post = event?.kind === 'review' ? pull.posts.find(({ id }) => `${id}` === event.id) : undefined;
     return (
       post !== undefined &&
       tasks.some(
-        (task) => hasFailedWith(task, post.id) && !hasOldText(task, post) && resumeTime <= (task.createdAt ?? 0),
+        (task) => hasFailedWith(task, post.id) && !hasOldText(task, post.id) && resumeTime <= (task.createdAt ?? 0),
       )
     );
   };

@@ -1,7 +1,9 @@
 /** If an agent's repair of a bot's pull request ends without a commit, another repair starts only after `/peer`. */
+
 import type { TaskKey, WallMs } from '../../../protocol/values/ids.ts';
 import { parsePullKey } from '../../../protocol/values/task-key.ts';
 import { isRequested } from '../../../view/work.ts';
+import { roleOf } from '../../tasks/agent-task.ts';
 import type { FollowUpTask } from '../tracked-pull.ts';
 import type { PlanInput } from './input.ts';
 
@@ -22,6 +24,6 @@ export function findRetryTime(input: PlanInput, key: TaskKey): WallMs | null {
   const { tasks, lastPeerComment } = input;
   if (lastPeerComment === null) return null;
   const { at, comment } = lastPeerComment;
-  if (tasks.some(({ commentIds }) => commentIds?.includes(comment ?? 0))) return null;
+  if (tasks.some((task) => roleOf(task, comment) === 'request')) return null;
   return tasks.some((task) => task.key === key && isEmptyRepair(task, input) && (task.endedAt ?? 0) < at) ? at : null;
 }

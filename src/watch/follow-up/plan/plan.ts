@@ -1,5 +1,4 @@
 import { parsePullKey } from '../../../protocol/values/task-key.ts';
-import { toPostNote } from '../../conversation/notes.ts';
 import type { Rule } from '../facts/fact.ts';
 import type { FailedCheck } from '../open-pull.ts';
 import {
@@ -11,7 +10,6 @@ import {
   listExhaustedThreads,
   maxRepliesPerThread,
 } from '../pull-to-task.ts';
-import { isAdmitted } from './admission.ts';
 import { areRepairsPaused, isLeftToBot, planPausedRepairsComment, planRebaseComment } from './bot-updates.ts';
 import { findQueueNeed, planQueueRemovalComment, triageFailedChecks } from './checks.ts';
 import { planColleagueComment } from './colleagues.ts';
@@ -22,12 +20,11 @@ import { planMerge, planUnschedule } from './merge/actions.ts';
 import { planNoAgentComment, planReasonComment, planRequirementComment } from './merge/comments.ts';
 import { decideMerge, findLongLivedHead, findRepairDelay, type MergeDecision } from './merge/decide.ts';
 import { mustKeepReading, takesTurn } from './merge/pacing.ts';
-import { listRemarks } from './posts.ts';
 import { findOpenRecheck, findRecheckNeed, planRecheck } from './recheck.ts';
 import { toFollowUpDraft } from './requests/draft.ts';
 import { findFailedWork, planRetry } from './requests/failed-work.ts';
+import { planLaterChanges } from './requests/later-changes.ts';
 import { findBotReviewNeed } from './requests/review-bots.ts';
-import { planWithdrawal } from './requests/withdrawal.ts';
 import { commentOnce, formatCodeSpans, type PullAction, type PullStep, unlessPerformed, waitStep } from './steps.ts';
 import { planVerdict } from './verdict.ts';
 
@@ -55,9 +52,7 @@ function* planNextStep(input: PlanInput): Rule<PullStep> {
 
 function* planWork(input: PlanInput, decision: MergeDecision): Rule<PullStep | null> {
   const step =
-    (input.isMergeOnly
-      ? planCancel(input)
-      : (planWithdrawal(input) ?? planRemarkNote(input) ?? planColleagueComment(input))) ??
+    (input.isMergeOnly ? planCancel(input) : (planLaterChanges(input) ?? planColleagueComment(input))) ??
     planRequirementComment(input, decision) ??
     (yield* planRebaseComment(input)) ??
     (yield* planBotReview(input)) ??
@@ -65,26 +60,6 @@ function* planWork(input: PlanInput, decision: MergeDecision): Rule<PullStep | n
     (input.isMergeOnly ? null : yield* planFollowUp(input, buildFollowUpContext(input)));
   if (step !== null && step.type !== 'wait') return step;
   return planRecheck(input, takesTurn(input, decision), decision.approval?.type === 'given') ?? step;
-}
-
-/** Sends a queued task the comments that were posted after its prompt was written, but before its agent started. */
-function planRemarkNote(input: PlanInput): PullAction | null {
-  const task = input.tasks.find(({ hasEnded }) => !hasEnded);
-  if (task === undefined) return null;
-  const { key, createdAt = 0, startedAt = Number.POSITIVE_INFINITY } = task;
-  // A task that a person started on the web page or in a terminal may lack the older comments, so send it
-  // those too. A task that the poller started already has those.
-  const isByPoller = parsePullKey(key) !== null && input.tasks.filter((one) => one.key === key).length === 1;
-  // A note can change the task, so a post that waits for a listed user is not sent.
-  for (const remark of listRemarks(input).filter((post) => isAdmitted(input, post))) {
-    const { at, issue = input.pull.number } = remark;
-    const note = toPostNote(remark, issue);
-    const isLeftOut = at <= startedAt && (!isByPoller || at > createdAt) && note.text !== '';
-    const action =
-      isLeftOut && unlessPerformed(input, { type: 'tell', id: `tell ${createdAt} ${note.key}`, key, note });
-    if (action) return action;
-  }
-  return null;
 }
 
 /** It comes before the merge that `--auto-merge` implies, and after all that people have asked for or must still answer. */

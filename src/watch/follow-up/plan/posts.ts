@@ -1,9 +1,11 @@
-/** Compares the current comments with those that a task has received, to find new, edited and deleted requests. */
+/** Sorts the posts of a pull request into remarks and requests, and says which requests have changed. */
+
 import { isRecheck, parsePullKey } from '../../../protocol/values/task-key.ts';
 import { isNonActionable } from '../../commands/syntax/courtesy.ts';
 import { hasPeerCommand, isOnlyCommand } from '../../commands/syntax/grammar.ts';
-import { isNoteOutdated } from '../../conversation/notes.ts';
-import { isComment, type OpenPull, type Post } from '../open-pull.ts';
+import { findUnheard } from '../../conversation/unheard.ts';
+import { roleOf } from '../../tasks/agent-task.ts';
+import type { OpenPull, Post } from '../open-pull.ts';
 import type { FollowUpTask } from '../tracked-pull.ts';
 import { isAdmitted } from './admission.ts';
 import type { PullSnapshot } from './input.ts';
@@ -34,35 +36,21 @@ export function listRemarks(snapshot: PullSnapshot): readonly Post[] {
 /** The timestamps of a forge have whole seconds. */
 const timeResolutionMs = 1_000;
 
-export const hasReceived = ({ commentIds = [], notes = [] }: FollowUpTask, id: number): boolean =>
-  commentIds.includes(id) || notes.some((note) => note.id === id);
+export const hasReceived = (task: FollowUpTask, id: number): boolean => (roleOf(task, id) ?? 'context') !== 'context';
 
-/** Whether the comment was edited after the task had received it. An edit after the task's reply does not count. */
-export function hasOldText(task: FollowUpTask, post: Post): boolean {
-  const { id, body, at, editedAt, thread = 0 } = post;
-  // Edits of line comments are handled by `moveReplyBeforeUnread` in `context.ts`.
-  const isAfterReply = task.isDone && post.place !== 'line' && editedAt > (task.endedAt ?? 0);
-  if (editedAt === at || isAfterReply) return false;
-  const note = isComment(post) && task.notes?.find((one) => one.id === id);
-  if (note) return isNoteOutdated(note, body);
-  const isInPrompt = isComment(post) ? task.commentIds?.includes(id) : task.threadIds?.includes(thread);
-  return isInPrompt === true && editedAt > (task.readUntil ?? editedAt);
-}
+/** Lists the requests that were edited after the task had received them. An edit after the task's reply does not count. */
+export const listEditedRequests = (task: FollowUpTask, { posts }: OpenPull): readonly Post[] =>
+  findUnheard(task, posts).edited.filter(
+    // Edits of line comments are handled by `moveReplyBeforeUnread` in `context.ts`.
+    ({ role, place, editedAt }) =>
+      role !== 'context' && !(task.isDone && place !== 'line' && editedAt > (task.endedAt ?? 0)),
+  );
 
 export const hasEditedRequest = (task: FollowUpTask, snapshot: PullSnapshot): boolean =>
-  snapshot.pull.posts.some(
-    (post) => snapshot.writers.has(post.by) && isAdmitted(snapshot, post) && hasOldText(task, post),
-  );
+  listEditedRequests(task, snapshot.pull).some((post) => snapshot.writers.has(post.by) && isAdmitted(snapshot, post));
 
-export function hasDeletedRequest(task: FollowUpTask, { posts }: OpenPull): boolean {
-  const { key, commentIds = [], notes = [], threadIds = [] } = task;
-  const event = parsePullKey(key)?.event;
-  const ids = [...commentIds, ...notes.map(({ id }) => id), ...(event?.kind === 'review' ? [Number(event.id)] : [])];
-  return (
-    ids.some((id) => !posts.some((post) => post.id === id)) ||
-    threadIds.some((id) => !posts.some(({ thread }) => thread === id))
-  );
-}
+export const hasDeletedRequest = (task: FollowUpTask, { posts }: OpenPull): boolean =>
+  findUnheard(task, posts).deleted.length > 0;
 
 /** Whether a follow-up was cancelled, and one of its requests has been deleted or edited. */
 export const wasWithdrawn = (task: FollowUpTask, snapshot: PullSnapshot): boolean =>

@@ -6,8 +6,9 @@
 import type { Command } from '../../commands/command.ts';
 import { isNonActionable } from '../../commands/syntax/courtesy.ts';
 import { listOwnLines } from '../../commands/syntax/mail.ts';
+import { readingMs } from '../../tasks/agent-task.ts';
 import type { IssueRound } from '../../tasks/rounds.ts';
-import { hasEndedBefore, hasHeard, latestOf, readingMs } from '../../tasks/rounds.ts';
+import { hasEndedBefore, hasHeard, latestOf } from '../../tasks/rounds.ts';
 import type { Action, Facts } from './facts.ts';
 import { answer, isRecent } from './facts.ts';
 

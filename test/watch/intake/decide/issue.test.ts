@@ -199,7 +199,7 @@ describe('a request', () => {
     ['goes to the running agent', [open], [said(day(14), '/peer use French')], 'note: working'],
     [
       'goes to the running agent once',
-      [{ ...open, heardCommentIds: [idAt(day(14))] }],
+      [{ ...open, heard: [{ id: `comment-${idAt(day(14))}`, role: 'note', readAt: 0, text: '' }] }],
       [said(day(14), '/peer use French')],
       'nothing: working',
     ],

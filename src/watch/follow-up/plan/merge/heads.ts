@@ -115,8 +115,8 @@ export function* traceRepairs(
 
 /** Whether the step only runs a failed repair again. No round of it has got words from a person, so an approval covers it. */
 export function isBareRetryOfRepair({ tasks, replyRulesSince = 0 }: PlanInput, { key, createdAt }: TaskJson): boolean {
-  const hasWords = ({ hasReplies, notes = [], messages = [] }: FollowUpTask): boolean =>
-    hasReplies || notes.length + messages.length > 0;
+  const hasWords = ({ hasReplies, heard = [], messages = [] }: FollowUpTask): boolean =>
+    hasReplies || messages.length > 0 || heard.some(({ role }) => role === 'note');
   return (
     !isRequested({ key }) &&
     Date.parse(createdAt) >= replyRulesSince &&

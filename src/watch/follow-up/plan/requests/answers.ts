@@ -1,8 +1,10 @@
 /** The next comment by the person whom an agent has asked is the answer, and needs no `/peer`. */
+
 import { parsePullKey } from '../../../../protocol/values/task-key.ts';
 import { hasPeerCommand, isOnlyCommand } from '../../../commands/syntax/grammar.ts';
 import { startsWithMention } from '../../../commands/syntax/mention.ts';
 import type { Post } from '../../../conversation/posts.ts';
+import { roleOf } from '../../../tasks/agent-task.ts';
 import type { OpenPull } from '../../open-pull.ts';
 import type { FollowUpTask, TrackedPull } from '../../tracked-pull.ts';
 
@@ -29,7 +31,7 @@ export const listAnswers = (
       (other) =>
         (other.createdAt ?? 0) > askedAt &&
         (other.key === task.key ? (other.createdAt ?? 0) < first.at : other.isAnswer) &&
-        !other.commentIds?.includes(first.id),
+        roleOf(other, first.id) !== 'request',
     );
     // `decideIssue` takes the comments on the issue that answer the issue's own task.
     const isFollowUp = requestId !== undefined;

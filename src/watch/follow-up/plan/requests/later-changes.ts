@@ -1,0 +1,67 @@
+/** Acts on what the agent of a pull request's open task has not heard. `conversation/unheard.ts` lists the effects. */
+
+import { isMeshPullComment } from '../../../../forge/text/replies.ts';
+import { storedReasons } from '../../../../protocol/task-end.ts';
+import { wallMs } from '../../../../protocol/values/ids.ts';
+import { parsePullKey } from '../../../../protocol/values/task-key.ts';
+import type { Post } from '../../../conversation/posts.ts';
+import { findUnheard, toUnheardNote } from '../../../conversation/unheard.ts';
+import { decideDeletion, toDeletionNote } from '../../../replies/deletion.ts';
+import type { FollowUpTask } from '../../tracked-pull.ts';
+import { isAdmitted } from '../admission.ts';
+import type { PlanInput } from '../input.ts';
+import { hasEditedRequest, hasReceived, listRemarks } from '../posts.ts';
+import { type PullAction, unlessPerformed } from '../steps.ts';
+
+export function planLaterChanges(input: PlanInput): PullAction | null {
+  const { tasks, pull } = input;
+  const task = tasks.find(({ hasEnded }) => !hasEnded);
+  if (task === undefined) return null;
+  const { key, createdAt = wallMs(0), outlivesItsComments = false } = task;
+  // A retry may have the prompt of the first round.
+  const readUntil = wallMs(Math.min(...tasks.flatMap((one) => (one.key === key ? (one.readUntil ?? 0) : []))));
+  const unheard = findUnheard({ ...task, readUntil }, listStandingPosts(input, task));
+
+  // A review bot may delete its review in order to post a new one.
+  const deleted = unheard.deleted.filter(({ role }) => role === 'note' || !task.isFromBot);
+  const decision = decideDeletion(task, deleted, outlivesItsComments || hasNewRequest(input, task));
+  // Without work to lose, a new follow-up takes over, so that no agent reads a deleted or outdated request.
+  const isFresh = parsePullKey(key) !== null && task.startedAt === undefined && !task.hasEarlierWork;
+  const withdraw = (reason: string): PullAction => ({ type: 'withdraw', id: 'withdraw', key, reason });
+  if (decision === 'end' || (isFresh && !outlivesItsComments && deleted.some(({ role }) => role === 'request')))
+    return withdraw(storedReasons.withdrawal);
+  if (isFresh && hasEditedRequest(task, input)) return withdraw('a request in it was edited');
+
+  // The note about a thread covers its line comment.
+  const hasThread = decision.some(({ id }) => id.startsWith('thread-'));
+  const withdrawn = decision.filter(({ id }) => !hasThread || !id.startsWith('line-'));
+  // A note can change the task, so a post that waits for a listed user is not sent.
+  const remarks = listRemarks(input).filter((post) => isAdmitted(input, post));
+  const notes = [
+    ...withdrawn.map((post) => toDeletionNote(post, pull.number, createdAt)),
+    ...[...unheard.added, ...unheard.edited]
+      .filter(({ id, place }) => remarks.some((remark) => remark.id === id && remark.place === place))
+      .map((post) => toUnheardNote(post, post.issue ?? pull.number)),
+  ];
+  const tells = notes
+    .filter(({ text }) => text !== '')
+    .map((note) => unlessPerformed(input, { type: 'tell', id: `tell ${createdAt} ${note.key}`, key, note }));
+  return tells.find((action) => action !== null) ?? null;
+}
+
+/**
+ * Only a user with write access keeps a thread's request alive. If the newest request, which the key names, is gone, the
+ * comments that the mesh has answered before do not count either.
+ */
+function listStandingPosts({ pull, writers }: PlanInput, { key }: FollowUpTask): readonly Post[] {
+  const hasNewest = pull.posts.some(({ id }) => `${id}` === parsePullKey(key)?.event.id);
+  const replies = hasNewest ? [] : pull.comments.filter(({ body }) => isMeshPullComment(body));
+  const isAnswered = ({ thread, at }: Post): boolean => replies.some((one) => one.thread === thread && one.at >= at);
+  return pull.posts.filter((post) => post.place !== 'line' || (writers.has(post.by) && !isAnswered(post)));
+}
+
+/** The comment that replaces a deleted one may not have become a note yet. */
+const hasNewRequest = ({ pull, writers }: PlanInput, task: FollowUpTask): boolean =>
+  pull.reviews.some(
+    ({ id, by, at, isComment }) => isComment && writers.has(by) && at > (task.createdAt ?? 0) && !hasReceived(task, id),
+  );
