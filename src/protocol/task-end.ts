@@ -25,7 +25,7 @@ export type TaskEnd =
   /** The mesh has ended the task, for one of the `storedReasons`. It is resumable if there was work to keep. */
   | { readonly type: MeshCancel; readonly reason: string; readonly isResumable: boolean };
 
-/** These sentences are stored, so they must never change. The same holds for the two below them. */
+/** These sentences are stored, so they must never change. The same holds for `planQuestion` and `takeoverPrefix`. */
 export const storedReasons = {
   /** The only comment that asked for the task was deleted. */
   withdrawal: 'its request was deleted',

@@ -1,14 +1,17 @@
 /**
- * The one comparison that says what a task's agent has not heard. This file is pure. What follows from each change:
+ * The one comparison that says what a task's agent has not heard. This file is pure. A request is a review, an answer
+ * or a `/peer` comment, and a remark is any other comment. While the task is open, each change has this effect:
  *
- * - **Added** remark: the agent gets it as a note.
+ * - **Added** remark: the agent gets it as a note, which is a message during its work.
  * - **Edited** comment: the agent gets the new text as a note, and keeps its work. The exception is an edited request on a
  *   pull request, because each request there gets a reply. A follow-up that has not started is replaced by one with the
  *   new text. A follow-up that has started finishes, and then another follow-up gets the new text.
  * - **Deleted** request: the agent is told that it no longer counts. The task ends if no request is left.
  *
- * Only the text of users with write access reaches an agent. `replies/later-changes.ts` checks that and carries out the
- * effects on issues, and `follow-up/plan/requests/later-changes.ts` on pull requests.
+ * An edit after the task has published its result starts nothing. The next task reads the new text.
+ *
+ * If a comment's author has no write access, the agent keeps the text that it has. `replies/later-changes.ts` checks that
+ * and carries out the effects on issues, and `follow-up/plan/requests/later-changes.ts` on pull requests.
  */
 
 import type { Note } from '../../protocol/values/attempt/notes.ts';

@@ -52,6 +52,7 @@ export function useRepository({ hasGit = false } = {}) {
 
   function open(before: Texts, changedPaths: readonly string[] | null, tools = '') {
     const ran: string[] = [];
+    const views: CommitId[] = [];
     const { signal } = new AbortController();
     const filesByCommit = new Map<string, Texts>();
     const toTarget = async (label: string, files: Texts, paths = changedPaths): Promise<Target> => {
@@ -62,6 +63,7 @@ export function useRepository({ hasGit = false } = {}) {
       return { commit, files: [], tree, pipeline, changedPaths: changedPaths ?? [], folder: '', logPrefix: label };
     };
     const openView: Views['open'] = async ({ commit }) => {
+      views.push(commit);
       const clone = join(mkdtempSync(join(folder.path, 'view-')), 'clone');
       const files = writeTree(clone, filesByCommit.get(commit) ?? {});
       if (hasGit) execSync('git init -q && git add --all', { cwd: clone });
@@ -92,7 +94,7 @@ export function useRepository({ hasGit = false } = {}) {
       if (timeoutMs !== undefined) timeoutsMs.push(timeoutMs);
       return { wallMs: patientMs, idleMs: patientMs };
     };
-    return { checkouts, ran, timeoutsMs, start, deadline: { remainingLimits, signal }, toTarget };
+    return { checkouts, ran, views, timeoutsMs, start, deadline: { remainingLimits, signal }, toTarget };
   }
 
   return {
@@ -101,7 +103,7 @@ export function useRepository({ hasGit = false } = {}) {
       const { tools, failedSuiteIds = new Set(), idleMeter = null, mustPass = false } = options;
       const [after, changedPaths] = [applyEdits(files, edits), Object.keys(edits)];
       const opened = open(files, changedPaths, tools);
-      const { checkouts, ran, timeoutsMs, deadline, toTarget } = opened;
+      const { checkouts, ran, views, timeoutsMs, deadline, toTarget } = opened;
       const { start = opened.start, rehearses } = options;
       const rehearsed = rehearses === undefined || rehearses === files ? start : open(rehearses, null).start;
       const baseline = rehearses && {
@@ -140,6 +142,7 @@ export function useRepository({ hasGit = false } = {}) {
         start,
         rows,
         ran,
+        views,
         timeoutsMs,
         text: formatVerdictSection(verdict, '', { type: 'git', url: 'https://forge.test/widgets' }),
       };

@@ -1,7 +1,7 @@
 // @module-tag slow
 // @module-tag ci
 
-/** Guards what the checks leave out, by counting commands. */
+/** Guards what the checks leave out, by counting commands and views. */
 import { readFileSync } from 'node:fs';
 import { getPriority } from 'node:os';
 import { join } from 'node:path';
@@ -10,7 +10,7 @@ import { Rehearsal } from '../../../src/project/run/rehearse.ts';
 import { job, workflow } from '../support.ts';
 import { useRepository } from './repository.ts';
 
-const { verify, folder } = useRepository();
+const { verify, rehearse, folder } = useRepository();
 
 /** Each file in `test/` is a test, which passes if `a.c` contains its text. */
 const projectIn = (folder: string, hooks = { before: ':', after: ':' }) => ({
@@ -21,6 +21,25 @@ const projectIn = (folder: string, hooks = { before: ':', after: ':' }) => ({
 });
 const fixIn = (folder: string) => ({ [`${folder}a.c`]: 'sum sort fixed', [`${folder}test/sum`]: 'fixed' });
 const on = (place: string, ran: readonly string[]) => ran.filter((line) => line.startsWith(place));
+
+test.each([
+  { change: 'code', edits: { 'a.c': 'sum sort new' }, isCounted: true, count: 1 },
+  { change: 'code', edits: { 'a.c': 'sum sort new' }, isCounted: false, count: 2 },
+  { change: 'code and a test', edits: fixIn(''), isCounted: true, count: 3 },
+])('a change of $change needs $count views, builds and test runs if the base is counted: $isCounted', async (row) => {
+  const project = projectIn('');
+  const Makefile = `${project.Makefile}build:\n\t@touch built\n`;
+  const files = { ...project, Makefile, ...workflow({ ci: job(['make build', 'make test']) }) };
+  if (row.isCounted) await rehearse(files);
+  const { type, ran, views } = await verify(files, row.edits);
+  const countOf = (command: string): number => ran.filter((line) => line.endsWith(command)).length;
+  expect({ type, views: views.length, builds: countOf('make build'), tests: countOf('make test') }).toEqual({
+    type: 'passed',
+    views: row.count,
+    builds: row.count,
+    tests: row.count,
+  });
+});
 
 test('the old tests and the proof run without the steps that only lint or print', async () => {
   const steps = ['sh -n run.sh', 'echo Testing', { id: 'read', run: 'sh -n Makefile' }, 'touch made', 'make test'];

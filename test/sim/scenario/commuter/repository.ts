@@ -29,6 +29,7 @@ export class CommuterRepository implements Observer {
   readonly #unansweredCancels = new Map<string, Set<string>>();
   /** When each request's question is answered on the forge. */
   readonly #answeredAt = new Map<string, number>();
+  #outageEndsAt = 0;
 
   constructor(world: World, random: Random, followUps: FollowUps) {
     this.#world = world;
@@ -47,6 +48,11 @@ export class CommuterRepository implements Observer {
     const number = 1_001 + this.#issues.length;
     const source: TaskSource = { type: 'issue', number, url: '', author: 'ann', labels: [] };
     this.#issues.push(draftOf({ key: issueKey(repository, number), title: `Issue ${number}`, source, repository }));
+  }
+
+  /** Polls fail for this long, as at a rate limit. The git server still answers. */
+  beginOutage(durationMs: number): void {
+    this.#outageEndsAt = this.#world.nowMs + durationMs;
   }
 
   /** Closes one of the three newest issues, which are the most likely to wait. */
@@ -85,6 +91,7 @@ export class CommuterRepository implements Observer {
   }
 
   #decide(name: string): void {
+    if (this.#world.nowMs < this.#outageEndsAt) return;
     const cancels: string[] = [];
     const reason = 'the issue was closed';
     for (const draft of this.#issues) {

@@ -6,6 +6,8 @@ import type { CommuterRepository } from '../commuter/repository.ts';
 
 const eveningShare = 0.05;
 const interruptionMs = 12_000;
+/** Longer than a PC waits for the others, so that it could take a task over before its first poll. */
+const outageMs = [90_000, 240_000] as const;
 const sampleEveryMs = 30_000;
 /** A peer that has said goodbye exits within this time. */
 const shutdownMs = 10_000;
@@ -24,6 +26,7 @@ export class NightsAndDays implements Observer {
   readonly #repository: CommuterRepository;
   readonly #dayMs: number;
   #cuts = 0;
+  #comeHome: (() => void) | null = null;
   #notes = 0;
   #eveningAt = 0;
 
@@ -36,16 +39,19 @@ export class NightsAndDays implements Observer {
     this.#sample();
   }
 
-  /** The worst moment for the other PCs to come on is right after a takeover. */
+  /** The worst moment for the other PCs to come on, or for the laptop to come home, is right after a takeover. */
   see({ type, at }: Observation): void {
-    if (type === 'taken-over' && at + interruptionMs < this.#eveningAt && this.#random.chance(0.15))
-      this.#world.queue.after(this.#random.between(0, interruptionMs), () => this.switchAllOn());
+    if (type !== 'taken-over' || at + interruptionMs >= this.#eveningAt) return;
+    const soon = (action: () => void) => this.#world.queue.after(this.#random.between(0, interruptionMs), action);
+    if (this.#random.chance(0.15)) soon(() => this.switchAllOn());
+    if (this.#random.chance(0.1)) soon(() => this.#comeHome?.());
   }
 
   /** Runs a day, from a morning with some of the PCs until the end of its night. */
   runDay(issues: number): void {
     const { names } = this.#world;
     this.#eveningAt = this.#world.nowMs + (1 - eveningShare) * this.#dayMs;
+    if (this.#random.chance(0.25)) this.#repository.beginOutage(this.#random.between(...outageMs));
     const first = this.#random.pick(names);
     const share = this.#random.pick([0, 0, 0.3, 0.6]);
     for (const name of names) {
@@ -115,10 +121,12 @@ export class NightsAndDays implements Observer {
     const id = this.#cuts;
     const cut = this.#world.cut(peers, others);
     this.#observer.see({ at: this.#world.nowMs, type: 'cut', id, kind: 'cut', peers, others });
-    this.#after(0.1, 0.45, () => {
+    this.#comeHome = () => {
+      this.#comeHome = null;
       this.#world.heal(cut);
       this.#observer.see({ at: this.#world.nowMs, type: 'healed', id });
-    });
+    };
+    this.#after(0.1, 0.45, () => this.#comeHome?.());
   }
 
   /** The person cancels a task, or writes to its agent, on any PC that is on. */
