@@ -118,6 +118,14 @@ describe('`peer retry` with the ID of an earlier failure', () => {
     await world.run(['retry', old]);
     expect(world.stderr.join()).toContain('pull request #12 stays as it is');
   });
+
+  it('asks in a terminal before it repeats that work', async () => {
+    service.change({ ...second, state: published() });
+    Object.assign(world, { answer: 'n', isTerminal: true });
+    await world.run(['retry', old]);
+    Object.assign(world, { answer: null, isTerminal: false });
+    expect(service.commands).toEqual([]);
+  });
 });
 
 it('`peer retry` says beforehand that it opens another pull request', async () => {

@@ -174,10 +174,16 @@ async function startNextRound(
 /** On an open pull request, the comment `/peer retry` only repeats the checks, so people expect the same here. */
 async function confirmRepeating({ ask, isTerminal }: Context, client: ControlClient, taskRef: string): Promise<void> {
   if (ask === null || !isTerminal) return;
-  const task = await client.task(taskRef);
+  const task = await fetchLastRound(client, taskRef);
   if (task.status !== 'in-review' || warnAboutRepeating(task) === null) return;
   const answer = await ask('An agent does all the work again, which costs as much as before. Continue? [y/N] ');
   if (!/^y(es)?$/i.test(answer.trim())) throw usageError('nothing was changed');
+}
+
+/** A retry of any round repeats the last one. */
+async function fetchLastRound(client: ControlClient, taskRef: string): Promise<TaskJson> {
+  const task = await client.task(taskRef);
+  return task.retriedAs === null ? task : client.task(task.retriedAs);
 }
 
 /** Explains why an answer leads to another id, and to a branch name with a suffix (see `resultBranchOf`). */
@@ -192,7 +198,7 @@ function explainNextRound(task: TaskJson): string {
 
 /** The number of a pull request means a failed or open follow-up on it, if there is one. Retrying that opens nothing. */
 async function findRepeatWarning(client: ControlClient, taskRef: string): Promise<string | null> {
-  const task = await client.task(taskRef).catch(() => null);
+  const task = await fetchLastRound(client, taskRef).catch(() => null);
   if (task === null) return null;
   const isNamedByPull = parseReference(taskRef)?.number === task.result?.pullRequest?.number;
   const isRetriedInstead = (other: TaskJson): boolean =>

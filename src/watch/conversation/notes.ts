@@ -1,18 +1,18 @@
 /** A note is what a person tells an agent whose task has already been submitted. */
 import { createHash } from 'node:crypto';
 import type { ForgeRepository } from '../../forge/server.ts';
-import { isTerminal } from '../../protocol/state.ts';
+import { hasNote, isTerminal } from '../../protocol/state.ts';
 import { excerptOf } from '../../protocol/task/excerpt.ts';
 import { joinPassages, PassageIds, toPassage } from '../../protocol/task/passages.ts';
 import type { Note } from '../../protocol/values/attempt/notes.ts';
 import { digestOf } from '../../protocol/values/attempt/passage-version.ts';
-import type { TaskId, TaskKey, WallMs } from '../../protocol/values/ids.ts';
+import type { TaskKey, WallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { Writers } from '../commands/access/writers.ts';
 import { parseMessage } from '../commands/syntax/grammar.ts';
 import type { Mesh } from '../mesh/mesh.ts';
 import { lookupOf } from '../mesh/mesh-tasks.ts';
-import { listAgentTasks, type TaskLookup } from '../tasks/known-task.ts';
+import { listAgentTasks } from '../tasks/known-task.ts';
 import { fitPassages } from './fit.ts';
 import { passagesWithNotes } from './history.ts';
 import { formatDescription, idOfPost, listPullPosts, type Post, toPost } from './posts.ts';
@@ -65,19 +65,13 @@ async function fetchText(forge: ForgeRepository, { id, issue: number }: NonNulla
 
 /** Sends a remark to the agent of the open task with this key. Repeating it changes nothing. */
 export async function tellAgent(mesh: Mesh, key: TaskKey, remark: Note): Promise<void> {
-  for (const task of listTasksToTell(lookupOf(mesh), key, remark))
-    await mesh.send({ type: 'note', task, note: remark });
+  for (const known of listAgentTasks(lookupOf(mesh), key)) {
+    const { task, state } = known;
+    // Requests must still find room, so two places stay free.
+    const isFull = (state.notes?.length ?? 0) >= Limits.notes - 2;
+    if (task.body.key !== key || isTerminal(state) || isFull || hasNote(state, remark.key)) continue;
+    const { about } = remark;
+    if (!passagesWithNotes(known).some(({ id, digest }) => id === about?.id && digest === about.digest))
+      await mesh.send({ type: 'note', task: task.id, note: remark });
+  }
 }
-
-/** Returns the open tasks with this key that lack the remark. Requests must still find room, so two places stay free. */
-const listTasksToTell = (lookup: TaskLookup, key: TaskKey, remark: Note): readonly TaskId[] =>
-  listAgentTasks(lookup, key).flatMap(({ task, state }) => {
-    const { notes = [] } = state;
-    const isNew = task.body.key === key && !isTerminal(state) && !notes.some((note) => note.key === remark.key);
-    const isKnown =
-      isNew &&
-      passagesWithNotes({ task, state }).some(
-        ({ id, digest }) => id === remark.about?.id && digest === remark.about.digest,
-      );
-    return isNew && !isKnown && notes.length < Limits.notes - 2 ? task.id : [];
-  });

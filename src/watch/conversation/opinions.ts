@@ -3,13 +3,10 @@
 import { pluralize } from '../../base/console-text.ts';
 import type { LineComment, ThreadStatus } from '../../forge/reviews.ts';
 import { isMeshPullComment } from '../../forge/text/replies.ts';
-import type { Passage } from '../../protocol/task/passages.ts';
-import { toPassage } from '../../protocol/task/passages.ts';
-import type { Bots } from '../commands/access/bots.ts';
-import { isAllowedBot, isReviewBot } from '../commands/access/bots.ts';
+import { type Passage, toPassage } from '../../protocol/task/passages.ts';
+import { type Bots, isAllowedBot, isReviewBot } from '../commands/access/bots.ts';
 import { shortenTexts } from './fit.ts';
-import type { Post } from './posts.ts';
-import { passageOfPost } from './posts.ts';
+import { type Post, passageOfPost } from './posts.ts';
 
 const maxOpinions = 50;
 /** Review bots write a lot, and must leave room for the people's requests. */

@@ -3,7 +3,7 @@
 import type { RepositoryName } from '../../forge/names.ts';
 import { endTimeOf, isTerminal, notesWithText, type TaskState } from '../../protocol/state.ts';
 import { discardedUsdOf } from '../../protocol/task/discarded-costs.ts';
-import { existingBranchOf } from '../../protocol/task/source.ts';
+import { existingBranchOf, type TaskSource } from '../../protocol/task/source.ts';
 import { endOf, isResumable, questionOf } from '../../protocol/task-end.ts';
 import { addUsd, remainingUsd } from '../../protocol/values/money.ts';
 import { isRecheck, pullKeyPrefix } from '../../protocol/values/task-key.ts';
@@ -15,13 +15,7 @@ import { canKeepWork, outlivesItsComments } from '../replies/deletion.ts';
 import { listHeardPosts } from '../tasks/agent-task.ts';
 import { findAnsweredTask, requesterOf } from '../tasks/answered-task.ts';
 import { listRounds } from '../tasks/issue-rounds.ts';
-import {
-  commentIdsToAnswer,
-  type KnownTask,
-  listAgentTasks,
-  noteCommentIds,
-  type TaskLookup,
-} from '../tasks/known-task.ts';
+import { type KnownTask, listAgentTasks, noteCommentIds, type TaskLookup } from '../tasks/known-task.ts';
 import type { ExpiredPull, FollowUpTask, TrackedPull } from './tracked-pull.ts';
 
 /** Lists the tasks that have opened a pull request, each with the time until which the mesh follows it. */
@@ -107,6 +101,9 @@ export const hasWorkToKeep = ({ task: { body }, state }: KnownTask): boolean =>
 const isCancelled = (state: TaskState): boolean =>
   state.phase.name === 'cancelled' || endOf(state)?.type === 'pull-ended';
 
+const listRequestIds = (source: TaskSource): readonly number[] =>
+  source.type === 'pull' ? [source.reviews ?? [], source.comments ?? []].flat() : [];
+
 const describeTask = ({ task: { body }, state }: KnownTask): FollowUpTask => ({
   key: body.key,
   hasEnded: isTerminal(state),
@@ -128,10 +125,7 @@ const describeTask = ({ task: { body }, state }: KnownTask): FollowUpTask => ({
   ],
   cancelledAt: isCancelled(state) ? endTimeOf(body, state) : null,
   commit: state.phase.name === 'done' ? state.phase.result.commit : null,
-  answeredCommentIds:
-    state.phase.name === 'done'
-      ? [...(body.source.type === 'pull' ? commentIdsToAnswer(body.source) : []), ...noteCommentIds(state)]
-      : [],
+  answeredCommentIds: state.phase.name === 'done' ? [...listRequestIds(body.source), ...noteCommentIds(state)] : [],
 });
 
 /** The task that opened a pull request and all its follow-ups share one budget. */

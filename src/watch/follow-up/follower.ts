@@ -353,7 +353,8 @@ export class Follower {
           // needed.
           return 'later';
         case 'tell':
-          await pullTasks.tellAgent(action.key, action.note);
+          if (!action.isEdit || !(await forge.tracker.hasUnseenEditors?.()))
+            await pullTasks.tellAgent(action.key, action.note);
           return 'done';
         case 'warn':
           pullTasks.warnFollowUpProblem(repository, number, action.problem);

@@ -32,6 +32,11 @@ export interface PullFeedback extends Omit<Review, 'verdict'> {
 
 export type { Post };
 
+/** Makes a request of a comment on the pull request `pull`, or on its issue. */
+export function toFeedback({ id, by, body, at, editedAt, issue }: Omit<Post, 'place'>, pull: number): PullFeedback {
+  return { id, by, body, at, editedAt, isComment: true, ...(issue !== pull && { issue }) };
+}
+
 export const isComment = ({ place }: Post): boolean => place === 'conversation' || place === 'issue';
 
 export type FailedCheck = PullCheck & FailureDetails;
@@ -100,17 +105,7 @@ export async function readOpenPull(
   const requests = [...issueComments, ...conversation]
     .filter(isWorkRequest)
     .sort((a, b) => a.at - b.at)
-    .map(
-      ({ id, by, body, at, editedAt, issue }): PullFeedback => ({
-        id,
-        by: loginOf(by),
-        body,
-        at,
-        editedAt,
-        isComment: true,
-        ...(issue !== number && { issue }),
-      }),
-    );
+    .map((comment) => toFeedback({ ...comment, by: loginOf(comment.by) }, number));
   const posts: Post[] = [
     ...[...parentComments, ...issueComments].map((one) => ({ ...one, by: loginOf(one.by), place: 'issue' as const })),
     ...conversation.map((one) => ({ ...one, by: loginOf(one.by), place: 'conversation' as const })),

@@ -18,7 +18,7 @@ import {
   parsePeerCommand,
 } from '../commands/syntax/grammar.ts';
 import type { FactLoaders } from './facts/fact.ts';
-import { type OpenPull, readOpenPull } from './open-pull.ts';
+import { type OpenPull, readOpenPull, toFeedback } from './open-pull.ts';
 import type { Notice, PullSnapshot } from './plan/input.ts';
 import { isConflictRepair } from './plan/line/repairs.ts';
 import { endOf, hasFoundConflict, isVerdictCurrent } from './plan/recheck.ts';
@@ -74,16 +74,8 @@ export class PullReader {
     const wish = await commands.readWish(tracked, withCommands, tasks);
     const said = withoutBareCommands(withCommands, wish);
     const work = pullTasks.findWork(forge.name, read.number, read.head);
-    const answers = listAnswers(said, tasks, tracked.issue, pullTasks.pc.replyRulesSince).map(
-      ({ id, by, body, at, editedAt, issue }) => ({
-        id,
-        by,
-        body,
-        at,
-        editedAt,
-        isComment: true as const,
-        ...(issue !== read.number && { issue }),
-      }),
+    const answers = listAnswers(said, tasks, tracked.issue, pullTasks.pc.replyRulesSince).map((post) =>
+      toFeedback(post, read.number),
     );
     const baseTip = await this.#tipOf(read.base);
     const mayBeResolved = read.isMergeable === false && now() - resolutionTimeOf(work, baseTip) < conflictLagMs;

@@ -20,8 +20,7 @@
 import { orderOf } from '../../protocol/parts/orders.ts';
 import { isTerminal } from '../../protocol/state.ts';
 import { findPlan, isApproval } from '../../protocol/task/plan.ts';
-import type { ContinuedBranch } from '../../protocol/task/source.ts';
-import { existingBranchOf, handoverOf } from '../../protocol/task/source.ts';
+import { type ContinuedBranch, existingBranchOf, handoverOf } from '../../protocol/task/source.ts';
 import { endOf, isResumable, questionOf } from '../../protocol/task-end.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
 import { isAboutPlan } from '../tasks/issue-rounds.ts';

@@ -10,8 +10,7 @@ import { toRemarkNote } from '../conversation/notes.ts';
 import type { MeshCommand, MeshView } from '../mesh/mesh.ts';
 import type { AgentTask, HeardPost } from '../tasks/agent-task.ts';
 import { carriesApproval, findAnsweredTask } from '../tasks/answered-task.ts';
-import type { KnownTask, TaskLookup } from '../tasks/known-task.ts';
-import { triggerCommentsOf } from '../tasks/known-task.ts';
+import { type KnownTask, type TaskLookup, triggerCommentsOf } from '../tasks/known-task.ts';
 
 /**
  * Returns `end` if nothing is left for which the task works. Otherwise returns the comments to withdraw. A task that
@@ -58,7 +57,8 @@ export const toWithdrawal = ({ task }: KnownTask, reason: string): MeshCommand =
 const maxQuoteLength = 1_000;
 
 /** The note quotes the comment, because an agent cannot tell its comments apart by their ids. */
-export function toDeletionNote({ id, text }: HeardPost, issue: number, at: WallMs): Note {
+export function toDeletionNote(post: HeardPost, issue: number, at: WallMs): Note {
+  const { quoteId: id = post.id, text } = post;
   const quote = text === '' ? '' : `\n\n${excerptOf(text, maxQuoteLength).replaceAll(/^/gm, '> ')}`;
   const words = `${text === '' ? 'My last' : 'This'} comment was deleted, and no longer counts. All else that you were told still holds.${quote}`;
   return { ...toRemarkNote(id, 'Somebody', at, words), about: { id, digest: deletedDigest, issue, isCut: false } };

@@ -26,7 +26,7 @@ import { lookupOf, roundsOf } from '../mesh/mesh-tasks.ts';
 import { type HeardPost, readingMs } from '../tasks/agent-task.ts';
 import { requesterOf } from '../tasks/answered-task.ts';
 import type { KnownTask } from '../tasks/known-task.ts';
-import type { IssueRound } from '../tasks/rounds.ts';
+import { type IssueRound, isMissingFromPrompt } from '../tasks/rounds.ts';
 import { decideDeletion, outlivesItsComments, toDeletionNote, toWithdrawal } from './deletion.ts';
 
 const maxEditNotes = 2;
@@ -65,14 +65,16 @@ export class LaterChanges {
     // A webhook may bring a comment before the forge lists it.
     const isCovered = (post: HeardPost): boolean =>
       now - createdAt > readingMs && (post.issue ?? issue.number) === issue.number;
-    const { added, edited, deleted } = findUnheard({ ...round, readUntil }, posts, isCovered);
+    const { added, edited, deleted } = findUnheard(round, posts, isCovered);
 
     const decision = deleted.length === 0 ? [] : await this.#decideDeletion(task, round, deleted, comments);
     if (decision === 'end') return void (await this.#mesh.send(toWithdrawal(task, storedReasons.withdrawal)));
     // A bare command has no words to withdraw.
     for (const post of decision.filter(({ text }) => text !== ''))
       await tellAgent(this.#mesh, key, toDeletionNote(post, issue.number, requestedAt));
-    const remarks = added.filter(({ body }) => pull === null && !hasPeerCommand(body));
+    const remarks = added.filter(
+      ({ at, body }) => pull === null && !hasPeerCommand(body) && isMissingFromPrompt({ at, text: body }, round),
+    );
     for (const post of [...remarks, ...edited.filter(isOurs)]) {
       const note = toUnheardNote(post, issue.number);
       if (note.text !== '' && (await this.#isTrusted(comments.find(({ id }) => id === post.id))))

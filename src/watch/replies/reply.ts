@@ -1,14 +1,11 @@
 /** A reply is a value. The places where people type only make it, and `decide.ts` says what it becomes. This file is pure. */
 
-import type { Passage } from '../../protocol/task/passages.ts';
-import { joinPassages } from '../../protocol/task/passages.ts';
+import { joinPassages, type Passage } from '../../protocol/task/passages.ts';
 import type { Trigger } from '../../protocol/task/source.ts';
 import { commentKey } from '../../protocol/values/attempt/notes.ts';
-import type { PassageVersion } from '../../protocol/values/attempt/passage-version.ts';
-import { digestOf } from '../../protocol/values/attempt/passage-version.ts';
+import { digestOf, type PassageVersion } from '../../protocol/values/attempt/passage-version.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
-import type { Command } from '../commands/command.ts';
-import { keyOf, toTrigger } from '../commands/command.ts';
+import { type Command, keyOf, toTrigger } from '../commands/command.ts';
 import type { LoneCommand } from '../commands/syntax/grammar.ts';
 import { hasRetryLine, isOnlyCommand, parseLoneCommand, parseMessage } from '../commands/syntax/grammar.ts';
 

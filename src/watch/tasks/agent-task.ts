@@ -6,6 +6,7 @@ import type { Draft } from '../../protocol/task/draft.ts';
 import { bodyOf, deletedDigest, isPost, passagesOf } from '../../protocol/task/passages.ts';
 import { commentKey, versionOfNote } from '../../protocol/values/attempt/notes.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
+import { Limits } from '../../protocol/values/limits.ts';
 import { parsePullKey } from '../../protocol/values/task-key.ts';
 import { type KnownTask, noteCommentIds, triggerCommentsOf } from './known-task.ts';
 
@@ -37,6 +38,8 @@ export interface HeardPost {
   readonly readAt: number;
   /** The words that a deletion withdraws, with their corrections. */
   readonly text: string;
+  /** The passage that has a request's text, such as `request-17`. */
+  readonly quoteId?: string;
   /** The issue or pull request that has a note's comment. */
   readonly issue?: number | undefined;
 }
@@ -55,21 +58,24 @@ export function listHeardPosts({ task: { body }, state }: KnownTask, isTriggered
   const posts = new Map<string, HeardPost>();
   const add = (id: string, facts?: Partial<HeardPost>) =>
     posts.set(id, { id, role: 'context', text: '', readAt, ...posts.get(id), ...facts });
-  for (const { id, digest } of outline.filter(isPost)) add(id, { digest });
+  for (const { id, digest } of outline.filter(isPost)) add(id, { digest, readAt: 0 });
   const passages = isTerminal(state) ? [] : passagesOf(body);
   for (const [id, quoteId] of listRequests(body)) {
     const quote = passages.find((passage) => passage.id === quoteId);
-    // A person who retries a task whose request is gone wants it to go on.
-    const isGone = outline.some((entry) => entry.id === quoteId && entry.digest === deletedDigest);
-    const text = quote && (isPost(quote) ? bodyOf(quote) : quote.text);
-    add(id, (source.type === 'pull' || isTriggered) && !isGone ? { role: 'request', text: text ?? '' } : {});
+    const text = (quote && (isPost(quote) ? bodyOf(quote) : quote.text)) ?? '';
+    const isQuoted = outline.some((entry) => entry.id === quoteId && entry.digest !== deletedDigest);
+    if (source.type !== 'pull') add(id, isTriggered ? { role: 'request', text } : {});
+    // A person who retries a follow-up whose request is gone wants it to go on.
+    else add(id, body.round === 1 || isQuoted ? { role: 'request', text, quoteId, readAt } : {});
   }
   for (const id of noteCommentIds(state)) add(commentKey(id));
   for (const note of notesWithText(state)) {
     const { id, digest } = versionOfNote(note);
     const { role, text } = posts.get(id) ?? {};
     if (!isPost({ id }) || digest === deletedDigest) continue;
-    add(id, { digest, readAt: note.at, text: text ? `${text}\n\n${note.text}` : note.text });
+    // An older version has no digest of a long comment, but only its start.
+    const isComparable = note.about !== undefined || note.text.length < Limits.answer / 2;
+    add(id, { digest, readAt: isComparable ? note.at : Infinity, text: text ? `${text}\n\n${note.text}` : note.text });
     if (note.key === id && role !== 'request') add(id, { role: 'note', issue: note.about?.issue });
   }
   return [...posts.values()];

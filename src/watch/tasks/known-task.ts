@@ -44,11 +44,6 @@ export function findLatestTask<T extends KnownTask>(lookup: TaskLookup<T>, key: 
 export const listAgentTasks = (lookup: TaskLookup, prefix: string): readonly KnownTask[] =>
   lookup.tasks().filter(({ task }) => task.body.key.startsWith(prefix) && !isRecheck(task.body));
 
-export const commentIdsToAnswer = ({
-  reviews = [],
-  comments = [],
-}: Extract<TaskSource, { type: 'pull' }>): readonly number[] => [...reviews, ...comments];
-
 /** Lists the comments that have started work on an issue. Null stands for a label or a terminal. */
 export const triggerCommentsOf = ({ trigger }: Extract<TaskSource, { type: 'issue' }>): readonly (number | null)[] => [
   ...(trigger?.earlier ?? []),

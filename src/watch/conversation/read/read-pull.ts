@@ -11,8 +11,7 @@ import { existingBranchOf } from '../../../protocol/task/source.ts';
 import type { Bots } from '../../commands/access/bots.ts';
 import type { Writers } from '../../commands/access/writers.ts';
 import { isOpinionPassage, listOpinions } from '../opinions.ts';
-import type { Post } from '../posts.ts';
-import { listPullPosts } from '../posts.ts';
+import { listPullPosts, type Post } from '../posts.ts';
 
 export interface PullRequestContext {
   readonly draft: Draft;

@@ -10,15 +10,13 @@ import type { Draft } from '../../../protocol/task/draft.ts';
 import { isPost, type Passage, PassageIds, toPassage } from '../../../protocol/task/passages.ts';
 import { existingBranchOf } from '../../../protocol/task/source.ts';
 import { digestOf } from '../../../protocol/values/attempt/passage-version.ts';
-import type { TaskId } from '../../../protocol/values/ids.ts';
-import { wallMs } from '../../../protocol/values/ids.ts';
+import { type TaskId, wallMs } from '../../../protocol/values/ids.ts';
 import type { Writers } from '../../commands/access/writers.ts';
 import { isQuoting } from '../../commands/syntax/quotes.ts';
 import { withFittedPassages } from '../fit.ts';
 import { formatDescription, passagesOfIssue } from '../posts.ts';
 import { findTrustedEditor } from './approval.ts';
-import type { EditedPlan } from './edited-plan.ts';
-import { readEditedPlan } from './edited-plan.ts';
+import { type EditedPlan, readEditedPlan } from './edited-plan.ts';
 import { type ReadRequest, readConversation } from './read.ts';
 
 export const maxClosedPulls = 3;

@@ -19,7 +19,7 @@ export type PullAction = { readonly id: string } & (
   | { readonly type: 'retry'; readonly key: TaskKey; readonly post: Post }
   | { readonly type: 'cancel'; readonly reason: string; readonly key?: string }
   | { readonly type: 'withdraw'; readonly reason: string; readonly key: TaskKey }
-  | { readonly type: 'tell'; readonly key: TaskKey; readonly note: Note }
+  | { readonly type: 'tell'; readonly key: TaskKey; readonly note: Note; readonly isEdit: boolean }
   | { readonly type: 'rerun'; readonly checks: readonly PullCheck[] }
   | { readonly type: 'retitle'; readonly title: string }
   | { readonly type: 'merge' | 'update-branch' | 'ready' }

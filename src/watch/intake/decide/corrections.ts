@@ -7,10 +7,8 @@ import type { Command } from '../../commands/command.ts';
 import { isNonActionable } from '../../commands/syntax/courtesy.ts';
 import { listOwnLines } from '../../commands/syntax/mail.ts';
 import { readingMs } from '../../tasks/agent-task.ts';
-import type { IssueRound } from '../../tasks/rounds.ts';
-import { hasEndedBefore, hasHeard, latestOf } from '../../tasks/rounds.ts';
-import type { Action, Facts } from './facts.ts';
-import { answer, isRecent } from './facts.ts';
+import { hasEndedBefore, hasHeard, type IssueRound, latestOf } from '../../tasks/rounds.ts';
+import { type Action, answer, type Facts, isRecent } from './facts.ts';
 
 /** `rounds` are those of the issue and of its pull request. */
 export function planCorrections(facts: Facts, rounds: readonly IssueRound[]): readonly Action[] {
