@@ -129,6 +129,7 @@ describe('`peer retry` with the ID of an earlier failure', () => {
 });
 
 it('`peer retry` says beforehand that it opens another pull request', async () => {
+  service.views.delete(second.task.id);
   service.change({ ...first, state: published() });
   await world.run(['retry', old]);
   expect(world.stderr).toEqual([
