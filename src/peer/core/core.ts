@@ -163,7 +163,7 @@ export class Core {
     adverts.recordPeerFunds(hello.advert);
     resolutions.sendToNewPeer(peer, step);
     members.onPeerUp(peer, step);
-    this.#machines.claimKeeper.onPeersChanged(step);
+    this.#machines.claimKeeper.onPeersChanged(step, peer);
     orphans.track(step);
     requests.onElectorsChanged((task) => catalogue.electorate(task).includes(peer), step);
     sync.onPeerUp(peer, step);

@@ -99,8 +99,10 @@ export class Agent {
       session.heard.set(id, digest);
     const blob = hash('sha256', `${task.id} ${attempt}`) as BlobId;
     const commit = blob.slice(0, 40) as CommitId;
-    this.unpublishedFiles = [...found, `file${this.#checkpoints.size}`];
-    this.#checkpoints.set(blob, { session, files: this.unpublishedFiles });
+    const files = [...found, `file${this.#checkpoints.size}`];
+    this.#checkpoints.set(blob, { session, files });
+    // The next follow-up may start at once.
+    this.unpublishedFiles = fate === 'passed' && task.body.source.type === 'pull' ? [] : files;
     const work = { blob, bytes: 1, base: commit, commit, attempt, number: 1, finished: fate === 'passed' };
     const heard = notes.acknowledgedKeys;
     report({ type: 'checkpoint', checkpoint: { ...work, session: 'dice', heard, at: wallMs(Date.now()) } });

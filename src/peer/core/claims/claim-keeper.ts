@@ -68,11 +68,15 @@ export class ClaimKeeper {
     for (const cache of this.#deps.claims.caches) cache.onWake();
   }
 
-  /** Tells the PCs that have come back what this peer holds, because a complete mesh reads no claims. */
-  onPeersChanged(step: Step): void {
+  /**
+   * Tells the PCs that have come back what this peer holds, because a complete mesh reads no claims. A PC that has just
+   * `connected` is told again: it may have counted as back by its advert, when no message could reach it yet.
+   */
+  onPeersChanged(step: Step, connected?: PeerId): void {
     const { config, absences, claims, salvage } = this.#deps;
-    for (const peer of absences.refresh(step.wallMs)) {
-      claims.onPeerReturned(peer);
+    const returned = absences.refresh(step.wallMs);
+    for (const peer of returned) claims.onPeerReturned(peer);
+    for (const peer of new Set([returned, connected ?? []].flat())) {
       for (const cache of claims.caches)
         for (const [name, { holder }] of cache.claims)
           if (holder?.peer === config.self) this.#announce(cache, name, [peer], step);

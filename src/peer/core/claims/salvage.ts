@@ -109,7 +109,10 @@ export class Salvage implements SalvageQueries {
   onRunClosed(run: ClosedRun, step: Step): void {
     const { task, attempt, agent, costUsd, notes, checkpoint } = run;
     const cost = { number: attempt, costUsd, agent };
-    if (costUsd) this.#unaudited = [...this.#unaudited, { task: task.id, cost, at: step.monoMs }];
+    const state = this.#catalogue.get(task.id)?.state;
+    // No leader adds a cost to a task that has ended.
+    if (state !== undefined && isTerminal(state)) this.#keepCost(task.id, cost, step);
+    else if (costUsd) this.#unaudited = [...this.#unaudited, { task: task.id, cost, at: step.monoMs }];
     if (!run.isDisplaced) return;
     this.#keepCost(task.id, cost, step);
     const saved = checkpoint === null ? run.resumedWork : { task: task.id, checkpoint, holders: [this.#config.self] };
@@ -195,6 +198,7 @@ export class Salvage implements SalvageQueries {
 
   /** The peer exits. No leader has confirmed the ends of these runs, so they and their costs would count as lost. */
   onExit(runs: readonly RunCost[], step: Step): void {
+    for (const { task, cost } of this.#unaudited) this.#keepCost(task, cost, step);
     for (const { task, attempt, costUsd, agent } of runs) {
       this.#keepCost(task.id, { number: attempt, costUsd, agent }, step);
       const detail = `attempt ${attempt} of ${this.#membership.name}: its peer was stopped`;

@@ -380,3 +380,41 @@ it("counts a killed attempt's cost, although the surviving history gives its PC 
   expect(state.attempts[0]?.outcome?.type).toBe('refused');
   expect([state.phase.name, discardedUsdOf({ state, story })]).toEqual(['done', killedUsd]);
 });
+
+describe('the last cost of a cancelled agent', () => {
+  /** All PCs learn of the cancel. The others then lose power, and the desktop's agent reports a last cost. */
+  function cancelAtWork() {
+    const home = new Mornings(10);
+    const { world } = home;
+    const task = home.queueOne();
+    home.resume('desktop');
+    home.wait(1.5);
+    const { run } = world.running('desktop')[0] ?? expect.unreachable();
+    world.command('desktop', { type: 'cancel', task, reason: 'a person asked' });
+    world.until('the cancel', () => world.names.every((name) => phaseAt(world, name, task) === 'cancelled'));
+    for (const name of ['laptop', 'server']) world.kill(name);
+    world.report('desktop', run, { type: 'stopped', costUsd: 9 });
+    world.runFor(1_000);
+    return { home, discardedUsdAt: (name: string) => discardedUsdOf(world.task(name, task) ?? expect.unreachable()) };
+  }
+
+  it('survives a power cut right after the cancel', () => {
+    const { home, discardedUsdAt } = cancelAtWork();
+    home.world.kill('desktop');
+    home.world.start('desktop');
+    expect(discardedUsdAt('desktop')).toBeGreaterThan(8);
+  });
+
+  it('reaches a PC whose advert has come before its connection', () => {
+    const { home, discardedUsdAt } = cancelAtWork();
+    home.wait(1);
+    const cuts = ['server', 'laptop'].map((name) => home.world.cut(['desktop'], [name]));
+    for (const name of ['laptop', 'server']) home.world.start(name);
+    for (const cut of cuts) {
+      home.wait(1);
+      home.world.heal(cut);
+    }
+    home.wait(1);
+    expect(discardedUsdAt('laptop')).toBeGreaterThan(8);
+  });
+});
