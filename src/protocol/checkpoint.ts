@@ -53,7 +53,7 @@ export const savedWorkSchema = z.object({
    */
   task: taskIdSchema,
   checkpoint: checkpointSchema,
-  /** The peers that may hold a copy: the electors of `task`, and the worker. */
+  /** The peers that may hold a copy: the electors of `task`, the worker, and after a takeover the first electors. */
   holders: z.array(peerIdSchema).max(Limits.electors + 1),
 });
 export type SavedWork = z.infer<typeof savedWorkSchema>;

@@ -4,6 +4,7 @@ import { isDuplicate, isTerminal, type TaskState, terminalPhaseOf } from '../../
 import { handoverOf } from '../../../protocol/task/source.ts';
 import type { Timing } from '../../../protocol/timing.ts';
 import { type TaskId, type WallMs, wallMs } from '../../../protocol/values/ids.ts';
+import { Limits } from '../../../protocol/values/limits.ts';
 import type { Step } from '../step/step.ts';
 import { type Catalogue, type CatalogueEntry, hasResumableSession } from './catalogue.ts';
 import { hasOwnEnd, retentionStatusOf, roundOf } from './rounds.ts';
@@ -37,8 +38,10 @@ export function savedWorkOf({ task, state }: Pick<CatalogueEntry, 'task' | 'stat
   const { checkpoint, attempts } = state;
   if (checkpoint === null) return task.body.savedWork ?? handedOverWork({ task, state });
   const worker = attempts.find(({ number }) => number === checkpoint.attempt)?.worker;
-  const holders = new Set([...generationOf(task, state).electorate, ...(worker === undefined ? [] : [worker])]);
-  return { task: task.id, checkpoint, holders: [...holders] };
+  const { electorate, forced } = generationOf(task, state);
+  // A takeover leaves electors behind that may have the only reachable copy later.
+  const holders = new Set([electorate, worker ?? [], forced ? task.body.electorate : []].flat());
+  return { task: task.id, checkpoint, holders: [...holders].slice(0, Limits.electors + 1) };
 }
 
 function handedOverWork({ task, state }: Pick<CatalogueEntry, 'task' | 'state'>): SavedWork | null {

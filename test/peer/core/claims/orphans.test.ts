@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { taskJson } from '../../../../src/peer/control/json.ts';
+import { savedWorkOf } from '../../../../src/peer/core/tasks/saved-work.ts';
 import { workMissingEvent } from '../../../../src/protocol/checkpoint.ts';
 import { ProgressRank } from '../../../../src/protocol/state.ts';
 import { discardedUsdOf } from '../../../../src/protocol/task/discarded-costs.ts';
@@ -155,6 +156,17 @@ describe('O1: a task whose majority is away', () => {
     home.wait(2);
     expect(home.agents).toBe('desktop laptop');
     expect(home.world.task('laptop', task)?.story.map(({ event }) => event)).toContain(workMissingEvent);
+  });
+
+  it('still counts the absent electors as holders of its saved work, so that a retry asks them', () => {
+    const home = new Mornings(5);
+    const task = home.queueOne();
+    home.resume('desktop');
+    home.world.until('a checkpoint', () => stateAt(home.world, 'laptop', task)?.checkpoint != null, 3 * minuteMs);
+    for (const name of ['laptop', 'server']) home.world.kill(name);
+    home.world.until('the takeover', () => stateAt(home.world, 'desktop', task)?.generation != null, 2 * minuteMs);
+    const { holders = [] } = savedWorkOf(home.world.task('desktop', task) ?? expect.unreachable()) ?? {};
+    expect(holders.map((peer) => home.world.nameOf(peer)).toSorted()).toEqual(['desktop', 'laptop', 'server']);
   });
 
   it('waits while the git server is unreachable', () => {
