@@ -61,8 +61,12 @@ export class NewestCheckpoint implements Observer {
             checkpoints.some(({ commit, at }) => commit === checkpoint?.commit && at === checkpoint.at),
           )
         : attemptsStarted < attempt;
-    const missed = states.find(
-      (state) => isComparable(state) && state.checkpoint !== null && isNewerCheckpoint(state.checkpoint, checkpoint),
+    const comparable = states.filter(isComparable);
+    // Two histories may have assigned the same number to the same PC, each with a checkpoint of its own.
+    const isOfOneHistory =
+      this.#electorates.hasForked(task.id) && comparable.some((state) => state.checkpoint?.blob === checkpoint?.blob);
+    const missed = comparable.find(
+      (state) => !isOfOneHistory && state.checkpoint !== null && isNewerCheckpoint(state.checkpoint, checkpoint),
     );
     if (missed !== undefined)
       return `${name} continues from ${checkpoint?.blob.slice(-6) ?? 'nothing'}, not from ${missed.checkpoint?.blob.slice(-6)}`;
