@@ -36,6 +36,9 @@ export class Electorates implements Observer {
     if (observation.type === 'record') this.#origins.set(observation.task.id, observation.task.body.electorate.length);
     if (observation.type === 'register' && observation.register.promised?.peer === this.#idOf(observation.peer))
       this.#campaigns.set(`${observation.peer} ${observation.task}`, generationOfRegister(observation.register));
+    // A forced generation that begins with an end announces that end before any disk shows it.
+    if (observation.type === 'told-end' && observation.state.generation?.forced)
+      this.forks.onLeads(observation.task, observation.state.generation.id);
     if (observation.type !== 'leads') return;
     for (const leader of observation.leaders)
       this.forks.onLeads(observation.task, this.#campaigns.get(`${leader} ${observation.task}`) ?? originGenerationId);

@@ -136,13 +136,14 @@ export class Worker implements RunQueries {
 
   /**
    * Stops a run whose history has lost. The survivor may have no leader that would say so, because every other PC
-   * declines the claimed task.
+   * declines the claimed task. An ended task has no leader either, and this PC's own leader sends it no summary.
    */
   onStateChange(replaced: TaskState, { task, state }: CatalogueEntry, step: Step): void {
     const [before, after] = [activePhase(replaced), activePhase(state)];
     const run = before?.worker === this.#config.self ? this.#runs.get(runIdOf(task.id, before.attempt)) : undefined;
     const goesOn = after?.worker === before?.worker && after?.attempt === before?.attempt;
     if (run?.needsClaim && !goesOn) this.#discardRun(run, 'superseded', step);
+    if (isTerminal(state)) this.onTaskUpdate(task.id, step);
   }
 
   /**

@@ -68,6 +68,23 @@ describe('cancel', () => {
     expect(world.sent.slice(sentBefore)).toMatchObject([{ to: assignment.from, message: { type: 'summary' } }]);
   });
 
+  it('stops a replaced agent on the PC that ends the task as its leader', () => {
+    const world = new World(five.slice(0, 3), { agent: endlessAgent });
+    const task = firstTask(world);
+    const worker = workerOf(world, task);
+    world.cut([worker], others(world, worker));
+    world.until('another agent', () => world.started.length === 2);
+    const next = world.started[1]?.peer ?? '';
+    for (const name of world.names) if (name !== worker && name !== next) world.kill(name);
+    const { run } = world.running(next)[0] ?? expect.unreachable();
+    world.report(next, run, { type: 'failed', reason: 'no way', final: true, costUsd: null });
+    world.runFor(10_000);
+    world.heal();
+    world.until('the end', () => world.phase(worker, task) === 'failed');
+    world.runFor(10_000);
+    expect(world.running(worker)).toEqual([]);
+  });
+
   it('frees the slot for the next task', () => {
     const world = new World(five.slice(0, 1), { agent: () => [] });
     world.runFor(100);

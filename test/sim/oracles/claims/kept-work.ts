@@ -72,8 +72,9 @@ export class SalvagedWork implements Observer {
         this.#authors.set(report.checkpoint.blob, peer);
         return;
       }
-      case 'taken-over':
-        return void this.#takenOver.add(observation.task);
+      case 'generation':
+        if (observation.generation.forced) this.#takenOver.add(observation.task);
+        return;
       case 'peer':
         if (observation.change === 'started') this.#startedAt.set(observation.peer, observation.at);
         return this.#stopped.clear();
