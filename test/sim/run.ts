@@ -323,6 +323,9 @@ class Run {
 
   #doAllEnd(): boolean {
     const untilMs = this.#world.nowMs + this.#boundMs();
+    // A goodbye that a sleep has interrupted ends only now, and its restart is the last fault.
+    while (this.#living.some((name) => this.#world.isLeaving(name)) && this.#world.nowMs < untilMs)
+      this.#world.runFor(stretchMs);
     let late = this.#unended(null);
     for (; late !== null && this.#world.nowMs < untilMs; late = this.#unended(late)) this.#world.runFor(stretchMs);
     return late === null;

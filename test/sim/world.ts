@@ -229,6 +229,10 @@ export class World implements Records {
     return this.#node(name).core !== null;
   }
 
+  isLeaving(name: string): boolean {
+    return this.isUp(name) && this.#node(name).leaving;
+  }
+
   isPaused(name: string): boolean {
     return this.#node(name).standing === 'paused';
   }
