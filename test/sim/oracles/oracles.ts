@@ -60,7 +60,7 @@ export class Judge implements Observer {
       this.#electorates,
       new OneLeader(report),
       this.registers,
-      new ForgeFence(report),
+      new ForgeFence(report, this.#electorates),
       new OneOfTwins(report, idOf),
       this.#progress,
       new DuplicatesEnd(report),

@@ -130,7 +130,7 @@ export class Adoption {
     step.emit({
       type: 'taken-over',
       task: task.id,
-      generation: this.#force(task, raiseRankForFork(state), reason, step),
+      generation: this.#force(task, state, reason, step),
     });
   }
 
@@ -157,7 +157,7 @@ export class Adoption {
     const electorate = chooseElectorate(membership.electorCandidates(), task.body.nonce);
     const next = healer.createForcedSuccessor(generationOf(task, state), electorate);
     const compatibleState = membership.allSupportNotes(electorate) ? state : stripNoteText(state);
-    this.#moves.begin(task, next, enterGeneration(compatibleState, next), reason, step);
+    this.#moves.begin(task, next, raiseRankForFork(enterGeneration(compatibleState, next)), reason, step);
     return next;
   }
 }

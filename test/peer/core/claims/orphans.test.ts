@@ -393,6 +393,13 @@ it("counts a killed attempt's cost, although the surviving history gives its PC 
   expect([state.phase.name, discardedUsdOf({ state, story })]).toEqual(['done', killedUsd]);
 });
 
+it('an adopted task ranks as publishing too, so that it never gives way to a twin that has given way to it', () => {
+  const { home, task } = morning();
+  home.wait(0.5);
+  expect(home.world.reply(home.world.command('laptop', { type: 'adopt', task })).type).toBe('adopted');
+  expect(stateAt(home.world, 'laptop', task)?.furthest).toBe(ProgressRank.publishing);
+});
+
 describe('the last cost of a cancelled agent', () => {
   /** All PCs learn of the cancel. The others then lose power, and the desktop's agent reports a last cost. */
   function cancelAtWork() {

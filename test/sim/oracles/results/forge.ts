@@ -1,6 +1,7 @@
+import { defaultTiming } from '../../../../src/protocol/timing.ts';
 import { type CommitId, type RunId, type TaskId, taskOfRun } from '../../../../src/protocol/values/ids.ts';
 import { attemptOfRun, type Observation, type ObservationOf, type Observer } from '../../observers/observation.ts';
-import type { Report } from '../oracle.ts';
+import type { Electorates, Report } from '../oracle.ts';
 
 /**
  * One life of a branch, from its creation to its deletion. git itself cannot distinguish a second life from the first.
@@ -18,17 +19,20 @@ interface Branch {
  */
 export class ForgeFence implements Observer {
   readonly #report: Report;
+  readonly #electorates: Electorates;
   readonly #branches = new Map<string, Branch>();
   /** By key and round: the numbers of the pull requests. */
   readonly #pulls = new Map<string, number[]>();
   /** By the number of a pull request: the key and round of the task that opened it, or null for others. */
   readonly #openers = new Map<number, string | null>();
+  readonly #lastPulls = new Map<TaskId, { readonly at: number; readonly place: string }>();
   readonly #names = new Map<TaskId, string>();
   /** By task: its key and round, if it is a follow-up. */
   readonly #followUps = new Map<TaskId, string>();
 
-  constructor(report: Report) {
+  constructor(report: Report, electorates: Electorates) {
     this.#report = report;
+    this.#electorates = electorates;
   }
 
   see(observation: Observation): void {
@@ -83,7 +87,11 @@ export class ForgeFence implements Observer {
     if (by === null || name === null) return;
     const pulls = [...(this.#pulls.get(name) ?? []), number];
     this.#pulls.set(name, pulls);
-    if (pulls.length < 2) return;
+    const other = this.#lastPulls.get(taskOfRun(by));
+    this.#lastPulls.set(taskOfRun(by), { at, place });
+    // Each history grants for itself, and the forge refuses a second pull request only for the same branch.
+    const isRace = other !== undefined && other.place !== place && at - other.at < defaultTiming.publishGrantMs;
+    if (pulls.length < 2 || (isRace && this.#electorates.hasForked(taskOfRun(by)))) return;
     const text = `attempt ${attemptOfRun(by)} opens #${number} for ${place}, but ${name} had #${pulls[0]}`;
     this.#report({ invariant: 'I3', at, task: taskOfRun(by), text });
   }
