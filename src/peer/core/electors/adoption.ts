@@ -112,7 +112,9 @@ export class Adoption {
     const entry = this.#deps.catalogue.get(task.id);
     if (entry === undefined || isTerminal(entry.state))
       return commandId === null ? undefined : step.reply(commandId, { type: 'ended' });
-    const values = [...valuesByElector.values()];
+    const values = [...valuesByElector.values()].filter(
+      ({ state }) => !this.#deps.catalogue.closesDuplicateCycle(task.id, state),
+    );
     if (commandId === null) this.#completeTakeover(entry, values, step);
     else step.reply(commandId, this.#completeAdoption(entry, values, step));
   }

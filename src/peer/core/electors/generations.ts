@@ -131,8 +131,9 @@ export class Generations {
   #takeOver(register: Register, step: Step): void {
     const { registers, healer, config, catalogue } = this.#deps;
     const entry = catalogue.get(register.task);
-    const { state } = registers.read(register);
-    if (entry === undefined || isInUnknownPhase(state)) return;
+    const accepted = registers.read(register).state;
+    if (entry === undefined || isInUnknownPhase(accepted)) return;
+    const state = catalogue.closesDuplicateCycle(register.task, accepted) ? entry.state : accepted;
     const nextGeneration = healer.createForcedSuccessor(register.generation, [config.self]);
     const initialState = raiseRankForFork(enterGeneration(state, nextGeneration));
     this.moves.begin(entry.task, nextGeneration, initialState, 'the other PC is gone', step);

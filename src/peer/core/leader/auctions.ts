@@ -54,7 +54,10 @@ export class Auctions {
    * assignment. Until that write, the old worker may still return.
    */
   assignNextAttempt(endLapsedAttempt: StateTransition | null, step: Step): void {
-    const { announcer, timer } = this.#tenure;
+    const { announcer, timer, deps, task } = this.#tenure;
+    // A task gives way to an ended twin only while it is open (C5).
+    if (endLapsedAttempt !== null && deps.catalogue.findEndedTwinOf(task) !== null)
+      return this.#tenure.write(endLapsedAttempt, step);
     const { decision, answers } = this.#decide(this.#tenure.state, step);
     switch (decision.type) {
       case 'wait':

@@ -331,6 +331,15 @@ export class Catalogue {
     return mayContinue && endedWithoutResult(twin.state) ? null : twin.task.id;
   }
 
+  /**
+   * Whether `state` gives way to a twin that has since given way to this task. One elector can hold such a state
+   * uncommitted. A forced generation that began with it would lose both tasks.
+   */
+  closesDuplicateCycle(id: TaskId, { phase }: TaskState): boolean {
+    const winner = phase.name === 'cancelled' && phase.duplicateOf !== null && this.#entries.get(phase.duplicateOf);
+    return Boolean(winner && winner.state.phase.name === 'cancelled' && winner.state.phase.duplicateOf === id);
+  }
+
   /** The oldest releases cannot store every task, so they may use a task's round again for an event after its end. */
   #isLaterRequestOfOldPeer({ task }: CatalogueEntry, twin: CatalogueEntry): boolean {
     const { source, submitter } = task.body;
