@@ -10,6 +10,7 @@ import { tasksJson } from '../../../src/peer/control/json.ts';
 import type { RetryRequest } from '../../../src/peer/control/schemas.ts';
 import { retryRequestSchema } from '../../../src/peer/control/schemas.ts';
 import type { PeerService } from '../../../src/peer/service.ts';
+import { SleepDetector } from '../../../src/peer/sleep-detector.ts';
 import { createVerdict } from '../../../src/project/judge/verdict.ts';
 import type { AgentReport, Job } from '../../../src/protocol/agent.ts';
 import { resultBranchOf } from '../../../src/protocol/task/branch-names.ts';
@@ -72,6 +73,8 @@ export class PartsWorld implements AsyncDisposable {
     publish: (run) => this.#onGrant.get(run)?.(),
     stop: (run) => setImmediate(() => this.#end(run, { type: 'stopped' })),
   });
+  /** The calendar stands still or jumps. The peer would take both for a sleep, and drop its leases again and again. */
+  readonly #sleeps = vi.spyOn(SleepDetector.prototype, 'takeClockJumpMs').mockReturnValue(0);
   #poll = async (): Promise<void> => {};
   service!: PeerService;
 
@@ -316,6 +319,7 @@ export class PartsWorld implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     vi.useRealTimers();
     await this.#mesh[Symbol.asyncDispose]();
+    this.#sleeps.mockRestore();
     this.#world[Symbol.dispose]();
     await this.#setup[Symbol.asyncDispose]();
   }
