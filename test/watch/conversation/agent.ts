@@ -11,6 +11,7 @@ import { listRuleSections } from '../../../src/agents/prompt/rules.ts';
 import { type Heard, listNewVersions } from '../../../src/agents/prompt/task-text.ts';
 import type { ForgeRepository } from '../../../src/forge/server.ts';
 import type { AgentReport, Job } from '../../../src/protocol/agent.ts';
+import { existingBranchOf } from '../../../src/protocol/task/source.ts';
 import { type BlobId, type CommitId, wallMs } from '../../../src/protocol/values/ids.ts';
 import { readWholeNote } from '../../../src/watch/conversation/notes.ts';
 import type { Fate } from '../week/agents.ts';
@@ -102,7 +103,7 @@ export class Agent {
     const files = [...found, `file${this.#checkpoints.size}`];
     this.#checkpoints.set(blob, { session, files });
     // The next follow-up may start at once.
-    this.unpublishedFiles = fate === 'passed' && task.body.source.type === 'pull' ? [] : files;
+    this.unpublishedFiles = fate === 'passed' && existingBranchOf(task.body) !== null ? [] : files;
     const work = { blob, bytes: 1, base: commit, commit, attempt, number: 1, finished: fate === 'passed' };
     const heard = notes.acknowledgedKeys;
     report({ type: 'checkpoint', checkpoint: { ...work, session: 'dice', heard, at: wallMs(Date.now()) } });
