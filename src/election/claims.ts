@@ -29,10 +29,8 @@ export function mayReplace(holder: ClaimHolder, contender: Contender, facts: Hol
   if (!holder.hasQuorum && contender.hasQuorum) return true;
   if (!holder.sees.includes(contender.peer) || facts.hasLapsedWhileApart) return false;
   const record = facts.attempts.find(({ number, worker }) => number === holder.attempt && worker === holder.peer);
-  // A leader calls for the next attempt before it commits the end of the last one. A later number is another history's.
-  const highestAttempt = record?.outcome === null ? holder.attempt + 1 : Infinity;
-  if (holder.task === contender.task)
-    return record !== undefined && contender.attempt > holder.attempt && contender.attempt <= highestAttempt;
+  // A leader calls for the next attempt before it commits the end of the last one.
+  if (holder.task === contender.task) return record !== undefined && contender.attempt > holder.attempt;
   // The worker of a duplicate is `stopped`, and keeps its claim for the surviving task (C7).
   return record?.outcome != null && record.outcome.type !== 'stopped';
 }

@@ -85,7 +85,6 @@ describe('a run', () => {
 it.each([
   ['a lapsed attempt got a successor, although a twin of its task had ended', 'nights', 723_163_635],
   ['a forced generation made two twins give way to each other', 'hostile', 581_360_059],
-  ["an attempt of a discarded history took a healthy agent's claim", 'nights', 723_163_754],
 ] as const)('the run holds in which %s', (_, profile, seed) => {
   expect(run({ seed, profile, peers: 0, tasks: 0, durationMs: 30 * 60_000 }).violations).toEqual([]);
 });

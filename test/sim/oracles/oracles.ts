@@ -102,7 +102,7 @@ export class Judge implements Observer {
       NoTaskIsLeft,
       TakeoversSpareHolders,
       StalePcsAsk,
-    ].map((Oracle) => new Oracle(report, agents));
+    ].map((Oracle) => new Oracle(report, agents, this.#electorates));
     this.#oracles.push(agents, new OneFinisher(report), new RequestsOutlast(report), ...oracles);
   }
 

@@ -3,30 +3,39 @@ import { requestOf } from '../../../../src/protocol/record.ts';
 import { type BlobId, runIdOf, type TaskId } from '../../../../src/protocol/values/ids.ts';
 import { addUsd } from '../../../../src/protocol/values/money.ts';
 import type { Observation, ObservationOf, Observer } from '../../observers/observation.ts';
-import type { Report } from '../oracle.ts';
+import type { Electorates, Report } from '../oracle.ts';
 import type { RunningAgent, RunningAgents } from './agents.ts';
 
 /** Right after a cut, the majority cannot tell a worker that has left from one that has died. */
 const failoverMs = 30_000;
 
-/** I31: no other PC takes the claim of an agent whose PC has been awake since it wrote the claim, and can publish. */
+/**
+ * I31: no other PC takes the claim of an agent whose PC has been awake since it wrote the claim, and can publish. While
+ * two histories of a task meet, the loser may still assign an attempt, and I33 then keeps the holder's work.
+ */
 export class HealthyHolders implements Observer {
   readonly #report: Report;
   readonly #agents: RunningAgents;
   readonly #writtenAt = new WeakMap<ClaimHolder, number>();
+  readonly #electorates: Electorates;
+  readonly #movedAt = new Map<TaskId, number>();
   #cutAt = -Infinity;
 
-  constructor(report: Report, agents: RunningAgents) {
+  constructor(report: Report, agents: RunningAgents, electorates: Electorates) {
+    this.#electorates = electorates;
     this.#report = report;
     this.#agents = agents;
   }
 
   see(observation: Observation): void {
     if (observation.type === 'cut') this.#cutAt = observation.at;
+    if (observation.type === 'generation') this.#movedAt.set(observation.task, observation.at);
     if (observation.type !== 'claim-written') return;
     const { at, peer, replaced, claim } = observation;
     if (claim.holder?.name === peer) this.#writtenAt.set(claim.holder, at);
     if (!replaced?.hasQuorum || claim.holder?.name !== peer || replaced.name === peer) return;
+    const { task } = replaced;
+    if (this.#electorates.hasForked(task) && at - (this.#movedAt.get(task) ?? -Infinity) < failoverMs) return;
     // A PC that has just woken may claim for an attempt that has lapsed during its sleep.
     const isSettled = at - Math.max(this.#cutAt, this.#agents.awakeSince(replaced.name)) > failoverMs;
     const wasAwake = this.#agents.awakeSince(replaced.name) <= (this.#writtenAt.get(replaced) ?? 0);

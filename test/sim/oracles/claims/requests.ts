@@ -19,7 +19,8 @@ export class RequestsOutlast implements Observer {
   readonly #requestOf = new Map<TaskId, string>();
   /** By command. */
   readonly #asked = new Map<string, Request>();
-  readonly #accepted: Request[] = [];
+  readonly #accepted = new Set<Request>();
+  #lastCancelled: { readonly at: number; readonly peer: string; readonly request: Request } | null = null;
   /** By peer and task. */
   readonly #pendingCancels = new Set<string>();
   readonly #duplicates = new Set<string>();
@@ -47,8 +48,7 @@ export class RequestsOutlast implements Observer {
         return;
       }
       case 'told-end':
-        if (isDuplicate(terminalPhaseOf(observation.state)))
-          this.#duplicates.add(`${observation.peer} ${observation.task}`);
+        if (isDuplicate(terminalPhaseOf(observation.state))) this.#onDuplicate(observation);
         return;
       case 'shows-result':
         return this.#onResult(observation);
@@ -56,12 +56,20 @@ export class RequestsOutlast implements Observer {
     }
   }
 
-  #onReply({ peer, id, reply }: ObservationOf<'replied'>): void {
+  /** A step may reply to a cancel before it tells the end. */
+  #onDuplicate({ at, peer, task }: ObservationOf<'told-end'>): void {
+    this.#duplicates.add(`${peer} ${task}`);
+    const last = this.#lastCancelled;
+    if (last?.at === at && last.peer === peer && last.request.task === task) this.#accepted.delete(last.request);
+  }
+
+  #onReply({ at, peer, id, reply }: ObservationOf<'replied'>): void {
     const request = this.#asked.get(id);
     if (request === undefined || !acceptingReplies.includes(reply.type)) return;
     // That reply says only that the task has given way to another.
     if (reply.type === 'cancelled' && this.#duplicates.has(`${peer} ${request.task}`)) return;
-    this.#accepted.push(request);
+    this.#accepted.add(request);
+    if (reply.type === 'cancelled') this.#lastCancelled = { at, peer, request };
     if (reply.type === 'cancel-pending') this.#pendingCancels.add(`${peer} ${request.task}`);
   }
 
@@ -70,7 +78,7 @@ export class RequestsOutlast implements Observer {
       this.#report({ invariant: 'I38', at, task: task.id, text: `${peer} ${text}` });
     const isAboutIt = (request: Request): boolean => this.#requestOf.get(request.task) === requestOf(task.body);
     const shown = findOverruledRequests(state, story);
-    for (const request of this.#accepted.filter(isAboutIt)) {
+    for (const request of [...this.#accepted].filter(isAboutIt)) {
       if (request.type === 'cancel' && !shown?.cancel) wrong('does not show that the result replaces a cancel');
       if (request.type === 'note' && !hasNote(state, request.note.key) && !shown?.notes.includes(request.note.text))
         wrong(`does not show that the result lacks the note ${request.note.key}`);
