@@ -27,13 +27,11 @@ test.each([
   { change: 'code', edits: { 'a.c': 'sum sort new' }, isCounted: false, count: 2 },
   { change: 'code and a test', edits: fixIn(''), isCounted: true, count: 3 },
 ])('a change of $change needs $count views, builds and test runs if the base is counted: $isCounted', async (row) => {
-  const project = projectIn('');
-  const Makefile = `${project.Makefile}build:\n\t@touch built\n`;
-  const files = { ...project, Makefile, ...workflow({ ci: job(['make build', 'make test']) }) };
+  const files = { ...projectIn(''), 'build.sh': 'touch built', ...workflow({ ci: job(['sh build.sh', 'make test']) }) };
   if (row.isCounted) await rehearse(files);
   const { type, ran, views } = await verify(files, row.edits);
   const countOf = (command: string): number => ran.filter((line) => line.endsWith(command)).length;
-  expect({ type, views: views.length, builds: countOf('make build'), tests: countOf('make test') }).toEqual({
+  expect({ type, views: views.length, builds: countOf('sh build.sh'), tests: countOf('make test') }).toEqual({
     type: 'passed',
     views: row.count,
     builds: row.count,
