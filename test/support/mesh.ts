@@ -124,7 +124,8 @@ export class PeerProcess {
     );
   }
 
-  cli(args: readonly string[], { cwd }: Pick<CliOptions, 'cwd'> = {}): Promise<CliResult> {
+  /** Runs outside of any clone by default, because a clone's remotes decide what a bare issue number means. */
+  cli(args: readonly string[], { cwd = tmpdir() }: Pick<CliOptions, 'cwd'> = {}): Promise<CliResult> {
     return runCli(args, this.env, { cwd, bin: this.#program });
   }
 
