@@ -130,11 +130,11 @@ async function workAll(keys: readonly string[]): Promise<void> {
 }
 
 async function usage(): Promise<Usage> {
-  // Only live objects and records count.
+  // Only live records and objects count. Nothing is awaited after the collection, or new garbage would count as live.
+  await store.compact();
   setFlagsFromString('--expose-gc');
   const collectGarbage = runInNewContext('gc') as (options: object) => void;
   collectGarbage({ type: 'major', execution: 'sync', flavor: 'last-resort' });
-  await store.compact();
   const { external, rss } = process.memoryUsage();
   const v8Bytes = getHeapStatistics().total_physical_size;
   const fileBytes = 1024 * Number(/^RssFile:\s*(\d+)/m.exec(readFileSync('/proc/self/status', 'utf8'))?.[1]);
