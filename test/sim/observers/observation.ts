@@ -3,6 +3,7 @@ import type { StoredRegister } from '../../../src/peer/core/step/stored.ts';
 import type { Verdict } from '../../../src/project/judge/verdict.ts';
 import type { AgentReport, Job, PublishStep, StopReason } from '../../../src/protocol/agent.ts';
 import type { Cause } from '../../../src/protocol/causes.ts';
+import type { SalvagedWork } from '../../../src/protocol/checkpoint.ts';
 import type { Version } from '../../../src/protocol/coordination/ballot.ts';
 import type { BidAnswer } from '../../../src/protocol/coordination/bids.ts';
 import type { Claim, ClaimHolder } from '../../../src/protocol/coordination/claim.ts';
@@ -50,6 +51,8 @@ type PeerObservation =
   | { readonly type: 'said'; readonly task: TaskId; readonly version: Version; readonly state: TaskState }
   /** This peer shows people that the task has ended. */
   | { readonly type: 'told-end'; readonly task: TaskId; readonly state: TaskState }
+  /** A peer has stored an offer of salvaged work, together with the task's state. */
+  | { readonly type: 'salvage-kept'; readonly task: TaskId; readonly state: TaskState; readonly salvaged: SalvagedWork }
   /** The peer has pruned the task, or has heard that another peer has, and keeps only the tombstone. */
   | { readonly type: 'pruned'; readonly tombstone: Tombstone }
   /** This peer believes that it leads, as do all peers in `leaders`, which includes itself. */

@@ -325,8 +325,11 @@ export class Driver {
     if (record.kind === 'quota' && record.quota !== null)
       this.observe({ ...seen, type: 'limited', agent: agentOf(record.executor), untilMs: record.quota.until });
     if (record.kind === 'task') this.observe({ ...seen, type: 'record', task: opened(record.record) });
-    if (record.kind === 'knowledge' && isTerminal(record.knowledge.state))
-      this.observe({ ...seen, type: 'told-end', task: record.task, state: record.knowledge.state });
+    if (record.kind === 'knowledge') {
+      const { state, salvaged } = record.knowledge;
+      if (isTerminal(state)) this.observe({ ...seen, type: 'told-end', task: record.task, state });
+      if (salvaged !== undefined) this.observe({ ...seen, type: 'salvage-kept', task: record.task, state, salvaged });
+    }
     if (record.kind === 'watch' && record.entry !== null)
       this.observe({ ...seen, type: 'watch-kept', entry: record.entry });
     if (record.kind === 'tombstone') this.observe({ ...seen, type: 'pruned', tombstone: record.tombstone });

@@ -49,6 +49,24 @@ describe('I10 (an attempt continues from the newest checkpoint)', () => {
     expect(found(...history(kept('gamma', 2)), starts('beta', 2, 1, 1, saved(2)))).toEqual(['I10']);
   });
 
+  it('is violated by salvaged work that the task has already gone on from, but not by the work of another history', () => {
+    const offered = (checkpoint: Checkpoint): Observation => ({
+      at: 7,
+      peer: 'alpha',
+      type: 'salvage-kept',
+      task: task.id,
+      state: twice,
+      salvaged: {
+        replaces: saved(2).blob,
+        saved: { task: task.id, checkpoint, holders: [] },
+        notes: [],
+        asOf: wallMs(9),
+      },
+    });
+    expect(found(recorded(), offered(saved(1)))).toEqual(['I10']);
+    expect(found(recorded(), offered({ ...saved(3), at: wallMs(6) }))).toEqual([]);
+  });
+
   it('is violated by an attempt that starts after too many lapses', () => {
     const afterLapses = (lapses: number): TaskState => {
       const before = Array.from({ length: lapses }).reduce<TaskState>(

@@ -1,4 +1,5 @@
 import { majorityOf } from '../../../../src/election/majority.ts';
+import { salvagedWorkOf } from '../../../../src/peer/core/tasks/saved-work.ts';
 import type { SavedWork } from '../../../../src/protocol/checkpoint.ts';
 import { isNewerCheckpoint } from '../../../../src/protocol/checkpoint.ts';
 import { generationOf } from '../../../../src/protocol/coordination/generation.ts';
@@ -12,7 +13,8 @@ import type { Electorates, Report } from '../oracle.ts';
 
 /**
  * I10: an attempt continues from the newest checkpoint committed before it, and a majority of the electors has had that
- * checkpoint on disk. No attempt starts after the number of lapses in a row that ends a task.
+ * checkpoint on disk. No attempt starts after the number of lapses in a row that ends a task. Salvaged work never
+ * takes a task back to one of its own earlier checkpoints.
  */
 export class NewestCheckpoint implements Observer {
   readonly #report: Report;
@@ -36,11 +38,27 @@ export class NewestCheckpoint implements Observer {
       this.#keepers.set(observation.blob, keepers.add(peerIdOf(observation.peer)));
     } else if (observation.type === 'agent-stopped' && observation.reason === 'displaced') {
       this.#displaced.add(observation.run);
+    } else if (observation.type === 'salvage-kept') {
+      this.#checkSalvage(observation);
     } else if (observation.type === 'agent-started') {
       const wrong = this.#wrongWith(observation);
       if (wrong !== null)
         this.#report({ invariant: 'I10', at: observation.at, task: observation.job.task.id, text: wrong });
     }
+  }
+
+  /** Judges the stored offer, because a later checkpoint usually hides the mistake before the next attempt starts. */
+  #checkSalvage({ at, peer, task: id, state, salvaged }: ObservationOf<'salvage-kept'>): void {
+    const task = this.#tasks.get(id);
+    if (task === undefined || salvaged.saved.task !== id || salvagedWorkOf({ task, state, salvaged }) === null) return;
+    const offered = salvaged.saved.checkpoint;
+    const isOwn = state.attempts.some(
+      ({ number, checkpoints }) =>
+        number === offered.attempt && checkpoints.some((one) => one.commit === offered.commit && one.at === offered.at),
+    );
+    if (!isOwn || state.checkpoint === null || !isNewerCheckpoint(state.checkpoint, offered)) return;
+    const text = `${peer} would go back from ${state.checkpoint.blob.slice(-6)} to ${offered.blob.slice(-6)}`;
+    this.#report({ invariant: 'I10', at, task: id, text });
   }
 
   #wrongWith({ peer, job }: ObservationOf<'agent-started'>): string | null {
