@@ -194,10 +194,10 @@ test('a job that works only in Docker takes no time', async () => {
 });
 
 test('a program that `make` misses is not tried again', async () => {
-  const jobs = { race: job(['echo race']), tiny: job(['make tiny']) };
+  const jobs = { race: job(['touch race']), tiny: job(['make tiny']) };
   const files = { ...suite, ...workflow(jobs), Makefile: `${suite.Makefile}tiny:\n\tno-such-program a.c\n` };
   await verify(files, harmless);
-  expect(await rehearse(files)).toEqual(['start: make test', 'start: echo race']);
+  expect(await rehearse(files)).toEqual(['start: make test', 'start: touch race']);
 });
 
 test.each(['report --fail-under=90', 'coverage:check'])(

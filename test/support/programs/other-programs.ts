@@ -108,7 +108,12 @@ export function countingProgram(): string {
     if (greedy > 0 && greedy < batch.length)
       process.getBuiltinModule('node:fs').appendFileSync(process.env.PEER_HOME + '/turns', line);
     return batch;`;
-  return changedProgram('counting', [['src/peer/fair-queue.ts', /return batch;/, counted]]);
+  return changedProgram('counting', [
+    ['src/peer/fair-queue.ts', /return batch;/, counted],
+    // A busy machine cannot send and read messages faster than the real limit allows.
+    ['src/peer/rate-limiter.ts', /(?<=unitsPerSecond: )2_000/, '100'],
+    ['src/peer/rate-limiter.ts', /(?<=burstUnits: )200_000/, '40_000'],
+  ]);
 }
 
 /**
