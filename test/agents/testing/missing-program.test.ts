@@ -26,7 +26,8 @@ describe('a PC that lacks what the tests need', () => {
   ])('refuses before its agent costs anything, if another PC may have it: %s', async (_, files, verify, command) => {
     pc.personPushes(files);
     const { reports, log } = start({ executor, ...mustTest, ...(verify !== undefined && { body: { verify } }) });
-    expect(await reports.wait('refused')).toEqual({ type: 'refused', why: { code: 'cannot-test', command } });
+    const why = { code: 'cannot-test', command };
+    expect(await reports.wait('refused')).toEqual({ type: 'refused', why, isBeforeAgent: true });
     expect(await log()).not.toContain('paid');
     expect(pc.clones()).toEqual([]);
   });
