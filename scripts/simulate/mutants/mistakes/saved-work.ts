@@ -24,10 +24,18 @@ export const savedWorkMutants: readonly Mutant[] = [
     ],
   },
   {
+    // The leader tells its worker, and the worker sees the end by itself, so this mutant drops both.
     id: 'withdrawal-runs-on',
     mistake: 'Saved work: a leader that is its own worker lets the agent of a withdrawn round go on',
     breaks: ['I8'],
-    edits: [{ file: 'src/peer/core/leader/leadership.ts', find: " || outcome?.type === 'stopped'", replace: '' }],
+    edits: [
+      { file: 'src/peer/core/leader/leadership.ts', find: " || outcome?.type === 'stopped'", replace: '' },
+      {
+        file: 'src/peer/core/worker/worker.ts',
+        find: 'if (isTerminal(state)) this.onTaskUpdate(task.id, step);',
+        replace: '',
+      },
+    ],
   },
   {
     id: 'session-removed',
