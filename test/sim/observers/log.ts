@@ -81,6 +81,7 @@ function lineOf(observation: Observation): Omit<Line, 'at'> | null {
       };
     }
     case 'register':
+    case 'salvage-kept':
     case 'said':
       return null;
     case 'claim-written': {
