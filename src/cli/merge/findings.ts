@@ -152,15 +152,21 @@ const nameChecks = (checks: readonly PullCheck[]): string =>
 export const listOwnFailures = ({ pull, inheritedFailures }: PullState): readonly PullCheck[] =>
   pull.checks.filter((check) => isFailing(check) && !check.hasNoResult && !inheritedFailures.includes(check));
 
-export const listUnfinishedChecks = ({ pull }: PullState): readonly PullCheck[] =>
+const listUnfinishedChecks = ({ pull }: PullState): readonly PullCheck[] =>
   pull.checks.filter(({ state, hasNoResult }) => state === 'running' || state === 'waiting' || hasNoResult);
 
+/** The mesh stops waiting for a missing check that is overdue, unless the check is required. */
+export const waitsForCi = (state: PullState): boolean =>
+  listUnfinishedChecks(state).length > 0 ||
+  state.missingChecks.some(({ check, isOverdue }) => !isOverdue || state.requiredChecks.has(check.name));
+
 function describeCi(state: ReviewState): Finding {
-  const { pull, inheritedFailures } = state;
+  const { pull, inheritedFailures, missingChecks } = state;
   const groups = [
     ['failed', listOwnFailures(state)],
     [`failed on ${inlineCode(pull.base)} too`, inheritedFailures],
     ['no result yet', listUnfinishedChecks(state)],
+    ['not started', missingChecks.map(({ check }) => check)],
   ] as const;
   const parts = groups.flatMap(([text, checks]) => (checks.length === 0 ? [] : `${text}: ${nameChecks(checks)}`));
   const plain = pull.checks.length === 0 ? 'no check has reported' : 'passed';
@@ -168,7 +174,7 @@ function describeCi(state: ReviewState): Finding {
 }
 
 function listWarnings(state: ReviewState): readonly Finding[] {
-  const { work, pull, notices, botFindings, removedCommit, requiredChecks, nowMs } = state;
+  const { work, pull, notices, botFindings, removedCommit, requiredChecks, missingChecks, nowMs } = state;
   const lists = notices.flatMap(({ body }) => {
     const marker = parsePullMarker(body);
     return marker?.type === 'warnings' || marker?.type === 'overdue-checks' ? { marker, body } : [];
@@ -180,6 +186,7 @@ function listWarnings(state: ReviewState): readonly Finding[] {
   const present = [
     ...(removedCommit === null ? [] : [toRemovedCommitWarning(pull, removedCommit)]),
     ...listEvidentWarnings({ ...pull, checks }, nowMs),
+    ...missingChecks.filter(({ check, isOverdue }) => isOverdue && !requiredChecks.has(check.name)),
   ];
   const unlisted = present.filter((warning) => !isListed(warning));
   const verdict = findBotVerdict(pull, botFindings);

@@ -13,10 +13,17 @@ import { checksFile } from '../../protocol/checks.ts';
 import { type CommitId, wallMs } from '../../protocol/values/ids.ts';
 import { parseIssueKey } from '../../protocol/values/task-key.ts';
 import type { Work } from '../../view/work.ts';
+import { findBotAuthor } from '../../watch/commands/access/bots.ts';
 import type { Writers } from '../../watch/commands/access/writers.ts';
 import { type OpenPull, type Post, readOpenPull } from '../../watch/follow-up/open-pull.ts';
 import { isFailing } from '../../watch/follow-up/plan/merge/ci.ts';
 import { listBotFindings, listRecordedBases } from '../../watch/follow-up/plan/merge/forge-warnings.ts';
+import { toHeads } from '../../watch/follow-up/plan/merge/heads.ts';
+import {
+  listChecksMissingSince,
+  listEarlierCommits,
+  type OpenCheck,
+} from '../../watch/follow-up/plan/merge/missing-checks.ts';
 
 /** What the forge says about an open pull request, its issue and the parent issue. */
 export interface PullState {
@@ -29,6 +36,8 @@ export interface PullState {
   readonly notices: readonly Comment[];
   /** The failing checks that the base branch has too. They do not block a merge. */
   readonly inheritedFailures: readonly PullCheck[];
+  /** The checks of an earlier commit that have not started on the head. */
+  readonly missingChecks: readonly OpenCheck[];
   readonly botFindings: readonly LineComment[];
   readonly removedCommit: CommitId | null;
   readonly requiredChecks: ReadonlySet<string>;
@@ -49,7 +58,7 @@ export function readPullOfWork(forge: ForgeRepository, { origin }: Work, pull: P
 export async function readPullState(
   forge: ForgeRepository,
   writers: Writers,
-  { ignoredChecks = [], reviewBots = [] }: WatchJson,
+  { bots, ignoredChecks = [], reviewBots = [] }: WatchJson,
   work: Work,
   listed: Pull,
 ): Promise<PullState> {
@@ -73,6 +82,7 @@ export async function readPullState(
   const onBase =
     failing.length === 0 ? [] : await Promise.all([baseChecks.listOn(baseTip), baseChecks.listOnMergeBase(head)]);
   const threads = pull.comments.length === 0 ? null : await nullIfInaccessible(reviews.fetchThreadStatus(number));
+  const bot = findBotAuthor(listed, { bots: bots.map((login) => ({ login })) });
   const posts: Post[] = [];
   for (const post of pull.posts) if (await writers.has(post.by)) posts.push(post);
   return {
@@ -82,10 +92,24 @@ export async function readPullState(
     events: events.flat(),
     notices: await new MeshComments(forge).filter(pull.conversation, onceMarkerPrefix),
     inheritedFailures: failing.filter((check) => onBase.every((checks) => failsAlike(checks, check))),
+    missingChecks: await readMissingChecks(forge, baseChecks, work, pull, bot),
     botFindings: listBotFindings(pull, threads, { reviewBots }),
     removedCommit,
     requiredChecks: rules.requiredChecks,
     lacksReview: ruleState?.wait === 'review',
     editsChecksFile,
   };
+}
+
+async function readMissingChecks(
+  forge: ForgeRepository,
+  checks: BaseChecks,
+  work: Work,
+  pull: OpenPull,
+  bot: string | null,
+): Promise<readonly OpenCheck[]> {
+  const now = wallMs(Date.now());
+  const heads = toHeads({ pull, work, headSeenAt: now }, await forge.reviews.listPushes(pull));
+  const earlier = await checks.findFirstChecked(listEarlierCommits(heads));
+  return listChecksMissingSince(earlier, { pull, bot, now, lastPush: heads.at(-1), isApprovedByLabel: false });
 }

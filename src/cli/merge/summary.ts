@@ -6,7 +6,7 @@ import { rowText, withoutRepeatedLabels } from '../../view/report/row.ts';
 import { joinWords } from '../../view/text/cause-text.ts';
 import type { PeerNameLookup } from '../../view/text/task-text.ts';
 import { formatDetails, planLines } from '../output/describe-task.ts';
-import { type Finding, listFindings, listUnfinishedChecks, type ReviewState } from './findings.ts';
+import { type Finding, listFindings, type ReviewState, waitsForCi } from './findings.ts';
 
 const secondApprovalText = 'The mesh will list this warning in a comment, and only a second approval accepts it.';
 
@@ -43,7 +43,7 @@ export function describeNextStep(state: ReviewState): string {
   const isTested = base !== undefined && baseTip?.startsWith(base) === true;
   const waits = [
     ...findings.flatMap(({ label, text }) => (label === 'waits' ? text : [])),
-    ...(listUnfinishedChecks(state).length > 0 ? ['for CI'] : []),
+    ...(waitsForCi(state) ? ['for CI'] : []),
   ];
   if (waits.length > 0) return sanitizeLine(`The merge waits ${joinWords(waits.toReversed(), 'and')}.`);
   return isTested

@@ -37,6 +37,7 @@ function stateOf({ result, polled, pull, isOthers, ...rest }: Situation = {}): R
     events: [],
     notices: [],
     inheritedFailures: [],
+    missingChecks: [],
     botFindings: [],
     removedCommit: null,
     requiredChecks: new Set(),

@@ -4,7 +4,7 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { run } from '../../../src/cli/main.ts';
 import { formatPullMarker } from '../../../src/forge/text/pull-marker.ts';
 import { stubControlDeps } from '../../../src/peer/control/app.ts';
@@ -265,6 +265,49 @@ test('one key accepts the warnings and comments that stand above the question', 
   const { code, text } = await merge([], ['m']);
   expect(text).toMatch(/\+issue 1.*\| LGTM.*left some of its work out.*Existing tests have changed[^\n]*\n\[m\]erge/s);
   expect([code, listApproved()]).toEqual([0, [number]]);
+});
+
+describe('a check of the previous commit', () => {
+  const passed = (name: string, workflow: number) =>
+    ({ name, workflow, run: workflow, conclusion: 'success', log: '' }) as const;
+  const [unit, lint] = [passed('unit', 1), passed('lint', 2)];
+
+  /** The first commit had both checks. Returns what the command prints some minutes after the second push. */
+  async function approveAfter(minutes: number, checksOfHead: readonly (typeof unit)[]): Promise<string> {
+    const { head, branch } = publish(1);
+    setup.github.discussion().check(head, [unit, lint]);
+    setup.github.discussion().check(push(branch, { 'a.txt': 'more' }), checksOfHead);
+    // The fake dates a push when it first sees the push.
+    setup.github.pulls();
+    vi.setSystemTime(Date.now() + minutes * 60_000);
+    onTestFinished(() => void vi.useRealTimers());
+    return (await merge(['1'], ['m'])).text;
+  }
+
+  test('is a wait while it may still start', async () => {
+    const text = await approveAfter(1, [unit]);
+    expect(text).toMatch(/not started: `lint`.*The merge waits for CI/s);
+    expect(text).not.toContain('second approval');
+  });
+
+  test('is a warning that needs a second approval once it is overdue', async () => {
+    expect(await approveAfter(6, [unit])).toMatch(
+      /`lint` ran on an earlier commit.*second approval.*\[m\]erge.*run `peer merge 4` again/s,
+    );
+  });
+
+  test('stays a wait if it is required, because no approval accepts its absence', async () => {
+    setup.github.requireCheck('lint');
+    const text = await approveAfter(6, [unit]);
+    expect(text).toMatch(/not started: `lint`.*The merge waits for CI/s);
+    expect(text).not.toContain('second approval');
+  });
+
+  test('is not mentioned if it has passed again', async () => {
+    const text = await approveAfter(6, [unit, lint]);
+    expect(text).toMatch(/^CI +passed$/m);
+    expect(text).not.toContain('`lint`');
+  });
 });
 
 test('a second key accepts the news', async () => {

@@ -7,7 +7,11 @@ import type { Watch } from '../../../protocol/watch.ts';
 
 export type Bots = Partial<Pick<Watch, 'bots' | 'reviewBots'>>;
 
-export const isAllowedBot = ({ bots = [] }: Bots, login: string): boolean =>
+interface BotLogins {
+  readonly bots?: readonly Pick<Account, 'login'>[];
+}
+
+export const isAllowedBot = ({ bots = [] }: BotLogins, login: string): boolean =>
   bots.some((bot) => bot.login.toLowerCase() === login.toLowerCase());
 
 export const isReviewBot = ({ reviewBots = [] }: Pick<Watch, 'reviewBots'>, login: string): boolean =>
@@ -29,7 +33,7 @@ export const markBot = <Item extends { readonly by: Account | null }>(item: Item
 /** Returns the bot that has opened a pull request, or null. A mesh that logs in as an app is no such bot. */
 export const findBotAuthor = (
   { author, body, branch }: Pick<Pull, 'author' | 'body' | 'branch'>,
-  watch: Bots,
+  watch: BotLogins,
 ): string | null =>
   (author.endsWith('[bot]') || isAllowedBot(watch, author)) && !isByMesh(body) && !branch.startsWith('peer/')
     ? author

@@ -1,6 +1,6 @@
 /** Decides what a failing, unfinished or missing check means for the merge. Every check counts, required or not. */
 
-import { failsAlike, hasFailed, isSameCheck, type PullCheck, type Push } from '../../../../forge/reviews.ts';
+import { failsAlike, hasFailed, isSameCheck, type PullCheck } from '../../../../forge/reviews.ts';
 import type { MergeReason } from '../../../../view/merge-reason.ts';
 import type { Rule } from '../../facts/fact.ts';
 import { facts } from '../../facts/table.ts';
@@ -9,7 +9,14 @@ import type { PlanInput } from '../input.ts';
 import { isAccepted, type KeyedWarning, listAnsweredNotices, withKey } from './acceptance.ts';
 import { type ApprovalState, approvalOf } from './approval.ts';
 import { findLastPushTime, listHeads } from './heads.ts';
-import { findMissingChecks, missingCheckTimeoutMs } from './requirements.ts';
+import {
+  isExpected,
+  listChecksMissingSince,
+  listEarlierCommits,
+  mayCiStillStart,
+  type OpenCheck,
+} from './missing-checks.ts';
+import { findMissingChecks } from './requirements.ts';
 
 export interface CiState {
   readonly blocker: MergeReason | null;
@@ -19,15 +26,7 @@ export interface CiState {
   readonly isPending: boolean;
 }
 
-/** A check that has no result. Once it is overdue, the mesh stops waiting and warns. */
-interface OpenCheck extends KeyedWarning {
-  readonly check: PullCheck;
-  readonly isOverdue: boolean;
-}
-
 export const runningCheckTimeoutMs = 3_600_000;
-/** How many earlier head commits to search for checks. A commit may have been replaced before CI started on it. */
-const maxEarlierHeads = 3;
 
 export const isFailing = ({ state }: PullCheck): boolean => state === 'failed' || state === 'stopped';
 const isUnfinished = ({ state }: PullCheck): boolean => state === 'running' || state === 'waiting';
@@ -78,11 +77,6 @@ export const listEvidentWarnings = (pull: OpenPull, now: number): readonly Keyed
 
 export function* isCiOverdue(input: PlanInput): Rule<boolean> {
   return input.now - (yield* findLastPushTime(input)) >= runningCheckTimeoutMs;
-}
-
-/** CI gets 5 minutes to start, from the last push or from the opening of the pull request, whichever is later. */
-function* mayCiStillStart(input: PlanInput): Rule<boolean> {
-  return input.now - Math.max(yield* findLastPushTime(input), input.pull.openedAt) < missingCheckTimeoutMs;
 }
 
 export const isRunningIn = (checks: readonly PullCheck[], check: PullCheck): boolean =>
@@ -161,54 +155,21 @@ function listRunningChecks(input: PlanInput, state: ApprovalState, pushedAt: num
   return running.map((check) => ({ ...toStall(pull, check), check, isOverdue }));
 }
 
-/**
- * Whether to wait for a check that was seen on another commit. Do not wait for a skipped check, whose name may differ
- * when it runs. Do not wait for a job whose workflow has started, because the mesh waits for the whole workflow anyway.
- */
-const isExpected = ({ isSkipped, workflowId }: PullCheck, { pull }: PlanInput): boolean =>
-  !isSkipped && (workflowId === undefined || !pull.checks.some((check) => check.workflowId === workflowId));
-
-/**
- * Whether this check of an earlier commit is a bot's status, such as `renovate/artifacts`, that the mesh should not
- * wait for. The bot will not set it again if somebody else pushed last, or if it only reported a failure.
- */
-function isPastBotStatus(
-  { name, setBy, state }: PullCheck,
-  { bot }: PlanInput,
-  approval: ApprovalState,
-  lastPush?: Push,
-): boolean {
-  // GitHub does not say who has set a status. In that case, assume that the bot set those named `renovate/...`.
-  const isSetByBot = bot !== null && (setBy === undefined ? name.startsWith('renovate/') : setBy === bot);
-  if (!isSetByBot) return false;
-  if (lastPush?.by === bot) return state === 'failed';
-  // Someone else pushed last, so the bot will not set the status again. But if the approval is only the merge label, a
-  // status that had not passed must still count as missing. Otherwise "Update branch" would hide the bot's failure.
-  return state === 'passed' || approvalOf(approval)?.type !== 'label';
-}
-
 /** Lists the checks that the previous head commit had, and that the current head commit does not have yet. */
 function* listMissingChecks(input: PlanInput, state: ApprovalState): Rule<readonly OpenCheck[]> {
   const heads = yield* listHeads(input);
   const acceptedAt = findOldAcceptanceTime(input, state, 'any');
   const firstIndex = heads.findLastIndex(({ at }) => at < acceptedAt);
-  const commits = heads
-    .slice(Math.max(firstIndex, 0), -1)
-    .map(({ commit }) => commit)
-    .slice(-maxEarlierHeads)
-    .reverse();
+  const commits = listEarlierCommits(heads.slice(Math.max(firstIndex, 0)));
   if (commits.length === 0) return [];
-  const { commit, checks = [] } = (yield* facts.firstCheckedOf(commits)) ?? {};
-  const isOverdue = !(yield* mayCiStillStart(input));
-  return checks
-    .filter((earlier) => !isPastBotStatus(earlier, input, state, heads.at(-1)))
-    .filter((earlier) => isExpected(earlier, input) && !input.pull.checks.some(({ name }) => name === earlier.name))
-    .map((check) => ({ ...withKey({ type: 'check-missing', checks: [check] }, commit, check.name), check, isOverdue }));
+  const earlier = yield* facts.firstCheckedOf(commits);
+  const isApprovedByLabel = approvalOf(state)?.type === 'label';
+  return listChecksMissingSince(earlier, { ...input, lastPush: heads.at(-1), isApprovedByLabel });
 }
 
 /** Right after a push, CI might still be starting. The checks of the base branch show which checks to wait for. */
 function* expectsBaseCheck(input: PlanInput): Rule<boolean> {
-  if (!(yield* mayCiStillStart(input))) return false;
+  if (!mayCiStillStart(input, yield* findLastPushTime(input))) return false;
   const onTip = yield* facts.baseTipChecks();
   // The newest commit of the base branch may have no checks yet, or may have skipped CI.
   const onBase = onTip.every(({ isSkipped }) => isSkipped) ? yield* facts.checksNearMergeBase() : onTip;

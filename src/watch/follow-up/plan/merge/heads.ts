@@ -10,27 +10,34 @@ import type { FollowUpTask } from '../../tracked-pull.ts';
 import type { PlanInput } from '../input.ts';
 import { endOf } from '../recheck.ts';
 
+type HeadInput = Pick<PlanInput, 'pull' | 'work' | 'headSeenAt'>;
+
 /** Returns the pushes that the forge lists. If the forge has no list, returns the pushes of the mesh's own tasks. */
-function* listKnownPushes({ pull, work }: PlanInput): Rule<readonly Push[]> {
+function listKnownPushes({ pull, work }: HeadInput, listed: readonly Push[] | null): readonly Push[] {
   const ofSteps = (work?.steps ?? []).flatMap((step) =>
     step.result?.commit ? { commit: step.result.commit, at: wallMs(endOf(step)) } : [],
   );
   const first = findOpeningStep(work)?.result?.commit;
-  const pushes = (yield* facts.pushes()).listed ?? ofSteps.slice(first ? 1 : 0);
+  const pushes = listed ?? ofSteps.slice(first ? 1 : 0);
   const opening = first && pushes[0]?.commit !== first ? [{ commit: first, at: pull.openedAt }] : [];
   const all = [...opening, ...pushes].sort((a, b) => a.at - b.at);
   return all.filter(({ commit }, index) => commit !== all[index - 1]?.commit);
 }
 
 export function* isPushListLagging(input: PlanInput): Rule<boolean> {
-  return (yield* facts.pushes()).mayLag && (yield* listKnownPushes(input)).at(-1)?.commit !== input.pull.head;
+  const { listed, mayLag } = yield* facts.pushes();
+  return mayLag && listKnownPushes(input, listed).at(-1)?.commit !== input.pull.head;
 }
 
 /** Lists the head commits, oldest first. The last entry is always the current head. */
-export function* listHeads(input: PlanInput): Rule<readonly Push[]> {
-  const known = yield* listKnownPushes(input);
+export function toHeads(input: HeadInput, listed: readonly Push[] | null): readonly Push[] {
+  const known = listKnownPushes(input, listed);
   const commit = input.pull.head;
   return known.at(-1)?.commit === commit ? known : [...known, { commit, at: input.headSeenAt }];
+}
+
+export function* listHeads(input: PlanInput): Rule<readonly Push[]> {
+  return toHeads(input, (yield* facts.pushes()).listed);
 }
 
 export function* findLastPushTime(input: PlanInput): Rule<number> {
