@@ -156,9 +156,11 @@ const listUnfinishedChecks = ({ pull }: PullState): readonly PullCheck[] =>
   pull.checks.filter(({ state, hasNoResult }) => state === 'running' || state === 'waiting' || hasNoResult);
 
 /** The mesh stops waiting for a missing check that is overdue, unless the check is required. */
+const listAwaitedChecks = ({ missingChecks, requiredChecks }: PullState): readonly PullCheck[] =>
+  missingChecks.flatMap(({ check, isOverdue }) => (!isOverdue || requiredChecks.has(check.name) ? check : []));
+
 export const waitsForCi = (state: PullState): boolean =>
-  listUnfinishedChecks(state).length > 0 ||
-  state.missingChecks.some(({ check, isOverdue }) => !isOverdue || state.requiredChecks.has(check.name));
+  listUnfinishedChecks(state).length > 0 || listAwaitedChecks(state).length > 0;
 
 function describeCi(state: ReviewState): Finding {
   const { pull, inheritedFailures, missingChecks } = state;
@@ -166,10 +168,12 @@ function describeCi(state: ReviewState): Finding {
     ['failed', listOwnFailures(state)],
     [`failed on ${inlineCode(pull.base)} too`, inheritedFailures],
     ['no result yet', listUnfinishedChecks(state)],
-    ['not started', missingChecks.map(({ check }) => check)],
+    ['not started', listAwaitedChecks(state)],
   ] as const;
   const parts = groups.flatMap(([text, checks]) => (checks.length === 0 ? [] : `${text}: ${nameChecks(checks)}`));
-  const plain = pull.checks.length === 0 ? 'no check has reported' : 'passed';
+  // An overdue check is named by its warning.
+  const outcome = missingChecks.length > 0 ? 'incomplete' : 'passed';
+  const plain = pull.checks.length === 0 ? 'no check has reported' : outcome;
   return { label: 'CI', text: parts.join(' · ') || plain, id: 'CI' };
 }
 
@@ -226,6 +230,7 @@ const reasonsFoundAnew: readonly MergeReasonType[] = [
   'tests-not-run',
   'unapproved-untested',
   'check-failed',
+  'check-missing',
   'checks-running',
   'review-required',
   'review-check-failed',

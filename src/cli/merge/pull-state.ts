@@ -108,6 +108,8 @@ async function readMissingChecks(
   pull: OpenPull,
   bot: string | null,
 ): Promise<readonly OpenCheck[]> {
+  // CI may not start on a commit with a conflict, and the repair replaces that commit.
+  if (pull.isMergeable === false) return [];
   const now = wallMs(Date.now());
   const heads = toHeads({ pull, work, headSeenAt: now }, await forge.reviews.listPushes(pull));
   const earlier = await checks.findFirstChecked(listEarlierCommits(heads));

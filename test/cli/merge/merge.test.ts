@@ -273,8 +273,13 @@ describe('a check of the previous commit', () => {
   const [unit, lint] = [passed('unit', 1), passed('lint', 2)];
 
   /** The first commit had both checks. Returns what the command prints some minutes after the second push. */
-  async function approveAfter(minutes: number, checksOfHead: readonly (typeof unit)[]): Promise<string> {
+  async function approveAfter(
+    minutes: number,
+    checksOfHead: readonly (typeof unit)[],
+    onMain?: Record<string, string>,
+  ) {
     const { head, branch } = publish(1);
+    if (onMain) push('main', onMain);
     setup.github.discussion().check(head, [unit, lint]);
     setup.github.discussion().check(push(branch, { 'a.txt': 'more' }), checksOfHead);
     // The fake dates a push when it first sees the push.
@@ -291,9 +296,9 @@ describe('a check of the previous commit', () => {
   });
 
   test('is a warning that needs a second approval once it is overdue', async () => {
-    expect(await approveAfter(6, [unit])).toMatch(
-      /`lint` ran on an earlier commit.*second approval.*\[m\]erge.*run `peer merge 4` again/s,
-    );
+    const text = await approveAfter(6, [unit]);
+    expect(text.match(/`lint`|^CI +incomplete$/gm)).toEqual([expect.stringContaining('incomplete'), '`lint`']);
+    expect(text).toMatch(/`lint` ran on an earlier commit.*second approval.*\[m\]erge.*run `peer merge 4` again/s);
   });
 
   test('stays a wait if it is required, because no approval accepts its absence', async () => {
@@ -301,6 +306,12 @@ describe('a check of the previous commit', () => {
     const text = await approveAfter(6, [unit]);
     expect(text).toMatch(/not started: `lint`.*The merge waits for CI/s);
     expect(text).not.toContain('second approval');
+  });
+
+  test('is not expected on a commit with a conflict, on which CI may not start', async () => {
+    const text = await approveAfter(6, [], { 'a.txt': 'theirs' });
+    expect(text).toContain('Approved PR #4');
+    expect(text).not.toContain('`lint`');
   });
 
   test('is not mentioned if it has passed again', async () => {
