@@ -98,7 +98,8 @@ In test/price.test.js, add the test "the tax is 19 %" with \`assert.equal(taxed(
   {
     number: 8,
     title: 'Amounts need a currency',
-    body: 'In src/format.js, replace `amount.toFixed(2)` with `amount.toFixed(2) + " €"`.',
+    body: `In src/format.js, replace \`(amount) => amount.toFixed(2)\` with \`(amount, currency = '') => currency + amount.toFixed(2)\`.
+In test/format.test.js, add the test "the currency comes first" with \`assert.equal(formatted(2, '€'), '€2.00')\`.`,
     labels: ['backend'],
   },
 ];
