@@ -4,7 +4,7 @@ COPY package.json package-lock.json ./
 # The build needs none of their scripts, and the sources are not there yet.
 RUN npm ci --ignore-scripts --no-audit --no-fund
 COPY . .
-RUN npm install --global --prefix /installed --no-audit --no-fund "$(npm pack --silent)"
+RUN npm install --global --prefix /installed --no-audit --no-fund "$(npm pack --quiet --foreground-scripts=false)"
 
 FROM node:24-bookworm-slim
 # bubblewrap confines agents. tini passes signals on and reaps what agents leave behind.
