@@ -102,7 +102,7 @@ limit only if its row names a setting.
 | Time for installing and building | [${duration(setupTimeoutMs)}](setup.md#detected-commands) | |
 | Age at which an install without a lock file expires | [${duration(maxUnlockedAgeMs)}](setup.md#when-the-peer-installs-again) | |
 | Time for each test command | [${duration(testTimeoutMs)}](test-results.md#time-limits) | \`timeout-minutes\`, up to [${duration(maxTestTimeoutMs)}](test-results.md#time-limits) |
-| Time for all other checks together, such as linters. A package's \`build\` script and browser tests do not count. | As long as the tests took, and at least [${duration(allowanceMsFor(0))}](test-results.md#time-limits) | |
+| Time for all other checks together, such as linters. Builds before the tests, a package's \`build\` script and browser tests do not count. | As long as the tests took, and at least [${duration(allowanceMsFor(0))}](test-results.md#time-limits) | |
 | Time for which the peer remembers that the base commit has passed its tests | [${duration(maxPassAgeMs)}](test-results.md#cached-information-about-checks) | |
 | Processes and threads | [4,096, or 512 per core](sandbox.md#memory-process-and-disk-limits) if that is more | \`agentLimits\` |
 | Free memory below which the peer stops the largest program | [${size(minFreeMemoryBytes)}](sandbox.md#memory-process-and-disk-limits), or less on a small PC | \`agentLimits\` |
