@@ -8,10 +8,12 @@ const fileBytes = 50_000;
 
 /**
  * Creates a bare repository with 2,000 files of 50 kB on `main`. Each commit replaces them all, so it adds 100 MB to the
- * history. The content is random: it cannot be compressed, and git has nothing to search for.
+ * history. The content is random, so it cannot be compressed.
  */
 export function makeLargeRepository(folder: string, commits: number): void {
   git('/', 'init', '--quiet', '--bare', '--initial-branch=main', folder);
+  // Each commit has its own pack. For every clone, the server would search them for deltas for over ten minutes.
+  git(folder, 'config', 'pack.window', '0');
   const settings = ['core.compression=0', 'fastimport.unpackLimit=0'].flatMap((one) => ['-c', one]);
   const content = Buffer.allocUnsafe(fileBytes);
   for (let commit = 1; commit <= commits; commit += 1) {
