@@ -148,8 +148,8 @@ export class Catalogue {
     );
   }
 
-  get hasWaitingTasks(): boolean {
-    return this.#waitingTaskIds.size > 0;
+  get waitingCount(): number {
+    return this.#waitingTaskIds.size;
   }
 
   /** Returns the tasks that wait for a worker, unsorted. */

@@ -32,6 +32,8 @@ import type { Worker } from './worker.ts';
 
 /** Delay before bidding for waiting tasks after a slot becomes free or a task opens. */
 const bidDebounceMs = 5;
+/** With more waiting tasks than this, bids for new tasks are batched. */
+export const longQueueLength = 100;
 /**
  * Maximum interval between checks of the waiting tasks. Periodic checks are needed because some reasons to decline end
  * without an event.
@@ -161,7 +163,11 @@ export class Bidder implements BidQueries {
     // that they are sent in queue order.
     const isInBidWindow = taskTimeOf(body.repository, config, step) - body.createdAt < config.timing.bidWindowMs;
     if (caller === null && answer.type === 'bid' && !isInBidWindow) return this.scheduleBids(step);
-    const mustWait = answer.type === 'bid' && !this.#hasSlotFor(entry, step);
+    // `#hasSlotFor` sorts the queue, which would make a burst of tasks quadratic. The timer sorts once for all of them.
+    const isBatched = answer.type === 'bid' && attempt === 1 && catalogue.waitingCount > longQueueLength;
+    if (isBatched) this.scheduleBids(step);
+    const mustWait =
+      answer.type === 'bid' && !(isBatched ? this.#waiting.hasPendingBid(id) : this.#hasSlotFor(entry, step));
     const recipients = caller === null ? this.#likelyLeaders(id) : [caller];
     this.#sendAnswer(id, attempt, mustWait ? this.#busyDecline : answer, recipients, step);
   }

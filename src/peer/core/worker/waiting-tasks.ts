@@ -57,7 +57,7 @@ export class WaitingTasks {
   }
 
   isEmpty(step: Step): boolean {
-    const hasTasks = this.#catalogue.hasWaitingTasks || this.#interruptedTasks.size > 0;
+    const hasTasks = this.#catalogue.waitingCount > 0 || this.#interruptedTasks.size > 0;
     return !hasTasks && this.#orphans.listStartable(step).length === 0;
   }
 
