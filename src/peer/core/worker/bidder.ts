@@ -32,7 +32,7 @@ import type { Worker } from './worker.ts';
 
 /** Delay before bidding for waiting tasks after a slot becomes free or a task opens. */
 const bidDebounceMs = 5;
-/** With more waiting tasks than this, bids for new tasks are batched. */
+/** With more waiting tasks than this, the calls for first attempts are answered in batches. */
 export const longQueueLength = 100;
 /**
  * Maximum interval between checks of the waiting tasks. Periodic checks are needed because some reasons to decline end
@@ -69,6 +69,8 @@ export class Bidder implements BidQueries {
   readonly #answeredTasks = new Set<TaskId>();
   /** Tasks requested by local commands. If `onlyAsked` is set, this peer bids only for these tasks. */
   readonly #requestedTasks = new Set<TaskId>();
+  /** The calls that the next timer answers, each with the peers that wait for the answer. */
+  readonly #batchedCalls = new Map<TaskId, readonly PeerId[]>();
   #refreshedAt: MonoMs = monoMs(0);
   #nextCheckAt: MonoMs | null = null;
   /** The number of the most recent timer. A timer with another number is stale. */
@@ -163,12 +165,13 @@ export class Bidder implements BidQueries {
     // that they are sent in queue order.
     const isInBidWindow = taskTimeOf(body.repository, config, step) - body.createdAt < config.timing.bidWindowMs;
     if (caller === null && answer.type === 'bid' && !isInBidWindow) return this.scheduleBids(step);
-    // `#hasSlotFor` sorts the queue, which would make a burst of tasks quadratic. The timer sorts once for all of them.
-    const isBatched = answer.type === 'bid' && attempt === 1 && catalogue.waitingCount > longQueueLength;
-    if (isBatched) this.scheduleBids(step);
-    const mustWait =
-      answer.type === 'bid' && !(isBatched ? this.#waiting.hasPendingBid(id) : this.#hasSlotFor(entry, step));
     const recipients = caller === null ? this.#likelyLeaders(id) : [caller];
+    // `#hasSlotFor` sorts the queue, which would make a burst of tasks quadratic. The timer sorts once for all of them.
+    if (answer.type === 'bid' && attempt === 1 && catalogue.waitingCount > longQueueLength) {
+      this.#batchedCalls.set(id, [...new Set([...(this.#batchedCalls.get(id) ?? []), ...recipients])]);
+      return this.#scheduleCheck(bidDebounceMs, step);
+    }
+    const mustWait = answer.type === 'bid' && !this.#hasSlotFor(entry, step);
     this.#sendAnswer(id, attempt, mustWait ? this.#busyDecline : answer, recipients, step);
   }
 
@@ -181,9 +184,10 @@ export class Bidder implements BidQueries {
   onTimer(timerSequence: number, step: Step): void {
     if (timerSequence !== this.#timerSequence) return;
     this.#nextCheckAt = null;
-    if (!this.#canBid(step)) return;
+    if (!this.#canBid(step)) return this.#answerBatchedCalls([], step);
     this.#waiting.expireBids(step);
     const tasks = this.#shortlist(this.#waiting.list(step), step);
+    this.#answerBatchedCalls(tasks, step);
     for (const { entry, needsTakeover } of this.#pickNext(tasks, step))
       if (needsTakeover) this.#deps.orphans.readClaimOf(entry.task, step);
     for (const { id, entry, needsTakeover } of tasks) {
@@ -323,6 +327,18 @@ export class Bidder implements BidQueries {
         this.#deps.watches.findDecline(entry.task.body.repository, advert) === null,
       isStuck: (task) => this.#waiting.isStuck(task, step),
     });
+  }
+
+  #answerBatchedCalls(shortlisted: readonly WaitingTask[], step: Step): void {
+    const idsWithSlot = new Set(shortlisted.map(({ id }) => id));
+    for (const [id, recipients] of this.#batchedCalls) {
+      const entry = this.#deps.catalogue.get(id);
+      if (entry?.state.phase.name !== 'open' || entry.state.attemptsStarted > 0) continue;
+      const answer = this.#computeAnswer(entry, step);
+      const mustWait = answer.type === 'bid' && !idsWithSlot.has(id);
+      this.#sendAnswer(id, 1, mustWait ? this.#busyDecline : answer, recipients, step);
+    }
+    this.#batchedCalls.clear();
   }
 
   /** A shortlist also has the tasks that cannot start, and those that another free PC is as likely to get. */

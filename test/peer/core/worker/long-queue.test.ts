@@ -7,7 +7,7 @@ import { WaitingTasks } from '../../../../src/peer/core/worker/waiting-tasks.ts'
 import type { Draft } from '../../../../src/protocol/task/draft.ts';
 import { readyToPush } from '../../../sim/pc/script.ts';
 import { World } from '../../../sim/world.ts';
-import { five } from '../support.ts';
+import { five, submitted } from '../support.ts';
 
 const taskCount = 3 * longQueueLength;
 const forAbsentPc: Partial<Draft> = { requires: { specialties: ['docs'], explicit: true, reason: 'a flag' } };
@@ -26,6 +26,10 @@ it('a burst of tasks does not make a PC sort its long queue for each of them', (
   const world = submitBurst();
   world.runFor(1_000);
   expect(world.started).toHaveLength(3);
+  const answers = world.sent.flatMap(({ from, message }) =>
+    message.type === 'answer' ? `${from} ${message.task}` : [],
+  );
+  expect(new Set(answers).size).toBe(3 * taskCount);
   expect(list.mock.results.filter(({ value }) => value.length > longQueueLength).length).toBeLessThan(taskCount / 10);
 });
 
@@ -34,6 +38,17 @@ it('each task of a burst starts once', () => {
   world.runFor(120_000);
   const ids = world.started.map(({ job }) => job.task.id);
   expect([ids.length, new Set(ids).size]).toEqual([taskCount, taskCount]);
+});
+
+it('a PC that will bid for a task behind a long queue does not decline it first', () => {
+  const world = submitBurst(forAbsentPc);
+  world.runFor(20_000);
+  const task = submitted(world, world.submit('beta', { title: 'new' }));
+  world.runFor(200);
+  const answers = world.sent.flatMap(({ message }) =>
+    message.type === 'answer' && message.task === task ? message.answer.type : [],
+  );
+  expect(new Set(answers)).toEqual(new Set(['bid']));
 });
 
 it('a new task starts at once behind a long queue that no PC may take', () => {
