@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { CommandExecutor } from '../../../src/agents/executors/command.ts';
 import type { Executor } from '../../../src/agents/executors/executor.ts';
+import * as idleCores from '../../../src/base/systems/idle-cores.ts';
 import { WarmSetupError } from '../../../src/project/run/setup/installer.ts';
 import { StepRunner } from '../../../src/project/run/step.ts';
 import type { Job } from '../../../src/protocol/agent.ts';
@@ -55,6 +56,8 @@ describe.for(['sandbox', 'no-sandbox'])('the transcript with %s', (kind) => {
   test('shows how many clones each task makes, and what runs in them', async ({ skip }) => {
     skip(kind === 'sandbox' && reason !== null, 'no sandbox works here');
     vi.stubEnv('HOME', pc.folder);
+    // With an idle core, the base commit's count would start before the download, and then start again in another clone.
+    vi.spyOn(idleCores, 'createIdleCoresSampler').mockReturnValue(() => 0);
     has('npm', npm());
     using calls = new GitCalls();
     const options = {
