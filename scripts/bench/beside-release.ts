@@ -2,7 +2,8 @@
 import { loadavg } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
 import { cliPath } from '../../test/support/cli.ts';
-import { latestRelease, releasedProgram } from '../../test/support/programs/other-programs.ts';
+import { releasedProgram } from '../../test/support/programs/other-programs.ts';
+import { latestRelease } from '../../test/support/programs/releases.ts';
 import { type Figure, figure, quantile } from './figures.ts';
 import { afterWorkMs, type Cost, Side, type SideOptions } from './support/side.ts';
 

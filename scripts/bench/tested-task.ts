@@ -6,7 +6,8 @@ import { dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { Mesh, type PeerProcess } from '../../test/support/mesh.ts';
-import { latestRelease, releasedProgram } from '../../test/support/programs/other-programs.ts';
+import { releasedProgram } from '../../test/support/programs/other-programs.ts';
+import { latestRelease } from '../../test/support/programs/releases.ts';
 import { type Figure, figure, quantile } from './figures.ts';
 import { type BenchProject, type GeneratedProject, generateProjects } from './support/projects.ts';
 

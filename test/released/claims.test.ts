@@ -5,10 +5,11 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, it } from 'vitest';
 import { holder, name, startServer, summary, task } from '../daemon/claims/support.ts';
-import { isBefore, releasedFolder, releases, whyNotReleased } from '../support/programs/other-programs.ts';
+import { releasedFolder, whyNotReleased } from '../support/programs/other-programs.ts';
+import { isBefore, releases } from '../support/programs/releases.ts';
 
-it.skipIf(whyNotReleased !== null).each(releases.filter((release) => !isBefore(release, 'eleventh')))(
-  whyNotReleased ?? "the %s release and this version read, respect and replace each other's claims",
+it.skipIf(whyNotReleased !== null).each(releases.filter((release) => !isBefore(release, '0.5.0')))(
+  whyNotReleased ?? "release %s and this version read, respect and replace each other's claims",
   async (release) => {
     const { connect, stored } = await startServer();
     const { href } = pathToFileURL(join(releasedFolder(release), 'src/daemon/claims/claim-client.ts'));

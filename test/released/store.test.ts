@@ -11,13 +11,8 @@ import { createSignatureVerifier } from '../../src/peer/home/identity.ts';
 import { restoreState } from '../../src/peer/restore.ts';
 import { createLevelStore } from '../../src/peer/store/level-store.ts';
 import { taskStateSchema } from '../../src/protocol/state.ts';
-import {
-  isBefore,
-  type Release,
-  releasedFolder,
-  releases,
-  whyNotReleased,
-} from '../support/programs/other-programs.ts';
+import { releasedFolder, whyNotReleased } from '../support/programs/other-programs.ts';
+import { isBefore, type Release, releases } from '../support/programs/releases.ts';
 import {
   everyKind,
   peerA,
@@ -98,7 +93,7 @@ describe.skipIf(whyNotReleased !== null)(whyNotReleased ?? 'the released program
     await store.close();
     expect(contents).toMatchObject({
       unreadable: [],
-      [isBefore(release, 'third') ? 'loss' : 'dataLoss']: null,
+      [isBefore(release, '366a1b9d') ? 'loss' : 'dataLoss']: null,
     });
     for (const list of Object.values(contents.stored)) expect(list).toHaveLength(1);
   });
@@ -108,12 +103,12 @@ describe.skipIf(whyNotReleased !== null)(whyNotReleased ?? 'the released program
   it.each([
     ['what people say', { ...accepted?.value, notes }],
     ['a value that only newer programs know', { ...accepted?.value, phase: { name: 'paused' } }],
-  ])('first: refuses it, and changes nothing, if a vote contains %s', async (_, state) => {
+  ])('f9048fa5: refuses it, and changes nothing, if a vote contains %s', async (_, state) => {
     const value = taskStateSchema.parse(state);
     const register = { ...someRegister(1), accepted: accepted && { ...accepted, value } };
     await fill([...everyKind(taskOf('a')), { kind: 'register', task: taskOf('a'), register }]);
     const writes = await readFile(join(home, 'store.writes'), 'utf8');
-    await expect((await released('first')).open()).rejects.toMatchObject({ code: 'newer-format' });
+    await expect((await released('f9048fa5')).open()).rejects.toMatchObject({ code: 'newer-format' });
     expect(await readFile(join(home, 'store.writes'), 'utf8')).toBe(writes);
     const store = createLevelStore(join(home, 'store'));
     const { stored, unreadable, dataLoss } = await store.open();

@@ -1,5 +1,7 @@
 /** The options and results of a seeded run: the simulator's interface for its tools and tests. */
 
+import { releases } from '../support/programs/releases.ts';
+
 export const Profiles = ['calm', 'distant', 'rough', 'hostile', 'rechecks', 'members', 'commuter', 'nights'] as const;
 /**
  * How many faults occur: none, none but slow answers, those of a bad day, or all kinds all the time. `members` has
@@ -9,22 +11,7 @@ export const Profiles = ['calm', 'distant', 'rough', 'hostile', 'rechecks', 'mem
 export type Profile = (typeof Profiles)[number];
 
 /** `released`: the oldest version that people may still run. `later`: has an outcome that today's version does not know. */
-export const OtherVersions = [
-  'released',
-  'second-release',
-  'third-release',
-  'fourth-release',
-  'fifth-release',
-  'sixth-release',
-  'seventh-release',
-  'eighth-release',
-  'ninth-release',
-  'tenth-release',
-  'eleventh-release',
-  'twelfth-release',
-  'thirteenth-release',
-  'later',
-] as const;
+export const OtherVersions = ['released', ...releases.slice(1), 'later'] as const;
 export type OtherVersion = (typeof OtherVersions)[number];
 
 /**

@@ -3,8 +3,8 @@
 
 import { expect, it } from 'vitest';
 import { mixedReleases, whyNotReleased } from '../support/programs/other-programs.ts';
-import { load, releaseOf } from './pc/programs.ts';
-import { type OtherVersion, OtherVersions } from './result.ts';
+import { load } from './pc/programs.ts';
+import type { OtherVersion } from './result.ts';
 import { run } from './run.ts';
 
 /** Runs with kills, cuts and sleeping PCs, in which some peers have another version. */
@@ -19,7 +19,7 @@ it('peers of a later version and of this one keep every promise together', async
   expect(await violationsBeside('later')).toEqual([]);
 });
 
-const released = OtherVersions.filter((version) => version !== 'later' && mixedReleases.includes(releaseOf[version]));
+const released: readonly OtherVersion[] = ['released', ...mixedReleases.slice(1)];
 
 it.skipIf(whyNotReleased !== null).each(released)(
   whyNotReleased ?? 'so do peers of this version beside: %s',

@@ -46,7 +46,7 @@ it('if the first agent reaches its limit on all PCs, the second one finishes its
 it.skipIf(whyNotReleased !== null)('the released program on another PC understands which agent works', async () => {
   const command = ['--command', 'echo b > b.txt'];
   const several = { name: 'alpha', args: ['--executor', 'anthropic,command', ...command] };
-  const released = { name: 'beta', program: releasedProgram('first'), args: [...command, '--capacity', '0'] };
+  const released = { name: 'beta', program: releasedProgram('f9048fa5'), args: [...command, '--capacity', '0'] };
   await using api = await new MessagesApi(() => usageLimit(Math.ceil(Date.now() / 1_000) + 3_600)).start();
   const env = { ANTHROPIC_BASE_URL: api.url, ANTHROPIC_API_KEY: 'sk-ant-alpha', LOG_LEVEL: 'debug' };
   await using scene = await Scene.start(

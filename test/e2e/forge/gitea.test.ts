@@ -147,7 +147,7 @@ describe.skipIf(lacksGitea)(onGitea('a mesh on the real Gitea'), () => {
     await using mesh = await Mesh.start([
       { name: 'alpha', args: agentArgs, env: gitea.envOf() },
       { name: 'beta', args: agentArgs, env: gitHub },
-      { name: 'older', args: agentArgs, env: gitHub, program: releasedProgram('third') },
+      { name: 'older', args: agentArgs, env: gitHub, program: releasedProgram('366a1b9d') },
     ]);
     const alpha = mesh.peer('alpha');
     expect(await alpha.cli(['pause'])).toMatchObject({ code: 0 });

@@ -179,7 +179,7 @@ describe.skipIf(lacksGitea)(onGitea('--with'), () => {
     await using mesh = await Mesh.start(
       [
         { name: 'alpha', args: agentArgs },
-        { name: 'older', args: agentArgs, program: releasedProgram('seventh') },
+        { name: 'older', args: agentArgs, program: releasedProgram('0a5c521f') },
       ],
       gitea.envOf(),
     );

@@ -35,7 +35,7 @@ it('work goes to the mesh from a PC whose peer is off, and comes back when the a
 describe.skipIf(whyNotReleased !== null)(whyNotReleased ?? 'in a mesh with a released program', () => {
   it('the oldest never works on what a person has handed over, and they can take it back', async () => {
     await using scene = await Scene.start(
-      [{ name: 'laptop' }, { name: 'desktop' }, { name: 'old', program: releasedProgram('first') }],
+      [{ name: 'laptop' }, { name: 'desktop' }, { name: 'old', program: releasedProgram('f9048fa5') }],
       agent,
     );
     for (const name of ['laptop', 'desktop']) await scene.peer(name).cli(['pause']);

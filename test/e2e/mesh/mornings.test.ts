@@ -8,7 +8,8 @@ import { describe, expect, it } from 'vitest';
 import { GiteaRepository } from '../../support/gitea/repository.ts';
 import { lacksGitea, onGitea, useGitea } from '../../support/gitea/server.ts';
 import { Mesh, type PeerProcess } from '../../support/mesh.ts';
-import { latestRelease, releasedProgram, whyNotReleased } from '../../support/programs/other-programs.ts';
+import { releasedProgram, whyNotReleased } from '../../support/programs/other-programs.ts';
+import { latestRelease } from '../../support/programs/releases.ts';
 import { waitFor } from '../../support/wait.ts';
 
 const names = ['first', 'second', 'third', 'fourth', 'fifth'];

@@ -79,7 +79,7 @@ describe.skipIf(lacksGitea)(onGitea('four PCs, of which one lacks a library and 
 it.skipIf(whyNotReleased !== null)(
   whyNotReleased ?? 'a new priority fails, and names the PC, if an older version leads the task',
   async () => {
-    await using scene = await Scene.start([{ name: 'alpha', program: releasedProgram('ninth') }], 'true');
+    await using scene = await Scene.start([{ name: 'alpha', program: releasedProgram('0.3.0') }], 'true');
     const alpha = scene.peer('alpha');
     await alpha.json(['pause']);
     // The task is stored by `alpha` alone, so no other PC can lead it.

@@ -5,10 +5,10 @@ import { Scene } from '../support.ts';
 const agent = `if [ -e begun.txt ]; then cat > told.txt; else echo begun > begun.txt; echo 'Which error?'; exit 10; fi`;
 
 it.skipIf(whyNotReleased !== null)(
-  whyNotReleased ?? 'the eleventh release continues the work after a long answer, with its marked excerpt',
+  whyNotReleased ?? 'release 0.5.0 continues the work after a long answer, with its marked excerpt',
   async () => {
     await using scene = await Scene.start(
-      [{ name: 'alpha' }, { name: 'older', program: releasedProgram('eleventh') }],
+      [{ name: 'alpha' }, { name: 'older', program: releasedProgram('0.5.0') }],
       agent,
     );
     const [alpha, older] = [scene.peer('alpha'), scene.peer('older')];

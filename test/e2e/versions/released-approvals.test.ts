@@ -7,13 +7,13 @@ import { Scene, slug } from '../support.ts';
 import { examples, Webhooks } from '../webhooks.ts';
 
 it.skipIf(whyNotReleased !== null)(
-  whyNotReleased ?? 'an update merges nothing that the eighth release has refused or was waiting with',
+  whyNotReleased ?? 'an update merges nothing that release 0.2.0 has refused or was waiting with',
   async () => {
     const webhooks = await Webhooks.create();
     const starts = webhooks.starts().slice(0, 1);
     let ageMs = 0;
     await using scene = await Scene.start(
-      starts.map((start) => ({ ...start, program: releasedProgram('eighth') })),
+      starts.map((start) => ({ ...start, program: releasedProgram('0.2.0') })),
       'cat > /dev/null; echo "I cannot repair this."',
       { requiredChecks: [], now: () => Date.now() - ageMs },
     );
@@ -83,12 +83,12 @@ it.skipIf(whyNotReleased !== null)(
 );
 
 it.skipIf(whyNotReleased !== null)(
-  whyNotReleased ?? 'an update of the only PC merges nothing that the eighth release has held without a comment',
+  whyNotReleased ?? 'an update of the only PC merges nothing that release 0.2.0 has held without a comment',
   async () => {
     const webhooks = await Webhooks.create();
     const starts = webhooks.starts().slice(0, 1);
     await using scene = await Scene.start(
-      starts.map((start) => ({ ...start, program: releasedProgram('eighth') })),
+      starts.map((start) => ({ ...start, program: releasedProgram('0.2.0') })),
       'cat > /dev/null; echo hello > greeting.txt',
       { requiredChecks: ['test'] },
     );

@@ -8,11 +8,11 @@ import { Scene } from '../support.ts';
 const agent = 'echo run >> runs.txt; echo "Rebuild the index."';
 
 describe.skipIf(whyNotReleased !== null).each(['an update', 'going back'])(
-  'after %s, between this version and the tenth release',
+  'after %s, between this version and release 0.4.0',
   (direction) => {
     async function start(verifyIn: (folder: string) => string) {
       const [before, after] =
-        direction === 'an update' ? [releasedProgram('tenth')] : [undefined, releasedProgram('tenth')];
+        direction === 'an update' ? [releasedProgram('0.4.0')] : [undefined, releasedProgram('0.4.0')];
       const scene = await Scene.start(
         [{ name: 'alpha', args: ['--sandbox', 'off'], ...(before && { program: before }) }],
         agent,

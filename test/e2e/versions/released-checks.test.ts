@@ -19,9 +19,9 @@ esac`;
 
 it.skipIf(whyNotReleased !== null)(
   whyNotReleased ??
-    "the fifth release's proof and held pull request go on after an update, whatever it has remembered about checks",
+    "release 192c3951's proof and held pull request go on after an update, whatever it has remembered about checks",
   async () => {
-    const start = { name: 'alpha', program: releasedProgram('fifth'), config: { maxFixes: 0 } };
+    const start = { name: 'alpha', program: releasedProgram('192c3951'), config: { maxFixes: 0 } };
     await using scene = await Scene.start([start], agent);
     const alpha = scene.peer('alpha');
     scene.push('main', 'package.json', JSON.stringify({ scripts: { test: 'node --test' } }));

@@ -15,10 +15,10 @@ if grep -q '"title": "Hopeless' "$PEER_TASK_FILE"; then echo 'Which one?'; exit 
 echo hello >> greeting.txt`;
 
 it.skipIf(whyNotReleased !== null)(
-  whyNotReleased ?? "the seventh release's labels, stops and refusals start and merge nothing, whichever version polls",
+  whyNotReleased ?? "release 0a5c521f's labels, stops and refusals start and merge nothing, whichever version polls",
   async () => {
     let ageMs = 0;
-    const older = releasedProgram('seventh');
+    const older = releasedProgram('0a5c521f');
     await using scene = await Scene.start([{ name: 'alpha', program: older }], agent, {
       now: () => Date.now() - ageMs,
     });

@@ -10,8 +10,9 @@ import { Mesh, type PeerProcess, type TaskJson } from '../../support/mesh.ts';
 import { conversation, says, turn, uses } from '../../support/messages-api/script.ts';
 import { MessagesApi } from '../../support/messages-api/server.ts';
 import { freePort } from '../../support/network/free-port.ts';
-import { latestRelease, releasedProgram, releases, whyNotReleased } from '../../support/programs/other-programs.ts';
+import { releasedProgram, whyNotReleased } from '../../support/programs/other-programs.ts';
 import { packAs } from '../../support/programs/packages.ts';
+import { latestRelease, releases } from '../../support/programs/releases.ts';
 import { isLongRun, leftToLongRun } from '../../support/vitest/long-run.ts';
 import { waitFor } from '../../support/wait.ts';
 import { beginWork, cloneIn, commitSchedules, inClone } from '../person.ts';
@@ -20,11 +21,11 @@ import { Scene, slug } from '../support.ts';
 /** CI opens the state folders of the oldest and the latest release. The long run adds those in between. */
 const whyNotOlder = whyNotReleased ?? (isLongRun ? null : leftToLongRun);
 
-/** The second release was the first with members and costs. */
+/** Release 92942b66 was the first with members and costs. */
 const updatingReleases = isLongRun ? releases.slice(1) : [latestRelease];
 
 it.skipIf(whyNotReleased !== null).each(updatingReleases)(
-  whyNotReleased ?? 'the %s release updates itself to this version, and members, costs and dismissals remain',
+  whyNotReleased ?? 'release %s updates itself to this version, and members, costs and dismissals remain',
   async (release) => {
     const usage = { input: 100_000 };
     await using api = await new MessagesApi(
@@ -65,11 +66,9 @@ it.skipIf(whyNotReleased !== null).each(updatingReleases)(
   },
 );
 
-it("the eighth release's watch keeps its other repository, its limit and its queue after an update", async ({
-  skip,
-}) => {
+it("release 0.2.0's watch keeps its other repository, its limit and its queue after an update", async ({ skip }) => {
   if (whyNotOlder !== null) skip(whyNotOlder);
-  const start = { name: 'alpha', program: releasedProgram('eighth') };
+  const start = { name: 'alpha', program: releasedProgram('0.2.0') };
   await using scene = await Scene.start([start], 'cp ../api/rate.txt seen.txt', {
     others: { api: { 'rate.txt': '19\n' } },
   });
@@ -94,9 +93,9 @@ it("the eighth release's watch keeps its other repository, its limit and its que
   expect(scene.fileAt('peer/issue-8', 'seen.txt')).toBe('19\n');
 });
 
-it("the ninth release's waiting task goes on after an update, and its watch keeps --only-from", async ({ skip }) => {
+it("release 0.3.0's waiting task goes on after an update, and its watch keeps --only-from", async ({ skip }) => {
   if (whyNotOlder !== null) skip(whyNotOlder);
-  const start = { name: 'alpha', program: releasedProgram('ninth') };
+  const start = { name: 'alpha', program: releasedProgram('0.3.0') };
   await using scene = await Scene.start([start], 'echo hello > greeting.txt', {
     people: { 'mesh-bot': 'write', ann: 'write', bob: 'write' },
   });
@@ -126,12 +125,12 @@ it("the ninth release's waiting task goes on after an update, and its watch keep
   expect((await alpha.status()).tasks).toHaveLength(2);
 });
 
-it("the eleventh release's saved progress and discarded costs remain after an update", async ({ skip }) => {
+it("release 0.5.0's saved progress and discarded costs remain after an update", async ({ skip }) => {
   if (whyNotOlder !== null) skip(whyNotOlder);
   const edit = turn([uses('bash', { command: 'echo run >> runs.txt' })], { usage: { input: 100_000 } });
   await using api = await new MessagesApi(conversation([edit, turn([says('Added a line.')])])).start();
   const env = { ANTHROPIC_BASE_URL: api.url, ANTHROPIC_API_KEY: 'sk-ant-released' };
-  const starts = ['alpha', 'beta', 'gamma'].map((name) => ({ name, env, program: releasedProgram('eleventh') }));
+  const starts = ['alpha', 'beta', 'gamma'].map((name) => ({ name, env, program: releasedProgram('0.5.0') }));
   await using scene = await Scene.start(starts, ['--executor', 'anthropic', '--sandbox', 'off']);
   const [alpha, beta, gamma] = [scene.peer('alpha'), scene.peer('beta'), scene.peer('gamma')];
   for (const peer of [beta, gamma]) await peer.json(['pause']);
@@ -165,16 +164,14 @@ elif [ -e begun.txt ]; then echo "$prompt" > told.txt; cp node_modules/stamp sta
 elif grep -q 'a client' "$PEER_TASK_FILE"; then cp node_modules/stamp begun.txt; echo 'Which client?'; exit 10
 else grep -oE 'route[0-9]' "$PEER_TASK_FILE" | head -n 1 >> routes.txt; fi; echo Done.`;
 
-it("the twelfth release's conversation, line of pull requests and warm checkout go on after an update", async ({
-  skip,
-}) => {
+it("release 0.6.0's conversation, line of pull requests and warm checkout go on after an update", async ({ skip }) => {
   const whyNot = whyNotOlder ?? (await whyNoSandbox());
   if (whyNot !== null) skip(whyNot);
   const issues = ['Add route1', 'Add route2', 'Add route3', 'Add a client'].map((title, i) => ({
     number: i + 1,
     title,
   }));
-  const start = { name: 'alpha', program: releasedProgram('twelfth') };
+  const start = { name: 'alpha', program: releasedProgram('0.6.0') };
   // A label must be later than the watch, and an approval later than its commit.
   let aheadMs = 0;
   await using scene = await Scene.start([start], asksOrAddsRoute, {
@@ -225,13 +222,13 @@ if ! grep -q 'a client' "$PEER_TASK_FILE"; then echo route >> routes.txt
 elif [ -z "\${prompt##*Use the new client*}" ]; then echo "$prompt" > told.txt; cp node_modules/stamp stamp.txt
 else cp node_modules/stamp begun.txt; exit 1; fi; echo Done.`;
 
-it("the thirteenth release's withdrawn round, approval and warm checkout go on after an update", async ({ skip }) => {
+it("release 0.7.0's withdrawn round, approval and warm checkout go on after an update", async ({ skip }) => {
   const whyNot = whyNotReleased ?? (await whyNoSandbox());
   if (whyNot !== null) skip(whyNot);
   const issues = ['Add a route', 'Add a client'].map((title, i) => ({ number: i + 1, title }));
   // A label must be later than the watch, and an approval later than its commit.
   let aheadMs = 0;
-  await using scene = await Scene.start([{ name: 'alpha', program: releasedProgram('thirteenth') }], failsOrAddsRoute, {
+  await using scene = await Scene.start([{ name: 'alpha', program: releasedProgram('0.7.0') }], failsOrAddsRoute, {
     issues,
     isOnFreePlan: true,
     people: { 'mesh-bot': 'write', ann: 'write' },
@@ -298,9 +295,9 @@ const asksOnce = `
 grep -q 'The answer is' || { echo half >> parser.txt; echo 'Which client?'; exit 10; }
 echo rest >> parser.txt`;
 
-it('work that a person has handed over to the third release goes on after an update', async ({ skip }) => {
+it('work that a person has handed over to release 366a1b9d goes on after an update', async ({ skip }) => {
   if (whyNotOlder !== null) skip(whyNotOlder);
-  const program = releasedProgram('third');
+  const program = releasedProgram('366a1b9d');
   await using scene = await Scene.start([{ name: 'alpha', program }], asksOnce);
   const alpha = scene.peer('alpha');
   const clone = beginWork(cloneIn(scene.mesh.folder, scene));
@@ -333,9 +330,9 @@ it('work that a person has handed over to the third release goes on after an upd
 
 const whyNoCache = whyNotOlder ?? (await whyNoSandbox());
 
-it("the third release's cache gives way to a base after an update", async ({ skip }) => {
+it("release 366a1b9d's cache gives way to a base after an update", async ({ skip }) => {
   if (whyNoCache !== null) skip(whyNoCache);
-  const start = { name: 'alpha', program: releasedProgram('third') };
+  const start = { name: 'alpha', program: releasedProgram('366a1b9d') };
   await using scene = await Scene.start([start], 'cp node_modules/stamp stamp.txt');
   addStampingInstall(scene);
   const stampOf = async (issue: number): Promise<string> => {
@@ -357,10 +354,10 @@ case "$(cat)" in
   *) cp node_modules/stamp stamp.txt ;;
 esac`;
 
-it("the fourth release's waiting plan, schedule and sign-in go on after an update", async ({ skip }) => {
+it("release 479453b2's waiting plan, schedule and sign-in go on after an update", async ({ skip }) => {
   if (whyNoCache !== null) skip(whyNoCache);
   const page = `http://127.0.0.1:${await freePort()}`;
-  const start = { name: 'alpha', args: ['--http', new URL(page).host], program: releasedProgram('fourth') };
+  const start = { name: 'alpha', args: ['--http', new URL(page).host], program: releasedProgram('479453b2') };
   // The watch and the schedule begin days ago, so that one slot is due.
   let lagMs = 10 * dayMs;
   await using scene = await Scene.start([start], plansFirst, { now: () => Date.now() - lagMs });

@@ -8,7 +8,7 @@ it.skipIf(whyNotReleased !== null)(
   whyNotReleased ?? 'a PC with version 0.2.0 passes on --ignore-check, and --only-from waits for its update',
   async () => {
     await using scene = await Scene.start(
-      [{ name: 'alpha' }, { name: 'attic', program: releasedProgram('eighth') }],
+      [{ name: 'alpha' }, { name: 'attic', program: releasedProgram('0.2.0') }],
       'true',
     );
     const [alpha, attic] = [scene.peer('alpha'), scene.peer('attic')];

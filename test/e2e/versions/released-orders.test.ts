@@ -20,9 +20,9 @@ case "$task" in
 esac`;
 
 it.skipIf(whyNotReleased !== null)(
-  whyNotReleased ?? "the seventh release's issue in parts, its stop and an order that waits all go on after an update",
+  whyNotReleased ?? "release 0a5c521f's issue in parts, its stop and an order that waits all go on after an update",
   async () => {
-    await using scene = await Scene.start([{ name: 'alpha', program: releasedProgram('seventh') }], agent);
+    await using scene = await Scene.start([{ name: 'alpha', program: releasedProgram('0a5c521f') }], agent);
     const { github } = scene;
     const alpha = scene.peer('alpha');
     const tasks = async () => (await alpha.status()).tasks;

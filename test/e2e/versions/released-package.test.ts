@@ -3,13 +3,9 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { Mesh, type PeerProcess } from '../../support/mesh.ts';
 import { packBuild } from '../../support/programs/install.ts';
-import {
-  latestRelease,
-  releasedFolder,
-  releasedProgram,
-  whyNotReleased,
-} from '../../support/programs/other-programs.ts';
+import { releasedFolder, releasedProgram, whyNotReleased } from '../../support/programs/other-programs.ts';
 import { packAs, packFolder } from '../../support/programs/packages.ts';
+import { latestRelease } from '../../support/programs/releases.ts';
 import { waitFor } from '../../support/wait.ts';
 
 const root = join(import.meta.dirname, '../../..');

@@ -48,7 +48,7 @@ async function withPlan(scene: Scene, poller: 'old' | 'new') {
 describe.skipIf(whyNotReleased !== null)(whyNotReleased ?? 'parts beside the released program', () => {
   const start = (): Promise<Scene> => {
     // The last release that does not know parts.
-    const program = releasedProgram('sixth');
+    const program = releasedProgram('2f178904');
     return Scene.start(
       ['alpha', 'beta'].map((name) => ({ name, program })),
       agent,

@@ -22,9 +22,9 @@ else printf '\211PNG\r\n\032\npage' > page.png; printf '# Greet well\n\n![Page](
 cd "$OLDPWD"; echo hello >> greeting.txt`;
 
 it.skipIf(whyNotReleased !== null)(
-  whyNotReleased ?? "the sixth release's recheck, description with a picture and findings all go on after an update",
+  whyNotReleased ?? "release 2f178904's recheck, description with a picture and findings all go on after an update",
   async () => {
-    await using scene = await Scene.start([{ name: 'alpha', program: releasedProgram('sixth') }], agent);
+    await using scene = await Scene.start([{ name: 'alpha', program: releasedProgram('2f178904') }], agent);
     const alpha = scene.peer('alpha');
     scene.push('main', 'package.json', JSON.stringify({ scripts: { test: 'node --test' } }));
     scene.push('main', 'greeting.test.js', test);

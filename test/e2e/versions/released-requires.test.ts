@@ -8,7 +8,7 @@ it.skipIf(whyNotReleased !== null)(
   whyNotReleased ?? '--requires waits for the update of a PC with version 0.4.0',
   async () => {
     await using scene = await Scene.start(
-      [{ name: 'alpha' }, { name: 'attic', program: releasedProgram('tenth') }],
+      [{ name: 'alpha' }, { name: 'attic', program: releasedProgram('0.4.0') }],
       'echo hello > greeting.txt',
     );
     const [alpha, attic] = [scene.peer('alpha'), scene.peer('attic')];

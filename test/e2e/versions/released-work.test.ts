@@ -16,10 +16,10 @@ const reached = (): Promise<unknown> => waitFor('the old version waits', () => e
 const oldPc = (name: string, ...args: string[]) => ({
   name,
   args: ['--sandbox', 'off', ...args],
-  program: releasedProgram('tenth'),
+  program: releasedProgram('0.4.0'),
 });
 
-describe.skipIf(whyNotReleased !== null)(whyNotReleased ?? 'after an update from the tenth release', () => {
+describe.skipIf(whyNotReleased !== null)(whyNotReleased ?? 'after an update from release 0.4.0', () => {
   it('an unfinished checkpoint is continued, and a changed priority remains', async () => {
     const agent = `[ -e work.txt ] && exec echo rest >> work.txt; echo half > work.txt; ${waitForUpdate()}`;
     await using scene = await Scene.start([oldPc('alpha')], agent);

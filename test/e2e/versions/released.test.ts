@@ -6,15 +6,8 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import type { StatusJson } from '../../../src/peer/control/schemas.ts';
 import type { PeerProcess, TaskJson } from '../../support/mesh.ts';
-import {
-  isBefore,
-  latestRelease,
-  mixedReleases,
-  type Release,
-  releasedProgram,
-  releases,
-  whyNotReleased,
-} from '../../support/programs/other-programs.ts';
+import { mixedReleases, releasedProgram, whyNotReleased } from '../../support/programs/other-programs.ts';
+import { isBefore, latestRelease, type Release, releases } from '../../support/programs/releases.ts';
 import { isLongRun, leftToLongRun } from '../../support/vitest/long-run.ts';
 import { waitFor } from '../../support/wait.ts';
 import { letGo, untilLetGo } from '../held-agents.ts';
@@ -119,11 +112,11 @@ describe.skipIf(whyNotReleased !== null)(whyNotReleased ?? 'after the released p
     await handsOver(scene, 'new', 'old', issues.fromNew.number, beginWork(cloneIn(scene.mesh.folder, scene)));
   });
 
-  it('third: it shares handed-over work with this version, but takes none whose commits it would squash', async ({
+  it('366a1b9d: it shares handed-over work with this version, but takes none whose commits it would squash', async ({
     skip,
   }) => {
     skip(!isLongRun, leftToLongRun);
-    await using scene = await startMixed('third');
+    await using scene = await startMixed('366a1b9d');
     const clone = beginWork(cloneIn(scene.mesh.folder, scene));
     await handsOver(scene, 'new', 'old', issues.fromNew.number, clone);
     await scene.mesh.makeWhole();
@@ -141,11 +134,11 @@ describe.skipIf(whyNotReleased !== null)(whyNotReleased ?? 'after the released p
     expect(attempts.map(({ worker }) => scene.peer(worker).name)).toEqual(['new']);
   });
 
-  it('third: it leads a task that needs a plan and passes the plan on, but never works on it', async ({ skip }) => {
+  it('366a1b9d: it leads a task that needs a plan and passes the plan on, but never works on it', async ({ skip }) => {
     skip(!isLongRun, leftToLongRun);
     const steps = Array.from({ length: 400 }, (_, index) => `Step ${index} of a long plan.`).join('\n');
     const plans = "if grep -q 'Plan first'; then seq -f 'Step %g of a long plan.' 0 399; else echo x > done.txt; fi";
-    const program = releasedProgram('third');
+    const program = releasedProgram('366a1b9d');
     const starts = [{ name: 'old', program }, { name: 'new' }, { name: 'late' }, { name: 'witness', program }];
     await using scene = await Scene.start(starts, plans);
     const [old, updated, late] = [scene.peer('old'), scene.peer('new'), scene.peer('late')];
@@ -173,8 +166,8 @@ describe.skipIf(whyNotReleased !== null)(whyNotReleased ?? 'after the released p
     expect(attempts.map(({ worker }) => scene.peer(worker).name)).toEqual(['late']);
   });
 
-  // The fourth release knows plans.
-  it.each(mixedReleases.filter((release) => isBefore(release, 'fourth')))(
+  // Release 479453b2 knows plans.
+  it.each(mixedReleases.filter((release) => isBefore(release, '479453b2')))(
     '%s: the work that it starts is replaced if it needs a plan',
     async (release) => {
       const webhooks = await Webhooks.create();
@@ -214,7 +207,7 @@ describe.skipIf(whyNotReleased !== null)(whyNotReleased ?? 'after the released p
   );
 
   it('words for an agent stay with the updated PCs: another one still follows the task, and says what it cannot do', async () => {
-    const starts = [{ name: 'new' }, { name: 'old', program: releasedProgram('first') }];
+    const starts = [{ name: 'new' }, { name: 'old', program: releasedProgram('f9048fa5') }];
     await using scene = await Scene.start(starts, untilLetGo('cat >> heard.txt; echo fixed'));
     const [updated, old] = [scene.peer('new'), scene.peer('old')];
     await old.end('SIGTERM');

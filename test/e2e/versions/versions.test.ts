@@ -51,7 +51,7 @@ it('while only one PC is updated, both stay quiet and a labelled issue gets one 
 it.skipIf(whyNotReleased !== null)(
   'beside an updated PC, the released program works on labelled issues, and ignores what it does not know',
   async () => {
-    const released = { name: 'gamma', program: releasedProgram('first'), env: { LOG_LEVEL: 'debug' } };
+    const released = { name: 'gamma', program: releasedProgram('f9048fa5'), env: { LOG_LEVEL: 'debug' } };
     await using scene = await Scene.start([{ name: 'alpha' }, { name: 'beta' }, released], agent);
     const [alpha, beta, gamma] = [scene.peer('alpha'), scene.peer('beta'), scene.peer('gamma')];
     scene.github.addIssue({ number: 10, title: 'Issue 10' });

@@ -14,7 +14,7 @@ import type { TaskState } from '../../../src/protocol/state.ts';
 import { decodeCbor, encodeCbor } from '../../../src/protocol/values/cbor.ts';
 import type { Now, PeerId, TaskId } from '../../../src/protocol/values/ids.ts';
 import { decodeFrame, frameDecoderOf } from '../../support/network/frames.ts';
-import type { Release } from '../../support/programs/other-programs.ts';
+import { isBefore, oldestRelease, type Release } from '../../support/programs/releases.ts';
 import { aboutNow, type Incoming, openedMembers } from '../network/opened.ts';
 import type { Outgoing } from '../observers/records.ts';
 import type { OtherVersion } from '../result.ts';
@@ -43,27 +43,12 @@ export const today: Program = {
   lacks: [],
 };
 
-export const releaseOf = {
-  released: 'first',
-  'second-release': 'second',
-  'third-release': 'third',
-  'fourth-release': 'fourth',
-  'fifth-release': 'fifth',
-  'sixth-release': 'sixth',
-  'seventh-release': 'seventh',
-  'eighth-release': 'eighth',
-  'ninth-release': 'ninth',
-  'tenth-release': 'tenth',
-  'eleventh-release': 'eleventh',
-  'twelfth-release': 'twelfth',
-  'thirteenth-release': 'thirteenth',
-} as const;
-
 const loaded = new Map<OtherVersion, Program>();
 
 /** Must be called before a run with this version. @throws if this clone lacks the released one. */
 export async function load(version: OtherVersion | undefined): Promise<void> {
-  if (version !== undefined) loaded.set(version, version === 'later' ? later : await released(releaseOf[version]));
+  if (version === undefined) return;
+  loaded.set(version, version === 'later' ? later : await released(version === 'released' ? oldestRelease : version));
 }
 
 export function programOf(version: OtherVersion): Program {
@@ -72,24 +57,13 @@ export function programOf(version: OtherVersion): Program {
   return program;
 }
 
-const lacking: Readonly<Record<Release, readonly string[]>> = {
-  first: ['note', 'incompatible-peer', 'sender of a copy', 'admit', 'remove-member', 'kept sessions', 'newer causes'],
-  second: ['kept sessions'],
-  third: ['kept sessions'],
-  fourth: [],
-  fifth: [],
-  sixth: [],
-  seventh: [],
-  eighth: [],
-  ninth: [],
-  tenth: [],
-  eleventh: [],
-  twelfth: [],
-  thirteenth: [],
-};
-
-const addedInTenth = ['prioritize', 'tested'];
-const addedSinceThirteenth = ['polled', 'afresh'];
+/** What each release has added, and all releases before it therefore lack. */
+const additions: readonly (readonly [Release | 'unreleased', readonly string[]])[] = [
+  ['92942b66', ['note', 'incompatible-peer', 'sender of a copy', 'admit', 'remove-member', 'newer causes']],
+  ['479453b2', ['kept sessions']],
+  ['0.4.0', ['prioritize', 'tested']],
+  ['0.8.0', ['polled', 'afresh']],
+];
 
 const releasedModules = [
   'peer/core/core.ts',
@@ -100,11 +74,11 @@ const releasedModules = [
 ];
 
 async function released(release: Release): Promise<Program> {
-  const { isBefore, releasedFolder, whyNotReleased } = await import('../../support/programs/other-programs.ts');
+  const { releasedFolder, whyNotReleased } = await import('../../support/programs/other-programs.ts');
   if (whyNotReleased !== null) throw new Error(whyNotReleased);
   const parts = releasedModules.map((file) => import(pathToFileURL(join(releasedFolder(release), 'src', file)).href));
   const exports = Object.assign({}, ...(await Promise.all(parts)));
-  const hasOldNames = release === 'first' || release === 'second';
+  const hasOldNames = isBefore(release, '366a1b9d');
   // Only a release's own encoder recognizes its placeholders for newer values, and forwards the originals.
   const renamed = hasOldNames
     ? { Core: withCurrentNames(exports) }
@@ -114,7 +88,7 @@ async function released(release: Release): Promise<Program> {
     decodeFrame: frameDecoderOf(exports),
     ...exports,
     ...renamed,
-    lacks: [...lacking[release], ...(isBefore(release, 'tenth') ? addedInTenth : []), ...addedSinceThirteenth],
+    lacks: additions.flatMap(([since, names]) => (since === 'unreleased' || isBefore(release, since) ? names : [])),
   };
 }
 

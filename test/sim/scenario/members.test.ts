@@ -98,8 +98,8 @@ it.each(['an invitation', 'the key'])('a PC that came by %s keeps the PCs that w
 });
 
 it.skipIf(whyNotReleased !== null)('a PC keeps the first PC, which has invited with an older version', async () => {
-  await load('fourth-release');
-  const program = programOf('fourth-release');
+  await load('479453b2');
+  const program = programOf('479453b2');
   const world = new World([
     { name: 'ada', program },
     { name: 'bea', program, later: true },
@@ -121,8 +121,8 @@ it.skipIf(whyNotReleased !== null)('a PC keeps the first PC, which has invited w
 });
 
 it.skipIf(whyNotReleased !== null)('an older version accepts admissions that name a PC with a long name', async () => {
-  await load('fourth-release');
-  const program = programOf('fourth-release');
+  await load('479453b2');
+  const program = programOf('479453b2');
   const world = new World([
     { name: 'ada', called: '語'.repeat(100) },
     { name: 'bea', program },

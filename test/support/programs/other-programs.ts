@@ -4,33 +4,10 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { supportedProtocols } from '../../../src/protocol/mesh/hello.ts';
 import { isLongRun } from '../vitest/long-run.ts';
+import { commits, latestRelease, oldestRelease, type Release, releases } from './releases.ts';
 
-/**
- * The versions that people may still run, or have data from. Later versions must open their state folders and work with
- * their peers. They are in order, and keep their names. Remove one only when it is no longer supported.
- */
-const commits = {
-  first: 'f9048fa57bdc5bc888439be3fb1c85dd26a82b5f',
-  second: '92942b661b067afd2411b8442a54965c368fae11',
-  third: '366a1b9d44edb359afb2ed7b182f65af675de56f',
-  fourth: '479453b2d3bb7c146cdd6a9f0e2b8c6cada691dc',
-  fifth: '192c3951dc84737ae504f6f1201073388b4c02c3',
-  sixth: '2f178904401ca6cc07254e4606cdf718854d4824',
-  seventh: '0a5c521f72a230fdad4d481b373779b2066d7111',
-  eighth: '0242a54f6de7eaeaaef2232612dfc50ba52d2fcb',
-  ninth: 'eb9a04c308164f43ba04b187107bbc7241590fb6',
-  tenth: '5f5ed4092788053714cfe1ea947c8568309228c1',
-  eleventh: 'ea233dea5019535bc7714a157ea9e794a8fadcd0',
-  twelfth: 'd83aed53f16e12f7019cf9d928cbf4527d18513e',
-  thirteenth: 'b5db66bb949dd572d31088a3ebc98350fb448fd9',
-} as const;
-export type Release = keyof typeof commits;
-export const releases = Object.keys(commits) as readonly Release[];
-export const latestRelease = releases.at(-1) as Release;
-export const isBefore = (release: Release, other: Release): boolean =>
-  releases.indexOf(release) < releases.indexOf(other);
-/** Those that run in one mesh with this version. */
-export const mixedReleases: readonly Release[] = isLongRun ? releases : ['first', latestRelease];
+/** The releases that run in one mesh with this version. */
+export const mixedReleases: readonly Release[] = isLongRun ? releases : [oldestRelease, latestRelease];
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 /** Below the project, so that the program finds the packages that are installed there. */

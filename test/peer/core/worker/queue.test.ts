@@ -158,8 +158,8 @@ describe("a waiting task's priority", () => {
   it.skipIf(whyNotReleased !== null)(
     whyNotReleased ?? 'names the older PC that leads the task and cannot change it',
     async () => {
-      await load('ninth-release');
-      const older = { name: 'alpha', capacity: 0, program: programOf('ninth-release') };
+      await load('0.3.0');
+      const older = { name: 'alpha', capacity: 0, program: programOf('0.3.0') };
       const world = new World([older, { name: 'beta' }, { name: 'gamma', capacity: 0 }], { agent: () => [] });
       world.runFor(100);
       const task = submitted(world, world.submit('alpha'));

@@ -199,8 +199,8 @@ describe('work that its PC cannot judge', () => {
   });
 
   it.skipIf(whyNotReleased !== null)(whyNotReleased ?? 'does not move to a PC with an older version', async () => {
-    await load('ninth-release');
-    expect(new Mesh([studio, { ...tower, program: programOf('ninth-release') }]).finish().path).toBe('studio');
+    await load('0.3.0');
+    expect(new Mesh([studio, { ...tower, program: programOf('0.3.0') }]).finish().path).toBe('studio');
   });
 
   it('goes to at most two other PCs, and a check that fails everywhere moves nothing for a day', () => {
