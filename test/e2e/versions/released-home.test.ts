@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { whyNoSandbox } from '../../sandbox/support.ts';
 import { git, makeBareRepository } from '../../support/git/repository.ts';
-import { Mesh, type PeerProcess, type TaskJson } from '../../support/mesh.ts';
-import { conversation, says, turn, uses } from '../../support/messages-api/script.ts';
+import { Mesh, outcomesOf, type PeerProcess, type TaskJson } from '../../support/mesh.ts';
+import { conversation, says, turn, usageLimit, uses } from '../../support/messages-api/script.ts';
 import { MessagesApi } from '../../support/messages-api/server.ts';
 import { freePort } from '../../support/network/free-port.ts';
 import { releasedProgram, whyNotReleased } from '../../support/programs/other-programs.ts';
@@ -223,7 +223,7 @@ elif [ -z "\${prompt##*Use the new client*}" ]; then echo "$prompt" > told.txt; 
 else cp node_modules/stamp begun.txt; exit 1; fi; echo Done.`;
 
 it("release 0.7.0's withdrawn round, approval and warm checkout go on after an update", async ({ skip }) => {
-  const whyNot = whyNotReleased ?? (await whyNoSandbox());
+  const whyNot = whyNotOlder ?? (await whyNoSandbox());
   if (whyNot !== null) skip(whyNot);
   const issues = ['Add a route', 'Add a client'].map((title, i) => ({ number: i + 1, title }));
   // A label must be later than the watch, and an approval later than its commit.
@@ -287,6 +287,45 @@ it("release 0.7.0's withdrawn round, approval and warm checkout go on after an u
   expect(fileOf('told.txt')).not.toContain('Drop the client');
   expect(fileOf('stamp.txt')).toBe(fileOf('begun.txt'));
   await waitFor('the approved pull request is merged', () => pullState() === 'merged', tasks);
+});
+
+it("release 0.8.0's pending cancel, takeover and usage limit remain after an update", async ({ skip }) => {
+  if (whyNotReleased !== null) skip(whyNotReleased);
+  const work = conversation([turn([uses('bash', { command: 'echo hello > greeting.txt' })]), turn([says('Done.')])]);
+  const limit = usageLimit(Math.ceil(Date.now() / 1_000) + 3_600);
+  await using api = await new MessagesApi((call) => (call.turnsSoFar === 0 ? work(call) : limit)).start();
+  const env = { ANTHROPIC_BASE_URL: api.url, ANTHROPIC_API_KEY: 'sk-ant-released' };
+  const starts = ['alpha', 'beta', 'gamma'].map((name) => ({
+    name,
+    env,
+    program: releasedProgram('0.8.0'),
+    config: { capacity: name === 'alpha' ? 1 : 0 },
+  }));
+  await using scene = await Scene.start(starts, ['--executor', 'anthropic']);
+  const alpha = scene.peer('alpha');
+  const takenOver = await scene.submit('alpha', 7);
+  await alpha.taskWhere(takenOver, 'the limit has stopped it', (task) => outcomesOf(task).includes('quota'));
+  const cancelled = await scene.submit('alpha', 8);
+  for (const name of ['beta', 'gamma']) await scene.peer(name).end('SIGKILL');
+  expect((await alpha.cli(['cancel', cancelled])).stderr).toContain('keeps the request');
+  await alpha.json(['adopt', takenOver, '--yes']);
+  const stored = async () => ({
+    limitEnd: (await alpha.status()).peers.find(({ name }) => name === 'alpha')?.agents[0]?.until,
+    electors: (await alpha.task(takenOver)).electors.map(({ name }) => name),
+    cancelPending: (await alpha.task(cancelled)).cancelPending,
+  });
+  const before = await stored();
+  expect(before).toEqual({ limitEnd: expect.anything(), electors: ['alpha'], cancelPending: true });
+
+  await alpha.update();
+  expect(await stored()).toEqual(before);
+  api.script = () => turn([says('Done.')]);
+  await alpha.json(['resume']);
+  const { result } = await alpha.done(takenOver);
+  expect(scene.fileAt(result?.commit ?? '', 'greeting.txt')).toBe('hello\n');
+  await scene.peer('beta').start();
+  await alpha.taskWhere(cancelled, 'the cancel has applied', ({ state }) => state === 'cancelled');
+  expect([scene.pullsFor(7), scene.pullsFor(8)]).toEqual([1, 0]);
 });
 
 const dayMs = 24 * 3_600_000;
