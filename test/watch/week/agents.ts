@@ -18,14 +18,17 @@ import type { Task } from '../../../src/protocol/record.ts';
 import { existingBranchOf, isPlanning } from '../../../src/protocol/task/source.ts';
 import { planQuestion } from '../../../src/protocol/task-end.ts';
 import { isRecheck, recheckedHeadOf } from '../../../src/protocol/values/task-key.ts';
+import { isRequested } from '../../../src/view/work.ts';
 import type { Random } from '../../sim/random.ts';
-import { type MemoryForge, repository, type Tip } from './forge.ts';
+import { type MemoryForge, repository, type Tip, testFile } from './forge.ts';
 
 const fateWeights = { passed: 10, failed: 4, 'not-run': 1, crashes: 2, quits: 2, asks: 1, declines: 1 };
-export type Fate = keyof typeof fateWeights | 'removes';
+/** An agent `removes` a test. A repair `drops` a part of the change, and its checks pass all the same. */
+export type Fate = keyof typeof fateWeights | 'removes' | 'drops';
 
-function drawFate(random: Random): Fate {
+function drawFate(random: Random, { body }: Task): Fate {
   const fate = random.weighted(fateWeights);
+  if (fate === 'passed' && !isRequested(body) && random.fork('loss').chance(0.25)) return 'drops';
   return fate === 'passed' && random.fork('removal').chance(0.15) ? 'removes' : fate;
 }
 
@@ -129,7 +132,7 @@ export class Attempt {
     // What people say from now on comes too late for this agent.
     await sleep(random.whole(0, 20_000));
     this.#abort.signal.throwIfAborted();
-    return this.#world.fates.shift() ?? (this.#world.forge.overlap ? 'passed' : drawFate(random));
+    return this.#world.fates.shift() ?? (this.#world.forge.overlap ? 'passed' : drawFate(random, this.#job.task));
   }
 
   async #work(): Promise<AttemptResult> {
@@ -162,10 +165,22 @@ export class Attempt {
     const isComplete = task.body.afterParts && target === null && random.chance(0.6);
     if (fate === 'declines' || isComplete) {
       const summary = isComplete || random.chance(0.5) ? `NOTHING TO DO: ${words}` : words;
+      const declinedAt = forge.now();
       const outcome = await publisher.endWithoutChanges(summary, (start ?? forge.main).id);
+      if (start !== null && isRequested(task.body)) start.declinedAt = declinedAt;
       return withSummary({ ...outcome, costUsd: null } as AttemptResult, summary);
     }
-    const commit = forge.commit(start, fate === 'removes' ? 'not-run' : fate, { task: task.id, attempt, event });
+    const quality = fate === 'drops' ? 'passed' : fate;
+    const keepsRemoval = quality === 'passed' && target?.followUp?.why === 'conflict' && start?.removedTests;
+    const commit = forge.commit(start, quality === 'removes' || keepsRemoval ? 'not-run' : quality, {
+      task: task.id,
+      attempt,
+      event,
+    });
+    if (fate === 'drops') {
+      this.#tell(`drops ${commit.files[0]}`);
+      commit.files = commit.files.slice(1);
+    }
     if (fate === 'removes') commit.removedTests = (commit.removedTests ?? 0) + 1;
     commit.buildsOn = tipAtStart.id;
     const verdict = forge.check(commit, forge.overlap ? tipAtStart : this.#baseTip());
@@ -173,7 +188,7 @@ export class Attempt {
       snapshot: { commit: commit.id, gitDir: '' } as PublishRequest['snapshot'],
       workspace: { tipAtStart: start?.id } as PublishRequest['workspace'],
       fetchResult: { isCurrent: false } as PublishRequest['fetchResult'],
-      description: Promise.resolve({ summary: words, verdict, files: ['a.ts'] }),
+      description: Promise.resolve({ summary: words, verdict, files: [fate === 'removes' ? testFile : 'a.ts'] }),
     });
     return withSummary(withVerdict({ ...outcome, costUsd: null } as AttemptResult, verdict), words);
   }

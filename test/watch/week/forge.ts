@@ -49,6 +49,10 @@ export interface Commit {
   ci: PullCheck['state'];
   /** A check that no rule requires. Null until it reports. */
   lint: Pick<PullCheck, 'state' | 'heardAt'> | null;
+  /** The files in which it differs from main. Each commit adds one, unless it is a repair or a clean merge. */
+  files: readonly string[];
+  /** When an agent last answered a request on this commit without a change. */
+  declinedAt?: WallMs;
   /** How many tests it has fewer than main. */
   removedTests?: number | undefined;
   /** Set for a merge of main that changes nothing else. */
@@ -128,9 +132,22 @@ export type StoredPull = { -readonly [Field in MutablePullFields]: Pull[Field] }
 export const historyOf = (commit: Commit | null): readonly Commit[] =>
   commit === null ? [] : [commit, ...historyOf(commit.parent)];
 
+export const isRepair = ({ trailers }: Pick<Commit, 'trailers'>): boolean =>
+  /:(checks|conflict):/.test(trailers?.event ?? '');
+
+export const isConflictRepair = ({ trailers }: Commit): boolean => trailers?.event.includes(':conflict:') === true;
+
+export const testFile = 'a.test.ts';
+
 /** What both checks say together, once they have had their time. */
 export const ciOf = ({ ci, lint }: Commit): PullCheck['state'] =>
   [ci, lint?.state].includes('failed') ? 'failed' : (lint?.state ?? ci);
+
+/** A removed test does not pass on the new code. */
+function judgeOldTests(head: Commit): Pick<Verdict, 'oldTests'> {
+  if (!historyOf(head).some(({ removedTests }) => removedTests)) return {};
+  return { oldTests: { result: head.removedTests ? 'fail' : 'pass', paths: [testFile], failureLines: [] } };
+}
 
 const commitIdOf = (name: string): CommitId => hash('sha1', name) as CommitId;
 
@@ -396,6 +413,7 @@ export class MemoryForge {
       verdict: 'unchecked',
       quality,
       calls,
+      files: [...(parent?.files ?? []), ...(isRepair({ trailers }) ? [] : [`${id.slice(0, 7)}.ts`])],
       removedTests: quality === 'not-run' ? parent?.removedTests : undefined,
       renames,
       trailers,
@@ -471,7 +489,7 @@ export class MemoryForge {
   /** The mesh runs the checks. */
   check(head: Commit, tip: Tip = this.main): Verdict {
     this.testRunCount += 1;
-    const verdict = this.judge(head, tip);
+    const verdict = { ...this.judge(head, tip), ...judgeOldTests(head) };
     head.verdict = verdict.type === 'not-run' ? 'unverified' : verdict.type;
     if (verdict.type !== 'failed') this.checkedPairs.add(`${head.id} ${tip.id}`);
     else if (this.judge(head, { ...tip, isBroken: false }).type !== 'failed')

@@ -56,6 +56,7 @@ async function live(world: World, settings: Settings, random: Random): Promise<v
   if (!random.fork('end').chance(0.5)) return;
   forge.skipIds();
   if (forge.main.isBroken) forge.moveMain({ isBroken: false });
+  if (random.fork('last conflict').chance(0.6)) person.pushConflict();
   person.approveAll();
   // Long enough to see whether every approval leads to a merge or an explanation.
   if (hasWorkflow) await world.pass(12 * minuteMs);

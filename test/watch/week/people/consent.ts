@@ -1,7 +1,7 @@
 /** What Anna has agreed to, judged from the forge alone and without the mesh's code. */
 import type { Comment, IssueEvent } from '../../../../src/forge/tracker.ts';
 import type { Watch } from '../../../../src/protocol/watch.ts';
-import { anna, type Commit, historyOf, type MemoryForge, meshAccount, type StoredPull } from '../forge.ts';
+import { anna, type Commit, historyOf, isRepair, type MemoryForge, meshAccount, type StoredPull } from '../forge.ts';
 import { ownWordsOf } from './email.ts';
 
 export interface Yes {
@@ -16,7 +16,8 @@ const isWords = ({ body }: { readonly body: string }): boolean =>
 
 const isMergeCommand = ({ by, body }: Comment): boolean => by === anna && ownWordsOf(body) === '/peer merge';
 
-const isRepair = ({ trailers }: Commit): boolean => /:(checks|conflict):/.test(trailers?.event ?? '');
+export const dropsFile = ({ parent, files }: Commit): boolean =>
+  parent?.files.some((file) => !files.includes(file)) === true;
 
 export class Consent {
   readonly #forge: MemoryForge;
@@ -59,8 +60,8 @@ export class Consent {
     ];
     const head = this.#forge.commits.get(pull.pushes.findLast(({ at }) => at <= until)?.commit ?? pull.head.id) ?? null;
     const isCovered = ({ id }: Yes): boolean => {
-      const approved = this.#heads.get(id) ?? null;
-      const later = historyOf(head).filter((commit) => !historyOf(approved).includes(commit));
+      const later = this.listCommitsAfter(id, head);
+      if (later.some(dropsFile)) return false;
       return id === 0 || later.every((commit) => isRepair(commit) || commit.isCleanMerge);
     };
     const lastWordsAt = Math.max(0, ...this.#listWordTimes(pull).filter((at) => at <= until));
@@ -69,6 +70,12 @@ export class Consent {
     const stands = (yes: Yes): boolean =>
       lastWordsAt <= yes.at && (yes.id === 0 || stoppedAt < yes.at) && resetId < yes.id;
     return yeses.sort((a, b) => a.id - b.id).findLast((yes) => stands(yes) && isCovered(yes));
+  }
+
+  /** Lists the commits up to `head` that the pull request did not have yet at the yes with this id. */
+  listCommitsAfter(id: number, head: Commit | null): readonly Commit[] {
+    const approved = historyOf(this.#heads.get(id) ?? null);
+    return historyOf(head).filter((commit) => !approved.includes(commit));
   }
 
   /** The most removed tests that a head had when somebody commented `/peer merge`. */

@@ -112,6 +112,12 @@ export class Person {
     this.#forge.moveMain({ isBroken, version: this.#forge.main.version + Number(renames) });
   }
 
+  /** Her commit on main conflicts with every open pull request. */
+  pushConflict(): void {
+    this.pushToMain(false);
+    for (const pull of this.#forge.openPulls()) pull.hasConflict = true;
+  }
+
   #deedsOnIssue(issue: StoredIssue): Deeds {
     const { number, labels } = issue;
     const isPlanned = this.#planned.has(number);
@@ -268,8 +274,8 @@ export class Person {
 
   #updateBranch({ number, branch, head, hasConflict }: StoredPull): void {
     if (hasConflict) return;
-    const { quality, calls, renames } = head;
-    const commit = Object.assign(this.#forge.commit(head, quality), { calls, renames, isCleanMerge: true });
+    const { quality, calls, renames, files } = head;
+    const commit = Object.assign(this.#forge.commit(head, quality), { calls, renames, files, isCleanMerge: true });
     this.#tell(number, `merges main into #${number}: ${commit.id.slice(0, 7)}`);
     this.#forge.push(branch, commit);
   }

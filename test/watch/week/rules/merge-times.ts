@@ -2,7 +2,7 @@ import { tasksJson } from '../../../../src/peer/control/json.ts';
 import { isTerminal } from '../../../../src/protocol/state.ts';
 import { mergeWaitText } from '../../../../src/view/text/merge/merge-text.ts';
 import { piecesOfWork } from '../../../../src/view/work.ts';
-import { ciOf, type MemoryForge, meshAccount, type StoredPull } from '../forge.ts';
+import { ciOf, isConflictRepair, type MemoryForge, meshAccount, type StoredPull } from '../forge.ts';
 import type { Mesh } from '../mesh.ts';
 import type { Consent, Yes } from '../people/consent.ts';
 
@@ -65,8 +65,12 @@ export class MergeTimes {
   #keepsTurn(pull: StoredPull): boolean {
     const { head, pushes } = pull;
     const isRecent = this.#forge.now() - (pushes.at(-1)?.at ?? 0) < 3_600_000;
-    const isRepair = head.trailers?.event.includes(':conflict:') === true;
-    return isRepair && isRecent && [head.ci, head.lint?.state].includes('running') && !!this.#consent.findYes(pull);
+    return (
+      isConflictRepair(head) &&
+      isRecent &&
+      [head.ci, head.lint?.state].includes('running') &&
+      !!this.#consent.findYes(pull)
+    );
   }
 
   /** A `/peer merge` needs an answer on the pull request. For other approvals, the line in `peer status` is enough. */

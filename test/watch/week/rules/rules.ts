@@ -23,6 +23,7 @@ import type { Plans } from '../parts/plans.ts';
 import type { Consent } from '../people/consent.ts';
 import type { Person } from '../people/person.ts';
 import { listDisagreements } from './actors.ts';
+import { goodWorkNeedsOneApproval, whatIsMergedWasApproved } from './approvals.ts';
 import type { Limit } from './limit.ts';
 import type { MergeTimes } from './merge-times.ts';
 import type { Starts } from './starts.ts';
@@ -326,6 +327,8 @@ const rules = [
   noLongLivedBranchIsChanged,
   allAgreeOnWhoMustAct,
   onlyACommandAcceptsRemovedTests,
+  whatIsMergedWasApproved,
+  goodWorkNeedsOneApproval,
 ];
 
 export const findViolations = (week: QuietWeek): readonly string[] =>

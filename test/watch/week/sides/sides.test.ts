@@ -44,7 +44,7 @@ test('without claims, both sides do the work', async () => {
     world.person.file();
     await world.settle();
   }, settings);
-  expect(violations).toContainEqual(expect.stringContaining('rule 28'));
+  expect(violations).toContainEqual(expect.stringContaining('rule 30'));
 });
 
 test('a side that lacks the task of a commit leaves the merge to a person, and says why', async () => {

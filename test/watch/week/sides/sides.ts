@@ -23,6 +23,6 @@ export function listDoubledRequests(meshes: readonly Mesh[]): readonly string[] 
     ({ task, state: { phase } }) => !isRecheck(task.body) && (phase.name === 'done' || phase.name === 'failed'),
   );
   return [...Map.groupBy(ended, ({ task }) => requestOf(task.body))].flatMap(([request, { length }]) =>
-    length > 1 ? `rule 28: ${request} was done twice` : [],
+    length > 1 ? `rule 30: ${request} was done twice` : [],
   );
 }
