@@ -21,7 +21,8 @@ import type {
 import { pushBranch, readTip, removeBranch } from './git/branches.ts';
 import { findCleanMerges } from './git/clean-merges.ts';
 import { RefusalError, workaroundFor } from './git/refusal.ts';
-import { findUndoneFile, type RepairedChange } from './git/undone-change.ts';
+import { fetchRepairDiffs, type RepairDiffs } from './git/repair-diffs.ts';
+import { findUndoneFile, type RepairedChange, type Revision } from './git/undone-change.ts';
 import { type RepositoryName, slugOf } from './names.ts';
 import { findSubmoduleProblem, folderNameOf, resolveOtherRepositories } from './other-repositories.ts';
 import { type CommitRules, noCommitRules } from './patterns.ts';
@@ -213,6 +214,10 @@ export class PullRequestForge implements Forge {
 
   async findUndoneFile(change: RepairedChange): Promise<string | null> {
     return findUndoneFile(await this.remote(), change, this.#scratchDir);
+  }
+
+  async fetchRepairDiffs(before: Revision, after: Revision): Promise<RepairDiffs> {
+    return fetchRepairDiffs(await this.remote(), before, after, this.#scratchDir);
   }
 
   async push(request: PushRequest): Promise<PushResult> {

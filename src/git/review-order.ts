@@ -2,13 +2,10 @@ import { isLockFile } from '../base/lock-files.ts';
 import { isTestFile } from '../ecosystems/table.ts';
 import { isChangeLog } from './workspace/merging/change-log.ts';
 
+export const isDocument = (path: string): boolean => /\.(?:mdx?|rst|adoc)$/.test(path);
+
 /** The files that follow the source, in this order. */
-const laterKinds: readonly ((path: string) => boolean)[] = [
-  isTestFile,
-  (path) => /\.(?:mdx?|rst|adoc)$/.test(path),
-  isChangeLog,
-  isLockFile,
-];
+const laterKinds: readonly ((path: string) => boolean)[] = [isTestFile, isDocument, isChangeLog, isLockFile];
 
 /** Orders the files of a change as a reviewer reads them: source, tests, documents, change logs, lock files. */
 export const inReviewOrder = (paths: readonly string[]): readonly string[] =>

@@ -26,7 +26,7 @@ export type Requirement =
 export type EndOfApproval =
   | { readonly type: 'newer-comment'; readonly by: string }
   | { readonly type: 'newer-commit'; readonly commit: string }
-  | { readonly type: 'change-undone'; readonly path: string }
+  | { readonly type: 'change-undone'; readonly path: string; readonly agentMessage?: string | undefined }
   | WithoutDetails<
       | 'newer-stop'
       | 'newer-request'

@@ -287,6 +287,12 @@ function needOf(status: Status, current: TaskJson, headFails: boolean): Need | n
 export const isRequested = ({ key }: Pick<TaskJson, 'key'>): boolean =>
   (parsePullKey(key)?.event.kind ?? 'review') === 'review';
 
+/** Whether the mesh has started the task to fix failed checks or to resolve a conflict. */
+export const isRepair = (step: Pick<TaskJson, 'key'>): boolean => !isRequested(step) && !isRecheck(step);
+
+/** Whether the peer has resolved the task's conflict by itself. */
+export const hadNoAgent = ({ attempts }: TaskJson): boolean => attempts.at(-1)?.noAgent === true;
+
 /**
  * A person's request stays failed until they ask again. Failed checks and conflicts belong to one commit: they are
  * history when the head moves, and the forge reports them anew if they remain.

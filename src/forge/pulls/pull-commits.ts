@@ -1,5 +1,6 @@
 /** Answers questions about the commits of a pull request. All functions throw ForgeError, and some also GitError. */
 import type { CommitId } from '../../protocol/values/ids.ts';
+import { findLostFile, type RepairKind } from '../git/lost-change.ts';
 import type { Revision } from '../git/undone-change.ts';
 import { PullRequestForge } from '../pull-request-forge.ts';
 import type { Pull } from '../reviews.ts';
@@ -18,21 +19,49 @@ export async function changesFile(
   return (start && (await host.findBlobId(path, start))) !== (await host.findBlobId(path, head));
 }
 
-/** `heads` are the approved commit, followed by the commits of the repairs. */
+/** For somebody else's pull request. `heads` are the approved commit, followed by the commits of the repairs. */
 export async function compareRepairs(
   forge: ForgeRepository,
   base: string,
   baseTip: CommitId | null,
   heads: readonly CommitId[],
 ): Promise<RepairEffect> {
-  const revisions: Revision[] = [];
-  for (const head of heads) {
-    const mergeBase = await forge.host.findMergeBase(base, head);
-    if (mergeBase === null) return 'not-comparable';
-    revisions.push({ head, mergeBase });
-  }
-  const [approved, ...repairs] = revisions;
+  const [approved, ...repairs] = await findRevisions(forge, base, heads);
   if (approved === undefined || baseTip === null) return 'not-comparable';
   const path = await new PullRequestForge(forge).findUndoneFile({ approved, repairs, baseTip });
   return path === null ? 'kept' : { undonePath: path };
+}
+
+/** The heads of a pull request before and after a repair. */
+export interface Repair {
+  readonly kind: RepairKind;
+  readonly from: CommitId;
+  readonly to: CommitId;
+}
+
+/** For a pull request that the mesh has opened. */
+export async function compareOwnRepair(
+  forge: ForgeRepository,
+  base: string,
+  { kind, from, to }: Repair,
+): Promise<RepairEffect> {
+  const [before, after] = await findRevisions(forge, base, [from, to]);
+  if (before === undefined || after === undefined) return 'not-comparable';
+  const path = findLostFile(await new PullRequestForge(forge).fetchRepairDiffs(before, after), kind);
+  return path === null ? 'kept' : { undonePath: path };
+}
+
+/** Returns none if any head shares no commit with the base branch. */
+async function findRevisions(
+  { host }: ForgeRepository,
+  base: string,
+  heads: readonly CommitId[],
+): Promise<readonly Revision[]> {
+  const revisions: Revision[] = [];
+  for (const head of heads) {
+    const mergeBase = await host.findMergeBase(base, head);
+    if (mergeBase === null) return [];
+    revisions.push({ head, mergeBase });
+  }
+  return revisions;
 }

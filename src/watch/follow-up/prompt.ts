@@ -16,8 +16,12 @@ const maxQuotedPosts = 400;
 const maxLastMessageBytes = 16 * 1024;
 
 /** `forge/git/undone-change.ts` later checks that the agent has followed this instruction. */
-const keepTheChange =
+const keepOthersChange =
   'Somebody else made this pull request, and a person may have approved it. Leave its change in place: revert none of it, and keep the versions that it sets. If it cannot be repaired that way, change nothing, and ask what to do.';
+
+/** `forge/git/lost-change.ts` checks this one. */
+const keepOwnChange =
+  'A person may have approved this pull request. Keep its change, with its tests: adapt it where you must, but drop none of it. If it cannot be repaired that way, change nothing, and ask what to do.';
 
 /** What the agent gets besides the reason for its task. */
 export interface FollowUpFacts {
@@ -46,7 +50,7 @@ export function listFollowUpPassages(pull: OpenPull, need: FollowUpNeed, facts: 
   });
   if (need.kind !== 'reviews') {
     const texts = [
-      ...(facts.isAdopted ? [keepTheChange] : []),
+      facts.isAdopted ? keepOthersChange : keepOwnChange,
       ...describeRepair(pull, need, facts.failedChecks ?? []),
     ];
     return [...texts.map((text, index) => toRequest(`request-${index}`, text)), ...remarks.map(toRemark)];

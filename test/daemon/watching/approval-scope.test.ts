@@ -2,9 +2,10 @@
 // @module-tag promise (a merge needs an approval that still holds, and passing checks)
 
 /** An approval merges what the person has seen, into the branch that they have seen. */
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import * as repairDiffs from '../../../src/forge/git/repair-diffs.ts';
 import { commitFiles, git } from '../../support/git/repository.ts';
-import { startWithOthersPull, startWithPull, updateBranch } from './open-pull.ts';
+import { branch, startWithOthersPull, startWithPull, updateBranch } from './open-pull.ts';
 
 const start = () => startWithPull({ requiredChecks: [] }, false);
 type Mesh = Awaited<ReturnType<typeof start>>;
@@ -207,6 +208,44 @@ test.each([
   expect(mesh.notices().at(-1)).toContain('the approved change in `vendor.js`');
   await mesh.say('/peer merge');
   expect(await mesh.reason()).toBe('merged');
+});
+
+describe.each(['`/peer merge`', '`--auto-merge`'])('repairs of the mesh’s own pull request after %s', (approval) => {
+  /** CI fails, and an agent commits the next files, until none are left. */
+  async function repairWith(...repairs: readonly Readonly<Record<string, string | null>>[]) {
+    const mesh = await startWithPull({}, approval === '`--auto-merge`');
+    commitFiles(mesh.bare, branch, { 'fix.js': 'floor();\n', 'more.js': 'more();\n' });
+    if (approval === '`/peer merge`') await mesh.say('/peer merge');
+    for (const files of repairs) {
+      mesh.github.discussion().check(mesh.head(), [{ name: 'test', step: 'Run', log: 'no', conclusion: 'failure' }]);
+      await mesh.settle();
+      expect(mesh.openStep()?.prompt).toContain('Keep its change');
+      await mesh.clock.pass(1_000);
+      commitFiles(mesh.bare, branch, files);
+      mesh.endStep({}, 'Please check this, @anna.\n\n/peer merge\n\n<!-- issue-mesh: warnings -->');
+    }
+    mesh.passCi();
+    return mesh;
+  }
+
+  test('may take back an earlier try', async () => {
+    await using mesh = await repairWith({ 'try.js': 'first();\n' }, { 'try.js': null, 'fix.js': 'clamp();\n' });
+    expect(await mesh.reason()).toBe('merged');
+  });
+
+  test('cancel the approval if they revert a file, and the notice quotes the agent', async () => {
+    await using mesh = await repairWith({ 'try.js': 'first();\n' }, { 'fix.js': null });
+    expect(await mesh.reason()).toBe('change-undone');
+    expect(mesh.notices().at(-1)).toMatch(/the approved change in `fix.js`.*\n> Please check this/s);
+    expect(mesh.notices().at(-1)).not.toMatch(/@anna|^\/peer|[^\\]<!-- issue-mesh: warnings/m);
+
+    const comparisons = vi.spyOn(repairDiffs, 'fetchRepairDiffs');
+    onTestFinished(() => comparisons.mockRestore());
+    await mesh.say('Look!', 'eve');
+    expect([await mesh.reason(), comparisons.mock.calls]).toEqual(['change-undone', []]);
+    await mesh.say('/peer merge');
+    expect(await mesh.reason()).toBe('merged');
+  });
 });
 
 describe('a pull request from a long-lived branch', () => {

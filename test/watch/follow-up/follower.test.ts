@@ -117,7 +117,7 @@ describe('the checks of a pull request', () => {
     github.discussion().check(head, [{ name: 'codecov', log: null, conclusion: 'failure', says, annotations }]);
     github.discussion().status(head, { context: 'changesets', state: 'failure', description: 'No changeset found' });
     await look();
-    expect(tasks[0]?.prompt).toBe(
+    expect(tasks[0]?.prompt.replace(/^.*Keep its change.*\n\n/, '')).toBe(
       [
         'The check `codecov` failed.',
         'It says:\n40% of diff hit (target 80%)\nMissing: `a.txt`',
@@ -157,7 +157,9 @@ describe('the checks of a pull request', () => {
     ]);
     github.discussion().check(head, [failed, { ...failed, name: 'lint' }]);
     await look();
-    expect(tasks[0]?.prompt).toMatch(/^The check `lint` failed[\s\S]*These checks fail on `main` too, .*: test\.$/);
+    expect(tasks[0]?.prompt).toMatch(
+      /Keep its change.*\n\nThe check `lint` failed[\s\S]*These checks fail on `main` too, .*: test\.$/,
+    );
   });
 
   test('run once more before an agent works on them, because tests fail by chance', async () => {

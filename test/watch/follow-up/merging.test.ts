@@ -132,7 +132,7 @@ describe('a pull request that the merge queue removes', () => {
     await followed.look();
     expect(followed.tasks).toMatchObject([{ source: { why: 'checks' } }]);
     expect(followed.tasks[0]?.prompt).toMatch(
-      /^These checks pass on the branch alone\. .*the newest `main`\.\n\nThe check `test` failed[\s\S]*expected 1/,
+      /Keep its change.*\n\nThese checks pass on the branch alone\. .*the newest `main`\.\n\nThe check `test` failed[\s\S]*expected 1/,
     );
     followed.end(followed.push('repaired'));
     github.discussion().check(followed.head(), [passed]);

@@ -5,6 +5,7 @@ import * as retry from '../../../src/base/retry.ts';
 import * as config from '../../../src/daemon/startup/config.ts';
 import * as branches from '../../../src/forge/git/branches.ts';
 import * as cleanMerges from '../../../src/forge/git/clean-merges.ts';
+import * as repairDiffs from '../../../src/forge/git/repair-diffs.ts';
 import * as undoneChange from '../../../src/forge/git/undone-change.ts';
 import * as open from '../../../src/forge/open.ts';
 import type { ForgeServer } from '../../../src/forge/server.ts';
@@ -31,8 +32,15 @@ const withRetries = <T>(action: () => Promise<T>, [delayMs, ...laterMs]: readonl
     ? action()
     : action().catch((error) => waitBeforeRetry(error, delayMs).then(() => withRetries(action, laterMs)));
 
+const toNewFile = (path: string): repairDiffs.FileDiff => ({
+  oldPath: path,
+  path,
+  hunks: [{ added: [path], removed: [] }],
+});
+
 export function useMemoryForIo(forge: MemoryForge): Disposable {
   const disk = new Map<string, string>();
+  const filesOf = ({ head }: undoneChange.Revision) => forge.commits.get(head)?.files ?? [];
   const spies = [
     vi.spyOn(open, 'openForge').mockImplementation((env) => servers.get(env) as ForgeServer),
     vi.spyOn(config, 'loadNormalizedConfig').mockResolvedValue({}),
@@ -65,8 +73,17 @@ export function useMemoryForIo(forge: MemoryForge): Disposable {
         history.flatMap(({ id, parent, isCleanMerge }) => (isCleanMerge && parent ? [[id, parent.id]] : [])),
       );
     }),
-    // The commits of the week have no files.
-    vi.spyOn(undoneChange, 'findUndoneFile').mockResolvedValue(null),
+    vi
+      .spyOn(undoneChange, 'findUndoneFile')
+      .mockImplementation(
+        async (_remote, { approved, repairs }) =>
+          filesOf(approved).find((path) => repairs.some((repair) => !filesOf(repair).includes(path))) ?? null,
+      ),
+    vi.spyOn(repairDiffs, 'fetchRepairDiffs').mockImplementation(async (_remote, before, after) => ({
+      before: filesOf(before).map(toNewFile),
+      after: filesOf(after).map(toNewFile),
+      base: [],
+    })),
     vi.spyOn(branches, 'removeBranch').mockImplementation(async (_remote, branch) => forge.branches.delete(branch)),
   ];
   return {

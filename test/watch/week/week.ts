@@ -56,10 +56,12 @@ async function live(world: World, settings: Settings, random: Random): Promise<v
   if (!random.fork('end').chance(0.5)) return;
   forge.skipIds();
   if (forge.main.isBroken) forge.moveMain({ isBroken: false });
-  if (random.fork('last conflict').chance(0.6)) person.pushConflict();
+  const hasConflict = random.fork('last conflict').chance(0.6);
+  if (hasConflict) person.pushConflict();
   person.approveAll();
   // Long enough to see whether every approval leads to a merge or an explanation.
   if (hasWorkflow) await world.pass(12 * minuteMs);
+  if (hasConflict) await world.settle();
 }
 
 async function disturb(world: World, hasParts: boolean, random: Random): Promise<void> {

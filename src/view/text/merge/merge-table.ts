@@ -12,6 +12,7 @@ export interface Markdown {
   code(...names: readonly string[]): string;
   /** Returns only `text` if there is no valid URL. */
   link(text: string, url: string | null): string;
+  quote(text: string): string;
 }
 
 export interface MergeRow<Reason = MergeReason> {
@@ -151,8 +152,8 @@ export const mergeTable: MergeTable = {
     ...cancelled,
     text: 'a repair has undone part of the approved change, so review the repair',
     needs: ({ path }) => `a review of the repair, which undid the change in ${path}`,
-    explain: ({ path }, { code }) =>
-      `A repair has undone or altered the approved change in ${code(path)}, which cancels the approval. Review the repair. Then comment \`/peer merge\` again, or close the pull request.`,
+    explain: ({ path, agentMessage }, { code, quote }) =>
+      `A repair has undone or altered the approved change in ${code(path)}, which cancels the approval. Review the repair. Then comment \`/peer merge\` again, or close the pull request.${agentMessage ? ` The agent wrote:\n\n${quote(agentMessage)}` : ''}`,
   },
   'cancelled-earlier': {
     ...cancelled,

@@ -2,7 +2,6 @@ import type { WallMs } from '../../../protocol/values/ids.ts';
 import type { Fact, FactRequest, FactSource, Rule } from './fact.ts';
 
 interface CacheEntry {
-  readonly key: string;
   readonly value: unknown;
   readonly pollNumber: number;
   readonly loadedAt: number;
@@ -16,7 +15,7 @@ export interface Poll {
 
 /** Runs the rules of one pull request, and loads and caches the facts that they ask for. */
 export class FactDriver {
-  readonly #cache = new Map<Fact, CacheEntry>();
+  readonly #cache = new Map<Fact, Map<string, CacheEntry>>();
 
   /** @throws ForgeError */
   async run<Result>(rule: Rule<Result>, poll: Poll): Promise<Result> {
@@ -48,16 +47,17 @@ export class FactDriver {
   }
 
   #findFresh({ fact, args }: FactRequest, { number, source, now }: Poll): CacheEntry | undefined {
-    const entry = this.#cache.get(fact);
-    if (entry?.key !== JSON.stringify(fact.key(source, ...args))) return undefined;
+    const entry = this.#cache.get(fact)?.get(JSON.stringify(fact.key(source, ...args)));
+    if (entry === undefined) return undefined;
     const isYoung = Math.abs(now - entry.loadedAt) < fact.lifetimeMs(entry.value, source, ...args);
     return isYoung || entry.pollNumber === number ? entry : undefined;
   }
 
   async #load({ fact, args }: FactRequest, { number, source, now }: Poll): Promise<CacheEntry> {
     const value = await fact.load(source, ...args);
-    const entry = { key: JSON.stringify(fact.key(source, ...args)), value, pollNumber: number, loadedAt: now };
-    this.#cache.set(fact, entry);
+    const entry = { value, pollNumber: number, loadedAt: now };
+    const entries = (fact.keepsEveryKey && this.#cache.get(fact)) || new Map<string, CacheEntry>();
+    this.#cache.set(fact, entries.set(JSON.stringify(fact.key(source, ...args)), entry));
     return entry;
   }
 }

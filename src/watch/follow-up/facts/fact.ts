@@ -32,6 +32,8 @@ export interface Fact<Value = unknown, Args extends readonly unknown[] = readonl
   load(source: FactSource, ...args: Args): Promise<Value>;
   /** The fact is loaded again when its key changes. */
   key(source: FactSource, ...args: Args): unknown;
+  /** Set this if one poll asks for several keys. Otherwise only the value of the last key is cached. */
+  readonly keepsEveryKey?: true;
   /** How long a loaded value is reused in later polls. With 0, each poll loads the fact again. */
   lifetimeMs(value: Value, source: FactSource, ...args: Args): number;
   /** Set this if the value can change while the key stays the same, and an outdated value could allow a merge. */

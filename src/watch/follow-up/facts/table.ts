@@ -8,7 +8,7 @@ import { isTransient } from '../../../base/retry.ts';
 import { ForgeError, nullIfInaccessible } from '../../../forge/errors.ts';
 import { PullRequestForge } from '../../../forge/pull-request-forge.ts';
 import { findEndedPullFrom, findLongLivedCause } from '../../../forge/pulls/long-lived.ts';
-import { changesFile, compareRepairs } from '../../../forge/pulls/pull-commits.ts';
+import { changesFile, compareOwnRepair, compareRepairs, type Repair } from '../../../forge/pulls/pull-commits.ts';
 import { findRemovedCommit, type RecordedBase } from '../../../forge/pulls/removed-commits.ts';
 import { countBlockingThreads, type PullCheck, type RuleState } from '../../../forge/reviews.ts';
 import type { RelatedUpdate } from '../../../forge/updates/history.ts';
@@ -166,6 +166,13 @@ export const facts = {
     load: (source, commits: readonly CommitId[]) =>
       orWarn(source, compareRepairs(source.forge, source.pull.base, source.baseTip, commits)),
     key: byCommits,
+    lifetimeMs: untilRetry,
+    isReloadedBeforeMerge: false,
+  }),
+  ownRepairEffect: defineFact({
+    load: (source, repair: Repair) => orWarn(source, compareOwnRepair(source.forge, source.pull.base, repair)),
+    key: (_, { kind, from, to }) => [kind, from, to],
+    keepsEveryKey: true,
     lifetimeMs: untilRetry,
     isReloadedBeforeMerge: false,
   }),

@@ -2,6 +2,7 @@
 // @module-tag promise (a merge needs an approval that still holds, and passing checks)
 
 import { expect, test } from 'vitest';
+import { quietBaseMs } from '../../../../src/watch/follow-up/plan/line/arrange.ts';
 import type { Fate } from '../agents.ts';
 import type { StoredPull } from '../forge.ts';
 import { playScript, type Script, until } from './script.ts';
@@ -19,6 +20,8 @@ const withRepairs =
     if (forge.demand === 'nothing') person.sayMerge(pull);
     for (const _ of fates.slice(1)) {
       person.pushConflict();
+      // Without an approval, a repair waits until main is quiet.
+      if (pull.head.files.length === 0) await world.pass(quietBaseMs);
       await until(world, () => !pull.hasConflict);
     }
   };

@@ -2,7 +2,7 @@
 import type { Review, TimelineEvent } from '../../../../forge/reviews.ts';
 import type { CommitId, WallMs } from '../../../../protocol/values/ids.ts';
 import { isRecheck, parsePullKey } from '../../../../protocol/values/task-key.ts';
-import { hasRunChecks } from '../../../../view/head.ts';
+import { listUnsettledSteps } from '../../../../view/concerns/unsettled-steps.ts';
 import type { EndOfApproval } from '../../../../view/merge-reason.ts';
 import type { TaskJson } from '../../../../view/task-json.ts';
 import { isRequested } from '../../../../view/work.ts';
@@ -16,6 +16,7 @@ import type { Notice, PlanInput } from '../input.ts';
 import { hasReceived, listWriterPosts, wasWithdrawn } from '../posts.ts';
 import { endOf } from '../recheck.ts';
 import { findHeadAt, findPusher, isBareRetryOfRepair, isBefore, isPushListLagging, traceRepairs } from './heads.ts';
+import { findLossOnOwnPull, findLossSince, listAgentRepairs, type RepairLoss } from './repair-loss.ts';
 
 export interface Approval {
   /**
@@ -104,7 +105,7 @@ function* judgeAutoMerge(input: PlanInput): Rule<ApprovalState> {
   const mayBeImplied = state === undefined || (state.type === 'cancelled' && state.reason.type !== 'newer-stop');
   if (demand !== 'checks' || !mayBeImplied) return state ?? { type: 'missing' };
   const implied = yield* judgeApproval(input, { type: 'implied', id: 0, at: input.pull.openedAt });
-  return implied.type === 'given' ? implied : (state ?? implied);
+  return implied.type !== 'cancelled' ? implied : (state ?? implied);
 }
 
 /**
@@ -142,7 +143,7 @@ function* judgeApproval(input: PlanInput, approval: Approval): Rule<ApprovalStat
  * Whether the mesh has posted a notice that this approval is cancelled. The approval then stays cancelled, even if
  * someone deletes the comment that caused the cancellation.
  */
-function wasReportedAsCancelled({ notices }: PlanInput, { type, id, at }: Approval): boolean {
+export function wasReportedAsCancelled({ notices }: PlanInput, { type, id, at }: Approval): boolean {
   // The notice of a cancellation names only one approval. It also cancels a merge label that was added before the
   // notice, and the approval that `--auto-merge` implies.
   return notices.some(
@@ -176,12 +177,14 @@ const momentOf = ({ type, id, at }: Approval): TimelineEvent => ({ at, ...(type 
 
 /** An approval covers the commit that the person saw, the mesh's repairs of it, and clean merges of the base branch. */
 function* judgeCommits(input: PlanInput, approval: Approval): Rule<ApprovalState> {
-  if (approval.type === 'implied') return { type: 'given', approval, repairs: [] };
+  if (approval.type === 'implied')
+    return unlessLost(approval, [], yield* findLossOnOwnPull(input, listAgentRepairs(input)));
   if (approval.type === 'label') return yield* judgeBotCommits(input, approval);
   const commit = approval.commit || (yield* findHeadAt(input, momentOf(approval)));
   const repairs = yield* traceRepairs(input, commit);
   if (repairs === 'unknown') return { type: 'unknown' };
-  if (repairs !== 'other-commit') return yield* judgeRepairs(input, { ...approval, commit }, repairs);
+  if (repairs !== 'other-commit')
+    return unlessLost({ ...approval, commit }, repairs, yield* findLossSince(input, commit as CommitId, repairs));
   if (yield* isPushListLagging(input)) return { type: 'unknown' };
   return cancelled(approval, { type: 'newer-commit', commit: input.pull.head });
 }
@@ -193,15 +196,9 @@ function* judgeBotCommits(input: PlanInput, approval: Approval): Rule<ApprovalSt
   return pusher === 'bot' ? { type: 'given', approval, repairs: [] } : cancelled(approval, { type: 'not-only-bot' });
 }
 
-/** If the mesh did not open the pull request, a repair that undoes the approved change cancels the approval. */
-function* judgeRepairs(input: PlanInput, approval: Approval, repairs: readonly TaskJson[]): Rule<ApprovalState> {
-  if (repairs.length === 0 || input.trackedPull.task !== null) return { type: 'given', approval, repairs };
-  const commits = [approval.commit as CommitId, ...repairs.flatMap(({ result }) => result?.commit ?? [])];
-  const effect = yield* facts.repairEffect(commits);
-  if (effect === 'kept') return { type: 'given', approval, repairs };
-  if (effect === 'retry') return { type: 'unknown' };
-  if (effect === 'not-comparable') return cancelled(approval, { type: 'newer-commit', commit: input.pull.head });
-  return cancelled(approval, { type: 'change-undone', path: effect.undonePath });
+function unlessLost(approval: Approval, repairs: readonly TaskJson[], loss: RepairLoss): ApprovalState {
+  if (loss === null) return { type: 'given', approval, repairs };
+  return loss === 'unknown' ? { type: 'unknown' } : cancelled(approval, loss);
 }
 
 /** GitHub dates a review's line comments up to 3 s after the review. Only a time over 10 s later counts as an edit. */
@@ -223,9 +220,6 @@ function isAfter(post: Post, approval: Approval): boolean {
   return !isComment(post) || post.editedAt !== post.at || post.id > approval.id;
 }
 
-/** Whether a person's message arrived too late for the task's agent to read it. */
-const hasLateNote = ({ history }: TaskJson): boolean => history.some(({ event }) => event === 'note-late');
-
 /**
  * Returns the time of the last request that cancels earlier approvals, or 0. These count: a request on the web page or
  * in a terminal, a request that has led to no commit, and an agent's unanswered question.
@@ -245,9 +239,6 @@ function lastRequestTimeOf(input: PlanInput): number {
     isRequested(task) && !task.isFromBot ? (task.readUntil ?? 0) + 1 : [],
   );
   const steps = input.work?.steps.filter((one) => !isRecheck(one) && !withdrawnKeys.includes(one.key)) ?? [];
-  const stillAsks = (one: TaskJson): boolean => one === steps.at(-1) && one.status === 'needs-answer';
-  const step = steps.findLast((one) => isRequested(one) || stillAsks(one) || hasLateNote(one));
-  const isOpen = step !== undefined && (!hasRunChecks(step) || hasLateNote(step));
   const askedTimes = steps
     .filter(({ continues }) => continues !== undefined)
     .flatMap((one) => [
@@ -255,7 +246,7 @@ function lastRequestTimeOf(input: PlanInput): number {
       ...one.history.flatMap(({ event, at }) => (event === 'note' ? at : [])),
     ]);
   return Math.max(
-    isOpen ? endOf(step) : 0,
+    ...listUnsettledSteps(steps).map(({ step }) => endOf(step)),
     ...requests.map(({ at }) => at + 1),
     ...withdrawnTimes,
     ...askedTimes.map(Date.parse),

@@ -1,6 +1,8 @@
 /** The comments that tell people why a pull request is not merged. The texts of the reasons are in `mergeTable`. */
 import { clip } from '../../../../base/lines.ts';
+import { toQuote } from '../../../../forge/text/replies.ts';
 import { sanitizeSummary } from '../../../../forge/text/summary.ts';
+import { cutMiddle } from '../../../../protocol/task/excerpt.ts';
 import type { TaskKey } from '../../../../protocol/values/ids.ts';
 import type { MergeReason } from '../../../../view/merge-reason.ts';
 import { type Markdown, rowOf } from '../../../../view/text/merge/merge-table.ts';
@@ -23,6 +25,7 @@ import { describeNeeds } from './status.ts';
 /** Names the commit, so that the comment stays true after a repair. */
 const notMerged = ({ pull }: PlanInput): string => `**issue-mesh** has not merged commit ${pull.head.slice(0, 7)}.`;
 const maxListedNames = 20;
+const maxQuoteBytes = 4_000;
 
 const markdown: Markdown = {
   code: (...names) =>
@@ -32,6 +35,7 @@ const markdown: Markdown = {
     const page = URL.parse(url ?? '')?.href;
     return page === undefined ? text : `[${text}](<${page}>)`;
   },
+  quote: (text) => toQuote(cutMiddle(text, maxQuoteBytes)),
 };
 
 /** Explains why no agent may work on this pull request, although one is needed. */

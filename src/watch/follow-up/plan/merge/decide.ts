@@ -26,10 +26,12 @@ import {
   judgeApprovals,
   judgeMergeCommand,
   listDecisions,
+  wasReportedAsCancelled,
 } from './approval.ts';
 import { isCiOverdue, judgeCi } from './ci.ts';
 import { listForgeWarnings } from './forge-warnings.ts';
 import { findLabelObstacle } from './label-evidence.ts';
+import { listAgentRepairs } from './repair-loss.ts';
 import { listRequirements } from './requirements.ts';
 import { isHoldAccepted, listResultWarnings, mayAcceptHold } from './result-warnings.ts';
 
@@ -57,6 +59,7 @@ const mergeRules: readonly MergeRule[] = [
   ({ isStopped }) => (isStopped ? { type: 'stopped' } : null),
   (input) => (isAgentWorking(input) ? { type: 'agent-working' } : null),
   (input) => (findWaitingRequest(input) ? { type: 'request-waiting' } : null),
+  findUnreportedLoss,
   findDraft,
   findConflict,
   // Report an empty pull request before its failed tests, because it should be closed and not fixed.
@@ -167,6 +170,14 @@ const isAgentWorking = (input: PlanInput): boolean =>
 
 const haveTestsFailed = (input: PlanInput): boolean =>
   isVerdictCurrent(input.work, input.baseTip) && isHeld(input.work) && !mayAcceptHold(input);
+
+/** A repair that loses the change may also leave a draft or an empty pull request. Neither may hide the loss. */
+function* findUnreportedLoss(input: MergeInput): Rule<Finding> {
+  if (listAgentRepairs(input).length === 0) return null;
+  const state = yield* judgeApprovals(input);
+  if (state.type !== 'cancelled' || state.reason.type !== 'change-undone') return null;
+  return wasReportedAsCancelled(input, state.approval) ? null : yield* findCancellationOrHoldLabel(input);
+}
 
 function* findDraft(input: MergeInput): Rule<Finding> {
   if (!input.pull.isDraft) return null;

@@ -7,8 +7,9 @@ import { needsApproval } from '../../../../protocol/checks.ts';
 import { hasOldFailures } from '../../../../protocol/merging.ts';
 import { couldNotRunTests, findAcceptableHold, hasConcern } from '../../../../view/concerns/concerns.ts';
 import { removedTestsOf } from '../../../../view/concerns/holds.ts';
-import { hasRunChecks, isBad } from '../../../../view/head.ts';
+import { hasRunChecks, holdCauseOf, isBad } from '../../../../view/head.ts';
 import type { ResultWarningType } from '../../../../view/merge-reason.ts';
+import type { TaskJson } from '../../../../view/task-json.ts';
 import { findOpeningStep } from '../../../../view/work.ts';
 import type { Rule } from '../../facts/fact.ts';
 import type { PlanInput, PollInput } from '../input.ts';
@@ -110,8 +111,23 @@ function areTestEditsUnseen(input: PlanInput, state: ApprovalState): boolean {
   const given = state.type === 'given' ? state : null;
   const repairs = given?.repairs.map(({ result }) => result) ?? [];
   if (repairs.some((result) => needsApproval(result?.oldTests) && !result?.hasSameTests)) return true;
-  return given === null || isAutomatic(given.approval) || repairs.some((result) => !result?.verified);
+  if (given === null || isAutomatic(given.approval)) return true;
+  const approved =
+    input.work?.steps.filter((step) => step.result?.commit === given.approval.commit && hasRunChecks(step)) ?? [];
+  return given.repairs.some(
+    (repair) => !repair.result?.verified && !approved.some((step) => isUnverifiedAlike(repair, step)),
+  );
 }
+
+/**
+ * Whether a repair has touched no edited test, and is unverified for the same reason as the approved commit. Removed tests
+ * and old failures have warnings of their own, which block the merge until they are accepted.
+ */
+const isUnverifiedAlike = (repair: TaskJson, approved: TaskJson): boolean =>
+  repair.result?.hasSameTests === true &&
+  holdCauseOf(repair) !== 'change' &&
+  repair.result.verified === approved.result?.verified &&
+  repair.result.testProblem?.code === approved.result.testProblem?.code;
 
 /** A release moves the base branch, so the recheck before the merge finds this, often after the approval. */
 function isEntryInReleaseUnseen({ work, baseTip }: PlanInput, state: ApprovalState): boolean {

@@ -1,0 +1,32 @@
+/**
+ * The steps that have left something open which the diff does not show. Each cancels the approvals before its end, and a
+ * later approval settles it. So the poller and `peer merge` must use the same list.
+ */
+import { isRecheck } from '../../protocol/values/task-key.ts';
+import { hasRunChecks } from '../head.ts';
+import type { TaskJson } from '../task-json.ts';
+import { isRequested } from '../work.ts';
+
+export interface UnsettledStep {
+  readonly step: TaskJson;
+  /** `late-note`: a person's message has arrived too late for the agent. `no-commit`: a request has changed nothing. */
+  readonly cause: 'question' | 'late-note' | 'no-commit';
+}
+
+/** Lists those since the last request that has led to a commit, oldest first. */
+export function listUnsettledSteps(allSteps: readonly TaskJson[]): readonly UnsettledStep[] {
+  const steps = allSteps.filter((step) => !isRecheck(step));
+  const findCause = (step: TaskJson): UnsettledStep['cause'] | null => {
+    if (step === steps.at(-1) && step.status === 'needs-answer') return 'question';
+    if (isRequested(step) && !hasRunChecks(step)) return 'no-commit';
+    return listLateNotes(step).length > 0 ? 'late-note' : null;
+  };
+  const lastFulfilled = steps.findLastIndex((step) => isRequested(step) && hasRunChecks(step));
+  return steps.slice(Math.max(0, lastFulfilled)).flatMap((step) => {
+    const cause = findCause(step);
+    return cause === null ? [] : { step, cause };
+  });
+}
+
+export const listLateNotes = ({ history }: TaskJson): readonly string[] =>
+  history.flatMap(({ event, detail }) => (event === 'note-late' ? detail : []));
