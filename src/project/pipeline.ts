@@ -87,6 +87,8 @@ export interface BrowserRequest extends BrowserInstall {
 export type Cause = {
   readonly code: CheckReason;
   readonly subject: string;
+  /** The step at which the job has failed in an earlier run. */
+  readonly step?: string | undefined;
   /** The error of the earlier run because of which a job is skipped. It is for the PC's owner, and never published. */
   readonly error?: string | undefined;
 };

@@ -22,6 +22,7 @@ import {
   failureLinesOf,
   findTestName,
   listErrors,
+  listFailedTestKeys,
   namesFailedTest,
   toFailureReport,
 } from './failures.ts';
@@ -51,7 +52,8 @@ const toMissingProgram = (step: StepResult): Cause => ({
   subject: toProblemSubject(findMissingProgram(step) ?? step.name),
 });
 
-const hasRunTests = ({ tests, failure }: FailedStep): boolean => tests !== null || namesFailedTest(failure);
+const hasRunTests = ({ tests, failure }: FailedStep): boolean =>
+  tests !== null || namesFailedTest(failure) || (failure.exitCode === null && listFailedTestKeys(failure).length > 0);
 
 /** Tests may print such lines too, and so may a linter that has found something. */
 export function isFailedDownload(step: FailedStep): boolean {
@@ -160,12 +162,12 @@ export function findWhyUnable(job: JobResult, paths: readonly string[]): Cause |
   const { obstacle, summary, tail } = first.failure;
   const subject = toProblemSubject(first.name);
   const [error] = listErrors(first.failure);
-  if (obstacle !== null) return obstacle;
+  if (obstacle !== null) return { ...obstacle, step: first.name };
   // Each result must name such a host, and nothing shows that it is the cause.
   if (blockedHostsOf(first).length > 0 || summary.missingRust) return null;
-  if (lacksProgram(first.failure)) return { ...toMissingProgram(first), error };
+  if (lacksProgram(first.failure)) return { ...toMissingProgram(first), step: first.name, error };
   if (first.tests !== null || summary.hasLocation || isFailedDownload(first)) return null;
   const names = new Set(paths.map((path) => path.slice(path.lastIndexOf('/') + 1)));
   const namesFile = tail.match(/[\w-]*\.[\w.-]*\w/g)?.some((word) => names.has(word));
-  return tail === '' || namesFile ? null : { code: 'fails-on-base', subject, error };
+  return tail === '' || namesFile ? null : { code: 'fails-on-base', subject, step: first.name, error };
 }

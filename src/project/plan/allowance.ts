@@ -4,6 +4,7 @@
  */
 import { type Cause, hasOwnTime, type Job, jobsOf, type Pipeline, usualWayOf } from '../pipeline.ts';
 import { isTimeout, type JobResult } from '../results.ts';
+import { listCutOffFailures } from './cut-off.ts';
 import { type BaseFacts, type KnownJob, listEnded, type PlanInput } from './state.ts';
 
 export const tooSlow: Cause = { code: 'too-slow', subject: '' };
@@ -51,6 +52,12 @@ export function learnDuration(job: Job, input: PlanInput): KnownJob | null {
   const result = last?.results[job.id];
   if (last === undefined || result === undefined || last.restMs === null) return null;
   if (result.cause === null) return { durationMs: last.restMs, cutOffAtMs: undefined };
+  const hasFinishedRetry = listEnded(input, job, 'retry').some(
+    ({ results, restMs }) => restMs !== null && results[job.id]?.cause === null,
+  );
+  if (hasFinishedRetry) return null;
+  // The job must also run on the agent's repair.
+  if (listCutOffFailures(job, input).some(({ stage }) => stage === 'confirmed')) return null;
   const hadWholeAllowance = last.run.restMs >= allowanceMsOf(input);
   return hadWholeAllowance && !hangs(job, result, last.restMs, input) ? { cutOffAtMs: input.nowMs } : null;
 }

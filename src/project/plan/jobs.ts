@@ -13,6 +13,7 @@ import {
   type StepResult,
 } from '../results.ts';
 import { allowanceMsOf, hangs, hasTimeFor, isKnownTooSlow, tooSlow } from './allowance.ts';
+import { type CutOffFailure, hadCutOffFailure, listCutOffFailures } from './cut-off.ts';
 import { keepCommands, mergeResults, narrowJob, toRunnableIds } from './job-parts.ts';
 import { findEnded, listEnded, type PlanInput, type PlannedJob, type PlanState, toKey } from './state.ts';
 
@@ -26,7 +27,16 @@ export const listTestIds = (input: SuiteInput): readonly string[] => [
 
 export const hasAnyStep = ({ steps }: Job, ids: readonly string[]): boolean => steps.some(({ id }) => ids.includes(id));
 
-/** Adds up the runs of a job on the change. A step that the allowance has cut off has no result, unless it hangs. */
+/** Returns the cut-off steps at this stage, except those that hang and so have a result. */
+const listCutOffSteps = (job: Job, stage: CutOffFailure['stage'], result: JobResult | undefined, input: PlanInput) =>
+  listCutOffFailures(job, input)
+    .filter((one) => one.stage === stage && !result?.steps.some(({ id }) => id === one.step.id))
+    .map(({ step }) => step);
+
+/**
+ * Adds up the runs of a job on the change. A step that the allowance has cut off has no result, unless it hangs or the
+ * change fails one of its tests.
+ */
 export function collectResult(job: Job, input: PlanInput): JobResult | undefined {
   let collected: JobResult | undefined;
   for (const { run, results, restMs } of listEnded(input, job, 'check', 'retry')) {
@@ -37,7 +47,8 @@ export function collectResult(job: Job, input: PlanInput): JobResult | undefined
     const lacksRest = run.restMs === 0 && stepsThrough(run.part, run.testIds).length < run.part.steps.length;
     collected = mergeResults(collected, { ...result, steps, cause: lacksRest ? tooSlow : result.cause });
   }
-  return collected;
+  const failed = listCutOffSteps(job, 'confirmed', collected, input);
+  return collected && { ...collected, steps: [...collected.steps, ...failed] };
 }
 
 /** All jobs run on the change before a failure is looked into. */
@@ -97,7 +108,10 @@ function planComparison(changedJob: Job, testIds: readonly string[], state: Plan
     return blockedHostsOf(step).length === 0 || isBlamed(step, state);
   };
   const failed = result.steps.filter((step) => needsComparison(step, mustPass));
-  const unknownIds = toRunnableIds(changedJob, failed).filter((id) => !findStep(start, id) && !isKnownToPass(id));
+  const unknownIds = [
+    ...toRunnableIds(changedJob, failed).filter((id) => !findStep(start, id) && !isKnownToPass(id)),
+    ...listCutOffSteps(changedJob, 'needs-base', result, state).map(({ id }) => id),
+  ];
   // A setup that works has no result of its own.
   if (unknownIds.length === 0 || (job.id in start && !hasAnyStep(job, unknownIds))) return null;
   return {
@@ -106,7 +120,8 @@ function planComparison(changedJob: Job, testIds: readonly string[], state: Plan
     job,
     part: narrowJob(job, unknownIds),
     testIds: stepsThrough(job, testIds).map(({ id }) => id),
-    restMs: allowanceMsOf(state),
+    // The base commit must reach the failed test, even if it is slower.
+    restMs: allowanceMsOf(state) * (hadCutOffFailure(changedJob, state) ? 2 : 1),
   };
 }
 
@@ -118,7 +133,7 @@ function planRetry(job: Job, testIds: readonly string[], state: PlanState): Plan
   const failed = (change[job.id]?.steps ?? [])
     .filter((step) => step.type === 'failed' && !lacksInstall(step) && !isTimeout(step))
     .filter((step) => isBlamed(step, state) || wasCrowded(step));
-  const failedIds = toRunnableIds(job, failed);
+  const failedIds = toRunnableIds(job, [...failed, ...listCutOffSteps(job, 'needs-retry', change[job.id], state)]);
   const retriedIds = listEnded(state, job, 'retry').flatMap(({ run }) => run.failedIds ?? []);
   if (failedIds.every((id) => retriedIds.includes(id))) return null;
   return {

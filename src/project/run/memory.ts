@@ -18,7 +18,14 @@ const entrySchema = z.object({
   key: z.string(),
   durationMs: z.number().optional(),
   cutOffAtMs: z.number().optional(),
-  whyUnable: z.object({ code: z.enum(CheckReasons), subject: z.string(), error: z.string().optional() }).optional(),
+  whyUnable: z
+    .object({
+      code: z.enum(CheckReasons),
+      subject: z.string(),
+      step: z.string().optional(),
+      error: z.string().optional(),
+    })
+    .optional(),
   isGreen: z.boolean().optional(),
   /** By the id of a step that runs tests. */
   baseRuns: z

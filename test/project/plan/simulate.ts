@@ -8,7 +8,7 @@ import type { EndedRun, KnownJob, PlanInput, Run } from '../../../src/project/pl
 import { findCheckEdits } from '../../../src/project/read/test-edits.ts';
 import { type JobResult, runsTests, type StepResult } from '../../../src/project/results.ts';
 import { type RepositoryCase, readCase } from '../cases.ts';
-import { type Endings, toJobResult } from '../endings.ts';
+import { type Ending, type Endings, toJobResult } from '../endings.ts';
 import { pipelineOf } from '../support.ts';
 
 export interface PlanCase extends RepositoryCase {
@@ -88,7 +88,14 @@ function answer(run: Run, { basePipeline }: PlanInput, planCase: PlanCase): Ende
     run.type in byType && toResult(part).steps.some(({ id, type }) => type === 'failed' && testIds.includes(id));
   const rest = haveFailed || run.restMs === 0 ? [] : part.steps.slice(tests.length);
   const isCutOff = sumMs(rest) > run.restMs;
-  const timeouts = Object.fromEntries((isCutOff ? rest : []).map(({ name }) => [name, { exit: null, output: '' }]));
+  // A step that fails has printed its failure before it is cut off.
+  const toTimeout = (ending: Ending | undefined) => ({
+    exit: null,
+    output: typeof ending === 'object' ? ending.output : '',
+  });
+  const timeouts = Object.fromEntries(
+    (isCutOff ? rest : []).map(({ name }) => [name, toTimeout(byType[run.type]?.[name] ?? onStart[name])]),
+  );
   const result = { ...toResult({ ...part, steps: [...tests, ...rest] }, timeouts), cause: isCutOff ? tooSlow : null };
   const restMs = rest.length === 0 ? null : Math.min(sumMs(rest), run.restMs);
   return { run, results: { [part.id]: result }, testsMs: sumMs(tests), restMs };

@@ -12,6 +12,8 @@ const failurePatterns = [
   /^\s*(?:\d+\) \S|rspec \.\/|Failed \S+ \[|\w+#test_)/,
   // cargo, Gradle, ctest
   /\sFAILED$|\((?:Failed|SEGFAULT|Timeout)\)$/,
+  // pytest, pytest-xdist and unittest with `-v`, long before their summary
+  /^\S+::\S.* FAILED \[ ?\d+%\]$|^\[gw\d+\] \[ ?\d+%\] FAILED |\) \.\.\. FAIL$/,
   // pytest's heading of a failed test. `_ _ _` only divides its traceback.
   /^_+ (?!_ )\S.* _+$/,
   // compilers, ESLint
@@ -43,6 +45,7 @@ const lastRetryPattern = /Retrying \(Retry\(total=0,.* after connection broken/;
 const hostPattern = /(?:https?:\/\/(?:[^\s/@]+@)?|host=')([\w.-]+(?::\d+)?)/;
 
 const durationPattern = /[([]?\b\d+(?:[.,]\d+)? ?(?:ms|s|sec|seconds?)\b[)\]]?|duration_ms:? [\d.]+|\d\d:\d\d:\d\d/g;
+const progressPattern = /\[(?: ?\d+%|gw\d+)\]/g;
 const tempPathPattern = /\/tmp\/\S+/g;
 const maxFailureLines = 5_000;
 
@@ -55,7 +58,8 @@ function toKey(line: string, bare: string): string {
   return [line.replaceAll(numberPattern, '0'), ...numbersInName].join(' ');
 }
 
-const normalize = (line: string): string => line.replaceAll(durationPattern, '').replaceAll(tempPathPattern, '').trim();
+const normalize = (line: string): string =>
+  line.replaceAll(durationPattern, '').replaceAll(progressPattern, '').replaceAll(tempPathPattern, '').trim();
 
 export class FailureCollector {
   readonly #lines = new Map<string, string[]>();
