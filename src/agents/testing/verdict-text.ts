@@ -12,6 +12,7 @@ import {
   failedTestsOf,
   isChangeAtFault,
   oldFailuresOf,
+  shownCountsOf,
   type Tally,
   toVerifiedFlag,
   type Verdict,
@@ -120,7 +121,8 @@ function describeWayOut(verdict: Verdict, repository: Repository): readonly stri
 
 /** Names the cause, unless the check's own name says it. */
 export function describeResult(check: CheckReport): string {
-  const { name, result, cause } = check;
+  const { result, cause } = check;
+  const name = check.step ?? check.name;
   // A command line has several words, and any of them could be the missing program.
   const isInName = cause?.code === 'missing-program' ? name === cause.subject : name.includes(cause?.subject ?? '');
   const subject = cause?.subject && result !== 'passed' && !isInName ? ` (${inlineCode(cause.subject, 80)})` : '';
@@ -201,13 +203,16 @@ export const listLogLines = (verdict: Verdict, repository: Repository): readonly
 export const nameCheck = ({ name, step, setupCommand, folder }: Omit<CheckReport, 'result'>): string =>
   formatWithFolder(setupCommand ?? (step === undefined ? name : `${name}: ${step}`), folder);
 
-const toCheckRow = ({ result, cause, passedCount = 0, skippedCount = 0, ...names }: CheckReport): CheckRow => ({
-  command: nameCheck(names),
-  result,
-  reason: cause?.code ?? null,
-  ...(passedCount > 0 && { tests: passedCount }),
-  ...(skippedCount > 0 && { skipped: skippedCount }),
-});
+function toCheckRow(check: CheckReport): CheckRow {
+  const { passed, skipped } = shownCountsOf(check);
+  return {
+    command: nameCheck(check),
+    result: check.result,
+    reason: check.cause?.code ?? null,
+    ...(passed > 0 && { tests: passed }),
+    ...(skipped > 0 && { skipped }),
+  };
+}
 
 export const toCheckRows = ({ checks }: Verdict): readonly CheckRow[] => checks.map(toCheckRow);
 

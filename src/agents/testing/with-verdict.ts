@@ -7,7 +7,13 @@
 import { isDeepStrictEqual } from 'node:util';
 import { clip, clipMiddle } from '../../base/lines.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
-import { type CheckReport, failedTestsOf, oldFailuresOf, type Verdict } from '../../project/judge/verdict.ts';
+import {
+  type CheckReport,
+  failedTestsOf,
+  oldFailuresOf,
+  shownCountsOf,
+  type Verdict,
+} from '../../project/judge/verdict.ts';
 import {
   baseDigits,
   CheckResults,
@@ -147,8 +153,8 @@ function pack({ forkPoint, size, secondLook, ...published }: TaskResult, verdict
     ...(secondLook && { secondLook: { ...secondLook, by: clip(secondLook.by, subjectLength) } }),
   };
   if (!room.hasExtras) return essentials;
-  const testCounts = listCounts(checks, 'passedCount');
-  const skips = listCounts(checks, 'skippedCount');
+  const testCounts = listCounts(checks, 'passed');
+  const skips = listCounts(checks, 'skipped');
   const blocked =
     problem &&
     problem.code !== 'blocked-host' &&
@@ -164,8 +170,8 @@ function pack({ forkPoint, size, secondLook, ...published }: TaskResult, verdict
   };
 }
 
-function listCounts(checks: readonly CheckReport[], key: 'passedCount' | 'skippedCount'): number[] {
-  const counts = checks.map((check) => check[key] ?? 0);
+function listCounts(checks: readonly CheckReport[], key: 'passed' | 'skipped'): number[] {
+  const counts = checks.map((check) => shownCountsOf(check)[key]);
   return counts.slice(0, counts.findLastIndex((count) => count > 0) + 1);
 }
 

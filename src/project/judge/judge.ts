@@ -17,7 +17,7 @@ import {
   judgeSuite,
   type SuiteInput,
   type SuiteJudgement,
-  sumCounts,
+  toRowCounts,
 } from './suite.ts';
 import { type CheckReport, createVerdict, type FailureReport, toProblemSubject, type Verdict } from './verdict.ts';
 
@@ -204,31 +204,22 @@ function listJobRows(job: Job, testIds: readonly string[], input: JudgeInput): r
   const ran = judged.filter(({ step }) => isOwn(step) && step.type !== 'skipped');
   const [worst] = ran.toSorted((a, b) => rank(a) - rank(b));
   const row = { name: job.name, folder: '' };
+  const withStep = (step = '') => !job.name.startsWith(step) && { step };
   // If CI's own install does not work on either commit, the result with the peer's packages stands.
   const isUnjudged = worst?.result !== 'failed' && worst?.result !== 'passed';
   if (job.purpose === 'dependencies' && isUnjudged && !lacksDependencyProof(job, input)) return [];
   if (ended.cause !== null && worst?.result !== 'failed') {
     const { code, subject } = ended.cause;
     const unfinished = own.filter((step) => isChecking(step) && !ended.steps.some(({ id }) => id === step.id));
-    const step = unfinished.map(({ name }) => name).join(', ');
-    const namesSteps = code === 'too-slow' && !job.name.startsWith(step);
-    return [...stepRows, { ...row, result: 'not-run', cause: { code, subject }, ...(namesSteps && { step }) }];
+    const step = code === 'too-slow' ? unfinished.map(({ name }) => name).join(', ') : ended.cause.step;
+    return [...stepRows, { ...row, result: 'not-run', cause: { code, subject }, ...withStep(step) }];
   }
   // A job whose tests fail has not passed, whatever its other steps do.
   const haveTestsFailed = ended.steps.some(({ id, type }) => type === 'failed' && testIds.includes(id));
   const mayPass = !haveTestsFailed && job.purpose !== 'outputs' && ran.some(({ step }) => isChecking(step));
   if (worst === undefined || (worst.result === 'passed' && !mayPass)) return stepRows;
-  const counts = ran.map(({ step }) => step.tests);
-  const passed = {
-    cause: job.leftOut[0]?.cause,
-    passedCount: sumCounts(counts, 'passed') ?? 0,
-    skippedCount: sumCounts(counts, 'skipped') ?? 0,
-  };
-  const isOld = worst.result === 'fails-on-base' || worst.result === 'not-comparable';
-  const failed = {
-    cause: worst.cause,
-    ...(isOld && !job.name.startsWith(worst.step.name) && { step: worst.step.name }),
-  };
+  const passed = { cause: job.leftOut[0]?.cause, ...toRowCounts(ran.map(({ step }) => step)) };
+  const failed = { cause: worst.cause, ...withStep(worst.step.name) };
   return [...stepRows, { ...row, result: worst.result, ...(worst.result === 'passed' ? passed : failed) }];
 }
 

@@ -62,6 +62,19 @@ export const countOf = (steps: readonly StepResult[], key: 'passed' | 'skipped')
     key,
   );
 
+export function toRowCounts(
+  steps: readonly StepResult[],
+): Pick<CheckReport, 'passedCount' | 'skippedCount' | 'largestRun'> {
+  const runs = steps.flatMap(({ tests }) =>
+    tests ? [{ passed: tests.passed ?? 0, skipped: tests.skipped ?? 0 }] : [],
+  );
+  return {
+    passedCount: countOf(steps, 'passed') ?? 0,
+    skippedCount: countOf(steps, 'skipped') ?? 0,
+    ...(runs.length > 1 && { largestRun: runs.reduce((a, b) => (b.passed > a.passed ? b : a)) }),
+  };
+}
+
 export const listCountsBefore = (way: readonly TestRun[], { start, counts }: SuiteInput) =>
   stepIdsOf(way).map((id) => {
     const step = findStep(start, id);
@@ -212,10 +225,9 @@ function toRow(
   const { folder } = tests[0] ?? {};
   if (folder === undefined) return [];
   const name = [...new Set(tests.map((step) => step.name))].join(' && ');
-  const counts = { passedCount: countOf(steps, 'passed') ?? 0, skippedCount: countOf(steps, 'skipped') ?? 0 };
   const failure = step?.type === 'failed' ? step.failure : null;
   const setup = (failure?.stage === 'install' || failure?.stage === 'build') && { setupCommand: failure.command };
-  return [{ name, folder, result, cause, ...counts, ...setup }];
+  return [{ name, folder, result, cause, ...toRowCounts(steps), ...setup }];
 }
 
 function findFailure(way: readonly TestRun[], input: SuiteInput) {

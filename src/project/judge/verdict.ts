@@ -16,6 +16,9 @@ import { commitIdSchema } from '../../protocol/values/ids.ts';
 
 const texts = z.array(z.string()).readonly();
 
+const tallySchema = z.object({ passed: z.int(), skipped: z.int() });
+export type Tally = z.infer<typeof tallySchema>;
+
 const checkReportSchema = z.object({
   name: z.string(),
   folder: z.string(),
@@ -24,7 +27,9 @@ const checkReportSchema = z.object({
   /** How many tests have passed, if the output says so. */
   passedCount: z.int().optional(),
   skippedCount: z.int().optional(),
-  /** The step of a job that fails without the change too, or the steps that have had no time to finish. */
+  /** Set if those are sums of several steps, which may run the same tests. People see the step with the most tests. */
+  largestRun: tallySchema.optional(),
+  /** The step of a job that has not passed, or the steps that have had no time to finish. */
   step: z.string().optional(),
   /** The install or build that has failed, so that the tests have not started. People see it in place of `name`. */
   setupCommand: z.string().optional(),
@@ -32,6 +37,9 @@ const checkReportSchema = z.object({
   isInstall: z.literal(true).optional(),
 });
 export type CheckReport = z.infer<typeof checkReportSchema>;
+
+export const shownCountsOf = ({ largestRun, passedCount = 0, skippedCount = 0 }: CheckReport): Tally =>
+  largestRun ?? { passed: passedCount, skipped: skippedCount };
 
 /** A failed command, as people and the agent see it. */
 const failureReportSchema = z.object({
@@ -59,9 +67,6 @@ const environmentRowSchema = z.object({
   tail: z.string().optional(),
 });
 export type EnvironmentRow = z.infer<typeof environmentRowSchema>;
-
-const tallySchema = z.object({ passed: z.int(), skipped: z.int() });
-export type Tally = z.infer<typeof tallySchema>;
 
 /** What the repository's checks say about a commit. Every text, result and hold is made from this one record. */
 export const verdictSchema = z.object({

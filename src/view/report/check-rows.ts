@@ -4,6 +4,7 @@ import { type CheckRow, leftToCiResults, type OldTestResult } from '../../protoc
 import type { NotableChanges } from '../../protocol/result-details.ts';
 import type { OldFailures } from '../../protocol/task/old-failures.ts';
 import {
+  checkReasonText,
   checkResultText,
   describeOldFailures,
   foldChecks,
@@ -59,7 +60,10 @@ export function nameUnrunChecks({ checks = [], omittedChecks = 0 }: CheckFacts):
   const { folded } = foldChecks(checks, omittedChecks);
   const unrun = folded.filter(({ result }) => result === 'not-run' || result === 'ci-only');
   if (unrun.length === 0) return null;
-  const names = unrun.slice(0, maxNamedChecks).map(({ command }) => inlineCode(command, 60));
+  const names = unrun.slice(0, maxNamedChecks).map(({ command, result, reason }) => {
+    const cause = result === 'not-run' && checkReasonText(reason);
+    return `${inlineCode(command, 60)}${cause ? ` (${cause})` : ''}`;
+  });
   const otherCount = folded.length + omittedChecks - names.length;
   const word = unrun.every(({ result }) => result === 'ci-only') ? 'left to CI' : 'not run';
   return `${word}: ${names.join(', ')}${otherCount > 0 ? ` · ${pluralize(otherCount, 'other check')}` : ''}`;

@@ -45,6 +45,8 @@ const reasonTexts: Readonly<Record<string, string>> = {
   download: 'a download has failed',
 } satisfies Record<CheckReason, string>;
 
+export const checkReasonText = (reason: string | null): string | undefined => reasonTexts[reason ?? ''];
+
 /** Says how a check ended, in the same words wherever it is shown. */
 export function checkResultText({ result, reason, tests, skipped }: Omit<CheckRow, 'command'>): string {
   const text = resultTexts[result] ?? 'only a later version of issue-mesh knows the result';
@@ -52,7 +54,7 @@ export function checkResultText({ result, reason, tests, skipped }: Omit<CheckRo
   const counts = skipped === undefined ? passes : `${passes}, ${skipped} skipped`;
   if (result === 'passed') return reason === null ? counts : `${counts}, and some steps are left to CI`;
   if (result === 'removed' && tests !== undefined) return `${text} (${counts})`;
-  const reasonText = reasonTexts[reason ?? ''];
+  const reasonText = checkReasonText(reason);
   // Beside a failure, it is a fact, and may not be the cause.
   return reasonText === undefined ? text : `${text}${leftToCiResults.includes(result) ? ':' : ', and'} ${reasonText}`;
 }
