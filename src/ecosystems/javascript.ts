@@ -9,6 +9,7 @@ import {
 } from './ecosystem.ts';
 import { lacksBuildOutput, needsBuild, testFilePattern } from './node-build.ts';
 import { findInstallScripts, findOwnInstallParts, inPackage, readInstallParts } from './node-install.ts';
+import { listMemberRuns } from './node-member-runs.ts';
 import {
   dependenciesOf,
   findAffectedMembers,
@@ -18,7 +19,7 @@ import {
   readPackage,
 } from './node-package.ts';
 import { findImpliedSuites, hasTestsWithoutManifest } from './node-test-files.ts';
-import { findSingleRunOption } from './node-watch.ts';
+import { expandWatchingScript, findSingleRunOption } from './node-watch.ts';
 
 const lockFiles = {
   npm: ['package-lock.json', 'npm-shrinkwrap.json'],
@@ -205,9 +206,12 @@ async function findUntestedMembers(root: NodePackage): Promise<readonly string[]
     .map(({ tree }) => tree.folder);
 }
 
-/** Matches a root script that runs the scripts of the workspace members. */
-const recursiveScriptPattern =
-  /\b(?:turbo|lerna|nx)\b|\b(?:npm|pnpm|yarn|bun)\b[^&;|]*\s(?:-r|--recursive|-ws|--filter|-F|(?:--)?workspaces)\b/;
+/** Returns the members whose tests the root's test script runs. */
+const listTestedMembers = (rootScript: string, root: NodePackage, members: readonly NodePackage[]) =>
+  rootScript
+    .split(/[&;|]/)
+    .flatMap((command) => listMemberRuns(command, root, members))
+    .flatMap(({ member, script }) => (/^(?:test|coverage|unit)/.test(script) ? [member] : []));
 
 async function findSuites(
   root: NodePackage,
@@ -217,11 +221,10 @@ async function findSuites(
   const manager = detectPackageManager(root);
   const members = await readMembers(root);
   const rootScript = root.manifest.scripts[findTestScript(root) ?? ''] ?? '';
-  const affectedMembers = recursiveScriptPattern.test(rootScript)
-    ? []
-    : changedPaths === null
-      ? members
-      : findAffectedMembers(members, changedPaths);
+  const testedByRoot = new Set(listTestedMembers(rootScript, root, members));
+  const affectedMembers = (changedPaths === null ? members : findAffectedMembers(members, changedPaths)).filter(
+    (member) => !testedByRoot.has(member),
+  );
   const fullBuild = await findBuildCommand(root, manager, members);
   const affectedSinceBuild = unbuiltPaths === null ? members : findAffectedMembers(members, unbuiltPaths);
   const outdatedMembers = members.filter((member) => affectedSinceBuild.includes(member) || lacksBuildOutput(member));
@@ -241,11 +244,12 @@ async function findSuites(
     const failsWithoutTests = /\b(?:jest|vitest|react-scripts test)\b/.test(pkg.manifest.scripts[script] ?? '');
     const option = findSingleRunOption(pkg.manifest.scripts[script] ?? '');
     const singleRun = option === undefined ? testCommand : `${testCommand}${manager === 'npm' ? ' --' : ''} ${option}`;
+    const expanded = option === undefined ? await expandWatchingScript({ root, members, manager }, pkg, script) : null;
     suites.push({
-      ...createCommand(pkg.tree, testCommand, await toTestLine(root, pkg, script, singleRun)),
-      ...(option !== undefined && { promptLine: singleRun }),
+      ...createCommand(pkg.tree, testCommand, expanded ?? (await toTestLine(root, pkg, script, singleRun))),
+      ...((expanded !== null || option !== undefined) && { promptLine: expanded ?? singleRun }),
       ...(build !== null && { build }),
-      ...(failsWithoutTests && { noTestsCheck: createNoTestsCheck(singleRun) }),
+      ...(failsWithoutTests && expanded === null && { noTestsCheck: createNoTestsCheck(singleRun) }),
     });
   }
   return suites;

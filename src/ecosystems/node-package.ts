@@ -1,4 +1,6 @@
+import { posix } from 'node:path';
 import { z } from 'zod';
+import { memoize } from '../base/memoize.ts';
 import { parseJsonAs } from '../base/parse-json.ts';
 import { folderOf, isInFolder, type Tree } from './tree.ts';
 
@@ -15,6 +17,7 @@ const manifestSchema = z.object({
   scripts: z.record(z.string(), z.string().catch('')).catch({}),
   dependencies: dependencyMapSchema,
   devDependencies: dependencyMapSchema,
+  optionalDependencies: dependencyMapSchema,
   peerDependencies: dependencyMapSchema,
   /** Such as `pnpm@10.4.1`. */
   packageManager: z.string().catch(''),
@@ -53,26 +56,45 @@ export async function findMemberFolders({ tree, manifest }: NodePackage): Promis
 
 /** Returns the folders with a manifest that match the globs of a workspace. A glob that begins with `!` excludes. */
 export function findFoldersMatching(tree: Tree, manifestPattern: RegExp, globs: readonly string[]): readonly string[] {
-  const includePatterns = globs.filter((glob) => !glob.startsWith('!')).map(globToRegExp);
-  const excludePatterns = globs.filter((glob) => glob.startsWith('!')).map((glob) => globToRegExp(glob.slice(1)));
+  const includes = globs.filter((glob) => !glob.startsWith('!'));
+  const excludes = globs.filter((glob) => glob.startsWith('!')).map((glob) => glob.slice(1));
   return tree
     .pathsMatching(manifestPattern)
     .map(folderOf)
     .filter(
       (folder) =>
-        includePatterns.some((pattern) => pattern.test(folder)) &&
-        !excludePatterns.some((pattern) => pattern.test(folder)),
+        includes.some((glob) => matchesGlob(folder, glob) ?? true) &&
+        !excludes.some((glob) => matchesGlob(folder, glob)),
     );
 }
 
-function globToRegExp(glob: string): RegExp {
-  // Allow at most 4 wildcards (9 parts) to prevent catastrophic backtracking. No real workspace glob has more.
-  const parts = glob.replaceAll(/^\.\/|\/$/g, '').split(/(\*+)/, 9);
-  const source = parts.map((part) =>
-    part === '*' ? '[^/]*' : part.startsWith('**') ? '.*' : part.replaceAll(/\W/g, '\\$&'),
-  );
-  return new RegExp(`^${source.join('')}$`);
+const maxWildcards = 4;
+const maxAlternatives = 20;
+
+/** Returns null for a glob that could take minutes to match, such as `{1..99999999}` or `+(a*)b`. No real one does. */
+export function matchesGlob(path: string, glob: string): boolean | null {
+  const isTooComplex =
+    glob.split(/\*+|[{(]/).length > maxWildcards + 1 ||
+    glob.split(',').length > maxAlternatives ||
+    glob.length > 1_000 ||
+    /\{[^}]*\.\.|[*+]\(/.test(glob);
+  return isTooComplex ? null : posix.matchesGlob(path, glob.replaceAll(/^\.\/|\/$/g, ''));
 }
+
+/** Returns the names and the folders by which a package asks for others, also as in `"money": "workspace:price@*"`. */
+const referencesOf = memoize(({ tree, manifest }: NodePackage): ReadonlySet<string> => {
+  const entries = Object.entries({ ...dependenciesOf(manifest), ...manifest.optionalDependencies });
+  return new Set(
+    entries.flatMap(([name, range]) => {
+      const alias = /^(?:workspace|npm):(@?[^@]+)@/.exec(String(range))?.[1];
+      const path = /^(?:(?:file|link|portal):|(?:workspace:)?(?=\.))(.+)/.exec(String(range))?.[1];
+      return [name, alias ?? [], path === undefined ? [] : posix.join(tree.folder, path, '/')].flat();
+    }),
+  );
+});
+
+const dependsOn = (member: NodePackage, { manifest, tree }: NodePackage): boolean =>
+  referencesOf(member).has(manifest.name) || referencesOf(member).has(`${tree.folder}/`);
 
 /**
  * Returns the workspace members that contain changed files, and their transitive dependents. Returns all members if a
@@ -86,8 +108,8 @@ export function findAffectedMembers(
   if (ownerLists.some((pathOwners) => pathOwners.length === 0)) return members;
   const affected = new Set(ownerLists.flat());
   // A Set iterator also visits elements added during the loop, so this finds transitive dependents.
-  for (const { manifest } of affected) {
-    for (const member of members) if (manifest.name in dependenciesOf(member.manifest)) affected.add(member);
+  for (const changed of affected) {
+    for (const member of members) if (dependsOn(member, changed)) affected.add(member);
   }
   return members.filter((member) => affected.has(member));
 }
@@ -98,8 +120,7 @@ export function inDependencyOrder(members: readonly NodePackage[]): readonly Nod
   const visit = (member: NodePackage): readonly NodePackage[] => {
     if (seen.has(member)) return [];
     seen.add(member);
-    const dependencies = dependenciesOf(member.manifest);
-    return [...members.filter(({ manifest }) => manifest.name in dependencies).flatMap(visit), member];
+    return [...members.filter((other) => dependsOn(member, other)).flatMap(visit), member];
   };
   return members.flatMap(visit);
 }

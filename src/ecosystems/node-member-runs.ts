@@ -1,0 +1,37 @@
+/** Says which scripts of a workspace's members a command of the root runs, such as `pnpm --filter web test`. */
+import { posix } from 'node:path';
+import { inDependencyOrder, matchesGlob, type NodePackage } from './node-package.ts';
+
+export interface MemberRun {
+  readonly member: NodePackage;
+  readonly script: string;
+}
+
+const recursivePattern =
+  /\b(?:turbo|lerna|nx)\b|\b(?:npm|pnpm|yarn|bun)\b.*\s(?:-r|--recursive|-ws?|--filter|-F|(?:--)?workspaces?)\b/;
+const includePattern = /\s(?:--(?:filter|scope|projects|include)|-[Fw]|(?:--)?workspace|(?<=\bnx .*)-p)[ =](\S+)/g;
+const excludePattern = /\s--(?:exclude|ignore)[ =](\S+)/g;
+
+/** `command` is a single one, without `&&`. A member counts only if the command's filters are known to select it. */
+export function listMemberRuns(
+  command: string,
+  root: NodePackage,
+  members: readonly NodePackage[],
+): readonly MemberRun[] {
+  const text = command.replaceAll(/["'\\]/g, '');
+  if (!recursivePattern.test(text)) return [];
+  const valuesOf = (pattern: RegExp) =>
+    [...text.matchAll(pattern)].flatMap(([, value = '']) => value.split(/,(?![^{]*\})/));
+  // In `nx test web`, the project needs no option.
+  const filters = [...valuesOf(includePattern), ...valuesOf(/\bnx test (\w\S*|@\S+)/g)];
+  const includes = filters.filter((filter) => !filter.startsWith('!'));
+  const excludes = [...valuesOf(excludePattern), ...filters.flatMap((filter) => /^!(.+)/.exec(filter)?.[1] ?? [])];
+  const words = text.replaceAll(includePattern, '').split(/[\s=,]+/);
+  return inDependencyOrder(members).flatMap((member) => {
+    const { name, scripts } = member.manifest;
+    const names = [name, posix.basename(name), posix.relative(root.tree.folder, member.tree.folder)];
+    const selects = (filter: string) => names.some((one) => matchesGlob(one, filter.replaceAll(/^\.{3}|\.{3}$/g, '')));
+    if ((includes.length > 0 && !includes.some(selects)) || excludes.some(selects)) return [];
+    return words.filter((word) => Object.hasOwn(scripts, word)).map((script) => ({ member, script }));
+  });
+}
