@@ -159,17 +159,24 @@ const withoutPackages = (line: string): string =>
     'rmdir "$aside"; exit $code )',
   ].join('; ');
 
-const isNpm12 = '[ "$(npm --version | cut -d. -f1)" -ge 12 ] 2> /dev/null';
+/** By package manager, a shell test for the versions that run the root's `preinstall` before they install anything. */
+const earlyPreinstallTests: Readonly<Record<string, string>> = {
+  npm: '[ "$(npm --version | cut -d. -f1)" -ge 12 ] 2> /dev/null',
+  pnpm: `[ "$(pnpm --version | awk -F. 'END { print $1 * 1000 + $2 }')" -ge 12006 ]`,
+  yarn: 'true',
+};
 
-/** Yarn 1, and npm since version 12, run the root's `preinstall` before they install anything. It cannot use a package. */
+/** An early `preinstall` cannot use a package. */
 function listCommands(workspace: Workspace, packages: readonly NodePackage[]) {
   const { root, manager, isModernYarn } = workspace;
   const commands = listCommandsAfterPackages(workspace, packages);
-  const mayRunEarly = manager === 'npm' || (manager === 'yarn' && !isModernYarn);
-  if (!mayRunEarly || !root.manifest.scripts.preinstall) return commands;
-  const [name, isEarly] = [`${manager} run preinstall`, manager === 'npm' ? isNpm12 : 'true'];
+  const isEarly = isModernYarn ? undefined : earlyPreinstallTests[manager];
+  if (isEarly === undefined || !root.manifest.scripts.preinstall) return commands;
+  const name = `${manager} run preinstall`;
+  // pnpm would first install the packages that it misses.
+  const line = manager === 'pnpm' ? `pnpm_config_verify_deps_before_run=false ${name}` : name;
   return [
-    { name, line: `if ${isEarly}; then ${withoutPackages(name)}; fi`, pkg: root },
+    { name, line: `if ${isEarly}; then ${withoutPackages(line)}; fi`, pkg: root },
     ...commands.map((one) => (one.pkg === root && one.name === name ? { ...one, line: `${isEarly} || ${name}` } : one)),
   ];
 }

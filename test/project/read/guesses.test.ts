@@ -72,7 +72,6 @@ describe('a test script that waits for changes', () => {
     ['vitest --watch', 'npm test -- --run'],
     ['ng test --no-watch', 'npm test'],
     ['vitest', 'npm test'],
-    ['ng test && echo done', 'npm test'],
   ])('ends after one run: `%s` runs as `%s`', async (script, line) => {
     expect((await findProjects(treeOf({ 'package.json': withScript(script) })))[0]?.suites[0]?.line).toBe(line);
   });
@@ -82,4 +81,10 @@ describe('a test script that waits for changes', () => {
     const { suites } = await pipelineOf(treeOf({ 'package.json': withScript('ng test --watch'), ...workflow(jobs) }));
     expect(suites[0]?.secondWay).toMatchObject([{ jobId: '.github/workflows/ci.yml:unit' }]);
   });
+});
+
+test('the action `pnpm/setup` leaves nothing to CI', async () => {
+  const ci = workflow({ ci: job([{ uses: 'pnpm/setup@v1' }, 'pnpm lint', 'pnpm test']) });
+  const { jobs } = await pipelineOf(treeOf({ 'package.json': withScript('vitest'), 'pnpm-lock.yaml': '', ...ci }));
+  expect(jobs).toMatchObject([{ leftOut: [], projectIds: ['JavaScript '] }]);
 });

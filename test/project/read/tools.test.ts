@@ -100,3 +100,12 @@ test('the nearest version is of the same line, then of the next, then of the one
   const groups = groupByDistance(['4.0.2', '3.2.2', '3.3.3', '3.3.6', '3.4.1'], '3.3.0');
   expect(groups).toEqual([['3.3.6', '3.3.3'], ['3.4.1'], ['3.2.2'], ['4.0.2']]);
 });
+
+test('`pnpm/setup` names pnpm and one runtime, or leaves both to `devEngines`', async () => {
+  const versions = async (files: Files, inputs = {}) =>
+    (await find(files, uses('pnpm/setup', inputs))).map(({ name, version }) => `${name} ${version}`);
+  expect(await versions({}, { version: '12', runtime: 'node@24' })).toEqual(['node 24', 'pnpm 12']);
+  expect(await versions({}, { runtime: 'bun' })).toEqual(['bun null', 'pnpm null']);
+  const devEngines = { runtime: [{ name: 'node', version: '^22' }], packageManager: { name: 'pnpm', version: '11' } };
+  expect(await versions({ 'package.json': JSON.stringify({ devEngines }) })).toEqual(['node ^22', 'pnpm 11']);
+});

@@ -168,4 +168,4 @@ export const seemsToBuild = (script: string): boolean =>
 
 /** Matches the well-known actions that only prepare a machine or keep its files. Any other may change what passes. */
 export const preparingActionPattern =
-  /^(?:actions\/(?:setup-\w+|cache(?:\/\w+)?|upload-artifact)|pnpm\/action-setup|astral-sh\/setup-uv|hynek\/setup-cached-uv|snok\/install-poetry|abatilo\/actions-poetry|pdm-project\/setup-pdm|oven-sh\/setup-bun|biomejs\/setup-biome|ruby\/setup-ruby|shivammathur\/setup-php|erlef\/setup-beam|gradle\/actions\/setup-gradle|dtolnay\/rust-toolchain|Swatinem\/rust-cache|step-security\/harden-runner)$/i;
+  /^(?:actions\/(?:setup-\w+|cache(?:\/\w+)?|upload-artifact)|pnpm\/(?:action-)?setup|astral-sh\/setup-uv|hynek\/setup-cached-uv|snok\/install-poetry|abatilo\/actions-poetry|pdm-project\/setup-pdm|oven-sh\/setup-bun|biomejs\/setup-biome|ruby\/setup-ruby|shivammathur\/setup-php|erlef\/setup-beam|gradle\/actions\/setup-gradle|dtolnay\/rust-toolchain|Swatinem\/rust-cache|step-security\/harden-runner)$/i;

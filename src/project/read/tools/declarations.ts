@@ -73,6 +73,15 @@ export const packageManager =
   (text) =>
     matching(new RegExp(`^${name}@([^+]+)`))(inJson('packageManager')(text)?.version ?? '');
 
+/** Reads `"devEngines": { "runtime": { "name": "node", "version": "24" } }`. The field may also hold a list. */
+export const devEngine =
+  (field: string, name: string): Reader =>
+  (text) => {
+    const entries = [valueAt(parseJson(text), ['devEngines', field])].flat();
+    const entry = entries.find((one) => valueAt(one, ['name']) === name);
+    return declare(valueAt(entry, ['version']));
+  };
+
 /** mise takes a version, a table with a version, or a list of those, of which the first is the default. */
 const inMise =
   (name: string): Reader =>

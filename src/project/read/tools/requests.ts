@@ -2,7 +2,7 @@ import { posix } from 'node:path';
 import semver from 'semver';
 import { oneLine } from '../../../base/lines.ts';
 import { memoize } from '../../../base/memoize.ts';
-import { type ToolRequest, toolNames } from '../../pipeline.ts';
+import { type ToolName, type ToolRequest, toolNames } from '../../pipeline.ts';
 import type { SetupAction } from '../workflows/workflow.ts';
 import { type Declaration, type DeclaringFile, versionFile } from './declarations.ts';
 import { type Tool, tools } from './table.ts';
@@ -34,7 +34,7 @@ export async function findToolRequests(
   const requests: ToolRequest[] = [];
   for (const name of toolNames) {
     const tool = tools[name];
-    const ofActions = (await Promise.all(setupActions.map((action) => readAction(tool, action, readFile)))).flat();
+    const ofActions = (await Promise.all(setupActions.map((action) => readAction(name, action, readFile)))).flat();
     const wishes = ofActions.length === 0 ? [] : [ofActions.reduce(eitherOf)];
     for (const folder of folders) wishes.push(...(await readFiles(tool, folder, tool.files, readFile)));
     if (wishes.length === 0) continue;
@@ -73,17 +73,23 @@ async function readFiles(tool: Tool, folder: string, files: readonly DeclaringFi
   return wishes;
 }
 
-async function readAction(tool: Tool, setup: SetupAction, readFile: ReadFile): Promise<readonly Wish[]> {
+async function readAction(name: ToolName, setup: SetupAction, readFile: ReadFile): Promise<readonly Wish[]> {
   const { action, inputs, declaredIn } = setup;
+  const tool = tools[name];
   const ownInput = inputOf(tool.actions, action);
   const input = ownInput ?? inputOf(tool.otherActions, action);
   if (input === undefined) return [];
+  // This input also names the tool, as in `node@24`.
+  if (input === 'runtime') {
+    const [runtime, version = ''] = inputs.runtime?.trim().split('@') ?? [];
+    return runtime === name ? [toWish(tool, { version }, declaredIn)] : [];
+  }
   // Of several versions in one input, the last becomes the default.
   const version = inputs[input]?.trim().split('\n').at(-1);
   if (version) return [toWish(tool, { version }, declaredIn)];
   if (ownInput === undefined) return [];
   const { dir, base } = posix.parse(inputs[`${input}-file`] ?? '');
-  const knownFiles = tool.files.filter(([name]) => name === base);
+  const knownFiles = tool.files.filter(([file]) => file === base);
   const wishes = await readFiles(tool, dir, knownFiles.length > 0 ? knownFiles : [[base, versionFile]], readFile);
   return [wishes.reduce(narrow, toWish(tool, {}, declaredIn))];
 }

@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import type { ToolName, Variables } from '../../pipeline.ts';
 import {
   type DeclaringFile,
+  devEngine,
   driverFiles,
   enforced,
   inJson,
@@ -82,10 +83,12 @@ export const tools: Readonly<Record<ToolName, Tool>> = {
       ['.node-version', versionFile],
       ...managerFiles('node', 'nodejs'),
       ['package.json', inJson('volta', 'node')],
+      ['package.json', devEngine('runtime', 'node')],
       ['package.json', inJson('engines', 'node'), ['yarn.lock', /^# yarn lockfile v1/m]],
       ['package.json'],
     ],
     actions: { 'actions/setup-node': 'node-version' },
+    otherActions: { 'pnpm/setup': 'runtime' },
     actionVersion: 'v5',
     managerFolders: [
       '.nvm/versions/node',
@@ -198,6 +201,7 @@ export const tools: Readonly<Record<ToolName, Tool>> = {
       ['bun.lockb'],
     ],
     actions: { 'oven-sh/setup-bun': 'bun-version' },
+    otherActions: { 'pnpm/setup': 'runtime' },
     actionVersion: 'v2',
     managerFolders: miseAndAsdf('bun'),
     packageName: 'bun',
@@ -209,6 +213,7 @@ export const tools: Readonly<Record<ToolName, Tool>> = {
     lineLength: 1,
     files: [
       ['package.json', packageManager('pnpm')],
+      ['package.json', devEngine('packageManager', 'pnpm')],
       ...managerFiles('pnpm'),
       ['package.json', inJson('volta', 'pnpm')],
       ['package.json', inJson('engines', 'pnpm')],
@@ -218,7 +223,7 @@ export const tools: Readonly<Record<ToolName, Tool>> = {
       ],
       ['pnpm-workspace.yaml'],
     ],
-    actions: { 'pnpm/action-setup': 'version' },
+    actions: { 'pnpm/action-setup': 'version', 'pnpm/setup': 'version' },
     actionVersion: 'v4',
     managerFolders: miseAndAsdf('pnpm'),
     packageName: 'pnpm',

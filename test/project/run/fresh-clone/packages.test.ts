@@ -130,6 +130,8 @@ describe.skipIf(reason !== null)('a check of a later task', () => {
   test.each([
     ['npm', '11.6.0', 'package-lock.json', 'dep'],
     ['npm', '12.0.0', 'package-lock.json', 'nothing'],
+    ['pnpm', '10.34.0', 'pnpm-lock.yaml', 'dep'],
+    ['pnpm', '12.31.0', 'pnpm-lock.yaml', 'nothing'],
     ['yarn', '1.22.22', 'yarn.lock', 'nothing'],
   ])("shows the root's `preinstall` what %s %s would", async (name, version, lockFile, expected) => {
     const { 'package-lock.json': _, ...files } = project({ scripts: { preinstall: 'x', test: 'x' } });
