@@ -91,6 +91,8 @@ export const maxTestNameLength = 100;
 export interface CheckRow {
   /** The command, or the name of the job. */
   readonly command: string;
+  /** The steps of the job that the result is about. They are no part of `command`, by which merge rules match rows. */
+  readonly step?: string;
   /** One of `CheckResults`, or `newer`. */
   readonly result: string;
   /** One of `CheckReasons`, or `newer`. A job that has passed has one if some of its steps are left to CI. */

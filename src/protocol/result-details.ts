@@ -24,6 +24,7 @@ export const changedFilesSchema = z.object({ paths: z.array(z.string()), count: 
 
 export const checkRowSchema = z.object({
   command: z.string(),
+  step: z.string().exactOptional(),
   result: z.string(),
   reason: z.string().nullable(),
   tests: z.int().exactOptional(),

@@ -31,7 +31,7 @@ function toStepResult({ id, name, folder, role }: Step, ending: Ending): StepRes
     stage: role,
     command: name,
     ...(typeof ending === 'object' && ending.install !== undefined && { stage: 'install', command: ending.install }),
-    exitDescription: `ended with exit code ${exit}`,
+    exitDescription: exit === null ? 'was stopped' : `ended with exit code ${exit}`,
     exitCode: exit,
     tail: output.trim(),
     summary,

@@ -26,6 +26,7 @@ import { listAlertTexts, listConcerns } from '../../view/concerns/concerns.ts';
 import { formatCheckTable } from '../../view/report/check-table.ts';
 import {
   checkResultText,
+  checkTitle,
   describeOldFailures,
   oldTestsPassText,
   type ProofFacts,
@@ -180,7 +181,7 @@ export function describeChecks(verdict: Verdict): readonly string[] {
   const { problem, checks, oldTests, environment = [] } = verdict;
   const proof = proofText(toProofFacts(verdict));
   const rows = checks.map(
-    (check) => `${label(nameCheck({ ...check, folder: '' }), check.folder)}: ${describeResult(check)}`,
+    (check) => `${label(checkTitle(toCheckRow({ ...check, folder: '' })), check.folder)}: ${describeResult(check)}`,
   );
   const facts = problem === null ? null : describeEnvironment(environment);
   return [
@@ -200,13 +201,14 @@ export const listLogLines = (verdict: Verdict, repository: Repository): readonly
   describeVerdict(verdict),
 ];
 
-export const nameCheck = ({ name, step, setupCommand, folder }: Omit<CheckReport, 'result'>): string =>
-  formatWithFolder(setupCommand ?? (step === undefined ? name : `${name}: ${step}`), folder);
+export const nameCheck = ({ name, setupCommand, folder }: Omit<CheckReport, 'result'>): string =>
+  formatWithFolder(setupCommand ?? name, folder);
 
 function toCheckRow(check: CheckReport): CheckRow {
   const { passed, skipped } = shownCountsOf(check);
   return {
     command: nameCheck(check),
+    ...(check.step && { step: check.step }),
     result: check.result,
     reason: check.cause?.code ?? null,
     ...(passed > 0 && { tests: passed }),

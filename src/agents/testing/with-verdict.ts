@@ -183,7 +183,11 @@ function collectDetails(result: TaskResult, verdict: Verdict): ResultDetails {
   const { problem, notableChanges, changedFiles, untestedPaths: [untested] = [] } = verdict;
   const checks = toCheckRows(verdict)
     .slice(0, maxDetailedChecks)
-    .map((check) => ({ ...check, command: toDetailedName(check.command) }));
+    .map((check) => ({
+      ...check,
+      command: toDetailedName(check.command),
+      ...(check.step && { step: toName(check.step, maxCommandLength) }),
+    }));
   const { count = 0, name } = failedTestsOf(verdict) ?? {};
   const changes = Object.entries(notableChanges ?? {}).map(([kind, paths]) => [
     kind,

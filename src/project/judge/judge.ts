@@ -40,7 +40,7 @@ export function judge(input: JudgeInput): Verdict {
     ...suites.flatMap(({ rows }) => rows),
     ...focusedFiles.map((path): CheckReport => ({ name: `.only in ${path}`, folder: '', result: 'failed' })),
     ...(uncounted?.rows ?? []),
-    ...pipeline.jobs.flatMap((job) => listJobRows(job, stepIdsOf(ways), input)),
+    ...pipeline.jobs.flatMap((job) => listJobRows(job, stepIdsOf(ways), input, verdict)),
     ...listDownloadRows(verdict, change),
     ...listPartialInstalls(change).map(toInstallRow),
     ...pipeline.jobs.flatMap(listLeftOut),
@@ -185,7 +185,12 @@ function judgeUnrunFiles({ pipeline, change, changedPaths }: JudgeInput): Verdic
 }
 
 /** A job has the result of its worst step. What prepares the tests, or sets up a view, gets its own row if it fails. */
-function listJobRows(job: Job, testIds: readonly string[], input: JudgeInput): readonly CheckReport[] {
+function listJobRows(
+  job: Job,
+  testIds: readonly string[],
+  input: JudgeInput,
+  verdict: Verdict,
+): readonly CheckReport[] {
   const ended = input.change[job.id];
   if (ended === undefined) return [];
   const hasTests = job.steps.some(({ id }) => testIds.includes(id));
@@ -204,7 +209,8 @@ function listJobRows(job: Job, testIds: readonly string[], input: JudgeInput): r
   const ran = judged.filter(({ step }) => isOwn(step) && step.type !== 'skipped');
   const [worst] = ran.toSorted((a, b) => rank(a) - rank(b));
   const row = { name: job.name, folder: '' };
-  const withStep = (step = '') => !job.name.startsWith(step) && { step };
+  // The steps of a job with only CI's packages repeat its long name.
+  const withStep = (step = '') => job.purpose !== 'dependencies' && !job.name.startsWith(step) && { step };
   // If CI's own install does not work on either commit, the result with the peer's packages stands.
   const isUnjudged = worst?.result !== 'failed' && worst?.result !== 'passed';
   if (job.purpose === 'dependencies' && isUnjudged && !lacksDependencyProof(job, input)) return [];
@@ -218,7 +224,14 @@ function listJobRows(job: Job, testIds: readonly string[], input: JudgeInput): r
   const haveTestsFailed = ended.steps.some(({ id, type }) => type === 'failed' && testIds.includes(id));
   const mayPass = !haveTestsFailed && job.purpose !== 'outputs' && ran.some(({ step }) => isChecking(step));
   if (worst === undefined || (worst.result === 'passed' && !mayPass)) return stepRows;
-  const passed = { cause: job.leftOut[0]?.cause, ...toRowCounts(ran.map(({ step }) => step)) };
+  const steps = ran.map(({ step }) => step);
+  const checkNames = steps.filter(isChecking).map(({ name }) => name);
+  const passed = {
+    cause: job.leftOut[0]?.cause,
+    ...toRowCounts(steps),
+    // Beside a problem with the tests, `test: passes` would mislead if only that job's linter has passed.
+    ...(verdict.problem !== null && withStep(checkNames.join(', '))),
+  };
   const failed = { cause: worst.cause, ...withStep(worst.step.name) };
   return [...stepRows, { ...row, result: worst.result, ...(worst.result === 'passed' ? passed : failed) }];
 }

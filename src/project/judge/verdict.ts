@@ -29,7 +29,7 @@ const checkReportSchema = z.object({
   skippedCount: z.int().optional(),
   /** Set if those are sums of several steps, which may run the same tests. People see the step with the most tests. */
   largestRun: tallySchema.optional(),
-  /** The step of a job that has not passed, or the steps that have had no time to finish. */
+  /** The steps of a job that the result is about, such as the one that has failed. */
   step: z.string().optional(),
   /** The install or build that has failed, so that the tests have not started. People see it in place of `name`. */
   setupCommand: z.string().optional(),

@@ -6,6 +6,7 @@ import type { OldFailures } from '../../protocol/task/old-failures.ts';
 import {
   checkReasonText,
   checkResultText,
+  checkTitle,
   describeOldFailures,
   foldChecks,
   oldTestsPassText,
@@ -60,9 +61,9 @@ export function nameUnrunChecks({ checks = [], omittedChecks = 0 }: CheckFacts):
   const { folded } = foldChecks(checks, omittedChecks);
   const unrun = folded.filter(({ result }) => result === 'not-run' || result === 'ci-only');
   if (unrun.length === 0) return null;
-  const names = unrun.slice(0, maxNamedChecks).map(({ command, result, reason }) => {
-    const cause = result === 'not-run' && checkReasonText(reason);
-    return `${inlineCode(command, 60)}${cause ? ` (${cause})` : ''}`;
+  const names = unrun.slice(0, maxNamedChecks).map((check) => {
+    const cause = check.result === 'not-run' && checkReasonText(check.reason);
+    return `${inlineCode(checkTitle(check), 60)}${cause ? ` (${cause})` : ''}`;
   });
   const otherCount = folded.length + omittedChecks - names.length;
   const word = unrun.every(({ result }) => result === 'ci-only') ? 'left to CI' : 'not run';
@@ -102,7 +103,7 @@ const tones: Readonly<Record<string, Tone>> = { passed: 'good', failed: 'act' };
 const toRow = (check: CheckRow): ReportRow => ({
   topic: 'evidence',
   label: 'check',
-  subject: check.command,
+  subject: checkTitle(check),
   text: checkResultText(check),
   tone: tones[check.result] ?? (leftToCiResults.includes(check.result) ? 'quiet' : 'warn'),
 });

@@ -144,3 +144,8 @@ test.each<[string, boolean, Partial<Verdict>, Partial<Verdict>]>([
   );
   expect(isHeld(piecesOfWork(steps)[0] ?? null)).toBe(isBlocked);
 });
+
+test('a failed job keeps its name, by which the merge rules find it in a later result', () => {
+  const checks = [{ name: 'lint', folder: '', result: 'failed', step: 'ruff check' }] as const;
+  expect(toCheckRows(createVerdict('failed', { checks }))).toMatchObject([{ command: 'lint', step: 'ruff check' }]);
+});

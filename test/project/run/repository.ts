@@ -14,6 +14,7 @@ import { StartingCommit } from '../../../src/project/run/starting-commit.ts';
 import { verifyChange } from '../../../src/project/run/verify.ts';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import { noSandbox } from '../../../src/sandbox/sandbox.ts';
+import { checkTitle } from '../../../src/view/text/checks/check-text.ts';
 import { useFolder } from '../../agents/support.ts';
 import { patientMs, waitFor } from '../../support/wait.ts';
 import { applyEdits, type Edits, pcPrograms, pipelineOf, type Texts, treeOf, writeTree } from '../support.ts';
@@ -135,7 +136,7 @@ export function useRepository({ hasGit = false } = {}) {
         deadline,
       });
       const rows = toCheckRows(verdict).map((row) =>
-        [row.command, row.result, row.reason, row.tests].filter(Boolean).join(' '),
+        [checkTitle(row), row.result, row.reason, row.tests].filter(Boolean).join(' '),
       );
       return {
         ...verdict,

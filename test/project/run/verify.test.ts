@@ -61,7 +61,7 @@ describe('the project’s own tests', () => {
     const jobs = { package: job(['tar xf dist/w.tgz', 'rm -rf cases a.c']), other: job(['test -e cases/sum']) };
     expect(await verify({ ...suite, ...workflow(jobs) }, harmless)).toMatchObject({
       type: 'passed',
-      rows: ['make test passed 2', 'package not-run fails-on-base', 'other passed'],
+      rows: ['make test passed 2', expect.stringMatching(/^package: .+ not-run fails-on-base$/), 'other passed'],
     });
   });
 
@@ -116,7 +116,11 @@ describe('a lint error is found, and the agent sees it', () => {
     ],
   ])('%s', async (_, steps) => {
     const { type, failures, rows } = await verify(withJob(steps), withLintError);
-    expect([type, rows[1], failures[0]?.output]).toEqual(['failed', 'check failed', 'a.c:1:debugger']);
+    expect([type, rows[1], failures[0]?.output]).toEqual([
+      'failed',
+      expect.stringMatching(/^check: .+ failed$/),
+      'a.c:1:debugger',
+    ]);
   });
 
   test('together with a failing test', async () => {
@@ -161,7 +165,7 @@ describe('a job', () => {
   test('that only installs is no check, and one whose install cannot run has not passed', async () => {
     const jobs = { install: job(['python -m pip install ruff']), style: job(['no-bundle install', 'true']) };
     const { rows, ran } = await verify({ ...suite, ...workflow(jobs) }, harmless);
-    expect(rows).toEqual(['make test passed 2', 'style not-run missing-program']);
+    expect(rows).toEqual(['make test passed 2', 'style: no-bundle install not-run missing-program']);
     expect(ran.join()).not.toContain('pip');
   });
 
@@ -199,7 +203,7 @@ describe('the peer remembers', () => {
     expect(await verify(files, harmless)).toMatchObject({
       type: 'passed',
       ran: ['change: make test', 'start: make test'],
-      rows: ['make test passed 2', `check not-run ${reason}`],
+      rows: ['make test passed 2', `check: ${step} not-run ${reason}`],
     });
     expect((await verify(files, harmless, { tools: 'more' })).ran).toContain(`change: ${step}`);
   });

@@ -45,6 +45,8 @@ const reasonTexts: Readonly<Record<string, string>> = {
   download: 'a download has failed',
 } satisfies Record<CheckReason, string>;
 
+export const checkTitle = ({ command, step }: CheckRow): string => (step ? `${command}: ${step}` : command);
+
 export const checkReasonText = (reason: string | null): string | undefined => reasonTexts[reason ?? ''];
 
 /** Says how a check ended, in the same words wherever it is shown. */
