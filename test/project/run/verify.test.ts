@@ -65,11 +65,14 @@ describe('the project’s own tests', () => {
     });
   });
 
-  test('have TERM and SHELL, also if the peer runs as a service and has no terminal', async () => {
-    vi.stubEnv('TERM', undefined);
+  test.each([undefined, 'dumb'])("have a terminal's variables, also in a service whose TERM is %s", async (term) => {
+    vi.stubEnv('TERM', term);
+    vi.stubEnv('LANG', undefined);
     vi.stubEnv('SHELL', undefined);
     onTestFinished(() => void vi.unstubAllEnvs());
-    expect((await verify({ Makefile: 'test:\n\t@printenv TERM SHELL && echo ok 1\n' }, harmless)).type).toBe('passed');
+    expect(
+      (await verify({ Makefile: 'test:\n\t@printenv LANG SHELL && [ $$TERM = xterm ] && echo ok 1\n' }, harmless)).type,
+    ).toBe('passed');
   });
 
   test('that fail by chance run once more', async () => {

@@ -63,6 +63,23 @@ const lowerPriorityScript = `{
 } > /dev/null 2>&1
 `;
 
+/** Tests are known to pass only with what CI or a terminal sets, so add nothing else without need. */
+const buildCheckEnvironment = (tmpDir: string): Record<string, string> => ({
+  // A service may lack both. `glob -c` needs a shell, and Ruby reads files as ASCII without a locale.
+  SHELL: '/bin/sh',
+  LANG: process.platform === 'darwin' ? 'en_US.UTF-8' : 'C.UTF-8',
+  ...buildAgentEnvironment(tmpDir),
+  // `tput` fails without a known terminal, and programs change their output for `dumb`.
+  TERM: 'xterm',
+  // Otherwise some tools prompt for input, or start in watch mode.
+  CI: 'true',
+  TZ: 'UTC',
+  // Bytecode goes stale if a file changes within a second and keeps its size, so only installers write it.
+  PYTHONDONTWRITEBYTECODE: '1',
+  // Nx would hide the output of the tasks that pass, and so their counts.
+  NX_DEFAULT_OUTPUT_STYLE: 'static',
+});
+
 /** A time budget for one or more commands: the remaining time limits, and the signal that aborts the commands. */
 export interface Deadline {
   /** `timeoutMs` replaces the default time of one command. It does not extend an end that several commands share. */
@@ -164,19 +181,7 @@ export class Shell {
         file: '/bin/sh',
         args: ['-c', `${renice}PATH="$PWD/.venv/bin:$PATH"\n${command.line}`],
         cwd: join(paths.clone, command.folder),
-        // Without CI=true, some tools prompt for input or start in watch mode. Python's bytecode goes stale if a file
-        // changes within a second and keeps its size, so only installers write it. A service has no TERM, and
-        // `tput` fails without one. It may lack SHELL too, which `glob -c` needs. Nx would hide the output of the tasks
-        // that pass, and so their counts. CI's clock is UTC.
-        env: {
-          TERM: 'dumb',
-          SHELL: '/bin/sh',
-          ...buildAgentEnvironment(this.#tempDir ?? '/tmp'),
-          CI: 'true',
-          TZ: 'UTC',
-          PYTHONDONTWRITEBYTECODE: '1',
-          NX_DEFAULT_OUTPUT_STYLE: 'static',
-        },
+        env: buildCheckEnvironment(this.#tempDir ?? '/tmp'),
         processTag,
         stdin: '/dev/null',
         mayLeaveServers,
