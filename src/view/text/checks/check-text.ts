@@ -93,7 +93,7 @@ const proofTexts: Readonly<Record<Proof, string>> = {
 
 const proofObstacleTexts: Readonly<Record<ProofObstacle, string>> = {
   'not-verified': 'the tests have not verified the change',
-  'only-tests': 'the change contains only tests',
+  'only-tests': 'the change contains only tests or documents',
   inseparable: 'the peer cannot separate the tests from the other changed files',
   'fails-on-base': 'the old tests already fail there',
   'too-slow': 'they timed out there',
