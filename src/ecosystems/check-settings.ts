@@ -1,6 +1,7 @@
 /** Where projects say what their tests and linters expect. A file that is listed by mistake costs one run of the tests. */
+import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
-import { parseJsonAs } from '../base/parse-json.ts';
+import { parseJson, parseJsonAs } from '../base/parse-json.ts';
 
 const fileNamed = (...names: readonly RegExp[]): RegExp =>
   new RegExp(`(?:^|/)(?:${names.map(({ source }) => source).join('|')})$`);
@@ -56,39 +57,81 @@ const restoreFields = (before: Fields, after: Fields, names: readonly string[]):
   ...Object.fromEntries(names.map((name) => [name, before[name]])),
 });
 
+function withCalledScripts(names: readonly string[], scripts: Fields): readonly string[] {
+  const all = new Set(names);
+  for (const name of all)
+    for (const word of String(scripts[name]).split(/[^\w:-]+/)) if (Object.hasOwn(scripts, word)) all.add(word);
+  return [...all];
+}
+
 /** Fields of a JSON manifest, and its scripts with such a name, together with the scripts that those call. */
 const fields =
   (names: readonly string[], scriptPattern: RegExp): Restore =>
   (beforeText, afterText) => {
     const [before, after] = [beforeText, afterText].map((text) => parseJsonAs(manifestSchema, text.trim()));
     if (!before || !after) return beforeText;
-    const scriptNames = new Set(
-      Object.keys({ ...before.scripts, ...after.scripts }).filter((name) => scriptPattern.test(name)),
-    );
-    for (const name of scriptNames)
-      for (const word of String(before.scripts[name]).split(/[^\w:-]+/))
-        if (Object.hasOwn(before.scripts, word)) scriptNames.add(word);
-    const scripts = restoreFields(before.scripts, after.scripts, [...scriptNames]);
+    const scriptNames = Object.keys({ ...before.scripts, ...after.scripts }).filter((name) => scriptPattern.test(name));
+    const scripts = restoreFields(before.scripts, after.scripts, withCalledScripts(scriptNames, before.scripts));
     const format = (manifest: Fields): string => `${JSON.stringify(manifest, null, /^[\t ]+/m.exec(afterText)?.[0])}\n`;
     const restored = format({ ...restoreFields(before, after, names), scripts });
     return restored === format(after) ? afterText : restored;
   };
 
+/** Returns whether two texts of a file differ in some settings. */
+type Differs = (before: string, after: string) => boolean;
+
+const withoutComments = (text: string): string =>
+  text
+    .split('\n')
+    .filter((line) => !/^\s*(?:#|\/\/|$)/.test(line))
+    .map((line) => line.trimEnd())
+    .join('\n');
+
+/** Lines of comments, blank lines and the layout of JSON are no settings. A file that is too large to read is empty. */
+export function differsInSettings(before: string, after: string): boolean {
+  const read = (text: string): unknown => parseJson(withoutComments(text)) ?? withoutComments(text);
+  return after === '' || !isDeepStrictEqual(read(before), read(after));
+}
+
+const differsIn =
+  (restore: Restore): Differs =>
+  (before, after) =>
+    restore(withoutComments(before), withoutComments(after)) !== withoutComments(after);
+
+const lintFields = ['eslintConfig', 'eslintIgnore', 'prettier', 'stylelint', 'xo', 'standard'];
+
+/** A new script relaxes no rule. Nor do the tests or the build, which a script such as `check` also calls. */
+const differsInLintFields: Differs = (beforeText, afterText) => {
+  const [before, after] = [beforeText, afterText].map((text) => parseJsonAs(manifestSchema, text.trim()));
+  if (!before || !after) return true;
+  const isOther = (name: string): boolean => /^(?:test|build)(?!.*(?:lint|format|type))/.test(name);
+  const scripts = Object.fromEntries(Object.entries(before.scripts).filter(([name]) => !isOther(name)));
+  const names = Object.keys(scripts).filter((name) => /lint|format|(?:\b|type)check/.test(name));
+  return (
+    withCalledScripts(names, scripts).some((name) => !isDeepStrictEqual(scripts[name], after.scripts[name])) ||
+    lintFields.some((name) => !isDeepStrictEqual(before[name], after[name]))
+  );
+};
+
 /** Files that hold more than tests or their settings. The old tests need the rest as it is now, such as a new dependency. */
-export const sharedFiles: readonly { readonly files: RegExp; readonly tests: Restore; readonly lints?: Restore }[] = [
+export const sharedFiles: readonly { readonly files: RegExp; readonly tests: Restore; readonly lints?: Differs }[] = [
   {
     files: fileNamed(/(?:package|composer)\.json/),
     tests: fields(['jest', 'mocha', 'ava', 'tap', 'nyc', 'c8'], /^(?:pre|post)?test/),
-    lints: fields(['eslintConfig', 'eslintIgnore', 'prettier', 'stylelint', 'xo', 'standard'], /lint|format|check/),
+    lints: differsInLintFields,
   },
   {
     files: fileNamed(/pyproject\.toml|setup\.cfg|tox\.ini/),
     tests: sections(/pytest|coverage|testenv|tox/),
-    lints: sections(/ruff|flake8|mypy|pylint|pyright|black|isort/),
+    lints: differsIn(sections(/ruff|flake8|mypy|pylint|pyright|black|isort/)),
   },
-  { files: fileNamed(/Cargo\.toml/), tests: sections(/test|profile\.test/), lints: sections(/(?:workspace\.)?lints/) },
+  {
+    files: fileNamed(/Cargo\.toml/),
+    tests: sections(/test|profile\.test/),
+    lints: differsIn(sections(/(?:workspace\.)?lints/)),
+  },
   { files: /\.rs$/, tests: parts(/^#\[(?:cfg\(test\)|test)\][^{;]*?\b(?:mod|fn) (\w+)[^{;]*\{$.*?^\}/gms) },
-  { files: fileNamed(/(?:GNUm|m|M)akefile/), tests: rules(/test|check/), lints: rules(/lint|typecheck/) },
+  { files: fileNamed(/(?:GNUm|m|M)akefile/), tests: rules(/test|check/), lints: differsIn(rules(/lint|typecheck/)) },
   { files: fileNamed(/CMakeLists\.txt/), tests: parts(/^[\t ]*(?=.*test)(\w+ ?\(\s*(?:NAME\s+)?[^\s)]*)[^()]*\)/gim) },
   {
     files: fileNamed(/pom\.xml/),

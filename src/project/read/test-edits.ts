@@ -1,4 +1,5 @@
 import {
+  differsInSettings,
   lintSettingsPattern,
   sharedFiles,
   snapshotPattern,
@@ -39,8 +40,11 @@ export async function findCheckEdits(start: Tree, change: Tree, changedPaths: re
   const tests: TestEdit[] = [];
   // The settings of a new package can relax no rule for the code that exists.
   const isInNewFolder = (path: string): boolean => start.subtree(folderOf(path)).paths.length === 0;
-  const lintSettings = changedPaths.filter((path) => lintSettingsPattern.test(path) && !isInNewFolder(path));
+  const lintSettings: string[] = [];
   for (const path of changedPaths) {
+    const isLintFile = lintSettingsPattern.test(path) && !isInNewFolder(path);
+    if (isLintFile && (!start.has(path) || differsInSettings(await start.read(path), await change.read(path))))
+      lintSettings.push(path);
     const shared = sharedFiles.find(({ files }) => files.test(path));
     if (testSettingsPattern.test(path)) tests.push({ path, editsOldTests: true });
     else if (isTestFile(path) || snapshotPattern.test(path)) tests.push({ path, editsOldTests: start.has(path) });
@@ -48,7 +52,7 @@ export async function findCheckEdits(start: Tree, change: Tree, changedPaths: re
       const [before, after] = await Promise.all([start.read(path), change.read(path)]);
       const restoredText = shared.tests(before, after);
       if (restoredText !== after) tests.push({ path, editsOldTests: true, restoredText });
-      if (shared.lints && shared.lints(before, after) !== after) lintSettings.push(path);
+      if (shared.lints?.(before, after)) lintSettings.push(path);
     }
   }
   const listAbsentFrom = (tree: Tree) => changedPaths.filter((path) => isTestFile(path) && !tree.has(path));

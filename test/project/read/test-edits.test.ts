@@ -64,3 +64,16 @@ test('the lint settings of a wholly new folder are no edit, unlike new ones abov
   const { lintSettings } = await findEdits(before, { ...before, ...added });
   expect(lintSettings.toSorted()).toEqual(['biome.json', 'src/tsconfig.json']);
 });
+
+test.each([
+  ['package.json', '{"scripts":{"lint":"eslint src test","test":"EDIT"}}', false],
+  ['package.json', '{"scripts":{"check":"npm run build","build":"EDIT","healthcheck":"EDIT"}}', false],
+  ['package.json', '{"scripts":{"check":"npm run types","types":"EDIT"}}', true],
+  ['package.json', '{"prettier":"EDIT"}', true],
+  ['pyproject.toml', '[tool.ruff]\nfix = true\n\n# EDIT\n[project]\n', false],
+  ['tsconfig.json', '{\n  // EDIT\n  "strict": true\n}', false],
+  ['tsconfig.json', '{ "exclude": ["EDIT"] }', true],
+])('in %s, an edit of %j changes a lint setting: %s', async (path, text, isSetting) => {
+  const { lintSettings } = await findEdits({ [path]: text }, { [path]: text.replaceAll('EDIT', 'new') });
+  expect(lintSettings).toEqual(isSetting ? [path] : []);
+});
