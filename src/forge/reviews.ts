@@ -214,6 +214,8 @@ export interface FailureDetails {
   readonly annotations: readonly string[];
   /** True for a job in which no step ran. */
   readonly hasNoSteps?: boolean;
+  /** True if a step after `step` has failed too. */
+  readonly hasLaterFailure?: boolean;
 }
 
 export interface MergeRules {

@@ -9,13 +9,13 @@ import type { CheckRun, WorkflowRun } from '../../src/forge/github/schemas.ts';
 import type { PullCheck } from '../../src/forge/reviews.ts';
 import { wallMs } from '../../src/protocol/values/ids.ts';
 
-/** A state is a conclusion, or the status of something that has not ended. */
+/** A state is a conclusion, or the status of something that has not ended. A `stuck` job has both. */
 type Run = readonly [event: string, state: string, jobs?: Readonly<Record<string, string>>];
 
 const toState = (state: string) =>
   ['queued', 'in_progress', 'waiting'].includes(state)
     ? { status: state, conclusion: '' }
-    : { status: 'completed', conclusion: state };
+    : { status: state.startsWith('stuck ') ? 'in_progress' : 'completed', conclusion: state.replace('stuck ', '') };
 
 /** The runs of the workflow `CI` on GitHub, oldest first. */
 function checksOf(runs: readonly Run[], path = '.github/workflows/ci.yml'): readonly PullCheck[] {
@@ -139,4 +139,13 @@ describe('--ignore-check', () => {
     expect(count(checks, { ignoredChecks: ['deploy'] })).toEqual(['migrate waiting', 'CI waiting']);
     expect(count(checks, { ignoredChecks: ['deploy', 'migrate'] })).toEqual([]);
   });
+});
+
+test.each([
+  ['success', 'stuck success', 'passed'],
+  ['failure', 'stuck failure', 'failed'],
+  ['in_progress', 'stuck success', 'running'],
+  ['success', 'in_progress', 'running'],
+])('in a run with the state %s, a job with the state %s counts as %s', (run, job, state) => {
+  expect(count(checksOf([['pull_request', run, { test: job }]]))).toEqual([`test ${state}`]);
 });

@@ -10,9 +10,13 @@ const metadataCheckPattern =
 const metadataCheckNamePattern =
   /^(?:(?:check|lint|validate|required?)[ _-])?(title|label)s?(?:[ _-](?:check|lint))?$/i;
 
+/** The exact messages of GitHub's artifact storage and of Vercel. A test may print any words about a quota. */
+const quotaPattern =
+  /^(?:##\[error\])?(?:(?:Failed to CreateArtifact: |Create Artifact Container failed: )?Artifact storage quota has been hit|Deployment rate limited|Resource is limited - try again)/;
+
 /**
- * Returns why no commit can fix a check: `start` if it never started, or the pull request field that it examines.
- * Returns null if a commit may fix it.
+ * Returns why no commit can fix a check: `start` if it never started, `quota` if its service's quota is used up, or the
+ * pull request field that it examines. Returns null if a commit may fix it.
  */
 export function findUnfixableCause({
   name,
@@ -20,10 +24,13 @@ export function findUnfixableCause({
   outputText,
   log,
   hasNoSteps,
+  hasLaterFailure,
 }: PullCheck & FailureDetails): string | null {
   // A check from another service never has steps. Its output text tells it apart from a job that never started.
   if (hasNoSteps && outputText === '') return 'start';
   const errors = (log ?? '').split('\n').filter((line) => line.startsWith('##[error]'));
+  const messages = errors.length > 0 ? errors : [outputText];
+  if (!hasLaterFailure && messages.every((message) => quotaPattern.test(message))) return 'quota';
   const match =
     metadataCheckNamePattern.exec(name) ??
     metadataCheckPattern.exec([name, failedJobStep, outputText.split('\n', 1)[0], ...errors].join('\n'));

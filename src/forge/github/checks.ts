@@ -81,12 +81,19 @@ function keepLatestSuites(runs: readonly CheckRun[]): readonly CheckRun[] {
   });
 }
 
+/**
+ * GitHub sometimes leaves a finished job `in_progress` for good. The conclusion alone proves nothing, because a restarted
+ * check may keep its old one.
+ */
+const withStatusOf = ({ status }: WorkflowRun, job: CheckRun): CheckRun =>
+  status === 'completed' && job.conclusion !== '' ? { ...job, status } : job;
+
 /** Each workflow run has a check suite of its own, which holds its jobs. */
 export function toChecks(checkRuns: readonly CheckRun[], workflowRuns: readonly WorkflowRun[]): readonly PullCheck[] {
   const belongsTo = (job: CheckRun, { check_suite_id: id }: WorkflowRun): boolean =>
     id !== undefined && suiteOf(job) === id;
   const runs = keepNewestRuns(workflowRuns).map((run) => {
-    const jobs = checkRuns.filter((job) => belongsTo(job, run));
+    const jobs = checkRuns.filter((job) => belongsTo(job, run)).map((job) => withStatusOf(run, job));
     return { run, jobs: jobs.map((job) => fromCheckRun(job, run.workflow_id)), isAuxiliary: isAuxiliaryRun(run, jobs) };
   });
   const countedRuns = runs.filter(({ isAuxiliary }) => !isAuxiliary);
@@ -155,10 +162,15 @@ export class Checks {
     const job = await this.#findJob(jobId);
     if (job === null) return { step: null, log: null, annotations };
     if (job.steps?.length === 0) return { step: null, log: null, annotations, hasNoSteps: true };
-    const step = job.steps?.find(({ conclusion }) => conclusion === 'failure') ?? null;
+    const [step = null, laterStep] = job.steps?.filter(({ conclusion }) => conclusion === 'failure') ?? [];
     // The log may have expired.
     const log = await nullIfInaccessible(this.#client.read(`/actions/jobs/${jobId}/logs`, { isFile: true }));
-    return { step: step?.name ?? null, log: log && extractStepLog(String(log.data), step, maxLogLength), annotations };
+    return {
+      step: step?.name ?? null,
+      log: log && extractStepLog(String(log.data), step, maxLogLength),
+      annotations,
+      ...(laterStep && { hasLaterFailure: true }),
+    };
   }
 
   async rerun(checks: readonly PullCheck[]): Promise<boolean> {

@@ -189,7 +189,7 @@ function digestOf(number: number, state: unknown, now: number): string {
 
 function summarizeChecks(checks: readonly PullCheck[]): PullRequestStatus['checks'] {
   const hasState = (state: PullCheck['state']): boolean => checks.some((check) => check.state === state);
-  if (checks.length === 0) return null;
+  if (checks.every(({ isSkipped }) => isSkipped)) return null;
   if (hasState('running')) return 'running';
   if (hasState('failed') || hasState('stopped')) return 'failed';
   return hasState('waiting') ? 'running' : 'passed';

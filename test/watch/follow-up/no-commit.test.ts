@@ -19,6 +19,23 @@ describe('no agent is paid for a check', () => {
     ]);
   });
 
+  test('whose quota is used up, which still counts as failed', async () => {
+    await using followed = await Followed.start();
+    const log = '##[error]Failed to CreateArtifact: Artifact storage quota has been hit.';
+    followed.github.discussion().check(followed.head(), [{ ...failed, log }]);
+    await followed.look();
+    await followed.look(minute);
+    expect([followed.tasks, followed.said()]).toEqual([[], [expect.stringContaining('a quota of its service')]]);
+    expect(followed.told.at(-1)).toMatchObject({ checks: 'failed' });
+  });
+
+  test('that was skipped, which does not count as CI that has passed', async () => {
+    await using followed = await Followed.start();
+    followed.github.discussion().check(followed.head(), [{ ...failed, conclusion: 'skipped' }]);
+    await followed.look();
+    expect([followed.tasks, followed.told.at(-1)]).toMatchObject([[], { checks: null }]);
+  });
+
   test.each([
     { name: 'PR title', log: 'No type in the title: use fix: or feat:' },
     { name: 'Semantic Pull Request' },

@@ -77,10 +77,7 @@ function planUnfixableCheck(input: PlanInput, failure: FailedCheck): PullStep | 
     needsConventionalTitle && input.trackedPull.task !== null && isRetitleNeededOrDone
       ? performThenWait(input, retitleAction)
       : null;
-  const explanation =
-    cause === 'start'
-      ? `never started, so no commit can fix it. ${annotations.length > 0 ? `The error is: ${formatCodeSpans(annotations.slice(0, 1))}.` : 'Open the check to see why.'} Fix the cause, then run the check again`
-      : `fails because of the ${cause} of this pull request, so no commit can fix it. Open the check to see what to change`;
+  const explanation = explainUnfixableCause(cause, annotations);
   // Post one comment per cause: if the account is out of Actions minutes, a hundred jobs may fail alike.
   return (
     retitleStep ??
@@ -127,4 +124,12 @@ export function* planQueueRemovalComment(input: PlanInput): Rule<PullAction | nu
         : `GitHub’s reason is ${formatCodeSpans([reason])}`;
   const text = `The merge queue removed this pull request: ${cause}. Fix the cause, then add the pull request to the queue again.`;
   return commentOnce(input, { type: 'left-queue', commit: testedCommit ?? pull.head }, text);
+}
+
+function explainUnfixableCause(cause: string, annotations: readonly string[]): string {
+  if (cause === 'start')
+    return `never started, so no commit can fix it. ${annotations.length > 0 ? `The error is: ${formatCodeSpans(annotations.slice(0, 1))}.` : 'Open the check to see why.'} Fix the cause, then run the check again`;
+  if (cause === 'quota')
+    return 'fails because a quota of its service is used up, so no commit can fix it. Open the check to see which quota, and run the check again when the quota allows it';
+  return `fails because of the ${cause} of this pull request, so no commit can fix it. Open the check to see what to change`;
 }
