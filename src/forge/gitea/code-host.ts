@@ -112,11 +112,9 @@ export class GiteaCodeHost implements CodeHost {
 
   /** Gitea lists only the commits that the base lacks. The merge base is where their first-parent chain last met it. */
   async findMergeBase(base: string, commit: CommitId): Promise<CommitId | null> {
-    const path = `${this.#path}/compare/${encodePath(base)}...${commit}`;
-    const comparison = await nullIfNotFound(
-      this.#api.get(comparisonSchema, path, { files: 'false', verification: 'false' }),
-    );
+    const comparison = await this.#compare(base, commit);
     if (comparison === null) return null;
+    if (comparison.commits.length === 0) return (await this.#isRelated(base, commit)) ? commit : null;
     const parentsByCommit = new Map(comparison.commits.map(({ sha, parents }) => [sha, parents.map((one) => one.sha)]));
     let current: CommitId | undefined = commit;
     while (current !== undefined && parentsByCommit.has(current)) {
@@ -124,6 +122,17 @@ export class GiteaCodeHost implements CodeHost {
       current = parents.findLast((parent) => !parentsByCommit.has(parent)) ?? parents[0];
     }
     return current ?? null;
+  }
+
+  /** For unrelated histories, Gitea lists no commits in either direction. */
+  async #isRelated(base: string, commit: CommitId): Promise<boolean> {
+    const tip = (await this.findBranch(base))?.commit ?? base;
+    return commit.startsWith(tip) || Boolean((await this.#compare(commit, tip))?.commits.length);
+  }
+
+  #compare(base: string, head: string) {
+    const path = `${this.#path}/compare/${encodePath(base)}...${encodePath(head)}`;
+    return nullIfNotFound(this.#api.get(comparisonSchema, path, { files: 'false', verification: 'false' }));
   }
 
   findParent(commit: CommitId): Promise<CommitId | null> {

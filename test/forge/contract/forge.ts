@@ -339,6 +339,8 @@ function reviewsContract(start: () => Promise<ForgeWorld>, { lacksFiles, lacksSt
     await world.commit('main');
     expect(await host.findMergeBase('main', head)).toBe(forkPoint);
     expect(await host.findMergeBase(head.slice(0, 12), head)).toBe(head);
+    for (const base of ['main', head.slice(0, 12)])
+      expect(await host.findMergeBase(base, forkPoint ?? head)).toBe(forkPoint);
     expect(await host.findMergeBase('gone', head)).toBeNull();
     expect(await host.findParent(head)).toBe(forkPoint);
     await host.deleteBranch('peer/topic');

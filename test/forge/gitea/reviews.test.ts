@@ -362,6 +362,16 @@ describe.skipIf(lacksGitea)(onGitea('pull requests on Gitea'), () => {
     ]);
   });
 
+  test('unrelated histories have no merge base', async () => {
+    const { repository, head } = await start();
+    const clone = repository.clone();
+    git(clone, 'checkout', '--quiet', '--orphan', 'rewritten');
+    git(clone, 'commit', '--quiet', '--message', 'Start again');
+    git(clone, 'push', '--quiet', '--force', 'origin', 'HEAD:main');
+    const { host } = clientOf(gitea, repository);
+    expect(await host.findMergeBase('main', head)).toBeNull();
+  });
+
   test('a file has changed when its pull request was merged, also if a later commit ends that', async () => {
     const { repository, number, untilMergeable } = await start();
     await repository.commit('topic', 'docs/a.md', 'a\n');
