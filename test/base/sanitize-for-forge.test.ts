@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { secrets } from '../../src/base/secrets/secrets.ts';
 import {
-  neutralizeClosingWords,
+  neutralizeForSquash,
   sanitizeCommitText,
   sanitizeForForge,
   sanitizeLineForForge,
@@ -46,7 +46,7 @@ test.each([
 });
 
 test('code keeps its references, but cannot reopen or close anything on Gitea', () => {
-  expect(marked(neutralizeClosingWords('Reopens #10, closes !11, see #12'))).toBe('Reopens #|10, closes !|11, see #12');
+  expect(marked(neutralizeForSquash('Reopens #10, closes !11, see #12'))).toBe('Reopens #|10, closes !|11, see #12');
 });
 
 test('a title loses its control characters and stays within its length limit', () => {

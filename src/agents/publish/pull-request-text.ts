@@ -1,4 +1,5 @@
 import { firstLine, oneLine } from '../../base/lines.ts';
+import { neutralizeForSquash } from '../../base/text/sanitize-for-forge.ts';
 import { formatSection, type VerdictSection } from '../../forge/text/description.ts';
 import { fenceFor, toCodeBlock } from '../../forge/text/markdown/code-block.ts';
 import { withWarningOf } from '../../forge/text/warning.ts';
@@ -95,10 +96,7 @@ export function formatPullRequest(
   const sections = [
     ...head,
     formatSection(section),
-    ...shortenToFit(
-      details.filter((part) => typeof part === 'string'),
-      room,
-    ),
+    ...shortenToFit(details.filter((part) => typeof part === 'string').map(neutralizeForSquash), room),
     '---',
     formatMergeHint(task),
     `Made by issue-mesh${part ? `, as part ${part.number} of #${part.parent}` : ''}: task \`${shortTaskId(task.id)}\`${formatModels(description)}.${formatCost(costUsd, attempt)}`,
@@ -216,11 +214,13 @@ function formatExcludedWorkflows({ files, patch }: ExcludedChanges, taskId: stri
   const risk = 'would run with the secrets of this repository before anybody has reviewed them';
   const intro = `**Not included: changes to workflows**, which ${risk}.`;
   const fence = fenceFor(patch);
-  if (patch.length + 2 * fence.length <= maxPatchLength) {
+  const isTooLong = patch.length + 2 * fence.length > maxPatchLength;
+  if (!isTooLong && neutralizeForSquash(patch) === patch) {
     return `${intro} To add them, apply this patch with \`git apply\`:\n\n${fence}diff\n${patch}${fence}`;
   }
   const list = toCodeBlock(files.join('\n'), 2_000);
-  return `${intro} The patch is too long to show here. To see it, run \`peer logs ${taskId}\`. The patch changes these files:\n\n${list}`;
+  const obstacle = isTooLong ? 'is too long to show here' : 'has words that would skip CI or close an issue here';
+  return `${intro} The patch ${obstacle}. To see it, run \`peer logs ${taskId}\`. The patch changes these files:\n\n${list}`;
 }
 
 const formatModels = ({ models = [] }: WorkDescription): string =>

@@ -28,19 +28,26 @@ const directivePattern =
 const trailerPattern =
   /^[ \t]*(?:(?!(?:group|order|sort|filter|(?:ai-)?(?:assisted|generated))-by)[a-z-]+-by|on-behalf-of|mesh-[a-z-]+|(?:skip|request)-checks|release-as)(?=[ \t]*:)/gim;
 
+/** The places within the exact markers that skip CI or a deployment. Code such as `rows[i-skip]` has none. */
+const skipMarkerPattern =
+  /\[(?=(?:skip[ -](?:ci|actions|netlify|vercel)|(?:ci|actions|netlify|vercel)[ -]skip|no ci)\])|\*{3}(?=NO_CI\*{3})|^skip-checks(?=:)/gim;
+
 /**
- * Changes only phrases that close or reopen an issue, so that code can still be copied. A code block does not
- * neutralize `fixes #45`, because a squash merge turns the pull request's description into a commit message.
+ * Changes only what closes an issue or skips CI, so that other code can still be copied. A code block does not neutralize
+ * `fixes #45` or `[skip ci]`, because a squash merge turns the pull request's description into a commit message.
  */
-export const neutralizeClosingWords = (text: string): string =>
-  text.replaceAll(closingNumberPattern, `$&${zeroWidthSpace}`).replaceAll(closingLinkPattern, `$&${zeroWidthSpace}`);
+export const neutralizeForSquash = (text: string): string =>
+  [closingNumberPattern, closingLinkPattern, skipMarkerPattern].reduce(
+    (rest, pattern) => rest.replaceAll(pattern, `$&${zeroWidthSpace}`),
+    text,
+  );
 
 /**
  * Sanitizes the text of a comment or a description with an invisible character. The result cannot close an issue,
  * mention a user, skip a workflow run or forge a trailer, and it contains no known secret.
  */
 export const sanitizeForForge = (text: string): string =>
-  neutralizeClosingWords(secrets.redactRegistered(text))
+  neutralizeForSquash(secrets.redactRegistered(text))
     // An address such as `ann@example.org` mentions nobody. After a final `@`, the caller may append a name.
     .replaceAll(/(?<![a-z\d])@(?=\w|$)/gi, `@${zeroWidthSpace}`)
     .replaceAll(directivePattern, `$1${zeroWidthSpace}$2$3`)

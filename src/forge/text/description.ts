@@ -1,5 +1,6 @@
 /** The mesh owns one marked section of its pull request's description, with the verdict of the head commit. */
 
+import { neutralizeForSquash } from '../../base/text/sanitize-for-forge.ts';
 import type { HoldCause } from '../../protocol/merging.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
@@ -46,7 +47,12 @@ function listFooter({ commit, text }: VerdictSection): readonly string[] {
 }
 
 export const formatSection = (section: VerdictSection): string =>
-  [startOf(section), indentMarkers(withoutWarning(section.text)), ...listFooter(section), end].join('\n\n');
+  [
+    startOf(section),
+    neutralizeForSquash(indentMarkers(withoutWarning(section.text))),
+    ...listFooter(section),
+    end,
+  ].join('\n\n');
 
 /** Formats the same verdict as a comment, for a pull request that the mesh has not opened. */
 export function formatResultComment(section: VerdictSection): string {

@@ -1,7 +1,7 @@
 import { clip, oneLine } from '../../base/lines.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
 import { stripInvisible } from '../../base/text/invisible.ts';
-import { neutralizeClosingWords, sanitizeForForge } from '../../base/text/sanitize-for-forge.ts';
+import { neutralizeForSquash, sanitizeForForge } from '../../base/text/sanitize-for-forge.ts';
 import { visibleText } from './issue-text.ts';
 import { parseAgentMarkdown } from './markdown/agent-markdown.ts';
 import { toCodeBlock } from './markdown/code-block.ts';
@@ -32,7 +32,7 @@ export function sanitizeSummary(summary: string, options: SummaryOptions = {}): 
     renderLink: (label, url) => renderLink(label, findPicture(url) ?? url),
   });
   // Markup may stand between a closing word and its issue, so only the whole text shows them together.
-  return neutralizeClosingWords(text.length > 2 * maxLength ? toCodeBlock(summary, maxLength) : text);
+  return neutralizeForSquash(text.length > 2 * maxLength ? toCodeBlock(summary, maxLength) : text);
 }
 
 /** Like `sanitizeSummary`, but hides no word, because a person approves the plan that the agent will get. */
@@ -40,7 +40,7 @@ export function sanitizePlan(plan: string): string {
   const text = rewriteMarkdown(plan, { ...sanitizingRules, parse: parseLiterally });
   // Markdown has more places that a forge does not show, such as the surplus cells of a table.
   const isWhole = text.length <= 2 * defaultMaxLength && lettersOf(visibleText(text)) === lettersOf(plan);
-  return neutralizeClosingWords(isWhole ? text : toCodeBlock(plan, defaultMaxLength));
+  return neutralizeForSquash(isWhole ? text : toCodeBlock(plan, defaultMaxLength));
 }
 
 /** Sanitizes a line that is no Markdown, such as a title. It also fits into a cell of a table. */

@@ -1,4 +1,5 @@
 /** A verdict's text may begin with a warning. A description has that at its top, above the agent's own words. */
+import { neutralizeForSquash } from '../../base/text/sanitize-for-forge.ts';
 
 const [start, end] = ['<!-- issue-mesh:warning -->', '<!-- issue-mesh:warning-end -->'];
 const alertPattern = /^> \[!WARNING\]\n(?:>[^\n]*\n)+\n/;
@@ -28,5 +29,7 @@ export const withoutWarning = (verdictText: string): string => verdictText.repla
 export function withWarningOf(verdictText: string, body: string): string {
   const [alert] = alertPattern.exec(verdictText) ?? [];
   const rest = body.replace(markedPattern, '');
-  return alert === undefined ? rest : rest.replace(topPattern, (top) => `${top}${start}\n\n${alert}${end}\n\n`);
+  return alert === undefined
+    ? rest
+    : rest.replace(topPattern, (top) => `${top}${start}\n\n${neutralizeForSquash(alert)}${end}\n\n`);
 }

@@ -60,6 +60,15 @@ describe('pull-request.md', () => {
     expect(pull().body).toContain('It is blue. ![Cart](https://forge.example/pictures/1)');
   });
 
+  test('keeps no marker that skips CI in code, in a link or in the output of a check', async () => {
+    const text =
+      '# Release\n\n`[skip ci]` [no ci](https://example.org) `rows[i-skip]`\n\n```\n[CI SKIP]\nskip-checks: true\n```';
+    const breaksTests = String.raw`printf 'test:\n\techo [skip actions]; false\n' > Makefile`;
+    await pc.start(`${breaksTests}; ${describes(text)}`).published();
+    expect(pull().body).not.toMatch(/\[(?:skip|no|ci) \w+\]|skip-checks:/i);
+    expect(pull().body).toMatch(/`rows\[i-skip\]`.*skip actions\]/s);
+  });
+
   test('carries no secret, and nothing in it acts', async () => {
     secrets.registerVariables({ SHOP_KEY: key });
     const text = `\uFEFF# Fixes #4 ${key}\r\n\r\nCloses #5 @all [skip ci] ![x](https://example.org/x.png) <img src=x>\r\n\`\`\`\r\n${key}\r\n<!-- issue-mesh:text-end -->`;
