@@ -225,6 +225,17 @@ describe('another repository', () => {
     expect(await workspace.commits.takeSnapshot(signal)).toEqual({ type: 'complaint', complaint });
   });
 
+  test.each([true, false])(
+    'is published once the agent has removed its `.git`; commits are trusted: %s',
+    async (trustsCommits) => {
+      const workspace = await workspacesIn(at.home).open(requestFor(at.origin, { trustsCommits }));
+      const files = ['app/main.rs', 'app/.env', 'b.txt', 'notes.md'].map(file).join(' ');
+      agent(workspace, `git init -q app; ${files} sleep 0.05; git add b.txt; git commit -qm b`);
+      expect(await workspace.commits.takeSnapshot(signal)).toMatchObject({ type: 'complaint' });
+      expect((await published(workspace, 'rm -rf app/.git')).files).toEqual(['app/main.rs', 'b.txt']);
+    },
+  );
+
   test('does not count as work if nothing else has changed', async () => {
     const workspace = await at.open();
     agent(workspace, `${worktree} git worktree add -q ../other 2>/dev/null`);

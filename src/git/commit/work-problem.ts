@@ -152,7 +152,7 @@ function adviceFor(problem: WorkProblem): string {
       return `Your work must contain ${problem.commit}. Commit it, and run \`git merge ${problem.commit}\`.`;
     case 'nested-repositories':
       return [
-        'Its files cannot be published from there. Remove its `.git`, so that they become part of this repository.',
+        'Its files cannot be published from there. Remove its `.git`, so that they become part of this repository, and commit them.',
         'If it is a worktree of this repository, bring its change here, then run `git worktree remove`.',
       ].join(' ');
     case 'work-elsewhere':

@@ -28,6 +28,8 @@ export interface SnapshotRequest extends ReadWorkRequest, CommitMetadata {
   readonly allowWorkflows: boolean;
   /** Whether the agent's commits say which new files belong to its work. Otherwise the peer guesses. */
   readonly trustsCommits?: boolean;
+  /** The nested repositories whose `.git` the agent was asked to remove. Their files count even without a commit. */
+  readonly requestedFolders?: readonly string[];
   /** The task's title and prompt. */
   readonly taskText: string;
 }

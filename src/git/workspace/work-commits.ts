@@ -31,6 +31,7 @@ export class WorkCommits {
   readonly #tree: WorkingTree;
   /** An earlier snapshot is published if its repair fails. */
   readonly #snapshots = new Map<CommitId, Snapshot>();
+  readonly #requestedFolders: string[] = [];
   #latest: Extract<WorkSnapshot, { type: 'commit' }> | null = null;
   #sealed: SealedSnapshot | null = null;
 
@@ -42,7 +43,10 @@ export class WorkCommits {
   async takeSnapshot(signal: AbortSignal): Promise<WorkSnapshot> {
     const isMirrorCurrent = await this.#tree.syncMirror(signal);
     return withTempDir(this.#context.root, 'snapshot-', async (scratch) => {
-      const taken = await takeSnapshot(this.#tree.snapshotRequest(scratch, signal), isMirrorCurrent);
+      const request = { ...this.#tree.snapshotRequest(scratch, signal), requestedFolders: this.#requestedFolders };
+      const taken = await takeSnapshot(request, isMirrorCurrent);
+      if (taken.type === 'complaint' && taken.complaint.code === 'nested-repositories')
+        this.#requestedFolders.push(...taken.complaint.folders);
       if (taken.type !== 'commit') return taken;
       const snapshot = await this.#keep(taken);
       for (const notice of taken.notices) if (!this.#latest?.notices.includes(notice)) this.#context.onNotice?.(notice);

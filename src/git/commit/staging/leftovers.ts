@@ -28,6 +28,12 @@ const runtimeOutputPattern = /\.log$|(?:^|\/)core\.\d+$|-(?:wal|shm|journal)$/;
 const likelyGeneratedPattern =
   /(?:^|\/)(?:dist|build|out|tmp|coverage|test-results|[\w-]+-reports?)\/|\.(?:db|sqlite3?)$|(?:^|\/)\.env$/;
 
+const isRequested = (path: string, { requestedFolders = [] }: SnapshotRequest): boolean =>
+  !runtimeOutputPattern.test(path) &&
+  requestedFolders.some(
+    (folder) => path.startsWith(`${folder}/`) && !likelyGeneratedPattern.test(path.slice(folder.length)),
+  );
+
 /**
  * Removes files from the work that the agent left by accident. Unless its commits tell, these are probably such files:
  *
@@ -102,7 +108,7 @@ async function excludeUncommitted(
   const trees = [work.head.tree, ...work.history.parents];
   const knownFiles = (await Promise.all(trees.map((tree) => listTreeFiles(tree, options)))).flat();
   const knownPaths = new Set(knownFiles.map(({ path }) => path));
-  const newPaths = agentPaths.filter((path) => !knownPaths.has(path));
+  const newPaths = agentPaths.filter((path) => !knownPaths.has(path) && !isRequested(path, request));
   const committedPaths = await changedPaths(work.baseTree, work.head.tree, options);
   const lockFiles = (await findIncidentalLockFiles(request, work, agentPaths)).filter(
     (path) => !committedPaths.includes(path),
@@ -189,7 +195,7 @@ async function findUncommittedFiles(request: SnapshotRequest, work: Work, agentP
   const knownFileKinds = new Set([...basePaths, ...committedNewPaths].map(folderAndExtensionOf));
   const uncommittedPaths = agentPaths.filter((path) => !basePaths.has(path) && !committedNewPaths.has(path));
   const unusualPaths = uncommittedPaths.filter(
-    (path) => !knownFileKinds.has(folderAndExtensionOf(path)) && !isTestFile(path),
+    (path) => !knownFileKinds.has(folderAndExtensionOf(path)) && !isTestFile(path) && !isRequested(path, request),
   );
   // If the agent committed no new files, it may have used `git commit -a`, which skips new files. In that case, a file
   // is a candidate only if its path looks generated.
