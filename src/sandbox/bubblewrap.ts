@@ -1,11 +1,10 @@
 import { mkdirSync } from 'node:fs';
-import { readFile, realpath, writeFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { userInfo } from 'node:os';
 import { basename, dirname, join, relative } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { awaitAll } from '../base/await-all.ts';
 import { messageOf } from '../base/exit.ts';
-import { findNodeExecutable } from '../base/processes/node-executable.ts';
 import { run } from '../base/processes/run.ts';
 import type { BubblewrapAbilities } from './bubblewrap-failure.ts';
 import { findNestedBubblewrap, type NestedBubblewrap } from './files/bubblewrap-mounts.ts';
@@ -32,6 +31,7 @@ import { NetworkNamespace } from './network/namespace.ts';
 import { proxyVariableNames, proxyVariables, proxyVariablesForBuildTools } from './network/proxy-variables.ts';
 import { PublicAccess } from './network/public-access.ts';
 import { defaultRegistryHosts } from './network/registries.ts';
+import { resolveNodePath } from './processes/node-path.ts';
 import { assertExecutableExists, type SupervisedCommand } from './processes/supervised.ts';
 import {
   type AttemptPaths,
@@ -366,14 +366,7 @@ export async function probeBubblewrap({
     NetworkNamespace.open(bwrapPath).catch(messageOf),
   ]);
   if (typeof namespace === 'string') return namespace;
-  const command = [
-    bwrapPath,
-    ...isolationFlags,
-    ...mountArgs(mounts),
-    '--',
-    await realpath(findNodeExecutable()),
-    '--version',
-  ];
+  const command = [bwrapPath, ...isolationFlags, ...mountArgs(mounts), '--', resolveNodePath(), '--version'];
   const [{ failed, stderr }, nested, dnsSocket] = await Promise.all([
     run(nsenter, [...namespace.nsenterArgs, ...command]),
     probeNesting(bwrapPath, mounts),

@@ -1,6 +1,5 @@
-import { realpath } from 'node:fs/promises';
 import { isAbsolute, normalize } from 'node:path';
-import { findNodeExecutable } from '../../base/processes/node-executable.ts';
+import { resolveNodePath } from '../processes/node-path.ts';
 import { isSystemPath } from './system-files.ts';
 import { bindMounts, type Mount } from './visible-files.ts';
 
@@ -13,7 +12,7 @@ let loadedLibraries: readonly string[] | undefined;
 export async function nodeMounts(libraries: readonly string[] = listLoadedLibraries()): Promise<readonly Mount[]> {
   // Skip native addons: only the peer needs them, and an update may have removed their files.
   const nodeLibraries = libraries.filter((path) => isAbsolute(path) && !path.endsWith('.node')).map(normalize);
-  const files = [await realpath(findNodeExecutable()), ...nodeLibraries].filter((path) => !isSystemPath(path));
+  const files = [resolveNodePath(), ...nodeLibraries].filter((path) => !isSystemPath(path));
   return (await Promise.all(files.map((path) => bindMounts('read-only', path)))).flat();
 }
 

@@ -6,9 +6,9 @@ import { Server, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import PQueue from 'p-queue';
-import { findNodeExecutable } from '../../base/processes/node-executable.ts';
 import { type Spare, Spares } from '../../base/processes/spares.ts';
 import { resolveInstalledFile } from '../processes/install-snapshot.ts';
+import { resolveNodePath } from '../processes/node-path.ts';
 import { readOrNull } from '../processes/processes.ts';
 import { SandboxError } from '../sandbox.ts';
 import type { BinderMessage, BindRequest } from './binder.ts';
@@ -93,7 +93,7 @@ export class NetworkNamespace implements Spare {
   static async #create(bubblewrapPath: string): Promise<NetworkNamespace> {
     const binder = spawn(
       bubblewrapPath,
-      [...namespaceFlags, '--', findNodeExecutable(), resolveInstalledFile(binderPath)],
+      [...namespaceFlags, '--', resolveNodePath(), resolveInstalledFile(binderPath)],
       {
         stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
         env: { PATH: '/usr/sbin:/usr/bin:/sbin:/bin:/run/current-system/sw/bin' },

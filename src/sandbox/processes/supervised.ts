@@ -17,6 +17,7 @@ import { prepareSystemdScope } from '../limits/scope.ts';
 import { ComposeProjectVariable, composeProjectName, noteEngineAccess } from './containers.ts';
 import type { CommandExit } from './exit.ts';
 import { resolveInstalledFile } from './install-snapshot.ts';
+import { resolveNodePath } from './node-path.ts';
 import { ProcessTree } from './process-tree.ts';
 import type { SupervisorMessage, SupervisorRequest } from './supervisor.ts';
 
@@ -172,7 +173,8 @@ export async function supervise(
 ): Promise<SupervisedProcess> {
   const { limits = null } = command;
   assertExecutableExists(basename(command.file), command.file);
-  assertExecutableExists('Node', findNodeExecutable());
+  // The supervisor needs Node too.
+  resolveNodePath();
   noteEngineAccess(command);
   const scope = limits && (await prepareSystemdScope(limits, command.env));
   const pipes = await makePipes();

@@ -7,9 +7,9 @@ import { join } from 'node:path';
 import { messageOf } from '../../base/exit.ts';
 import { cleanUp } from '../../base/files/remove.ts';
 import { lastLine } from '../../base/lines.ts';
-import { findNodeExecutable } from '../../base/processes/node-executable.ts';
 import { run } from '../../base/processes/run.ts';
 import { isWithin, tryRealpath } from '../files/visible-files.ts';
+import { resolveNodePath } from '../processes/node-path.ts';
 import { RuntimeSandbox, type RuntimeSandboxDeps } from './runtime.ts';
 
 /**
@@ -47,7 +47,7 @@ export async function probeRuntime(deps: RuntimeSandboxDeps): Promise<string | n
     const readOnlyTarget = join(mirror, 'written');
     const home = await tryRealpath(deps.userHome);
     const command = {
-      file: await realpath(findNodeExecutable()),
+      file: resolveNodePath(),
       args: ['-e', probeScript, hiddenFile, readOnlyTarget, home, String(port)],
       cwd: clone,
       env: {},

@@ -1,12 +1,12 @@
 import { randomUUID } from 'node:crypto';
-import { mkdir, mkdtemp, realpath } from 'node:fs/promises';
+import { mkdir, mkdtemp } from 'node:fs/promises';
 import { basename, delimiter, join } from 'node:path';
 import { isInsideClone } from '../../../base/files/inspect.ts';
 import { copyRegularFile } from '../../../base/files/regular-file.ts';
 import { cleanUp } from '../../../base/files/remove.ts';
-import { findNodeExecutable } from '../../../base/processes/node-executable.ts';
 import { folderOf, type Tree } from '../../../ecosystems/tree.ts';
 import { formatElapsed } from '../../../sandbox/limits/time-limits.ts';
+import { resolveNodePath } from '../../../sandbox/processes/node-path.ts';
 import { supervise } from '../../../sandbox/processes/supervised.ts';
 import type { Service } from '../../pipeline.ts';
 import type { Problem } from '../../results.ts';
@@ -47,7 +47,7 @@ export async function startServer(
   const variables = {
     ...(await kind.variables(service)),
     PORT: String(portOf(service, kind)),
-    NODE: await realpath(findNodeExecutable()),
+    NODE: resolveNodePath(),
   };
   const command = await sandbox.confine(
     {
