@@ -43,7 +43,7 @@ const minFreeBytes = 1024 ** 3;
 const minFreeInodes = 50_000;
 const problemsWithOwnRow = ['store-lost', 'undeletable-files'];
 /** The mesh works in spite of someone else's mesh on the network, a PC that cannot test, a failed claim, or a small skew. */
-const harmlessProblems = ['other-mesh', 'unfit', 'claim-failed', 'forge-clock-differs'];
+const harmlessProblems = ['other-mesh', 'mdns-port-taken', 'unfit', 'claim-failed', 'forge-clock-differs'];
 const unusedSandboxWarning =
   'the running peer does not use a sandbox, although one works on this PC: restart the peer with `--sandbox auto`';
 

@@ -198,6 +198,8 @@ export function formatProblem(problem: Problem): string {
         : 'allow outgoing traffic to it on this PC, also in the settings of a VPN';
       return `this PC refuses to send to the local network (${problem.code}): ${fix}`;
     }
+    case 'mdns-port-taken':
+      return 'this PC cannot find other PCs, because another program holds UDP port 5353 (mDNS): stop that program, or start the peer with `--no-mdns --peer HOST:PORT`';
     case 'no-answer':
       return `no peer of this mesh answers at ${problem.address}: check that one runs there, and that a firewall lets it through`;
     case 'other-mesh': {

@@ -46,7 +46,10 @@ export class LanConnector {
   listObstacles(): readonly ConnectionObstacle[] {
     this.obstacleTracker.removeResolved((peer) => this.isUpOrRefused(peer));
     this.updateHasHadNeighbour();
-    const trackedObstacles = this.obstacleTracker.list(!this.hasHadNeighbour);
+    const trackedObstacles = [
+      ...(this.discovery.isPortTaken() ? [{ type: 'mdns-port-taken' } as const] : []),
+      ...this.obstacleTracker.list(!this.hasHadNeighbour),
+    ];
     // Report a multicast send error only if this peer has no neighbours. A peer with neighbours does not need the
     // failing interface.
     const errorCode = this.deps.countNeighbours() === 0 ? this.discovery.multicastErrorCode() : null;

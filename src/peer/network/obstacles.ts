@@ -18,6 +18,8 @@ export type ConnectionObstacle =
   | { readonly type: 'no-answer'; readonly address: string }
   /** The local OS blocks sending to the local network. `code` is the error code. */
   | { readonly type: 'sending-refused'; readonly code: string }
+  /** Another program holds the mDNS port, so this peer hears no announcement. */
+  | { readonly type: 'mdns-port-taken' }
   | { readonly type: 'other-mesh'; readonly mesh: string; readonly host: string }
   /**
    * Another process has this peer's identity. `mustStop` is true if the local process started later, and so has to

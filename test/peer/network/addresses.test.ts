@@ -1,10 +1,12 @@
-import { Socket } from 'node:dgram';
+import { createSocket, Socket } from 'node:dgram';
+import { once } from 'node:events';
 import os, { type NetworkInterfaceInfo } from 'node:os';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createSubnetMatcher, sortForDialing } from '../../../src/peer/network/dialing/dial-order.ts';
 import { raceDials } from '../../../src/peer/network/dialing/race.ts';
 import type { DialOptions } from '../../../src/peer/network/dialing/transports.ts';
 import { LanSocket, lanSourceAddresses } from '../../../src/peer/network/discovery/multicast.ts';
+import { waitFor } from '../../support/wait.ts';
 
 const entry = (cidr: string): NetworkInterfaceInfo =>
   ({
@@ -63,6 +65,28 @@ describe('mDNS', () => {
       vi.restoreAllMocks();
     }
   });
+});
+
+it('reports an mDNS port that another program holds, and takes it once it is free', async () => {
+  const holder = createSocket('udp4').bind(0, '127.0.0.1');
+  await once(holder, 'listening');
+  // Other tests and programs need the real port.
+  const { bind } = Socket.prototype;
+  const { port } = holder.address();
+  const spy = vi.spyOn(Socket.prototype, 'bind').mockImplementation(function (this: Socket, ...args: unknown[]) {
+    return Reflect.apply(bind, this, args[0] === 5353 ? args.with(0, port) : args);
+  });
+  onTestFinished(() => spy.mockRestore());
+  const socket = new LanSocket(['127.0.0.1'], () => {});
+  onTestFinished(() => socket.destroy());
+  await waitFor('the port is reported', () => socket.isPortTaken());
+  await holder[Symbol.asyncDispose]();
+  socket.updateInterfaces({ lo });
+  await waitFor('the port is bound', () => !socket.isPortTaken());
+
+  spy.mockClear();
+  socket.updateInterfaces({ lo });
+  expect(spy).not.toHaveBeenCalled();
 });
 
 describe('trying several addresses at once', () => {

@@ -92,6 +92,10 @@ export class LanDiscovery {
     return this.socket.sendErrorCode();
   }
 
+  isPortTaken(): boolean {
+    return this.socket.isPortTaken();
+  }
+
   stop(): void {
     if (this.queryTimer !== null) clearTimeout(this.queryTimer);
     this.socket.destroy();

@@ -57,6 +57,7 @@ export class LanSocket {
   private readonly listeners: { readonly event: 'query' | 'response'; readonly listener: Listener }[] = [];
   /** Maps each sending socket to its error code, if the OS blocked its last query. */
   private readonly sendErrors = new Map<MulticastDNS, string>();
+  private hasBindFailed = false;
   private changeListener: () => void = () => {};
   private sourceAddresses: readonly string[];
   private sockets: Sockets;
@@ -96,6 +97,11 @@ export class LanSocket {
     return this.sendErrors.values().next().value ?? null;
   }
 
+  /** Whether another program holds the mDNS port, and does not share it. */
+  isPortTaken(): boolean {
+    return this.hasBindFailed;
+  }
+
   private recordSendResult(sender: MulticastDNS, error: NodeJS.ErrnoException | null): void {
     const code = error?.code ?? '';
     if (blockedErrorCodes.includes(code) && this.sockets.senders.includes(sender)) this.sendErrors.set(sender, code);
@@ -106,10 +112,10 @@ export class LanSocket {
     for (const sender of this.sockets.senders) sender.respond(answers);
   }
 
-  /** Reopens the sockets if this PC's interfaces have changed. */
+  /** Reopens the sockets if this PC's interfaces have changed, or if the port may be free by now. */
   updateInterfaces(interfaces: NetworkInterfaces): void {
     const current = this.fixedSourceAddresses ?? lanSourceAddresses(interfaces);
-    if (current.join() === this.sourceAddresses.join()) return;
+    if (current.join() === this.sourceAddresses.join() && !this.hasBindFailed) return;
     this.sourceAddresses = current;
     this.destroy();
     this.sendErrors.clear();
@@ -129,6 +135,12 @@ export class LanSocket {
         .filter(isIPv6)
         .map((sourceAddress) => this.withErrorReporting(createIpv6Receiver(sourceAddress), `${sourceAddress}: `)),
     ];
+    let unboundCount = receivers.length;
+    for (const receiver of receivers)
+      receiver.on('ready', () => {
+        unboundCount -= 1;
+        if (unboundCount === 0) this.hasBindFailed = false;
+      });
     for (const { event, listener } of this.listeners)
       for (const receiver of receivers) receiver.on(event as string, listener);
     // With `bind: false`, each sender gets its own port and does not receive a copy of every incoming packet.
@@ -145,6 +157,7 @@ export class LanSocket {
   /** Reports a socket's OS errors. Ignores malformed packets from the network. */
   private withErrorReporting(socket: MulticastDNS, prefix: string): MulticastDNS {
     const onError = (error: NodeJS.ErrnoException): void => {
+      this.hasBindFailed ||= error.syscall === 'bind' && error.code === 'EADDRINUSE';
       // Ignore EADDRINUSE on joining the multicast group: an interface that only changed its address has joined
       // already.
       const isAlreadyJoined = error.syscall === 'addMembership' && error.code === 'EADDRINUSE';
