@@ -130,7 +130,7 @@ describe('peer run', () => {
     expect(code).toBe(1);
     expect(stdout).toMatch(/\nasks: Which greeting\?\n$/);
     expect((await runCli(['task', idIn(stdout)], home)).stdout).toContain(
-      '`peer start --background --executor command --command CMD`',
+      /peer start .* --command .*/.exec(stderr)?.[0],
     );
     const commands = (stderr.match(/(?<=^ {2}peer ).*/gm) ?? []).map(splitLikeShell);
     expect(commands.map(([name]) => name)).toEqual(['init', 'start', 'answer']);

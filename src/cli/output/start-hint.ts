@@ -17,26 +17,32 @@ async function isDiskFull({ env }: Context): Promise<boolean> {
   return (await findFullDisk(env)) !== null;
 }
 
-async function listStartCommands({ env }: Context, agentFlags: AgentFlags): Promise<readonly string[]> {
+export const toAgentArgs = (flags: AgentFlags): readonly string[] =>
+  agentFlagNames.flatMap((name) => (flags[name] === undefined ? [] : [`--${name}`, `${flags[name]}`]));
+
+async function listStartCommands({ env }: Context, agentArgs: readonly string[]): Promise<readonly string[]> {
   const { loadMesh } = await import('../../peer/home/mesh.ts');
-  const options = agentFlagNames.flatMap((name) =>
-    agentFlags[name] === undefined ? [] : [`--${name}`, quoteIfNeeded(`${agentFlags[name]}`)],
-  );
   // `peer start` refuses to make a mesh if it finds another one nearby.
   const init = (await loadMesh(locateHome(env), env)) === null ? ['peer init'] : [];
-  return [...init, ['peer start --background', ...options].join(' ')];
+  return [...init, ['peer start --background', ...agentArgs.map((arg) => quoteIfNeeded(arg))].join(' ')];
 }
 
-/** `peer run` does not save its `--command`, so a peer that is started later would have no agent, or another one. */
-async function findUnsavedAgentFlags(context: Context, tasks: readonly TaskJson[]): Promise<AgentFlags> {
+/** `peer start` does not reuse the flags of `peer run`, so without them it would have no agent, or another one. */
+async function findUnsavedAgentFlags(context: Context, tasks: readonly TaskJson[]): Promise<readonly string[]> {
+  const { loadRunFlags } = await import('../start/run-flags.ts');
+  const ofRun = await loadRunFlags(
+    locateHome(context.env),
+    tasks.map(({ id }) => id),
+  );
+  if (ofRun !== undefined) return ofRun;
   const executor = tasks
     .flatMap(({ attempts }) => AgentNames.filter((name) => name === attempts.at(-1)?.agent))
     .find(runsCommand);
-  if (executor === undefined) return {};
+  if (executor === undefined) return [];
   const { loadConfig } = await import('../../peer/home/config.ts');
   const config = await loadConfig(locateHome(context.env)).catch(() => null);
   const command = config?.command ?? (await loadSavedStartFlags(context)).command;
-  return command === undefined ? { executor: [executor], command: 'CMD' } : {};
+  return command === undefined ? toAgentArgs({ executor: [executor], command: 'CMD' }) : [];
 }
 
 /** Says what must come before `peer answer` or `peer retry` for these tasks while no peer runs. */
@@ -75,7 +81,10 @@ export async function formatContinueSteps(
 ): Promise<string> {
   const steps = tasks.map(nextStepOf);
   const goals = [...new Set(steps.map(({ goal }) => goal))].join(' and ');
-  const commands = [...(await listStartCommands(context, agentFlags)), ...steps.map(({ command }) => command)];
+  const commands = [
+    ...(await listStartCommands(context, toAgentArgs(agentFlags))),
+    ...steps.map(({ command }) => command),
+  ];
   return [
     `To ${goals}, ${(await isDiskFull(context)) ? `${fullDiskHint}. Then ` : ''}run these commands in this order:`,
     ...commands.map((command) => `  ${command}`),

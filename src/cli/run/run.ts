@@ -25,7 +25,14 @@ import { type Context, clientOf } from '../context.ts';
 import type { FollowGuard } from '../follow/follow.ts';
 import { rejectOnInterrupt } from '../follow/interrupt.ts';
 import { withProgress } from '../output/progress.ts';
-import { type AgentFlags, agentFlagNames, canBeContinued, formatContinueSteps } from '../output/start-hint.ts';
+import {
+  type AgentFlags,
+  agentFlagNames,
+  canBeContinued,
+  formatContinueSteps,
+  toAgentArgs,
+} from '../output/start-hint.ts';
+import { saveRunFlags } from '../start/run-flags.ts';
 import { submitRequests } from '../submit.ts';
 import { parseSubmitFlags, type SubmitFlags } from '../submit-flags.ts';
 import { answerPull, fetchWaitingWork, type NumberedRequest } from './answer-pull.ts';
@@ -161,8 +168,12 @@ async function runAlone(
   const tasks = [...followedTasks.values()];
   if (context.isTerminal) for (const hint of tasks.slice(-1).flatMap(readingHints)) context.err(hint);
   const unfinishedTasks = tasks.filter(canBeContinued);
-  if (unfinishedTasks.length > 0) context.err(await formatContinueSteps(context, unfinishedTasks, submitFlags));
-  else if (context.isTerminal) context.err(await nextStepHint(context, finalExitCode));
+  if (unfinishedTasks.length > 0) {
+    const taskIds = unfinishedTasks.map(({ id }) => id);
+    // A full disk must not cost the advice.
+    await saveRunFlags(locateHome(context.env), taskIds, toAgentArgs(submitFlags)).catch(() => {});
+    context.err(await formatContinueSteps(context, unfinishedTasks, submitFlags));
+  } else if (context.isTerminal) context.err(await nextStepHint(context, finalExitCode));
 }
 
 function readingHints(task: TaskJson): readonly string[] {

@@ -20,6 +20,8 @@ export interface Home {
   readonly config: string;
   /** The options of the last `peer start`, reused at the next start unless config.json overrides them. */
   readonly lastOptions: string;
+  /** The agent flags of `peer run` for its unfinished tasks. They are only shown in hints. */
+  readonly runFlags: string;
   /** Marker file that exists while the user has paused this PC. */
   readonly pauseMarker: string;
   /**
@@ -109,6 +111,7 @@ export function locateHome(env: Environment): Home {
     mesh: join(folder, 'mesh.json'),
     name: join(folder, 'name'),
     config: join(folder, 'config.json'),
+    runFlags: join(folder, 'run-flags.json'),
     lastOptions: join(folder, 'last-options.json'),
     pauseMarker: join(folder, 'paused'),
     sandboxMarker: join(folder, 'had-sandbox'),
