@@ -2,6 +2,7 @@
 
 import { randomUUID } from 'node:crypto';
 import { join, posix } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { shellQuote } from '../../base/console-text.ts';
 import { isInsideClone } from '../../base/files/inspect.ts';
 import { readRegularFile } from '../../base/files/regular-file.ts';
@@ -56,6 +57,7 @@ export class StepRunner {
   readonly #outcomes: Record<string, object> = {};
   /** They undo what earlier steps have done to sources, newest first. Until the tests, a check may want to see that. */
   #restoreLines: readonly string[] = [];
+  #previousStep: Step | null = null;
   #toleratedFailure: CommandResult['failure'] = null;
 
   constructor(
@@ -80,7 +82,9 @@ export class StepRunner {
     if (role === 'test') await this.restoreSources(deadline);
     const ended =
       step.type === 'command' ? this.#runCommand(step, deadline) : this.#runScript(step, deadline, keepsSources);
-    return { id, name, folder, role, tests: null, ...(await ended) };
+    const result = { id, name, folder, role, tests: null, ...(await ended) };
+    this.#previousStep = step;
+    return result;
   }
 
   async restoreSources(deadline: Deadline): Promise<void> {
@@ -170,7 +174,8 @@ export class StepRunner {
       report('failure', {});
       return step.mayFail ? ({ type: 'skipped' } as const) : ({ type: 'failed', failure } as const);
     }
-    if (rest.script === null) {
+    const asBuild = { folder: step.folder, line: script.trim() };
+    if (rest.script === null || (this.#endsJobAfterBuild(step) && checkout.hasBuilt(asBuild))) {
       report('success', {});
       return { type: 'passed' } as const;
     }
@@ -192,6 +197,7 @@ export class StepRunner {
     const changed = (await read('changed')).split('\0').filter(Boolean);
     const restored = changed.filter(decidesTests);
     if (restored.length > 0) this.#restoreLines = [restoreLine(stepDir, restored), ...this.#restoreLines];
+    if (failure === null && !step.isBackground && this.#restoreLines.length === 0) checkout.noteBuilt(asBuild);
     // The tests of this very step have not seen what it has overwritten.
     const overwrittenPaths = changed.filter((path) => step.role === 'test' || !restored.includes(path));
     if (failure !== null && step.mayFail && failure.exitCode !== null) this.#toleratedFailure = failure;
@@ -211,6 +217,13 @@ export class StepRunner {
       ),
       overwrittenPaths,
     };
+  }
+
+  /** Whether nothing but the tests lies between their build and this step, and no later step needs what it builds. */
+  #endsJobAfterBuild({ id, env }: ScriptStep): boolean {
+    const previous = this.#previousStep;
+    const isAfterBuild = previous?.type === 'command' && isDeepStrictEqual(previous.env, env);
+    return isAfterBuild && this.#job.steps.at(-1)?.id === id;
   }
 
   /** Runs a script from a file. The line starts at the top of the clone. */

@@ -47,6 +47,17 @@ test('the old tests and the proof run without the steps that only lint or print'
     expect(on(place, ran)).toEqual(['sh -n Makefile', 'touch made', 'make test'].map((name) => `${place}: ${name}`));
 });
 
+test.each([
+  [['make build', 'make test'], 1],
+  [['make test', 'make build'], 1],
+  [['make test', { run: 'make build', env: { CFLAGS: '-Werror' } }], 2],
+  [['make test', 'make build', 'test -e built'], 2],
+])('the steps %j build %i times', async (steps, count) => {
+  const Makefile = `${projectIn('').Makefile}build:\n\ttouch built\n`;
+  const { type, ran } = await verify({ ...projectIn(''), Makefile, ...workflow({ ci: job(steps) }) }, { 'a.c': 'sum' });
+  expect([type, on('change: make build', ran).length]).toEqual(['passed', count]);
+});
+
 test('the proof ends at its first failed test, and the old tests do not', async () => {
   const { proof, ran } = await verify({ ...projectIn('a/'), ...projectIn('b/') }, { ...fixIn('a/'), ...fixIn('b/') });
   expect([proof, on('proof', ran).length, on('old tests', ran).length]).toEqual(['fails-without', 1, 2]);

@@ -24,6 +24,9 @@ import { canRun, type Deadline, Shell, type ShellOptions } from '../shell/shell.
 import { compilesC } from '../tools/ccache.ts';
 import { type Toolchain, withToolchain } from '../tools/toolchain.ts';
 
+type BuildLine = Pick<ProjectCommand, 'folder' | 'line'>;
+const toBuildKey = ({ folder, line }: BuildLine): string => `${folder} ${line}`;
+
 export interface CheckoutOptions extends ShellOptions, WarmCheckoutOptions {
   /** The tracked files before the agent's changes. Set this if the clone already contains some of those changes. */
   readonly baselineFiles?: readonly GitFileEntry[];
@@ -95,6 +98,7 @@ export abstract class Checkout implements AsyncDisposable {
   protected readonly options: InspectedView;
   protected readonly warm: WarmCheckout;
   readonly #builds = new Map<string, CommandFailure | null>();
+  readonly #passedLines = new Set<string>();
   readonly #baseTree: Tree | null;
 
   constructor(options: InspectedView) {
@@ -249,8 +253,19 @@ export abstract class Checkout implements AsyncDisposable {
     return null;
   }
 
+  /** Whether this very line has passed as a detected build. */
+  hasBuilt(command: BuildLine): boolean {
+    return this.#builds.get(toBuildKey(command)) === null;
+  }
+
+  /** Notes a step of CI that has passed, so that a detected build with the same line does not repeat it. */
+  noteBuilt(command: BuildLine): void {
+    this.#passedLines.add(toBuildKey(command));
+  }
+
   async #buildOnce(command: ProjectCommand, activate: (command: ProjectCommand) => ProjectCommand, deadline: Deadline) {
-    const key = `${command.folder} ${command.line}`;
+    const key = toBuildKey(command);
+    if (this.#passedLines.has(key)) return null;
     const startedAt = performance.now();
     if (!this.#builds.has(key)) this.#builds.set(key, await this.shell.run('build', activate(command), deadline));
     this.buildMs += performance.now() - startedAt;
