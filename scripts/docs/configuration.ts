@@ -99,6 +99,7 @@ const stateFolder: Readonly<Record<Exclude<keyof Home, 'folder'>, string>> = {
   pauseMarker: internal,
   sandboxMarker: internal,
   sentNotifications: internal,
+  runFlags: internal,
   knownPulls: internal,
   legacyPulls: internal,
   idlePulls: internal,

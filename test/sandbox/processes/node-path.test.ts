@@ -16,7 +16,7 @@ test('a deleted Node costs no attempt, and asks for a restart', async () => {
   vi.stubEnv('PATH', '/nonexistent/bin');
   expect(await nodeMounts([]).catch((error) => errorToAttemptResult(error, null, false))).toMatchObject({
     type: 'refused',
-    cause: { fixes: [expect.stringContaining('restart the peer')] },
+    why: { fixes: [expect.stringContaining('restart the peer')] },
   });
 });
 

@@ -26,14 +26,14 @@ describe('no agent is paid for a check', () => {
     await followed.look();
     await followed.look(minute);
     expect([followed.tasks, followed.said()]).toEqual([[], [expect.stringContaining('a quota of its service')]]);
-    expect(followed.told.at(-1)).toMatchObject({ checks: 'failed' });
+    expect(followed.told).toMatchObject({ checks: 'failed' });
   });
 
   test('that was skipped, which does not count as CI that has passed', async () => {
     await using followed = await Followed.start();
     followed.github.discussion().check(followed.head(), [{ ...failed, conclusion: 'skipped' }]);
     await followed.look();
-    expect([followed.tasks, followed.told.at(-1)]).toMatchObject([[], { checks: null }]);
+    expect([followed.tasks, followed.told]).toMatchObject([[], { checks: null }]);
   });
 
   test.each([

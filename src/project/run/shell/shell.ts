@@ -5,6 +5,7 @@ import { delimiter, join } from 'node:path';
 import { cleanUp } from '../../../base/files/remove.ts';
 import { stripControlCharacters } from '../../../base/lines.ts';
 import { run } from '../../../base/processes/run.ts';
+import { isMac } from '../../../base/systems/macos.ts';
 import type { ProjectCommand } from '../../../ecosystems/ecosystem.ts';
 import {
   formatElapsed,
@@ -67,7 +68,7 @@ const lowerPriorityScript = `{
 const buildCheckEnvironment = (tmpDir: string): Record<string, string> => ({
   // A service may lack both. `glob -c` needs a shell, and Ruby reads files as ASCII without a locale.
   SHELL: '/bin/sh',
-  LANG: process.platform === 'darwin' ? 'en_US.UTF-8' : 'C.UTF-8',
+  LANG: isMac ? 'en_US.UTF-8' : 'C.UTF-8',
   ...buildAgentEnvironment(tmpDir),
   // `tput` fails without a known terminal, and programs change their output for `dumb`.
   TERM: 'xterm',
