@@ -33,6 +33,7 @@ import { defaultTiming } from '../../src/protocol/timing.ts';
 import { Limits } from '../../src/protocol/values/limits.ts';
 import { minFreeBytes as minFreeMemoryBytes } from '../../src/sandbox/limits/limits.ts';
 import { attentionPeriodMs, pullTrackingMs } from '../../src/view/groups.ts';
+import { maxDependencies } from '../../src/watch/blocked/parse-dependencies.ts';
 import { maxCommandAgeMs } from '../../src/watch/commands/horizon.ts';
 import { rebaseTimeoutMs } from '../../src/watch/follow-up/plan/bot-updates.ts';
 import { quietBaseMs } from '../../src/watch/follow-up/plan/line/arrange.ts';
@@ -75,6 +76,7 @@ limit only if its row names a setting.
 | Time that a PC stays unfit for a repository | [${duration(defaultTiming.checkFaultMs)}](../guides/placement.md#unfit-pcs) | |
 | Messages that you can send to a working agent | ${Limits.notes} for each task | |
 | Unfinished tasks submitted from one PC | ${Limits.openTasks} | |
+| Dependencies in an issue's description | [${maxDependencies}](comments-and-labels.md#dependencies-in-a-description) | |
 | Parts in a plan | [2 to ${Limits.parts}](../guides/parts.md#split-an-issue-into-several-pull-requests) | |
 | Schedules in one repository | [${maxSchedules}](../guides/schedules.md#how-schedules-run) | |
 | Shortest time between two runs of a schedule | [1 hour](../guides/schedules.md#how-schedules-run) | |

@@ -17,3 +17,6 @@ export const isSameRepository = (a: RepositoryName, b: RepositoryName): boolean 
 /** Returns `#5`, or `acme/tools#5` if the issue is not in the repository `from`. */
 export const referenceTo = ({ repository, number }: IssueName, from: RepositoryName): string =>
   `${isSameRepository(repository, from) ? '' : slugOf(repository)}#${number}`;
+
+export const isSameIssue = (a: IssueName, b: IssueName): boolean =>
+  a.number === b.number && isSameRepository(a.repository, b.repository);

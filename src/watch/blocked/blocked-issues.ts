@@ -1,16 +1,24 @@
 import { nullIfRefused } from '../../forge/errors.ts';
 import { type IssueName, isSameRepository, type RepositoryName, referenceTo } from '../../forge/names.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
-import type { ClosingPull, Tracker } from '../../forge/tracker.ts';
+import type { ClosingPull, Issue } from '../../forge/tracker.ts';
 import { isBranchForIssue } from '../../protocol/task/branch-names.ts';
 import type { TaskKey } from '../../protocol/values/ids.ts';
 import { setBounded } from '../../protocol/values/set-bounded.ts';
 import { issueKey } from '../../protocol/values/task-key.ts';
 import { canQuote } from '../comments.ts';
 import { type IssueRound, latestOf } from '../tasks/rounds.ts';
+import { DescribedDependencies } from './described-dependencies.ts';
 
 interface Rounds {
   rounds(key: TaskKey): readonly IssueRound[];
+}
+
+export interface Blockage {
+  /** Names such as `#5`, which may stand in a comment on the issue. */
+  readonly blockers: readonly string[];
+  /** Set if the issue waits for itself. Each of these issues waits for the next, and the last for the first. */
+  readonly cycle?: readonly number[];
 }
 
 /** Asking for the pull requests that close an issue is expensive. */
@@ -23,21 +31,59 @@ export class Blockers {
   readonly #mesh: Rounds;
   readonly #now: () => number;
   readonly #closingPulls = new Map<number, { readonly at: number; readonly pulls: readonly ClosingPull[] }>();
+  readonly #described: DescribedDependencies;
+  /** By waiting issue: its blockers in this repository. */
+  readonly #waitsFor = new Map<number, readonly number[]>();
+  #lastMergeAt = 0;
 
   constructor(forge: ForgeRepository, mesh: Rounds, now: () => number) {
     this.#forge = forge;
     this.#mesh = mesh;
     this.#now = now;
+    this.#described = new DescribedDependencies(forge, now);
   }
 
-  /** Returns names such as `#5`, which may stand in a comment on the issue. @throws ForgeError */
-  async list(issue: number): Promise<readonly string[]> {
+  /** A closing or a new label counts at once, and not only when the cache expires. */
+  notice(events: readonly { readonly issue: number }[]): void {
+    for (const { issue } of events) this.#described.invalidate(issue);
+  }
+
+  /** Called before the waiting issues are read. `lastMergeAt` covers the mesh's pull requests in all repositories. */
+  refresh(isWaiting: (issue: number) => boolean, lastMergeAt: number): void {
+    for (const issue of this.#waitsFor.keys()) if (!isWaiting(issue)) this.#waitsFor.delete(issue);
+    if (lastMergeAt !== this.#lastMergeAt) this.#described.clear();
+    this.#lastMergeAt = lastMergeAt;
+  }
+
+  /** Without `current`, the description may come from the cache. @throws ForgeError */
+  async read(issue: number, current?: Issue): Promise<Blockage> {
+    if (current !== undefined) this.#described.update(issue, current);
+    const blockers = await this.#fetch(issue);
     const names = new Set<string>();
-    for (const blocker of await this.#fetch(issue)) {
+    for (const blocker of blockers) {
       const isQuotable = await canQuote(this.#forge, blocker.repository);
       names.add(isQuotable ? referenceTo(blocker, this.#forge.name) : 'work in a private repository');
     }
-    return [...names];
+    const local = blockers.flatMap(({ repository, number }) =>
+      isSameRepository(repository, this.#forge.name) ? number : [],
+    );
+    this.#waitsFor.set(issue, local);
+    const cycle = this.#findCycle(issue);
+    return { blockers: [...names], ...(cycle && { cycle }) };
+  }
+
+  /** Returns the shortest cycle that starts at the issue, by a breadth-first search. */
+  #findCycle(issue: number): readonly number[] | null {
+    const reachedFrom = new Map<number, number | undefined>([[issue, undefined]]);
+    for (const waiting of reachedFrom.keys()) {
+      const blockers = this.#waitsFor.get(waiting) ?? [];
+      for (const blocker of blockers) if (!reachedFrom.has(blocker)) reachedFrom.set(blocker, waiting);
+      if (!blockers.includes(issue)) continue;
+      const cycle: number[] = [];
+      for (let last: number | undefined = waiting; last !== undefined; last = reachedFrom.get(last)) cycle.push(last);
+      return cycle.reverse();
+    }
+    return null;
   }
 
   #roundsOf(number: number, repository = this.#forge.name): readonly IssueRound[] {
@@ -57,7 +103,7 @@ export class Blockers {
     // A forge leaves an issue open if its pull request was merged into another branch than the default one.
     const isMerged = ({ number, repository }: IssueName): boolean =>
       latestOf(this.#roundsOf(number, repository))?.merged === 'named-base';
-    const blockers = await listOpenBlockers(tracker, issue);
+    const blockers = await listOpenBlockers(this.#forge, issue, this.#described);
     return [...blockers.filter((blocker) => !isMerged(blocker)), ...cached.pulls.filter((pull) => !isOwnPull(pull))];
   }
 }
@@ -77,10 +123,19 @@ export async function isClosedByOwnMerge(forge: ForgeRepository, number: number,
   return pull === null || forge.isOwnAccount(pull.author, pull.openedAt);
 }
 
-/** Returns the open issues that must be closed first: the issue's dependencies and sub-issues. */
-export async function listOpenBlockers(tracker: Tracker, issue: number): Promise<readonly IssueName[]> {
-  const lists = await Promise.all([tracker.listBlockers(issue), tracker.listSubIssues?.(issue) ?? []]);
-  return lists.flat().filter(({ state }) => state === 'open');
+/** Returns the open issues that must be closed first: the linked and the described dependencies, and the sub-issues. */
+export async function listOpenBlockers(
+  forge: ForgeRepository,
+  issue: number,
+  described = new DescribedDependencies(forge, Date.now),
+): Promise<readonly IssueName[]> {
+  const { tracker } = forge;
+  const [linked, subIssues, inDescription] = await Promise.all([
+    tracker.listBlockers(issue),
+    tracker.listSubIssues?.(issue) ?? [],
+    described.listOpen(issue),
+  ]);
+  return [...[...linked, ...subIssues].filter(({ state }) => state === 'open'), ...inDescription];
 }
 
 export const toReferences = (issues: readonly IssueName[], from: RepositoryName): readonly string[] => [

@@ -1,7 +1,9 @@
 /** A waiting issue says so in its progress comment. That comment is also how every PC knows that the issue waits. */
+
 import { pluralize } from '../../base/console-text.ts';
 import type { MarkedComment } from '../../forge/comments.ts';
 import { blockedMarker, progressMarker } from '../../forge/text/marker.ts';
+import type { Blockage } from './blocked-issues.ts';
 
 /** Formats blockers as `waits until #5 and #6 are closed`. */
 export const formatBlockers = (blockers: readonly string[]): string =>
@@ -12,10 +14,19 @@ const toProgressComment = (text: string): MarkedComment => ({
   body: `${progressMarker}\n${text}`,
 });
 
-export const toWaitNotice = (blockers: readonly string[]): MarkedComment =>
-  toProgressComment(
-    `${blockedMarker}\n**issue-mesh** ${formatBlockers(blockers)}.\n\nTo start now, comment \`/peer\`.`,
-  );
+export function toWaitNotice({ blockers, cycle }: Blockage): MarkedComment {
+  const paragraphs = [
+    `${blockedMarker}\n**issue-mesh** ${formatBlockers(blockers)}.`,
+    ...(cycle === undefined ? [] : [formatCycle(cycle)]),
+    'To start now, comment `/peer`.',
+  ];
+  return toProgressComment(paragraphs.join('\n\n'));
+}
+
+function formatCycle(cycle: readonly number[]): string {
+  const path = [...cycle, cycle[0]].map((issue) => `#${issue}`).join(' → ');
+  return `These issues wait for each other, so none of them can start: ${path}. Remove one of these dependencies.`;
+}
 
 /** An older poller reads it as a notice about blockers, finds none, and starts the issue. */
 export const toQueueNotice = (maxOpen: number): MarkedComment =>

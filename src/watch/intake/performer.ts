@@ -83,7 +83,7 @@ export class Performer {
         break;
       }
       case 'wait':
-        await this.#write(number, toWaitNotice(action.blockers));
+        await this.#write(number, toWaitNotice(action));
         await this.#react(action.command, null);
         break;
       case 'queue':

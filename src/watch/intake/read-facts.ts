@@ -166,8 +166,11 @@ async function lookUp(
   switch (query.topic) {
     case 'labels':
       return { labels: (await forge.tracker.fetchIssue(issue)).labels };
-    case 'blockers':
-      return { blockers: await blockers.list(issue) };
+    case 'blockers': {
+      // The issue may start now, so its description must be current. The same request answers for the labels.
+      const current = await forge.tracker.fetchIssue(issue);
+      return { ...(await blockers.read(issue, current)), labels: current.labels };
+    }
     case 'closer':
       return { isClosedByOwnMerge: await isClosedByOwnMerge(forge, issue, roundsOf(mesh, issueKey(watch(), issue))) };
     case 'pull':

@@ -32,6 +32,8 @@ interface Look {
   /** What the last decision was made from. Null if the issue must be decided again. */
   version: string | null;
   reason?: Reason;
+  /** The cycle of dependencies that the issue's notice shows. */
+  cycle?: readonly number[] | undefined;
   /** When the request that waits was made. */
   waitsSince?: number;
   /** Set if its label is due, once the more urgent and the older labels have had their turn. */
@@ -100,11 +102,12 @@ export class Reconciler {
    * ends. Only this method gives turns, so a new label never overtakes an older one of the same priority.
    */
   async reconcileWaiting(): Promise<void> {
-    const { forge, mesh, now } = this.#sources;
+    const { forge, mesh, blockers, now } = this.#sources;
     const needsTurn = (look: Look): boolean => look.awaitsTurn === true || look.reason?.type === 'mesh-full';
     const waiting = [...this.#looks].filter(([, look]) => needsTurn(look) || isHeld(look));
     if (waiting.length === 0 || isFull(mesh)) return;
     const pulls = listPulls(this.#sources);
+    blockers.refresh((issue) => isHeld(this.#looks.get(issue)), findLastMergeTime(mesh));
     let turnCount = 0;
     const hasTurn = (): boolean => turnCount < maxTurnsPerPoll && hasQuotaForTurns(forge.server, now());
     let isSlotFree = hasFreeSlot(readSlots(this.#sources));
@@ -222,9 +225,10 @@ export class Reconciler {
 
   /** Reading the timeline again would cost requests for the permissions of its authors. */
   async #isStillBlocked(number: number, pulls: MeshPulls): Promise<boolean> {
-    const { version, reason, awaitsTurn } = this.#looks.get(number) ?? {};
+    const { version, reason, cycle, awaitsTurn } = this.#looks.get(number) ?? {};
     if (reason?.type !== 'blocked' || awaitsTurn || version !== this.#versionOf(number, pulls)) return false;
-    return `${await this.#sources.blockers.list(number)}` === `${reason.blockers}`;
+    const current = await this.#sources.blockers.read(number);
+    return `${current.blockers}` === `${reason.blockers}` && `${current.cycle}` === `${cycle}`;
   }
 
   async #look(number: number, pulls: MeshPulls, hasTurn: boolean): Promise<void> {
@@ -267,7 +271,8 @@ export class Reconciler {
       awaitsTurn: true as const,
       ...(isHeld(last) && { reason: last?.reason ?? reason }),
     };
-    this.#looks.set(number, { version: isSettled ? version : null, reason, ...waitsSince, ...turn });
+    const { cycle } = reading.lookups;
+    this.#looks.set(number, { version: isSettled ? version : null, reason, cycle, ...waitsSince, ...turn });
   }
 
   /** If its command is gone, a pull request is followed until the follower has cancelled its agent. */
@@ -291,3 +296,8 @@ export class Reconciler {
 const isHeld = (look: Look | undefined): boolean => look?.reason?.type === 'blocked' || look?.reason?.type === 'queued';
 
 const isReaction = ({ type }: Action): boolean => type === 'accept' || type === 'ignore';
+
+function findLastMergeTime(mesh: Sources['mesh']): number {
+  const tasks = mesh.view().tasks();
+  return Math.max(0, ...tasks.map(({ pull }) => (pull?.state === 'merged' ? (pull.endedAt ?? pull.at) : 0)));
+}

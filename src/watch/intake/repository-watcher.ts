@@ -178,6 +178,7 @@ export class RepositoryWatcher {
     news.commit((issue) => this.#reconciler.isWaiting(issue));
     this.#listsVersion = version;
     this.#reconciler.notice([...news.events, ...news.comments]);
+    this.#sources.blockers.notice(news.events);
     this.#rereads.notice([...news.events, ...news.comments.filter(({ body }) => !isByMesh(body))]);
     const areAllSettled = await this.#reconciler.reconcile();
     this.lastPollAt = this.#now();

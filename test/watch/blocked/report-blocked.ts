@@ -9,6 +9,6 @@ export async function reportBlocked(setup: Setup, issue: number, blockers: reado
   const forge = setup.repository();
   const open = await forge.tracker.fetchIssue(issue);
   forge.tracker.listBlockers = async () => blockers.map((blocker) => ({ ...open, ...blocker }));
-  const names = await new Blockers(forge, { rounds: () => [] }, Date.now).list(issue);
-  await new MeshComments(forge).ensure(issue, toWaitNotice(names));
+  const blockage = await new Blockers(forge, { rounds: () => [] }, Date.now).read(issue);
+  await new MeshComments(forge).ensure(issue, toWaitNotice(blockage));
 }

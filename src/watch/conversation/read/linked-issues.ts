@@ -1,7 +1,8 @@
 import { nullIfInaccessible, nullIfRefused } from '../../../forge/errors.ts';
-import { type IssueName, isSameRepository, referenceTo, slugOf } from '../../../forge/names.ts';
+import { type IssueName, isSameIssue, isSameRepository, referenceTo, slugOf } from '../../../forge/names.ts';
 import type { ForgeRepository } from '../../../forge/server.ts';
 import { visibleProse, visibleText, visibleTitle } from '../../../forge/text/issue-text.ts';
+import { findMentions } from '../../../forge/text/mentions.ts';
 import type { Issue } from '../../../forge/tracker.ts';
 import { cutMiddle } from '../../../protocol/task/excerpt.ts';
 import { bodyOf, isPost, type Passage, PassageIds, toPassage } from '../../../protocol/task/passages.ts';
@@ -111,23 +112,4 @@ async function fetchSubIssueList(forge: ForgeRepository, writers: Writers, { num
     lines.push(`- ${referenceTo(part, forge.name)} (${part.state}): ${title}`);
   }
   return lines.length === 0 ? null : ['--- Sub-issues ---', ...lines].join('\n');
-}
-
-const isSameIssue = (a: IssueName, b: IssueName): boolean =>
-  a.number === b.number && isSameRepository(a.repository, b.repository);
-
-/** Finds issue references: `#5`, `acme/api#5`, or the URL of an issue on this server. */
-function findMentions(text: string, forge: ForgeRepository): readonly IssueName[] {
-  const urlPattern = /(https?:\/\/[\w.:-]+(?:\/[\w.-]+)?)\/([\w.-]+)\/([\w.-]+)\/(?:issues|pulls?)\/(\d{1,9})\b/g;
-  const referencePattern = /(?<![\w/&.-])(?:([\w.-]+)\/([\w.-]+))?#(\d{1,9})\b/g;
-  const mentions = [
-    ...[...text.matchAll(urlPattern)].flatMap(([, server, owner = '', name = '', number]) =>
-      server === forge.server.url ? [{ repository: { owner, name }, number: Number(number) }] : [],
-    ),
-    ...[...text.matchAll(referencePattern)].map(([, owner, name, number]) => ({
-      repository: owner === undefined || name === undefined ? forge.name : { owner, name },
-      number: Number(number),
-    })),
-  ];
-  return mentions.filter((mention, index) => mentions.findIndex((other) => isSameIssue(mention, other)) === index);
 }

@@ -131,7 +131,7 @@ export async function fetchIssueWithBlockers(
 ): Promise<IssueSnapshot> {
   const [issue, blockers, pulls] = await Promise.all([
     fetchIssue(forge, number, { allComments }),
-    nullIfFailed(listOpenBlockers(forge.tracker, number)),
+    nullIfFailed(listOpenBlockers(forge, number)),
     nullIfFailed(forge.tracker.listClosingPulls(number)),
   ]);
   return {

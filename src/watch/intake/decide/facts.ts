@@ -1,6 +1,8 @@
 /** What `decideIssue` and `decidePull` know, and what they return. Everything in this folder is pure. */
+
 import type { TaskId, WallMs } from '../../../protocol/values/ids.ts';
 import type { Reason } from '../../../view/reason.ts';
+import type { Blockage } from '../../blocked/blocked-issues.ts';
 import { type Command, isMergeLabel } from '../../commands/command.ts';
 import type { Horizon } from '../../commands/horizon.ts';
 import type { ForbiddenCommand, Timeline } from '../../commands/timeline.ts';
@@ -26,7 +28,8 @@ export interface Lookups {
   /** The issue's labels. */
   readonly labels?: readonly string[];
   /** The open issues and pull requests that the issue waits for, such as `#5`. */
-  readonly blockers?: readonly string[];
+  readonly blockers?: Blockage['blockers'];
+  readonly cycle?: Blockage['cycle'];
   /** Whether the merge of the mesh's own pull request has closed the issue last. */
   readonly isClosedByOwnMerge?: boolean;
   readonly pulls?: Readonly<Record<number, PullState>>;
@@ -113,7 +116,7 @@ export type Action =
   | { readonly type: 'note'; readonly command: Command; readonly task: TaskId | undefined }
   /** Writes a stop or a resume into the record of the parts. */
   | { readonly type: 'steer'; readonly command: Command }
-  | { readonly type: 'wait'; readonly command: Command; readonly blockers: readonly string[] }
+  | ({ readonly type: 'wait'; readonly command: Command } & Blockage)
   /** Writes that the issue waits for a slot. */
   | { readonly type: 'queue'; readonly command: Command; readonly maxOpen: number }
   | { readonly type: 'stop-waiting' }

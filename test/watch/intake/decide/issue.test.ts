@@ -48,7 +48,7 @@ const recordOf = (at: WallMs, source: Command['source'], by = mesh) =>
   said(after(at), toStopRecord(commandAt(at, source), 'Stopped.').body, by);
 const answerTo = (at: WallMs, source: Command['source'], by = mesh) =>
   said(after(at), toAnswer(commandAt(at, source), 'No.').body, by);
-const waitNotice = (at: WallMs, by = mesh) => said(at, toWaitNotice(['#2']).body, by);
+const waitNotice = (at: WallMs, by = mesh) => said(at, toWaitNotice({ blockers: ['#2'] }).body, by);
 
 describe('only people with write access and allowed bots start work', () => {
   test.each<[string, Account | null, string | null]>([

@@ -1,0 +1,81 @@
+/**
+ * Finds what a description says that its issue depends on. A wrong guess keeps the issue from starting, so only
+ * references that directly follow "Depends on" or "Blocked by" count. This file is pure.
+ */
+import { type IssueName, isSameIssue } from '../../forge/names.ts';
+import { visibleProse } from '../../forge/text/issue-text.ts';
+import { findMentions, type MentionContext } from '../../forge/text/mentions.ts';
+import type { Issue } from '../../forge/tracker.ts';
+
+export const maxDependencies = 10;
+
+const keywordPattern = /^[*_]{0,3}(?:depends on|blocked by)(?![a-z\d])[*_:\s]*/i;
+const linePattern = /^( *)(?:(#{1,6} )|([-*+] |\d{1,9}[.)] ) *(?:\[([ x])\] )?)?(.*)$/is;
+/** In this order: a link, a remark in round or square brackets, and a word. */
+const tokenPattern = /\[[^[\]]*\]\(([^()\s]*)\)|(\((?:[^()]|\([^()]*\))*\)|\[[^[\]]*\])|[^\s,*<>([]+|[([]/g;
+const fillerPattern = /^(?:and|&|prs?|issues?)?:?$/i;
+
+interface ProseLine {
+  readonly type: 'heading' | 'item' | 'text';
+  readonly indent: number;
+  readonly isTicked: boolean;
+  readonly text: string;
+}
+
+export function parseDependencies(
+  issue: Pick<Issue, 'repository' | 'number' | 'body' | 'parent'>,
+  forge: MentionContext,
+): readonly IssueName[] {
+  const found: IssueName[] = [];
+  for (const list of findLists(toLines(issue.body)))
+    for (const reference of leadingReferences(list, forge)) {
+      if ([issue, issue.parent ?? issue, ...found].some((known) => isSameIssue(known, reference))) continue;
+      found.push(reference);
+      if (found.length === maxDependencies) return found;
+    }
+  return found;
+}
+
+function toLines(body: string): readonly ProseLine[] {
+  // `visibleProse` removes these tags, and keeps their text.
+  const prose = visibleProse(body.replace(/<\/?(?:del|s|strike)>/gi, '~~'));
+  const unstruck = prose.replace(/~~[^~]+~~|~(?=[^\s\d/])[^~\n]+~/g, '');
+  return unstruck.split('\n').map((line) => {
+    const [, indent = '', heading, bullet, box = ' ', text = ''] = linePattern.exec(line) ?? [];
+    const type = heading ? 'heading' : bullet ? 'item' : 'text';
+    return { type, indent: indent.length, isTicked: box !== ' ', text: text.trim() };
+  });
+}
+
+/** Yields the texts whose leading references count. A title is a line that has nothing but the keywords. */
+function* findLists(lines: readonly ProseLine[]): Iterable<string> {
+  let title: ProseLine | null = null;
+  for (const [index, line] of lines.entries()) {
+    if (line.text === '' || line.isTicked || line.text.startsWith('>')) continue;
+    if (title !== null && !belongsTo(title, line, lines[index - 1]?.text === '')) title = null;
+    if (title !== null) yield line.text;
+    for (const sentence of line.text.split(/(?<=[.!?][*_]{0,3}) +(?=[*_]{0,3}(?:depends|blocked) )/i))
+      if (keywordPattern.test(sentence)) yield sentence.replace(keywordPattern, '');
+    if (line.text.replace(keywordPattern, '') === '') title = line;
+  }
+}
+
+function belongsTo(title: ProseLine, { type, indent, text }: ProseLine, followsBlankLine: boolean): boolean {
+  // What follows "None", a rule, or another title such as "**Blocks**" or "Related:" is no dependency.
+  const isNone = /^[*_(]{0,3}(?:none|nothing|no|n\/a)(?![a-z])/i.test(text);
+  const isOtherTitle = /^(?:[*_]{0,3}[a-z ]{1,20}[*_]{0,3}:[*_]{0,3}|\*\*[a-z ]{1,20}\*\*|-{3,})$/i.test(text);
+  if (type === 'heading' || isNone || isOtherTitle) return false;
+  if (title.type === 'heading' || indent > title.indent) return true;
+  return title.type === 'text' && (type === 'item' || (!followsBlankLine && /#\d|\/\d/.test(text)));
+}
+
+function* leadingReferences(text: string, forge: MentionContext): Iterable<IssueName> {
+  for (const [token, url, remark] of text.matchAll(tokenPattern)) {
+    const word = url ?? token.replace(/^_{0,3}(?:(?:pr|issue)(?=#))?|_{1,3}(?=\.?$)/gi, '');
+    if (remark !== undefined || fillerPattern.test(word)) continue;
+    const [reference] = /^(?:https?:|(?:[\w.-]+\/[\w.-]+)?#)/.test(word) ? findMentions(word, forge) : [];
+    if (reference === undefined) return;
+    yield reference;
+    if (/[.;:!?]$/.test(word)) return;
+  }
+}
