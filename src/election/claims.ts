@@ -1,4 +1,4 @@
-/** Who may run an agent while the PCs cannot reach each other (rules C1 to C9 in docs/internals/protocol.md). */
+/** Who may run an agent while the PCs cannot reach each other (rules C1 to C10 in docs/internals/protocol.md). */
 
 import type { ClaimHolder } from '../protocol/coordination/claim.ts';
 import { generationOf } from '../protocol/coordination/generation.ts';

@@ -306,6 +306,7 @@ export const messageSchema = z.discriminatedUnion('type', [
     commit: commitIdSchema,
     holder: claimHolderSchema.nullable(),
     ends: z.array(z.object({ task, stamp: stampSchema })).max(Limits.endsPerClaim),
+    hasOpenTasks: z.literal(true).optional(),
   }),
   /** Offers the work of a task or history that has lost to the task that goes on with its request. */
   messageVariant('salvaged', {

@@ -211,6 +211,8 @@ export const taskJsonSchema = z.object({
   /** The GitHub event that started the task. Null if a user submitted it. */
   trigger: z.object({ event: z.enum([...TriggerEvents, 'newer']), by: z.string(), at: timestampSchema }).nullable(),
   createdAt: timestampSchema,
+  /** When the task was cancelled. Absent for a duplicate and for a pruned task. */
+  cancelledAt: timestampSchema.exactOptional(),
   leader: peerIdSchema.nullable(),
   /** The current worker, or the last one. */
   worker: peerIdSchema.nullable(),

@@ -168,9 +168,9 @@ export function placeOf({ key, repository, result, continues }: TaskJson): strin
   return branch === undefined ? null : `${repository}:${branch}`;
 }
 
-/** Returns the time of the task's last change: its resolution, the end of its last attempt, or its submission. */
-export const lastChangeTimeOf = ({ resolution, attempts, createdAt }: TaskJson): string =>
-  resolution?.at ?? attempts.at(-1)?.endedAt ?? createdAt;
+/** Returns the time of the task's last change: its resolution or cancellation, the end of its last attempt, or its submission. */
+export const lastChangeTimeOf = ({ resolution, cancelledAt, attempts, createdAt }: TaskJson): string =>
+  resolution?.at ?? cancelledAt ?? attempts.at(-1)?.endedAt ?? createdAt;
 
 const hasPublished = ({ result }: TaskJson): boolean => result !== null && !result.nothingToDo;
 

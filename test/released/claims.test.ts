@@ -4,7 +4,7 @@
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, it } from 'vitest';
-import { holder, name, startServer, summary, task } from '../daemon/claims/support.ts';
+import { claimWithOpenTask, holder, name, startServer, summary, task } from '../daemon/claims/support.ts';
 import { releasedFolder, whyNotReleased } from '../support/programs/other-programs.ts';
 import { isBefore, releases } from '../support/programs/releases.ts';
 
@@ -19,7 +19,10 @@ it.skipIf(whyNotReleased !== null).each(releases.filter((release) => !isBefore(r
     await released.write(null);
     expect(await current.read()).toMatchObject(refs);
     expect(await current.write(null)).toEqual({ type: 'conflict' });
-    expect(await current.write(stored()[0])).toMatchObject({ type: 'written' });
-    expect(await released.read()).toMatchObject(refs);
+    expect(await current.write(stored()[0], claimWithOpenTask)).toMatchObject({ type: 'written' });
+    const read = await released.read();
+    expect(read).toMatchObject(refs);
+    // That flag would keep the release from taking the task over.
+    expect(read[0]?.content?.claim).not.toHaveProperty('hasUnreadableEnds');
   },
 );

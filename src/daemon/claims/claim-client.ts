@@ -95,6 +95,13 @@ export class ClaimClient {
       const task = verifyTask(record, verify, now);
       return 'invalid' in task || task.id !== summary.task || !isTerminal(summary.state) ? [] : { task, summary };
     });
-    return { ...claim.value, ends, ...(ends.length < claim.value.ends.length && { hasUnreadableEnds: true }) };
+    const open = claim.value.open?.flatMap(({ record, summary, notes }) => {
+      const task = verifyTask(record, verify, now);
+      if ('invalid' in task) return [];
+      return summary !== null && (task.id !== summary.task || isTerminal(summary.state))
+        ? []
+        : { task, summary, notes };
+    });
+    return { ...claim.value, ends, open, ...(ends.length < claim.value.ends.length && { hasUnreadableEnds: true }) };
   }
 }

@@ -100,6 +100,7 @@ export function taskJson(
     submitter: body.submitter,
     trigger: triggerJson(body.source),
     createdAt: toIsoTime(body.createdAt),
+    ...cancelTimeJson(view),
     leader: view.leader,
     worker: activePhase(view.state)?.worker ?? attempts.at(-1)?.worker ?? null,
     attempt: attemptsStarted,
@@ -539,3 +540,7 @@ function pullJson(
 const sizeJson = ([additions, deletions]: LineCounts): ChangeSize => ({ additions, deletions });
 
 const toIsoOrNull = (at: WallMs | null): string | null => (at === null ? null : toIsoTime(at));
+
+function cancelTimeJson({ state: { phase, endedAt } }: TaskView): Pick<TaskJson, 'cancelledAt'> {
+  return phase.name === 'cancelled' && phase.duplicateOf === null && endedAt ? { cancelledAt: toIsoTime(endedAt) } : {};
+}

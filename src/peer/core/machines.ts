@@ -5,6 +5,7 @@ import { Absences } from './claims/absences.ts';
 import { ClaimBook } from './claims/claim-book.ts';
 import { ClaimKeeper } from './claims/claim-keeper.ts';
 import { ClaimedEnds } from './claims/claimed-ends.ts';
+import { ClaimedRequests } from './claims/claimed-requests.ts';
 import { FirstPolls } from './claims/first-polls.ts';
 import { Orphans } from './claims/orphans.ts';
 import { Reservations } from './claims/reservations.ts';
@@ -63,6 +64,7 @@ export interface Machines extends ElectorDeps {
   readonly claims: ClaimBook;
   readonly locator: WorkLocator;
   readonly claimedEnds: ClaimedEnds;
+  readonly claimedRequests: ClaimedRequests;
   readonly claimKeeper: ClaimKeeper;
   /** Takes over the tasks whose majority is away. */
   readonly orphans: Orphans;
@@ -138,10 +140,23 @@ export function createMachines(config: CoreConfig, stored: StoredState, tasks: r
   const pruning = new Pruning(deps, { seats, leaders, worker, bidder, resolutions }, pulls);
   const taskUpdates = new TaskUpdates(deps, { seats, generations, leaders, worker, bidder, pruning });
   const claimedEnds = new ClaimedEnds({ config, catalogue, membership, absences, claims, taskUpdates, overruling });
+  const claimedRequests = new ClaimedRequests({ config, catalogue, absences, claims, taskUpdates, requests });
   const reservations = new Reservations({ config, catalogue, claims, locator, bids: bidder });
   const notify = (event: ClaimEvent, step: Step): void => dispatchClaimEvent(worker, bidder, event, step);
   const claimKeeper = new ClaimKeeper(
-    { config, catalogue, membership, absences, claims, claimedEnds, salvage, reservations, runs: worker, notify },
+    {
+      config,
+      catalogue,
+      membership,
+      absences,
+      claims,
+      claimedEnds,
+      claimedRequests,
+      salvage,
+      reservations,
+      runs: worker,
+      notify,
+    },
     now.monoMs,
   );
   return {
@@ -158,6 +173,7 @@ export function createMachines(config: CoreConfig, stored: StoredState, tasks: r
     claims,
     locator,
     claimedEnds,
+    claimedRequests,
     claimKeeper,
     orphans,
     firstPolls,

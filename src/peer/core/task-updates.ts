@@ -114,6 +114,17 @@ export class TaskUpdates {
     bidder.scheduleBids(step);
   }
 
+  /** Applies a task from a claim as sync would, and passes it on to the PCs of this side. */
+  onReadFromClaim(task: Task, summary: Summary | null, step: Step): void {
+    const { config, membership } = this.#deps;
+    this.onRecord(null, task, step);
+    step.sendAll(membership.neighbours(), { type: 'task', record: task.signed });
+    if (summary === null) return;
+    this.onSummary(config.self, summary, step);
+    const state = membership.downgradeForOldPeers(summary.state);
+    step.sendAll(membership.neighbours(), { type: 'summary', summary: { ...summary, state } });
+  }
+
   /** Sync compares only states, so it would not bring a plan that this peer has missed. */
   #requestMissingPlan(task: TaskId, step: Step): void {
     const entry = this.#deps.catalogue.get(task);

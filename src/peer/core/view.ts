@@ -2,6 +2,7 @@ import { majorityOf } from '../../election/majority.ts';
 import type { RetentionStatus } from '../../protocol/agent.ts';
 import { type ClaimHolder, claimSubjectOf } from '../../protocol/coordination/claim.ts';
 import { generationOf } from '../../protocol/coordination/generation.ts';
+import { predatesClaimedRequests } from '../../protocol/mesh/hello.ts';
 import { queueRefOf } from '../../protocol/queue.ts';
 import { isTerminal } from '../../protocol/state.ts';
 import { formatRepository, type Repository } from '../../protocol/task/repository.ts';
@@ -30,6 +31,13 @@ import { sumTodayUsd } from './tasks/day-cost.ts';
 import { type Round, retentionStatusOf, roundOf } from './tasks/rounds.ts';
 import { newestWorkOf, shouldKeepWork, workExpiryOf } from './tasks/saved-work.ts';
 import { findKeptSessions } from './tasks/sessions.ts';
+
+interface RequestReach {
+  readonly usesClaims: boolean;
+  readonly isWritten: boolean;
+  /** The names of the missing members that would ignore the request in the claim. */
+  readonly olderPcs: readonly string[];
+}
 
 /**
  * Read-only queries on the core's state at one point in time. All user-facing output and every decision about a task's
@@ -184,6 +192,21 @@ export class CoreView {
     const { catalogue, locator } = this.#machines;
     const entry = catalogue.get(id);
     return entry && locator.lacksWork(entry) ? (locator.nameAbsentHolders(entry)[0] ?? null) : null;
+  }
+
+  /** Says whether the missing members can learn what was typed for this task (C10). Null if none needs to. */
+  requestReach(id: TaskId): RequestReach | null {
+    const { catalogue, absences, membership, claims, claimedRequests } = this.#machines;
+    const entry = catalogue.get(id);
+    if (entry === undefined || !claimedRequests.needsClaim(entry, this.#now.monoMs)) return null;
+    const olderPcs = this.versions()
+      .filter(([peer, version]) => absences.missing.includes(peer) && predatesClaimedRequests(version))
+      .map(([peer]) => membership.nameOf(peer));
+    return {
+      usesClaims: claims.usesClaims(entry.task.body.repository),
+      isWritten: claimedRequests.isWritten(entry),
+      olderPcs,
+    };
   }
 
   /** Returns the repositories in which claims have failed. In a complete mesh, that does no harm. */

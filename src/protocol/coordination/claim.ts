@@ -1,13 +1,16 @@
 /**
  * A claim is a hidden ref at the git server. It tells the PCs that cannot reach each other who works on an issue or a
- * pull request, and how its tasks have ended. `src/election/claims.ts` has the rules.
+ * pull request, how its tasks have ended, and what people have typed for the open ones.
+ * `src/election/claims.ts` has the rules.
  */
+
 import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js';
 import { z } from 'zod';
 import { signedRecordSchema, type Task, type TaskBody } from '../record.ts';
 import { type Summary, summarySchema } from '../summary.ts';
 import { existingBranchOf } from '../task/source.ts';
+import { noteSchema } from '../values/attempt/notes.ts';
 import { type CommitId, peerIdSchema, type TaskKey, taskIdSchema, taskKeySchema, type WallMs } from '../values/ids.ts';
 import { Limits } from '../values/limits.ts';
 import { nameSchema } from '../values/schemas.ts';
@@ -34,21 +37,42 @@ export type ClaimHolder = z.infer<typeof claimHolderSchema>;
 
 const endsSchema = z.array(z.object({ record: signedRecordSchema, summary: summarySchema })).max(Limits.endsPerClaim);
 
+/** A task that has not ended (C10). It has no summary before its first leader. `notes` are those that the summary lacks. */
+const openTaskSchema = z.object({
+  record: signedRecordSchema,
+  summary: summarySchema.nullable(),
+  notes: z.array(noteSchema).max(Limits.notes),
+});
+type OpenTask = z.infer<typeof openTaskSchema>;
+
 export interface Claim {
   readonly holder: ClaimHolder | null;
   readonly ends: z.infer<typeof endsSchema>;
+  /** Versions before 0.9.0 ignore this field, and drop it when they write. */
+  readonly open?: readonly OpenTask[] | undefined;
   /** Only set by a reader. The holder counts even if this version cannot read the ends. */
   readonly hasUnreadableEnds?: true;
 }
 
 export const claimSchema = z
-  .object({ holder: claimHolderSchema.nullable(), ends: endsSchema.nullable().catch(null) })
-  .transform(({ holder, ends }): Claim => (ends ? { holder, ends } : { holder, ends: [], hasUnreadableEnds: true }));
+  .object({
+    holder: claimHolderSchema.nullable(),
+    ends: endsSchema.nullable().catch(null),
+    open: z.array(openTaskSchema).max(Limits.openTasksPerClaim).optional().catch(undefined),
+  })
+  .transform(({ ends, ...rest }): Claim => (ends ? { ...rest, ends } : { ...rest, ends: [], hasUnreadableEnds: true }));
 
 /** A claim whose records the driver has verified and decoded. */
-export interface ReceivedClaim extends Omit<Claim, 'ends'> {
+export interface ReceivedClaim extends Omit<Claim, 'ends' | 'open'> {
   readonly ends: readonly { readonly task: Task; readonly summary: Summary }[];
+  readonly open?: readonly ReceivedOpenTask[] | undefined;
 }
+
+export interface ReceivedOpenTask extends Omit<OpenTask, 'record'> {
+  readonly task: Task;
+}
+
+export const toOpenTask = ({ task, ...rest }: ReceivedOpenTask): OpenTask => ({ record: task.signed, ...rest });
 
 /** `damaged` includes a claim that was written with another mesh key. */
 export type ClaimDefect = 'damaged' | 'too-large';

@@ -27,6 +27,9 @@ export function negotiateProtocol(a: ProtocolRange, b: ProtocolRange): number | 
 /** Whether this version of issue-mesh ignores claims, and the specialties that a watch requires. */
 export const predatesClaims = (version: string): boolean => /^0\.[0-4]\./.test(version);
 
+/** Whether this version of issue-mesh ignores the open tasks in a claim. */
+export const predatesClaimedRequests = (version: string): boolean => /^0\.[0-8]\./.test(version);
+
 /** Why a peer currently takes no work. */
 export const unavailableSchema = z.object({ until: wallMsSchema.nullable(), why: causeSchema });
 

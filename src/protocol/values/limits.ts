@@ -95,6 +95,7 @@ export const Limits = {
   /** A claim at the git server, in bytes. It keeps the newest ends that fit. */
   claim: 512 * 1024,
   endsPerClaim: 50,
+  openTasksPerClaim: 8,
   /** Repositories in an advert's `polled`. They must fit into `unknownFields`. */
   polledPerAdvert: 8,
   peersPerClaim: 64,

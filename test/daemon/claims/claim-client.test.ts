@@ -11,7 +11,7 @@ import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import { Limits } from '../../../src/protocol/values/limits.ts';
 import { body } from '../../protocol/samples.ts';
 import { git } from '../../support/git/repository.ts';
-import { holder, name, startServer, summary, task } from './support.ts';
+import { claimWithOpenTask, holder, name, openTask, startServer, summary, task } from './support.ts';
 
 test('one of two PCs gets the claim, and only their mesh can read it', async () => {
   const { bare, connect, stored } = await startServer();
@@ -100,4 +100,15 @@ test("a claim and a branch are pushed although the server does not support the u
     expectedTip: null,
   };
   expect(await swapRef({ url: bare, authorization: null }, swap)).toEqual({ type: 'pushed' });
+});
+
+test('a claim carries open tasks, and an invalid one leaves the rest readable', async () => {
+  const { connect, stored } = await startServer();
+  const client = connect();
+  await client.write(null, { ...claimWithOpenTask, open: [openTask, { ...openTask, summary }] });
+  expect(await client.read()).toMatchObject([{ content: { claim: { open: [{ task, notes: openTask.notes }] } } }]);
+  expect(await connect({ verify: () => false }).read()).toMatchObject([{ content: { claim: { open: [] } } }]);
+  const open = Array.from({ length: Limits.openTasksPerClaim + 1 }, () => openTask);
+  await client.write(stored()[0], { ...claimWithOpenTask, open });
+  expect((await client.read())[0]?.content?.claim).toEqual({ holder, ends: [{ task, summary }] });
 });

@@ -22,6 +22,12 @@ export const summary = {
   state: cancel(initialState, 'stopped', null, wallMs(1)),
 };
 const claim: Claim = { holder, ends: [{ record: task.signed, summary }] };
+export const openTask = {
+  record: task.signed,
+  summary: { ...summary, state: initialState },
+  notes: [{ key: 'one', by: null, at: wallMs(1), text: 'Use cents.' }],
+};
+export const claimWithOpenTask: Claim = { ...claim, open: [openTask] };
 const meshKey = randomBytes(32);
 
 export async function startServer() {

@@ -145,6 +145,10 @@ export class FakeService implements PeerService, View {
     return this.holder === null ? [] : [this.holder.name];
   }
 
+  requestReach(): ReturnType<View['requestReach']> {
+    return null;
+  }
+
   absentWorkHolder(): string | null {
     return null;
   }

@@ -6,6 +6,7 @@ import { formatNoWorkReason } from '../../../src/daemon/work/saved-work.ts';
 import { statusJson, taskJson } from '../../../src/peer/control/json.ts';
 import {
   adviseOnAbsentWork,
+  awaitRequestInClaim,
   describeClaimedIssue,
   requireWithinReach,
 } from '../../../src/peer/control/tasks/remote-work.ts';
@@ -96,4 +97,25 @@ it("shows the surviving history's message, or else that of the losing one", () =
   const own = splitPlan('From the desktop.', { at, by: beta, attempt: 1 });
   expect(taskJson(makeView('Fix', { state, story: [...lost, ...own] })).summary).toBe('From the desktop.');
   expect(taskJson(makeView('Fix', { state, story: lost })).summary).toBe('From the laptop.');
+});
+
+it.each([
+  [{ usesClaims: false, isWritten: false, olderPcs: [] }, /^desktop may .* not stored at the git server/],
+  [{ usesClaims: true, isWritten: true, olderPcs: ['attic'] }, /^attic may .* before 0\.9\.0/],
+  [{ usesClaims: true, isWritten: true, olderPcs: [] }, /^$/],
+  [null, /^$/],
+])('warns of a request only if a missing PC may overlook it: %j', async (reach, warning) => {
+  const { service, view } = awayFromDesktop();
+  service.requestReach = () => reach;
+  expect((await awaitRequestInClaim(service, view.task.id)).join()).toMatch(warning);
+});
+
+it('waits for the write of a request before it warns', async () => {
+  const { service, view } = awayFromDesktop();
+  const reach = { usesClaims: true, isWritten: false, olderPcs: [] };
+  service.requestReach = () => reach;
+  const warnings = awaitRequestInClaim(service, view.task.id);
+  reach.isWritten = true;
+  service.change(view);
+  expect(await warnings).toEqual([]);
 });

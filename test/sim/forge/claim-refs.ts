@@ -91,4 +91,8 @@ const list = (refs: ReadonlyMap<string, StoredClaim>, knownCommits: readonly Com
 const received = (claim: Claim | ClaimDefect): ReceivedClaim | ClaimDefect =>
   typeof claim === 'string'
     ? claim
-    : { ...claim, ends: claim.ends.map(({ record, summary }) => ({ task: opened(record), summary })) };
+    : {
+        ...claim,
+        ends: claim.ends.map(({ record, summary }) => ({ task: opened(record), summary })),
+        open: claim.open?.map(({ record, ...rest }) => ({ task: opened(record), ...rest })),
+      };

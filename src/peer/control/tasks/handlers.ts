@@ -27,6 +27,7 @@ import { changePriority, hasPriority } from './priority.ts';
 import {
   adviseOnAbsentWork,
   awaitCancelInClaim,
+  awaitRequestInClaim,
   describeClaimedIssue,
   readClaims,
   requireWithinReach,
@@ -58,7 +59,9 @@ export function taskHandlers(
 ): Handlers {
   const respond = async (c: Context, { reply, notices }: NoticedReply, requestedTask?: FoundTask) => {
     if (reply.type === 'submitted') c.status(201);
-    return { ...(await submitReplyJson(service, reply, requestedTask)), ...(notices.length > 0 && { notes: notices }) };
+    const isAccepted = 'task' in reply && reply.type !== 'existing';
+    const notes = [...notices, ...(isAccepted ? await awaitRequestInClaim(service, reply.task) : [])];
+    return { ...(await submitReplyJson(service, reply, requestedTask)), ...(notes.length > 0 && { notes }) };
   };
   return {
     tasks: () => tasksJson(service.view()),

@@ -36,6 +36,25 @@ export async function awaitCancelInClaim(service: PeerService, id: TaskId): Prom
   await waitUntil(service, isSettled, claimWriteTimeoutMs);
 }
 
+/** Gives a request a moment to reach the claim. Returns a warning if a missing PC may still overlook it (C10). */
+export async function awaitRequestInClaim(service: PeerService, id: TaskId): Promise<readonly string[]> {
+  if (!service.view().isApart()) return [];
+  const isSettled = (): boolean => {
+    const reach = service.view().requestReach(id);
+    return reach === null || reach.isWritten || !reach.usesClaims;
+  };
+  await waitUntil(service, isSettled, claimWriteTimeoutMs);
+  const reach = service.view().requestReach(id);
+  if (reach === null || (reach.isWritten && reach.olderPcs.length === 0)) return [];
+  const names = (reach.isWritten ? reach.olderPcs : service.view().missingMembers()).join(', ') || 'another PC';
+  const cause = reach.isWritten
+    ? 'versions before 0.9.0 do not read requests from the git server'
+    : 'the request is not stored at the git server';
+  return [
+    `${names} may continue or merge this work without your request, because ${cause}. Keep this PC on until the task ends or the PCs connect.`,
+  ];
+}
+
 /** @throws ControlError if the task's agent runs on a PC that no command from here can reach (C4). */
 export function requireWithinReach(service: PeerService, id: TaskId, comment: '/peer' | '/peer stop'): void {
   const found = service.view().task(id);

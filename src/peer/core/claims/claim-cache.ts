@@ -1,12 +1,14 @@
-import type {
-  Claim,
-  ClaimDefect,
-  ClaimHolder,
-  ClaimRef,
-  ClaimRequest,
-  ClaimResponse,
-  ClaimWrite,
-  ReceivedClaim,
+import {
+  type Claim,
+  type ClaimDefect,
+  type ClaimHolder,
+  type ClaimRef,
+  type ClaimRequest,
+  type ClaimResponse,
+  type ClaimWrite,
+  type ReceivedClaim,
+  type ReceivedOpenTask,
+  toOpenTask,
 } from '../../../protocol/coordination/claim.ts';
 import type { MessageOf } from '../../../protocol/messages.ts';
 import { stampOf } from '../../../protocol/summary.ts';
@@ -20,6 +22,8 @@ export interface CachedClaim {
   readonly commit: CommitId | null;
   readonly holder: ClaimHolder | null;
   readonly ends: MessageOf<'claim'>['ends'];
+  /** Kept whole, because a write must repeat also the tasks that this peer has not stored. */
+  readonly open: readonly ReceivedOpenTask[];
   readonly writtenAt: WallMs;
   readonly defect?: ClaimDefect;
   readonly hasUnreadableEnds?: boolean;
@@ -27,6 +31,8 @@ export interface CachedClaim {
   seenAt: MonoMs;
   isExpired?: boolean;
 }
+
+type OutgoingClaim = Omit<Claim, 'open'> & Pick<CachedClaim, 'open'>;
 
 /** Why work in a repository may be done twice. */
 export type ClaimFault = Extract<ClaimResponse, { type: 'refused' }> | { readonly type: ClaimDefect };
@@ -46,6 +52,8 @@ export class ClaimCache {
   isStale = false;
   readonly #config: CoreConfig;
   #inFlight: ClaimRequest | null = null;
+  #outgoing: OutgoingClaim | null = null;
+  #isUnreadSinceWake = false;
   #readAt = -Infinity;
   #failedAt = -Infinity;
   #fault: (ClaimFault & { readonly at: MonoMs }) | null = null;
@@ -73,6 +81,10 @@ export class ClaimCache {
     return this.#hasReadFailed;
   }
 
+  get isUnreadSinceWake(): boolean {
+    return this.#isUnreadSinceWake;
+  }
+
   faultAt(now: MonoMs): ClaimFault | null {
     return this.#fault !== null && now - this.#fault.at < faultDisplayMs ? this.#fault : null;
   }
@@ -88,6 +100,7 @@ export class ClaimCache {
 
   /** The monotonic clock may have stood still, so nothing that it has measured counts. */
   onWake(): void {
+    this.#isUnreadSinceWake = true;
     this.isStale = true;
     this.#readAt = -Infinity;
     this.#failedAt = -Infinity;
@@ -112,7 +125,9 @@ export class ClaimCache {
     this.#send({ type: 'read', knownCommits: [...this.claims.values()].flatMap(({ commit }) => commit ?? []) }, step);
   }
 
-  write(name: string, claim: Claim | null, step: Step): void {
+  write(name: string, outgoing: OutgoingClaim | null, step: Step): void {
+    this.#outgoing = outgoing;
+    const claim = outgoing && { ...outgoing, open: outgoing.open.map(toOpenTask) };
     this.#send({ type: 'write', name, expected: this.claims.get(name)?.commit ?? null, claim }, step);
   }
 
@@ -154,6 +169,8 @@ export class ClaimCache {
   }
 
   #onRead(refs: readonly ClaimRef[], step: Step): void {
+    // The copy is stale again if the read began before the sleep.
+    this.#isUnreadSinceWake &&= this.isStale;
     const names = new Set(refs.map(({ name }) => name));
     for (const name of this.claims.keys()) if (!names.has(name)) this.claims.delete(name);
     for (const { name, commit, content } of refs) {
@@ -164,7 +181,8 @@ export class ClaimCache {
     }
   }
 
-  #onWritten({ name, claim }: ClaimWrite, commit: CommitId | null, step: Step): void {
+  #onWritten({ name }: ClaimWrite, commit: CommitId | null, step: Step): void {
+    const claim = this.#outgoing;
     if (claim === null || commit === null) return void this.claims.delete(name);
     if (this.#fault?.type === 'refused') this.#fault = null;
     const defect = this.claims.get(name)?.defect;
@@ -175,13 +193,15 @@ export class ClaimCache {
   #set(
     name: string,
     commit: CommitId,
-    { writtenAt, claim }: { readonly writtenAt: WallMs; readonly claim: Claim | ReceivedClaim | ClaimDefect },
+    { writtenAt, claim }: { readonly writtenAt: WallMs; readonly claim: OutgoingClaim | ReceivedClaim | ClaimDefect },
     step: Step,
   ): void {
     const ref = { commit, writtenAt, seenAt: step.monoMs };
-    if (typeof claim === 'string') return void this.claims.set(name, { ...ref, holder: null, ends: [], defect: claim });
+    if (typeof claim === 'string')
+      return void this.claims.set(name, { ...ref, holder: null, ends: [], open: [], defect: claim });
     const ends = claim.ends.map(({ summary: { task, state, version } }) => ({ task, stamp: stampOf(state, version) }));
-    this.claims.set(name, { ...ref, holder: claim.holder, ends, hasUnreadableEnds: claim.hasUnreadableEnds === true });
+    const { holder, open = [], hasUnreadableEnds = false } = claim;
+    this.claims.set(name, { ...ref, holder, ends, open, hasUnreadableEnds });
   }
 
   #onRefused(refusal: ClaimFault, step: Step): void {

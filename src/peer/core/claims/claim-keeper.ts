@@ -1,5 +1,5 @@
 import { isRenewalDue } from '../../../election/claims.ts';
-import type { ClaimHolder } from '../../../protocol/coordination/claim.ts';
+import type { ClaimHolder, ReceivedClaim } from '../../../protocol/coordination/claim.ts';
 import type { MessageOf } from '../../../protocol/messages.ts';
 import type { Task } from '../../../protocol/record.ts';
 import { activePhase } from '../../../protocol/state.ts';
@@ -14,8 +14,9 @@ import type { Absences } from './absences.ts';
 import type { ClaimBook } from './claim-book.ts';
 import type { CachedClaim, ClaimCache } from './claim-cache.ts';
 import type { ClaimedEnds } from './claimed-ends.ts';
+import type { ClaimedRequests } from './claimed-requests.ts';
 import type { Reservations } from './reservations.ts';
-import type { Salvage } from './salvage.ts';
+import type { LastWorker, Salvage } from './salvage.ts';
 
 interface ClaimKeeperDeps {
   readonly config: CoreConfig;
@@ -24,6 +25,7 @@ interface ClaimKeeperDeps {
   readonly absences: Absences;
   readonly claims: ClaimBook;
   readonly claimedEnds: ClaimedEnds;
+  readonly claimedRequests: ClaimedRequests;
   readonly salvage: Salvage;
   readonly reservations: Reservations;
   readonly runs: RunQueries;
@@ -46,6 +48,8 @@ export class ClaimKeeper {
   readonly #deps: ClaimKeeperDeps;
   /** Since when each of this peer's claims has had no run. */
   readonly #idleSince = new WeakMap<CachedClaim, MonoMs>();
+  /** When an agent for each task was last running here without its claim. */
+  readonly #unclaimedAt = new WeakMap<Task, MonoMs>();
   #updatedAt: MonoMs;
   #isRestarting = false;
 
@@ -107,14 +111,19 @@ export class ClaimKeeper {
   }
 
   onResponse({ repository, response }: InputOf<'claim-response'>, step: Step): void {
-    const { membership, claims, claimedEnds, notify } = this.#deps;
+    const { membership, claims, claimedEnds, claimedRequests, notify } = this.#deps;
     const cache = claims.cacheOf(repository);
-    for (const { content } of response.type === 'read' ? response.refs : [])
-      if (typeof content?.claim === 'object') claimedEnds.apply(content.claim, step);
+    for (const { content } of response.type === 'read' ? response.refs : []) {
+      if (typeof content?.claim !== 'object') continue;
+      claimedEnds.apply(content.claim, step);
+      claimedRequests.apply(content.claim, step);
+      emitOpenTasks(content.claim, step);
+    }
     const request = cache.onResponse(response, step);
     if (request?.type === 'write' && response.type === 'written') {
       this.#announce(cache, request.name, membership.neighbours(), step);
       emitNewestEnd(cache.claims.get(request.name), step);
+      emitOpenTasks(cache.claims.get(request.name), step);
     }
     // C8: an outage keeps no agent from starting.
     if (response.type === 'unreachable') for (const run of this.#runsIn(cache)) this.#supervise(run, true, step);
@@ -122,30 +131,32 @@ export class ClaimKeeper {
   }
 
   /** With the commit of a neighbour's claim, a failover needs one push and no read. */
-  onAnnouncement({ repository, name, commit, holder, ends }: MessageOf<'claim'>, step: Step): void {
+  onAnnouncement({ repository, name, commit, holder, ends, hasOpenTasks }: MessageOf<'claim'>, step: Step): void {
     const { config, claims, claimedEnds, notify } = this.#deps;
     if (!claims.usesClaims(repository)) return;
     const cache = claims.cacheOf(repository);
     const cached = cache.claims.get(name);
     // The message may be older than this peer's own write.
     if (cached?.holder?.peer === config.self) return cache.refresh(0, null, step);
-    // A write would drop the ends that this peer lacks. Without the commit, it conflicts and reads them first.
-    const hasAllEnds = ends.every((end) => claimedEnds.isKnown(end));
+    // A write would drop what this peer lacks. Without the commit, it conflicts and reads the claim first.
+    const knowsContent = !hasOpenTasks && ends.every((end) => claimedEnds.isKnown(end));
+    const open = hasOpenTasks ? (cached?.open ?? []) : [];
     const times = { writtenAt: step.wallMs, seenAt: step.monoMs };
-    cache.claims.set(name, { ...times, commit: hasAllEnds ? commit : null, holder, ends });
+    cache.claims.set(name, { ...times, commit: knowsContent ? commit : null, holder, ends, open });
     emitNewestEnd(cache.claims.get(name), step);
     notify({ type: 'claims-changed' }, step);
   }
 
   update(step: Step): void {
-    const { config, claims, claimedEnds, runs } = this.#deps;
+    const { config, claims, claimedEnds, claimedRequests, runs } = this.#deps;
     if (config.claimSecret === undefined) return;
     // A running peer ticks every 5 s, so this process was suspended.
     if (step.monoMs - this.#updatedAt >= config.timing.silenceTimeoutMs) this.onWake(step);
     this.#updatedAt = step.monoMs;
     this.#settleSalvage(step);
     for (const run of runs.claimants) this.#supervise(run, false, step);
-    const unwritten = Map.groupBy(claimedEnds.listUnwritten(step), ({ body }) => claims.cacheOf(body.repository));
+    const tasks = [...claimedEnds.listUnwritten(step), ...claimedRequests.listUnwritten(step)];
+    const unwritten = Map.groupBy(tasks, ({ body }) => claims.cacheOf(body.repository));
     for (const cache of claims.caches) if (!cache.isBusy) this.#sendNext(cache, unwritten.get(cache) ?? [], step);
   }
 
@@ -154,6 +165,7 @@ export class ClaimKeeper {
     const { claims, notify } = this.#deps;
     if (claims.needsClaim(run.task, step.monoMs)) {
       if (!run.needsClaim) notify({ type: 'claim-needed', run }, step);
+      if (!run.isWaiting && !claims.isHeldBy(run)) this.#unclaimedAt.set(run.task, step.monoMs);
       const obstacle = claims.findObstacle(run.task, run.attempt, step);
       if (obstacle !== null) return notify({ type: 'claim-lost', run, why: obstacle }, step);
       const isRefused = claims.cacheOf(run.task.body.repository).isRefused(step.monoMs);
@@ -164,13 +176,24 @@ export class ClaimKeeper {
 
   /** C7: the work of a superseded run is the newest only if no other PC has taken the claim in the meantime. */
   #settleSalvage(step: Step): void {
-    const { config, claims, salvage } = this.#deps;
+    const { claims, salvage } = this.#deps;
     for (const task of salvage.unconfirmedTasks) {
       const cache = claims.cacheOf(task.body.repository);
       if (!cache.isBusy && (!cache.isStale || cache.isBackingOff(step.monoMs)))
-        salvage.confirm(task, (claims.claimOf(task)?.holder?.peer ?? config.self) === config.self, step);
+        salvage.confirm(task, this.#findLastWorker(task, cache, step), step);
       else if (!cache.isBusy) cache.refresh(0, null, step);
     }
+  }
+
+  /** A PC that wakes may take a released claim again before it meets the others. That makes its old files no newer. */
+  #findLastWorker(task: Task, cache: ClaimCache, { monoMs }: Step): LastWorker {
+    const { config, absences, claims } = this.#deps;
+    const holder = claims.claimOf(task)?.holder;
+    if (!holder) return 'unknown';
+    if (holder.peer !== config.self) return 'other-pc';
+    const hasJustWoken = monoMs - absences.wokeAt < config.timing.orphanDelayMs;
+    const isRetaken = hasJustWoken && (this.#unclaimedAt.get(task) ?? -Infinity) >= absences.wokeAt;
+    return isRetaken || cache.isUnreadSinceWake ? 'unknown' : 'this-pc';
   }
 
   #sendNext(cache: ClaimCache, unwritten: readonly Task[], step: Step): void {
@@ -179,22 +202,20 @@ export class ClaimKeeper {
     if (!isDue) return cache.isReadWanted ? cache.read(step) : undefined;
     if (cache.isStale || (cache.isReadWanted && !change.isAwaited)) return cache.read(step);
     const { name, holder } = change;
-    cache.write(
-      name,
-      holder === 'delete' ? null : { holder, ends: this.#deps.claimedEnds.collect(cache, name, step) },
-      step,
-    );
+    if (holder === 'delete') return cache.write(name, null, step);
+    const open = this.#deps.claimedRequests.collect(cache, name);
+    cache.write(name, { holder, ends: this.#deps.claimedEnds.collect(cache, name, open, step), open }, step);
   }
 
-  /** Returns the most urgent write: a claim for a run, the end of a task, a release, a reservation, or a deletion. */
-  #findChange(cache: ClaimCache, [endedTask]: readonly Task[], step: Step): ClaimChange | null {
+  /** Returns the most urgent write: a claim for a run, an end or a request, a release, a reservation, or a deletion. */
+  #findChange(cache: ClaimCache, [unwritten]: readonly Task[], step: Step): ClaimChange | null {
     const { config, absences, claims } = this.#deps;
     const claiming = this.#runsIn(cache).filter((run) => this.#mustWrite(run, step));
     const run = claiming.find(({ isWaiting }) => isWaiting) ?? claiming[0];
     if (run !== undefined)
       return { name: claims.nameOf(run.task), holder: claims.describe(run), isAwaited: run.isWaiting };
-    if (endedTask !== undefined)
-      return { name: claims.nameOf(endedTask), holder: claims.activeHolderOf(claims.claimOf(endedTask)) };
+    if (unwritten !== undefined)
+      return { name: claims.nameOf(unwritten), holder: claims.activeHolderOf(claims.claimOf(unwritten)) };
     for (const [name, claim] of cache.claims) if (this.#mustRelease(claim, step)) return { name, holder: null };
     if (!absences.isApart(step.monoMs) || this.#isLeaving) return null;
     const reservation = this.#deps.reservations.findDue(cache, step.monoMs);
@@ -238,7 +259,8 @@ export class ClaimKeeper {
     if (!claim?.commit) return;
     const { commit, holder, ends } = claim;
     const recipients = peers.filter((peer) => this.#deps.membership.supportsClaims(peer));
-    step.sendAll(recipients, { type: 'claim', repository, name, commit, holder, ends });
+    const message = { type: 'claim', repository, name, commit, holder, ends } as const;
+    step.sendAll(recipients, claim.open.length > 0 ? { ...message, hasOpenTasks: true } : message);
   }
 
   #runsIn(cache: ClaimCache): readonly Claimant[] {
@@ -257,4 +279,9 @@ export class ClaimKeeper {
 function emitNewestEnd(claim: CachedClaim | undefined, step: Step): void {
   const end = claim?.holder === null ? claim.ends.at(-1) : undefined;
   if (end !== undefined) step.emit({ type: 'task', task: end.task });
+}
+
+/** A task's view also says whether its claim has its typed requests. */
+function emitOpenTasks(claim: Pick<ReceivedClaim, 'open'> | undefined, step: Step): void {
+  for (const { task } of claim?.open ?? []) step.emit({ type: 'task', task: task.id });
 }

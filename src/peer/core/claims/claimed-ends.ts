@@ -1,5 +1,5 @@
 import { chooseEndWriter } from '../../../election/claims.ts';
-import type { Claim, ReceivedClaim } from '../../../protocol/coordination/claim.ts';
+import { type Claim, type ReceivedClaim, toOpenTask } from '../../../protocol/coordination/claim.ts';
 import type { Task } from '../../../protocol/record.ts';
 import { compareNullableStamps, stampOf } from '../../../protocol/summary.ts';
 import { encodeCbor } from '../../../protocol/values/cbor.ts';
@@ -15,7 +15,7 @@ import type { Catalogue, CatalogueEntry, TaskStamp } from '../tasks/catalogue.ts
 import { hasOwnEnd } from '../tasks/rounds.ts';
 import { type Absences, detectionMs } from './absences.ts';
 import type { ClaimBook } from './claim-book.ts';
-import type { ClaimCache } from './claim-cache.ts';
+import type { CachedClaim, ClaimCache } from './claim-cache.ts';
 
 interface ClaimedEndsDeps {
   readonly config: CoreConfig;
@@ -75,8 +75,8 @@ export class ClaimedEnds {
     });
   }
 
-  /** Returns the newest ends that fit into a claim. An end without room is not tried again. */
-  collect(cache: ClaimCache, name: string, step: Step): Claim['ends'] {
+  /** Returns the newest ends that fit into a claim beside its open tasks. An end without room is not tried again. */
+  collect(cache: ClaimCache, name: string, open: CachedClaim['open'], step: Step): Claim['ends'] {
     const { catalogue, claims } = this.#deps;
     // After a repository is renamed, its claims also have the ends of tasks with the former name.
     const writtenEnds = new Set(cache.claims.get(name)?.ends.map(({ task }) => task));
@@ -87,7 +87,7 @@ export class ClaimedEnds {
       .reverse();
     const lastRecheck = entries.find(({ task }) => isRecheck(task.body));
     const ends: Claim['ends'] = [];
-    let freeBytes = Limits.claim - claimOverheadBytes;
+    let freeBytes = Limits.claim - claimOverheadBytes - encodeCbor(open.map(toOpenTask)).length;
     for (const entry of entries) {
       const summary = catalogue.summaryOf(entry.task.id);
       const end = summary && { record: entry.task.signed, summary };
@@ -103,19 +103,12 @@ export class ClaimedEnds {
     return ends;
   }
 
-  /** Applies the ends as sync would, and passes the new ones on to the PCs of this side. */
   apply({ ends }: ReceivedClaim, step: Step): void {
-    const { config, membership, taskUpdates, overruling } = this.#deps;
+    const { taskUpdates, overruling } = this.#deps;
     for (const { task, summary } of ends) {
-      if (this.isKnown({ task: task.id, stamp: stampOf(summary.state, summary.version) })) {
-        overruling.compare(task.id, summary.state, step);
-        continue;
-      }
-      taskUpdates.onRecord(null, task, step);
-      taskUpdates.onSummary(config.self, summary, step);
-      const state = membership.downgradeForOldPeers(summary.state);
-      step.sendAll(membership.neighbours(), { type: 'task', record: task.signed });
-      step.sendAll(membership.neighbours(), { type: 'summary', summary: { ...summary, state } });
+      const isKnown = this.isKnown({ task: task.id, stamp: stampOf(summary.state, summary.version) });
+      if (isKnown) overruling.compare(task.id, summary.state, step);
+      else taskUpdates.onReadFromClaim(task, summary, step);
     }
   }
 

@@ -145,8 +145,7 @@ export class Orphans implements OrphanQueries {
   /** A claim has room only for the newest ends, so a later round proves an end too. */
   #hasEndedElsewhere({ id, body }: Task): boolean {
     const { catalogue } = this.#deps;
-    const hasLaterRound = catalogue.findByKey(body.key).some(({ task }) => task.body.round > body.round);
-    return hasLaterRound || catalogue.findEndedTwinOf(id) !== null;
+    return catalogue.hasLaterRound(body) || catalogue.findEndedTwinOf(id) !== null;
   }
 
   #isTooOld({ body }: Task, { wallMs }: Now): boolean {

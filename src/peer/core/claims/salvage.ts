@@ -4,7 +4,6 @@ import { requestOf, type Task } from '../../../protocol/record.ts';
 import {
   type AttemptRecord,
   activePhase,
-  hasNote,
   isDuplicate,
   isTerminal,
   notesWithText,
@@ -24,10 +23,15 @@ import type { CoreConfig } from '../step/io.ts';
 import type { Step } from '../step/step.ts';
 import type { Catalogue, CatalogueEntry } from '../tasks/catalogue.ts';
 import { mustReachAll, shareEvent } from '../tasks/late-events.ts';
+import { hasOwnEnd } from '../tasks/rounds.ts';
 import { salvagedWorkOf } from '../tasks/saved-work.ts';
+import { typedNotesOf } from '../tasks/typed-requests.ts';
 
 type Offer = Omit<MessageOf<'salvaged'>, 'type'>;
 type AttemptCost = Pick<AttemptRecord, 'number' | 'costUsd' | 'agent'>;
+
+/** Who has worked on a request last, as far as its claim tells. */
+export type LastWorker = 'this-pc' | 'other-pc' | 'unknown';
 
 /** A PC that wakes and finds its work claimed saves its old work about now. The holder's work must count as newer. */
 const holderHeadStartMs = 15_000;
@@ -51,7 +55,7 @@ export class Salvage implements SalvageQueries {
   readonly #membership: Membership;
   readonly #requests: Requests;
   readonly #overruling: Overruling;
-  readonly #unconfirmed = new Map<Task, Offer>();
+  readonly #unconfirmed = new Map<Task, Offer & Pick<ClosedRun, 'resumedWork'>>();
   /** The catalogue is not written at each checkpoint, so after a restart only the registers have the last one. */
   readonly #restoredStates = new Map<TaskId, TaskState>();
   /** The last reported costs of the attempts that were running here when the previous process was killed. */
@@ -129,13 +133,17 @@ export class Salvage implements SalvageQueries {
         saved,
         notes,
         asOf: wallMs(step.wallMs + holderHeadStartMs),
+        resumedWork: run.resumedWork,
       });
   }
 
-  confirm(task: Task, isNewest: boolean, step: Step): void {
-    const offer = this.#unconfirmed.get(task);
+  /** Offers the work of a displaced run, unless it could replace newer work. */
+  confirm(task: Task, lastWorker: LastWorker, step: Step): void {
+    const unconfirmed = this.#unconfirmed.get(task);
     this.#unconfirmed.delete(task);
-    if (offer !== undefined && isNewest) this.#share(offer, step);
+    if (unconfirmed === undefined || lastWorker === 'other-pc') return;
+    const { resumedWork, ...offer } = unconfirmed;
+    if (lastWorker === 'this-pc' || !this.#hasWorkOfOtherPc(task, resumedWork)) this.#share(offer, step);
   }
 
   /** Keeps what this PC's earlier attempts have left in a state that has just lost. */
@@ -144,19 +152,18 @@ export class Salvage implements SalvageQueries {
     const previous = this.#restoredStates.get(task.id) ?? replaced;
     this.#restoredStates.delete(task.id);
     this.#keepCostOfKilledAttempt(task.id, state, step);
-    if (isTerminal(state)) this.#overruling.compare(task.id, previous, step);
+    if (isTerminal(state))
+      for (const lost of new Set([previous, replaced])) this.#overruling.compare(task.id, lost, step);
     if (previous.generation?.id === state.generation?.id && !isDuplicate(terminalPhaseOf(state))) return;
     const ownAttempts = previous.attempts.filter(({ worker }) => worker === self);
     for (const attempt of ownAttempts) this.#keepCost(task.id, attempt, step);
+    const notes = hasOwnEnd(state) ? [] : [previous, replaced, state].flatMap((one) => typedNotesOf({ state: one }));
+    for (const note of notes) this.#requests.resendNote(task.id, note, step);
     const { checkpoint } = previous;
     const survivor = this.#catalogue.findOpenTaskOf(task.body);
     if (survivor === undefined) return;
     const { key, round } = task.body;
     if (salvaged !== undefined) this.onOffer({ key, round, ...salvaged }, step);
-    // The poller passes on a comment again, but nobody else has a note from the terminal or the page.
-    for (const note of notesWithText(previous))
-      if (note.by === null && !hasNote(survivor.state, note.key))
-        this.#requests.resendNote(survivor.task.id, note, step);
     if (checkpoint === null || !ownAttempts.some(({ number }) => number === checkpoint.attempt)) return;
     const isInSurvivor = survivor.state.attempts.some(({ checkpoints }) =>
       checkpoints.some(({ at }) => at >= checkpoint.at),
@@ -213,6 +220,18 @@ export class Salvage implements SalvageQueries {
     if (cost === undefined || (active?.worker === this.#config.self && active.attempt === cost.number)) return;
     this.#killedAttempts.delete(task);
     this.#keepCost(task, cost, step);
+  }
+
+  /** The work that a displaced run has resumed does not count, because the run's own work includes it. */
+  #hasWorkOfOtherPc({ body }: Task, resumedWork: SavedWork | null): boolean {
+    const { self } = this.#config;
+    const survivor = this.#catalogue.findOpenTaskOf(body);
+    if (survivor === undefined) return false;
+    const salvaged = salvagedWorkOf(survivor)?.saved;
+    const checkpoint = salvaged?.checkpoint ?? survivor.state.checkpoint;
+    if (checkpoint === null || checkpoint.blob === resumedWork?.checkpoint.blob) return false;
+    if (salvaged !== undefined) return !salvaged.holders.includes(self);
+    return survivor.state.attempts.find(({ number }) => number === checkpoint.attempt)?.worker !== self;
   }
 
   #share(offer: Offer, step: Step): void {

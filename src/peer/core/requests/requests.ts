@@ -1,5 +1,5 @@
 import type { MessageOf } from '../../../protocol/messages.ts';
-import { activePhase, isDuplicate, isTerminal, terminalPhaseOf } from '../../../protocol/state.ts';
+import { activePhase, hasNote, isDuplicate, isTerminal, terminalPhaseOf } from '../../../protocol/state.ts';
 import { type Draft, encodeDraft } from '../../../protocol/task/draft.ts';
 import type { Note } from '../../../protocol/values/attempt/notes.ts';
 import type { CommandId, PeerId, TaskId } from '../../../protocol/values/ids.ts';
@@ -10,7 +10,7 @@ import type { Command, CoreConfig, Reply } from '../step/io.ts';
 import { randomHex } from '../step/random.ts';
 import type { Step } from '../step/step.ts';
 import type { StoredRequest } from '../step/stored.ts';
-import type { Catalogue } from '../tasks/catalogue.ts';
+import type { Catalogue, CatalogueEntry } from '../tasks/catalogue.ts';
 import type { Overruling } from './overruling.ts';
 
 type CancelCommand = Extract<Command, { type: 'cancel' }>;
@@ -90,9 +90,11 @@ export class Requests {
     this.#sendToElectors({ type: 'note', id, task, note }, step);
   }
 
-  /** Sends a note that was lost with another task or history. No caller waits for the answer. */
+  /** Sends a note from another task or history, unless the surviving task has it. No caller waits for the answer. */
   resendNote(task: TaskId, note: Note, step: Step): void {
-    this.#makePending({ type: 'note', id: null, task, note }, step);
+    const command = { type: 'note', id: null, task, note } as const;
+    if (this.#awaitsSurvivor(task)) this.#makePending(command, step);
+    else this.#passToSurvivor(command, step);
   }
 
   /** A later change replaces one that this peer still resends. */
@@ -137,9 +139,14 @@ export class Requests {
   onNoteAnswer(message: MessageOf<'note-answer'>, step: Step): void {
     const request = this.#requests.get(message.request);
     if (request?.command.type !== 'note') return;
-    const entry = this.#catalogue.get(request.command.task);
-    if (entry !== undefined && request.isPending && message.result !== 'noted')
-      this.#overruling.record(entry, request.command, step);
+    const { command, isPending } = request;
+    const entry = this.#catalogue.get(command.task);
+    if (entry !== undefined && isPending && message.result !== 'noted') this.#overruling.record(entry, command, step);
+    // The answer can overtake the state with the note. Until that arrives, only the request keeps a typed note here.
+    if (entry && message.result === 'noted' && command.note.by === null && !hasNote(entry.state, command.note.key)) {
+      if (isPending) return;
+      this.resendNote(command.task, command.note, step);
+    }
     this.#finishRequest(message.request, request, { type: message.result }, step);
   }
 
@@ -157,6 +164,8 @@ export class Requests {
   onTimer(requestId: string, step: Step): void {
     const request = this.#requests.get(requestId);
     if (request === undefined) return;
+    if (request.isPending && isLasting(request.command) && this.#awaitsSurvivor(request.command.task))
+      return step.setTimer({ type: 'request', request: requestId }, this.#config.timing.resendIntervalMs);
     const finalReply = this.#findReplyForEndedTask(request.command);
     if (finalReply !== null) {
       if (request.isPending && isLasting(request.command)) this.#passToSurvivor(request.command, step);
@@ -200,19 +209,25 @@ export class Requests {
     this.#sendAndRepeat(requestId, request, step);
   }
 
-  /** The task has ended, and no caller hears of that. A duplicate's request applies to the task that has replaced it. */
+  /** Keeps a request for which no caller waits. A duplicate's request applies to the task that has replaced it. */
   #passToSurvivor(command: LastingCommand, step: Step): void {
-    const entry = this.#catalogue.get(command.task);
-    if (entry === undefined) return;
-    const { key, round } = entry.task.body;
-    const survivor = isDuplicate(terminalPhaseOf(entry.state))
-      ? this.#catalogue
-          .findByKey(key)
-          .find(({ task, state }) => task.body.round === round && !isDuplicate(terminalPhaseOf(state)))
-      : entry;
-    if (survivor === undefined) return;
-    if (isTerminal(survivor.state)) this.#overruling.record(survivor, command, step);
-    else this.#makePending({ ...command, id: null, task: survivor.task.id }, step);
+    const survivor = this.#findSurvivor(command.task);
+    if (survivor === undefined || (command.type === 'note' && hasNote(survivor.state, command.note.key))) return;
+    if (isTerminal(survivor.state)) return this.#overruling.record(survivor, command, step);
+    const reply = this.#makePending({ ...command, id: null, task: survivor.task.id }, step);
+    if (reply.type === 'full') this.#overruling.record(survivor, command, step);
+  }
+
+  #findSurvivor(task: TaskId): CatalogueEntry | undefined {
+    const entry = this.#catalogue.get(task);
+    return entry && isDuplicate(terminalPhaseOf(entry.state)) ? this.#catalogue.findSurvivorOf(entry.task.body) : entry;
+  }
+
+  /** A duplicate's end can arrive before the record of the task that has replaced it. */
+  #awaitsSurvivor(task: TaskId): boolean {
+    const phase = this.#catalogue.get(task)?.state.phase;
+    if (phase?.name !== 'cancelled' || phase.duplicateOf === null) return false;
+    return this.#findSurvivor(task) === undefined && !this.#catalogue.isPruned(phase.duplicateOf);
   }
 
   #dropPending(requestId: string, task: TaskId, step: Step): void {

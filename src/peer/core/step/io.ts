@@ -335,6 +335,8 @@ export interface CoreConfig {
   readonly endedKept?: number;
   /** Maximum number of open tasks per submitting PC. Defaults to `Limits.openTasks`. Tests lower it. */
   readonly openTasks?: number | undefined;
+  /** With more waiting tasks, this peer bids in batches. Defaults to 100. The simulator lowers it. */
+  readonly longQueueLength?: number | undefined;
   readonly addresses: () => readonly string[];
   readonly sign: Sign;
   /** Returns a number from 0 up to, but not including, 1. Seeded when runs must be reproducible. */

@@ -6,6 +6,7 @@ import type { Resolution } from '../../../protocol/resolution.ts';
 import {
   activePhase,
   endTimeOf,
+  hasNote,
   initialState,
   isDuplicate,
   isTerminal,
@@ -40,6 +41,7 @@ import { mustReachAll } from './late-events.ts';
 import { OpenTasks } from './open-tasks.ts';
 import { hasOwnEnd } from './rounds.ts';
 import { Tombstones } from './tombstones.ts';
+import { hasTypedRequest, typedNotesOf } from './typed-requests.ts';
 
 /** What this peer knows about one task from its leader's summaries. Elector state and leases are stored elsewhere. */
 export interface CatalogueEntry extends TaskAnnotations {
@@ -88,6 +90,7 @@ export class Catalogue {
    * accumulate.
    */
   readonly #waitingTaskIds = new Set<TaskId>();
+  readonly #typedRequestIds = new Set<TaskId>();
   readonly #changes: StateChange[] = [];
   #revision = 0;
   #lastWorkMoveAt = -Infinity;
@@ -162,6 +165,22 @@ export class Catalogue {
     return this.openTasks.ids().flatMap((id) => this.#entries.get(id) ?? []);
   }
 
+  /** Returns the tasks for which `hasTypedRequest` holds, unsorted. */
+  tasksWithTypedRequests(): readonly CatalogueEntry[] {
+    return [...this.#typedRequestIds].flatMap((id) => this.#entries.get(id) ?? []);
+  }
+
+  /** Returns the task to which the duplicates of this request give way, also if it has ended. */
+  findSurvivorOf({ key, round }: Pick<TaskBody, 'key' | 'round'>): CatalogueEntry | undefined {
+    return this.findByKey(key).find(
+      ({ task, state }) => task.body.round === round && !isDuplicate(terminalPhaseOf(state)),
+    );
+  }
+
+  hasLaterRound({ key, round }: Pick<TaskBody, 'key' | 'round'>): boolean {
+    return this.#entriesWithKey(key).some(({ task }) => task.body.round > round);
+  }
+
   /** Returns the task that goes on with this request. */
   findOpenTaskOf({ key, round }: Pick<TaskBody, 'key' | 'round'>): CatalogueEntry | undefined {
     return this.findByKey(key).find(({ task, state }) => task.body.round === round && !isTerminal(state));
@@ -217,7 +236,10 @@ export class Catalogue {
     if (this.#entries.has(task.id)) return false;
     this.#insert(task);
     // A lazy write is safe even for an elector: the durable write of its register flushes this record too.
-    step.persistLazily({ kind: 'task', task: task.id, record: task.signed });
+    // But a PC that has lost a typed request could merge over it (C10).
+    const record = { kind: 'task', task: task.id, record: task.signed } as const;
+    if (this.#typedRequestIds.has(task.id)) step.persist(record);
+    else step.persistLazily(record);
     // Emit an event for earlier rounds too, because they are now displayed as retried.
     for (const entry of this.findByKey(task.body.key)) step.emit({ type: 'task', task: entry.task.id });
     return true;
@@ -264,6 +286,7 @@ export class Catalogue {
     if (entry === undefined) return;
     const updatedEntry = { ...entry, ...annotations };
     this.#entries.set(id, updatedEntry);
+    this.#indexTypedRequest(updatedEntry);
     const version = entry.stamp?.version ?? initialVersion(originGenerationOf(entry.task));
     step.persist(toTaskStateRecord(updatedEntry, version, step));
   }
@@ -367,6 +390,7 @@ export class Catalogue {
     if (remainingIds.length > 0) this.#byKey.set(key, remainingIds);
     else this.#byKey.delete(key);
     this.#waitingTaskIds.delete(id);
+    this.#typedRequestIds.delete(id);
     this.openTasks.setOpen(entry.task, false);
     this.#revision += 1;
     step.persistLazily({ kind: 'forget', task: id, generations });
@@ -374,7 +398,8 @@ export class Catalogue {
 
   /**
    * Writes durably what this peer may be unable to get back after a crash. No register holds an agent's text, such as a
-   * plan. And a PC that has lost a task's end could take the task over, and run it again (O2).
+   * plan. And a PC that has lost a task's end could take the task over, and run it again (O2). One that has lost a
+   * typed note would run the task without it (O3).
    */
   #persistChange(
     previous: CatalogueEntry,
@@ -385,7 +410,8 @@ export class Catalogue {
     const { state, stamp } = entry;
     if (stamp === null) return;
     const isNewEnd = isTerminal(state) && compareNullableStamps(stamp, previous.stamp) > 0;
-    if (isNewEnd || newEvents.some((event) => isAttachedText(event) || mustReachAll(event)))
+    const hasNewNote = typedNotesOf({ state }).some(({ key }) => !hasNote(previous.state, key));
+    if (isNewEnd || hasNewNote || newEvents.some((event) => isAttachedText(event) || mustReachAll(event)))
       return step.persist(toTaskStateRecord(entry, stamp.version, step));
     const hasNewElectors = state.generation?.id !== previous.state.generation?.id;
     const hasNewPriority = state.priority !== previous.state.priority;
@@ -413,7 +439,14 @@ export class Catalogue {
     this.#revision += 1;
   }
 
-  #indexPhase({ task, state }: CatalogueEntry): void {
+  #indexTypedRequest(entry: CatalogueEntry): void {
+    if (hasTypedRequest(entry)) this.#typedRequestIds.add(entry.task.id);
+    else this.#typedRequestIds.delete(entry.task.id);
+  }
+
+  #indexPhase(entry: CatalogueEntry): void {
+    const { task, state } = entry;
+    this.#indexTypedRequest(entry);
     if (state.phase.name === 'open') this.#waitingTaskIds.add(task.id);
     else this.#waitingTaskIds.delete(task.id);
     this.openTasks.setOpen(task, !isTerminal(state));

@@ -167,7 +167,11 @@ export class Bidder implements BidQueries {
     if (caller === null && answer.type === 'bid' && !isInBidWindow) return this.scheduleBids(step);
     const recipients = caller === null ? this.#likelyLeaders(id) : [caller];
     // `#hasSlotFor` sorts the queue, which would make a burst of tasks quadratic. The timer sorts once for all of them.
-    if (answer.type === 'bid' && attempt === 1 && catalogue.waitingCount > longQueueLength) {
+    if (
+      answer.type === 'bid' &&
+      attempt === 1 &&
+      catalogue.waitingCount > (config.longQueueLength ?? longQueueLength)
+    ) {
       this.#batchedCalls.set(id, [...new Set([...(this.#batchedCalls.get(id) ?? []), ...recipients])]);
       return this.#scheduleCheck(bidDebounceMs, step);
     }

@@ -1,11 +1,12 @@
 import type { TakeoverWait } from '../../../../src/protocol/coordination/takeover.ts';
 import { type TaskId, wallMs } from '../../../../src/protocol/values/ids.ts';
 import { watchKeyOf } from '../../../../src/protocol/watch.ts';
+import type { PeerSpec } from '../../../sim/observers/records.ts';
 import { Household, minuteMs, repository } from './household.ts';
 
 /** A household of three paused PCs. A restart ends a pause. */
 export class Mornings extends Household {
-  constructor(workMinutes = 1, atHome = ['desktop', 'server']) {
+  constructor(workMinutes = 1, atHome: readonly (string | PeerSpec)[] = ['desktop', 'server']) {
     super(atHome, { workMs: [workMinutes * minuteMs, workMinutes * minuteMs] });
     for (const name of this.world.names) this.world.command(name, { type: 'pause' });
   }

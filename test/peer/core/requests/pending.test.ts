@@ -1,9 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { taskJson } from '../../../../src/peer/control/json.ts';
+import { initialState } from '../../../../src/protocol/state.ts';
 import type { TaskId } from '../../../../src/protocol/values/ids.ts';
 import { Limits } from '../../../../src/protocol/values/limits.ts';
+import { lastChangeTimeOf } from '../../../../src/view/work.ts';
+import { peerIdOf } from '../../../sim/world.ts';
 import { Mornings } from '../claims/mornings.ts';
-import { phaseAt } from '../support.ts';
+import { electorsOf, others, phaseAt } from '../support.ts';
 
 const overruledAt = ({ world }: Mornings, name: string, task: TaskId) =>
   taskJson(world.task(name, task) ?? expect.unreachable()).result?.overruled;
@@ -95,6 +98,17 @@ describe('O3: a pending cancel', () => {
   });
 });
 
+it('a task that was cancelled after a night in the queue shows the time of the cancel', () => {
+  const home = new Mornings();
+  const task = home.queueOne();
+  home.world.leap(8 * 3_600_000);
+  const morningMs = home.world.wallMs('desktop');
+  home.cancel('desktop', task);
+  home.wait(0.1);
+  const shown = lastChangeTimeOf(taskJson(home.world.task('desktop', task) ?? expect.unreachable()));
+  expect(Date.parse(shown)).toBeGreaterThanOrEqual(morningMs);
+});
+
 describe('O3: a pending note', () => {
   it('outlives a crash and a takeover, and the first agent gets it', () => {
     const { home, task } = morning();
@@ -138,6 +152,46 @@ describe('O3: a pending note', () => {
     home.wait(2);
     expect(home.world.task('desktop', twin)?.state).toMatchObject({ phase: { name: 'done' }, notes: [{ key: 'one' }] });
   });
+});
+
+describe('O3: a committed note', () => {
+  it('outlives a crash of a PC that is no elector, and reaches the agent after its takeover', () => {
+    const home = new Mornings(1, ['desktop', 'server', 'attic']);
+    const task = home.queueOne();
+    const [name = ''] = others(home.world, ...electorsOf(home.world, task));
+    expect(home.note(name, task)).toBe('noted');
+    home.wait(0.1);
+    for (const pc of home.world.names) home.world.kill(pc);
+    home.world.start(name);
+    home.wait(3);
+    expect(notesOfAgents(home)).toEqual([['one']]);
+  });
+});
+
+it.each(['noted', 'note-pending'])("O3: a duplicate's note waits for the survivor's record: %s", (reply) => {
+  const home = new Mornings();
+  const { world } = home;
+  home.server.mode = 'down';
+  home.shutDown('desktop', 'server');
+  const survivor = home.submit('laptop', 1);
+  world.kill('laptop');
+  for (const name of ['desktop', 'server']) world.start(name, { capacity: 0 });
+  const duplicate = home.queueOne();
+  if (reply === 'note-pending') world.sleep('server');
+  expect(home.note('desktop', duplicate)).toBe(reply);
+  world.kill('server');
+  // The server's history of the task has ended without the note.
+  const phase = { name: 'cancelled', reason: 'a duplicate', duplicateOf: survivor } as const;
+  const version = { ballot: { number: 99, peer: peerIdOf('server'), incarnation: 1 }, seq: 1 };
+  const state = { ...initialState, phase, endedAt: world.wallMs('desktop') };
+  const summary = { task: duplicate, version, state, leader: null, stalled: null, answers: [], story: [] };
+  world.input('desktop', { type: 'message', from: peerIdOf('server'), message: { type: 'summary', summary } });
+  home.wait(1);
+  expect([phaseAt(world, 'desktop', duplicate), phaseAt(world, 'desktop', survivor)]).toEqual(['cancelled', null]);
+  world.kill('desktop');
+  for (const name of ['desktop', 'laptop']) world.start(name);
+  home.wait(3);
+  expect(world.task('laptop', survivor)?.state).toMatchObject({ phase: { name: 'done' }, notes: [{ key: 'one' }] });
 });
 
 describe('O3: a result from another side', () => {
