@@ -157,6 +157,6 @@ Examples:
   npm run simulate -- --seed 1 --profile hostile --peers 0 --tasks 0 --mutant value-dropped
 
 Mutants:
-${mutants.map(({ id, mistake }) => `  ${id.padEnd(24)}${mistake}`).join('\n')}
+${mutants.map(({ id, mistake }) => `  ${id.padEnd(25)} ${mistake}`).join('\n')}
 
 Exit codes: 0 all caught, 1 some not caught, 2 wrong usage.`;

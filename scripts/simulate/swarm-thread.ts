@@ -13,6 +13,8 @@ export interface SeedReport {
   readonly occurred: Partial<RunResult['occurred']>;
   readonly virtualMs: number;
   readonly agentTime?: AgentTime | undefined;
+  readonly exceptions?: RunResult['exceptions'];
+  readonly notes?: RunResult['notes'];
   /** Why there is no result: the error that the run threw. */
   readonly error: string | null;
 }
@@ -25,8 +27,18 @@ export function answerSeeds(port: MessagePort | null, common: SwarmRun, run: (op
 
 function reportOf(options: RunOptions, run: (options: RunOptions) => RunResult): SeedReport {
   try {
-    const { seed, violations, lastEvents, occurred, virtualMs, agentTime } = run(options);
-    return { seed, violations, lastEvents: lastEvents.slice(-keptEvents), occurred, virtualMs, agentTime, error: null };
+    const { seed, violations, lastEvents, occurred, virtualMs, agentTime, exceptions, notes } = run(options);
+    return {
+      seed,
+      violations,
+      lastEvents: lastEvents.slice(-keptEvents),
+      occurred,
+      virtualMs,
+      agentTime,
+      exceptions,
+      notes,
+      error: null,
+    };
   } catch (error) {
     return failedSeed(options.seed, error);
   }

@@ -80,11 +80,13 @@ const failureText = ({ seed, violations, lastEvents, error, replay }: Failure): 
 
 /** The last line contains the result. */
 export function swarmText(summary: SwarmSummary): string {
-  const { profile, seeds, failing, occurred, never, isEnough, cutShort, seedsPerMinute, virtualMs } = summary;
+  const { profile, seeds, failing, occurred, never, isEnough, cutShort, seedsPerMinute, virtualMs, notes } = summary;
   const events = NamedEvents.map((name) => `${count(occurred[name]).padStart(10)}  ${name}`);
   return [
     `Named events of ${plural(seeds, `${profile} seed`)}:`,
     ...events,
+    ...exceptionLines(summary),
+    ...(notes.accepted > 0 ? [`Notes: ${count(notes.unheard)} of ${count(notes.accepted)} went unheard`] : []),
     ...(summary.agentTime.totalMs > 0 ? [`Agent time: ${agentTimeText(summary.agentTime)}`] : []),
     `${count(seedsPerMinute)} seeds a minute, ${duration(virtualMs)} of virtual time`,
     ...(cutShort === null ? [] : [`Interrupted; under way: ${cutShort.join(', ') || 'none'}`]),
@@ -93,6 +95,13 @@ export function swarmText(summary: SwarmSummary): string {
       : [`${isEnough ? 'Never occurred, so not tested' : 'Not yet occurred'}: ${never.join(', ')}`]),
     failing.length === 0 ? `${plural(seeds, 'seed')}, 0 violations` : failingText(summary),
   ].join('\n');
+}
+
+function exceptionLines({ exceptions }: SwarmSummary): readonly string[] {
+  const rows = Object.entries(exceptions)
+    .sort(([a], [b]) => a.localeCompare(b, 'en', { numeric: true }))
+    .map(([name, tasks]) => `${count(tasks).padStart(10)}  ${name}`);
+  return rows.length === 0 ? [] : ['Tasks that needed an exception to an invariant:', ...rows];
 }
 
 const failingText = ({ seeds, failing }: SwarmSummary): string =>

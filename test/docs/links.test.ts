@@ -2,6 +2,7 @@ import { existsSync, globSync, readFileSync } from 'node:fs';
 import { posix } from 'node:path';
 import { expect, it } from 'vitest';
 import { mutants } from '../../scripts/simulate/mutants/catalogue.ts';
+import { Exceptions } from '../sim/oracles/exceptions.ts';
 import { type Document, documents, proseOf, root } from './markdown.ts';
 
 const all = documents();
@@ -87,6 +88,13 @@ it('every file and folder that a document names exists', () => {
     ),
   );
   expect(missing).toEqual([]);
+});
+
+it("docs/internals/protocol.md lists the oracles' exceptions with their invariants", () => {
+  const rows = textOf('docs/internals/protocol.md').matchAll(/^\| `([a-z-]+)` \| (I[\dI, ]+) \|/gm);
+  expect(Object.fromEntries([...rows].map(([, name, invariants]) => [name, invariants?.split(', ')]))).toEqual(
+    Exceptions,
+  );
 });
 
 it('docs/internals/protocol.md names every mutant', () => {

@@ -56,7 +56,7 @@ export interface RunOptions {
   readonly onProgress?: (done: number, tasksEnded: number) => void;
 }
 
-/** `invariant` is one of I1 to I38. */
+/** `invariant` is a name such as `I3`. */
 export interface Violation {
   readonly invariant: string;
   readonly atMs: number;
@@ -138,6 +138,16 @@ export interface AgentTime {
   readonly repeatedMs: number;
 }
 
+/** How many tasks have needed each exception, by a name such as `I8 fork`. */
+export type ExceptionCounts = Readonly<Record<string, number>>;
+
+export interface NoteCounts {
+  /** The notes that a peer has confirmed, also as pending. */
+  readonly accepted: number;
+  /** Those of them that the result of their request lacks. */
+  readonly unheard: number;
+}
+
 export interface RunResult {
   readonly seed: number;
   readonly profile: Profile;
@@ -146,6 +156,9 @@ export interface RunResult {
   readonly virtualMs: number;
   readonly events: number;
   readonly violations: readonly Violation[];
+  readonly exceptions?: ExceptionCounts;
+  /** Absent unless the run checks I38. */
+  readonly notes?: NoteCounts;
   readonly occurred: Readonly<Record<NamedEvent, number>>;
   /** A hex hash over all events in order. The same seed gives the same hash in every process. */
   readonly trace: string;

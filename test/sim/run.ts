@@ -23,7 +23,7 @@ import { Faults } from './scenario/faults.ts';
 import { Holiday } from './scenario/holiday.ts';
 import { runMembership } from './scenario/membership-run.ts';
 import { runNights } from './scenario/nights/run.ts';
-import { drawPcs, specialtiesOf } from './scenario/pcs.ts';
+import { drawLongQueueLength, drawPcs, specialtiesOf } from './scenario/pcs.ts';
 import { People, submitMs } from './scenario/people.ts';
 import { type Traits, traitsOf } from './scenario/profile.ts';
 import { Replacement } from './scenario/replacement.ts';
@@ -170,6 +170,7 @@ class Run {
       virtualMs: this.#world.nowMs,
       events: this.#trace.events,
       violations: judge.violations,
+      exceptions: judge.exceptions,
       occurred: named.counts,
       trace: this.#trace.hash,
       lastEvents: judge.findings.length === 0 ? [] : log.about(judge.suspect),
@@ -214,6 +215,7 @@ class Run {
       // As if hundreds of other tasks had ended too.
       ...(forgets && { endedKept: memories.pick([0, 1, 3]) }),
       ...(isCrowded && { openTasks: 2 }),
+      longQueueLength: drawLongQueueLength(this.#random.fork('long queues')),
       ...(other && versions.chance(0.5) && { program: other }),
       ...(helpers.chance(0.3) && { agents: [{ name: 'script' }, { name: 'other' }] as const }),
     }));

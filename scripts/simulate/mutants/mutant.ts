@@ -43,6 +43,7 @@ export const Invariants = [
   'I36',
   'I37',
   'I38',
+  'I39',
 ] as const;
 export type Invariant = (typeof Invariants)[number];
 

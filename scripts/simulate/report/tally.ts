@@ -1,4 +1,11 @@
-import { type AgentTime, type NamedEvent, NamedEvents, type RunResult } from '../../../test/sim/result.ts';
+import {
+  type AgentTime,
+  type ExceptionCounts,
+  type NamedEvent,
+  NamedEvents,
+  type NoteCounts,
+  type RunResult,
+} from '../../../test/sim/result.ts';
 import type { SeedReport, SwarmRun } from '../swarm-thread.ts';
 import { replayOf } from './violations.ts';
 
@@ -13,6 +20,8 @@ export interface SwarmSummary {
   readonly seedsPerMinute: number;
   readonly virtualMs: number;
   readonly agentTime: AgentTime;
+  readonly exceptions: ExceptionCounts;
+  readonly notes: NoteCounts;
   readonly failing: readonly Failure[];
   readonly occurred: RunResult['occurred'];
   /** Named events that did not occur with any seed. Only hostile runs are expected to cause them all. */
@@ -30,6 +39,8 @@ export class Tally {
   readonly #occurred: Record<NamedEvent, number>;
   readonly #failures: Failure[] = [];
   readonly #agentTime = { totalMs: 0, repeatedMs: 0 };
+  readonly #exceptions: Record<string, number> = {};
+  readonly #notes = { accepted: 0, unheard: 0 };
   #seeds = 0;
   #virtualMs = 0;
 
@@ -47,11 +58,16 @@ export class Tally {
   }
 
   /** Returns the failure, or null if the seed passed. */
-  add({ seed, violations, lastEvents, occurred, virtualMs, agentTime, error }: SeedReport): Failure | null {
+  add(report: SeedReport): Failure | null {
+    const { seed, violations, lastEvents, occurred, virtualMs, agentTime, exceptions = {}, notes, error } = report;
     this.#seeds += 1;
     this.#virtualMs += virtualMs;
     this.#agentTime.totalMs += agentTime?.totalMs ?? 0;
     this.#agentTime.repeatedMs += agentTime?.repeatedMs ?? 0;
+    this.#notes.accepted += notes?.accepted ?? 0;
+    this.#notes.unheard += notes?.unheard ?? 0;
+    for (const [name, tasks] of Object.entries(exceptions))
+      this.#exceptions[name] = (this.#exceptions[name] ?? 0) + tasks;
     for (const name of NamedEvents) this.#occurred[name] += occurred[name] ?? 0;
     if (violations.length === 0 && error === null) return null;
     const failure = { seed, violations, lastEvents, error, replay: replayOf({ ...this.#run, seed }) };
@@ -67,6 +83,8 @@ export class Tally {
       seedsPerMinute: (this.#seeds * 60_000) / elapsedMs,
       virtualMs: this.#virtualMs,
       agentTime: this.#agentTime,
+      exceptions: this.#exceptions,
+      notes: this.#notes,
       failing: this.#failures.toSorted((a, b) => a.seed - b.seed),
       occurred: this.#occurred,
       never: isHostile ? NamedEvents.filter((name) => this.#occurred[name] === 0) : [],

@@ -15,8 +15,10 @@ export class AgentTimeMeter {
   /** An agent has worked for `ms`, beginning at `share` of work that takes `workMs` in all. */
   add({ body }: Task, share: number, ms: number, workMs: number): void {
     // An answer or a retry should continue the work of the round before, even if that work was never committed.
-    const inherited =
-      (body.savedWork ?? body.answers?.at(-1)) && this.#reached.get(requestOf({ ...body, round: body.round - 1 }));
+    // Words about a finished follow-up ask for new work.
+    const isAnswer = body.source.type !== 'pull' && body.answers !== undefined;
+    const continues = body.savedWork !== undefined || isAnswer;
+    const inherited = continues ? this.#reached.get(requestOf({ ...body, round: body.round - 1 })) : undefined;
     const reached = this.#reached.get(requestOf(body)) ?? inherited ?? 0;
     this.#totalMs += ms;
     this.#repeatedMs += Math.min(ms, Math.max(0, reached - share) * workMs);

@@ -85,12 +85,12 @@ function lineOf(observation: Observation): Omit<Line, 'at'> | null {
     case 'said':
       return null;
     case 'claim-written': {
-      const { holder, ends } = observation.claim;
+      const { holder, ends, open = [] } = observation.claim;
       const held = holder && `attempt ${holder.attempt} of ${holder.name}, which sees [${holder.sees}]`;
-      const about = (holder ?? observation.replaced ?? ends.at(-1)?.summary)?.task ?? null;
+      const about = (holder ?? observation.replaced ?? open.at(-1)?.summary ?? ends.at(-1)?.summary)?.task ?? null;
       return {
         about,
-        text: `${observation.peer} writes a claim with ${ends.length} ends, held by ${held ?? 'nobody'}`,
+        text: `${observation.peer} writes a claim with ${ends.length} ends and ${open.length} open tasks, held by ${held ?? 'nobody'}`,
       };
     }
     case 'told-end':

@@ -32,6 +32,7 @@ export interface PeerSpec {
   readonly meshDailyUsd?: number;
   /** How many tasks may be open at once that were submitted on one PC. */
   readonly openTasks?: number;
+  readonly longQueueLength?: number | undefined;
   /** The account whose usage limits its agents share. */
   readonly account?: string;
   /** Its agents, in the order in which they are used. Default: one. */

@@ -5,6 +5,7 @@ import { formatRepository } from '../../../src/protocol/task/repository.ts';
 import type { GenerationId, PeerId, TaskId } from '../../../src/protocol/values/ids.ts';
 import type { Observation, Observer } from '../observers/observation.ts';
 import { Forks } from './election/forks.ts';
+import type { Exception } from './exceptions.ts';
 
 /** `task` is null if the finding is not about a task. */
 export interface Finding {
@@ -12,13 +13,12 @@ export interface Finding {
   readonly at: number;
   readonly task: TaskId | null;
   readonly text: string;
+  /** Set if the protocol allows this. The finding is then only counted. */
+  readonly exception?: Exception | null;
 }
 export type Report = (finding: Finding) => void;
 /** The id of a peer, by the name used in observations. */
 export type IdOf = (peer: string) => PeerId;
-
-/** The invariants that hold only within one history of a task. */
-const withinOneHistory: readonly string[] = ['I1', 'I6', 'I9', 'I17'];
 
 /** Tracks each task's first electorate, and whether the task has forked. */
 export class Electorates implements Observer {
@@ -49,8 +49,8 @@ export class Electorates implements Observer {
     return this.forks.hasForked(task);
   }
 
-  isExempt(invariant: string, task: TaskId | null): boolean {
-    return task !== null && withinOneHistory.includes(invariant) && this.forks.hasForked(task);
+  exceptionFor(task: TaskId): 'fork' | null {
+    return this.hasForked(task) ? 'fork' : null;
   }
 
   originSize(task: TaskId): number {

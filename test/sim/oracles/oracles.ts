@@ -1,6 +1,6 @@
 import type { TaskId } from '../../../src/protocol/values/ids.ts';
 import type { Observation, Observer } from '../observers/observation.ts';
-import type { Violation } from '../result.ts';
+import type { ExceptionCounts, NoteCounts, Violation } from '../result.ts';
 import { peerIdOf, type World } from '../world.ts';
 import { RunningAgents } from './claims/agents.ts';
 import { AnswersFindWork } from './claims/answers.ts';
@@ -8,10 +8,12 @@ import { HealthyHolders, SalvagedWork } from './claims/kept-work.ts';
 import { OneFinisher, ShortOverlaps } from './claims/one-agent.ts';
 import { NoTaskIsLeft, StalePcsAsk, TakeoversSpareHolders } from './claims/orphans.ts';
 import { RequestsOutlast } from './claims/requests.ts';
+import { TypedRequestsReach } from './claims/typed-requests.ts';
 import { TakenOverAlone } from './election/alone.ts';
 import { LeadersApart } from './election/apart.ts';
 import { OneLeader } from './election/lease.ts';
 import { GrowingRegisters } from './election/registers.ts';
+import { covers, type Exception } from './exceptions.ts';
 import { ShutOut } from './members/members.ts';
 import { TrueAccounts } from './money/accounts.ts';
 import { WithinFunds } from './money/funds.ts';
@@ -40,6 +42,8 @@ import { KeptForRetries } from './work/retries.ts';
 
 /** After the first violation many others follow, but the first ones show the cause. */
 const mostFindings = 20;
+/** The invariants that hold only within one history of a task. */
+const withinOneHistory: readonly string[] = ['I1', 'I6', 'I9', 'I17'];
 
 /** All oracles together, I1 to I22 and I24 to I29. I18, I19 and I27 need a run without faults. */
 export class Judge implements Observer {
@@ -49,6 +53,9 @@ export class Judge implements Observer {
   readonly #exempt: readonly string[];
   readonly #progress: Progress;
   readonly #oracles: Observer[];
+  readonly #requests = new RequestsOutlast((finding) => this.#note(finding));
+  /** By invariant and exception. */
+  readonly #excusedTasks = new Map<string, Set<TaskId | null>>();
 
   constructor(idOf: IdOf = peerIdOf, isPeaceful = false, exempt: readonly string[] = []) {
     this.#exempt = exempt;
@@ -90,7 +97,7 @@ export class Judge implements Observer {
     ];
   }
 
-  /** Adds I30 to I38, which hold only while every PC uses claims and the git server answers. */
+  /** Adds I30 to I39, which hold only while every PC uses claims and the git server answers. */
   watchClaims(): void {
     const report = (finding: Finding): void => this.#note(finding);
     const agents = new RunningAgents();
@@ -103,7 +110,7 @@ export class Judge implements Observer {
       TakeoversSpareHolders,
       StalePcsAsk,
     ].map((Oracle) => new Oracle(report, agents, this.#electorates));
-    this.#oracles.push(agents, new OneFinisher(report), new RequestsOutlast(report), ...oracles);
+    this.#oracles.push(agents, new OneFinisher(report), this.#requests, new TypedRequestsReach(report), ...oracles);
   }
 
   see(observation: Observation): void {
@@ -118,6 +125,14 @@ export class Judge implements Observer {
     }));
   }
 
+  get exceptions(): ExceptionCounts {
+    return Object.fromEntries([...this.#excusedTasks].map(([name, tasks]) => [name, tasks.size]));
+  }
+
+  get notes(): NoteCounts {
+    return this.#requests.noteCounts;
+  }
+
   get acknowledged(): ReadonlySet<TaskId> {
     return this.#progress.acknowledged;
   }
@@ -128,9 +143,16 @@ export class Judge implements Observer {
   }
 
   #note(finding: Finding): void {
-    if (this.#exempt.includes(finding.invariant)) return;
-    if (this.#electorates.isExempt(finding.invariant, finding.task) || this.findings.length >= mostFindings) return;
-    this.findings.push(finding);
+    const exception = this.#findException(finding);
+    if (exception !== null && covers(exception, finding.invariant)) {
+      const name = `${finding.invariant} ${exception}`;
+      this.#excusedTasks.set(name, (this.#excusedTasks.get(name) ?? new Set<TaskId | null>()).add(finding.task));
+    } else if (this.findings.length < mostFindings) this.findings.push(finding);
+  }
+
+  #findException({ invariant, task, exception = null }: Finding): Exception | null {
+    if (this.#exempt.includes(invariant)) return 'older-release';
+    return task !== null && withinOneHistory.includes(invariant) ? this.#electorates.exceptionFor(task) : exception;
   }
 }
 

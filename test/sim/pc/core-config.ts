@@ -28,6 +28,7 @@ export function configOf(
     timing,
     ...(claimRefs && { claimSecret: 'secret' }),
     openTasks: spec.openTasks,
+    longQueueLength: spec.longQueueLength,
     ...(spec.onlyAsked && { onlyAsked: true }),
     ...(spec.endedKept !== undefined && { endedKept: spec.endedKept }),
     mesh: { key: mesh.key, members: openedMembers(mesh.members) },

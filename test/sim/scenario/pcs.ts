@@ -54,3 +54,7 @@ export function specialtiesOf(pcs: readonly Pc[]): readonly string[] {
   const specialties = [...new Set(pcs.flatMap((pc) => pc.specialties))];
   return specialties.every((specialty) => specialty === 'general') ? [] : specialties;
 }
+
+/** No run has 100 waiting tasks, so half of the runs lower that limit. Their batched bids then meet faults too. */
+export const drawLongQueueLength = (random: Random): number | undefined =>
+  random.chance(0.5) ? random.pick([0, 1, 3]) : undefined;

@@ -58,6 +58,24 @@ const mistakes: readonly Mutant[] = [
     breaks: ['I10'],
     edits: [edit('claims/salvage.ts', ' && !isKnown)', ')')],
   },
+  {
+    id: 'released-claim-salvaged',
+    mistake: "C7: a PC that wakes takes a released claim for its own, and offers its old work in place of another PC's",
+    breaks: ['I10'],
+    edits: [edit('claims/salvage.ts', "lastWorker === 'this-pc' || ", 'true || ')],
+  },
+  {
+    id: 'request-not-carried',
+    mistake: 'C10: a PC ignores a request on a pull request that it finds in a claim',
+    breaks: ['I39'],
+    edits: [edit('claims/claimed-requests.ts', 'known === undefined && ', 'false && ')],
+  },
+  {
+    id: 'note-not-carried',
+    mistake: 'C10: a PC ignores the notes that it finds in a claim',
+    breaks: ['I39'],
+    edits: [edit('claims/claimed-requests.ts', 'note of this.#listNotesToKeep(written)', 'note of []')],
+  },
 ];
 
 /** Mistakes with tasks whose majority is away, and with the forks that their takeover makes. */

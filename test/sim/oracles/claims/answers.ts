@@ -53,10 +53,11 @@ export class AnswersFindWork implements Observer {
     if (this.#begunRequests.has(request)) return;
     this.#begunRequests.add(request);
     if (type === 'went-on' || startedAt - (this.#requestedAt.get(request) ?? 0) >= maxBusyMs) return;
-    const holder = [...(this.#copies.get(savedWork.checkpoint.blob) ?? [])].find(
-      (pc) => startedAt - Math.max(this.#agents.awakeSince(pc), this.#resumedAt.get(pc) ?? 0) >= noticeMs,
-    );
-    const text = `attempt ${job.attempt} of ${peer} starts from nothing, although ${holder} has the saved work`;
-    if (holder !== undefined) this.#report({ invariant: 'I34', at, task: job.task.id, text });
+    for (const holder of this.#copies.get(savedWork.checkpoint.blob) ?? []) {
+      const ableMs = startedAt - Math.max(this.#agents.awakeSince(holder), this.#resumedAt.get(holder) ?? 0);
+      const text = `attempt ${job.attempt} of ${peer} starts from nothing, although ${holder} has the saved work`;
+      const exception = ableMs < noticeMs ? 'just-started' : null;
+      if (ableMs >= 0) this.#report({ invariant: 'I34', at, task: job.task.id, text, exception });
+    }
   }
 }

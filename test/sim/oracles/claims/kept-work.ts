@@ -3,6 +3,8 @@ import { requestOf } from '../../../../src/protocol/record.ts';
 import { type BlobId, runIdOf, type TaskId } from '../../../../src/protocol/values/ids.ts';
 import { addUsd } from '../../../../src/protocol/values/money.ts';
 import type { Observation, ObservationOf, Observer } from '../../observers/observation.ts';
+import { peerIdOf } from '../../world.ts';
+import type { Exception } from '../exceptions.ts';
 import type { Electorates, Report } from '../oracle.ts';
 import type { RunningAgent, RunningAgents } from './agents.ts';
 
@@ -35,20 +37,23 @@ export class HealthyHolders implements Observer {
     if (claim.holder?.name === peer) this.#writtenAt.set(claim.holder, at);
     if (!replaced?.hasQuorum || claim.holder?.name !== peer || replaced.name === peer) return;
     const { task } = replaced;
-    if (this.#electorates.hasForked(task) && at - (this.#movedAt.get(task) ?? -Infinity) < failoverMs) return;
-    // A PC that has just woken may claim for an attempt that has lapsed during its sleep.
-    const isSettled = at - Math.max(this.#cutAt, this.#agents.awakeSince(replaced.name)) > failoverMs;
     const wasAwake = this.#agents.awakeSince(replaced.name) <= (this.#writtenAt.get(replaced) ?? 0);
-    if (isSettled && wasAwake && this.#agents.find(replaced.name, runIdOf(replaced.task, replaced.attempt)))
-      this.#report({ invariant: 'I31', at, task: replaced.task, text: `${peer} takes the claim of ${replaced.name}` });
+    if (!wasAwake || !this.#agents.find(replaced.name, runIdOf(task, replaced.attempt))) return;
+    const text = `${peer} takes the claim of ${replaced.name}`;
+    this.#report({ invariant: 'I31', at, task, text, exception: this.#findException(replaced, at) });
+  }
+
+  #findException({ task, name }: ClaimHolder, at: number): Exception | null {
+    const hasJustMoved = at - (this.#movedAt.get(task) ?? -Infinity) < failoverMs;
+    if (hasJustMoved && this.#electorates.hasForked(task)) return 'histories-meet';
+    // A PC that has just woken may claim for an attempt that has lapsed during its sleep.
+    return at - Math.max(this.#cutAt, this.#agents.awakeSince(name)) > failoverMs ? null : 'failover';
   }
 }
 
 /**
  * I33: if the agent that holds a claim is stopped because the sides meet, the next agent continues from its last
- * checkpoint. That needs the holder's PC to stay within reach. A PC that has just started may not know that the holder's
- * attempt lapsed while it was away, and then replaces it as in a failover. After a takeover, a checkpoint that
- * only the absent PCs had may win too.
+ * checkpoint.
  */
 export class SalvagedWork implements Observer {
   readonly #report: Report;
@@ -56,9 +61,13 @@ export class SalvagedWork implements Observer {
   /** Both by request. */
   readonly #holders = new Map<string, ClaimHolder>();
   readonly #stopped = new Map<string, RunningAgent>();
-  readonly #startedAt = new Map<string, number>();
+  /** By worker and run. */
+  readonly #assignedAt = new Map<string, number>();
+  /** The stopped agents after whose stop a PC has come or gone. */
+  readonly #disturbed = new WeakSet<RunningAgent>();
   readonly #takenOver = new Set<TaskId>();
   readonly #authors = new Map<BlobId, string>();
+  readonly #savedAt = new Map<BlobId, number>();
   readonly #lastBlobs = new WeakMap<RunningAgent, BlobId>();
 
   constructor(report: Report, agents: RunningAgents) {
@@ -78,6 +87,7 @@ export class SalvagedWork implements Observer {
         const agent = this.#agents.find(peer, run);
         if (agent === undefined || report.type !== 'checkpoint') return;
         this.#lastBlobs.set(agent, report.checkpoint.blob);
+        this.#savedAt.set(report.checkpoint.blob, observation.at);
         this.#authors.set(report.checkpoint.blob, peer);
         return;
       }
@@ -85,16 +95,27 @@ export class SalvagedWork implements Observer {
         if (observation.generation.forced) this.#takenOver.add(observation.task);
         return;
       case 'peer':
-        if (observation.change === 'started') this.#startedAt.set(observation.peer, observation.at);
-        return this.#stopped.clear();
       case 'cut':
-        return this.#stopped.clear();
+        return this.#onFault();
+      case 'register':
+        return this.#onRegister(observation);
       case 'agent-stopped':
         return this.#onStopped(observation);
       case 'agent-started':
         return this.#onStarted(observation);
       default:
     }
+  }
+
+  #onFault(): void {
+    for (const agent of this.#stopped.values()) this.#disturbed.add(agent);
+  }
+
+  #onRegister({ at, task, register }: ObservationOf<'register'>): void {
+    const phase = register.accepted?.value.phase;
+    if (phase?.name !== 'assigned') return;
+    const key = `${phase.worker} ${runIdOf(task, phase.attempt)}`;
+    if (!this.#assignedAt.has(key)) this.#assignedAt.set(key, at);
   }
 
   #onStopped({ peer, run, reason }: ObservationOf<'agent-stopped'>): void {
@@ -105,20 +126,29 @@ export class SalvagedWork implements Observer {
     if (holder?.name === peer && runIdOf(holder.task, holder.attempt) === run) this.#stopped.set(request, agent);
   }
 
-  #onStarted({ at, peer, job: { task, saved, publication } }: ObservationOf<'agent-started'>): void {
+  #onStarted(start: ObservationOf<'agent-started'>): void {
+    const { task, saved, publication } = start.job;
     const stopped = this.#stopped.get(requestOf(task.body));
     this.#stopped.delete(requestOf(task.body));
-    if (at - (this.#startedAt.get(peer) ?? 0) < failoverMs) return;
     const blob = stopped && this.#lastBlobs.get(stopped);
-    if (blob === undefined || saved?.checkpoint.blob === blob || saved?.checkpoint.finished || publication !== null)
-      return;
-    const isOfAbsentPc =
-      saved !== null &&
-      this.#authors.get(saved.checkpoint.blob) !== stopped?.peer &&
-      saved.checkpoint.blob !== stopped?.job.saved?.checkpoint.blob;
-    if (isOfAbsentPc && stopped !== undefined && this.#takenOver.has(stopped.job.task.id)) return;
-    const text = `${peer} does not continue from ${blob.slice(-6)}, which ${stopped?.peer} has saved under its claim`;
-    this.#report({ invariant: 'I33', at, task: task.id, text });
+    if (stopped === undefined || blob === undefined) return;
+    if (saved?.checkpoint.blob === blob || saved?.checkpoint.finished || publication !== null) return;
+    const text = `${start.peer} does not continue from ${blob.slice(-6)}, which ${stopped.peer} has saved under its claim`;
+    const exception = this.#findException(stopped, start);
+    this.#report({ invariant: 'I33', at: start.at, task: task.id, text, exception });
+  }
+
+  #findException(stopped: RunningAgent, { at, peer, job }: ObservationOf<'agent-started'>): Exception | null {
+    if (this.#disturbed.has(stopped)) return 'further-fault';
+    // Such a PC may not know that the holder's attempt lapsed while it was away, and replaces it as in a failover.
+    if (at - this.#agents.awakeSince(peer) < failoverMs && peer !== stopped.peer) return 'just-started';
+    const wokeAt = this.#agents.awakeSince(stopped.peer);
+    if ((this.#assignedAt.get(`${peerIdOf(peer)} ${job.run}`) ?? Infinity) < wokeAt) return 'holder-slept';
+    const blob = job.saved?.checkpoint.blob;
+    if (blob === undefined || this.#authors.get(blob) === stopped.peer || blob === stopped.job.saved?.checkpoint.blob)
+      return null;
+    if (stopped.startedAt < wokeAt && (this.#savedAt.get(blob) ?? 0) > stopped.startedAt) return 'holder-slept';
+    return this.#takenOver.has(stopped.job.task.id) ? 'absent-checkpoint' : null;
   }
 }
 

@@ -1,5 +1,6 @@
 import { requestOf } from '../../../../src/protocol/record.ts';
 import type { AttemptRecord } from '../../../../src/protocol/state.ts';
+import { defaultTiming } from '../../../../src/protocol/timing.ts';
 import { type TaskId, taskOfRun } from '../../../../src/protocol/values/ids.ts';
 import type { Observation, ObservationOf, Observer } from '../../observers/observation.ts';
 import type { Report } from '../oracle.ts';
@@ -37,7 +38,8 @@ export class ShortOverlaps implements Observer {
 
 /**
  * I32: a request is ended by one agent, with a result, a question or a failure. The exception is an end that no other PC
- * can know of: its PC went to sleep or off while it published, or before it could write that end into the claim.
+ * can know of: its PC went to sleep or off while it published, or before it could write that end into the claim. A
+ * shutdown counts only if it has reached its time limit.
  */
 export class OneFinisher implements Observer {
   readonly #report: Report;
@@ -46,6 +48,7 @@ export class OneFinisher implements Observer {
   /** By peer, then by request: when the agent has ended by itself. Infinite while it publishes. */
   readonly #finishedAt = new Map<string, Map<string, number>>();
   readonly #written = new Set<string>();
+  readonly #drainStartedAt = new Map<string, number>();
   readonly #excused = new Set<string>();
 
   constructor(report: Report) {
@@ -60,8 +63,11 @@ export class OneFinisher implements Observer {
       case 'claim-written':
         for (const { summary } of observation.claim.ends) this.#written.add(this.#requests.get(summary.task) ?? '');
         return;
+      case 'asked':
+        if (observation.command.type === 'drain') this.#drainStartedAt.set(observation.peer, observation.at);
+        return;
       case 'peer':
-        return ['slept', 'crashed'].includes(observation.change) ? this.#onSleep(observation) : undefined;
+        return this.#isAbrupt(observation) ? this.#onSleep(observation) : undefined;
       case 'wants-grant':
         return this.#onFinish(observation, Infinity);
       case 'agent-ended':
@@ -71,6 +77,11 @@ export class OneFinisher implements Observer {
         return this.#onEnd(observation);
       default:
     }
+  }
+
+  #isAbrupt({ at, peer, change }: ObservationOf<'peer'>): boolean {
+    if (change !== 'left') return change === 'slept' || change === 'crashed';
+    return Math.round(at - (this.#drainStartedAt.get(peer) ?? at)) >= defaultTiming.drainTimeoutMs;
   }
 
   #onSleep({ at, peer }: ObservationOf<'peer'>): void {
@@ -90,13 +101,13 @@ export class OneFinisher implements Observer {
     if (request === undefined || !attempt?.costUsd || state.phase.name === 'cancelled') return;
     const first = this.#ends.get(request);
     if (first === undefined) return void this.#ends.set(request, attempt);
-    if ((first.worker === attempt.worker && first.startedAt === attempt.startedAt) || this.#excused.has(request))
-      return;
+    if (first.worker === attempt.worker && first.startedAt === attempt.startedAt) return;
     this.#report({
       invariant: 'I32',
       at,
       task,
       text: `${request} is ended by ${first.worker} and by ${attempt.worker}`,
+      exception: this.#excused.has(request) ? 'end-unwritten' : null,
     });
   }
 }

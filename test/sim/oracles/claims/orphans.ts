@@ -2,6 +2,7 @@ import { claimSubjectOf } from '../../../../src/protocol/coordination/claim.ts';
 import { requestOf, type Task } from '../../../../src/protocol/record.ts';
 import type { TaskId, TaskKey } from '../../../../src/protocol/values/ids.ts';
 import type { Observation, ObservationOf, Observer } from '../../observers/observation.ts';
+import type { Exception } from '../exceptions.ts';
 import type { Report } from '../oracle.ts';
 import type { RunningAgent, RunningAgents } from './agents.ts';
 
@@ -10,6 +11,12 @@ const maxIdleMs = 10 * 60_000;
 const maxPendingMs = 4 * 60_000;
 /** A claim that is this young may have been written after the other PC's read. */
 const readMs = 5_000;
+
+interface Takeover {
+  readonly by: string;
+  readonly at: number;
+  readonly exception: Exception | null;
+}
 
 const subjectOf = ({ body }: Task): string => String(claimSubjectOf(body));
 
@@ -74,7 +81,7 @@ export class NoTaskIsLeft implements Observer {
 export class TakeoversSpareHolders implements Observer {
   readonly #report: Report;
   readonly #agents: RunningAgents;
-  readonly #takenOver = new WeakMap<RunningAgent, { readonly by: string; readonly at: number }>();
+  readonly #takenOver = new WeakMap<RunningAgent, Takeover>();
   readonly #cancelled = new Set<TaskId>();
   /** By peer and task: since when the PC has held the claim with a quorum, and without a sleep. */
   readonly #claimedAt = new Map<string, number>();
@@ -110,8 +117,10 @@ export class TakeoversSpareHolders implements Observer {
   #onTakeover({ at, peer, task }: ObservationOf<'taken-over'>): void {
     for (const agent of this.#agents.all) {
       const claimedAt = this.#claimedAt.get(`${agent.peer} ${task}`) ?? Infinity;
-      const isHealthy = this.#agents.awakeSince(agent.peer) <= claimedAt && at - claimedAt >= readMs;
-      if (agent.job.task.id === task && agent.peer !== peer && isHealthy) this.#takenOver.set(agent, { by: peer, at });
+      const isHealthy = this.#agents.awakeSince(agent.peer) <= claimedAt && claimedAt <= at;
+      const exception = at - claimedAt < readMs ? 'young-claim' : null;
+      if (agent.job.task.id === task && agent.peer !== peer && isHealthy)
+        this.#takenOver.set(agent, { by: peer, at, exception });
     }
   }
 
@@ -122,7 +131,7 @@ export class TakeoversSpareHolders implements Observer {
     const { id } = agent.job.task;
     if (this.#cancelled.has(id) || this.#agents.awakeSince(peer) > takeover.at) return;
     const text = `${peer} must stop, because ${takeover.by} took the task over while ${peer} held the claim`;
-    this.#report({ invariant: 'I36', at, task: id, text });
+    this.#report({ invariant: 'I36', at, task: id, text, exception: takeover.exception });
   }
 }
 
@@ -135,7 +144,7 @@ export class StalePcsAsk implements Observer {
   readonly #agents: RunningAgents;
   readonly #closedAt = new Map<TaskKey, number>();
   /** By peer and task. */
-  readonly #takenOverAt = new Map<string, number>();
+  readonly #takeovers = new Map<string, Takeover>();
   readonly #claimed = new Set<TaskId>();
   /** When each PC has last polled. */
   readonly #pollers = new Map<string, number>();
@@ -158,15 +167,18 @@ export class StalePcsAsk implements Observer {
     if (observation.type !== 'agent-started') return;
     const { peer, job } = observation;
     const awakeSince = this.#agents.awakeSince(peer);
-    const isTakenOver = (this.#takenOverAt.get(`${peer} ${job.task.id}`) ?? -1) >= awakeSince;
-    if (isTakenOver && (this.#closedAt.get(job.task.body.key) ?? Infinity) < awakeSince)
-      this.#report({ invariant: 'I37', at, task: job.task.id, text: `${peer} starts an agent for a closed issue` });
+    const takeover = this.#takeovers.get(`${peer} ${job.task.id}`);
+    if (takeover === undefined || takeover.at < awakeSince) return;
+    const text = `${peer} starts an agent for a closed issue`;
+    if ((this.#closedAt.get(job.task.body.key) ?? Infinity) < awakeSince)
+      this.#report({ invariant: 'I37', at, task: job.task.id, text, exception: takeover.exception });
   }
 
   #onTakeover({ at, peer, task }: ObservationOf<'taken-over'>): void {
     const isPolledElsewhere = [...this.#pollers].some(
       ([poller, polledAt]) => poller !== peer && polledAt >= this.#agents.awakeSince(poller),
     );
-    if (!this.#claimed.has(task) || !isPolledElsewhere) this.#takenOverAt.set(`${peer} ${task}`, at);
+    const exception = this.#claimed.has(task) && isPolledElsewhere ? 'expired-claim' : null;
+    this.#takeovers.set(`${peer} ${task}`, { by: peer, at, exception });
   }
 }

@@ -4,6 +4,7 @@ import { hasNote, isDuplicate, terminalPhaseOf } from '../../../../src/protocol/
 import { findOverruledRequests } from '../../../../src/protocol/task/overruled.ts';
 import type { TaskId } from '../../../../src/protocol/values/ids.ts';
 import type { Observation, ObservationOf, Observer } from '../../observers/observation.ts';
+import type { NoteCounts } from '../../result.ts';
 import type { Report } from '../oracle.ts';
 
 type Request = Extract<Command, { type: 'cancel' | 'note' }>;
@@ -20,6 +21,7 @@ export class RequestsOutlast implements Observer {
   /** By command. */
   readonly #asked = new Map<string, Request>();
   readonly #accepted = new Set<Request>();
+  readonly #unheard = new Set<Request>();
   #lastCancelled: { readonly at: number; readonly peer: string; readonly request: Request } | null = null;
   /** By peer and task. */
   readonly #pendingCancels = new Set<string>();
@@ -27,6 +29,10 @@ export class RequestsOutlast implements Observer {
 
   constructor(report: Report) {
     this.#report = report;
+  }
+
+  get noteCounts(): NoteCounts {
+    return { accepted: [...this.#accepted].filter(({ type }) => type === 'note').length, unheard: this.#unheard.size };
   }
 
   see(observation: Observation): void {
@@ -80,7 +86,9 @@ export class RequestsOutlast implements Observer {
     const shown = findOverruledRequests(state, story);
     for (const request of [...this.#accepted].filter(isAboutIt)) {
       if (request.type === 'cancel' && !shown?.cancel) wrong('does not show that the result replaces a cancel');
-      if (request.type === 'note' && !hasNote(state, request.note.key) && !shown?.notes.includes(request.note.text))
+      if (request.type !== 'note' || hasNote(state, request.note.key)) continue;
+      this.#unheard.add(request);
+      if (!shown?.notes.includes(request.note.text))
         wrong(`does not show that the result lacks the note ${request.note.key}`);
     }
     const isCancelAsked = [...this.#asked.values()].some((request) => request.type === 'cancel' && isAboutIt(request));

@@ -5,6 +5,7 @@ import {
 } from '../../../../src/protocol/coordination/generation.ts';
 import type { TaskId } from '../../../../src/protocol/values/ids.ts';
 import type { Observation, Observer } from '../../observers/observation.ts';
+import type { Exception } from '../exceptions.ts';
 import type { Electorates, IdOf, Report } from '../oracle.ts';
 
 /** The lease moves with the worker's first heartbeat. A slow machine may take a moment. */
@@ -15,6 +16,7 @@ const calmMs = 30_000;
 interface Worker {
   readonly peer: string;
   readonly since: number;
+  readonly exception: Exception | null;
 }
 
 /**
@@ -72,10 +74,10 @@ export class LeadersApart implements Observer {
   }
 
   #judge(at: number): void {
-    for (const [task, { peer, since }] of this.#both) {
+    for (const [task, { peer, since, exception }] of this.#both) {
       if (at - since < handOverMs) continue;
       this.#both.delete(task);
-      this.#report({ invariant: 'I14', at: since, task, text: `${peer} works on it and keeps leading it` });
+      this.#report({ invariant: 'I14', exception, at: since, task, text: `${peer} works on it and keeps leading it` });
     }
   }
 
@@ -103,13 +105,14 @@ export class LeadersApart implements Observer {
   }
 
   #onStart(task: TaskId, peer: string, at: number): void {
-    if (this.#electorates.hasForked(task)) return;
     // While the agent waits for its claim, the peer may hand its lease over, and win it back from a slow elector.
-    if (this.#assignments.get(task)?.releasers.has(peer)) return;
+    const isWonBack = this.#assignments.get(task)?.releasers.has(peer);
+    const exception = isWonBack ? 'lease-won-back' : this.#electorates.exceptionFor(task);
     const isCalm = this.#cuts.size === 0 && at - this.#troubledAt >= calmMs;
     const electors = this.#generations.get(task)?.electorate ?? [];
     const others = [...this.#up].filter((name) => name !== peer && electors.includes(this.#idOf(name)));
-    if (isCalm && this.#leaders.get(task) === peer && others.length > 0) this.#both.set(task, { peer, since: at });
+    if (isCalm && this.#leaders.get(task) === peer && others.length > 0)
+      this.#both.set(task, { peer, since: at, exception });
   }
 
   /** The agent may have ended before the handover was due. */

@@ -119,9 +119,10 @@ export class TrueAccounts implements Observer {
   #onStart({ at, job }: ObservationOf<'agent-started'>): void {
     const { task, attempt, spendableUsd } = job;
     const state = this.#registers.committed(task.id).find(({ attemptsStarted }) => attemptsStarted === attempt);
+    if (state === undefined) return;
     // After a fork, each copy of a task counts its own costs.
-    if (state === undefined || this.#electorates.hasForked(task.id)) return;
-    const wrong = (text: string): void => this.#wrong(at, task.id, `attempt ${attempt} starts, and ${text}`);
+    const finding = { invariant: 'I12', at, task: task.id, exception: this.#electorates.exceptionFor(task.id) };
+    const wrong = (text: string): void => this.#report({ ...finding, text: `attempt ${attempt} starts, and ${text}` });
     for (const { number, costUsd } of state.attempts) {
       const spent = this.#spentBy.get(runIdOf(task.id, number)) ?? 0;
       if (spent > 0 && isMore(costUsd ?? 0, spent)) wrong(`attempt ${number} cost ${costUsd}, having spent ${spent}`);

@@ -45,23 +45,25 @@ export class EndsAreFinal implements Observer {
     // CBOR sorts the keys, whose order differs between versions.
     const text = JSON.stringify(decodeCbor(encodeCbor(state.phase)));
     const known = this.#ends.get(task);
-    if (known === undefined || this.#mayBeat(task, state.phase, known.phase))
-      return void this.#ends.set(task, { phase: state.phase, text, peer });
-    if (known.text === text || this.#mayBeat(task, known.phase, state.phase)) return;
-    this.#report({ invariant: 'I8', at, task, text: `ended ${known.text} for ${known.peer}, but ${text} for ${peer}` });
+    const beats = known === undefined || this.#mayBeat(task, state.phase, known.phase);
+    if (beats) this.#ends.set(task, { phase: state.phase, text, peer });
+    if (known === undefined || known.text === text) return;
+    const exception = beats || this.#mayBeat(task, known.phase, state.phase) ? 'fork' : null;
+    const both = `ended ${known.text} for ${known.peer}, but ${text} for ${peer}`;
+    this.#report({ invariant: 'I8', at, task, text: both, exception });
   }
 
   #onPruned({ at, peer, tombstone: { task, end } }: ObservationOf<'pruned'>): void {
     const known = this.#ends.get(task);
-    if (known === undefined || known.phase.name === end.name || this.#electorates.hasForked(task)) return;
+    if (known === undefined || known.phase.name === end.name) return;
     const text = `ended ${known.text} for ${known.peer}, but is pruned as ${end.name} at ${peer}`;
-    this.#report({ invariant: 'I8', at, task, text });
+    this.#report({ invariant: 'I8', at, task, text, exception: this.#electorates.exceptionFor(task) });
   }
 
   #onShown({ at, peer, task, phase }: ObservationOf<'shows'>): void {
-    if (phase === null || phase === 'cancelled' || !this.#cancelled.has(task) || this.#electorates.hasForked(task))
-      return;
-    this.#report({ invariant: 'I8', at, task, text: `was reported as cancelled, but is ${phase} at ${peer}` });
+    if (phase === null || phase === 'cancelled' || !this.#cancelled.has(task)) return;
+    const text = `was reported as cancelled, but is ${phase} at ${peer}`;
+    this.#report({ invariant: 'I8', at, task, text, exception: this.#electorates.exceptionFor(task) });
   }
 
   #mayBeat(task: TaskId, one: Phase, other: Phase): boolean {

@@ -91,9 +91,10 @@ export class ForgeFence implements Observer {
     this.#lastPulls.set(taskOfRun(by), { at, place });
     // Each history grants for itself, and the forge refuses a second pull request only for the same branch.
     const isRace = other !== undefined && other.place !== place && at - other.at < defaultTiming.publishGrantMs;
-    if (pulls.length < 2 || (isRace && this.#electorates.hasForked(taskOfRun(by)))) return;
+    if (pulls.length < 2) return;
+    const exception = isRace && this.#electorates.hasForked(taskOfRun(by)) ? 'fork-race' : null;
     const text = `attempt ${attemptOfRun(by)} opens #${number} for ${place}, but ${name} had #${pulls[0]}`;
-    this.#report({ invariant: 'I3', at, task: taskOfRun(by), text });
+    this.#report({ invariant: 'I3', at, task: taskOfRun(by), text, exception });
   }
 
   #onEnd({ at, task, state }: ObservationOf<'told-end'>): void {

@@ -21,7 +21,8 @@ export class EndsStopAgents implements Observer {
     if (observation.type !== 'wants-grant' || this.#stopped.has(observation.run)) return;
     const { at, peer, run } = observation;
     const task = taskOfRun(run);
-    if (this.#ended.has(`${peer} ${task}`) && !this.#electorates.hasForked(task))
-      this.#report({ invariant: 'I8', at, task, text: `has ended for ${peer}, whose agent still works on it` });
+    if (!this.#ended.has(`${peer} ${task}`)) return;
+    const text = `has ended for ${peer}, whose agent still works on it`;
+    this.#report({ invariant: 'I8', at, task, text, exception: this.#electorates.exceptionFor(task) });
   }
 }

@@ -41,10 +41,19 @@ export class NewestCheckpoint implements Observer {
     } else if (observation.type === 'salvage-kept') {
       this.#checkSalvage(observation);
     } else if (observation.type === 'agent-started') {
-      const wrong = this.#wrongWith(observation);
-      if (wrong !== null)
-        this.#report({ invariant: 'I10', at: observation.at, task: observation.job.task.id, text: wrong });
+      this.#checkStart(observation);
     }
+  }
+
+  #checkStart(start: ObservationOf<'agent-started'>): void {
+    const { task, saved } = start.job;
+    const inOwnHistory = this.#wrongWith(start, this.#electorates.hasForked(task.id));
+    const text = inOwnHistory ?? this.#wrongWith(start, false);
+    if (text === null) return;
+    const finding = { invariant: 'I10', at: start.at, task: task.id, text };
+    // Salvaged work is only on the PC that has saved it, and I33 watches it.
+    if (saved !== null && this.#isSalvaged(task, saved)) this.#report({ ...finding, exception: 'salvaged-work' });
+    else this.#report({ ...finding, exception: inOwnHistory === null ? 'fork' : null });
   }
 
   /** Judges the stored offer, because a later checkpoint usually hides the mistake before the next attempt starts. */
@@ -61,17 +70,15 @@ export class NewestCheckpoint implements Observer {
     this.#report({ invariant: 'I10', at, task: id, text });
   }
 
-  #wrongWith({ peer, job }: ObservationOf<'agent-started'>): string | null {
+  #wrongWith({ peer, job }: ObservationOf<'agent-started'>, hasForked: boolean): string | null {
     const { task, attempt, saved } = job;
     const states = this.#registers.committed(task.id);
     // The saved work of an earlier round is older than anything in this one.
     const checkpoint = saved?.task === task.id ? saved.checkpoint : null;
     const name = `attempt ${attempt} of ${peer}`;
-    // Salvaged work is only on the PC that has saved it, and I33 watches it.
-    if (saved !== null && this.#isSalvaged(task, saved)) return null;
     // After a fork, only the history that has assigned this attempt counts, and only if it has had the checkpoint.
     const isComparable = ({ attemptsStarted, attempts, phase }: TaskState): boolean =>
-      this.#electorates.hasForked(task.id)
+      hasForked
         ? phase.name === 'assigned' &&
           phase.attempt === attempt &&
           phase.worker === peerIdOf(peer) &&
@@ -81,8 +88,7 @@ export class NewestCheckpoint implements Observer {
         : attemptsStarted < attempt;
     const comparable = states.filter(isComparable);
     // Two histories may have assigned the same number to the same PC, each with a checkpoint of its own.
-    const isOfOneHistory =
-      this.#electorates.hasForked(task.id) && comparable.some((state) => state.checkpoint?.blob === checkpoint?.blob);
+    const isOfOneHistory = hasForked && comparable.some((state) => state.checkpoint?.blob === checkpoint?.blob);
     const missed = comparable.find(
       (state) => !isOfOneHistory && state.checkpoint !== null && isNewerCheckpoint(state.checkpoint, checkpoint),
     );

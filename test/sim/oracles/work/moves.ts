@@ -45,12 +45,12 @@ export class TestedElsewhere implements Observer {
     const wasGivenUp = this.#givenUpRepositories.has(repository);
     if (testers.size > 1) this.#givenUpRepositories.add(repository);
     const isOverdue = at - first.at >= defaultTiming.workMoveTimeoutMs - defaultTiming.leaseMs;
-    if (isOverdue || testers.size > 2 || wasGivenUp) return;
+    const exception = isOverdue || testers.size > 2 || wasGivenUp ? 'move-limit' : null;
     const needsSandbox = checks.some(({ hasSandbox }) => hasSandbox);
     const able = first.ablePcs.filter((pc) => (pc.hasSandbox || !needsSandbox) && mayTake(pc.specialties, first.task));
     if (able.length === 0 || able.some(({ name }) => testers.has(name))) return;
     const text = `is published with a check that only ${[...testers].join(' and ')} ran, although ${able[0]?.name} can judge it`;
-    this.#report({ invariant: 'I27', at, task, text });
+    this.#report({ invariant: 'I27', at, task, text, exception });
   }
 }
 

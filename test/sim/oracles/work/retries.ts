@@ -5,6 +5,7 @@ import { type TaskState, terminalPhaseOf } from '../../../../src/protocol/state.
 import { defaultTiming } from '../../../../src/protocol/timing.ts';
 import type { TaskId } from '../../../../src/protocol/values/ids.ts';
 import type { Observation, ObservationOf, Observer } from '../../observers/observation.ts';
+import type { Exception } from '../exceptions.ts';
 import type { Electorates, IdOf, Report } from '../oracle.ts';
 
 /**
@@ -92,8 +93,7 @@ export class KeptForRetries implements Observer {
       this.#tasks.get(id),
       this.#failed.get(id) ?? (dropsSession ? this.#published.get(id) : undefined),
     ];
-    if (task === undefined || state === undefined || state.checkpoint === null || this.#electorates.hasForked(id))
-      return;
+    if (task === undefined || state === undefined || state.checkpoint === null) return;
     const { key, round } = task.body;
     const isOld = wallMs >= (state.attempts.at(-1)?.endedAt ?? 0) + defaultTiming.savedWorkRetentionMs;
     const isElector = generationOf(task, state).electorate.includes(this.#idOf(peer));
@@ -106,6 +106,7 @@ export class KeptForRetries implements Observer {
       at,
       task: id,
       text: `${peer} removes the saved work of the ${state.phase.name} task`,
+      exception: this.#electorates.exceptionFor(id),
     });
   }
 
@@ -114,26 +115,30 @@ export class KeptForRetries implements Observer {
     this.#retries.delete(id);
     if (shown === undefined || (reply.type !== 'submitted' && reply.type !== 'pending')) return;
     const next = this.#tasks.get(reply.task);
-    if (next === undefined || this.#afresh.has(next.body.key)) return;
-    const { savedWork } = next.body;
-    // Each copy of a forked task may have saved other work. A retry may continue from any of it.
-    if (savedWork !== undefined && this.#electorates.hasForked(savedWork.task)) return;
+    if (next === undefined) return;
     const before = [...this.#failed].flatMap(([task, state]) =>
-      shown.has(task) ? this.#savedIn(task, state, next) : [],
+      shown.has(task) ? this.#savedIn(task, state, next).map((blob) => ({ task, blob })) : [],
     );
-    const isOneOf = before.some((blob) => blob === savedWork?.checkpoint.blob);
+    if (before.length === 0 || before.some(({ blob }) => blob === next.body.savedWork?.checkpoint.blob)) return;
+    const unforked = before.flatMap(({ task, blob }) => (this.#electorates.hasForked(task) ? [] : blob));
+    const exception = this.#findException(next, unforked);
+    this.#report({ invariant: 'I13', at, task: next.id, text: `${peer} retries it from the beginning`, exception });
+  }
+
+  /** `blobs` is the work that the retry ignores, without that of forked tasks. */
+  #findException({ body: { key, savedWork } }: Task, blobs: readonly string[]): Exception | null {
+    if (this.#afresh.has(key)) return 'submitted-again';
+    // Each copy of a forked task may have saved other work. A retry may continue from any of it.
+    if (blobs.length === 0 || (savedWork !== undefined && this.#electorates.hasForked(savedWork.task))) return 'fork';
     // Salvaged work is newer than what the failed task has committed (C7).
     const savedAt = this.#savedAt.get(savedWork?.checkpoint.blob ?? '') ?? -Infinity;
-    const isNewer = before.every((blob) => (this.#savedAt.get(blob) ?? Infinity) < savedAt);
-    if (before.length === 0 || isOneOf || isNewer) return;
-    this.#report({ invariant: 'I13', at, task: next.id, text: `${peer} retries it from the beginning` });
+    return blobs.every((blob) => (this.#savedAt.get(blob) ?? Infinity) < savedAt) ? 'salvaged-work' : null;
   }
 
   /** What the previous round saved, if `id` was the previous round. */
   #savedIn(id: TaskId, { checkpoint }: TaskState, next: Task): readonly SavedWork['checkpoint']['blob'][] {
     const task = this.#tasks.get(id);
     if (task?.body.key !== next.body.key || task.body.round !== next.body.round - 1) return [];
-    if (this.#electorates.hasForked(id)) return [];
     const saved = checkpoint ?? task.body.savedWork?.checkpoint;
     return saved === undefined ? [] : [saved.blob];
   }

@@ -14,6 +14,7 @@ import { EventQueue } from '../../queue.ts';
 import { Random } from '../../random.ts';
 import type { Pc, RunOptions, RunResult, Violation } from '../../result.ts';
 import { World } from '../../world.ts';
+import { drawLongQueueLength } from '../pcs.ts';
 import { traitsOf } from '../profile.ts';
 import { CommuterRepository } from './repository.ts';
 
@@ -62,7 +63,9 @@ export function runHousehold(options: RunOptions, { pcRange, retiredShare, live 
   const wire = new Wire(queue, random('wire'), calm.wire);
   const workers = new Workers(forge, wire, random('agents'), { ...agents, workMs: options.workMs ?? agents.workMs });
   const maintainers = new Maintainers(queue, random('maintainers'), forge, { ...calm.maintainers, comments: 0.35 });
-  const world = new World([...pcs, ...retired.map((name) => ({ name }))], {
+  const longQueueLength = drawLongQueueLength(random('long queues'));
+  const specs = [...pcs.map((pc) => ({ ...pc, longQueueLength })), ...retired.map((name) => ({ name }))];
+  const world = new World(specs, {
     queue,
     random,
     agents: workers,
@@ -95,6 +98,8 @@ export function runHousehold(options: RunOptions, { pcRange, retiredShare, live 
     virtualMs: world.nowMs,
     events: trace.events,
     violations: [...judge.violations, ...unsolved, ...names.flatMap((name) => checkCosts(world, name, costs))],
+    exceptions: judge.exceptions,
+    notes: judge.notes,
     occurred: named.counts,
     trace: trace.hash,
     lastEvents: judge.findings.length === 0 ? [] : log.about(judge.suspect),

@@ -65,6 +65,7 @@ export class NightsAndDays implements Observer {
     if (this.#random.chance(0.6)) this.#after(labelledAt + 0.02, labelledAt + 0.04, () => this.#leaveHome());
     this.#after(0, 0.06, () => this.#steer());
     this.#after(0, 0.9, () => this.#steer());
+    this.#after(0.6, 1, () => this.#requestChange());
     this.#world.runFor((1 - eveningShare) * this.#dayMs);
     this.runEvening(issues - morningIssues);
   }
@@ -139,6 +140,20 @@ export class NightsAndDays implements Observer {
     const note = { key: `note-${this.#notes}`, by: null, at: world.wallMs(name), text: `Note ${this.#notes}` };
     if (this.#random.chance(0.4)) world.command(name, { type: 'cancel', task: task.id, reason: 'a person asked' });
     else world.command(name, { type: 'note', task: task.id, note });
+  }
+
+  /** The person asks in a terminal for more work on a pull request. */
+  #requestChange(): void {
+    const world = this.#world;
+    const choices = world.names.flatMap((name) =>
+      (world.isRunning(name) ? world.tasks(name) : [])
+        .filter(({ task, state }) => task.body.source.type === 'pull' && state.phase.name === 'done')
+        .filter(({ task }) => world.rounds(name, task.body.key).every(({ round }) => round === 1))
+        .map(({ task }) => ({ name, task })),
+    );
+    if (choices.length === 0) return;
+    const { name, task } = this.#random.pick(choices);
+    world.retry(name, task.id, { words: 'Use cents.' });
   }
 
   #listOpenTasks(name: string) {

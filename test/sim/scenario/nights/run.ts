@@ -8,7 +8,7 @@ const workMs = [40_000, 240_000] as const;
 
 /**
  * The profile `nights`: an evening and two days of three to five PCs, which are all off at night. A day lasts `durationMs`. People
- * label and close issues, answer questions, cancel tasks and send notes.
+ * label and close issues, answer questions, cancel tasks, send notes and ask for changes.
  */
 export const runNights = (options: RunOptions): RunResult =>
   runHousehold(

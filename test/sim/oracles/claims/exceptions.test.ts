@@ -1,0 +1,110 @@
+import { describe, expect, it } from 'vitest';
+import type { Checkpoint } from '../../../../src/protocol/checkpoint.ts';
+import { appendNote, type TaskState } from '../../../../src/protocol/state.ts';
+import { defaultTiming } from '../../../../src/protocol/timing.ts';
+import { type BlobId, runIdOf, wallMs } from '../../../../src/protocol/values/ids.ts';
+import type { Observation, PeerChange } from '../../observers/observation.ts';
+import { peerIdOf } from '../../world.ts';
+import { accepts, assignedTo, commits, doneWith, recorded, starts, task, versionOf } from '../histories.ts';
+import { Judge } from '../oracles.ts';
+
+/** Returns `violated`, the exception that the judge has counted, or `holds`. */
+function judge(invariant: string, ...history: readonly Observation[]): string {
+  const oracles = new Judge();
+  oracles.watchClaims();
+  for (const observation of [recorded(), ...history].sort((a, b) => a.at - b.at)) oracles.see(observation);
+  if (oracles.findings.some((finding) => finding.invariant === invariant)) return 'violated';
+  return Object.keys(oracles.exceptions).find((name) => name.startsWith(`${invariant} `)) ?? 'holds';
+}
+
+const run = runIdOf(task.id, 1);
+const changes = (at: number, peer: string, change: PeerChange): Observation => ({
+  at,
+  peer,
+  type: 'peer',
+  change,
+  leases: 0,
+});
+
+function finishes(at: number, peer: string, done: TaskState = doneWith(commits[0])): Observation {
+  const attempts = done.attempts.map((attempt) => ({ ...attempt, worker: peerIdOf(peer), costUsd: 1 }));
+  return { at, peer, type: 'told-end', task: task.id, state: { ...done, attempts } };
+}
+
+it.each([
+  [defaultTiming.drainTimeoutMs, 'I32 end-unwritten'],
+  [1_000, 'violated'],
+])('I32: a second agent finishes the work after a shutdown of %i ms: %s', (shutdownMs, verdict) => {
+  const history: readonly Observation[] = [
+    { at: 100, peer: 'alpha', type: 'asked', id: 'c', command: { type: 'drain', isRestart: false } },
+    { at: 200, peer: 'alpha', type: 'agent-ended', run, how: 'done' },
+    finishes(200, 'alpha'),
+    changes(100 + shutdownMs, 'alpha', 'left'),
+    finishes(900_000, 'beta'),
+  ];
+  expect(judge('I32', ...history)).toBe(verdict);
+});
+
+describe('I33: an attempt without the work of a holder that has woken', () => {
+  const { key, round } = task.body;
+  const holder = {
+    task: task.id,
+    key,
+    round,
+    attempt: 1,
+    peer: peerIdOf('alpha'),
+    name: 'alpha',
+    sees: [],
+    hasQuorum: true,
+  };
+  const blob = 'b'.repeat(64) as BlobId;
+  const checkpoint: Checkpoint = {
+    attempt: 1,
+    number: 1,
+    at: wallMs(1),
+    blob,
+    bytes: 1,
+    commit: commits[0],
+    base: commits[0],
+    finished: false,
+    session: null,
+  };
+  const means = { wallMs: 1, day: 1, dailyUsd: null };
+  const history: readonly Observation[] = [
+    { at: 1, peer: 'alpha', type: 'claim-written', replaced: null, claim: { holder, ends: [] } },
+    starts('alpha', 1),
+    changes(60_000, 'alpha', 'woke'),
+    { at: 60_010, peer: 'alpha', type: 'agent-stopped', run, reason: 'displaced' },
+    { at: 60_020, peer: 'alpha', type: 'told', run, report: { type: 'checkpoint', checkpoint }, ...means },
+    { ...starts('beta', 1), at: 61_000 },
+  ];
+  const assigns = (at: number): Observation => ({ ...accepts('beta', versionOf(1, 0), assignedTo('beta')), at });
+
+  it('is excused only if it was assigned before the holder woke', () => {
+    expect(judge('I33', ...history, assigns(59_000))).toBe('I33 holder-slept');
+    expect(judge('I33', ...history, assigns(60_500))).toBe('violated');
+  });
+
+  it('is excused if its own PC has just woken too', () => {
+    expect(judge('I33', ...history, changes(59_000, 'beta', 'woke'), assigns(60_500))).toBe('I33 just-started');
+  });
+});
+
+describe('I39: a result without a typed note', () => {
+  const note = { key: 'one', by: null, at: wallMs(1), text: 'In euros.' };
+  const types: readonly Observation[] = [
+    { at: 1, peer: 'alpha', type: 'asked', id: 'c', command: { type: 'note', task: task.id, note } },
+    { at: 1, peer: 'alpha', type: 'replied', id: 'c', reply: { type: 'note-pending' } },
+  ];
+  const works = (at: number, done?: TaskState) => [{ ...starts('beta', 1), at }, finishes(at + 1, 'beta', done)];
+
+  it('is a violation only if its agent has started after the time for the write', () => {
+    expect(judge('I39', ...types, ...works(60_000))).toBe('violated');
+    expect(judge('I39', ...types, ...works(10_000))).toBe('holds');
+    expect(judge('I39', ...types, ...works(60_000, appendNote(doneWith(commits[0]), note)))).toBe('holds');
+  });
+
+  it("is excused if the note's PC has crashed at once", () => {
+    expect(judge('I39', ...types, changes(100, 'alpha', 'crashed'), ...works(60_000))).toBe('I39 request-unwritten');
+  });
+});
