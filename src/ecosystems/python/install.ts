@@ -12,6 +12,7 @@ import {
   findUvProjects,
   isPackage,
   listRequirementsFiles,
+  mayHaveExtras,
   type Pyproject,
   readIndexOptions,
   readPyproject,
@@ -102,8 +103,10 @@ const addToPathScript = `uv run --no-sync python -c 'import os, sysconfig; print
 /** `uv sync` removes the packages that it was not asked for, so each member of a workspace asks for those of all. */
 async function createUvInstall(project: Tree, uvProjects: readonly Tree[]): Promise<InstallCommand> {
   const selection = new Set(uvProjects.length > 1 ? [' --all-packages'] : []);
+  let hasExtras = false;
   for (const member of uvProjects) {
     const pyproject = await readPyproject(member);
+    hasExtras ||= mayHaveExtras(member, pyproject);
     for (const name of await findTestExtras(member, pyproject)) selection.add(` --extra ${name}`);
     for (const name of selectTestGroups(Object.keys(pyproject['dependency-groups']))) selection.add(` --group ${name}`);
   }
@@ -119,8 +122,8 @@ async function createUvInstall(project: Tree, uvProjects: readonly Tree[]): Prom
       createCommand(project, 'uv sync --frozen', `uv sync --frozen${options}`),
       createApplicationCommand('uv sync --frozen', '--frozen'),
     ],
-    isRepeatedBy: (words) => repeatsUvSync(words, selection),
-    isCoveredBy: (commands) => commands.some((words) => repeatsUvSync(words, selection)),
+    isRepeatedBy: (words) => repeatsUvSync(words, selection, hasExtras),
+    isCoveredBy: (commands) => commands.some((words) => repeatsUvSync(words, selection, hasExtras)),
   };
 }
 

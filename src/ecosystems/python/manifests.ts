@@ -14,6 +14,7 @@ const dependencyGroupSchema = z.array(z.union([z.string(), z.object({ 'include-g
 const projectSchema = z.object({
   name: z.string().catch(''),
   dependencies: requirementsSchema,
+  dynamic: z.array(z.string()).catch([]),
   'optional-dependencies': z.record(z.string(), requirementsSchema).catch({}),
 });
 const poetrySchema = z.object({
@@ -95,6 +96,12 @@ export function expandOwnRequirements({ project }: Pyproject, requirements: read
     for (const one of [...project.dependencies, ...optional]) all.add(one);
   }
   return others;
+}
+
+/** Without a `[project]` table, only the build backend knows. The root of a workspace may have neither. */
+export function mayHaveExtras(tree: Tree, { project, 'build-system': backend }: Pyproject): boolean {
+  if (project === undefined) return backend !== undefined || tree.has('setup.py', 'setup.cfg');
+  return project.dynamic.includes('optional-dependencies') || Object.keys(project['optional-dependencies']).length > 0;
 }
 
 export async function findTestExtras(project: Tree, pyproject: Pyproject): Promise<readonly string[]> {

@@ -28,12 +28,17 @@ export function repeatsPipInstall(words: readonly string[], { files, tools, grou
 }
 
 /** uv removes what it was not asked for, so the extras and groups must be the same. `selection` has the peer's options. */
-export function repeatsUvSync(words: readonly string[], selection: ReadonlySet<string>): boolean {
+export function repeatsUvSync(
+  words: readonly string[],
+  selection: ReadonlySet<string>,
+  mayHaveExtras: boolean,
+): boolean {
   const [, text] = /^uv sync((?: .*)?)$/.exec(words.join(' ')) ?? [];
   const normalize = (options: Iterable<string>): string =>
     [...options]
       .map((option) => option.replace('=', ' '))
       .filter((option) => !/^ (?:--locked|--frozen|--dev|--group dev|-q|--quiet)$/.test(option))
+      .filter((option) => mayHaveExtras || option !== ' --all-extras')
       .sort()
       .join();
   return text !== undefined && normalize(text.match(/ (?:--(?:extra|group) )?\S+/g) ?? []) === normalize(selection);

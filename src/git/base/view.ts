@@ -59,6 +59,8 @@ export interface ViewRequest {
   readonly commit: CommitId;
   /** Set for a commit of the agent: the repository that has it, and the mirror's commit that it builds on. */
   readonly source?: { readonly gitDir: string; readonly base: CommitId };
+  /** Another commit of `source`. The view starts from that commit's saved install, if there is one, and saves none. */
+  readonly installFrom?: CommitId | undefined;
   readonly files: readonly GitFileEntry[];
   /** Work that goes on top of `commit`. `apply` may run git in the clone. */
   readonly work?: { readonly hasMerge: boolean; readonly apply: () => Promise<void> } | undefined;
@@ -141,7 +143,7 @@ export async function openView(request: ViewRequest): Promise<View & { readonly 
     isTrusted,
     save: canSave ? saveWith(lease.save) : null,
     isOutdated: lease?.isOutdated,
-    saveChange: lease && source ? saveWith(lease.saveChange) : null,
+    saveChange: lease && source && !request.installFrom ? saveWith(lease.saveChange) : null,
     submodules,
   };
 }
@@ -193,12 +195,15 @@ async function checkOutOverBase(request: ViewRequest, base: BaseState) {
     await rename(options.gitDir, baseGitDir);
     await rename(join(scratch, 'new', '.git'), options.gitDir);
     await rename(viewIndex, join(options.gitDir, 'index'));
-    if (request.source && base.commit === commit) await fetchById(request.source.gitDir, commit, options);
+    const sourceDir = base.commit === (request.installFrom ?? commit) ? request.source?.gitDir : undefined;
+    if (sourceDir) await fetchById(sourceDir, base.commit, options);
     await git(['update-ref', `refs/heads/${branch}`, base.commit], options);
     await git(['symbolic-ref', 'HEAD', `refs/heads/${branch}`], options);
     const files = await checkOut(request, true);
     const builtFiles =
-      base.commit === commit ? request.files : await listTreeFiles(base.commit, { gitDir: mirrorDir, signal });
+      base.commit === commit
+        ? request.files
+        : await listTreeFiles(base.commit, { gitDir: sourceDir ?? mirrorDir, signal });
     if (await hasBackdatedChange(clone, builtFiles, files)) throw new Error('a build would miss a change');
     for (const name of gitSettings) {
       if (!(await exists(join(baseGitDir, name)))) continue;

@@ -16,7 +16,7 @@ import { otherFoldersOf } from '../other-repositories.ts';
 import type { ViewFolder, Workspaces } from './workspaces.ts';
 
 /** A commit that a view can be opened at. */
-export type ViewTarget = Pick<ViewRequest, 'commit' | 'files' | 'source'>;
+export type ViewTarget = Pick<ViewRequest, 'commit' | 'files' | 'source' | 'installFrom'>;
 
 export interface DisposableView extends AsyncDisposable {
   readonly view: View;
@@ -41,12 +41,20 @@ export class Views {
   }
 
   /** Returns a view, with its submodules, that no agent has touched. `isCold` leaves out what the base has built. */
-  async open({ commit, files, source }: ViewTarget, isCold: boolean, signal: AbortSignal): Promise<DisposableView> {
+  async open(
+    { commit, files, source, installFrom }: ViewTarget,
+    isCold: boolean,
+    signal: AbortSignal,
+  ): Promise<DisposableView> {
     const { mirror, repository, others, trusted } = this.source;
     await using resources = new DisposeStack();
-    const folder = await this.workspaces.openFolder(`base-${randomUUID()}`, trusted, source ? commit : null);
+    const folder = await this.workspaces.openFolder(
+      `base-${randomUUID()}`,
+      trusted,
+      source ? (installFrom ?? commit) : null,
+    );
     resources.defer(() => folder.close('reuse'));
-    const request = { commit, files, ...(source && { source }), isCold, signal };
+    const request = { commit, files, ...(source && { source }), installFrom, isCold, signal };
     const view = await this.openIn(folder, { ...request, branch: 'peer/base', hasFreshSubmodules: true });
     for (const { release } of view.submodules.mirrors) resources.defer(release);
     const { clone, sandboxDir: stateDir } = attemptPaths(folder.root);

@@ -1,5 +1,5 @@
 /** Runs of a part of a job, and how their results add up. */
-import { isChecking, type Job, stepsThrough, type TestRun } from '../pipeline.ts';
+import { isChecking, type Job, type Step, stepsThrough, type TestRun } from '../pipeline.ts';
 import { type JobResult, lacksInstall, type Results, type StepResult, setupIdPrefix } from '../results.ts';
 
 /** Leaves out the own commands that are not needed. A later check may read what one has written, such as its coverage. */
@@ -16,15 +16,28 @@ export const toRunnableIds = ({ steps }: Job, results: readonly StepResult[]): r
       : [result.id],
   );
 
-/** Returns as much of the job as these steps need. */
-export const narrowJob = (job: Job, stepIds: readonly string[]): Job =>
-  keepCommands({ ...job, steps: stepsThrough(job, stepIds) }, (id) => stepIds.includes(id));
+/**
+ * Returns as much of the job as these steps need. Tests need no linter, because they get the commit's own sources. Another
+ * check may see what a formatter has written, as `git diff --exit-code` does.
+ */
+export function narrowJob(job: Job, stepIds: readonly string[]): Job {
+  const { steps } = keepCommands({ ...job, steps: stepsThrough(job, stepIds) }, (id) => stepIds.includes(id));
+  const lastCheck = steps.findLastIndex(
+    (step) => step.role !== 'test' && (stepIds.includes(step.id) || maySeeEdits(step)),
+  );
+  return { ...job, steps: steps.filter((step, index) => index <= lastCheck || !isOnlyLint(step)) };
+}
+
+const isOnlyLint = (step: Step): boolean => step.type === 'script' && step.isOnlyLint === true;
+
+const maySeeEdits = (step: Step): boolean =>
+  step.type === 'script' && !step.isOnlyLint && (step.role === 'check' || step.usesGit);
 
 /** For the old tests and the proof, of which nobody reads more than the tests' results. */
-export function narrowToTests(job: Job, stepIds: readonly string[]): Job {
-  const { steps } = narrowJob(job, stepIds);
-  return { ...job, steps: steps.filter((step) => step.type !== 'script' || !step.isOnlyLint) };
-}
+export const narrowToTests = (job: Job, stepIds: readonly string[]): Job => ({
+  ...job,
+  steps: narrowJob(job, stepIds).steps.filter((step) => !isOnlyLint(step)),
+});
 
 /** Leaves out the jobs whose tests could not start on the change, because their install has failed. */
 export const withoutFailedInstalls = (way: readonly TestRun[], change: Results): readonly TestRun[] =>

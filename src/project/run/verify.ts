@@ -3,7 +3,8 @@
 import { once } from 'node:events';
 import { memoize } from '../../base/memoize.ts';
 import type { IdleCoresMeter } from '../../base/systems/idle-cores.ts';
-import { isTestFile, mayHoldTests } from '../../ecosystems/table.ts';
+import { findInstallInputs } from '../../ecosystems/install-inputs.ts';
+import { ecosystems, isTestFile, mayHoldTests } from '../../ecosystems/table.ts';
 import type { Verdict } from '../judge/verdict.ts';
 import { jobsOf, withDependencyJobs } from '../pipeline.ts';
 import { learnDuration } from '../plan/allowance.ts';
@@ -47,15 +48,24 @@ export interface VerifyRequest extends Pick<PlanInput, 'mustPass'> {
 }
 
 export async function verifyChange(request: VerifyRequest): Promise<Verdict> {
-  const { checkouts, before, change, start, rehearsal, edits, withoutEdits } = request;
+  const { checkouts, before, change, start, rehearsal, edits } = request;
   if (rehearsal?.start === start) rehearsal.finishTests(listCountedIds(change.pipeline));
   else await rehearsal?.stop();
-  const oldTests = edits.tests.length === 0 ? null : await withoutEdits(edits.tests).catch(() => null);
+  const oldTests = edits.tests.length === 0 ? null : await openOldTests(request).catch(() => null);
   const pipeline = withDependencyJobs(before.pipeline, change.pipeline);
   const runner = { checkouts, downloader: createDownloader(before, checkouts) };
   return new Verification({ ...request, before: { ...before, pipeline } }, oldTests, runner)
     .run()
     .finally(() => rehearsal?.stop());
+}
+
+/** The old tests share the change's install, unless that may read a file that differs. A `setup` command may read any. */
+async function openOldTests({ checkouts, change, edits, withoutEdits }: VerifyRequest): Promise<Target> {
+  const target = await withoutEdits(edits.tests);
+  if (typeof checkouts.settings.setup === 'string') return target;
+  const inputs = await Promise.all(ecosystems.map((ecosystem) => findInstallInputs(ecosystem, change.tree)));
+  const differs = edits.tests.some(({ path }) => inputs.some((isInput) => isInput(path)));
+  return differs ? target : { ...target, installFrom: change.commit };
 }
 
 type Runner = Pick<JobRequest, 'checkouts' | 'downloader'>;

@@ -95,12 +95,14 @@ describe("a job's own install", () => {
   }
   const pip = { 'pyproject.toml': withExtras, 'requirements.txt': '' };
   const uv = { 'pyproject.toml': withExtras, 'uv.lock': '' };
+  const uvWith = (lines: string) => ({ ...uv, 'pyproject.toml': `[project]\nname = "shop"\n${lines}` });
 
   test.each<[string, Texts, string | null]>([
     ['python -m pip install --upgrade pip\npip install -e ".[dev]"', pip, null],
     ['pip install -r requirements.txt && pip install mypy', pip, ': && pip install mypy'],
     ['uv venv\nuv pip install -e .', pip, 'uv venv --allow-existing\n:'],
     ['uv sync --locked --extra dev', uv, null],
+    ['uv sync --all-extras', uvWith(''), null],
     ['poetry install --no-interaction', { 'pyproject.toml': pyproject, 'poetry.lock': '' }, null],
   ])('is not repeated: %j', async (script, files, rest) => {
     expect((await readStep(files, script))?.afterInstall).toEqual({ projectIds: ['Python '], script: rest });
@@ -114,6 +116,15 @@ describe("a job's own install", () => {
     ['python -m venv env && . env/bin/activate && pip install -r requirements.txt', pip],
     ['uv sync', uv],
     ['uv sync --all-extras', uv],
+    ['uv sync --all-extras', uvWith('dynamic = ["optional-dependencies"]')],
+    ['uv sync --all-extras', uvWith('optional-dependencies.gpu = ["torch"]')],
+    [
+      'uv sync --all-packages --all-extras',
+      {
+        ...uvWith('[tool.uv.workspace]\nmembers = ["a"]'),
+        'a/pyproject.toml': '[project]\noptional-dependencies.gpu = []',
+      },
+    ],
   ])('runs if it may differ: %j', async (script, files) => {
     expect(await readStep(files, script)).not.toHaveProperty('afterInstall');
   });

@@ -18,7 +18,7 @@ export interface PendingMerge extends Base {
 }
 
 /** A commit that only a snapshot's repository has. Its view never becomes the base. */
-export type ChangeTarget = Required<ViewTarget>;
+export type ChangeTarget = Required<Omit<ViewTarget, 'installFrom'>>;
 
 /**
  * The branch that the work aims at. Keeps the baseline, which is the commit that the work is compared with, and merges
