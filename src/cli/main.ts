@@ -1,5 +1,6 @@
-import { readFileSync } from 'node:fs';
-import { findPackageJSON } from 'node:module';
+import { readFileSync, statSync } from 'node:fs';
+import { enableCompileCache, findPackageJSON } from 'node:module';
+import { join } from 'node:path';
 import { Command } from 'commander';
 import { sanitizeLine } from '../base/console-text.ts';
 import { type CliError, type ExitCode, ExitCodes, usageError } from '../base/exit.ts';
@@ -9,7 +10,7 @@ import { findClosestWord } from '../base/text/closest-word.ts';
 import { normalizeEnv } from '../base/user-input/variables.ts';
 import { stderrWriter } from '../daemon/log/stderr-writer.ts';
 import { isForegroundStart } from '../daemon/updater/launch.ts';
-import { normalizeHomeEnv } from '../peer/home/home.ts';
+import { locateHome, normalizeHomeEnv } from '../peer/home/home.ts';
 import type { Context } from './context.ts';
 import { toExitReport } from './errors.ts';
 import { wrapLines } from './output/table.ts';
@@ -22,6 +23,7 @@ export async function main(args: readonly string[]): Promise<void> {
   process.stderr.on('error', () => {});
   const cwd = ensureWorkingDirectory();
   normalizeHomeEnv(process.env);
+  if (args[0] === 'status' || args[0] === 'submit') cacheCompiledCode();
   // The current folder may be deleted while the peer runs, and spawning a process in it would then fail.
   if (isForegroundStart(args)) process.chdir('/');
   // Short-lived commands disable zod's JIT compilation, which only pays off in a long-running process. Setting this
@@ -48,6 +50,17 @@ export async function main(args: readonly string[]): Promise<void> {
   });
   // Exit explicitly: an open handle must not keep a finished command alive.
   process.stdout.write('', (error) => (error == null ? process.exit(code) : exitOnStdoutError(error, code)));
+}
+
+/** Uses the state folder's `tmp`, which no other user can write to, and which each start of a peer empties. */
+function cacheCompiledCode(): void {
+  try {
+    const { scratch } = locateHome(process.env);
+    // After `sudo`, the peer could not delete the files.
+    if (statSync(scratch).uid === process.getuid?.()) enableCompileCache(join(scratch, 'compiled'));
+  } catch {
+    // No peer has run here, or the command will report what is wrong with the folder.
+  }
 }
 
 /**

@@ -7,6 +7,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { FakeService, makeView } from '../peer/control/fake-service.ts';
 import { cleanEnv, cliPath } from '../support/cli.ts';
 import { makeBareRepository } from '../support/git/repository.ts';
+import { Mesh } from '../support/mesh.ts';
 import { World } from './world.ts';
 
 const view = makeView('Fix it');
@@ -30,9 +31,9 @@ const recorder = `data:text/javascript,${encodeURIComponent(`
 `)}`;
 
 /** The packages whose code the built program loads for a command. */
-async function packagesLoadedBy(args: readonly string[]): Promise<readonly string[]> {
-  const loaded = join(world.folder, `loaded-${args.join('-').replaceAll('/', '')}`);
-  const env = cleanEnv({ PEER_HOME: world.home, LOADED: loaded });
+async function packagesLoadedBy(args: readonly string[], home = world.home): Promise<readonly string[]> {
+  const loaded = join(world.folder, `loaded-${crypto.randomUUID()}`);
+  const env = cleanEnv({ PEER_HOME: home, LOADED: loaded });
   await promisify(execFile)(process.execPath, ['--import', recorder, cliPath, ...args], { env, cwd: world.folder });
   const files = readFileSync(loaded, 'utf8').split('\n');
   const code = files.filter((url) => url.startsWith('file:')).map((url) => readFileSync(fileURLToPath(url), 'utf8'));
@@ -59,6 +60,12 @@ it.each([
   const packages = await packagesLoadedBy(line.split(' '));
   expect(packages).toContain('commander');
   expect(packages.filter((name) => slow.test(name))).toEqual([]);
+});
+
+it('`peer status` loads the schemas only to validate the reply of another build', async () => {
+  await using mesh = await Mesh.start([{ name: 'solo', args: ['--no-mdns'], program: cliPath }]);
+  expect(await packagesLoadedBy(['status'], mesh.peer('solo').home)).toEqual(['commander']);
+  expect(await packagesLoadedBy(['status'])).toContain('zod');
 });
 
 it('`peer init` loads libp2p, which creates the identity, and the test notices it', async () => {

@@ -1,5 +1,5 @@
 import type { IncomingMessage } from 'node:http';
-import { dirname } from 'node:path';
+import { basename, dirname } from 'node:path';
 import { Readable } from 'node:stream';
 import { text as readText } from 'node:stream/consumers';
 import type { EventSourceMessage } from 'eventsource-parser/stream';
@@ -11,6 +11,7 @@ import type { TaskJson } from '../../view/task-json.ts';
 import type { HomeError } from '../home/errors.ts';
 import { notAFolderError } from '../home/home.ts';
 import { ControlError } from './errors.ts';
+import { frequentRoutes } from './frequent-routes.ts';
 // The routes are loaded lazily: their schemas take longer to load than most requests, and shell completion needs none.
 import type { Route, RouteInput, RouteName, RouteReply } from './routes.ts';
 
@@ -27,6 +28,17 @@ const { request } = process.getBuiltinModule('node:http');
 const requestTimeoutMs = 30_000;
 /** Must exceed the keep-alive interval of the peer's event stream. */
 const streamIdleTimeoutMs = 25_000;
+
+/**
+ * A peer sends this header, so that a client can tell whether both have the same schemas. The name of a bundled file has a
+ * hash of all that the file imports. The sources have no such name.
+ */
+export const buildHeader = {
+  name: 'peer-build',
+  value: import.meta.url.endsWith('.js') ? basename(import.meta.url) : null,
+} as const;
+
+const knownRoutes: Partial<Record<RouteName, Pick<Route, 'method' | 'path'>>> = frequentRoutes;
 
 interface RequestOptions {
   readonly method?: 'GET' | 'POST';
@@ -62,16 +74,21 @@ export class ControlClient {
     }
   }
 
-  /** Sends the request of a route, and validates the reply. An `id` may be anything that names a task. */
+  /** Sends the request of a route, and validates another build's reply. An `id` may be anything that names a task. */
   async call<Name extends RouteName>(
     name: Name,
     { id = '', query = {}, body, timeoutMs = requestTimeoutMs }: CallOptions<Name> = {},
   ): Promise<RouteReply<Name>> {
-    const [{ routes }, { errorJsonSchema }] = await Promise.all([import('./routes.ts'), import('./schemas.ts')]);
-    const { method, path, response }: Route = routes[name];
+    const { method, path } = knownRoutes[name] ?? (await import('./routes.ts')).routes[name];
     const search = new URLSearchParams(query as Record<string, string>);
     const url = `${path.replace('{id}', encodeURIComponent(id))}${search.size > 0 ? `?${search}` : ''}`;
-    const reply = await this.requestRaw(url, { method, body, timeoutMs });
+    const incoming = await this.#send(url, { method, body }, AbortSignal.timeout(timeoutMs));
+    const reply = parseJson(await readBody(incoming));
+    const isOwnBuild = incoming.headers[buildHeader.name] === buildHeader.value;
+    if (isOwnBuild && name in knownRoutes && (incoming.statusCode ?? 500) < 300) return reply as RouteReply<Name>;
+
+    const [{ routes }, { errorJsonSchema }] = await Promise.all([import('./routes.ts'), import('./schemas.ts')]);
+    const { response }: Route = routes[name];
     const { error } = errorJsonSchema.safeParse(reply).data ?? {};
     if (error !== undefined) throw new ControlError(error.code, error.message);
     const [schema] = typeof response === 'string' ? [] : Object.values(response);

@@ -4,6 +4,7 @@ import type { Draft } from '../../protocol/task/draft.ts';
 import { costsJsonSchema, costsQuerySchema } from '../../view/costs.ts';
 import { taskJsonSchema } from '../../view/task-json.ts';
 import * as forge from './forge-schemas.ts';
+import { frequentRoutes } from './frequent-routes.ts';
 import * as mesh from './mesh-schemas.ts';
 import * as schemas from './schemas.ts';
 import * as watch from './watch-schemas.ts';
@@ -49,27 +50,27 @@ export const routes = {
     summary: 'Says whether the peer is running. Needs no token.',
     response: { Health: schemas.healthSchema },
   }),
-  status: get('/api/cluster/status', {
+  status: get(frequentRoutes.status.path, {
     access: 'read',
     summary: 'Returns the PCs and the tasks of the mesh, as this peer sees them.',
     response: { Status: schemas.statusJsonSchema },
   }),
-  peers: get('/api/peers', {
+  peers: get(frequentRoutes.peers.path, {
     access: 'read',
     summary: 'Returns the status of the mesh without its tasks.',
     response: { Peers: schemas.peersJsonSchema },
   }),
-  node: get('/api/node/info', {
+  node: get(frequentRoutes.node.path, {
     access: 'token',
     summary: 'Returns information about this peer.',
     response: { Node: schemas.nodeJsonSchema },
   }),
-  tasks: get('/api/tasks', {
+  tasks: get(frequentRoutes.tasks.path, {
     access: 'token',
     summary: 'Lists all tasks that this peer knows.',
     response: { Tasks: z.array(taskJsonSchema) },
   }),
-  submit: post('/api/tasks', {
+  submit: post(frequentRoutes.submit.path, {
     access: 'write',
     summary:
       'Submits an issue or a prompt. Returns the existing task if there is one, unless `again` is true. `priority` also changes an open task.',
@@ -78,7 +79,11 @@ export const routes = {
     response: { Submitted: schemas.submitReplySchema },
     successStatuses: [200, 201],
   }),
-  task: get('/api/tasks/{id}', { access: 'token', summary: 'Returns one task.', response: { Task: taskJsonSchema } }),
+  task: get(frequentRoutes.task.path, {
+    access: 'token',
+    summary: 'Returns one task.',
+    response: { Task: taskJsonSchema },
+  }),
   log: get('/api/tasks/{id}/log', {
     access: 'read',
     summary: "Returns a chunk of the agent's output. `nextOffset` is the offset of the next chunk.",
@@ -120,7 +125,7 @@ export const routes = {
     summary: 'Gives up on a task that has failed or has asked a question.',
     response: { Dismissed: schemas.dismissReplySchema },
   }),
-  watches: get('/api/watches', {
+  watches: get(frequentRoutes.watches.path, {
     access: 'token',
     summary: 'Lists the watched repositories.',
     response: { Watches: watch.watchesJsonSchema },

@@ -6,6 +6,7 @@ import { createAdaptorServer } from '@hono/node-server';
 import { messageOf } from '../../base/exit.ts';
 import type { PeerService } from '../service.ts';
 import { type ControlAppDeps, createControlApp, type OnStop } from './app.ts';
+import { buildHeader } from './client.ts';
 import { ControlError } from './errors.ts';
 
 export interface ControlServer {
@@ -34,6 +35,8 @@ export async function serveControl(
   const app = createControlApp(service, onStop, deps);
   const startServer = async (): Promise<Server> => {
     const server = createAdaptorServer({ fetch: app.fetch }) as Server;
+    const { name, value } = buildHeader;
+    if (value !== null) server.prependListener('request', (_, response) => response.setHeader(name, value));
     // Requests are local and only a few kilobytes, so a request that takes longer than this is stuck.
     server.requestTimeout = 30_000;
     await listen(server, socketPath);
