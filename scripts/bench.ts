@@ -18,7 +18,7 @@ import {
 } from './bench/beside-release.ts';
 import { commandTimes, installedSize } from './bench/commands.ts';
 import { commentToAgent } from './bench/comment.ts';
-import { baseline, type Figure, failover, idleTraffic, latencies, throughput } from './bench/figures.ts';
+import { baseline, type Figure, failover, formatFigure, idleTraffic, latencies, throughput } from './bench/figures.ts';
 import { peersIdle, screenIdle } from './bench/idle.ts';
 import { mergeMany } from './bench/many-pulls.ts';
 import { taskWithOtherRepository } from './bench/other-repository.ts';
@@ -95,8 +95,7 @@ for (const [name, measure] of parts.filter(([part]) => part.includes(values.only
   say(`${name} …\n`);
   for (const one of await measure()) {
     figures.push(one);
-    const aim = one.aim === null ? '' : `   (aim ${one.aim})`;
-    say(`  ${one.name.padEnd(76)} ${String(one.value).padStart(9)} ${one.unit}${aim}\n`);
+    say(`  ${formatFigure(one)}\n`);
   }
 }
 if (values.json === true) console.log(JSON.stringify({ node: process.version, figures }));

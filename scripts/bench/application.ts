@@ -45,7 +45,6 @@ function generateShop(portByHand: number): GeneratedProject {
   };
   return {
     name: 'Postgres',
-    hasServices: true,
     install: 'true',
     test: `export DATABASE_URL=${urlOf(portByHand)}; npm run migrate && npm test`,
     movedFile: 'migrate.js',

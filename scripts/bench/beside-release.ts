@@ -127,7 +127,7 @@ export const idleBesideRelease = (tasks: number, seconds: number): Promise<reado
       ...compare('a task among three', costs, 'ms', null),
       ...compare('its CPU on all three', costs, 'cpuMs', null),
       ...compare('their CPU in the 20 s after the last task', afterWork, 'cpuMs', 1),
-      figure('each of them idle', now, '% of a core', 0.2),
+      figure('each of them idle', now, '% of a core'),
       figure('each of them idle, the release', released, '% of a core'),
       figure('each of them idle, compared', now / released, '×', 0.8),
     ];

@@ -3,20 +3,23 @@ import { lstatSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { cleanEnv, cliPath } from '../../test/support/cli.ts';
+import { makeBareRepository } from '../../test/support/git/repository.ts';
 import { Mesh } from '../../test/support/mesh.ts';
 import { installGlobally, packBuild } from '../../test/support/programs/install.ts';
 import { type Figure, figure, quantile } from './figures.ts';
 
 const commands = [
   ['--version', 3],
-  ['status', 6],
+  ['status', 3],
   ['tasks', 6],
+  ['submit --prompt', 4],
 ] as const;
 
 /** Runs whole processes from start to exit, and compares each with a `node -e 0` right before it. */
 export async function commandTimes(runs: number): Promise<readonly Figure[]> {
-  await using mesh = await Mesh.start([{ name: 'solo', args: ['--no-mdns'] }]);
+  await using mesh = await Mesh.start([{ name: 'solo', args: ['--no-mdns', '--capacity', '0'] }]);
   const env = cleanEnv(mesh.peers[0]?.env);
+  const repository = makeBareRepository(join(mesh.folder, 'r.git'), { a: 'a' });
   const elapsed = (args: readonly string[]): number => {
     const begun = performance.now();
     const { status, stderr } = spawnSync(process.execPath, args, { env });
@@ -24,9 +27,10 @@ export async function commandTimes(runs: number): Promise<readonly Figure[]> {
     return performance.now() - begun;
   };
   return commands.map(([command, aim]) => {
-    const ratios = Array.from({ length: runs }, () => {
+    const ratios = Array.from({ length: runs }, (_, run) => {
+      const task = command.startsWith('submit') ? [`Task ${run}`, '--repo', repository] : [];
       const bareMs = elapsed(['-e', '0']);
-      return elapsed([cliPath, command]) / bareMs;
+      return elapsed([cliPath, ...command.split(' '), ...task]) / bareMs;
     });
     return figure(`peer ${command}, p50`, quantile(ratios, 0.5), '× node -e 0', aim);
   });

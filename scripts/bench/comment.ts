@@ -33,7 +33,7 @@ export async function commentToAgent(runs: number): Promise<readonly Figure[]> {
   await repository.label(await repository.openIssue('Greet'), 'peer');
   const { number } = await until('the pull request', async () => (await repository.pulls())[0]);
 
-  const measure = async (name: string, aim: number): Promise<readonly Figure[]> => {
+  const measure = async (name: string): Promise<readonly Figure[]> => {
     const times: number[] = [];
     const writtenTimes: number[] = [];
     for (let run = 0; run < runs; run += 1) {
@@ -51,14 +51,14 @@ export async function commentToAgent(runs: number): Promise<readonly Figure[]> {
     const untilTask = writtenTimes.map((at) => Math.min(...taskTimes.filter((time) => time >= at)) - at);
     return [
       figure(`comment → task, ${name}, p50`, quantile(untilTask, 0.5), 'ms'),
-      figure(`comment → agent, ${name}, p50`, quantile(times, 0.5), 'ms', aim),
+      figure(`comment → agent, ${name}, p50`, quantile(times, 0.5), 'ms'),
       figure(`comment → agent, ${name}, worst of ${runs}`, quantile(times, 1), 'ms'),
     ];
   };
 
-  const polled = await measure('polling', 10_000);
+  const polled = await measure('polling');
   const config = { url: `http://${address}/webhook/github`, secret, content_type: 'json' };
   const events = ['issues', 'issue_comment', 'pull_request', 'pull_request_review', 'push', 'status'];
   await gitea.ann.post(`${repository.path}/hooks`, { type: 'gitea', active: true, config, events });
-  return [...polled, ...(await measure('webhook', 3_000))];
+  return [...polled, ...(await measure('webhook'))];
 }

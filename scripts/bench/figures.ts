@@ -6,7 +6,10 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { type BenchPeer, Fleet } from './support/fleet.ts';
 
-/** One measured figure. `aim` is the target of the design, in the same unit. */
+/**
+ * One measured figure. `aim` is its upper limit, in the same unit. A time depends on the machine, so only counts, sizes and
+ * ratios within one run have an aim.
+ */
 export interface Figure {
   readonly name: string;
   readonly value: number;
@@ -20,6 +23,11 @@ export const figure = (name: string, value: number, unit: string, aim: number | 
   unit,
   aim,
 });
+
+export function formatFigure({ name, value, unit, aim }: Figure): string {
+  const verdict = aim === null ? '' : `   (aim ${aim}${value <= aim ? '' : ', missed'})`;
+  return `${name.padEnd(76)} ${String(value).padStart(9)} ${unit}${verdict}`;
+}
 
 export const quantile = (values: readonly number[], share: number): number =>
   [...values].sort((a, b) => a - b)[Math.min(values.length - 1, Math.floor(values.length * share))] ?? Number.NaN;
@@ -73,11 +81,11 @@ export async function latencies(tasks: number): Promise<readonly Figure[]> {
   const acknowledged = asked.map(({ askedNs, answeredNs }) => (answeredNs - askedNs) / 1e6);
   const started = startsOf(fleet).map((ns) => ns / 1e6);
   return [
-    figure('submit → acknowledged, p50', quantile(acknowledged, 0.5), 'ms', 20),
+    figure('submit → acknowledged, p50', quantile(acknowledged, 0.5), 'ms'),
     figure('submit → acknowledged, p99', quantile(acknowledged, 0.99), 'ms'),
-    figure('submit → assign accepted, p50', quantile(started, 0.5), 'ms', 20),
+    figure('submit → assign accepted, p50', quantile(started, 0.5), 'ms'),
     figure('submit → assign accepted, p99', quantile(started, 0.99), 'ms'),
-    figure('CPU for one task, all five peers', (after.cpuMs - before.cpuMs) / tasks, 'ms', 25),
+    figure('CPU for one task, all five peers', (after.cpuMs - before.cpuMs) / tasks, 'ms'),
     // What one peer sends, another one receives.
     figure('traffic for one task, all five peers', (after.bytes - before.bytes) / 2 / tasks / 1_000, 'kB', 25),
   ];
@@ -104,7 +112,7 @@ export async function throughput(tasks: number): Promise<readonly Figure[]> {
   const rate = (tasks * 1_000) / (performance.now() - begun);
   return [
     figure(`${few} tasks at once: the slowest start`, quantile(starts, 1) / quantile(starts, 0.5), '× the median', 3),
-    figure('no-op tasks per second', rate, '/s', 100),
+    figure('no-op tasks per second', rate, '/s'),
   ];
 }
 
@@ -142,10 +150,9 @@ export async function failover(
     gaps.push(((fleet.started[1]?.message.atNs ?? Number.NaN) - begun) / 1e6);
   }
   const name = `${peers} PCs: worker ${signal === 'SIGKILL' ? 'kill -9' : 'kill -STOP'} → next attempt`;
-  const aims = peers === 2 ? [null, 10_000] : signal === 'SIGKILL' ? [500, 500] : [6_000, null];
   return [
-    figure(`${name}, p50`, quantile(gaps, 0.5), 'ms', aims[0]),
-    figure(`${name}, worst of ${runs}`, quantile(gaps, 1), 'ms', aims[1]),
+    figure(`${name}, p50`, quantile(gaps, 0.5), 'ms'),
+    figure(`${name}, worst of ${runs}`, quantile(gaps, 1), 'ms'),
   ];
 }
 

@@ -16,7 +16,7 @@ export async function peersIdle(seconds: number): Promise<readonly Figure[]> {
   await delay(seconds * 1_000);
   const cpuMs = pids.map((pid, index) => ownCpuMs(pid) - (before[index] ?? 0));
   return [
-    figure('idle peer: CPU', quantile(cpuMs, 0.5) / seconds / 10, '% of a core', 0.2),
+    figure('idle peer: CPU', quantile(cpuMs, 0.5) / seconds / 10, '% of a core'),
     figure('idle peer: memory', quantile(pids.map(residentMb), 0.5), 'MB', 90),
   ];
 }
@@ -41,7 +41,7 @@ export async function screenIdle(seconds: number): Promise<readonly Figure[]> {
   await delay(seconds * 1_000);
   const cpu = (ownCpuMs(pid) - before) / seconds / 10;
   return [
-    figure('idle live screen: CPU', cpu, '% of a core', 1),
+    figure('idle live screen: CPU', cpu, '% of a core'),
     figure('idle live screen: output', (run.output.length - bytes) / seconds, 'bytes/s'),
   ];
 }

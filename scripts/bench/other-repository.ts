@@ -53,6 +53,6 @@ export async function taskWithOtherRepository(rounds: number): Promise<readonly 
     );
   return [
     figure('a warm task, p50', median('without'), 's'),
-    figure('added by --with, 100 MB, p50', median('added'), 's', 0.5),
+    figure('added by --with, 100 MB, p50', median('added'), 's'),
   ];
 }

@@ -56,15 +56,15 @@ async function measure(name: string, folder: string, gitDir: string, rounds: num
 }
 
 function figuresOf(name: string, times: readonly Times[]): readonly Figure[] {
-  const median = (what: string, of: (one: Times) => number, aim: number | null = null): Figure => {
+  const median = (what: string, of: (one: Times) => number): Figure => {
     const seconds = times.map((one) => of(one) / 1_000);
-    return figure(`${name}, ${what}`, quantile(seconds, 0.5), 's', aim);
+    return figure(`${name}, ${what}`, quantile(seconds, 0.5), 's');
   };
   return [
     median('submit → agent', (one) => one.untilAgent),
     median('agent → pull request', (one) => one.untilPull),
     median('by hand', (one) => one.byHand),
-    median('more than by hand', (one) => one.untilAgent + one.untilPull - one.byHand, 0.5),
+    median('more than by hand', (one) => one.untilAgent + one.untilPull - one.byHand),
   ];
 }
 

@@ -32,5 +32,5 @@ export async function connectTime(runs: number): Promise<readonly Figure[]> {
     times.push(performance.now() - ready);
   }
   const value = Math.round(Math.max(...times));
-  return [{ name: `last ready → all five connected, worst of ${runs}`, value, unit: 'ms', aim: 3_000 }];
+  return [{ name: `last ready → all five connected, worst of ${runs}`, value, unit: 'ms', aim: null }];
 }

@@ -130,17 +130,16 @@ function toStepsByHand({ test, editedFile, testEdit }: BenchProject, agent: Agen
 
 const agentNames = { instant: 'instant agent', slow: 'slow agent', edit: 'edited test' } as const;
 
-function toFigures({ name, aims, hasServices }: BenchProject, agent: Agent, all: readonly Round[]): readonly Figure[] {
+function toFigures({ name, aims }: BenchProject, agent: Agent, all: readonly Round[]): readonly Figure[] {
   const rounds = all.filter((round) => round.agent === agent);
   const prefix = `${name}, ${agentNames[agent]}`;
   const median = (read: (round: Round) => number): number => quantile(rounds.map(read), 0.5);
   const byHand = median((round) => round.byHand.seconds);
-  const both = (what: string, field: keyof TaskCost, aim: number | null = null) => [
+  const both = (what: string, field: keyof TaskCost) => [
     figure(
       `${prefix}: ${what}`,
       median(({ now }) => now[field]),
       's',
-      aim,
     ),
     figure(
       `${prefix}: ${what}, the release`,
@@ -158,14 +157,14 @@ function toFigures({ name, aims, hasServices }: BenchProject, agent: Agent, all:
   return [
     handFigure,
     ...compare('submit to done', 'seconds', aims?.instant),
-    ...both("agent's end to done", 'sinceAgentsEnd', hasServices && Math.round((1.2 * byHand + 3) * 10) / 10),
+    ...both("agent's end to done", 'sinceAgentsEnd'),
     figure(
       `${prefix}: CPU by hand`,
       median((round) => round.byHand.cpu),
       's',
     ),
     ...both('CPU outside the sandbox', 'cpu'),
-    ...both('CPU afterwards', 'cpuAfterwards', 3),
+    ...both('CPU afterwards', 'cpuAfterwards'),
   ];
 }
 

@@ -9,7 +9,6 @@ export interface SeedsFlags {
   readonly json?: true;
 }
 
-const aim = 500;
 /** Seeds to run again under the profiler, separately because it slows the run down. */
 const profiledSeeds = 10;
 
@@ -24,7 +23,7 @@ export function seeds(flags: SeedsFlags, context: Context): void {
   if (flags.json === true) return context.out(JSON.stringify({ ...rate, shares }));
   context.out(
     [
-      `${count(rate.value)} seeds a minute on one core: 5 peers, 10 tasks, 30 virtual minutes of hostile (aim ${aim})`,
+      `${count(rate.value)} seeds a minute on one core: 5 peers, 10 tasks, 30 virtual minutes of hostile`,
       ...shares.map(({ part, share }) => `${percent(share).padStart(6)}  ${part}`),
     ].join('\n'),
   );
@@ -38,5 +37,5 @@ export function seedRate(run: Context['run'], seeds: number, onSeed: (done: numb
     onSeed(seed);
   }
   const value = (seeds * 60_000) / (performance.now() - begunMs);
-  return { name: 'simulated seeds, on one core', value: Math.round(value * 10) / 10, unit: '/min', aim };
+  return { name: 'simulated seeds, on one core', value: Math.round(value * 10) / 10, unit: '/min', aim: null };
 }

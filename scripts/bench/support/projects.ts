@@ -8,8 +8,6 @@ export interface BenchProject {
   /** The source files that somebody else and the agent change. Each gets a `//` comment. */
   readonly movedFile: string;
   readonly editedFile: string;
-  /** The agent then gets a migrated database too, which the job by hand does not include. */
-  readonly hasServices?: true;
   /** Shell lines that add a function to `editedFile`, and its test to the existing `file`. */
   readonly testEdit?: { readonly file: string; readonly line: string };
   /** The most time of a task, compared with by hand: from a slow agent's end, and in all with an instant agent. */
