@@ -133,7 +133,8 @@ function planRetry(job: Job, testIds: readonly string[], state: PlanState): Plan
   const failed = (change[job.id]?.steps ?? [])
     .filter((step) => step.type === 'failed' && !lacksInstall(step) && !isTimeout(step))
     .filter((step) => isBlamed(step, state) || wasCrowded(step));
-  const failedIds = toRunnableIds(job, [...failed, ...listCutOffSteps(job, 'needs-retry', change[job.id], state)]);
+  const cutOff = listCutOffSteps(job, 'needs-retry', change[job.id], state);
+  const failedIds = toRunnableIds(job, [...failed, ...cutOff]);
   const retriedIds = listEnded(state, job, 'retry').flatMap(({ run }) => run.failedIds ?? []);
   if (failedIds.every((id) => retriedIds.includes(id))) return null;
   return {
@@ -144,6 +145,9 @@ function planRetry(job: Job, testIds: readonly string[], state: PlanState): Plan
     testIds,
     restMs: allowanceMsOf(state),
     failedIds,
+    awaitedFailures: Object.fromEntries(
+      cutOff.map(({ id, failure }) => [id, [...failure.summary.failureLines.keys()]]),
+    ),
   };
 }
 

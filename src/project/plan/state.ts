@@ -24,6 +24,8 @@ export interface PlannedJob extends RunBase {
   readonly restMs: number;
   /** The steps that a retry is for. */
   readonly failedIds?: readonly string[];
+  /** By the id of a step that was cut off, the keys of its failed tests. Its retry ends once all have failed again. */
+  readonly awaitedFailures?: Readonly<Record<string, readonly string[]>> | undefined;
 }
 
 /** Tests on a mix of both commits: the old tests on the new code, or for the proof the new tests on the old code. */

@@ -13,7 +13,14 @@ import { tooSlow } from '../plan/allowance.ts';
 import { lacksDownload } from '../plan/downloads.ts';
 import { narrowJob, narrowToTests } from '../plan/job-parts.ts';
 import type { PlannedJob } from '../plan/state.ts';
-import { type InstallTimes, type JobResult, type Results, type StepResult, setupIdPrefix } from '../results.ts';
+import {
+  type InstallTimes,
+  isTimeout,
+  type JobResult,
+  type Results,
+  type StepResult,
+  setupIdPrefix,
+} from '../results.ts';
 import type { Checkout } from './checkouts/checkout.ts';
 import { type Checkouts, retryCold } from './checkouts/checkouts.ts';
 import type { LogPlace, Target } from './checkouts/target.ts';
@@ -31,7 +38,9 @@ export interface LastCall {
   readonly wantedIds: readonly string[];
 }
 
-export interface JobRequest extends Pick<PlannedJob, 'testIds' | 'restMs'>, Pick<LogPlace, 'label'> {
+export interface JobRequest
+  extends Pick<PlannedJob, 'testIds' | 'restMs' | 'awaitedFailures'>,
+    Pick<LogPlace, 'label'> {
   readonly checkouts: Checkouts;
   /** Lets the trusted branch download what the job lacks. */
   readonly downloader?: Downloader | undefined;
@@ -84,7 +93,11 @@ async function runInCheckout(target: Target, job: Job, request: JobRequest, isCo
   const durationsMs: Record<string, number> = {};
   const run = async (step: Step, limit: Deadline) => {
     const timeoutMs = findTimeoutMs(step.timeoutMs, request.baseDurationsMs?.[step.id]);
-    const stepDeadline = { ...limit, remainingLimits: () => limit.remainingLimits(timeoutMs) };
+    const stepDeadline = {
+      ...limit,
+      remainingLimits: () => limit.remainingLimits(timeoutMs),
+      awaitedFailures: request.awaitedFailures?.[step.id],
+    };
     const stepStartedAt = performance.now();
     const result = await runner.run(step, stepDeadline, throughTests.includes(step));
     durationsMs[step.id] = performance.now() - stepStartedAt;
@@ -119,7 +132,9 @@ async function runInCheckout(target: Target, job: Job, request: JobRequest, isCo
     ...restDeadline,
     remainingLimits: (timeoutMs) => limitDeadline(deadline, request.restMs - usedMs()).remainingLimits(timeoutMs),
   };
-  const isOver = (): boolean => rest.length > 0 && (lastCall?.aborted || limited.remainingLimits().wallMs <= 1);
+  const isCutOffAgain = (step: StepResult) => isTimeout(step) && request.awaitedFailures?.[step.id] !== undefined;
+  const isOver = (): boolean =>
+    rest.length > 0 && (lastCall?.aborted || steps.some(isCutOffAgain) || limited.remainingLimits().wallMs <= 1);
   const mayStart = (step: Step): boolean => !isOver() || (step.isPackageBuild === true && !lastCall?.aborted);
   try {
     for (const step of rest)

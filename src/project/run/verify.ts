@@ -164,7 +164,7 @@ class Verification {
     return { run, results: { [job.id]: result }, testsMs, restMs };
   }
 
-  async #runOnChange({ type, job, part, testIds, restMs }: PlannedJob, deadline: Deadline) {
+  async #runOnChange({ type, job, part, testIds, restMs, awaitedFailures }: PlannedJob, deadline: Deadline) {
     const { change, start, rehearsal, mustPass, onNotice } = this.#request;
     if (type === 'retry') {
       onNotice(`${job.name} failed; running ${job.name} again, to rule out a flaky failure`);
@@ -175,6 +175,7 @@ class Verification {
       ...this.#runner,
       testIds,
       restMs,
+      awaitedFailures,
       deadline,
       base: start.commit,
       baseDurationsMs: start.recallDurationsMs(job),

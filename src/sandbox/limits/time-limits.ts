@@ -29,6 +29,7 @@ const proxyWarningPattern = /^\(node:\d+\) \[UNDICI-EHPA\]|^\(Use `node --trace-
  * Runs a supervised command until it exits, reaches a time limit or is aborted. When this resolves, all its processes
  * are gone. `wasLineProgress` is called after each line and returns whether the line resets the idle timer.
  * `isSilentlyActive` is polled every second for progress that produces no output.
+ * `limits` is read just as often, so the caller may shorten it.
  * @throws HostFaultError if the OOM killer ended the command because other processes used up the memory.
  */
 export async function runWithTimeLimits(

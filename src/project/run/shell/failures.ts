@@ -97,6 +97,10 @@ export class FailureCollector {
     return 'failure';
   }
 
+  has(key: string): boolean {
+    return this.#lines.has(key);
+  }
+
   end(): Omit<FailureSummary, 'errors' | 'unloadedFiles' | 'missingProgram'> {
     return {
       failureLines: this.#lines,

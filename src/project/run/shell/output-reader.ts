@@ -40,6 +40,10 @@ export class OutputReader {
     else for (const decoded of decodedLines) this.#read(decoded);
   }
 
+  hasFailure(key: string): boolean {
+    return this.#failures.has(key);
+  }
+
   end() {
     for (const line of this.#goEvents.end()) this.#read(line);
     const tests = this.#counter.end();

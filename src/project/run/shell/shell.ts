@@ -86,6 +86,8 @@ export interface Deadline {
   /** `timeoutMs` replaces the default time of one command. It does not extend an end that several commands share. */
   readonly remainingLimits: (timeoutMs?: number) => TimeLimits;
   readonly signal: AbortSignal;
+  /** Keys of failure lines. Once a command has printed them all, its time is up. */
+  readonly awaitedFailures?: readonly string[] | undefined;
 }
 
 export const setupTimeoutMs = 30 * 60_000;
@@ -168,13 +170,13 @@ export class Shell {
   async #run(
     stage: CommandStage,
     command: ProjectCommand,
-    { remainingLimits: getRemainingLimits, signal }: Deadline,
+    { remainingLimits: getRemainingLimits, signal, awaitedFailures }: Deadline,
     mayLeaveServers: boolean,
   ): Promise<CommandResult> {
     const { sandbox, paths, tagPrefix, onEvent, hasLowPriority } = this.#options;
     const renice = hasLowPriority ? lowerPriorityScript : '';
     const processTag = `${tagPrefix}${randomUUID()}`;
-    const limits = getRemainingLimits();
+    const limits = { ...getRemainingLimits() };
     const startedAt = performance.now();
     onEvent({ type: 'started', stage, command });
     const confinedCommand = await sandbox.confine(
@@ -198,7 +200,10 @@ export class Shell {
     const unroutableDials = await sandbox.countUnroutableDials?.();
     let hasEnded = false;
     const exit = await runWithTimeLimits(confinedCommand, limits, signal, (line) => {
-      if (!hasEnded) reader.push(line);
+      if (hasEnded) return;
+      reader.push(line);
+      if (awaitedFailures?.every((key) => reader.hasFailure(key)))
+        limits.wallMs = Math.min(limits.wallMs, performance.now() - startedAt);
     });
     hasEnded = true;
     const hasLeftServers = exit.type === 'exited' && exit.hasLeftServers === true;
