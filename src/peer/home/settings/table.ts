@@ -158,7 +158,8 @@ export const settings = {
   setupNetwork: {
     type: t.oneOf(['public', 'allowed']),
     default: 'public',
-    description: 'Which hosts [the setup of the default branch](sandbox.md#network-access-during-the-setup) may reach.',
+    description:
+      'Which hosts [the setup of the default branch](sandbox.md#network-access-during-the-setup) may reach. Even with `allowed`, the peer downloads a missing [browser](setup.md#browsers) from the hosts of Playwright. To prevent that, run `playwright install` in your own clone first, or use a mirror.',
   },
   installTools: {
     type: t.boolean,
