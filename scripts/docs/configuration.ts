@@ -24,7 +24,7 @@ export const environmentVariables: Readonly<Record<string, string>> = {
     'The URL of a gateway or a local server that provides the Messages API. Default: `https://api.anthropic.com`.',
   ANTHROPIC_MODEL: 'The name of a [local model](../guides/agents.md#use-a-local-model) to use instead of Claude.',
   'ANTHROPIC_DEFAULT_SONNET_MODEL, ANTHROPIC_DEFAULT_OPUS_MODEL, ANTHROPIC_DEFAULT_HAIKU_MODEL, ANTHROPIC_DEFAULT_FABLE_MODEL':
-    "Your gateway's [names for the models](../guides/agents.md#choose-the-model), for `claude-code`.",
+    "Your gateway's [names for the models](../guides/models.md#choose-the-default-model), for `claude-code`.",
   ANTHROPIC_AUTH_TOKEN: 'The token that `claude-code` sends to a gateway.',
   CLAUDE_CODE_OAUTH_TOKEN: 'The token of a Claude subscription, from `claude setup-token`.',
   CLAUDE_CODE_MAX_CONTEXT_TOKENS:

@@ -83,7 +83,7 @@ function runOptions(flags: SingleFlags): RunOptions {
     throw new UsageError('--pc and --task-minutes run in virtual time: leave out --engine');
   if (profile === 'members' && pcs !== undefined)
     throw new UsageError('the profile members has no tasks: leave out --pc, or choose another profile');
-  if ((profile === 'commuter' || profile === 'nights') && (pcs ?? beside) !== undefined)
+  if ((profile === 'commuter' || profile === 'nights' || profile === 'vendor') && (pcs ?? beside) !== undefined)
     throw new UsageError(`the profile ${profile} has its own PCs: leave out --pc and --beside`);
   if (engine === 'libp2p' && (peers < 1 || peers > mostLivePeers || tasks < 1)) {
     throw new UsageError(`--engine libp2p runs 1 to ${mostLivePeers} peers with one task or more: say how many`);

@@ -336,7 +336,8 @@ async function checkPeer(client: ControlClient): Promise<Finding | readonly Find
   if (!(await client.isPeerRunning())) return warningFinding('not running: start it with `peer start`');
   const { name, peers, refused, problems } = await client.peers();
   const localPeer = peers.find(({ self }) => self);
-  const unavailableReason = localPeer?.unavailable ? unavailableText(localPeer, Date.now()) : null;
+  const isTrouble = localPeer?.unavailable && localPeer.unavailable.why.code !== 'off-hours';
+  const unavailableReason = isTrouble ? unavailableText(localPeer, Date.now()) : null;
   const findings = [
     ...(unavailableReason === null
       ? []

@@ -12,6 +12,7 @@ import type { Status } from '../view/statuses.ts';
 import { describeClaim } from '../view/text/apart-text.ts';
 import { joinWords } from '../view/text/cause-text.ts';
 import { rowOf } from '../view/text/merge/merge-table.ts';
+import { listQuotas, type QuotaText } from '../view/text/models/quota-text.ts';
 import { findEndedPart, parentTexts } from '../view/text/parts-text.ts';
 import { lostPeerText, peerActivity, slotsText, titlesByWorker } from '../view/text/peer-text.ts';
 import { needsPermission } from '../view/text/permission-text.ts';
@@ -269,8 +270,27 @@ function PeerCard({ peer, titles: [title, ...otherTitles] }: { peer: PeerJson; t
         ))}
         <span>{slotsText(peer)} in use</span>
       </span>
+      {listQuotas(peer, Date.now()).map((quota) => (
+        <Quota key={quota.agent} quota={quota} />
+      ))}
       {limit !== null && <span class="warn">{limit}</span>}
     </p>
+  );
+}
+
+function Quota({ quota: { agent, age, windows } }: { quota: QuotaText }) {
+  return (
+    <span class="quota">
+      <span class="quiet">
+        Subscription of {agent}, {age}
+      </span>
+      {windows.map(({ name, text, leftPercent }) => (
+        <label key={name}>
+          {name}: {text}
+          <meter value={leftPercent} max={100} low={20} optimum={100} />
+        </label>
+      ))}
+    </span>
   );
 }
 

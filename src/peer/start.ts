@@ -25,7 +25,12 @@ type CoreConfigKeys = 'role' | 'name' | 'specialties' | 'capacity' | 'version' |
 
 export interface PeerOptions
   extends Pick<CoreConfig, CoreConfigKeys>,
-    Partial<Pick<CoreConfig, 'budgets' | 'sandbox' | 'noGitHub' | 'forgeClockOffsetMs' | 'voucher' | 'onlyAsked'>> {
+    Partial<
+      Pick<
+        CoreConfig,
+        'budgets' | 'sandbox' | 'noGitHub' | 'forgeClockOffsetMs' | 'voucher' | 'onlyAsked' | 'workingPeriodAt'
+      >
+    > {
   readonly identity: { readonly peer: PeerId; readonly sign: Sign; readonly verify: Verify };
   readonly mesh: {
     readonly name: string;

@@ -1,5 +1,6 @@
 import type { Cause } from './causes.ts';
 import type { Checkpoint, SavedWork } from './checkpoint.ts';
+import type { QuotaWindow } from './mesh/quota.ts';
 import type { Task } from './record.ts';
 import type { ResultDetails } from './result-details.ts';
 import type { Publication, TaskResult } from './state.ts';
@@ -98,8 +99,14 @@ export type AgentReport =
    * new job before `until`.
    */
   | { readonly type: 'reserve'; readonly until: WallMs | null; readonly why: Cause }
-  /** The subscription's quota is used up, and the agent's calls are billed as extra usage before `until`. */
-  | { readonly type: 'extra-usage'; readonly until: WallMs | null }
+  /**
+   * The subscription's quota is used up, and the agent's calls are billed as extra usage before `until`. With `family`,
+   * only the calls of that model family are.
+   */
+  | { readonly type: 'extra-usage'; readonly until: WallMs | null; readonly family?: string }
+  | { readonly type: 'quota-window'; readonly window: QuotaWindow }
+  /** The agent has finished a turn, which shows that its API works. */
+  | { readonly type: 'turn-finished' }
   /** No reachable PC has the job's saved work, so the attempt starts without it. */
   | { readonly type: 'afresh' }
   /**
@@ -158,8 +165,18 @@ export type AgentReport =
    * is saved. `isBeforeAgent` is set if no agent has started, so that another try costs little.
    */
   | { readonly type: 'refused'; readonly why: Cause; readonly isBeforeAgent?: true }
-  | { readonly type: 'quota'; readonly until: WallMs | null; readonly why: Cause; readonly costUsd: number | null }
+  | {
+      readonly type: 'quota';
+      readonly until: WallMs | null;
+      readonly why: Cause;
+      readonly costUsd: number | null;
+      /** Set for a server error that one particular request can cause too, such as the status 500. */
+      readonly mayBeTaskFault?: true;
+    }
   | { readonly type: 'stopped'; readonly costUsd?: number };
+
+export const isFinalReport = ({ type }: AgentReport): boolean =>
+  type === 'done' || type === 'failed' || type === 'refused' || type === 'quota' || type === 'stopped';
 
 /**
  * Why a run is stopped. `draining`: this peer is shutting down. `quota`: this peer has reached a spending limit.

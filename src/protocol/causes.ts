@@ -4,7 +4,7 @@ import { extensible } from './values/bounds.ts';
 import { wallMsSchema } from './values/ids.ts';
 import { Limits } from './values/limits.ts';
 import { openEnum, openUnion } from './values/newer.ts';
-import { nameSchema, specialtySchema, totalCostSchema } from './values/schemas.ts';
+import { modelSchema, nameSchema, specialtySchema, totalCostSchema } from './values/schemas.ts';
 
 /**
  * The verbatim message of a service or tool, as held in the `said` fields. For display only, never used for decisions.
@@ -81,6 +81,12 @@ const strictCauseSchema = z.discriminatedUnion('code', [
   ...pcCauseSchema.options,
   /** The model API of this PC is down or unreachable. */
   extensible({ code: z.literal('api-down'), said: verbatimMessageSchema }),
+  /** The usage limit of one model family, such as `opus`. The account's other models still work. */
+  extensible({ code: z.literal('model-limit'), family: modelSchema, said: verbatimMessageSchema }),
+  /** No agent that this PC would use has the model that the task asks for. */
+  extensible({ code: z.literal('no-model'), model: modelSchema }),
+  /** It is outside the PC's `workingHours`. */
+  extensible({ code: z.literal('off-hours') }),
   extensible({ code: z.literal('daily-budget'), budgetUsd: totalCostSchema }),
   extensible({ code: z.literal('mesh-budget'), budgetUsd: totalCostSchema, spentUsd: totalCostSchema }),
   /** The PC has no usable agent. `fixes` lists alternative ways for the user to set one up. */
@@ -129,6 +135,10 @@ export const causeSchema = openUnion<Cause>(strictCauseSchema, 'code', { code: '
  * returns only the code `newer`.
  */
 export const localApiCauseSchema = strictCauseSchema.catch({ code: 'newer' });
+
+/** `family` is null for a limit of the whole account, and if the scope is unknown. */
+export const usageLimitCause = (said: string, family: string | null): Cause =>
+  family === null ? { code: 'usage-limit', said } : { code: 'model-limit', family, said };
 
 /** A group of peers that decline a task for the same cause, `why`. */
 export const declineGroupSchema = z.object({

@@ -168,7 +168,13 @@ export const messageSchema = z.discriminatedUnion('type', [
   /** The leader's call for bids on the task's next attempt. */
   messageVariant('call', { task, attempt, ballot: ballotSchema }),
   /** A peer's response to a call for bids: a bid or a decline. */
-  messageVariant('answer', { task, attempt, answer: bidAnswerSchema }),
+  messageVariant('answer', {
+    task,
+    attempt,
+    answer: bidAnswerSchema,
+    /** Set if this decline replaces the one with which the task has stalled. Like a bid, it starts a new auction. */
+    isCorrection: z.literal(true).optional(),
+  }),
   /** The leader assigns an attempt to the winning bidder. */
   messageVariant('assign', {
     task,

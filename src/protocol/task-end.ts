@@ -37,6 +37,8 @@ export const storedReasons = {
   'parent-stopped': 'its parent issue is stopped',
   /** The task is submitted again, with a plan first. */
   'plan-skipped': 'an older PC started it without a plan',
+  /** The task was waiting, and its next round continues with the model that a person has chosen. */
+  'model-changed': 'a person has chosen another model',
 } as const;
 type MeshCancel = keyof typeof storedReasons;
 

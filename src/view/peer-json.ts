@@ -3,6 +3,19 @@ import { localApiCauseSchema } from '../protocol/causes.ts';
 import { peerIdSchema } from '../protocol/values/ids.ts';
 import { costUsdSchema, timestampSchema } from './task-json.ts';
 
+/** The last reading of one usage window of a subscription. */
+const quotaJsonSchema = z.object({
+  agent: z.string(),
+  /** The model family that the window covers, such as `opus`. Null if it covers all models. */
+  family: z.string().nullable(),
+  /** The window's length, if known. */
+  minutes: z.int().nullable(),
+  usedPercent: z.number(),
+  resetsAt: timestampSchema,
+  readAt: timestampSchema,
+});
+export type QuotaJson = z.infer<typeof quotaJsonSchema>;
+
 /** A PC as it appears in the API and in `--json` output. */
 export const peerJsonSchema = z.object({
   peer: peerIdSchema,
@@ -51,5 +64,7 @@ export const peerJsonSchema = z.object({
   version: z.string(),
   /** The PC's agent costs for the current UTC day. Null if not reported. */
   spentTodayUsd: costUsdSchema,
+  /** Absent until an agent with a subscription has run. */
+  quotas: z.array(quotaJsonSchema).exactOptional(),
 });
 export type PeerJson = z.infer<typeof peerJsonSchema>;

@@ -226,6 +226,8 @@ export const taskJsonSchema = z.object({
   generation: z.object({ number: z.int(), forced: z.boolean() }),
   /** Set if the task continues work that a person has replied to. At equal priority, such a task starts first. */
   isReply: z.literal(true).exactOptional(),
+  /** The model that the task asks for. Each attempt has the model that has run. */
+  model: z.string().exactOptional(),
   /** Set with `generation.forced` if claims at the git server keep two peers from both working on the task. */
   usesClaims: z.literal(true).exactOptional(),
   bids: z.array(bidJsonSchema),

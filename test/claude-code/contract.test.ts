@@ -10,5 +10,6 @@ for (const path of Object.values(inject('claudePaths'))) {
     tools: claudeTools,
     model: 'haiku',
     make: (url, key) => realExecutor(url, { ANTHROPIC_API_KEY: key }, path),
+    makeWithPlan: (url) => realExecutor(url, { CLAUDE_CODE_OAUTH_TOKEN: 'sk-ant-oat01-of-ann' }, path),
   });
 }

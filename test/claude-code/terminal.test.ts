@@ -143,7 +143,12 @@ describe.each(Object.entries(inject('claudePaths')))('Claude Code %s', (_, path)
     );
     await using api = await new MessagesApi(conversation([turn([says('all done')], { headers })])).start();
     await bench.run(realExecutor(api.url, { CLAUDE_CODE_OAUTH_TOKEN: 'sk-ant-oat01-one' }, path));
-    expect(bench.events).toContainEqual({ type: 'plan', usedPercent: 85, resetsAt: resetsAtS * 1_000 });
+    expect(bench.events).toContainEqual({
+      type: 'plan',
+      minutes: 10_080,
+      usedPercent: 85,
+      resetsAt: resetsAtS * 1_000,
+    });
   });
 
   test.each(['CLAUDE_CODE_USE_BEDROCK', 'CLAUDE_CODE_USE_VERTEX'])(

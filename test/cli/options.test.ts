@@ -84,6 +84,7 @@ describe('the options of a peer', () => {
       notify: { desktop: true, customTarget: null },
       http: null,
       webhook: null,
+      workingHours: null,
       logFormat: 'text',
     });
   });
@@ -124,6 +125,7 @@ describe('the options of a peer', () => {
     const agentLimits = { memoryGiB: 0.5, processes: 200, freeDiskGiB: 2 };
     expect(resolveStartOptions(flags, { ...asConfig, ...reviewed, ...steps, agentLimits })).toEqual({
       ...same,
+      workingHours: null,
       limits: { tasks: 200, memoryBytes: 2 ** 29 },
       minFreeDiskBytes: 2 ** 31,
       reviewer: 'codex',

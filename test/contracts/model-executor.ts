@@ -167,6 +167,15 @@ async function runsOutAt(scene: Scene, script: Script, options?: { readonly isPl
   return { ...outcome, world };
 }
 
+/** Expects the same outcome with a key and with a subscription. */
+async function runsOutWithEachLogin(scene: Scene, reply: () => Reply, expected: object): Promise<void> {
+  for (const isPlan of scene.harness.makeWithPlan ? [false, true] : [false]) {
+    const { world, mayBeTaskFault = false, ...outcome } = await runsOutAt(scene, always(reply), { isPlan });
+    expect({ ...outcome, mayBeTaskFault }, isPlan ? 'with a subscription' : 'with a key').toMatchObject(expected);
+    await world.api.close();
+  }
+}
+
 const cases = {
   'sends the prompts with the API key, and marks what to cache': async (scene: Scene) => {
     const world = await scene.start(wellInTheEnd(scene));
@@ -251,9 +260,27 @@ const cases = {
     await recoversFrom(scene, scene.harness.api.refusals.broken());
   },
   'is unavailable for a while if the API stays overloaded': async (scene: Scene) => {
-    const { until, why } = await runsOutAt(scene, always(scene.harness.api.refusals.overloaded));
-    expect(until).toBeNull();
-    expect(why).toEqual({ code: 'api-down', said: expect.stringMatching(/529|overloaded/i) });
+    const why = { code: 'api-down', said: expect.stringMatching(/529|overloaded|capacity/i) };
+    await runsOutWithEachLogin(scene, scene.harness.api.refusals.overloaded, {
+      until: null,
+      why,
+      mayBeTaskFault: false,
+    });
+  },
+  'reports an outage that the task may have caused if the API keeps answering 500': async (scene: Scene) => {
+    await runsOutWithEachLogin(scene, scene.harness.api.refusals.broken, {
+      why: { code: 'api-down' },
+      mayBeTaskFault: true,
+    });
+  },
+  'reports an outage that the task may have caused if every stream is cut': async (scene: Scene) => {
+    await runsOutWithEachLogin(scene, cutStream, { why: { code: 'api-down' }, mayBeTaskFault: true });
+  },
+  'tells the limit of a model family from that of the account': async (scene: Scene) => {
+    const [at, { refusals }] = [resetsAtSeconds(), scene.harness.api];
+    const why = { code: 'model-limit', family: expect.stringMatching(/^(?:opus|gpt-codex-spark)$/) };
+    await runsOutWithEachLogin(scene, () => refusals.familyLimit(at), { until: at * 1_000, why });
+    await runsOutWithEachLogin(scene, () => refusals.usageLimit(at), { why: { code: 'usage-limit' } });
   },
   'fails with the reason if the API does not accept the request': async (scene: Scene) => {
     const { executor } = await scene.start(always(badRequest));

@@ -2,11 +2,22 @@
 
 import { releases } from '../support/programs/releases.ts';
 
-export const Profiles = ['calm', 'distant', 'rough', 'hostile', 'rechecks', 'members', 'commuter', 'nights'] as const;
+export const Profiles = [
+  'calm',
+  'distant',
+  'rough',
+  'hostile',
+  'rechecks',
+  'members',
+  'commuter',
+  'nights',
+  'vendor',
+] as const;
 /**
  * How many faults occur: none, none but slow answers, those of a bad day, or all kinds all the time. `members` has
  * invitations, removals and cuts instead of tasks. `rechecks` is `hostile` with rechecks among its tasks. `commuter` is
  * a week with a laptop that leaves home. In `nights`, all PCs are off at night, and any of them are on in the morning.
+ * In `vendor`, the PCs are healthy, and their models have outages and limits.
  */
 export type Profile = (typeof Profiles)[number];
 

@@ -27,6 +27,7 @@ import { drawLongQueueLength, drawPcs, specialtiesOf } from './scenario/pcs.ts';
 import { People, submitMs } from './scenario/people.ts';
 import { type Traits, traitsOf } from './scenario/profile.ts';
 import { Replacement } from './scenario/replacement.ts';
+import { runVendorNight } from './scenario/vendor/run.ts';
 import { peerIdOf, World } from './world.ts';
 
 const taskCounts = [3, 6, 10, 15] as const;
@@ -65,6 +66,7 @@ interface Unended {
 
 /** One run: a phase with faults and submissions, then a phase without faults in which every task must end. */
 export function run(options: RunOptions): RunResult {
+  if (options.profile === 'vendor') return runVendorNight(options);
   if (options.profile === 'nights') return runNights(options);
   if (options.profile === 'commuter') return runCommuterWeek(options);
   return options.profile === 'members' ? runMembership(options) : new Run(options, traitsOf[options.profile]).result();

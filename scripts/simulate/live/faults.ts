@@ -11,6 +11,7 @@ const calmMs: Readonly<Record<Profile, number>> = {
   members: Number.POSITIVE_INFINITY,
   commuter: Number.POSITIVE_INFINITY,
   nights: Number.POSITIVE_INFINITY,
+  vendor: Number.POSITIVE_INFINITY,
   rough: 8_000,
   hostile: 3_000,
   rechecks: 3_000,

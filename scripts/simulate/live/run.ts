@@ -58,7 +58,8 @@ class LiveRun {
       options.profile === 'members' ||
       options.profile === 'rechecks' ||
       options.profile === 'commuter' ||
-      options.profile === 'nights'
+      options.profile === 'nights' ||
+      options.profile === 'vendor'
     )
       throw usageError(`the profile ${options.profile} needs --engine core`);
     this.#traits = traitsOf[options.profile];

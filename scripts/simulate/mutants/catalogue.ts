@@ -3,6 +3,7 @@ import { crowdMutants } from './mistakes/crowds.ts';
 import { generationMutants } from './mistakes/generations.ts';
 import { leaseMutants } from './mistakes/lease.ts';
 import { memberMutants } from './mistakes/members.ts';
+import { modelMutants } from './mistakes/models.ts';
 import { moneyMutants } from './mistakes/money.ts';
 import { noteMutants } from './mistakes/notes.ts';
 import { orphanMutants } from './mistakes/orphans.ts';
@@ -28,6 +29,7 @@ export const mutants: readonly Mutant[] = [
   ...claimMutants,
   ...orphanMutants,
   ...moneyMutants,
+  ...modelMutants,
   ...pruningMutants,
   ...watchMutants,
   ...memberMutants,

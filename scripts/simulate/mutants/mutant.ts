@@ -44,6 +44,9 @@ export const Invariants = [
   'I37',
   'I38',
   'I39',
+  'I40',
+  'I41',
+  'I42',
 ] as const;
 export type Invariant = (typeof Invariants)[number];
 

@@ -121,7 +121,9 @@ export class AgentRuns {
         if (forwarded !== null) this.#onEvent(forwarded);
       });
       this.hasAgentStarted = true;
-      if (outcome.type === 'finished' || outcome.type === 'asked') onAnswer?.();
+      if (outcome.type !== 'finished' && outcome.type !== 'asked') return outcome;
+      onAnswer?.();
+      if (!isReview) this.#onEvent({ type: 'turn-finished' });
       return outcome;
     } finally {
       clearInterval(clockTimer);

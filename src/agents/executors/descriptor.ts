@@ -1,5 +1,6 @@
 import type { AgentProfile } from '../../base/agents/profiles.ts';
 import type { Environment } from '../../base/process-context.ts';
+import type { AgentModels } from '../../protocol/values/attempt/model-family.ts';
 import type { PriceList } from './api-proxy/prices.ts';
 import type { ConversationStore } from './cli/conversation-store.ts';
 import type { Executor, UnusableReason } from './executor.ts';
@@ -15,7 +16,7 @@ export interface ExecutorOptions {
 }
 
 /** All that the rest of the product knows about one kind of agent. `registry.ts` lists the descriptors. */
-export interface AgentDescriptor extends AgentProfile {
+export interface AgentDescriptor extends AgentProfile, AgentModels {
   /** Whether `--executor auto` may choose this agent. */
   readonly isAutoCandidate: boolean;
   readonly createExecutor: (options: ExecutorOptions) => Executor | UnusableReason;

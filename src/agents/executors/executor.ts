@@ -131,13 +131,27 @@ export type ExecutorEvent =
   | { readonly type: 'model'; readonly name: string }
   /**
    * The usage of a subscription plan, as reported by the agent's CLI. `usedPercent` is relative to the plan's limit.
+   * `minutes` is the window's length, and `family` is set if the window covers only one model family.
    */
-  | { readonly type: 'plan'; readonly usedPercent: number; readonly resetsAt: WallMs | null }
+  | {
+      readonly type: 'plan';
+      readonly usedPercent: number;
+      readonly resetsAt: WallMs | null;
+      readonly minutes?: number;
+      readonly family?: string;
+    }
+  /** The main agent has finished a turn. `AgentRuns` sends this event for every executor. */
+  | { readonly type: 'turn-finished' }
   /**
    * The subscription does not cover the calls, so they are billed until `resetsAt`. `usage` events have their cost. The
    * agent of a review sets `isReview`.
    */
-  | { readonly type: 'extra-usage'; readonly resetsAt: WallMs | null; readonly isReview?: boolean }
+  | {
+      readonly type: 'extra-usage';
+      readonly resetsAt: WallMs | null;
+      readonly family?: string;
+      readonly isReview?: boolean;
+    }
   /** The tokens and cost of this run so far. The values are totals, not increments. */
   | {
       readonly type: 'usage';
@@ -176,7 +190,7 @@ export type ExecutorOutcome =
   | { readonly type: 'failed'; readonly reason: string; readonly isFinal?: true }
   /** The agent cannot continue without an answer from a user. `message` also has all that leads to the question. */
   | { readonly type: 'asked'; readonly question: string; readonly message?: string }
-  | { readonly type: 'quota'; readonly until: WallMs | null; readonly why: Cause }
+  | { readonly type: 'quota'; readonly until: WallMs | null; readonly why: Cause; readonly mayBeTaskFault?: true }
   | { readonly type: 'interrupted' };
 
 export const failedOutcome = (reason: string): ExecutorOutcome => ({ type: 'failed', reason });

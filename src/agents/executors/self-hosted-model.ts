@@ -2,7 +2,7 @@ import ipaddr from 'ipaddr.js';
 import { z } from 'zod';
 import { parseJsonAs } from '../../base/parse-json.ts';
 import type { Environment } from '../../base/process-context.ts';
-import { unknownModelWarning } from '../specialists/known-names.ts';
+import { claudeFamilies, familyOf, isClaudeModel } from '../../protocol/values/attempt/model-family.ts';
 import type { PriceList } from './api-proxy/prices.ts';
 
 /** A non-Claude model on a server that implements Anthropic's Messages API, such as llama.cpp or Ollama. */
@@ -17,23 +17,31 @@ export interface SelfHostedModel {
  */
 export function selfHostedModelFromEnv(env: Environment): SelfHostedModel | null {
   const { ANTHROPIC_BASE_URL: url, ANTHROPIC_MODEL: name } = env;
-  return !url || !name || isClaude(name) || !URL.canParse(url) ? null : { name, url };
+  return !url || !name || isClaudeModel(name) || !URL.canParse(url) ? null : { name, url };
 }
-
-const isClaude = (model: string): boolean => unknownModelWarning(model) === null;
 
 /** A gateway may have its own name for a Claude model, such as `team-sonnet`. */
 export const mayBeClaude = (model: string): boolean =>
-  isClaude(model) || /\b(?:claude|sonnet|opus|haiku|fable)\b/i.test(model);
+  isClaudeModel(model) ||
+  model
+    .toLowerCase()
+    .split(/\W/)
+    .some((word) => word === 'claude' || claudeFamilies.includes(word));
 
 /**
  * Returns the model to call. If a self-hosted model is configured, it replaces the default model and any requested
  * Claude model.
  */
 export const selectModel = (requested: string | null, selfHosted: SelfHostedModel | null): string | null =>
-  selfHosted !== null && (requested === null || requested === 'inherit' || isClaude(requested))
+  selfHosted !== null && (requested === null || requested === 'inherit' || isClaudeModel(requested))
     ? selfHosted.name
     : requested;
+
+/** Anthropic's own API has no models of OpenAI, so the default replaces them there. A gateway may have any model. */
+export const dropForeignModel = (model: string | null, baseUrl: string | null): string | null =>
+  familyOf(model)?.vendor === 'openai' && (baseUrl === null || URL.parse(baseUrl)?.host === 'api.anthropic.com')
+    ? null
+    : model;
 
 /** Example: `qwen3-coder at 127.0.0.1:11434`. */
 export const formatSelfHostedModel = ({ name, url }: SelfHostedModel): string => `${name} at ${new URL(url).host}`;

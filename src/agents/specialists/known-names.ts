@@ -1,3 +1,5 @@
+import { claudeAliasPattern, isClaudeModel } from '../../protocol/values/attempt/model-family.ts';
+
 /**
  * The tool names of Claude Code, including those of earlier versions. Specialist files use these names for every agent.
  * An unknown name is probably a typo, which would silently deny the agent a tool.
@@ -71,17 +73,13 @@ export function normalizeToolRule(rule: string): string | null {
   return canonicalName === undefined ? null : `${canonicalName}${argumentPattern}`;
 }
 
-/** The model aliases that Claude Code accepts besides full ids. The suffix `[1m]` requests a long context. */
-const modelAliasPattern = /^(?:sonnet|opus|haiku|fable|best|opusplan|default|inherit)(?:\[1m\])?$/i;
+const isInherit = (model: string): boolean => /^inherit(?:\[1m\])?$/i.test(model);
 
 export const normalizeModelName = (model: string): string =>
-  modelAliasPattern.test(model) ? model.toLowerCase() : model;
+  claudeAliasPattern.test(model) || isInherit(model) ? model.toLowerCase() : model;
 
-/**
- * Returns a warning if the model name is unknown, otherwise null. Any name that contains `claude-` passes, because
- * providers add prefixes and suffixes to Anthropic's ids.
- */
+/** Returns a warning if the model is not one of Claude's, otherwise null. */
 export function unknownModelWarning(model: string): string | null {
-  if (modelAliasPattern.test(model) || model.includes('claude-')) return null;
+  if (isInherit(model) || isClaudeModel(model)) return null;
   return `unknown model ${model}: expected sonnet, opus, haiku, inherit, or an id such as claude-sonnet-5-5`;
 }

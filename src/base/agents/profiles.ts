@@ -54,12 +54,13 @@ export const anthropicProfile = {
   coAuthor: { name: 'Claude', email: 'noreply@anthropic.com' },
 } as const satisfies AgentProfile;
 
-export const claudeFamilies: readonly string[] = ['opus', 'sonnet', 'haiku', 'fable'];
 export const modelNameVariableOf = (family: string): string => `ANTHROPIC_DEFAULT_${family.toUpperCase()}_MODEL`;
 
 /** With these variables, users tell Claude Code their gateway's names for its models, and what those models can do. */
 export const modelNameVariables: readonly string[] = [
-  ...claudeFamilies.map(modelNameVariableOf).flatMap((name) => [name, `${name}_SUPPORTED_CAPABILITIES`]),
+  ...['opus', 'sonnet', 'haiku', 'fable']
+    .map(modelNameVariableOf)
+    .flatMap((name) => [name, `${name}_SUPPORTED_CAPABILITIES`]),
   'ANTHROPIC_SMALL_FAST_MODEL',
 ];
 

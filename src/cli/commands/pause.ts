@@ -32,11 +32,22 @@ export function addResumeCommand(program: Command, context: Context): void {
     .command('resume')
     .description('take tasks again, also after a usage limit, rejected credentials or failing checks')
     .option('--json', 'as JSON')
-    .addHelpText('after', '\nExample:\n  peer resume')
+    .addHelpText(
+      'after',
+      '\nExample:\n  peer resume\n\nIf only "workingHours" holds this PC back, the next working hours begin now.',
+    )
     .action(async ({ json }: { readonly json?: boolean }) => {
-      await clientOf(context).call('resume');
-      print<'resume'>(context, json, { paused: false }, 'resumed: this PC takes tasks again');
+      const { worksUntil, offHoursUntil } = await clientOf(context).call('resume');
+      const text = describeResume(worksUntil, offHoursUntil);
+      print<'resume'>(context, json, { paused: false, worksUntil, offHoursUntil }, text);
     });
+}
+
+function describeResume(worksUntil: string | undefined, offHoursUntil: string | undefined): string {
+  if (worksUntil !== undefined)
+    return `resumed: this PC takes tasks from now until its next working hours end, at ${formatLocalTime(worksUntil)}`;
+  if (offHoursUntil === undefined) return 'resumed: this PC takes tasks again';
+  return `resumed, but this PC's working hours begin only at ${formatLocalTime(offHoursUntil)}. To work now, run \`peer resume\` again. A daily budget that is spent still applies.`;
 }
 
 /** A peer exits within 10 s of a stop request, so this leaves a 2 s margin. */

@@ -55,6 +55,9 @@ finished work is repeated on a new branch. To add to the existing branch
 instead, use \`peer answer\`. If the pull request is still open, the command
 asks first in a terminal.
 
+With --model, the command also works on a task that waits, for example for the
+usage limit of its model. The task keeps its saved work.
+
 If you pass the number of a pull request, its latest failed follow-up is
 retried, if there is one. A follow-up stays on the branch of its pull request.
 

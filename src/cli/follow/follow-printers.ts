@@ -7,6 +7,7 @@ import { shownResultOf } from '../../view/report/shown-result.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { passText } from '../../view/text/checks/check-text.ts';
 import { extraUsageNotice } from '../../view/text/extra-usage-text.ts';
+import { usedModelText } from '../../view/text/models/model-text.ts';
 import { explainWait } from '../../view/text/placement/wait-reason.ts';
 import {
   answerHint,
@@ -130,9 +131,9 @@ export function createTextPrinter(context: Context): TaskPrinter {
 }
 
 /** Says which models work on the task, and whether a subscription is billed for them. */
-const listAgentLines = ({ attempts }: TaskJson): readonly TimedLine[] =>
+const listAgentLines = ({ attempts, model: asked }: TaskJson): readonly TimedLine[] =>
   attempts.flatMap(({ startedAt: at, model, extraUsage }) => [
-    ...(model === undefined ? [] : [{ at, text: `model: ${model}` }]),
+    ...(model === undefined ? [] : [{ at, text: `model: ${usedModelText(asked, model)}` }]),
     ...(extraUsage ? [{ at, text: extraUsageNotice }] : []),
   ]);
 

@@ -6,6 +6,7 @@ import type { TaskJson } from '../../view/task-json.ts';
 import { describeClaim } from '../../view/text/apart-text.ts';
 import { causeText, joinWords, serverOf } from '../../view/text/cause-text.ts';
 import { recentExtraUsageText } from '../../view/text/extra-usage-text.ts';
+import { listQuotas } from '../../view/text/models/quota-text.ts';
 import {
   absentPcText,
   agentsText,
@@ -46,7 +47,8 @@ export function describeStatus(status: StatusJson, nowMs: number, columns: numbe
     problemLines(status),
     versionLines(status),
     watchLines(status),
-    spendingLines(status.spend),
+    [...spendingLines(status.spend), ...meshBudgetLines(status)],
+    quotaLines(status.peers, nowMs),
     [recentExtraUsageText(status.tasks, createNameLookup(status), nowMs) ?? []].flat(),
     [...unavailablePeerLines(status.peers), ...missingLoginLines(status.peers)],
     agentLines(status.peers, nowMs),
@@ -150,6 +152,27 @@ function spendingLines({
   const mesh = formatUsd(meshUsd, meshDailyBudgetUsd);
   return [`spent today (UTC): ${mesh} in the mesh, ${formatUsd(hereUsd, dailyBudgetUsd)} on this PC`];
 }
+
+function meshBudgetLines(status: StatusJson): readonly string[] {
+  const { meshBudget } = status.spend;
+  if (meshBudget === undefined) return [];
+  const nameOf = createNameLookup(status);
+  const older = joinWords(meshBudget.ignoredBy.map(nameOf), 'and');
+  return [
+    `the mesh's budget is meshDailyBudgetUsd on ${nameOf(meshBudget.setBy)}`,
+    ...(older === ''
+      ? []
+      : [`the older version on ${older} ignores that budget: update it, or set the budget there too`]),
+  ].map(sanitizeLine);
+}
+
+const quotaLines = (peers: StatusJson['peers'], nowMs: number): readonly string[] =>
+  peers.flatMap((peer) =>
+    listQuotas(peer, nowMs).flatMap(({ agent, age, windows }) => [
+      `subscription of ${agent} on ${sanitizeName(peer.name)}, ${age}`,
+      ...windows.map(({ name, text }) => `  ${name}: ${text}`),
+    ]),
+  );
 
 function missingSandboxLines(peers: StatusJson['peers']): readonly string[] {
   const unsandboxedNames = peers

@@ -2,7 +2,7 @@ import { formatElapsed, sanitizeLine } from '../../base/console-text.ts';
 import { countAttempts } from '../../view/attempts.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { priorityText } from '../../view/text/placement/queue-text.ts';
-import { explainWait, formatWaitReason } from '../../view/text/placement/wait-reason.ts';
+import { adviseOnWait, explainWait, formatWaitReason } from '../../view/text/placement/wait-reason.ts';
 import {
   answerHint,
   hasNewerCommits,
@@ -107,7 +107,10 @@ function waitReasonLines(tasks: readonly TaskJson[]): readonly string[] {
     const [first] = waitingTasks;
     if (first !== undefined && waitingTasks.length === 1)
       return `${shortIdOf(first)} ${statusWord(first)}: ${explainWait(first)}`;
-    return `${waitingTasks.length <= maxListedIds ? waitingTasks.map(shortIdOf).join(', ') : `${waitingTasks.length} tasks`} ${reason}`;
+    const ids =
+      waitingTasks.length <= maxListedIds ? waitingTasks.map(shortIdOf).join(', ') : `${waitingTasks.length} tasks`;
+    const advice = adviseOnWait(first?.waiting ?? null, 'TASK');
+    return `${ids} ${reason}${advice === null ? '' : `. ${advice}`}`;
   });
 }
 

@@ -34,7 +34,11 @@ export const jsonOutputSchemas = {
   remove: removalResultSchema,
   /** `until` is the time at which the pause expires. */
   pause: z.object({ paused: z.literal(true), until: z.string().optional() }),
-  resume: z.object({ paused: z.literal(false) }),
+  resume: z.object({
+    paused: z.literal(false),
+    worksUntil: z.string().optional(),
+    offHoursUntil: z.string().optional(),
+  }),
   stop: z.object({ stopped: z.literal(true), pid: z.int() }),
   /** `hash` is the SHA-256 of the package. The result `current` means that this PC already had the version. */
   update: z.object({

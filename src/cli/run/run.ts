@@ -58,7 +58,7 @@ export async function run(context: Context, flags: RunFlags, loadStartFlags: () 
       const ignoredFlags = agentFlagNames.filter((name) => flags[name] !== undefined);
       const explanation = 'the running peer uses its own settings. To use this option, run `peer stop` first.';
       for (const name of ignoredFlags) context.err(`note: --${name} has no effect, because ${explanation}`);
-      return await carryOut(context, submitFlags, requests);
+      return await carryOut(context, submitFlags, requests, ignoreHours(clientOf(context)));
     }
     try {
       return await runAlone(context, submitFlags, requests, loadStartFlags);
@@ -68,6 +68,17 @@ export async function run(context: Context, flags: RunFlags, loadStartFlags: () 
       await delay(pollIntervalMs);
     }
   }
+}
+
+/** The user waits at this PC, so the working hours of its running peer do not apply to the command's tasks. */
+function ignoreHours(client: ControlClient): FollowGuard {
+  const exemptIds = new Set<string>();
+  return async ({ id, waiting }) => {
+    const isOffHours = waiting?.type === 'declined' && waiting.declined.some(({ why }) => why.code === 'off-hours');
+    if (!isOffHours || exemptIds.has(id)) return;
+    exemptIds.add(id);
+    await client.call('ignoreHours', { id });
+  };
 }
 
 /** Does the new work, and then answers the pull requests. The first task that does not succeed sets the exit code. */

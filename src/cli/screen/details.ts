@@ -7,6 +7,7 @@ import type { PeerJson } from '../../view/peer-json.ts';
 import { reportOn } from '../../view/report/report.ts';
 import { type ReportRow, rowMakerFor, rowText, withoutRepeatedLabels } from '../../view/report/row.ts';
 import type { TaskJson } from '../../view/task-json.ts';
+import { listQuotas } from '../../view/text/models/quota-text.ts';
 import {
   absentPcText,
   agentsText,
@@ -117,6 +118,9 @@ function peerFields({ nowMs, tasks, titleOf, nameOf }: ScreenState, peer: PeerJs
     ...field('limit', unavailableText(peer, nowMs), 'act'),
     ...describeUnfitPc(peer, nameOf).flatMap((text) => field('problem', text, 'warn')),
     ...activeTasks.flatMap((task) => field('works on', titleOf(task))),
+    ...listQuotas(peer, nowMs).flatMap(({ agent, age, windows }) =>
+      field('quota', `${agent}, ${age}: ${windows.map(({ name, text }) => `${name} ${text}`).join('; ')}`),
+    ),
     ...field('agent', agentsText(peer, nowMs)),
     ...field('sandbox', peer.executor === null ? null : (peer.sandbox ?? 'none: agents there can read all your files')),
     ...field('best at', peer.specialties.join(', ') || null),

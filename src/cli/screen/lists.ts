@@ -2,6 +2,7 @@ import { widthOf } from '../../base/text/width.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { groupHeadings, groupNotes } from '../../view/groups.ts';
 import type { PeerJson } from '../../view/peer-json.ts';
+import { shortQuotaText } from '../../view/text/models/quota-text.ts';
 import { absentPcText, isCostUnknown, lostPeerText, peerActivity, titlesByWorker } from '../../view/text/peer-text.ts';
 import { isSpecial } from '../../view/text/review-text.ts';
 import { factSeparator, isUpForReview, rowLabel } from '../../view/text/status-label.ts';
@@ -21,10 +22,10 @@ export function renderPeerTable(state: ScreenState, width: number, height: numbe
   const { peerRows: rows, cursors, focusedPane, filters } = state;
   const { scrollTop, id } = cursors.peers;
   const visibleRows = rows.slice(scrollTop, scrollTop + height);
-  const columns = layOutPeerColumns(rows, width);
+  const columns = layOutPeerColumns(rows, width, state.nowMs);
   const headingLine = [
     fitSpan(span(' PC', 'bold'), columns.nameWidth + 5),
-    ...peerCells(['LOAD', 'SPECIALTIES', 'AGENT', 'TODAY'], columns).map((headingCell) => ({
+    ...peerCells(['LOAD', 'SPECIALTIES', 'AGENT', 'TODAY', 'QUOTA'], columns).map((headingCell) => ({
       ...headingCell,
       styles: ['dim'] as const,
     })),
@@ -48,7 +49,7 @@ function peerRowName(row: PeerRow): string {
 
 interface PeerColumns {
   readonly nameWidth: number;
-  /** The widths of the load, the specialties, the agent and the cost, each with its gap. 0 omits a column. */
+  /** The widths of the load, the specialties, the agent, the cost and the quota, each with its gap. 0 omits a column. */
   readonly cellWidths: readonly number[];
 }
 
@@ -57,20 +58,24 @@ const minActivityWidth = 24;
 /** Fits the heading, and any built-in specialty. */
 const minSpecialtiesWidth = 13;
 
-function layOutPeerColumns(rows: readonly PeerRow[], width: number): PeerColumns {
+function layOutPeerColumns(rows: readonly PeerRow[], width: number, nowMs: number): PeerColumns {
   const peers = rows.flatMap((row) => ('peer' in row ? row.peer : []));
   const widthFor = (texts: readonly string[]): number => Math.max(...texts.map(widthOf)) + 2;
   const nameWidth = Math.min(18, Math.max(4, ...rows.map((row) => widthOf(peerRowName(row)))));
   const loadWidth = widthFor(['LOAD', ...peers.map(loadOf)]);
   const costWidth = peers.some((peer) => !isCostUnknown(peer)) ? 8 : 0;
-  const spareWidth = width - (nameWidth + 5) - loadWidth - costWidth - minActivityWidth;
+  const quotaWidth = peers.some((peer) => shortQuotaText(peer, nowMs) !== null) ? widthFor(['100% left']) : 0;
+  const spareWidth = width - (nameWidth + 5) - loadWidth - costWidth - quotaWidth - minActivityWidth;
   const specialtiesWidth = Math.max(
     minSpecialtiesWidth,
     Math.min(spareWidth, widthFor(['', ...peers.map(specialtiesOf)])),
   );
   const agentWidth = widthFor(['AGENT', ...peers.map(({ executor }) => executor ?? 'none')]);
   const hasAgentColumn = specialtiesWidth + agentWidth <= spareWidth;
-  return { nameWidth, cellWidths: [loadWidth, specialtiesWidth, hasAgentColumn ? agentWidth : 0, costWidth] };
+  return {
+    nameWidth,
+    cellWidths: [loadWidth, specialtiesWidth, hasAgentColumn ? agentWidth : 0, costWidth, quotaWidth],
+  };
 }
 
 const loadOf = ({ running, capacity }: PeerJson): string => `${running}/${capacity}`;
@@ -93,7 +98,10 @@ function renderPeerLine(
   const { peer } = row;
   const { executor, spentTodayUsd } = peer;
   const cost = isCostUnknown(peer) ? '-' : formatUsd(spentTodayUsd ?? 0);
-  const cells = peerCells([loadOf(peer), specialtiesOf(peer), executor ?? 'none', cost], columns);
+  const cells = peerCells(
+    [loadOf(peer), specialtiesOf(peer), executor ?? 'none', cost, shortQuotaText(peer, state.nowMs) ?? '-'],
+    columns,
+  );
   const limit = cannotTestText(peer);
   const limitSpans = limit === null ? [] : [span(limit, 'bold'), span(' · ', 'dim')];
   return [

@@ -2,6 +2,7 @@ import { sanitizeLine } from '../../base/console-text.ts';
 import { clip } from '../../base/lines.ts';
 import { isRecheck, parsePullKey } from '../../protocol/values/task-key.ts';
 import { hasConcern } from '../../view/concerns/concerns.ts';
+import { endTypeOf } from '../../view/end-type.ts';
 import { followUpGoalOf, taskSubjectOf } from '../../view/follow-ups.ts';
 import { holdCauseOf, isBad } from '../../view/head.ts';
 import type { TaskJson } from '../../view/task-json.ts';
@@ -89,7 +90,10 @@ export function newsOf(work: Work): News | null {
           title: 'A change of workflows needs your permission',
           detail: permissionHint(current),
         };
-      return failure('A task has failed', `For details, run \`peer task ${current.id.slice(0, 8)}\`.`);
+      return {
+        ...failure('A task has failed', `For details, run \`peer task ${current.id.slice(0, 8)}\`.`),
+        ...(endTypeOf(current) === 'model-changed' && { mayPass: true }),
+      };
     case 'help': {
       const { waiting } = current;
       // A user has paused a PC on purpose, or has switched PCs off.

@@ -1,8 +1,13 @@
 import { accountHashOf } from '../../agents/executors/account.ts';
 import type { ChosenAgent, ChosenAgents, ExecutorChoiceFailure, Reviewer } from '../../agents/executors/choose.ts';
+import { findAgentDescriptor } from '../../agents/executors/registry.ts';
 import type { SpecialistCatalogue } from '../../agents/specialists/catalogue.ts';
+import { type DailyHours, findPeriod } from '../../base/user-input/working-hours.ts';
+import { lacksModel } from '../../election/placement/choose-agent.ts';
 import type { Agent, CoreConfig } from '../../peer/core/step/io.ts';
 import type { Problem } from '../../peer/problems.ts';
+import { type AgentModels, familyOf } from '../../protocol/values/attempt/model-family.ts';
+import { wallMs } from '../../protocol/values/ids.ts';
 import type { SandboxFactory } from '../../sandbox/sandbox.ts';
 
 /** The agents, reviewer, specialists and sandboxes that this PC offers to the mesh. */
@@ -22,13 +27,30 @@ export interface Offer {
 /** Describes this PC's agents in the form that is advertised to other peers. */
 export async function toAdvertisedAgents(
   agentChoice: ChosenAgents | ExecutorChoiceFailure,
+  configuredModel: string | null,
 ): Promise<CoreConfig['executor']> {
   if ('reason' in agentChoice) return { fixes: agentChoice.fixes };
-  const toAgent = async ({ executor: { name, isPrepaid = false }, env }: ChosenAgent): Promise<Agent> => ({
-    name,
-    account: await accountHashOf(name, env),
-    isPrepaid,
+  const toAgent = async ({ executor, env }: ChosenAgent): Promise<Agent> => ({
+    name: executor.name,
+    account: await accountHashOf(executor.name, env),
+    isPrepaid: executor.isPrepaid === true,
+    ...modelsOf(executor, configuredModel),
   });
   const [primary, ...fallbacks] = agentChoice.agents;
   return { ...(await toAgent(primary)), next: await Promise.all(fallbacks.map(toAgent)) };
+}
+
+function modelsOf({ name, selfHostedModel }: ChosenAgent['executor'], configuredModel: string | null): AgentModels {
+  if (selfHostedModel) return { vendor: familyOf(selfHostedModel.name)?.vendor ?? 'other' };
+  const { vendor, defaultModel } = findAgentDescriptor(name) ?? {};
+  const usesOwnDefault = configuredModel === null || lacksModel({ vendor }, configuredModel);
+  return { vendor, defaultModel: usesOwnDefault ? defaultModel : configuredModel };
+}
+
+export function toWorkingPeriods(hours: DailyHours | null): CoreConfig['workingPeriodAt'] {
+  if (hours === null) return undefined;
+  return (now) => {
+    const { startMs, endMs } = findPeriod(hours, now);
+    return { start: wallMs(startMs), end: wallMs(endMs) };
+  };
 }

@@ -1,6 +1,7 @@
 import { runsCommand } from '../../base/agents/profiles.ts';
 import { parseDurationMs } from '../../base/duration.ts';
 import { usageError } from '../../base/exit.ts';
+import { parseWorkingHours } from '../../base/user-input/working-hours.ts';
 import { type HttpAddress, parseHttpAddress, toMultiaddr } from '../../peer/home/address.ts';
 import type { ExecutorSetting, LogFormat, SandboxModes } from '../../peer/home/choices.ts';
 import type { Config } from '../../peer/home/config.ts';
@@ -80,6 +81,7 @@ export function resolveStartOptions(flags: StartFlags, config: Config, savedName
       dailyUsd: flags.dailyBudgetUsd ?? config.dailyBudgetUsd ?? null,
       meshDailyUsd: config.meshDailyBudgetUsd ?? null,
     },
+    workingHours: config.workingHours === undefined ? null : parseWorkingHours(config.workingHours),
     model: config.model ?? null,
     effort: config.effort ?? null,
     /** The parts of the user's personal agent configuration that agents may use. */

@@ -34,7 +34,7 @@ import type { MeshFileWriter } from '../mesh/mesh-file-writer.ts';
 import { cliPath } from '../updater/cli-path.ts';
 import { Rollout } from '../updater/rollout.ts';
 import { findIdentitySource } from '../work/user-clones.ts';
-import { type Offer, toAdvertisedAgents } from './offer.ts';
+import { type Offer, toAdvertisedAgents, toWorkingPeriods } from './offer.ts';
 import { openPeerState } from './open-peer-state.ts';
 import type { StartOptions } from './start-options.ts';
 
@@ -102,7 +102,8 @@ export async function startService(
     budgets: options.budgets,
     version,
     host,
-    executor: await toAdvertisedAgents(agentChoice),
+    executor: await toAdvertisedAgents(agentChoice, options.model),
+    workingPeriodAt: toWorkingPeriods(options.isAlone ? null : options.workingHours),
     sandbox: options.sandboxes.name,
     localProblems: () => [
       ...options.problems,

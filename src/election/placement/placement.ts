@@ -47,6 +47,7 @@ export function groupDeclines(decliners: readonly Decliner[]): DeclineGroup[] {
     .sort(
       ([a, groupA], [b, groupB]) =>
         missingSpecialtyCount(groupA) - missingSpecialtyCount(groupB) ||
+        Number(a === 'no-model') - Number(b === 'no-model') ||
         groupB.length - groupA.length ||
         compareStrings(a, b),
     )
@@ -81,6 +82,8 @@ function causeKeyOf(cause: Cause): string {
       return `${cause.code} ${cause.missing.join(' ')}`;
     case 'login-rejected':
       return `${cause.code} ${cause.login}`;
+    case 'model-limit':
+      return `${cause.code} ${cause.family}`;
     case 'no-executor':
       return `${cause.code} ${cause.fixes.join(' ')}`;
     default:

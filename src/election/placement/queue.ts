@@ -12,6 +12,11 @@ export interface QueuedTask {
   readonly isMoved: boolean;
   /** Whether the task continues work that a person has replied to. */
   readonly isReply: boolean;
+  /**
+   * Set while the task may be the cause of an outage on this PC: the time of its last server error. Such a task goes
+   * behind all others, because only another task can show whether the API works.
+   */
+  readonly deferredAt?: number;
 }
 
 /** On a PC, a task of its own specialty counts as this much older. */
@@ -28,6 +33,7 @@ export function queueOrderOf(specialties: readonly string[] = []): (a: QueuedTas
   const waitsSince = (task: QueuedTask): number =>
     task.createdAt - (isOwn(task, specialties) ? specialistHeadStartMs : 0);
   return (a, b) =>
+    (a.deferredAt ?? 0) - (b.deferredAt ?? 0) ||
     priorityRank(b.priority) - priorityRank(a.priority) ||
     Number(b.isMoved) - Number(a.isMoved) ||
     Number(b.isReply) - Number(a.isReply) ||

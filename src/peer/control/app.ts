@@ -94,7 +94,13 @@ export function createControlApp(service: PeerService, onStop: OnStop, deps: Con
     },
     resume: async () => {
       await persistPause(false);
-      return service.sendCommand({ type: 'resume' });
+      const reply = await service.sendCommand({ type: 'resume' });
+      const { worksUntil, offHoursUntil } = reply.type === 'resumed' ? reply : {};
+      return {
+        type: 'resumed',
+        ...(worksUntil && { worksUntil: toIsoTime(worksUntil) }),
+        ...(offHoursUntil && { offHoursUntil: toIsoTime(offHoursUntil) }),
+      };
     },
     checksPassed: ({ body }) => service.sendCommand({ type: 'checks-passed', ...body }),
     stop: (_, c) => stop(c, false),

@@ -2,6 +2,7 @@ import { watchdogOrOwnPid } from '../../base/process-context.ts';
 import { OldTestResults, ProofObstacles, Proofs, unpackChecks } from '../../protocol/checks.ts';
 import type { Decline } from '../../protocol/coordination/bids.ts';
 import type { Advert } from '../../protocol/mesh/hello.ts';
+import type { QuotaReading } from '../../protocol/mesh/quota.ts';
 import { findResultDetails } from '../../protocol/result-details.ts';
 import {
   type AttemptRecord,
@@ -31,7 +32,7 @@ import { knownOrNewer, Priorities, TriggerEvents } from '../../protocol/values/n
 import type { LineCounts } from '../../protocol/values/schemas.ts';
 import type { PullRequestStatus } from '../../protocol/watch.ts';
 import { listStartedAttempts } from '../../view/attempts.ts';
-import type { PeerJson } from '../../view/peer-json.ts';
+import type { PeerJson, QuotaJson } from '../../view/peer-json.ts';
 import { withStatus } from '../../view/status.ts';
 import type { BidJson, ChangeSize, PullJson, TaskJson } from '../../view/task-json.ts';
 import { causeText, historyEventText, stallText, toIsoTime } from '../../view/text/cause-text.ts';
@@ -106,6 +107,7 @@ export function taskJson(
     attempt: attemptsStarted,
     electors: view.electors.map(peerReachabilityJson),
     generation: { number: view.generation.number, forced: view.generation.forced },
+    ...(body.model !== undefined && { model: body.model }),
     ...(isReplyToWork(body) && { isReply: true }),
     ...(view.usesClaims && { usesClaims: true }),
     bids: view.answers.map(bidJson).sort(compareBids),
@@ -270,8 +272,15 @@ export function peerJson(
     connected,
     version,
     spentTodayUsd,
+    ...(advert.spentToday?.quotas && { quotas: advert.spentToday.quotas.map(quotaJson) }),
   };
 }
+
+const quotaJson = (reading: QuotaReading): QuotaJson => ({
+  ...reading,
+  resetsAt: toIsoTime(reading.resetsAt),
+  readAt: toIsoTime(reading.readAt),
+});
 
 /**
  * Returns the agents that a PC advertises. A PC with a single agent omits `agents` and names the agent in `executor`.
@@ -285,12 +294,13 @@ const unavailableJson = ({ until, why }: NonNullable<Advert['unavailable']>): Pe
   why,
 });
 
-export const spendJson = ({ here: localSpend, meshUsd, budgets }: SpendView): SpendJson => ({
+export const spendJson = ({ here: localSpend, meshUsd, budgets, meshBudget }: SpendView): SpendJson => ({
   day: new Date(localSpend.day * dayMs).toISOString().slice(0, 10),
   hereUsd: localSpend.usd,
   meshUsd,
   dailyBudgetUsd: budgets.dailyUsd,
   meshDailyBudgetUsd: budgets.meshDailyUsd,
+  ...(meshBudget && { meshBudget }),
 });
 
 /** Returns the mesh status without the tasks. */

@@ -120,6 +120,11 @@ export const routes = {
     summary: 'Continues a task after most of the PCs that store it are permanently gone.',
     response: { Adopted: schemas.adoptReplySchema },
   }),
+  ignoreHours: post('/api/tasks/{id}/ignore-hours', {
+    access: 'token',
+    summary: 'Lets this PC take the task also outside its working hours.',
+    response: { Work: schemas.pauseReplySchema },
+  }),
   dismiss: post('/api/tasks/{id}/dismiss', {
     access: 'write',
     summary: 'Gives up on a task that has failed or has asked a question.',

@@ -21,7 +21,10 @@ export const spendJsonSchema = z.object({
   /** Total spending of the mesh, as far as this peer knows. */
   meshUsd: z.number().nonnegative(),
   dailyBudgetUsd: costUsdSchema,
+  /** The lowest setting on any PC. */
   meshDailyBudgetUsd: costUsdSchema,
+  /** The PC that has this setting, and the PCs whose older version obeys only its own setting. */
+  meshBudget: z.object({ setBy: peerIdSchema, ignoredBy: z.array(peerIdSchema).readonly() }).exactOptional(),
 });
 export type SpendJson = z.infer<typeof spendJsonSchema>;
 
@@ -238,7 +241,14 @@ export type LogChunkJson = Exclude<LogReply, { unavailable: string }>;
 /** With `forMs`, the pause ends automatically after that duration. */
 export const pauseRequestSchema = z.object({ forMs: z.int().min(1_000).max(Limits.timerMs).exactOptional() });
 
-export const pauseReplySchema = z.object({ type: z.enum(['paused', 'resumed']), until: timestampSchema.optional() });
+export const pauseReplySchema = z.object({
+  type: z.enum(['paused', 'resumed']),
+  until: timestampSchema.optional(),
+  /** Set if a resume has lifted the working hours: when this PC next stops taking work. */
+  worksUntil: timestampSchema.optional(),
+  /** Set if the working hours still apply after a resume: when they begin. */
+  offHoursUntil: timestampSchema.optional(),
+});
 
 export const healthSchema = z.object({ status: z.enum(['ok', 'stopping']), peer: peerIdSchema });
 

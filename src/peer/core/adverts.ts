@@ -5,7 +5,7 @@ import type { AdvertStatus, Membership } from './mesh/membership.ts';
 import type { Step } from './step/step.ts';
 import type { Pollers } from './watches/pollers.ts';
 import type { Availability } from './worker/availability.ts';
-import type { Funds } from './worker/funds.ts';
+import type { Funds } from './worker/funds/funds.ts';
 import type { Worker } from './worker/worker.ts';
 
 /** Status changes are batched for this duration before they are gossiped. */

@@ -161,6 +161,7 @@ export class Core {
     const { hasRestarted } = membership.onPeerUp(peer, hello, step);
     if (hasRestarted) leaders.onPeerGone(peer, 'its peer was restarted', step);
     adverts.recordPeerFunds(hello.advert);
+    this.#machines.modelWaits.onPeerUp(step.monoMs);
     resolutions.sendToNewPeer(peer, step);
     members.onPeerUp(peer, step);
     this.#machines.claimKeeper.onPeersChanged(step, peer);
@@ -216,7 +217,10 @@ export class Core {
         bidder.pause(command.until ?? null);
         return step.reply(id, { type: 'paused' });
       case 'resume':
-        bidder.resume(step);
+        return step.reply(id, bidder.resume(step));
+      case 'ignore-hours':
+        this.#machines.funds.hours.exempt(command.task);
+        bidder.scheduleBids(step);
         return step.reply(id, { type: 'resumed' });
       case 'watch':
         return watches.watch(id, command.watch, step);

@@ -38,7 +38,8 @@ import { Resolutions } from './watches/resolutions.ts';
 import { Watches } from './watches/watches.ts';
 import { Availability } from './worker/availability.ts';
 import { Bidder } from './worker/bidder.ts';
-import { Funds } from './worker/funds.ts';
+import { Funds } from './worker/funds/funds.ts';
+import { ModelWaits } from './worker/model-waits.ts';
 import { WorkMover } from './worker/work-mover.ts';
 import { Worker } from './worker/worker.ts';
 
@@ -59,6 +60,7 @@ export interface Machines extends ElectorDeps {
   readonly mover: WorkMover;
   readonly worker: Worker;
   readonly bidder: Bidder;
+  readonly modelWaits: ModelWaits;
   readonly absences: Absences;
   /** The claims at the git servers, which keep PCs that cannot reach each other from doing the same work. */
   readonly claims: ClaimBook;
@@ -100,7 +102,7 @@ export function createMachines(config: CoreConfig, stored: StoredState, tasks: r
   const requests = new Requests(config, catalogue, membership, overruling);
   const generations = new Generations(deps, seats, requests);
   const leaders = new Leaders(deps, seats, generations.moves);
-  const funds = new Funds(config, catalogue, stored);
+  const funds = new Funds({ config, catalogue, knownPeers: membership.knownPeers, members }, stored);
   const availability = new Availability(config, membership, funds);
   const watches = new Watches(config, membership, stored);
   const mover = new WorkMover(config, catalogue, membership, watches);
@@ -122,12 +124,15 @@ export function createMachines(config: CoreConfig, stored: StoredState, tasks: r
   const firstPolls = new FirstPolls({ membership, absences, watches, pollers });
   const { adoption } = generations;
   const orphans = new Orphans({ config, catalogue, membership, absences, claims, firstPolls, runs: worker, adoption });
+  const modelWaits = new ModelWaits(config.self, membership, absences);
   const bidder = new Bidder({
     config,
     catalogue,
     membership,
     worker,
     availability,
+    funds,
+    modelWaits,
     mover,
     claims,
     salvage,
@@ -169,6 +174,7 @@ export function createMachines(config: CoreConfig, stored: StoredState, tasks: r
     mover,
     worker,
     bidder,
+    modelWaits,
     absences,
     claims,
     locator,

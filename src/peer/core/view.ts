@@ -2,7 +2,7 @@ import { majorityOf } from '../../election/majority.ts';
 import type { RetentionStatus } from '../../protocol/agent.ts';
 import { type ClaimHolder, claimSubjectOf } from '../../protocol/coordination/claim.ts';
 import { generationOf } from '../../protocol/coordination/generation.ts';
-import { predatesClaimedRequests } from '../../protocol/mesh/hello.ts';
+import { predatesClaimedRequests, predatesSharedBudget } from '../../protocol/mesh/hello.ts';
 import { queueRefOf } from '../../protocol/queue.ts';
 import { isTerminal } from '../../protocol/state.ts';
 import { formatRepository, type Repository } from '../../protocol/task/repository.ts';
@@ -97,10 +97,13 @@ export class CoreView {
    */
   spend(): SpendView {
     const { config, funds, catalogue } = this.#machines;
+    const meshBudget = funds.budgets.meshBudget(this.#now.wallMs);
+    const ignoredBy = this.versions().flatMap(([peer, version]) => (predatesSharedBudget(version) ? peer : []));
     return {
       here: funds.spending.localSpendToday(this.#now.wallMs),
       meshUsd: sumTodayUsd(catalogue, this.#now.wallMs, config.timing.budgetDayMs),
-      budgets: config.budgets,
+      budgets: { ...config.budgets, meshDailyUsd: meshBudget?.usd ?? null },
+      ...(meshBudget && { meshBudget: { setBy: meshBudget.peer, ignoredBy } }),
     };
   }
 

@@ -1,11 +1,13 @@
 import { z } from 'zod';
 import { causeSchema } from '../causes.ts';
 import { extensible } from '../values/bounds.ts';
+import { encodeCbor } from '../values/cbor.ts';
 import { peerIdSchema, wallMsSchema } from '../values/ids.ts';
 import { Limits } from '../values/limits.ts';
 import { nameSchema, specialtySchema, totalCostSchema } from '../values/schemas.ts';
 import { pollIdSchema } from '../watch.ts';
 import { voucherSchema } from './member.ts';
+import { maxQuotaReadings, quotaReadingSchema } from './quota.ts';
 
 export interface ProtocolRange {
   readonly lowest: number;
@@ -29,6 +31,9 @@ export const predatesClaims = (version: string): boolean => /^0\.[0-4]\./.test(v
 
 /** Whether this version of issue-mesh ignores the open tasks in a claim. */
 export const predatesClaimedRequests = (version: string): boolean => /^0\.[0-8]\./.test(version);
+
+/** Whether this version of issue-mesh obeys only its own `meshDailyBudgetUsd`. */
+export const predatesSharedBudget = (version: string): boolean => /^0\.[0-8]\./.test(version);
 
 /** Why a peer currently takes no work. */
 export const unavailableSchema = z.object({ until: wallMsSchema.nullable(), why: causeSchema });
@@ -78,9 +83,15 @@ export const advertSchema = extensible({
   account: z.object({ id: z.string().max(100), limit: usageLimitSchema.nullable() }).optional(),
   /**
    * Today's spending. The value changes with every model call, so a change of this field alone does not trigger a new
-   * advert.
+   * advert. Every version drops unknown fields of this object, so additions need no room in `Limits.unknownFields`.
    */
-  spentToday: daySpendSchema.optional(),
+  spentToday: daySpendSchema
+    .extend({
+      /** The peer's own `meshDailyBudgetUsd`. A budget that was passed on could never be withdrawn. */
+      meshBudgetUsd: totalCostSchema.optional(),
+      quotas: z.array(quotaReadingSchema).max(maxQuotaReadings).readonly().optional().catch(undefined),
+    })
+    .optional(),
   /**
    * The membership hash, computed from the ids of this peer and of all peers connected to it. Matching hashes prove
    * that the peers are fully connected, so they can broadcast directly instead of by gossip. Absent in a large mesh,
@@ -111,6 +122,15 @@ export const advertSchema = extensible({
   addresses: z.array(z.string().max(300)).max(16),
 });
 export type Advert = z.infer<typeof advertSchema>;
+
+/** Shortens `polled` until the fields that the oldest release does not know fit into `Limits.unknownFields`. */
+export function fitAdvert(advert: Advert): Advert {
+  const { agents, circle, notes, parts, moves, polled = [] } = advert;
+  if (polled.length === 0) return advert;
+  const unknownFields = Object.entries({ agents, circle, notes, parts, with: advert.with, moves, polled });
+  const bytes = encodeCbor(Object.fromEntries(unknownFields.filter(([, value]) => value !== undefined))).length;
+  return bytes <= Limits.unknownFields ? advert : fitAdvert({ ...advert, polled: polled.slice(0, -1) });
+}
 
 export const Roles = ['peer', 'client'] as const;
 

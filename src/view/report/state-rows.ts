@@ -6,6 +6,7 @@ import { totalCostOf } from '../parts.ts';
 import type { TaskJson } from '../task-json.ts';
 import { describeMergeByHand } from '../text/merge/by-hand.ts';
 import { mergeWaitText } from '../text/merge/merge-text.ts';
+import { modelsText } from '../text/models/model-text.ts';
 import { describeProposal, parentTexts, steeringHint } from '../text/parts-text.ts';
 import { explainPlacement } from '../text/placement/placement-reason.ts';
 import { explainWait, isWaitingForUser } from '../text/placement/wait-reason.ts';
@@ -16,7 +17,6 @@ import {
   hasLostMajority,
   isEnded,
   mayRunTwice,
-  modelsText,
   nextRoundWord,
   nextStepText,
   type PeerNameLookup,
@@ -69,7 +69,7 @@ export function listStateRows(
     ...state('why', explainPlacement(task, nameOf)),
     ...state('saved', checkpointsText(task, nowMs)),
     ...(result ? [] : cost),
-    ...state('model', modelsText(task)),
+    ...state('model', modelsText([task]) ?? task.model ?? null),
     ...state(
       'warning',
       mayRunTwice(task) && !hasLostMajority(task) && 'a disconnected PC may also be working on this task',

@@ -95,7 +95,7 @@ function nextTryText({ code }: Cause, until: Timestamp | null, formatTime: TimeF
   if (until === null || formatTime === null) return undefined;
   if (code === 'work-elsewhere') return `the task starts without that work at ${formatTime(until)}`;
   // After that time, the PC publishes moved work with its own result.
-  return `${code === 'work-moved' ? 'until' : 'next try at'} ${formatTime(until)}`;
+  return `${code === 'work-moved' || code === 'model-limit' || code === 'off-hours' ? 'until' : 'next try at'} ${formatTime(until)}`;
 }
 
 function inParentheses(...notes: readonly (string | undefined)[]): string {
@@ -176,6 +176,12 @@ function describeCause(
       };
     case 'usage-limit':
       return { summary: `${name} ${has} reached a usage limit`, detail: cause.said };
+    case 'model-limit':
+      return { summary: `${name} ${has} reached the usage limit for ${cause.family}`, detail: cause.said };
+    case 'no-model':
+      return { summary: `${name} ${does} not offer the model ${cause.model}` };
+    case 'off-hours':
+      return { summary: `${name} ${is} outside ${their} working hours` };
     case 'api-down':
       return { summary: `the API of ${possessive} agent${pluralSuffix} is out of service`, detail: cause.said };
     case 'daily-budget':

@@ -100,7 +100,10 @@ export function peerActivity(peer: PeerJson, title: string | undefined, nowMs: n
   const { running, connected, lastSeenMs } = peer;
   if (!connected) return { text: `not connected, seen ${formatElapsed(lastSeenMs)} ago`, tone: 'warn' };
   const unavailableReason = unavailableText(peer, nowMs);
-  if (unavailableReason !== null && peer.unavailable !== null) return { text: unavailableReason, tone: 'act' };
+  if (unavailableReason !== null && peer.unavailable !== null) {
+    const isOffHours = peer.unavailable.why.code === 'off-hours';
+    if (!isOffHours || running === 0) return { text: unavailableReason, tone: isOffHours ? 'quiet' : 'act' };
+  }
   if (title !== undefined) return { text: title, tone: 'plain' };
   // The PC can report that it is busy before this peer learns which task it runs.
   if (running > 0) return { text: 'working', tone: 'plain' };

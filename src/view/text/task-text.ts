@@ -384,7 +384,3 @@ export const triggerText = ({ trigger }: Pick<TaskJson, 'trigger'>): string | nu
   trigger && `${trigger.event} by ${trigger.by}`;
 
 export const costText = (costUsd: number | null): string => (costUsd === null ? '-' : formatUsd(costUsd));
-
-/** Lists the models used, in order: `claude-haiku-5-5, then claude-sonnet-5-6`. Returns null if none is known. */
-export const modelsText = ({ attempts }: Pick<TaskJson, 'attempts'>): string | null =>
-  [...new Set(attempts.flatMap(({ model }) => model ?? []))].join(', then ') || null;

@@ -5,6 +5,7 @@ import { maxEarlierRequests } from '../../protocol/task/source.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import { hasLabel, hasPlanLabel, mergeLabelOf } from '../../protocol/watch.ts';
 import {
+  findChosenModel,
   hasApprovalLine,
   hasCommandBelowMail,
   hasInstructions,
@@ -70,6 +71,25 @@ export const withoutText = { comment: null, text: '', hasInstructions: false, sp
 
 /** Names a command on its issue. Older versions have written this key into the records of parts. */
 export const keyOf = ({ comment, at }: Pick<Command, 'comment' | 'at'>): number => comment ?? at;
+
+/** Returns the model that a request chooses. A bot may start work, but may not raise the bill. */
+const modelOf = ({ type, by, text }: Command): string | undefined =>
+  type === 'start' && by?.isBot !== true ? findChosenModel(text) : undefined;
+
+export interface ModelChoice {
+  readonly model: string;
+  readonly at: WallMs;
+  readonly comment: number | null;
+}
+
+/** `commands` are oldest first. */
+export function findLastModelChoice(commands: readonly Command[]): ModelChoice | undefined {
+  for (const command of commands.toReversed()) {
+    const model = modelOf(command);
+    if (model !== undefined) return { model, at: command.at, comment: command.comment };
+  }
+  return undefined;
+}
 
 export const isMergeLabel = ({ type, source }: Pick<Command, 'type' | 'source'>): boolean =>
   type === 'merge' && source === 'label';

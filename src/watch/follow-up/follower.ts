@@ -340,7 +340,7 @@ export class Follower {
         case 'retry': {
           const outcome = await (action.type === 'submit'
             ? pullTasks.submitFollowUp(trackedPull.task, action.draft, repository)
-            : pullTasks.retryFollowUp(trackedPull.task, action.key, action.post, repository));
+            : pullTasks.retryFollowUp(trackedPull.task, action.key, action.post, repository, action.modelChoice));
           if (outcome === 'budget-spent') await this.#commentOnce(pull, { type: 'budget-spent' }, budgetSpentText);
           return outcome === 'later' ? 'later' : 'changed';
         }

@@ -10,6 +10,7 @@ import { type CommitId, type TaskId, type TaskKey, wallMs } from '../../protocol
 import { isRecheck, pullKeyPrefix } from '../../protocol/values/task-key.ts';
 import { type PullRequestStatus, watchKeyOf } from '../../protocol/watch.ts';
 import { piecesOfWork, type Work, workWithStep } from '../../view/work.ts';
+import type { ModelChoice } from '../commands/command.ts';
 import { contentFromPrompt } from '../conversation/content.ts';
 import { joinWithHistory, listWithdrawnRequests, withWorkOf } from '../conversation/follow-up.ts';
 import { tellAgent } from '../conversation/notes.ts';
@@ -22,7 +23,7 @@ import { toWithdrawal } from '../replies/deletion.ts';
 import { withPresentOptions } from '../replies/present-options.ts';
 import type { Replies } from '../replies/replies.ts';
 import { replyFromComment, replyFromReviews } from '../replies/reply.ts';
-import { findLatestTask } from '../tasks/known-task.ts';
+import { findLatestTask, type KnownTask } from '../tasks/known-task.ts';
 import {
   findUnspentBudget,
   hasWorkToKeep,
@@ -117,7 +118,7 @@ export class PullTasks {
   /** Gives a follow-up the conversation and the options of the original task, and what is left of its budget. That may be 0. */
   async completeFollowUp(
     originalId: TaskId | null,
-    { passages = [], resumes, requestedBy, ...followUp }: FollowUpDraft,
+    { passages = [], resumes, requestedBy, modelChoice, ...followUp }: FollowUpDraft,
     repository: FollowedRepository,
   ): Promise<Draft> {
     const lookup = lookupOf(this.#mesh);
@@ -138,7 +139,11 @@ export class PullTasks {
     const decision = this.#replies.decide(failed?.task.id ?? null, replyFromReviews(passages));
     const resumed = decision.type === 'follow-up' ? decision.resumes : null;
     const news = [...listWithdrawnRequests(resumed, passages), ...passages];
-    const joined = joinWithHistory({ ...base, ...followUp, limits }, news, [original ?? [], onPull].flat());
+    const joined = joinWithHistory(
+      { ...base, ...followUp, limits, ...modelAfter(onPull.at(-1) ?? original, modelChoice) },
+      news,
+      [original ?? [], onPull].flat(),
+    );
     const reading = await this.#replies.reader.read(withConversation(joined.draft, { requestedBy }), joined);
     const draft =
       original && followUp.source.why === 'reviews'
@@ -153,6 +158,7 @@ export class PullTasks {
     key: TaskKey,
     post: Post,
     repository: FollowedRepository,
+    modelChoice?: ModelChoice,
   ): Promise<SubmitResult> {
     const lookup = lookupOf(this.#mesh);
     const last = findLatestTask(lookup, key);
@@ -163,7 +169,8 @@ export class PullTasks {
     const budgetUsd = findUnspentBudget(lookup, original, pullKeyPrefix(repository, pull.number), wholeBudgetUsd);
     if (budgetUsd === 0) return 'budget-spent';
     const comment = { ...post, issue: post.issue ?? pull.number };
-    const reply = { ...replyFromComment('pull', comment), options: budgetUsd === null ? {} : { budgetUsd } };
+    const options = { ...(budgetUsd !== null && { budgetUsd }), ...modelAfter(last, modelChoice) };
+    const reply = { ...replyFromComment('pull', comment), options };
     const outcome = await this.#replies.send(last.task.id, reply);
     return outcome.type === 'sent' && outcome.result.type === 'refused' && outcome.result.full ? 'later' : 'done';
   }
@@ -207,4 +214,12 @@ export class PullTasks {
     const content = contentFromPrompt({ prompt, repository: { type: 'github', owner, name } });
     return this.#mesh.buildDraft(content, { priority: 'normal', ...(budgetUsd !== null && { budgetUsd }) });
   }
+}
+
+/** Work keeps its model until a later comment chooses another. An earlier comment must not undo a terminal's choice. */
+function modelAfter(last: KnownTask | null, choice: ModelChoice | undefined): { readonly model?: string } {
+  const { model: kept, createdAt = 0 } = last?.task.body ?? {};
+  // The forge's times have whole seconds.
+  const model = choice !== undefined && choice.at + 1_000 > createdAt ? choice.model : kept;
+  return model === undefined ? {} : { model };
 }

@@ -2,6 +2,7 @@ import type { Passage } from '../../protocol/task/passages.ts';
 import type { TaskSource } from '../../protocol/task/source.ts';
 import type { CommitId, TaskId, TaskKey, WallMs } from '../../protocol/values/ids.ts';
 import type { PullRequestStatus, Watch } from '../../protocol/watch.ts';
+import type { ModelChoice } from '../commands/command.ts';
 import type { AgentTask } from '../tasks/agent-task.ts';
 
 /**
@@ -75,6 +76,8 @@ export interface FollowUpDraft {
   readonly resumes?: TaskKey;
   /** The login of the person whose request is the newest. */
   readonly requestedBy?: string | undefined;
+  /** The last `--model` in a comment on the pull request or its issue. */
+  readonly modelChoice?: ModelChoice | undefined;
   readonly source: Extract<TaskSource, { type: 'pull' }>;
   readonly base: string;
   /** If absent, the follow-up has the priority of the task that opened the pull request. */

@@ -39,6 +39,14 @@ function wordingOf(answer: Answer, label: string): Wording {
       return {
         hint: `**issue-mesh** cannot take that permission from a comment, because a changed workflow runs with this repository’s secrets. On one of the mesh’s PCs, run \`peer retry ${answer.issue} --allow-workflows\`.`,
       };
+    case 'unknown-option':
+      return {
+        hint: `**issue-mesh** started nothing, because the only option in a comment is \`--model NAME\`, as in \`/peer retry --model opus\`. For other options, run \`peer retry ${answer.issue}\` on one of the mesh’s PCs.`,
+      };
+    case 'model-unchanged':
+      return {
+        hint: `**issue-mesh** did not change the model, because ${sanitizeSummary(oneLine(answer.problem, 1_000))}.`,
+      };
     case 'misspelt':
       return {
         hint: `**issue-mesh** does not know this command. If you meant \`/peer ${answer.command}\`, post that in a new comment.`,

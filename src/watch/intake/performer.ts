@@ -10,6 +10,7 @@ import { type Command, keyOf } from '../commands/command.ts';
 import { formatStop } from '../commands/stop-text.ts';
 import type { ForbiddenCommand } from '../commands/timeline.ts';
 import { roundsOf } from '../mesh/mesh-tasks.ts';
+import { formatReplyRefusal } from '../replies/refusals.ts';
 import { replyFromCommand } from '../replies/reply.ts';
 import { planCancellation } from '../tasks/cancellation.ts';
 import { formatAnswer, formatRefusalReason } from './answer-text.ts';
@@ -70,6 +71,9 @@ export class Performer {
         await this.#react(action.command, null);
         break;
       }
+      case 'change-model':
+        await this.#changeModel(action, isPull);
+        break;
       case 'steer':
         await families.steer(action.command);
         await this.#react(action.command, null);
@@ -127,6 +131,25 @@ export class Performer {
   async #start(request: StartRequest): Promise<boolean> {
     // Another task may have taken the last free slot in the meantime.
     return !isFull(await this.start(request));
+  }
+
+  /** The comment's words have gone ahead as a note, which the next round inherits. */
+  async #changeModel(
+    { command, task, model }: Extract<Action, { type: 'change-model' }>,
+    isPull: boolean,
+  ): Promise<void> {
+    const reply = {
+      ...replyFromCommand(isPull ? 'pull' : 'issue', command),
+      text: '',
+      isDuringTask: true,
+      options: { model },
+    };
+    const outcome = await this.#sources.replies.send(task, reply);
+    if (outcome.type === 'refusal')
+      return this.#answer(command, { type: 'model-unchanged', problem: formatReplyRefusal(outcome.refusal) });
+    if (outcome.type === 'sent' && outcome.result.type === 'refused')
+      return this.#answer(command, { type: 'problem', problem: outcome.result.reason });
+    await this.#react(command, null);
   }
 
   async #answer(command: Command, answer: Answer): Promise<void> {

@@ -9,7 +9,7 @@ import { interruptionOf } from '../../protocol/task-end.ts';
 import type { TaskId } from '../../protocol/values/ids.ts';
 import { Priorities } from '../../protocol/values/names.ts';
 import { issueKey } from '../../protocol/values/task-key.ts';
-import { toTrigger } from '../commands/command.ts';
+import { findLastModelChoice, toTrigger } from '../commands/command.ts';
 import { contentFromIssue } from '../conversation/content.ts';
 import { passagesWithNotes } from '../conversation/history.ts';
 import { fetchIssue, toLabels } from '../conversation/read/read-issue.ts';
@@ -54,11 +54,16 @@ type NewStart = Extract<ReplyOutcome, { type: 'new-start' }>;
 
 const toResult = (refusal: ReplyRefusal): Result => ({ type: 'refused', reason: formatReplyRefusal(refusal) });
 
+const chosenModelOf = (request: StartRequest): string | undefined =>
+  findLastModelChoice([...request.earlier, request])?.model;
+
 async function sendReply({ mesh, replies, watch }: Sources, request: StartRequest): Promise<Result | NewStart> {
   const last = findLatestTask(lookupOf(mesh), issueKey(watch(), request.issue));
   const { budgetUsd } = watch();
   // After a failure, a person may have raised the watch's budget.
-  const options = last && interruptionOf(last.state) !== undefined && budgetUsd !== null ? { budgetUsd } : {};
+  const budget = last && interruptionOf(last.state) !== undefined && budgetUsd !== null && { budgetUsd };
+  const model = chosenModelOf(request);
+  const options = { ...budget, ...(model && { model }) };
   const reply = { ...replyFromIssue([...request.earlier, request]), followsStop: request.startsAnew === true, options };
   const outcome = await replies.send(last?.task.id ?? null, reply);
   if (outcome.type === 'refusal') return toResult(outcome.refusal);
@@ -76,7 +81,8 @@ async function startAnew(
 ): Promise<Result> {
   const { forge, mesh, partsTasks, replies, watch } = sources;
   const trigger = toTrigger(request, request.earlier);
-  if (prepared !== null) return partsTasks.submit(watch(), prepared, trigger, request.isAfterStop);
+  const model = chosenModelOf(request) ?? repeats?.task.body.model;
+  if (prepared !== null) return partsTasks.submit(watch(), prepared, trigger, request.isAfterStop, model);
   const content = await (repeats === null
     ? readAnew(sources, request.issue, trigger)
     : readAgain(sources, repeats, request));
@@ -89,6 +95,7 @@ async function startAnew(
     plan: type === 'plan' || needsPlan(content.labels, label, source === 'comment', last),
     ...(specialties.length > 0 && { requires: specialties }),
     ...(budgetUsd !== null && { budgetUsd }),
+    ...(model && { model }),
     ...(base !== undefined && { base }),
   });
   const triggered = draftSchema.parse({ ...built, source: { ...built.source, trigger } });

@@ -81,6 +81,7 @@ export interface DraftOptions {
   /** Whether the agent presents a plan first. */
   readonly plan?: boolean;
   readonly budgetUsd?: number;
+  readonly model?: string;
 }
 
 /** The commands of `peer/core/step/io.ts` that a watch gives. */

@@ -110,8 +110,14 @@ export class PartsTasks {
   }
 
   /** For a person's trigger, which without `again` starts a round only if it is newer than the last one. */
-  async submit(watch: Watch, task: PreparedTask, trigger: Trigger, again: boolean): Promise<SubmitReply> {
-    const draft = await this.#buildDraft(watch, task, trigger);
+  async submit(
+    watch: Watch,
+    task: PreparedTask,
+    trigger: Trigger,
+    again: boolean,
+    model?: string,
+  ): Promise<SubmitReply> {
+    const draft = { ...(await this.#buildDraft(watch, task, trigger)), ...(model && { model }) };
     return submitTask(this.#mesh, { type: 'submit', draft, again });
   }
 
@@ -162,7 +168,14 @@ export class PartsTasks {
 
   async #buildDraft({ budgetUsd, base }: Watch, { issue, role, specialties, ownText }: PreparedTask, trigger: Trigger) {
     const priority = priorityOfLabels(issue.labels) ?? this.#findParentPriority(issue.repository, role) ?? 'normal';
-    const flags = { priority, ...(budgetUsd !== null && { budgetUsd }), ...(base && { base }) } as const;
+    const parentKey = issueKey(issue.repository, role.part?.parent ?? issue.number);
+    const model = findLatestTask(lookupOf(this.#mesh), parentKey)?.task.body.model;
+    const flags = {
+      priority,
+      ...(model && { model }),
+      ...(budgetUsd !== null && { budgetUsd }),
+      ...(base && { base }),
+    } as const;
     const content = contentFromIssue(issue);
     const labels = specialties.length > 0 ? specialties.map((name) => `specialty:${name}`) : content.labels;
     // The keywords of the other parts must not choose the specialist.

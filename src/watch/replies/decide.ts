@@ -43,7 +43,7 @@ export type ReplyDecision =
   | { readonly type: 'new-start'; readonly repeats: KnownTask | null }
   | { readonly type: 'refusal'; readonly refusal: ReplyRefusal };
 
-/** The ended task runs again. After a failure or a question, it continues its saved work. */
+/** The task runs again. After a failure or a question, it continues its saved work. A task that waits is ended first. */
 export interface NextRound {
   readonly type: 'next-round';
   readonly task: KnownTask;
@@ -83,7 +83,11 @@ export function decideReply(work: WorkState | null, reply: PersonReply): ReplyDe
   if (channel === 'terminal' && approves(work, reply)) return approvePlan(work, reply);
 
   // 4. A working agent gets the words as a note. A comment is for the task that was open when it was written.
+  //    A task that waits can get another model.
   const hasEnded = isTerminal(task.state);
+  const open = channel === 'terminal' && !isRecheck(work.newest.task.body) ? work.newest : task;
+  const isForOpenTask = !isTerminal(open.state) && (channel === 'terminal' || reply.isDuringTask);
+  if (isForOpenTask && reply.options?.model !== undefined) return changeModel(work, open, reply);
   if (reply.isDuringTask) return hasEnded ? refuse('just-ended') : { type: 'note', task };
   // No agent has worked on a person's pull request that the mesh has only tested.
   if (channel === 'terminal' && addsToBranch(work, reply) && work.tasks.length === 0) return refuse('only-tested');
@@ -126,6 +130,18 @@ function addsToBranch({ last, openBranch }: WorkState, { intent, text }: PersonR
 /** A running task cannot get another model or budget. */
 const hasOnlyWords = ({ text, options: { allowWorkflows, model, budgetUsd, timeoutMs } = {} }: PersonReply): boolean =>
   text !== '' && !allowWorkflows && (model ?? budgetUsd ?? timeoutMs) === undefined;
+
+/** A task's record is signed, so another model needs another round. */
+function changeModel(work: WorkState, task: KnownTask, { text, options }: PersonReply): ReplyDecision {
+  const { state, stalled } = task;
+  const { body } = task.task;
+  if (body.order !== undefined || isRecheck(body)) return refuse('not-ended');
+  if (body.model === options?.model) return refuse('same-model');
+  if (state.phase.name !== 'open') return refuse('model-in-use');
+  if (stalled?.type === 'unreachable') return refuse('no-leader');
+  if (work.losesWorkOnCancel && (state.checkpoint ?? body.savedWork ?? handoverOf(body))) return refuse('work-at-risk');
+  return { type: 'next-round', task, text, question: null };
+}
 
 function decideForParts(work: WorkState, reply: PersonReply): ReplyDecision | null {
   const { task, state } = approves(work, reply) ? work.named : work.last;

@@ -10,6 +10,10 @@ const reasons = {
   'only-tested': 'no agent has worked on this pull request yet: comment `/peer` and your request on it',
   'no-branch': 'its work was merged or closed, or its branch is in a fork: submit a new task',
   'not-ended': 'the task has not ended: there is nothing to retry',
+  'model-in-use': 'the task is running, and a running agent keeps its model: retry when the task waits or has ended',
+  'same-model': 'the task already asks for that model',
+  'work-at-risk': 'a PC with a version before 0.7.0 would delete the saved work of the waiting task: update that PC',
+  'no-leader': 'too few of the PCs that store the task have answered: try again when they are on',
   'just-ended': 'the task has just ended: try again',
   'issue-closed': 'the issue is closed: reopen it first',
   'parts-edited':

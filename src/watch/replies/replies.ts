@@ -1,16 +1,17 @@
 import { randomBytes, randomUUID } from 'node:crypto';
+import { pollUntil } from '../../base/retry.ts';
 import { forgeTimeOf } from '../../forge/clock.ts';
 import type { ForgeServer } from '../../forge/server.ts';
 import type { SubmitReply } from '../../protocol/messages.ts';
 import { toOrder } from '../../protocol/parts/orders.ts';
 import { draftOf } from '../../protocol/record.ts';
-import { priorityOf } from '../../protocol/state.ts';
+import { isTerminal, priorityOf } from '../../protocol/state.ts';
 import { withConversation } from '../../protocol/task/conversation.ts';
 import { type Draft, withEarlierWork } from '../../protocol/task/draft.ts';
 import { passagesOf } from '../../protocol/task/passages.ts';
 import { findPlan } from '../../protocol/task/plan.ts';
 import type { ContinuedBranch } from '../../protocol/task/source.ts';
-import { interruptionOf } from '../../protocol/task-end.ts';
+import { endOf, interruptionOf, storedReasons } from '../../protocol/task-end.ts';
 import type { TaskId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { promptKey } from '../../protocol/values/task-key.ts';
@@ -39,6 +40,8 @@ export type ReplyOutcome =
   /** Only the caller has what these two need: the labels, or the pull request's comments. */
   | Extract<ReplyDecision, { type: 'new-start' | 'follow-up' }>
   | Extract<ReplyDecision, { type: 'refusal' }>;
+
+const summaryTimeoutMs = 5_000;
 
 const refuse = (type: PlainRefusal): ReplyOutcome => ({ type: 'refusal', refusal: { type } });
 
@@ -122,11 +125,25 @@ export class Replies {
     // Somebody may have answered while the forge was read. The next poll then makes a note of the comment.
     if (reply.channel === 'issue' && findLatest() !== latest)
       return { type: 'sent', result: { type: 'existing', task: findLatest(), ended: false }, notices: [] };
+    const ended = isTerminal(decision.task.state) ? decision.task : await this.#endWait(task.id);
+    if (typeof ended === 'string') return refuse(ended);
     const isAnswer = decision.question !== null;
     return this.#submit(
-      { type: 'retry', task: task.id, draft: draftNextRound(decision, current, reply), isAnswer },
+      { type: 'retry', task: task.id, draft: draftNextRound({ ...decision, task: ended }, current, reply), isAnswer },
       notices,
     );
+  }
+
+  /** Ends a waiting task, and keeps its work. The forge has been read before, so the next round follows at once. */
+  async #endWait(task: TaskId): Promise<KnownTask | PlainRefusal> {
+    const read = () => this.#mesh.view().task(task);
+    const hasEnded = (known = read()): boolean => known === null || isTerminal(known.state);
+    if (read()?.state.phase.name !== 'open') return hasEnded() ? 'just-ended' : 'model-in-use';
+    await this.#mesh.send({ type: 'cancel', task, reason: storedReasons['model-changed'], keepsWork: true });
+    // The leader's answer can overtake its summary.
+    if (!(await pollUntil(async () => hasEnded(), summaryTimeoutMs))) return 'no-leader';
+    const ended = read();
+    return ended !== null && endOf(ended.state)?.type === 'model-changed' ? ended : 'just-ended';
   }
 
   async #continueBranch(work: WorkState, continues: ContinuedBranch, reply: PersonReply): Promise<ReplyOutcome> {
@@ -135,10 +152,14 @@ export class Replies {
     // The published work has dealt with the earlier answers.
     const { answers: _, ...earlier } = origin ? draftOf(origin.task) : toPromptDraft(newest, continues);
     const priority = priorityOf(earlier, (origin ?? newest).state);
-    const onBranch = withConversation(withEarlierWork({ ...earlier, priority }, { continues }), {
-      resumes: undefined,
-      lastFailure: undefined,
-    });
+    const { model } = newest.task.body;
+    const onBranch = withConversation(
+      withEarlierWork({ ...earlier, priority, ...(model && { model }) }, { continues }),
+      {
+        resumes: undefined,
+        lastFailure: undefined,
+      },
+    );
     // A follow-up has had less room for the passages that cannot be read again.
     const kept = passagesOf(onBranch).filter(({ kind }) => kind === 'kept');
     const known = [...new Map([...historyOf(newest), ...kept].map((passage) => [passage.id, passage])).values()];

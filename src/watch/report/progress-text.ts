@@ -1,6 +1,7 @@
 import { inlineCode, oneLine } from '../../base/lines.ts';
 import { toQuote } from '../../forge/text/replies.ts';
 import { sanitizePlan, sanitizeSummary } from '../../forge/text/summary.ts';
+import type { Cause } from '../../protocol/causes.ts';
 import { workMissingEvent } from '../../protocol/checkpoint.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
@@ -12,10 +13,11 @@ import { isInParts } from '../../view/parts.ts';
 import type { PullJson, TaskJson } from '../../view/task-json.ts';
 import { rowOf } from '../../view/text/merge/merge-table.ts';
 import { mergeWaitText, polledReasonOf } from '../../view/text/merge/merge-text.ts';
+import { adviseOnAgentWait, isSubstitute, modelsText } from '../../view/text/models/model-text.ts';
 import { describeProposal } from '../../view/text/parts-text.ts';
 import { needsPermission, permissionHint, permissionReason } from '../../view/text/permission-text.ts';
-import { isTakenOverSoon } from '../../view/text/placement/wait-reason.ts';
-import { isEnded, modelsText, unchangedText } from '../../view/text/task-text.ts';
+import { findAgentWait, isTakenOverSoon, needsUserAction } from '../../view/text/placement/wait-reason.ts';
+import { isEnded, unchangedText } from '../../view/text/task-text.ts';
 import type { Work } from '../../view/work.ts';
 import { lastMessageOf, needsFix } from '../../view/work.ts';
 import { planHint, planIntro, planSeparator } from '../conversation/read/edited-plan.ts';
@@ -53,7 +55,7 @@ type WorkerNameLookup = ((peer: string) => string) | null;
 /** Formats the progress comment as Markdown. `otherBase` is the base branch, unless that is the default one. */
 export function formatProgress(work: Work, nameOf: WorkerNameLookup, otherBase: string | null = null): string {
   const { current, steps, costUsd, status, failures } = work;
-  const models = modelsText({ attempts: steps.flatMap(({ attempts }) => attempts) });
+  const models = modelsText(steps);
   const attemptCount = countTries(current);
   const details = [
     `task \`${current.id.slice(0, 8)}\``,
@@ -73,6 +75,9 @@ export function formatProgress(work: Work, nameOf: WorkerNameLookup, otherBase: 
       : [...(hasResult && isEnded(current) ? [] : [formatState(current, nameOf)]), ...(hasResult ? published : [])];
   if (current.history.some(({ event }) => event === workMissingEvent))
     paragraphs.push('started again without the earlier work, because no PC with a copy could be reached.');
+  const substitute = current.attempts.findLast(({ model }) => isSubstitute(current.model, model))?.model;
+  if (substitute !== undefined)
+    paragraphs.push(`has used the model ${inlineCode(substitute)} instead of ${inlineCode(current.model ?? '')}.`);
   const message = hasResult && lastMessageOf(work);
   const quote = message ? [`The agent’s last message:\n\n${toQuote(message)}`] : [];
   const text = [...paragraphs.map((paragraph) => `**issue-mesh** ${paragraph}`), ...quote].join('\n\n');
@@ -208,6 +213,8 @@ function formatState(task: TaskJson, nameOf: WorkerNameLookup): string {
   if (task.resolution?.state === 'taken') return 'stopped, because someone took over the work.';
   if (isInParts(task)) return 'has split this issue into parts: see below.';
   if (endTypeOf(task) === 'parent-stopped') return `stopped, together with the parent issue #${task.part?.parent}.`;
+  if (endTypeOf(task) === 'model-changed' && !task.dismissed)
+    return 'is changing the model. If the work does not continue, repeat your command.';
   if (task.afterParts && task.result?.nothingToDo) return 'is done: see below.';
   const pull = parsePullKey(task.key);
   const goal = pull === null ? '' : ` to ${followUpGoals[pull.event.kind]} #${pull.number}`;
@@ -246,7 +253,7 @@ function formatMove(task: TaskJson, nameOf: WorkerNameLookup): string | null {
 }
 
 function formatWorkingSince({ attempts, history }: TaskJson): string {
-  const start = `${attempts.at(-1)?.startedAt.slice(0, 16).replace('T', ' ')} UTC.`;
+  const start = `${formatUtc(attempts.at(-1)?.startedAt ?? '')}.`;
   return history.some(({ event }) => event === 'note')
     ? `${start} The agent has received the comments posted since then.`
     : start;
@@ -261,16 +268,42 @@ function formatWaiting(id: string, waiting: NonNullable<TaskJson['waiting']>): s
   const declineReasons = waiting.declined.map(({ why: reason }) => reason);
   if (declineReasons.some(({ code }) => code === 'work-elsewhere'))
     return `is waiting for the PC that has the saved work. ${detailsHint}`;
+  const agentWait = findAgentWait(waiting);
+  if (agentWait !== undefined) {
+    const { why, until } = agentWait;
+    const advice = adviseOnAgentWait(why, (model) => `comment \`/peer retry --model ${model}\``);
+    return `is waiting${until === null ? '' : ` until ${formatUtc(until)}`}, because ${describeAgentWait(why)}. ${advice}`;
+  }
   const unmetRequirement = declineReasons.find((reason) => reason.code === 'requires');
   const requirementText = unmetRequirement === undefined ? '' : ` that offers ${unmetRequirement.missing.join(', ')}`;
   // Any reason other than `requires` and `no-capacity` comes from a peer that meets the task's requirements.
   const qualifiedPeerReasons = declineReasons.filter(({ code }) => code !== 'requires' && code !== 'no-capacity');
   if (qualifiedPeerReasons.length === 0 && unmetRequirement !== undefined)
     return `is waiting for a PC${requirementText}.`;
-  if (qualifiedPeerReasons.length > 0 && qualifiedPeerReasons.every(({ code }) => code === 'busy'))
+  if (qualifiedPeerReasons.some(({ code }) => code === 'busy') && !qualifiedPeerReasons.some(needsUserAction))
     return `is waiting for a free PC${requirementText}.`;
   return `is waiting, because no PC can take the task right now. ${detailsHint}`;
 }
+
+/** The issue may be public, so the text has no PC's name, no amount and no message of the API. */
+function describeAgentWait(cause: Cause): string {
+  switch (cause.code) {
+    case 'model-limit':
+      return `the usage limit for ${inlineCode(cause.family)} is reached`;
+    case 'api-down':
+      return 'the model’s API has failed on a PC';
+    case 'off-hours':
+      return 'a PC is outside its working hours';
+    case 'daily-budget':
+      return 'a PC has spent its daily budget';
+    case 'mesh-budget':
+      return 'the mesh has spent its daily budget';
+    default:
+      return 'a PC has reached its usage limit';
+  }
+}
+
+const formatUtc = (isoTime: string): string => `${isoTime.slice(0, 16).replace('T', ' ')} UTC`;
 
 const followUpGoals: Readonly<Record<PullEvent['kind'], string>> = {
   review: 'answer the comments on',

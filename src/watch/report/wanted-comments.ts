@@ -3,12 +3,14 @@
  * notifies nobody of an edit, so a question or a failure also gets a comment of its own, called a notice. So do the
  * findings of an agent that has changed nothing, which must outlast the next progress, and a text that the agent lacks.
  */
+
 import type { RepositoryInfo } from '../../forge/code-host.ts';
 import type { RepositoryName } from '../../forge/names.ts';
 import { findingsMarkerPrefix, onceMarker, progressMarker } from '../../forge/text/marker.ts';
 import type { Comment } from '../../forge/tracker.ts';
 import { isRecheck, parseIssueKey, parseTaskKey } from '../../protocol/values/task-key.ts';
 import { type Watch, watchKeyOf } from '../../protocol/watch.ts';
+import { endTypeOf } from '../../view/end-type.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { isEnded } from '../../view/text/task-text.ts';
 import { lastChangeTimeOf, piecesOfWork, type Work } from '../../view/work.ts';
@@ -83,6 +85,7 @@ export function listWantedComments(
     const place = parseTaskKey(step.key);
     if (place === null || place.type === 'prompt' || place.repository !== watchKeyOf(repository)) return [];
     if (step.state !== 'failed' || isRecheck(step) || (place.type === 'issue' && !wasAskedHere(step))) return [];
+    if (endTypeOf(step) === 'model-changed') return [];
     const isOpen = work.failures.includes(step);
     const next = work.steps.find(({ key, round }) => key === step.key && round === step.round + 1);
     const answer = findAnswer(byId.get(step.id), next && byId.get(next.id));

@@ -1,7 +1,7 @@
 /** Compares the commands on an issue with its tasks. This file is pure. */
 import type { TaskId, WallMs } from '../../protocol/values/ids.ts';
 import type { Command } from '../commands/command.ts';
-import { parseMessage } from '../commands/syntax/grammar.ts';
+import { hasUnknownOption, parseMessage } from '../commands/syntax/grammar.ts';
 import { type AgentTask, roleOf } from './agent-task.ts';
 
 /** One task of an issue. An issue gets a new task, called a round, each time work on it starts again. */
@@ -52,6 +52,7 @@ export const findOpenQuestion = (rounds: readonly IssueRound[]): IssueRound | un
 /** `/peer approve`, and a `/peer` line in backticks, start work only as the answer to a plan or a question. */
 export function clarify(command: Command, rounds: readonly IssueRound[]): Command {
   if (command.type !== 'approve' && command.type !== 'unclear-start') return command;
+  if (hasUnknownOption(command.text)) return command;
   const last = roundBefore(command.at, rounds);
   return last?.hasAsked && hasEndedBefore(command.at, last) ? { ...command, type: 'start' } : command;
 }

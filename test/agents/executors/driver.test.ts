@@ -15,7 +15,7 @@ const again = (afterMs = 0): LaunchOutcome => ({
   type: 'again',
   reason: 'overloaded',
   minDelayMs: afterMs,
-  isOutage: true,
+  status: 503,
 });
 
 /** The model has answered before this one. */

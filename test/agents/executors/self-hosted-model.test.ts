@@ -7,6 +7,7 @@ import { ClaudeCodeExecutor } from '../../../src/agents/executors/claude-code/ex
 import { readClaudeCodeSettings } from '../../../src/agents/executors/claude-code/settings.ts';
 import { inspectServer } from '../../../src/agents/executors/model-server.ts';
 import {
+  dropForeignModel,
   findSystemMessageError,
   isFreeModel,
   selfHostedModelFromEnv,
@@ -16,6 +17,8 @@ import { noSandboxFactory } from '../../../src/sandbox/sandbox.ts';
 import { write } from '../../cli/work/desk.ts';
 import { useBench } from '../../contracts/executor.ts';
 import { OwnServer } from '../../support/agents/own-server.ts';
+import { messagesApi } from '../../support/messages-api/kind.ts';
+import { broken } from '../../support/messages-api/script.ts';
 import { useFolder } from '../support.ts';
 import { callsOf, standIn } from './claude-code/support.ts';
 
@@ -49,6 +52,12 @@ describe('the anthropic executor with a model at home', () => {
     expect(outcome).toEqual({ type: 'finished', summary: 'The greeting is fixed.' });
     expect(bench.progress().join('\n')).toContain('the conversation has become too long: forgetting what is long past');
     expect(bench.progress().join('\n')).not.toContain('new conversation');
+  });
+
+  it('fails after the status 500, which no wait would end', async () => {
+    await using server = await messagesApi.start(broken);
+    const executor = new AnthropicExecutor({ ...anthropicSettings(envOf(server.url)), backoffMs: [] });
+    expect(await bench.run(executor)).toMatchObject({ type: 'failed', reason: expect.stringContaining('500') });
   });
 
   it('counts its cost if a price is named', async () => {
@@ -185,4 +194,10 @@ test.each([
 ])('with %j and the model %s, Claude is the co-author: %s', (env, requested, expected) => {
   expect(new AnthropicExecutor(anthropicSettings(env)).isCoAuthorsModel(requested)).toBe(expected);
   expect(new ClaudeCodeExecutor(readClaudeCodeSettings(env)).isCoAuthorsModel(requested)).toBe(expected);
+});
+
+test('only a gateway is asked for a model of OpenAI', () => {
+  const urls = [null, 'https://api.anthropic.com/', 'https://gateway.example'];
+  expect(urls.map((url) => dropForeignModel('gpt-6-sol', url))).toEqual([null, null, 'gpt-6-sol']);
+  expect(dropForeignModel('next-model', null)).toBe('next-model');
 });

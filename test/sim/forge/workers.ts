@@ -56,6 +56,15 @@ export interface AgentTraits {
   readonly usdPerMinute: readonly [low: number, high: number];
 }
 
+/** The models' side of a run. */
+export interface ModelApi {
+  /** Returns the report for a call that the API refuses now, or null. */
+  findRefusal(host: AgentHost, job: Job): Extract<Ending, { type: 'quota' }> | null;
+}
+
+/** Claude Code retries a server error for about this long. */
+const retriesMs = 110_000;
+
 /** An attempt under way. */
 interface RunningAttempt {
   readonly host: AgentHost;
@@ -98,6 +107,8 @@ const stopMs = [5, 400] as const;
  */
 export class Workers implements VirtualAgents {
   readonly agentTime = new AgentTimeMeter();
+  /** Without it, every call succeeds. */
+  api: ModelApi | null = null;
   readonly #forge: VirtualForge;
   readonly #wire: Wire;
   readonly #random: Random;
@@ -225,7 +236,11 @@ export class Workers implements VirtualAgents {
     const share = luck === 'question' ? this.#traits.shareBeforeQuestion : undefined;
     const endsAt = (): number =>
       share === undefined ? random.between(work.share, 1) : work.share + share * (1 - work.share);
-    yield* this.#work(work, workMs, random, luck === null ? 1 : endsAt());
+    const refusal = yield* this.#work(work, workMs, random, luck === null ? 1 : endsAt());
+    if (refusal !== null) {
+      this.#save(work);
+      return refusal;
+    }
     if (isSpent(work) && work.share < 1) {
       this.#save(work);
       return failed('it has cost what it may');
@@ -238,6 +253,7 @@ export class Workers implements VirtualAgents {
       return { type: 'quota', until: this.#quotaEnd(host, random), why, costUsd: null };
     }
     work.hears = 'no more';
+    if (this.api !== null) host.report(job.run, { type: 'turn-finished' });
     const hasBug = this.#checks.hasBug(job.task);
     const isRepaired = isChangeAtFault(this.#checks.run(host.peer, job.task, hasBug)) && random.chance(repairedBugs);
     return yield* this.#finish(work, hasBug && !isRepaired);
@@ -325,9 +341,12 @@ export class Workers implements VirtualAgents {
     return (isCurrent && this.#finished.get(checkpoint.blob)) || null;
   }
 
-  *#work(work: RunningAttempt, workMs: number, random: Random, untilShare: number): Waiting<void> {
+  *#work(work: RunningAttempt, workMs: number, random: Random, untilShare: number): Waiting<Ending | null> {
     const { host, job } = work;
     while (work.share < untilShare) {
+      if (this.api?.findRefusal(host, job)?.why.code === 'api-down') yield* sleeping(host, retriesMs);
+      const refusal = this.api?.findRefusal(host, job);
+      if (refusal) return refusal;
       const ms = Math.min((untilShare - work.share) * workMs, random.magnitude(...milestoneMs));
       yield* sleeping(host, ms);
       this.#charge(work, ms);
@@ -338,8 +357,9 @@ export class Workers implements VirtualAgents {
         host.report(job.run, { type: 'progress', text: 'at work', costUsd: work.costUsd });
         if (random.chance(this.#traits.checkpoints)) this.#save(work);
       }
-      if (isSpent(work)) return;
+      if (isSpent(work)) break;
     }
+    return null;
   }
 
   /** A model call has ended and must be paid for. The cost of the last call is reported with the end of the attempt. */

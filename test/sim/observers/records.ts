@@ -1,4 +1,4 @@
-import type { Agent, Effect, PeerEvent, Reply } from '../../../src/peer/core/step/io.ts';
+import type { Agent, CoreConfig, Effect, PeerEvent, Reply } from '../../../src/peer/core/step/io.ts';
 import type { Job } from '../../../src/protocol/agent.ts';
 import type { Cause } from '../../../src/protocol/causes.ts';
 import type { RunId } from '../../../src/protocol/values/ids.ts';
@@ -29,7 +29,7 @@ export interface PeerSpec {
   readonly advertisedVersion?: string;
   /** Its budgets, in USD. */
   readonly dailyUsd?: number;
-  readonly meshDailyUsd?: number;
+  readonly meshDailyUsd?: number | undefined;
   /** How many tasks may be open at once that were submitted on one PC. */
   readonly openTasks?: number;
   readonly longQueueLength?: number | undefined;
@@ -37,6 +37,7 @@ export interface PeerSpec {
   readonly account?: string;
   /** Its agents, in the order in which they are used. Default: one. */
   readonly agents?: readonly [Agent, ...Agent[]];
+  readonly workingPeriodAt?: CoreConfig['workingPeriodAt'];
   /** How many ended tasks it keeps in full. */
   readonly endedKept?: number;
   /** The version that it starts with. Default: today's. */

@@ -17,6 +17,13 @@ import { covers, type Exception } from './exceptions.ts';
 import { ShutOut } from './members/members.ts';
 import { TrueAccounts } from './money/accounts.ts';
 import { WithinFunds } from './money/funds.ts';
+import {
+  type ModelFacts,
+  NoIdleModels,
+  NoNeedlessSubstitute,
+  RespectedLimits,
+  SurvivedOutages,
+} from './money/models.ts';
 import { FreeRechecks } from './money/rechecks.ts';
 import { Electorates, type Finding, type IdOf } from './oracle.ts';
 import { DuplicatesEnd } from './results/duplicates.ts';
@@ -111,6 +118,13 @@ export class Judge implements Observer {
       StalePcsAsk,
     ].map((Oracle) => new Oracle(report, agents, this.#electorates));
     this.#oracles.push(agents, new OneFinisher(report), this.#requests, new TypedRequestsReach(report), ...oracles);
+  }
+
+  /** Adds I40 to I42, which need to know what the models' vendors do. */
+  watchModels(facts: ModelFacts): void {
+    const report = (finding: Finding): void => this.#note(finding);
+    const oracles = [SurvivedOutages, NoIdleModels, NoNeedlessSubstitute].map((Oracle) => new Oracle(report, facts));
+    this.#oracles.push(new RespectedLimits(report), ...oracles);
   }
 
   see(observation: Observation): void {

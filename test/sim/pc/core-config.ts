@@ -22,6 +22,7 @@ export function configOf(
       ...(spec.agents?.[0] ?? { name: 'script', account: spec.account ?? null }),
       next: spec.agents?.slice(1) ?? [],
     },
+    workingPeriodAt: spec.workingPeriodAt,
     noGitHub: spec.noGitHub,
     forgeClockOffsetMs: spec.forgeClockOffsetMs,
     budgets: { dailyUsd: spec.dailyUsd ?? null, meshDailyUsd: spec.meshDailyUsd ?? null },

@@ -1,5 +1,6 @@
 import type { Effect, Input } from '../../../src/peer/core/step/io.ts';
 import type { AgentReport } from '../../../src/protocol/agent.ts';
+import { isFinalReport } from '../../../src/protocol/agent.ts';
 import { isTerminal } from '../../../src/protocol/state.ts';
 import type { Timing } from '../../../src/protocol/timing.ts';
 import { dayOf } from '../../../src/protocol/values/days.ts';
@@ -142,7 +143,7 @@ export class Driver {
       const task = taskOfRun(run);
       const committed = node.core?.view(node.clock.read(this.nowMs)).task(task)?.state.checkpoint?.blob;
       this.#copies.keep(node, task, report.checkpoint.blob, committed);
-    } else if (!['progress', 'details', 'reserve', 'extra-usage', 'afresh', 'heard', 'tested'].includes(report.type)) {
+    } else if (isFinalReport(report)) {
       node.agents.delete(run);
       this.#noteEnded(node, run, report.type);
     }

@@ -240,7 +240,7 @@ const hostile: Traits = {
 
 const rechecks: Traits = { ...hostile, people: { ...hostile.people, rechecks: 0.4 } };
 
-export const traitsOf: Readonly<Record<Exclude<Profile, 'members' | 'commuter' | 'nights'>, Traits>> = {
+export const traitsOf: Readonly<Record<Exclude<Profile, 'members' | 'commuter' | 'nights' | 'vendor'>, Traits>> = {
   calm,
   distant,
   rough,

@@ -26,6 +26,8 @@ export interface Refusals {
   policy(): Reply;
   /** A plan's limit. `resetsAtSeconds` counts from the epoch. */
   usageLimit(resetsAtSeconds: number): Refusal;
+  /** A plan's limit for one model family: Opus, or Codex Spark. */
+  familyLimit(resetsAtSeconds: number): Refusal;
 }
 
 export interface ApiKind {

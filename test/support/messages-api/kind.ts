@@ -2,6 +2,7 @@ import type { ApiKind } from '../agents/scripted-api.ts';
 import {
   badKey,
   broken,
+  familyLimit,
   forbidden,
   monthlyCap,
   noCredit,
@@ -14,6 +15,17 @@ import { MessagesApi } from './server.ts';
 
 /** Anthropic's API. */
 export const messagesApi: ApiKind = {
-  refusals: { badKey, forbidden, monthlyCap, noCredit, rateLimited, overloaded, broken, policy, usageLimit },
+  refusals: {
+    badKey,
+    forbidden,
+    monthlyCap,
+    noCredit,
+    rateLimited,
+    overloaded,
+    broken,
+    policy,
+    usageLimit,
+    familyLimit,
+  },
   start: (script, keys) => new MessagesApi(script, keys).start(),
 };

@@ -121,6 +121,15 @@ export const usageLimit = (resetsAtSeconds: number): Refusal =>
     'anthropic-ratelimit-unified-5h-reset': String(resetsAtSeconds),
     'retry-after': String(Math.max(1, resetsAtSeconds - Math.floor(Date.now() / 1_000))),
   });
+export const familyLimit = (resetsAtSeconds: number): Refusal =>
+  refusal(429, 'rate_limit_error', 'This request would exceed your account’s rate limit. Please try again later.', {
+    'anthropic-ratelimit-unified-status': 'rejected',
+    'anthropic-ratelimit-unified-reset': String(resetsAtSeconds),
+    'anthropic-ratelimit-unified-representative-claim': 'seven_day_opus',
+    'anthropic-ratelimit-unified-7d-status': 'allowed',
+    'anthropic-ratelimit-unified-7d-utilization': '0.5',
+    'anthropic-ratelimit-unified-7d-reset': String(resetsAtSeconds),
+  });
 
 const someTurn = turn([says('Let me have a look at the files of this repository first.')]);
 /** The events of a message's start, its first block and some text. */

@@ -44,6 +44,16 @@ export const openAiRefusals: Refusals = {
     refusal(500, { message: 'The server had an error while processing your request', type: 'server_error' }),
   policy: () =>
     refusal(400, { message: 'This request was flagged.', type: 'invalid_request_error', code: 'cyber_policy' }),
+  familyLimit: (resetsAtSeconds) => ({
+    ...openAiRefusals.usageLimit(resetsAtSeconds),
+    headers: {
+      'x-codex-active-limit': 'codex_bengalfox',
+      'x-codex-bengalfox-limit-name': 'GPT-5.3-Codex-Spark',
+      'x-codex-bengalfox-primary-used-percent': '100',
+      'x-codex-bengalfox-primary-window-minutes': '300',
+      'x-codex-bengalfox-primary-reset-at': String(resetsAtSeconds),
+    },
+  }),
   usageLimit: (resetsAtSeconds) =>
     refusal(
       429,

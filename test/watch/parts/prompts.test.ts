@@ -34,3 +34,14 @@ test('the prompts for a proposal, a plan, a part and the last agent', async () =
   await world.completes(4, '`mean(prices)` rounds down.');
   await expectPrompt('last-agent', world.jobOf(1));
 });
+
+test('the parts and the last agent keep the model that a comment has chosen for the plan', async () => {
+  await using world = await PartsWorld.start();
+  await world.propose();
+  await world.say(1, '/peer --model opus Name the unit.');
+  await world.presents();
+  await world.say(1, '/peer approve');
+  expect(world.jobOf(2).task.body.model).toBe('opus');
+  for (const part of [2, 3, 4]) await world.completes(part, 'Done.');
+  expect(world.jobOf(1).task.body.model).toBe('opus');
+});

@@ -79,8 +79,8 @@ export const memberMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/peer/core/mesh/known-peers.ts',
-        find: 'if (previous === undefined) step.persist(record);',
-        replace: 'if (previous === undefined) step.persistLazily(record);',
+        find: 'step.persist(record);',
+        replace: 'step.persistLazily(record);',
       },
       ...withoutHearsay,
     ],

@@ -1,7 +1,11 @@
 import type { Edit, Mutant } from '../mutant.ts';
 
-const funds = (find: string, replace: string): Edit => ({ file: 'src/peer/core/worker/funds.ts', find, replace });
-const spending = (find: string, replace: string): Edit => ({ file: 'src/peer/core/worker/spending.ts', find, replace });
+const funds = (find: string, replace: string): Edit => ({ file: 'src/peer/core/worker/funds/funds.ts', find, replace });
+const spending = (find: string, replace: string): Edit => ({
+  file: 'src/peer/core/worker/funds/spending.ts',
+  find,
+  replace,
+});
 
 /** Mistakes about budgets and spending. */
 export const moneyMutants: readonly Mutant[] = [
@@ -9,12 +13,7 @@ export const moneyMutants: readonly Mutant[] = [
     id: 'bids-without-funds',
     mistake: 'Quota: a peer without quota or daily budget keeps taking work',
     breaks: ['I11'],
-    edits: [
-      funds(
-        'longerLimit(this.#hardLimit(agent, now), agent.activeReservation(now)) ??\n      (',
-        'agent.activeReservation(now) ?? (',
-      ),
-    ],
+    edits: [funds('      ...agentLimits.limitsOnNewWork,\n      ...toScoped(budget, billedScopes),\n', '')],
   },
   {
     id: 'recheck-needs-funds',
@@ -34,18 +33,13 @@ export const moneyMutants: readonly Mutant[] = [
     mistake: "Rechecks: a recheck gets an agent and the day's budget, like any other attempt",
     breaks: ['I24'],
     profile: 'rechecks',
-    edits: [funds('    if (isRecheck(body)) return { spendableUsd: null };\n', '')],
+    edits: [funds('    if (isRecheck(task.body)) return { spendableUsd: null };\n', '')],
   },
   {
     id: 'first-agent-only',
     mistake: 'Quota: the first agent of a PC keeps taking work after its limit, while another one is free',
     breaks: ['I11'],
-    edits: [
-      funds(
-        'const agent = this.#chooseAgent(step.wallMs, sessionExecutorOf(body));\n    if (agent !== undefined) this.#agentByRun',
-        'const agent = this.#agentLimits[0];\n    if (agent !== undefined) this.#agentByRun',
-      ),
-    ],
+    edits: [funds('(one) => one.agent.name === agent', '() => agent !== null')],
   },
   {
     id: 'others-not-handed-over',

@@ -45,6 +45,8 @@ export class AttemptReporter {
         return this.reportProgress(`warning: ${event.text}`);
       case 'denied':
         return this.reportProgress(`not allowed: ${event.tool}, ${event.detail}`);
+      case 'turn-finished':
+        return this.usage.record(event);
       default:
         this.usage.record(event);
         // Resend the progress with the new cost: the core computes the daily cost from progress reports.

@@ -1,4 +1,5 @@
 import type { AgentReport } from '../../../protocol/agent.ts';
+import { usageLimitCause } from '../../../protocol/causes.ts';
 import type { AttemptDetails } from '../../../protocol/values/attempt/attempt-details.ts';
 import { modelPattern } from '../../../protocol/values/names.ts';
 import type { ExecutorEvent } from '../../executors/executor.ts';
@@ -23,7 +24,7 @@ export class UsageReporter {
     this.#report = report;
   }
 
-  record(event: Extract<ExecutorEvent, { type: 'usage' | 'model' | 'plan' | 'extra-usage' }>): void {
+  record(event: Extract<ExecutorEvent, { type: 'usage' | 'model' | 'plan' | 'extra-usage' | 'turn-finished' }>): void {
     switch (event.type) {
       case 'usage':
         if (event.review !== undefined) this.reportDetails({ review: event.review });
@@ -38,16 +39,26 @@ export class UsageReporter {
         this.reportDetails({ extraUsage: true });
         // The core's limits are those of the attempt's main agent.
         if (event.isReview) return;
-        this.#report({ type: 'extra-usage', until: event.resetsAt });
-        return this.record({ type: 'plan', usedPercent: 100, resetsAt: event.resetsAt });
+        this.#report({ type: 'extra-usage', until: event.resetsAt, ...(event.family && { family: event.family }) });
+        return this.#keepReserve({ ...event, usedPercent: 100 });
       case 'plan': {
-        this.hasPlanUsage = true;
-        const remainingPercent = Math.max(0, 100 - event.usedPercent);
-        if (remainingPercent >= this.#reservePercent) return;
-        const message = `${Math.floor(remainingPercent)}% of the plan is left, and planReservePercent keeps ${this.#reservePercent}% for you`;
-        return this.#report({ type: 'reserve', until: event.resetsAt, why: { code: 'usage-limit', said: message } });
+        const { resetsAt, family = null, minutes = null } = event;
+        const usedPercent = Math.min(event.usedPercent, 100);
+        if (resetsAt !== null)
+          this.#report({ type: 'quota-window', window: { family, minutes, usedPercent, resetsAt } });
+        return this.#keepReserve(event);
       }
+      case 'turn-finished':
+        return this.#report(event);
     }
+  }
+
+  #keepReserve({ usedPercent, resetsAt, family }: Omit<Extract<ExecutorEvent, { type: 'plan' }>, 'type'>): void {
+    this.hasPlanUsage = true;
+    const remainingPercent = Math.max(0, 100 - usedPercent);
+    if (remainingPercent >= this.#reservePercent) return;
+    const message = `${Math.floor(remainingPercent)}% of the plan is left, and planReservePercent keeps ${this.#reservePercent}% for you`;
+    this.#report({ type: 'reserve', until: resetsAt, why: usageLimitCause(message, family ?? null) });
   }
 
   reportDetails(update: AttemptDetails): void {

@@ -1,9 +1,9 @@
 import type { StopReason } from '@agentclientprotocol/sdk';
 import { oneLine } from '../../../base/lines.ts';
 import { readLastMessage } from '../../prompt/last-message.ts';
-import { outageOutcome } from '../api-proxy/refusals.ts';
 import type { LaunchOutcome } from '../cli/driver.ts';
 import { failedOutcome } from '../executor.ts';
+import { outageOutcome } from '../outages.ts';
 
 /** ACP's error code for "authentication required". */
 export const authRequiredCode = -32_000;
@@ -21,7 +21,7 @@ export function outcomeOfError(text: string, code?: number): LaunchOutcome {
   }
   if (/\b(?:402|429)\b|(?:rate|usage|spend).limit|quota|credit balance/i.test(text))
     return { type: 'quota', until: null, why: { code: 'usage-limit', said: excerpt } };
-  if (/\b(?:50[23]|529)\b|overloaded/i.test(text)) return outageOutcome(excerpt);
+  if (/\b(?:50[23]|529)\b|overloaded/i.test(text)) return outageOutcome(excerpt, 503);
   if (/(?:usage|content(?: filtering)?|cyber|bio).policy/i.test(text)) return { type: 'refused', reason: excerpt };
   const isBadRequest = code === 400 || /\b400\b|invalid.request.error/i.test(text);
   return isBadRequest ? { type: 'rejected', reason: excerpt } : failedOutcome(excerpt);

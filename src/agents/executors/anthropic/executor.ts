@@ -29,7 +29,7 @@ import {
   maxReportedItems,
   type Usability,
 } from '../executor.ts';
-import { formatSelfHostedModel, isFreeModel, mayBeClaude } from '../self-hosted-model.ts';
+import { dropForeignModel, formatSelfHostedModel, isFreeModel, mayBeClaude } from '../self-hosted-model.ts';
 import { type AnthropicSettings, resolveModelId } from './settings.ts';
 import { type AgentRequest, parseWireMessage } from './wire-protocol.ts';
 
@@ -53,8 +53,11 @@ export class AnthropicExecutor implements Executor {
     this.#prices = prices;
   }
 
-  readonly isCoAuthorsModel = (model: string | null): boolean =>
-    mayBeClaude(resolveModelId(model, this.selfHostedModel));
+  readonly isCoAuthorsModel = (model: string | null): boolean => mayBeClaude(this.#resolveModel(model));
+
+  #resolveModel(model: string | null): string {
+    return resolveModelId(dropForeignModel(model, this.#settings.baseUrl), this.selfHostedModel);
+  }
 
   get selfHostedModel() {
     return this.#settings.selfHostedModel;
@@ -93,7 +96,7 @@ export class AnthropicExecutor implements Executor {
     onEvent: (event: ExecutorEvent) => void,
   ): Promise<ExecutorOutcome> {
     const { limits, signal, confine, noteChannel } = context;
-    onEvent({ type: 'model', name: resolveModelId(context.specialist.model, this.#settings.selfHostedModel) });
+    onEvent({ type: 'model', name: this.#resolveModel(context.specialist.model) });
     const requestFile = join(context.folder, 'order.json');
     await writeFreshFile(requestFile, JSON.stringify(this.#buildRequest(context, proxy)));
     const input = await openInputPipe(join(context.folder, 'input'));
@@ -137,7 +140,7 @@ export class AnthropicExecutor implements Executor {
     return {
       baseUrl: url,
       pass: sessionToken,
-      model: resolveModelId(specialist.model, this.#settings.selfHostedModel),
+      model: this.#resolveModel(specialist.model),
       effort: specialist.effort,
       specialist: specialist.prompt,
       tools: specialist.tools === null ? null : [...specialist.tools],

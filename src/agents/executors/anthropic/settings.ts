@@ -21,7 +21,7 @@ export function anthropicSettings(env: Environment) {
   };
 }
 
-const defaultModel = 'claude-sonnet-5-6';
+export const defaultModel = 'claude-sonnet-5-6';
 
 /** Maps the model aliases that specialists use (the same as in Claude Code) to current model ids. */
 const modelIdByAlias: Readonly<Record<string, string>> = {

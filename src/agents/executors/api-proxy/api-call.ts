@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { type EnvHttpProxyAgent, request as send } from 'undici';
+import { statusOfNetworkError } from '../outages.ts';
 import type { CallEstimate } from './estimate.ts';
 import { proxyMarkerHeader, stripHopByHopHeaders } from './headers.ts';
 import type { MeteredCall } from './meter.ts';
@@ -53,7 +54,9 @@ export async function forwardCall(request: IncomingMessage, response: ServerResp
     if (result instanceof Error) {
       if (signal.aborted) metering?.meterEntry.report(metering.estimate.estimateUsage(estimateOutputTokens()));
       const [status, type, message] = describeRequestError(result, call);
-      call.onResponse?.({ status, headers: {}, errorBody: JSON.stringify({ error: { type, message } }) });
+      // The proxy's own abort says nothing about the API.
+      if (!signal.aborted)
+        call.onResponse?.({ status, headers: {}, errorBody: JSON.stringify({ error: { type, message } }) });
       return sendProxyError(response, status, type, message);
     }
     const { statusCode, headers: upstreamHeaders, body: upstreamBody } = result as Awaited<ReturnType<typeof send>>;
@@ -64,6 +67,9 @@ export async function forwardCall(request: IncomingMessage, response: ServerResp
     try {
       await pipeResponse(upstreamBody, response, observer, clientMonitor);
       isComplete = true;
+    } catch (error) {
+      if (!signal.aborted && statusCode < 400) call.onResponse?.({ status: 500, headers: {}, errorBody: '' });
+      throw error;
     } finally {
       observer?.end(isComplete ? (metering?.estimate.worstCase.outputTokens ?? 0) : estimateOutputTokens());
     }
@@ -83,22 +89,8 @@ function describeRequestError(
   if (Object.values(headers).some((value) => invalidHeaderChars.test(value)))
     return [401, 'authentication_error', 'the key contains characters that no key has'];
   const { code } = error as { code?: unknown };
-  // Report an outage (502) only for a failure to connect. A dropped connection is no outage: the agent's request may
-  // have caused it, and would cause it again in every attempt.
-  const status = typeof code === 'string' && connectionErrorCodes.has(code) ? 502 : 500;
-  return [status, 'api_error', `${new URL(url).host} cannot be reached: ${causeMessageOf(error)}`];
+  return [statusOfNetworkError(code), 'api_error', `${new URL(url).host} cannot be reached: ${causeMessageOf(error)}`];
 }
-
-const connectionErrorCodes: ReadonlySet<string> = new Set([
-  'ECONNREFUSED',
-  'ENOTFOUND',
-  'EAI_AGAIN',
-  'ENETUNREACH',
-  'EHOSTUNREACH',
-  'ENETDOWN',
-  'ETIMEDOUT',
-  'UND_ERR_CONNECT_TIMEOUT',
-]);
 
 /**
  * Forwards each chunk as it arrives. The observer sees the chunk first, so a call is always metered before the agent
@@ -166,6 +158,7 @@ function observeResponse(
     report: metering.meterEntry.report,
     priceUsage: metering.estimate.priceUsage,
     estimateUsage: metering.estimate.estimateUsage,
+    onServerError: (errorStatus) => onResponse({ status: errorStatus, headers: {}, errorBody: '' }),
   });
 }
 

@@ -1,29 +1,15 @@
 import { z } from 'zod';
 import { oneLine } from '../../../base/lines.ts';
 import { parseJsonAs } from '../../../base/parse-json.ts';
+import { usageLimitCause } from '../../../protocol/causes.ts';
 import { type WallMs, wallMs } from '../../../protocol/values/ids.ts';
 import type { ExecutorOutcome } from '../executor.ts';
+import { isServerError, outageOutcome } from '../outages.ts';
+import { claudeWindowOf } from '../usage-windows.ts';
 import type { UpstreamResponse, UpstreamResponseListener } from './api-call.ts';
 
 type QuotaOutcome = Extract<ExecutorOutcome, { type: 'quota' }>;
 type FailedOutcome = Extract<ExecutorOutcome, { type: 'failed' }>;
-
-/**
- * The HTTP statuses of an API that is overloaded, in maintenance or unreachable. 500 and 504 are excluded, because a
- * particular request can cause them, and would cause them again in every attempt.
- */
-const outageStatuses: ReadonlySet<number> = new Set([502, 503, 529]);
-export const isOutageStatus = (status: number | null): boolean => status !== null && outageStatuses.has(status);
-
-/**
- * Builds the outcome for an API outage. The type `quota` covers every reason why a model is unavailable. The task does
- * not fail: it moves to another agent or PC, or is retried later.
- */
-export const outageOutcome = (reason: string): QuotaOutcome => ({
-  type: 'quota',
-  until: null,
-  why: { code: 'api-down', said: oneLine(reason, 300) },
-});
 
 /**
  * A call that the API refused because of this PC's login, credit or rate limit. `resetsAt` is null if the API gave no
@@ -31,6 +17,8 @@ export const outageOutcome = (reason: string): QuotaOutcome => ({
  */
 export interface RefusedCall {
   readonly resetsAt: WallMs | null;
+  /** Set if the limit covers only this model family. */
+  readonly family?: string;
 }
 
 /** Maximum time that the peer pauses if the agent reports a reset time that the API has not confirmed. */
@@ -100,8 +88,10 @@ export function detectRefusal({ status, headers, errorBody }: UpstreamResponse, 
       return { resetsAt: null };
     case 403:
       return parseApiError(errorBody) === null ? null : { resetsAt: null };
-    case 429:
-      return { resetsAt: rateLimitResetOf(headers, now) };
+    case 429: {
+      const { family } = claudeWindowOf(headers['anthropic-ratelimit-unified-representative-claim']);
+      return { resetsAt: rateLimitResetOf(headers, now), ...(family && { family }) };
+    }
     default:
       return null;
   }
@@ -145,9 +135,7 @@ function parseSeconds(header: UpstreamResponse['headers'][string]): number | nul
  */
 export class RefusalTracker {
   #lastRefusal: RefusedCall | null = null;
-  /** Whether the last response indicated an outage. */
-  #isApiDown = false;
-
+  #lastStatus = 0;
   #nonRetryableRefusal: QuotaOutcome | null = null;
   readonly #abortController = new AbortController();
 
@@ -160,7 +148,7 @@ export class RefusalTracker {
     this.#nonRetryableRefusal ??= detectNonRetryableRefusal(response, wallNow());
     if (this.#nonRetryableRefusal !== null) this.#abortController.abort();
     this.#lastRefusal = detectRefusal(response, wallNow()) ?? this.#lastRefusal;
-    this.#isApiDown = isOutageStatus(response.status);
+    this.#lastStatus = response.status;
   };
 
   /** When the limit behind the last refusal resets. Null if unknown, or if nothing was refused. */
@@ -173,15 +161,21 @@ export class RefusalTracker {
     outcome: Outcome | QuotaOutcome | FailedOutcome,
   ): Outcome | ExecutorOutcome {
     if (this.#nonRetryableRefusal !== null && outcome.type !== 'finished') return this.#nonRetryableRefusal;
-    if (isFailed(outcome)) return this.#isApiDown ? outageOutcome(outcome.reason) : outcome;
+    if (isFailed(outcome))
+      return isServerError(this.#lastStatus) && !outcome.isFinal
+        ? outageOutcome(outcome.reason, this.#lastStatus)
+        : outcome;
     // `no-executor` means that the agent's CLI is unusable. That cause does not involve the API, so it needs no
     // confirmation.
     if (!isQuota(outcome) || outcome.why.code === 'no-executor') return outcome;
     const { until, why } = outcome;
     if (this.#lastRefusal === null)
       return { type: 'failed', reason: `${'said' in why ? why.said : why.code}; but the API has refused nothing` };
-    if (this.#lastRefusal.resetsAt !== null || until === null) return { ...outcome, until: this.#lastRefusal.resetsAt };
-    return { ...outcome, until: wallMs(Math.min(until, wallNow() + maxUnconfirmedPauseMs)) };
+    const { resetsAt, family = null } = this.#lastRefusal;
+    const isUsageLimit = why.code === 'usage-limit' || why.code === 'model-limit';
+    const confirmed = { ...outcome, why: isUsageLimit ? usageLimitCause(why.said, family) : why };
+    if (resetsAt !== null || until === null) return { ...confirmed, until: resetsAt };
+    return { ...confirmed, until: wallMs(Math.min(until, wallNow() + maxUnconfirmedPauseMs)) };
   }
 }
 

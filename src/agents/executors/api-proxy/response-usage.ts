@@ -20,11 +20,20 @@ const messageSchema = z.object({ model: modelSchema, usage: apiUsageSchema });
 type Message = z.infer<typeof messageSchema>;
 const messageStartSchema = z.object({ message: messageSchema });
 const messageDeltaSchema = z.object({ usage: apiUsageSchema });
+const streamErrorSchema = z.object({ error: z.object({ type: z.string() }) });
+
+const statusByStreamError: ReadonlyMap<string, number> = new Map([
+  ['api_error', 500],
+  ['timeout_error', 504],
+  ['overloaded_error', 529],
+]);
 
 export interface UsageCallbacks {
   readonly report: (usage: Usage) => void;
   readonly priceUsage: (model: string, reported: ApiUsage) => Usage;
   readonly estimateUsage: (outputTokens: number) => Usage;
+  /** Called if a stream that began with the status 200 ends with a server error. */
+  readonly onServerError?: (status: number) => void;
 }
 
 /**
@@ -54,7 +63,7 @@ export function createSseReader(
   return (chunk) => parser.feed(decoder.decode(chunk, { stream: true }));
 }
 
-function createStreamObserver({ report, priceUsage, estimateUsage }: UsageCallbacks): ResponseObserver {
+function createStreamObserver({ report, priceUsage, estimateUsage, onServerError }: UsageCallbacks): ResponseObserver {
   let message: Message | null = null;
   let isFinalUsageKnown = false;
   const onMessageStart = (startMessage: Message | undefined): void => {
@@ -68,11 +77,16 @@ function createStreamObserver({ report, priceUsage, estimateUsage }: UsageCallba
     isFinalUsageKnown = true;
     report(priceUsage(message.model, message.usage));
   };
+  const onError = (type = ''): void => {
+    // After an error, the API bills only the usage that it has already reported, so do not estimate.
+    isFinalUsageKnown = true;
+    const status = statusByStreamError.get(type);
+    if (status !== undefined) onServerError?.(status);
+  };
   const onChunk = createSseReader(maxEventLength, ({ event, data }) => {
     if (event === 'message_start') onMessageStart(parseJsonAs(messageStartSchema, data)?.message);
     else if (event === 'message_delta') onMessageDelta(parseJsonAs(messageDeltaSchema, data)?.usage);
-    // After an error, the API bills only the usage that it has already reported, so do not estimate.
-    else if (event === 'error') isFinalUsageKnown = true;
+    else if (event === 'error') onError(parseJsonAs(streamErrorSchema, data)?.error.type);
   });
   const end = (maxOutputTokens: number): void => {
     if (isFinalUsageKnown) return;

@@ -1,4 +1,10 @@
-import { costLimitOf, type ExecutorContext, type ExecutorEvent, type ExecutorOutcome } from '../executor.ts';
+import {
+  costLimitOf,
+  type ExecutorContext,
+  type ExecutorEvent,
+  type ExecutorOutcome,
+  failedOutcome,
+} from '../executor.ts';
 import { inspectServer } from '../model-server.ts';
 import type { SelfHostedModel } from '../self-hosted-model.ts';
 import type { ApiProxyOptions } from './api-proxy.ts';
@@ -55,12 +61,19 @@ export async function runMetered(
   const proxy = await startApiProxy({ ...proxyOptions, meter, onOwnRefusal });
   try {
     const contextTokens = server?.contextTokens ?? null;
-    return meter.adjustOutcome(await run({ proxy, meter, contextTokens, hasRefusedCall: () => hasRefused }));
+    const outcome = await run({ proxy, meter, contextTokens, hasRefusedCall: () => hasRefused });
+    return meter.adjustOutcome(selfHostedModel === null ? outcome : blameTask(outcome));
   } finally {
     await proxy.close();
     meter.finalize();
   }
 }
+
+/** A self-hosted server answers 500 if its model or template cannot handle a request. Waiting would not help. */
+const blameTask = (outcome: ExecutorOutcome): ExecutorOutcome =>
+  outcome.type === 'quota' && outcome.mayBeTaskFault && outcome.why.code === 'api-down'
+    ? failedOutcome(outcome.why.said)
+    : outcome;
 
 /**
  * Like `runMetered`, but for Anthropic's Messages API. If the agent reports a usage limit, also checks that the API

@@ -1,13 +1,15 @@
-import { claudeFamilies, modelNameVariableOf } from '../../../base/agents/profiles.ts';
+import { modelNameVariableOf } from '../../../base/agents/profiles.ts';
+import { claudeFamilies } from '../../../protocol/values/attempt/model-family.ts';
 import { unknownModelWarning } from '../../specialists/known-names.ts';
 import type { Specialist } from '../../specialists/specialist.ts';
-import { type SelfHostedModel, selectModel } from '../self-hosted-model.ts';
+import { dropForeignModel, type SelfHostedModel, selectModel } from '../self-hosted-model.ts';
 
 /** The user's own `model` setting is not used: it is often Opus, which would raise the bill of unattended work. */
-const defaultModel = 'sonnet';
+export const defaultModel = 'sonnet';
 
 interface ModelSettings {
   readonly selfHostedModel: SelfHostedModel | null;
+  readonly baseUrl: string | null;
   /** The user's values of `modelNameVariables`. */
   readonly modelNames: Readonly<Record<string, string>>;
 }
@@ -15,14 +17,14 @@ interface ModelSettings {
 /** Returns the value of the CLI's `--model`. `keptModel` is the model of a conversation that was handed over. */
 export function chooseClaudeModel(
   { model, isModelBuiltIn }: Pick<Specialist, 'model' | 'isModelBuiltIn'>,
-  { selfHostedModel, modelNames }: ModelSettings,
+  { selfHostedModel, modelNames, baseUrl }: ModelSettings,
   keptModel: string | null = null,
 ): string {
   const renamedFamily = claudeFamilies.find(
     (family) => model?.includes(family) && modelNameVariableOf(family) in modelNames,
   );
   const requested = keptModel ?? (isModelBuiltIn ? renamedFamily : null) ?? model;
-  const selected = selectModel(requested, selfHostedModel);
+  const selected = selectModel(dropForeignModel(requested, baseUrl), selfHostedModel);
   return selected === null || selected === 'inherit' ? defaultModel : selected;
 }
 
@@ -43,7 +45,7 @@ export const modelAliasEnv = ({ selfHostedModel, modelNames }: ModelSettings): R
 /** A gateway that has its own name for the model of the user's terminal may not know the CLI's name for `model`. */
 export function findGatewayModelWarning(
   model: string,
-  settings: ModelSettings & { readonly baseUrl: string | null; readonly terminalModel: string | null },
+  settings: ModelSettings & { readonly terminalModel: string | null },
 ): string | null {
   const { baseUrl, terminalModel } = settings;
   const hasOwnNames = baseUrl !== null && terminalModel !== null && unknownModelWarning(terminalModel) !== null;

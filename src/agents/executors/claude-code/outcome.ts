@@ -1,9 +1,11 @@
 import { oneLine } from '../../../base/lines.ts';
+import { usageLimitCause } from '../../../protocol/causes.ts';
 import { type WallMs, wallMs } from '../../../protocol/values/ids.ts';
 import { describeTimeout, formatLastOutput, type TimedCommandExit } from '../../../sandbox/limits/time-limits.ts';
-import { findSpendingOutcome, isOutageStatus, outageOutcome } from '../api-proxy/refusals.ts';
+import { findSpendingOutcome } from '../api-proxy/refusals.ts';
 import type { LaunchOutcome } from '../cli/driver.ts';
 import { failedOutcome, type RunLimits } from '../executor.ts';
+import { isServerError, outageOutcome, statusOfNetworkError } from '../outages.ts';
 import type { ResultEvent } from './output/events.ts';
 import type { ClaudeTranscript } from './output/transcript.ts';
 import { type ClaudeLogin, isBilled } from './settings.ts';
@@ -11,7 +13,10 @@ import { type ClaudeLogin, isBilled } from './settings.ts';
 /** Everything that is known about one launch of the Claude Code CLI after it has ended. */
 export interface EndedClaudeLaunch {
   readonly exit: TimedCommandExit;
-  readonly transcript: Pick<ClaudeTranscript, 'result' | 'turn' | 'apiError' | 'isLoginRejected' | 'planLimit'>;
+  readonly transcript: Pick<
+    ClaudeTranscript,
+    'result' | 'turn' | 'apiError' | 'connectionCode' | 'isLoginRejected' | 'planLimit'
+  >;
   readonly stderrTail: readonly string[];
   readonly limits: RunLimits;
   readonly login: ClaudeLogin;
@@ -69,7 +74,10 @@ function outcomeOfError(result: ResultEvent, launch: EndedClaudeLaunch): LaunchO
     return { type: 'quota', until: null, why: { code: 'no-credit', said: message } };
   }
   if (status === 429 || transcript.apiError === 'rate_limit') return usageLimitOutcome(message, launch);
-  if (isOutageStatus(status) && !isBilled(launch.login)) return outageOutcome(message);
+  // With a key, only what the API proxy has seen counts as an outage.
+  const serverStatus =
+    status ?? (transcript.apiError === 'server_error' ? statusOfNetworkError(transcript.connectionCode) : 0);
+  if (isServerError(serverStatus) && !isBilled(launch.login)) return outageOutcome(message, serverStatus);
   if (result.subtype === 'error_max_turns') return failedOutcome(`the agent was not done after ${limits.turns} turns`);
   if (result.subtype === 'error_max_budget_usd') return failedOutcome(`the agent's budget is spent (${message})`);
   if (result.terminal_reason === 'prompt_too_long') return { type: 'no-session', reason: message };
@@ -89,7 +97,7 @@ function usageLimitOutcome(
   return {
     type: 'quota',
     until: resetsAt ?? wallMs(now + defaultPauseMs),
-    why: { code: 'usage-limit', said: message },
+    why: usageLimitCause(message, planLimit?.family ?? null),
   };
 }
 

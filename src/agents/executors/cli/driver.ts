@@ -4,8 +4,8 @@ import type { Task } from '../../../protocol/record.ts';
 import { existingBranchOf } from '../../../protocol/task/source.ts';
 import { AwakeClock } from '../../../sandbox/limits/awake-clock.ts';
 import { describeTimeout } from '../../../sandbox/limits/time-limits.ts';
-import { outageOutcome } from '../api-proxy/refusals.ts';
 import { type ExecutorContext, type ExecutorEvent, type ExecutorOutcome, failedOutcome } from '../executor.ts';
+import { isServerError, outageOutcome } from '../outages.ts';
 import { restartText } from '../restart-text.ts';
 import { Launches } from './launches.ts';
 import { maxProgressLength, meshLogEvent } from './output.ts';
@@ -27,8 +27,8 @@ export type LaunchOutcome =
   | { readonly type: 'rejected'; readonly reason: string }
   /** The vendor has refused the conversation under its usage policy. */
   | { readonly type: 'refused'; readonly reason: string }
-  /** A transient API failure. Resume the conversation after at least `minDelayMs`. */
-  | { readonly type: 'again'; readonly reason: string; readonly minDelayMs: number; readonly isOutage: boolean };
+  /** A transient API failure with this HTTP status. Resume the conversation after at least `minDelayMs`. */
+  | { readonly type: 'again'; readonly reason: string; readonly minDelayMs: number; readonly status: number };
 
 /** An agent CLI that `driveAgent` can launch, resume and retry. */
 export interface DrivableAgent {
@@ -120,7 +120,9 @@ export async function driveAgent(
         case 'again': {
           const delayMs = Math.max(delaysMs.shift() ?? Infinity, outcome.minDelayMs);
           if (delayMs >= limits.wallMs - clock.tick())
-            return (outcome.isOutage ? outageOutcome : failedOutcome)(outcome.reason);
+            return isServerError(outcome.status)
+              ? outageOutcome(outcome.reason, outcome.status)
+              : failedOutcome(outcome.reason);
           onEvent(meshLogEvent(`${outcome.reason}; trying again`));
           await delay(delayMs, undefined, { signal }).catch(() => {});
           if (signal.aborted) return { type: 'interrupted' };

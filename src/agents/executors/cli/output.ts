@@ -2,6 +2,7 @@ import { isAbsolute, relative } from 'node:path';
 import { clip } from '../../../base/lines.ts';
 import { wallMs } from '../../../protocol/values/ids.ts';
 import type { ExecutorEvent, ExecutorOutcome, UnusableReason } from '../executor.ts';
+import type { WindowScope } from '../usage-windows.ts';
 
 export const maxProgressLength = 300;
 const maxLogLineLength = 64 * 1024;
@@ -66,8 +67,14 @@ export function declineRun(
   return { type: 'quota', until: null, why: { code: 'no-executor', fixes: [...fixes] } };
 }
 
-export const subscriptionUsageEvent = (usedPercent: number, resetsAtSeconds?: number | null): ExecutorEvent => ({
+export const subscriptionUsageEvent = (
+  usedPercent: number,
+  resetsAtSeconds: number | null | undefined,
+  { minutes, family }: WindowScope,
+): ExecutorEvent => ({
   type: 'plan',
+  ...(minutes && { minutes }),
+  ...(family && { family }),
   usedPercent,
   resetsAt: resetsAtSeconds == null ? null : wallMs(Math.ceil(resetsAtSeconds * 1_000)),
 });

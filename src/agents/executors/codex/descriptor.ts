@@ -8,6 +8,7 @@ import { readCodexSettings } from './settings.ts';
 export const codexDescriptor: AgentDescriptor = {
   ...codexProfile,
   isAutoCandidate: true,
+  vendor: 'openai',
   createExecutor: ({ env, prices }) => new CodexExecutor(readCodexSettings(env), prices),
   findAccount: findCodexAccount,
   conversations: codexConversations,

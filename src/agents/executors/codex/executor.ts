@@ -1,5 +1,6 @@
 import { codexProfile } from '../../../base/agents/profiles.ts';
 import { run as runProgram } from '../../../base/processes/run.ts';
+import { isClaudeModel } from '../../../protocol/values/attempt/model-family.ts';
 import { wallMs } from '../../../protocol/values/ids.ts';
 import { createStderrTail, runWithTimeLimits } from '../../../sandbox/limits/time-limits.ts';
 import { PriceList } from '../api-proxy/prices.ts';
@@ -253,16 +254,21 @@ export class CodexExecutor implements Executor {
   }
 }
 
-const usageEvents = ({ tokens: { input, output }, limitWindows }: SessionLog): readonly ExecutorEvent[] => [
+const usageEvents = ({
+  tokens: { input, output },
+  limitWindows,
+  limitFamily,
+}: SessionLog): readonly ExecutorEvent[] => [
   { type: 'usage', inputTokens: input, outputTokens: output, costUsd: null },
-  ...limitWindows.map(({ used_percent, resets_at }) => subscriptionUsageEvent(used_percent, resets_at)),
+  ...limitWindows.map(({ used_percent, resets_at, window_minutes: minutes }) =>
+    subscriptionUsageEvent(used_percent, resets_at, { minutes, family: limitFamily }),
+  ),
 ];
 
 /** Returns warnings about the specialist's settings that Codex cannot honor. */
 function specialistWarnings({ specialist: { model, tools, disallowedTools } }: ExecutorContext): readonly string[] {
-  const isClaudeModel = model !== null && model !== 'inherit' && toCodexModel(model) === null;
   return [
-    ...(isClaudeModel
+    ...(isClaudeModel(model)
       ? [`Codex uses its own default model, because the specialist's ${model} is one of Claude's`]
       : []),
     ...((tools === null || tools.some((tool) => tool.startsWith('Bash'))) && !disallowedTools.includes('Bash')

@@ -1,16 +1,14 @@
 import { z } from 'zod';
 import { parseJsonAs } from '../../../base/parse-json.ts';
 import { type Effort, Efforts } from '../../../protocol/values/attempt/effort.ts';
-
-/** Matches Claude's model aliases, and ids such as `claude-opus-5-6`. */
-const claudeModelPattern = /^(?:sonnet|opus|haiku|fable|best|opusplan|default)(?:\[1m\])?$|claude/i;
+import { isClaudeModel } from '../../../protocol/values/attempt/model-family.ts';
 
 /**
  * Maps a specialist's model to a Codex model. Returns null (the CLI's default) for Claude models, because specialists
  * are often written for Claude.
  */
 export const toCodexModel = (model: string | null): string | null =>
-  model === null || model === 'inherit' || claudeModelPattern.test(model) ? null : model;
+  model === null || model === 'inherit' || isClaudeModel(model) ? null : model;
 
 /** The settings in the user's config.toml that belong to the model named there. A wrong value is left out. */
 export const ownModelSchema = z.object({

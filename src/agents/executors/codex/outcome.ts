@@ -1,9 +1,10 @@
 import { oneLine } from '../../../base/lines.ts';
+import { usageLimitCause } from '../../../protocol/causes.ts';
 import { type WallMs, wallMs } from '../../../protocol/values/ids.ts';
 import { describeTimeout, formatLastOutput, type TimedCommandExit } from '../../../sandbox/limits/time-limits.ts';
-import { isOutageStatus, outageOutcome } from '../api-proxy/refusals.ts';
 import type { LaunchOutcome } from '../cli/driver.ts';
 import { type ExecutorOutcome, failedOutcome, type RunLimits } from '../executor.ts';
+import { isServerError, outageOutcome } from '../outages.ts';
 import type { CodexTranscript } from './output/transcript.ts';
 import type { OpenAiError } from './responses-api.ts';
 import type { SessionLog } from './session-log.ts';
@@ -14,7 +15,7 @@ export interface CodexExit {
   readonly exit: TimedCommandExit;
   readonly transcript: Pick<CodexTranscript, 'turnEnd' | 'report' | 'hasStarted'>;
   /** Null if the CLI has written no session log. */
-  readonly sessionLog: Pick<SessionLog, 'failureReason' | 'resetsAtSeconds'> | null;
+  readonly sessionLog: Pick<SessionLog, 'failureReason' | 'resetsAtSeconds' | 'limitFamily'> | null;
   /** The last API error that the API proxy saw. Null if there was none, or if the CLI called the API directly. */
   readonly apiError: OpenAiError | null;
   readonly stderrTail: readonly string[];
@@ -62,11 +63,9 @@ function apiKeyErrorOutcome(codexExit: CodexExit): LaunchOutcome | null {
   const { status, code, retryAfterSeconds } = apiError;
   if (policyCodes.has(code ?? '')) return { type: 'refused', reason: failureMessage(codexExit) };
   if (status === 400 && code !== 'model_not_found') return { type: 'rejected', reason: failureMessage(codexExit) };
-  if (isOutageStatus(status) && (retryAfterSeconds ?? 0) > maxRetryAfterSeconds)
-    return outageOutcome(failureMessage(codexExit));
-  return status === 429 || status >= 500
-    ? retryOutcome(codexExit, isOutageStatus(status), (retryAfterSeconds ?? 0) * 1_000)
-    : null;
+  if (isServerError(status) && (retryAfterSeconds ?? 0) > maxRetryAfterSeconds)
+    return outageOutcome(failureMessage(codexExit), status);
+  return status === 429 || status >= 500 ? retryOutcome(codexExit, status, (retryAfterSeconds ?? 0) * 1_000) : null;
 }
 
 /** The API's codes for a refusal by policy. The CLI's session log has the same names. */
@@ -101,7 +100,7 @@ export function toQuotaOutcome(apiError: OpenAiError, now: WallMs): ExecutorOutc
     return {
       type: 'quota',
       until: wallMs(Math.ceil(resetsAtSeconds * 1_000)),
-      why: { code: 'usage-limit', said: excerpt },
+      why: usageLimitCause(excerpt, apiError.family ?? null),
     };
   if (status !== 429 || retryAfterSeconds === null || retryAfterSeconds <= maxRetryAfterSeconds) return null;
   return { type: 'quota', until: wallMs(now + retryAfterSeconds * 1_000), why: { code: 'usage-limit', said: excerpt } };
@@ -120,7 +119,7 @@ function storedLoginErrorOutcome(codexExit: CodexExit): LaunchOutcome | null {
   if (name === 'usage_limit_exceeded') {
     const until =
       sessionLog.resetsAtSeconds === null ? defaultResetAt : wallMs(Math.ceil(sessionLog.resetsAtSeconds * 1_000));
-    return { type: 'quota', until, why: { code: 'usage-limit', said: excerpt } };
+    return { type: 'quota', until, why: usageLimitCause(excerpt, sessionLog.limitFamily) };
   }
   // Retry later: the login is reread for each run, and the user may have renewed it by then.
   if (name === 'unauthorized' || status === 401 || status === 403)
@@ -133,28 +132,25 @@ function storedLoginErrorOutcome(codexExit: CodexExit): LaunchOutcome | null {
   // The CLI has no name for most answers with the status 400. Only for those, its message is the bare body.
   const isBadRequest = name === 'bad_request' || (name === 'other' && excerpt.startsWith('{'));
   if (isBadRequest || status === 400) return { type: 'rejected', reason: excerpt };
-  const isTransient = transientReasons.has(name) || status === 429 || (status !== null && status >= 500);
-  return isTransient
-    ? retryOutcome(codexExit, isOutageStatus(status) || (status === null && outageReasons.has(name)))
-    : null;
+  const isTransient = statusByTransientReason.has(name) || status === 429 || isServerError(status ?? 0);
+  return isTransient ? retryOutcome(codexExit, status ?? statusByTransientReason.get(name) ?? 500) : null;
 }
 
-const transientReasons = new Set([
-  'server_overloaded',
-  'internal_server_error',
-  'http_connection_failed',
-  'response_stream_connection_failed',
-  'response_stream_disconnected',
+/** The statuses that the CLI's names for transient errors stand for, if the session log has none. */
+const statusByTransientReason: ReadonlyMap<string, number> = new Map([
+  ['server_overloaded', 503],
+  ['http_connection_failed', 502],
+  ['internal_server_error', 500],
+  ['response_stream_connection_failed', 500],
+  ['response_stream_disconnected', 500],
+  ['response_too_many_failed_attempts', 500],
 ]);
 
-/** The transient errors that prove an API outage. An agent's own requests can cause the other transient errors. */
-const outageReasons = new Set(['server_overloaded', 'http_connection_failed']);
-
-const retryOutcome = (codexExit: CodexExit, isOutage: boolean, minDelayMs = 0): LaunchOutcome => ({
+const retryOutcome = (codexExit: CodexExit, status: number, minDelayMs = 0): LaunchOutcome => ({
   type: 'again',
   reason: failureMessage(codexExit),
   minDelayMs,
-  isOutage,
+  status,
 });
 
 /** Returns the failure message. Prefers the API's message, which is more detailed than the CLI's. */

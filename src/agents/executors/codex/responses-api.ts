@@ -5,6 +5,7 @@ import type { ApiDialect } from '../api-proxy/api-proxy.ts';
 import { speedOfTier } from '../api-proxy/api-usage.ts';
 import { createSseReader, type ResponseObserver, type UsageCallbacks } from '../api-proxy/response-usage.ts';
 import { epochSecondsSchema, tokenCountSchema } from '../number-schemas.ts';
+import { codexFamilyOf } from '../usage-windows.ts';
 
 /** An error response from OpenAI's API. */
 export interface OpenAiError {
@@ -19,6 +20,8 @@ export interface OpenAiError {
    * plan.
    */
   readonly resetsAtSeconds: number | null;
+  /** Set if that limit covers only this model family. */
+  readonly family?: string;
 }
 
 /** Maximum length of a server-sent event. It is large because the last event repeats the model's entire output. */
@@ -72,8 +75,10 @@ export class ResponsesApi implements ApiDialect {
   lastError: OpenAiError | null = null;
 
   /** Records an HTTP error response in `lastError`. */
-  readonly recordError: UpstreamResponseListener = ({ status, headers: { 'retry-after': retryAfter }, errorBody }) => {
+  readonly recordError: UpstreamResponseListener = ({ status, headers, errorBody }) => {
     if (status < 400) return;
+    const { 'retry-after': retryAfter, 'x-codex-active-limit': limitId = 'codex' } = headers;
+    const family = codexFamilyOf(headers[`x-${String(limitId).replaceAll('_', '-')}-limit-name`]);
     const retryAfterSeconds =
       typeof retryAfter === 'string' && /^\d{1,9}$/.test(retryAfter) ? Number(retryAfter) : null;
     const {
@@ -88,6 +93,7 @@ export class ResponsesApi implements ApiDialect {
       message,
       retryAfterSeconds,
       resetsAtSeconds,
+      ...(family && { family }),
     };
   };
 

@@ -2,15 +2,26 @@ import { closeSync, constants, fstatSync, openSync, readSync } from 'node:fs';
 import { z } from 'zod';
 import { parseJsonAs } from '../../../base/parse-json.ts';
 import { epochSecondsSchema, tokenCountSchema } from '../number-schemas.ts';
+import { codexFamilyOf } from '../usage-windows.ts';
 
-const limitWindowSchema = z.object({ used_percent: z.number(), resets_at: epochSecondsSchema.nullish() });
+const limitWindowSchema = z.object({
+  used_percent: z.number(),
+  window_minutes: z.int().positive().nullable().catch(null),
+  resets_at: epochSecondsSchema.nullish(),
+});
 
 const tokenCountEventSchema = z.object({
   type: z.literal('token_count'),
   info: z
     .object({ total_token_usage: z.object({ input_tokens: tokenCountSchema, output_tokens: tokenCountSchema }) })
     .nullish(),
-  rate_limits: z.object({ primary: limitWindowSchema.nullish(), secondary: limitWindowSchema.nullish() }).nullish(),
+  rate_limits: z
+    .object({
+      limit_name: z.string().nullable().catch(null),
+      primary: limitWindowSchema.nullish(),
+      secondary: limitWindowSchema.nullish(),
+    })
+    .nullish(),
 });
 
 /**
@@ -59,6 +70,8 @@ export class SessionLog {
   resetsAtSeconds: number | null = null;
   /** The usage limit windows of the subscription plan, as last reported. */
   limitWindows: readonly z.infer<typeof limitWindowSchema>[] = [];
+  /** The model family that those windows cover. Null if they cover the account. */
+  limitFamily: string | null = null;
   model: string | null = null;
   readonly #file: string;
   #offset = 0;
@@ -79,6 +92,7 @@ export class SessionLog {
     log.failureReason = null;
     log.resetsAtSeconds = null;
     log.limitWindows = [];
+    log.limitFamily = null;
     log.model = null;
     return log;
   }
@@ -141,6 +155,7 @@ export class SessionLog {
     this.#totalTokens = { input, output };
     const limits = [event.rate_limits?.primary, event.rate_limits?.secondary].flatMap((limit) => limit ?? []);
     this.limitWindows = limits;
+    this.limitFamily = codexFamilyOf(event.rate_limits?.limit_name);
     const resetTimes = limits.flatMap(({ used_percent, resets_at }) => (used_percent >= 100 ? (resets_at ?? []) : []));
     this.resetsAtSeconds = resetTimes.length === 0 ? null : Math.max(...resetTimes);
   }

@@ -119,6 +119,8 @@ export function taskHandlers(
       const { task, title } = identify(requireTask(service, id));
       return { ...(await service.sendCommand({ type: 'adopt', task })), task, title };
     },
+    ignoreHours: ({ id }) =>
+      service.sendCommand({ type: 'ignore-hours', task: identify(requireTask(service, id)).task }),
     dismiss: async ({ id }) => {
       const task = foundTaskJson(service.view(), requireTask(service, id, findTaskToRetry));
       const refusal = findDismissRefusal(task);

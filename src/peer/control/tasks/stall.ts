@@ -4,6 +4,7 @@ import type { Cause } from '../../../protocol/causes.ts';
 import type { Advert } from '../../../protocol/mesh/hello.ts';
 import type { PeerView, Stall, TaskView } from '../../core/step/io.ts';
 import { needsAgent } from '../../core/worker/availability.ts';
+import { willBid } from '../../core/worker/model-waits.ts';
 
 /**
  * Returns the task's stall: the reason why no PC takes the task. The mesh reports a stall only after several seconds
@@ -26,12 +27,17 @@ export function predictStall({ task, state, stalled }: TaskView, peers: readonly
 export function refreshStall({ task, state, stalled, answers }: TaskView, peers: readonly PeerView[]): Stall | null {
   if (stalled?.type !== 'declined' || answers.length === 0) return stalled;
   if (stalled.declined[0]?.why.code === 'claimed') return stalled;
+  const isModelAwaited = answers.some(({ answer }) => willBid(answer));
   const answersByPeer = new Map(answers.map(({ peer, answer }) => [peer, answer]));
   const declines = peers.flatMap(({ advert }) => {
     const previousAnswer = answersByPeer.get(advert.peer);
     const stillValidDecline =
       previousAnswer?.type === 'decline' && isStillValid(previousAnswer.why, advert) ? previousAnswer : null;
-    const currentDecline = predictDecline(advert, task.body, needsAgent({ task, state })) ?? stillValidDecline;
+    const predicted = predictDecline(advert, task.body, needsAgent({ task, state }));
+    // A family's limit outlasts a busy slot, and the PC itself corrects that decline when the limit ends.
+    const isLimited = stillValidDecline?.why.code === 'model-limit';
+    const lacksAwaitedModel = stillValidDecline?.why.code === 'no-model' && isModelAwaited;
+    const currentDecline = isLimited || lacksAwaitedModel ? stillValidDecline : (predicted ?? stillValidDecline);
     return currentDecline === null ? [] : [{ name: advert.name, decline: currentDecline }];
   });
   return declines.length === 0 ? stalled : { type: 'declined', declined: groupDeclines(declines) };
@@ -44,6 +50,6 @@ const isStillValid = (why: Cause, advert: Advert): boolean =>
 /** Decline reasons that also appear in adverts. The current advert overrides an earlier decline with such a reason. */
 const advertisedCauses: ReadonlySet<Cause['code']> = new Set<Cause['code']>([
   ...(['busy', 'draining', 'paused', 'no-capacity', 'no-executor', 'agent-fails'] as const),
-  ...(['login-rejected', 'no-credit', 'usage-limit', 'api-down', 'daily-budget', 'mesh-budget'] as const),
+  ...(['login-rejected', 'no-credit', 'usage-limit', 'api-down', 'daily-budget', 'mesh-budget', 'off-hours'] as const),
   ...(['no-token', 'token-rejected', 'clock-skew'] as const),
 ]);

@@ -29,6 +29,7 @@ const maxBackoffDoublings = 3;
 export interface BufferedAnswer {
   readonly attempt: number;
   readonly answer: BidAnswer;
+  readonly isCorrection?: true | undefined;
 }
 
 /**
@@ -211,7 +212,7 @@ export class Seats {
     if (seat === undefined) return this.#requestMissingRecord(from, message.task, step);
     if (this.#isSuperseded(message.task)) return this.#deps.registers.sendSummary(from, message.task, step);
     if (!seat.bidAnswers.has(from) && !this.#makeRoomForAnswer(seat)) return;
-    seat.bidAnswers.set(from, { attempt: message.attempt, answer: message.answer });
+    seat.bidAnswers.set(from, { attempt: message.attempt, answer: message.answer, isCorrection: message.isCorrection });
     this.scheduleTurn(message.task, step);
   }
 
@@ -344,7 +345,9 @@ export class Seats {
     const { membership } = this.#deps;
     const isBackOnline = (peer: PeerId): boolean => membership.isConnected(peer) && !membership.isLeaving(peer);
     if (entry.answers.some(({ peer, answer }) => isDrainingDecline(answer) && isBackOnline(peer))) return true;
-    return [...seat.bidAnswers].some(([peer, { answer }]) => answer.type === 'bid' && membership.isConnected(peer));
+    return [...seat.bidAnswers].some(
+      ([peer, { answer, isCorrection }]) => (answer.type === 'bid' || isCorrection) && membership.isConnected(peer),
+    );
   }
 
   /**

@@ -12,8 +12,8 @@ import type { StoredPeer, StoredState } from '../step/stored.ts';
  */
 const maxKnownPeers = 1_000;
 
-/** A peer's software version is reported for this long after the peer was last seen. */
-const versionTtlMs = 30 * 24 * 3_600_000;
+/** A peer's software version and its budget for the mesh count for this long after the peer was last seen. */
+const advertTtlMs = 30 * 24 * 3_600_000;
 const dayMs = 24 * 3_600_000;
 /**
  * When the first key change creates the member list, only peers seen within this duration become members. Other peers
@@ -21,6 +21,11 @@ const dayMs = 24 * 3_600_000;
  */
 const membershipTtlMs = 365 * dayMs;
 const maxRecentPeers = 200;
+
+export interface MeshBudget {
+  readonly peer: PeerId;
+  readonly usd: number;
+}
 
 /** A stored peer. Its `heardAt` is when the peer was last seen, rounded down to the day. */
 type KnownPeer = Omit<StoredPeer, 'peer'>;
@@ -32,9 +37,12 @@ type KnownPeer = Omit<StoredPeer, 'peer'>;
 export class KnownPeers {
   /** Ordered by last advert, most recent last. Peers not seen since this peer started come first, by id. */
   readonly #peers: Map<PeerId, KnownPeer>;
+  /** Nearly every step asks for the budgets, so they have an index. */
+  #withBudget: readonly (readonly [PeerId, KnownPeer])[];
 
   constructor({ peers }: Pick<StoredState, 'peers'>) {
     this.#peers = new Map(peers.map(({ peer, ...fields }) => [peer, fields]));
+    this.#withBudget = this.#findPeersWithBudget();
   }
 
   get size(): number {
@@ -58,9 +66,20 @@ export class KnownPeers {
   versions(now: WallMs): readonly (readonly [PeerId, string])[] {
     return [...this.#peers]
       .flatMap(([peer, { version, heardAt = 0 }]) =>
-        version === undefined || now - heardAt >= versionTtlMs ? [] : [[peer, version] as const],
+        version === undefined || now - heardAt >= advertTtlMs ? [] : [[peer, version] as const],
       )
       .sort(([a], [b]) => compareStrings(a, b));
+  }
+
+  /** Returns the `meshDailyBudgetUsd` of the other peers seen in the last 30 days, online or not. */
+  meshBudgets(now: WallMs): readonly MeshBudget[] {
+    return this.#withBudget.flatMap(([peer, { meshBudgetUsd: usd = 0, heardAt = 0 }]) =>
+      now - heardAt < advertTtlMs ? { peer, usd } : [],
+    );
+  }
+
+  #findPeersWithBudget(): readonly (readonly [PeerId, KnownPeer])[] {
+    return [...this.#peers].filter(([, { meshBudgetUsd }]) => meshBudgetUsd !== undefined);
   }
 
   /**
@@ -88,14 +107,24 @@ export class KnownPeers {
    * persisted immediately, so that a crash cannot lose it. A lost peer could be locked out, because the first key
    * change builds the member list from these records.
    */
-  recordAdvert({ peer, name, addresses, version, notes }: Advert, step: Step): void {
+  recordAdvert({ peer, name, addresses, version, notes, spentToday }: Advert, step: Step): void {
     const previous = this.#peers.get(peer);
     const heardAt = wallMs(step.wallMs - (step.wallMs % dayMs));
-    const fields = { name, addresses, version, heardAt, supportsNotes: notes === true };
+    const meshBudgetUsd = spentToday?.meshBudgetUsd;
+    const fields = {
+      name,
+      addresses,
+      version,
+      heardAt,
+      supportsNotes: notes === true,
+      ...(meshBudgetUsd !== undefined && { meshBudgetUsd }),
+    };
     const evicted = setBounded(this.#peers, peer, fields, maxKnownPeers);
-    if (addresses.length > 0 && !isSameRecord(previous, fields)) {
+    const hasBudget = (meshBudgetUsd ?? previous?.meshBudgetUsd) !== undefined;
+    if (hasBudget) this.#withBudget = this.#findPeersWithBudget();
+    if ((addresses.length > 0 || hasBudget) && !isSameRecord(previous, fields)) {
       const record = { kind: 'peer', peer, ...fields } as const;
-      if (previous === undefined) step.persist(record);
+      if (previous === undefined || previous.meshBudgetUsd !== meshBudgetUsd) step.persist(record);
       else step.persistLazily(record);
     }
     if (evicted !== undefined) step.persistLazily({ kind: 'forget-peer', peer: evicted[0] });
@@ -107,6 +136,7 @@ const isSameRecord = (a: KnownPeer | undefined, b: KnownPeer): boolean =>
   a.name === b.name &&
   a.version === b.version &&
   a.heardAt === b.heardAt &&
+  a.meshBudgetUsd === b.meshBudgetUsd &&
   a.supportsNotes === b.supportsNotes &&
   a.addresses.length === b.addresses.length &&
   a.addresses.every((address, index) => address === b.addresses[index]);

@@ -1,4 +1,10 @@
-import { type Advert, type Hello, predatesClaims, supportedProtocols } from '../../../protocol/mesh/hello.ts';
+import {
+  type Advert,
+  fitAdvert,
+  type Hello,
+  predatesClaims,
+  supportedProtocols,
+} from '../../../protocol/mesh/hello.ts';
 import type { Gossip } from '../../../protocol/messages.ts';
 import { stripNoteText, type TaskState } from '../../../protocol/state.ts';
 import { compareStrings } from '../../../protocol/values/compare-strings.ts';
@@ -14,7 +20,7 @@ import {
 import type { CoreConfig, LostPeerView, PeerClock, PeerView } from '../step/io.ts';
 import type { Step } from '../step/step.ts';
 import type { StoredState } from '../step/stored.ts';
-import type { Spending } from '../worker/spending.ts';
+import type { Spending } from '../worker/funds/spending.ts';
 import { findFreeName, KnownPeers } from './known-peers.ts';
 import { LostPeers } from './lost-peers.ts';
 import { buildRoster, directSendSizeLimit, type PollerCandidate, type Roster } from './roster.ts';
@@ -455,7 +461,7 @@ export class Membership {
   #makeAdvert(status: AdvertStatus, sentAt: WallMs): Advert {
     const { self, incarnation, specialties, capacity, sandbox, version } = this.#config;
     const noGitHub = this.#config.noGitHub?.() ?? null;
-    return {
+    return fitAdvert({
       peer: self,
       name: status.name,
       incarnation,
@@ -480,7 +486,7 @@ export class Membership {
       version,
       sentAt,
       addresses: this.#addresses(),
-    };
+    });
   }
 }
 

@@ -15,6 +15,7 @@ import type { Progress, RankedAnswer, TaskHistoryEvent } from '../../../protocol
 import type { Draft } from '../../../protocol/task/draft.ts';
 import type { Repository } from '../../../protocol/task/repository.ts';
 import type { Timing } from '../../../protocol/timing.ts';
+import type { AgentModels } from '../../../protocol/values/attempt/model-family.ts';
 import type { Note } from '../../../protocol/values/attempt/notes.ts';
 import type {
   BlobId,
@@ -181,6 +182,8 @@ export type Command =
   | { readonly type: 'pause'; readonly until?: WallMs }
   /** Accept work again. Clears the usage limits, which may have been lifted, and what makes this PC unfit. */
   | { readonly type: 'resume' }
+  /** Work on this task also outside the working hours, because a user waits for it at this PC. */
+  | { readonly type: 'ignore-hours'; readonly task: TaskId }
   /** Start work on this repository's issues automatically. Replaces an earlier watch of the same repository. */
   | { readonly type: 'watch'; readonly watch: Watch }
   | { readonly type: 'unwatch'; readonly key: WatchKey }
@@ -227,7 +230,8 @@ export type Reply =
   | { readonly type: 'has-quorum' }
   | { readonly type: 'spent' }
   | { readonly type: 'paused' }
-  | { readonly type: 'resumed' }
+  /** Outside the working hours, `worksUntil` is set if they were lifted, and otherwise `offHoursUntil`. */
+  | { readonly type: 'resumed'; readonly worksUntil?: WallMs; readonly offHoursUntil?: WallMs }
   | { readonly type: 'watched' }
   | { readonly type: 'too-many-watches' }
   | { readonly type: 'unwatched' }
@@ -291,7 +295,13 @@ export type PeerEvent =
       readonly question?: string;
     };
 
-export interface Agent {
+/** One stretch of a PC's `workingHours`. */
+export interface WorkingPeriod {
+  readonly start: WallMs;
+  readonly end: WallMs;
+}
+
+export interface Agent extends AgentModels {
   readonly name: string;
   /** Identifies the provider account. Peers with the same account share its usage limits. */
   readonly account?: string | null;
@@ -326,6 +336,8 @@ export interface CoreConfig {
    * to the whole mesh and relies on what other peers report.
    */
   readonly budgets: { readonly dailyUsd: number | null; readonly meshDailyUsd: number | null };
+  /** Returns the present stretch of working hours, or else the next one. Absent if this PC always works. */
+  readonly workingPeriodAt?: ((now: WallMs) => WorkingPeriod) | undefined;
   /** The name of the sandbox that confines agents here, or null if there is none. */
   readonly sandbox?: string | null;
   /** The secret from which claims get their names. Absent if this peer neither reads nor writes claims. */
@@ -415,7 +427,10 @@ export interface SpendView {
   readonly here: DaySpend;
   /** Total for the mesh, including what other peers reported for the same day. */
   readonly meshUsd: number;
+  /** `meshDailyUsd` is the lowest budget of any member. */
   readonly budgets: CoreConfig['budgets'];
+  /** The PC whose setting that is, and the PCs that are too old to obey it. */
+  readonly meshBudget?: { readonly setBy: PeerId; readonly ignoredBy: readonly PeerId[] };
 }
 
 /** A watched repository, and the peer that polls it, or null if no live peer can read it. */

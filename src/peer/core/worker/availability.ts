@@ -1,3 +1,4 @@
+import type { AgentChoice } from '../../../election/placement/choose-agent.ts';
 import { decline } from '../../../election/placement/eligibility.ts';
 import { isMovedWork, workMovesOf } from '../../../election/placement/work-moves.ts';
 import type { AgentReport } from '../../../protocol/agent.ts';
@@ -10,12 +11,12 @@ import { formatRepository } from '../../../protocol/task/repository.ts';
 import { type PeerId, type TaskId, type WallMs, wallMs } from '../../../protocol/values/ids.ts';
 import { isRecheck } from '../../../protocol/values/task-key.ts';
 import type { Membership } from '../mesh/membership.ts';
-import type { CoreConfig } from '../step/io.ts';
+import type { CoreConfig, Reply } from '../step/io.ts';
 import type { Step } from '../step/step.ts';
 import type { CatalogueEntry } from '../tasks/catalogue.ts';
 import { findClockSkew } from '../tasks/task-time.ts';
 import { AgentHealth } from './agent-health.ts';
-import type { Funds } from './funds.ts';
+import type { Funds } from './funds/funds.ts';
 
 /** How long this peer declines a repository that it could not work on. Transient causes use `transientBackoffMs`. */
 const repositoryBackoffMs = 10 * 60_000;
@@ -52,21 +53,34 @@ export class Availability {
     this.#funds = funds;
   }
 
-  /** Returns why this peer takes no new work and until when, or null if it is available. */
-  unavailability(now: WallMs, needsAgent = true): Advert['unavailable'] {
+  /** Returns why this peer starts no agent and until when, whatever the task. Returns null if it is available. */
+  unavailability(now: WallMs): Advert['unavailable'] {
+    return this.pcObstacle ?? this.#healthObstacle ?? this.#funds.unavailability(now);
+  }
+
+  /** Why this peer takes no attempt, not even one that needs no agent. */
+  get pcObstacle(): Advert['unavailable'] {
     const { executor } = this.#config;
     if (this.#isDraining) return { until: null, why: { code: 'draining' } };
     if (this.#pause !== null) return { until: this.#pause.until, why: { code: 'paused' } };
-    if ('fixes' in executor)
-      return { until: null, why: { code: 'no-executor', fixes: executor.fixes.slice(0, maxSuggestedFixes) } };
-    if (!needsAgent) return null;
+    if (!('fixes' in executor)) return null;
+    return { until: null, why: { code: 'no-executor', fixes: executor.fixes.slice(0, maxSuggestedFixes) } };
+  }
+
+  get #healthObstacle(): Advert['unavailable'] {
     const { fault } = this.#health;
-    return fault === null ? this.#funds.unavailability(now) : { until: null, why: fault };
+    return fault && { until: null, why: fault };
+  }
+
+  /** Returns the agent that would run the task now, or why none would. */
+  chooseAgent(task: Task, acceptsSubstitute: boolean, now: WallMs): AgentChoice {
+    const { agent, obstacle } = this.#funds.chooseFor(task, acceptsSubstitute, now);
+    return { agent, obstacle: this.pcObstacle ?? this.#healthObstacle ?? obstacle };
   }
 
   /** Returns a decline if this peer cannot bid now, regardless of the task's requirements. */
-  findObstacle(entry: CatalogueEntry, now: WallMs): Decline | null {
-    const unavailability = this.unavailability(now, needsAgent(entry));
+  findObstacle(entry: CatalogueEntry, choice: AgentChoice, now: WallMs): Decline | null {
+    const unavailability = needsAgent(entry) ? choice.obstacle : this.pcObstacle;
     if (unavailability !== null) return decline(unavailability.why, unavailability.until);
     const clockSkew = findClockSkew(entry.task.body.repository, this.#config);
     if (clockSkew !== null) return decline(clockSkew);
@@ -133,12 +147,22 @@ export class Availability {
     this.#pause = { until };
   }
 
-  resume(step: Step): void {
+  /** A user who clears a pause or a limit may not want work by day, so that command leaves the working hours alone. */
+  resume(step: Step): Extract<Reply, { type: 'resumed' }> {
+    const now = step.wallMs;
+    const wasBlocked =
+      (this.pcObstacle ?? this.#healthObstacle) !== null ||
+      this.#backoffByRepository.size > 0 ||
+      this.#funds.hasLimits(now);
     this.#pause = null;
     this.#backoffByRepository.clear();
     this.#lastBackoffMsByRepository.clear();
     this.#health.reset();
     this.#funds.clearLimits(step);
+    const { hours } = this.#funds;
+    const worksUntil = wasBlocked || this.#funds.isOverBudget(now) ? null : hours.lift(now);
+    const offHoursUntil = hours.findLimit(now)?.until;
+    return { type: 'resumed', ...(worksUntil && { worksUntil }), ...(offHoursUntil && { offHoursUntil }) };
   }
 
   drain(): void {

@@ -16,7 +16,7 @@ import type {
   OrphanQueries,
   SalvageQueries,
 } from '../step/claim-events.ts';
-import type { CoreConfig } from '../step/io.ts';
+import type { CoreConfig, Reply } from '../step/io.ts';
 import type { Step } from '../step/step.ts';
 import { hasPendingCancel } from '../step/stored.ts';
 import type { Catalogue, CatalogueEntry } from '../tasks/catalogue.ts';
@@ -25,7 +25,9 @@ import type { WatchEntries } from '../watches/entries.ts';
 import type { Watches } from '../watches/watches.ts';
 import { type Availability, needsAgent } from './availability.ts';
 import { adjustBidForEarlierWork } from './earlier-work.ts';
+import type { Funds } from './funds/funds.ts';
 import type { AssignmentTerms } from './jobs.ts';
+import { type ModelWaits, willBid } from './model-waits.ts';
 import { toWaitingTask, type WaitingTask, WaitingTasks } from './waiting-tasks.ts';
 import type { WorkMover } from './work-mover.ts';
 import type { Worker } from './worker.ts';
@@ -46,6 +48,8 @@ interface BidderDeps {
   readonly membership: Membership;
   readonly worker: Worker;
   readonly availability: Availability;
+  readonly funds: Funds;
+  readonly modelWaits: ModelWaits;
   readonly mover: WorkMover;
   readonly claims: ClaimQueries;
   readonly salvage: SalvageQueries;
@@ -100,15 +104,16 @@ export class Bidder implements BidQueries {
     const now = step.wallMs;
     const { config, catalogue, availability, mover, claims, locator, watches } = this.#deps;
     const entry = catalogue.get(task);
-    if (entry === undefined) return { mayStart: false, mayRunAgent: false, mustTest: false, needsClaim: false };
+    if (entry === undefined) return { mayStart: false, agent: null, mustTest: false, needsClaim: false };
     const refusal =
       watches.findDecline(entry.task.body.repository, config) ??
       mover.findDecline(entry, now) ??
       locator.findDecline(entry, attempt, step);
+    const { agent, obstacle } = availability.chooseAgent(entry.task, this.#mayUseAnyModel(entry), now);
+    const isAvailable = (needsAgent(entry) ? obstacle : availability.pcObstacle) === null;
     return {
-      mayStart:
-        availability.unavailability(now, needsAgent(entry)) === null && refusal === null && !hasPendingCancel(entry),
-      mayRunAgent: availability.unavailability(now) === null,
+      mayStart: isAvailable && refusal === null && !hasPendingCancel(entry),
+      agent: obstacle === null ? agent : null,
       mustTest: availability.mustTest(entry.task),
       needsClaim: claims.needsClaim(entry.task, step.monoMs),
       ...locator.jobFieldsFor(entry, attempt, step.monoMs),
@@ -207,12 +212,15 @@ export class Bidder implements BidQueries {
   /** Clears the bid state of a task that was assigned to any peer or has ended. */
   clearBids(task: TaskId): void {
     this.#waiting.clearBids(task);
+    this.#deps.modelWaits.forget(task);
     this.#deps.availability.forget(task);
   }
 
   removeTask(task: TaskId): void {
     this.#answeredTasks.delete(task);
     this.#waiting.remove(task);
+    this.#deps.modelWaits.forget(task);
+    this.#deps.funds.removeTask(task);
     this.#deps.availability.forget(task);
   }
 
@@ -226,21 +234,26 @@ export class Bidder implements BidQueries {
   }
 
   /** A run without funds leaves work that needs an agent. Unless that work has been moved, this is an ordinary limit. */
-  explainLackOfFunds({ id, body }: Task, report: AgentReport, step: Step): AgentReport {
-    const state = this.#deps.catalogue.get(id)?.state;
+  explainLackOfFunds(task: Task, report: AgentReport, step: Step): AgentReport {
+    const state = this.#deps.catalogue.get(task.id)?.state;
     const lacksFunds = report.type === 'refused' && report.why.code === 'work-moved' && report.why.needsAgent;
-    if (!lacksFunds || state === undefined || isMovedWork(body, state)) return report;
-    const { until = null, why = { code: 'other' } } = this.#deps.availability.unavailability(step.wallMs) ?? {};
+    if (!lacksFunds || state === undefined || isMovedWork(task.body, state)) return report;
+    const { obstacle } = this.#deps.availability.chooseAgent(task, false, step.wallMs);
+    const { until = null, why = { code: 'other' } } = obstacle ?? {};
     return { type: 'quota', until, why, costUsd: null };
   }
 
   /** Bids again if a pause, a usage limit or a backoff has expired, or if a periodic check is due. */
   refresh(step: Step): void {
     const { config, catalogue, availability } = this.#deps;
+    this.#correctDeclines(step);
     // These tasks wait only as long as another PC may take them.
     const waitsForOtherPc =
       availability.hasUntestableRepository ||
-      (this.#freeSlots > 0 && catalogue.waitingTasks().some(({ task, state }) => isMovedWork(task.body, state)));
+      (this.#freeSlots > 0 &&
+        catalogue
+          .waitingTasks()
+          .some(({ task, state }) => isMovedWork(task.body, state) || task.body.model !== undefined));
     const isDue =
       step.monoMs - this.#refreshedAt >= (waitsForOtherPc ? config.timing.stallThresholdMs : recheckIntervalMs);
     const haveWatchesChanged = this.#seenWatches !== this.#deps.watches.entries;
@@ -256,10 +269,11 @@ export class Bidder implements BidQueries {
     this.#waiting.dropPendingBids();
   }
 
-  resume(step: Step): void {
-    this.#deps.availability.resume(step);
+  resume(step: Step): Reply {
+    const reply = this.#deps.availability.resume(step);
     this.#deps.mover.withdrawFaults(() => true, step);
     this.scheduleBids(step);
+    return reply;
   }
 
   drain(): void {
@@ -276,9 +290,38 @@ export class Bidder implements BidQueries {
   }
 
   #canBid({ wallMs }: Step): boolean {
-    const { config, catalogue, availability } = this.#deps;
-    if (config.role !== 'peer' || availability.unavailability(wallMs, false) !== null) return false;
-    return availability.unavailability(wallMs) === null || !catalogue.waitingTasks().every(needsAgent);
+    const { config, catalogue, availability, funds } = this.#deps;
+    if (config.role !== 'peer' || availability.pcObstacle !== null) return false;
+    if (availability.unavailability(wallMs) === null) return true;
+    return catalogue.waitingTasks().some((entry) => !needsAgent(entry) || funds.hours.isExempt(entry.task.id));
+  }
+
+  /** A PC that has bid only for the checks or for a routine merge leaves an agent's work to a PC with the task's model. */
+  #mayUseAnyModel(entry: CatalogueEntry): boolean {
+    return (
+      needsAgent(entry) || isMovedWork(entry.task.body, entry.state) || this.#deps.membership.livePeers().length < 2
+    );
+  }
+
+  #correctDeclines(step: Step): void {
+    const { config, catalogue, funds } = this.#deps;
+    if (config.role !== 'peer') return;
+    const hasLimits = funds.hasLimits(step.wallMs);
+    for (const entry of catalogue.waitingTasks()) {
+      const { task, state, stalled } = entry;
+      const showsLimit = stalled?.some(({ why }) => why.code === 'model-limit');
+      if (stalled === null || !(hasLimits || showsLimit || task.body.model !== undefined)) continue;
+      const answer = this.#computeAnswer(entry, step);
+      if (answer.type === 'bid' || !this.#deps.modelWaits.takeCorrection(entry, answer, step.monoMs)) continue;
+      const attempt = state.attemptsStarted + 1;
+      step.sendAll(this.#likelyLeaders(task.id), {
+        type: 'answer',
+        task: task.id,
+        attempt,
+        answer,
+        isCorrection: true,
+      });
+    }
   }
 
   /** Computes this peer's bid or decline for a task, ignoring other waiting tasks. */
@@ -293,14 +336,19 @@ export class Bidder implements BidQueries {
     const claimed = claims.findObstacle(entry.task, entry.state.attemptsStarted + 1, step);
     if (claimed !== null) return decline(claimed);
     const { noAccess, warm } = config.fitness(body.repository);
+    const choice = availability.chooseAgent(
+      entry.task,
+      this.#deps.modelWaits.acceptsSubstitute(entry, step.monoMs),
+      now,
+    );
     const obstacle =
       watches.findDecline(body.repository, config) ??
-      availability.findObstacle(entry, now) ??
+      availability.findObstacle(entry, choice, now) ??
       (noAccess && decline(noAccess)) ??
       mover.findDecline(entry, now) ??
       locator.findDecline(entry, entry.state.attemptsStarted + 1, step);
     const refusal = findDecline(body.requires, { specialties, capacity, running: worker.runningCount }, obstacle);
-    if (refusal !== null) return refusal;
+    if (refusal !== null) return this.#findMissingModel(entry, refusal, now) ?? refusal;
     const bid = createBid(body.requires.specialties, {
       isUnfit: mover.isUnfit(body, now),
       specialties,
@@ -308,7 +356,15 @@ export class Bidder implements BidQueries {
       idleCores: this.#idleCores,
       warm,
     });
-    return salvage.isHere(entry) ? { ...bid, score: 1 } : adjustBidForEarlierWork(bid, body, config);
+    return salvage.isHere(entry) ? { ...bid, score: 1 } : adjustBidForEarlierWork(bid, body, config.self, choice.agent);
+  }
+
+  /** A busy or limited PC that would only substitute the model must not make the other PCs wait for it. */
+  #findMissingModel(entry: CatalogueEntry, refusal: Decline, now: WallMs): Decline | null {
+    const { funds, membership } = this.#deps;
+    if (entry.task.body.model === undefined || !willBid(refusal) || !needsAgent(entry)) return null;
+    const why = funds.chooseFor(entry.task, false, now).obstacle?.why;
+    return why?.code === 'no-model' && membership.livePeers().length > 1 ? decline(why) : null;
   }
 
   #shortlist(tasks: readonly WaitingTask[], step: Step): readonly WaitingTask[] {
@@ -316,12 +372,17 @@ export class Bidder implements BidQueries {
       .otherAdverts()
       .filter(({ running, capacity }) => running < capacity)
       .map((advert) => ({ advert, specialties: advert.specialties, freeSlots: advert.capacity - advert.running }));
-    const { salvage, locator } = this.#deps;
+    const { salvage, locator, funds } = this.#deps;
     // Like moved work, salvaged work has had its turn in the queue. And another side waits only so long (C9).
     const goesFirst = ({ entry }: WaitingTask): boolean =>
       salvage.isHere(entry) || locator.goesFirst(entry, step.monoMs);
+    const toQueued = (task: WaitingTask): WaitingTask => {
+      const deferredAt = funds.deferredAt(task.entry.task, step.wallMs);
+      if (deferredAt !== null) return { ...task, deferredAt };
+      return goesFirst(task) ? { ...task, isMoved: true } : task;
+    };
     return shortlist({
-      tasks: tasks.map((task) => (goesFirst(task) ? { ...task, isMoved: true } : task)),
+      tasks: tasks.map(toQueued),
       self: { specialties: this.#deps.config.specialties, freeSlots: this.#freeSlots },
       others,
       mayBid: ({ entry }) => this.#computeAnswer(entry, step).type === 'bid',

@@ -1,30 +1,23 @@
-import { decline } from '../../../election/placement/eligibility.ts';
-import type { BidAnswer } from '../../../protocol/coordination/bids.ts';
+import type { AgentNeed } from '../../../election/placement/choose-agent.ts';
+import type { Bid } from '../../../protocol/coordination/bids.ts';
 import type { TaskBody } from '../../../protocol/record.ts';
 import { handoverOf } from '../../../protocol/task/source.ts';
-import type { CoreConfig } from '../step/io.ts';
+import type { PeerId } from '../../../protocol/values/ids.ts';
 
-export function adjustBidForEarlierWork(answer: BidAnswer, body: TaskBody, { self, executor }: CoreConfig): BidAnswer {
-  if (answer.type !== 'bid' || 'fixes' in executor) return answer;
+/** `agent` is the agent that would run the task here. */
+export function adjustBidForEarlierWork(bid: Bid, body: TaskBody, self: PeerId, agent: string | null): Bid {
   // Bid the maximum: the preceding task's unsaved work exists only on this PC.
-  if (body.unsavedWork?.peer === self) return { ...answer, score: 1 };
-  const sessionExecutor = sessionExecutorOf(body);
-  const canResume = [executor, ...(executor.next ?? [])].some(({ name }) => name === (sessionExecutor ?? name));
-  const handover = handoverOf(body);
-  if (!canResume && handover?.session != null) {
-    return decline({
-      code: 'no-executor',
-      fixes: [`only ${sessionExecutor} continues this conversation: add it to --executor`],
-    });
-  }
+  if (body.unsavedWork?.peer === self) return { ...bid, score: 1 };
   // Another PC may be able to continue the branch's conversation.
-  if (!canResume) return { ...answer, score: 0 };
+  if (agent !== (sessionOf(body)?.agent ?? agent)) return { ...bid, score: 0 };
   // Bid the minimum for work that a user handed over from this PC, because the user is about to shut the PC down.
-  return handover !== null && body.submitter === self && body.savedWork === undefined
-    ? { ...answer, score: 0 }
-    : answer;
+  const isLeaving = handoverOf(body) !== null && body.submitter === self && body.savedWork === undefined;
+  return isLeaving ? { ...bid, score: 0 } : bid;
 }
 
-/** Returns the executor that holds the conversation which the task continues, or null if it continues none. */
-export const sessionExecutorOf = (body: TaskBody): string | null =>
-  handoverOf(body)?.session ?? body.savedSession?.checkpoint.session ?? null;
+/** Returns the agent that holds the conversation which the task continues, or null if it continues none. */
+export function sessionOf(body: TaskBody): AgentNeed['session'] {
+  const handedOver = handoverOf(body)?.session ?? null;
+  const agent = handedOver ?? body.savedSession?.checkpoint.session ?? null;
+  return agent === null ? null : { agent, isRequired: handedOver !== null && body.unsavedWork === undefined };
+}

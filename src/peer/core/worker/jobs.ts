@@ -7,13 +7,14 @@ import type { SalvageQueries } from '../step/claim-events.ts';
 import type { Step } from '../step/step.ts';
 import type { CatalogueEntry } from '../tasks/catalogue.ts';
 import { savedWorkOf } from '../tasks/saved-work.ts';
-import type { Funds } from './funds.ts';
+import type { Funds } from './funds/funds.ts';
 import type { WorkMover } from './work-mover.ts';
 
-/** Whether a newly assigned attempt may start, may run an agent, and must be able to run the tests. */
+/** Whether a newly assigned attempt may start, which agent it may run, and whether it must be able to run the tests. */
 export interface AssignmentTerms extends Pick<Job, 'mustRestore'> {
   readonly mayStart: boolean;
-  readonly mayRunAgent: boolean;
+  /** Null if no agent may run. */
+  readonly agent: string | null;
   readonly mustTest: Job['mustTest'];
   /** If set, the agent starts only once the run holds its claim. */
   readonly needsClaim: boolean;
@@ -48,7 +49,7 @@ export class Jobs {
       attempt,
       publication,
       saved: salvaged?.saved ?? savedWorkOf(assignedEntry),
-      ...this.#funds.allocate(run, task, earlierCostUsd, terms.mayRunAgent, step),
+      ...this.#funds.allocate(run, task, earlierCostUsd, terms.agent, step),
       earlierCostUsd,
       mustTest: terms.mustTest,
       ...(terms.mustRestore && { mustRestore: true }),

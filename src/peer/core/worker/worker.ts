@@ -13,7 +13,7 @@ import type { CoreConfig, InputOf } from '../step/io.ts';
 import type { Step } from '../step/step.ts';
 import type { Catalogue, CatalogueEntry } from '../tasks/catalogue.ts';
 import type { Replication } from './checkpoint-replicator.ts';
-import type { Funds } from './funds.ts';
+import type { Funds } from './funds/funds.ts';
 import { type AssignmentTerms, Jobs } from './jobs.ts';
 import { Reporter } from './reporter.ts';
 import { checkRunStatus, createRun, finalCostOf, lastCostOf, type Run, toClaimant, toRunEnd } from './run.ts';
@@ -207,6 +207,8 @@ export class Worker implements RunQueries {
         return;
       case 'reserve':
       case 'extra-usage':
+      case 'quota-window':
+      case 'turn-finished':
       case 'afresh':
         return;
       case 'heard':

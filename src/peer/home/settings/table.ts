@@ -79,7 +79,7 @@ export const settings = {
     }),
     flag: executorFlag,
     description:
-      'A main agent and its [fallbacks](../guides/costs.md#fall-back-to-another-agent). Replaces `executor`.',
+      'A main agent and its [fallbacks](../guides/models.md#fall-back-to-another-agent). Replaces `executor`.',
   },
   command: {
     type: t.text('a command line', 10_000),
@@ -92,12 +92,12 @@ export const settings = {
   model: {
     type: t.model,
     ifUnset: 'that of the specialist, or of the agent',
-    description: 'The default [model](../guides/agents.md#choose-the-model) for agents on this PC.',
+    description: 'The default [model](../guides/models.md#choose-the-default-model) for agents on this PC.',
   },
   effort: {
     type: t.oneOf(Efforts),
     ifUnset: 'that of the specialist, or of the agent',
-    description: 'The default [reasoning effort](../guides/agents.md#choose-the-model) of models on this PC.',
+    description: 'The default [reasoning effort](../guides/models.md#choose-the-default-model) of models on this PC.',
   },
   personal: {
     type: t.list(
@@ -116,7 +116,7 @@ export const settings = {
     type: { schema: (z) => z.number().min(0).max(99), expected: 'a number from 0 to 99, such as 20' },
     default: 0,
     description:
-      'The percentage of your subscription that is [reserved for you](../guides/costs.md#reserve-part-of-your-subscription).',
+      'The percentage of your subscription that is [reserved for you](../guides/models.md#reserve-part-of-your-subscription).',
   },
   dailyBudgetUsd: {
     type: t.usd,
@@ -130,7 +130,13 @@ export const settings = {
   meshDailyBudgetUsd: {
     type: t.usd,
     ifUnset: 'no limit',
-    description: 'The daily budget of all PCs together. Running attempts can exceed this budget.',
+    description:
+      'The daily budget of all PCs together. The lowest setting on any PC binds every PC. Running attempts can exceed this budget.',
+  },
+  workingHours: {
+    type: t.dailyHours,
+    ifUnset: 'all day',
+    description: 'The [hours in which this PC starts agents](../guides/models.md#work-only-at-night), in local time.',
   },
   modelPrices: {
     type: t.modelPrices,

@@ -2,6 +2,7 @@ import type { z } from 'zod';
 import { parseDurationMs } from '../../../base/duration.ts';
 import { parseUsd } from '../../../base/user-input/amount.ts';
 import { parseList } from '../../../base/user-input/list.ts';
+import { parseWorkingHours } from '../../../base/user-input/working-hours.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 import { modelNameHint, modelPattern, namePattern, specialtyPattern } from '../../../protocol/values/names.ts';
 import { parseHttpAddress, toMultiaddr } from '../address.ts';
@@ -92,6 +93,11 @@ export const specialty: SettingType<string> = {
 };
 
 export const model = matching(modelPattern, modelNameHint);
+
+export const dailyHours: SettingType<string> = {
+  schema: (z) => z.string().refine((text) => parseWorkingHours(text) !== null),
+  expected: 'a range of local time, such as "22:00-07:00" or "10pm-7am"',
+};
 
 export const duration: SettingType<string> = {
   schema: (z) => z.string().refine((text) => parseDurationMs(text) !== null),

@@ -3,8 +3,11 @@ import { majorityOf } from '../../../election/majority.ts';
 import type { Cause } from '../../../protocol/causes.ts';
 import type { TakeoverWait } from '../../../protocol/coordination/takeover.ts';
 import { defaultTiming } from '../../../protocol/timing.ts';
+import { transientAgentCauses } from '../../../protocol/values/attempt/transient-causes.ts';
+import { compareStrings } from '../../../protocol/values/compare-strings.ts';
 import type { TaskJson } from '../../task-json.ts';
 import { joinWords, type StallInfo, stallText } from '../cause-text.ts';
+import { adviseOnAgentWait } from '../models/model-text.ts';
 import { adviseOnSpecialties } from './specialty-hint.ts';
 
 /**
@@ -26,7 +29,8 @@ export function formatWaitReason(waiting: StallInfo, isShort = false): string {
  */
 const transientCauses: readonly Cause['code'][] = [
   ...(['unreachable', 'rate-limit', 'mirror-in-use', 'memory-full', 'work-moved', 'claimed'] as const),
-  ...(['busy', 'draining', 'usage-limit', 'api-down', 'daily-budget', 'mesh-budget', 'other', 'newer'] as const),
+  ...(['busy', 'draining', 'no-model', 'other', 'newer'] as const),
+  ...transientAgentCauses,
 ];
 
 export const needsUserAction = (cause: Cause): boolean =>
@@ -66,6 +70,20 @@ export function isWaitingForUser({ waiting }: Pick<TaskJson, 'waiting'>): boolea
   );
 }
 
+/** Returns the limit, outage or budget that ends first. Returns nothing if the task only waits for a busy PC. */
+export function findAgentWait({ declined }: Extract<TaskJson['waiting'], { type: 'declined' }>) {
+  if (declined.some(({ why }) => why.code === 'busy')) return undefined;
+  return declined
+    .filter(({ why }) => transientAgentCauses.includes(why.code))
+    .sort((a, b) => compareStrings(a.until ?? '', b.until ?? ''))[0];
+}
+
+/** Says what a person can do about the cause that `findAgentWait` returns. `id` stands in the commands. */
+export function adviseOnWait(waiting: TaskJson['waiting'], id: string): string | null {
+  const wait = waiting?.type === 'declined' ? findAgentWait(waiting) : undefined;
+  return wait ? adviseOnAgentWait(wait.why, (model) => `run \`peer retry ${id} --model ${model}\``) : null;
+}
+
 /** Explains why a task is waiting and how to fix it. Returns null if it is not waiting. */
 export function explainWait({ id, repository, requires, waiting, electors }: TaskJson): string | null {
   if (waiting === null) return null;
@@ -76,6 +94,8 @@ export function explainWait({ id, repository, requires, waiting, electors }: Tas
   const why = waiting.declined[0]?.why;
   if (why?.code === 'claimed' && why.by !== undefined)
     return `${reason}. If that PC is asleep or off, its claim expires after ${defaultTiming.claimTtlMs / 60_000} minutes.`;
+  const advice = adviseOnWait(waiting, id.slice(0, 8));
+  if (advice !== null) return `${reason}. ${advice}`;
   if (why?.code !== 'requires') return reason;
   if (why.isByWatch)
     return `${reason}. Start a peer that offers ${joinWords(why.missing, 'and')}, or run \`peer watch --repo ${sanitizeLine(repository)} --no-requires\`.`;

@@ -5,6 +5,7 @@ import { visibleText } from '../../../forge/text/issue-text.ts';
 import { isApproval } from '../../../protocol/task/plan.ts';
 import { asksOnlyToMerge, asksToRetry, parseBareCommand } from './bare-command.ts';
 import { findPastedMail, listOwnLines, withoutOriginalMessage } from './mail.ts';
+import { hasOptionAfterRetry, splitModelOption } from './model-option.ts';
 import { findPassedQuote } from './quotes.ts';
 
 /** A parsed `/peer` line that starts or stops work. */
@@ -37,6 +38,7 @@ const markdown = new MarkdownIt('commonmark');
  *
  * - `/peer` starts work.
  * - `/peer backend: use the new client` starts work on a PC with the specialty `backend`.
+ * - `/peer --model opus` starts work with that model: see `findChosenModel`.
  * - `/peer stop` cancels the work.
  * - `/peer merge` and `/peer merge it` neither start nor stop work: see `isMergeCommand`.
  *
@@ -44,7 +46,7 @@ const markdown = new MarkdownIt('commonmark');
  *
  * - `/peer approve`
  * - a misspelt command, such as `/peer mrege`
- * - `/peer retry --allow-workflows`
+ * - `/peer retry` with another option than `--model NAME`, such as `--allow-workflows`
  * - a line in backticks, which may only show somebody what to write
  * - `/peer` alone directly below a quote or list, which the forge renders as part of the quote or list
  */
@@ -116,9 +118,16 @@ export const hasWorkflowsFlag = (comment: string): boolean =>
     ({ line }) => commandPattern.test(line) && workflowsFlagPattern.test(argumentOf(line)),
   );
 
+export const hasUnknownOption = (comment: string): boolean =>
+  findCandidateLines(comment).some(({ line }) => commandPattern.test(line) && hasOptionAfterRetry(argumentOf(line)));
+
+export const findChosenModel = (comment: string): string | undefined =>
+  /model/i.test(comment) ? findCandidateLines(comment).find(({ model }) => model !== undefined)?.model : undefined;
+
 /** Whether the comment gets a hint, and has nothing for an agent. */
 export const isOnlyMistakenCommand = (comment: string): boolean =>
-  (findMisspeltCommand(comment) !== null || hasWorkflowsFlag(comment)) && !hasOtherLines(comment);
+  (findMisspeltCommand(comment) !== null || hasWorkflowsFlag(comment) || hasUnknownOption(comment)) &&
+  !hasOtherLines(comment);
 
 /** Corrects one letter of the first word, if the text is then nothing but a command. A misspelt stop counts as a stop. */
 function correctCommand(argumentText: string): string | null {
@@ -147,7 +156,10 @@ export function parseMessage(comment: string): { readonly approves: boolean; rea
   const approves = hasApprovalLine(comment);
   // Only words of its own show that a comment means its quotes. A mail program adds them to any reply.
   const lines = isOnlyCommand(comment) ? listOwnLines(stripInvisible(comment)) : comment.split('\n');
-  const ownLines = lines.filter((line) => !approves || !isApprovalLine(line));
+  const hasModel = findChosenModel(comment) !== undefined;
+  const ownLines = lines
+    .map((line) => (hasModel ? withoutModel(line).line : line))
+    .filter((line) => !approves || !isApprovalLine(line));
   return {
     approves,
     text: visibleText(ownLines.join('\n'))
@@ -175,6 +187,14 @@ interface CandidateLine {
   readonly line: string;
   /** False if the user may not mean the line as a command: see `parsePeerCommand`. */
   readonly isUnambiguous: boolean;
+  /** The value of `--model`, which `line` no longer has. */
+  readonly model?: string;
+}
+
+/** Removing the option must not turn a message into an approval to merge. */
+function withoutModel(line: string): Pick<CandidateLine, 'line' | 'model'> {
+  const split = splitModelOption(line);
+  return split === null || isMergeLine(split.line) ? { line } : split;
 }
 
 /**
@@ -193,12 +213,12 @@ function findCandidateLines(comment: string): readonly CandidateLine[] {
     if (level === 1)
       return content.split('\n').map((line) => {
         const [, code] = codeSpanPattern.exec(line) ?? [];
-        return { line: code ?? line, isUnambiguous: code === undefined };
+        return { ...withoutModel(code ?? line), isUnambiguous: code === undefined };
       });
     // The paragraph is inside a quote or list. Keep only its "lazy continuation lines", CommonMark's term for lines
     // without a marker or indentation.
     const continuationLines = source.slice(...(map ?? [0, 0])).filter((line) => /^\/peer/i.test(line));
-    return continuationLines.map((line) => ({ line, isUnambiguous: argumentOf(line) !== '' }));
+    return continuationLines.map((line) => ({ ...withoutModel(line), isUnambiguous: argumentOf(line) !== '' }));
   });
 }
 
@@ -216,7 +236,10 @@ function parseCommandArguments(argumentText: string, isSpecialty: (name: string)
     type: command ?? 'start',
     isBareCommand: command === 'start' && specialties.length === 0,
     isVague:
-      isApproval(argumentText) || correctCommand(argumentText) !== null || workflowsFlagPattern.test(argumentText),
+      isApproval(argumentText) ||
+      correctCommand(argumentText) !== null ||
+      workflowsFlagPattern.test(argumentText) ||
+      hasOptionAfterRetry(argumentText),
     specialties,
   };
 }

@@ -5,7 +5,7 @@ import type { VerdictSection } from '../../../forge/text/description.ts';
 import { markerIdOf, type PullMarker } from '../../../forge/text/pull-marker.ts';
 import type { Note } from '../../../protocol/values/attempt/notes.ts';
 import type { TaskKey } from '../../../protocol/values/ids.ts';
-import type { Command } from '../../commands/command.ts';
+import type { Command, ModelChoice } from '../../commands/command.ts';
 import type { Post } from '../open-pull.ts';
 import type { FollowUpDraft } from '../tracked-pull.ts';
 import type { PollInput } from './input.ts';
@@ -16,7 +16,12 @@ export type PullAction = { readonly id: string } & (
   | { readonly type: 'record-stop'; readonly stop: Command }
   | { readonly type: 'warn'; readonly problem: string }
   | { readonly type: 'submit'; readonly draft: FollowUpDraft }
-  | { readonly type: 'retry'; readonly key: TaskKey; readonly post: Post }
+  | {
+      readonly type: 'retry';
+      readonly key: TaskKey;
+      readonly post: Post;
+      readonly modelChoice?: ModelChoice | undefined;
+    }
   | { readonly type: 'cancel'; readonly reason: string; readonly key?: string }
   | { readonly type: 'withdraw'; readonly reason: string; readonly key: TaskKey }
   | { readonly type: 'tell'; readonly key: TaskKey; readonly note: Note; readonly isEdit: boolean }

@@ -1,7 +1,8 @@
 /** Sums up the labels and `/peer` commands that apply to one pull request. */
+
 import type { WallMs } from '../../../protocol/values/ids.ts';
 import { type Restriction, restrictedUntil } from '../../commands/access/restriction.ts';
-import { type Command, isMergeLabel } from '../../commands/command.ts';
+import { type Command, findLastModelChoice, isMergeLabel, type ModelChoice } from '../../commands/command.ts';
 import type { Horizon } from '../../commands/horizon.ts';
 import type { ForbiddenCommand } from '../../commands/timeline.ts';
 import { isStart, type Wish } from '../../commands/wish.ts';
@@ -26,6 +27,7 @@ export interface PullWish {
   readonly restriction: Restriction;
   /** The last `/peer` comment by a person who may start agents. */
   readonly lastPeerComment: Pick<Command, 'at' | 'comment'> | null;
+  readonly modelChoice?: ModelChoice | undefined;
   /** The login of the bot that opened the pull request, such as Renovate. Null for any other pull request. */
   readonly bot: string | null;
   /** Who added the merge label, and when. Null if the label is absent or does not count. */
@@ -94,6 +96,7 @@ export function toPullWish(facts: WishFacts): PullWish {
     askedAt: (wish.startedAt ?? 0) >= horizon.at ? wish.startedAt : null,
     restriction,
     lastPeerComment: commands.findLast(isPeerComment) ?? null,
+    modelChoice: findLastModelChoice(wish.standing.filter(isPeerComment)),
     bot,
     mergeLabel,
     hadMergeLabel: bot !== null && commands.some(isMergeLabel),

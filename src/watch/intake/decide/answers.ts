@@ -1,7 +1,7 @@
 /** The commands that start and stop nothing wherever they stand. Each gets an answer or a reaction. */
 
 import { type Command, isMergeLabel } from '../../commands/command.ts';
-import { findMisspeltCommand, hasWorkflowsFlag } from '../../commands/syntax/grammar.ts';
+import { findMisspeltCommand, hasUnknownOption, hasWorkflowsFlag } from '../../commands/syntax/grammar.ts';
 import { hasEndedBefore } from '../../tasks/rounds.ts';
 import { type Action, answer, type Facts, isPending } from './facts.ts';
 
@@ -15,6 +15,7 @@ export const answerUnclear = (commands: readonly Command[], facts: Facts): reado
     if (type === 'below-mail') return answer(command, { type });
     if (type !== 'unclear-start' && type !== 'unclear-stop') return [];
     if (hasWorkflowsFlag(command.text)) return answer(command, { type: 'workflows-flag', issue });
+    if (hasUnknownOption(command.text)) return answer(command, { type: 'unknown-option', issue });
     const meant = findMisspeltCommand(command.text);
     return answer(command, meant === null ? { type: 'unclear' } : { type: 'misspelt', command: meant });
   });

@@ -3,7 +3,7 @@
 import type { TaskId, WallMs } from '../../../protocol/values/ids.ts';
 import type { Reason } from '../../../view/reason.ts';
 import type { Blockage } from '../../blocked/blocked-issues.ts';
-import { type Command, isMergeLabel } from '../../commands/command.ts';
+import { type Command, findLastModelChoice, isMergeLabel } from '../../commands/command.ts';
 import type { Horizon } from '../../commands/horizon.ts';
 import type { ForbiddenCommand, Timeline } from '../../commands/timeline.ts';
 import type { ExpiredPull, TrackedPull } from '../../follow-up/tracked-pull.ts';
@@ -89,7 +89,8 @@ export type Answer =
   | { readonly type: 'unclear' | 'no-plan' | 'missed' | 'at-work' | 'was-closed' | 'parts-run' | 'words-for-parts' }
   | { readonly type: 'missed-correction' | 'below-mail' | 'label-removed' | 'merge-fork' | 'merge-own-checks' }
   | { readonly type: 'merge-label-misplaced' | 'merge-label-of-other-bot' }
-  | { readonly type: 'workflows-flag'; readonly issue: number }
+  | { readonly type: 'model-unchanged'; readonly problem: string }
+  | { readonly type: 'workflows-flag' | 'unknown-option'; readonly issue: number }
   | { readonly type: 'misspelt'; readonly command: string }
   | { readonly type: 'merge-on-issue'; readonly pull: number | null }
   | { readonly type: 'pull-is-open' | 'pull-expired' | 'plan-beside-pull'; readonly pull: number }
@@ -114,6 +115,8 @@ export type Action =
   | { readonly type: 'record-stop'; readonly command: Command; readonly hasEffect: boolean }
   /** Sends the comment to the agent of an open task. */
   | { readonly type: 'note'; readonly command: Command; readonly task: TaskId | undefined }
+  /** Moves an open task to the model that the comment chooses. */
+  | { readonly type: 'change-model'; readonly command: Command; readonly task: TaskId; readonly model: string }
   /** Writes a stop or a resume into the record of the parts. */
   | { readonly type: 'steer'; readonly command: Command }
   | ({ readonly type: 'wait'; readonly command: Command } & Blockage)
@@ -145,6 +148,19 @@ export const answer = (command: Command, reply: Answer): Action => ({ type: 'ans
 export function toNote(command: Command, rounds: readonly IssueRound[]): Action | null {
   const round = findRoundToTell(command, rounds);
   return round === undefined ? null : { type: 'note', command, task: round.task };
+}
+
+/** Returns what a request does to an open task: its words become a note, and then its model replaces the task's. */
+export function planForOpenTask(
+  command: Command,
+  rounds: readonly IssueRound[],
+  { timeline }: Facts,
+): readonly Action[] {
+  const notes = [toNote(command, rounds) ?? []].flat();
+  const { task } = rounds.find(({ endedAt, requestedAt }) => endedAt === null && requestedAt < command.at) ?? {};
+  const choice = task && findLastModelChoice(timeline.commands);
+  if (task === undefined || choice === undefined || choice.comment !== command.comment) return notes;
+  return [...notes, { type: 'change-model', command, task, model: choice.model }];
 }
 
 /** An answer that only informs would confuse after this time. A refusal always gets one. */

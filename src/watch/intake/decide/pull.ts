@@ -20,8 +20,8 @@ import {
   isRecent,
   type PullFacts,
   type PullState,
+  planForOpenTask,
   type Query,
-  toNote,
   wasOpenAt,
   wasRestrictedAt,
 } from './facts.ts';
@@ -106,7 +106,8 @@ function planRequest(request: Command, pull: PullState, facts: PullFacts): reado
   if (pull.state !== 'open') return [];
   // The follower says why a `/peer merge` with other words does not count.
   if (request.type === 'merge' && !isMergeLabel(request) && !isMergeCommand(request.text)) return [];
-  return [toNote(request, facts.rounds) ?? { type: 'accept', command: request }];
+  const forTask = planForOpenTask(request, facts.rounds, facts);
+  return forTask.length > 0 ? forTask : [{ type: 'accept', command: request }];
 }
 
 function explain({ lastStop, isStopped, standing }: Wish, accepted: readonly Command[], facts: PullFacts): Reason {

@@ -8,8 +8,8 @@ import {
   isPending,
   isQuery,
   isRecent,
+  planForOpenTask,
   type Query,
-  toNote,
   wasOpenAt,
 } from './facts.ts';
 
@@ -73,8 +73,8 @@ function findRoute(request: Command, facts: IssueFacts): 'open' | 'missed' | rea
 
 function planForAgent(request: Command, facts: IssueFacts): readonly Action[] {
   const running = facts.rounds.filter(({ endedAt }) => endedAt === null);
-  const note = toNote(request, running);
-  if (note !== null) return [note];
+  const forTask = planForOpenTask(request, running, facts);
+  if (forTask.length > 0) return forTask;
   const isRepeat = !request.hasInstructions && running.some(({ requestedAt }) => requestedAt < request.at);
   if (!isRepeat) return [];
   const getsAnswer = request.source === 'comment' && isRecent(request, facts);
@@ -82,19 +82,18 @@ function planForAgent(request: Command, facts: IssueFacts): readonly Action[] {
 }
 
 /** The follower of the pull request reads the request from the issue. */
-function planForPull(
-  request: Command,
-  pull: number,
-  { role, expiredPulls, pullRounds = [] }: IssueFacts,
-): readonly Action[] {
+function planForPull(request: Command, pull: number, facts: IssueFacts): readonly Action[] {
+  const { role, expiredPulls, pullRounds = [] } = facts;
   if (request.type === 'plan') return [answer(request, { type: 'plan-beside-pull', pull })];
   if (role?.type === 'part' && (role.parentStoppedAt ?? Infinity) < request.at)
     return [answer(request, { type: 'parent-stopped', parent: role.parent })];
   if (expiredPulls.some(({ number, expiredAt }) => number === pull && expiredAt < request.at))
     return [answer(request, { type: 'pull-expired', pull })];
+  const forTask = planForOpenTask(request, pullRounds, facts);
+  if (forTask.length > 0) return forTask;
   const accept = { type: 'accept', command: request } as const;
   const isBare = request.source === 'comment' && !request.hasInstructions;
-  return isBare ? [accept, answer(request, { type: 'pull-is-open', pull })] : [toNote(request, pullRounds) ?? accept];
+  return isBare ? [accept, answer(request, { type: 'pull-is-open', pull })] : [accept];
 }
 
 /** The button "Reopen with comment" posts the comment a moment before it reopens the issue. */

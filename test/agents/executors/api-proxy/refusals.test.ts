@@ -107,8 +107,12 @@ describe('a run that fails while the API is out of service', () => {
     expect(outcomeOf(200, status)).toEqual({ type: 'quota', until: null, why });
   });
 
-  test('counts if the API has answered since, or if the request may be the cause', () => {
-    for (const statuses of [[529, 200], [500], [504], [400]]) expect(outcomeOf(...statuses)).toEqual(failed);
+  test.each([500, 504])('leaves it to the core whether the task has caused the status %i', (status) => {
+    expect(outcomeOf(200, status)).toMatchObject({ type: 'quota', why: { code: 'api-down' }, mayBeTaskFault: true });
+  });
+
+  test('counts if the API has answered since, or has rejected the request', () => {
+    for (const statuses of [[529, 200], [500, 200], [400], []]) expect(outcomeOf(...statuses)).toEqual(failed);
   });
 });
 
@@ -143,7 +147,7 @@ describe('an agent cannot stop its PC from taking tasks', () => {
     return refusals.adjustOutcome(quota);
   }
 
-  test('when it makes the API hang up', async () => {
+  test('for good when it makes the API hang up', async () => {
     api = await listenLocally(async (request) => void request.socket.destroy());
     const refusals = new RefusalTracker();
     const login = { type: 'api-key', key: good } as const;
@@ -155,7 +159,7 @@ describe('an agent cannot stop its PC from taking tasks', () => {
     });
     await fetch(`${gate.url}/v1/messages`, { method: 'POST', headers: { 'x-api-key': gate.sessionToken }, body: '{}' });
     await gate.close();
-    expect(refusals.adjustOutcome({ type: 'failed', reason: 'no' })).toMatchObject({ type: 'failed' });
+    expect(refusals.adjustOutcome({ type: 'failed', reason: 'no' })).toMatchObject({ mayBeTaskFault: true });
   });
 
   test.each([

@@ -114,7 +114,7 @@ test('a plan that has ended makes it unavailable until the reset', async () => {
     until: 1_798_026_102_000,
     why: { code: 'usage-limit', said: expect.stringContaining('usage limit') },
   });
-  expect(bench.events).toContainEqual({ type: 'plan', usedPercent: 100, resetsAt: 1_798_026_102_000 });
+  expect(bench.events).toContainEqual({ type: 'plan', minutes: 300, usedPercent: 100, resetsAt: 1_798_026_102_000 });
 });
 
 test('a rejected login makes it unavailable for a while', async () => {

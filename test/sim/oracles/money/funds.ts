@@ -65,7 +65,9 @@ export class WithinFunds implements Observer {
     const before = funds.told.get(run) ?? 0;
     const total = Math.max(before, ('costUsd' in report ? report.costUsd : null) ?? 0);
     funds.told.set(run, total);
-    const until = report.type === 'quota' ? (report.until ?? wallMs + defaultTiming.quotaRetryMs) : 0;
+    // An outage or a family's limit stops no other run. `models.ts` has their oracles.
+    const isOfAccount = report.type === 'quota' && report.why.code !== 'api-down' && report.why.code !== 'model-limit';
+    const until = isOfAccount ? (report.until ?? wallMs + defaultTiming.quotaRetryMs) : 0;
     const today = addUsd(funds.known.spent.get(day) ?? 0, total - before);
     funds.known = {
       untilMs: new Map([...funds.known.untilMs, [agent, Math.max(funds.known.untilMs.get(agent) ?? 0, until)]]),

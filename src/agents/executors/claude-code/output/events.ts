@@ -29,6 +29,7 @@ const assistantSchema = z.object({
   message: z.object({ content: contentBlocksSchema, stop_reason: z.string().nullish() }),
   /** The error type, if the API call failed permanently. The message text then comes from the CLI, not the model. */
   error: z.string().nullish(),
+  api_error_params: z.object({ connection_code: z.string().optional() }).optional().catch(undefined),
 });
 
 const userSchema = z.object({
@@ -103,6 +104,8 @@ const rateLimitSchema = z.object({
   rate_limit_info: limitWindowSchema
     .extend({
       status: z.string(),
+      /** The window that `status` is about. */
+      rateLimitType: z.string().optional().catch(undefined),
       /** All limit windows. Older CLI versions report only the window that is closest to its limit. */
       unifiedWindows: z.record(z.string(), limitWindowSchema).catch({}),
       /** True if the plan's limit is reached, but the user pays for overage. */

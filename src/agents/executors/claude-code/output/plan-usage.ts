@@ -4,6 +4,7 @@ import type { PriceList, TokenUsage } from '../../api-proxy/prices.ts';
 import { addUsage, mergeUsageByMax, type Usage, zeroUsage } from '../../api-proxy/usage.ts';
 import { subscriptionUsageEvent } from '../../cli/output.ts';
 import type { ExecutorEvent } from '../../executor.ts';
+import { claudeWindowOf } from '../../usage-windows.ts';
 import type { CallTokens, ClaudeEvent, ModelTokens } from './events.ts';
 
 type EventOf<T extends ClaudeEvent['type']> = Extract<ClaudeEvent, { type: T }>;
@@ -53,15 +54,20 @@ export class PlanUsageCounter {
 
   /** The CLI sends this event after the call whose response has changed the state. */
   #onRateLimit({ rate_limit_info: info }: EventOf<'rate_limit_event'>): readonly ExecutorEvent[] {
-    const planEvents = [info, ...Object.values(info.unifiedWindows)].flatMap(({ utilization, resetsAt }) =>
-      utilization === undefined ? [] : subscriptionUsageEvent(utilization * 100, resetsAt),
+    // A rejection has no figure for its own window.
+    const current = { ...info, utilization: info.utilization ?? (info.status === 'rejected' ? 1 : undefined) };
+    const windows = [[info.rateLimitType, current] as const, ...Object.entries(info.unifiedWindows)];
+    const planEvents = windows.flatMap(([name, { utilization, resetsAt }]) =>
+      utilization === undefined ? [] : subscriptionUsageEvent(utilization * 100, resetsAt, claudeWindowOf(name)),
     );
     this.#isUsingOverage = info.isBilled;
     if (!this.#isUsingOverage) return planEvents;
     this.#call.isBilled = true;
     this.#billedUsd ??= 0;
     const resetsAt = info.resetsAt === undefined ? null : wallMs(Math.ceil(info.resetsAt * 1_000));
-    return [...planEvents, this.#updateUsage(), { type: 'extra-usage', resetsAt }];
+    // Without a rejection, the window is only the fullest one, and may not be the reason for the bill.
+    const family = info.status === 'rejected' ? claudeWindowOf(info.rateLimitType).family : null;
+    return [...planEvents, this.#updateUsage(), { type: 'extra-usage', resetsAt, ...(family && { family }) }];
   }
 
   #updateUsage(totalsByModel: Readonly<Record<string, ModelTokens>> = {}): ExecutorEvent {

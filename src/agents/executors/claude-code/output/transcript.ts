@@ -5,6 +5,7 @@ import { PriceList } from '../../api-proxy/prices.ts';
 import { JsonLineReader } from '../../cli/json-lines.ts';
 import { deniedEvent, maxProgressLength, outputEvent, progressEvents } from '../../cli/output.ts';
 import type { ExecutorEvent } from '../../executor.ts';
+import { claudeWindowOf } from '../../usage-windows.ts';
 import { type ClaudeEvent, type ContentBlock, parseEvent, type ResultEvent } from './events.ts';
 import { formatClaudeEvent } from './log-lines.ts';
 import { PlanUsageCounter } from './plan-usage.ts';
@@ -25,13 +26,15 @@ export class ClaudeTranscript {
   result: ResultEvent | null = null;
   /** The CLI's name for a permanent API failure: `authentication_failed`, `billing_error`, `rate_limit`, … */
   apiError: string | null = null;
+  /** The system's code for a failed connection, such as `ECONNREFUSED`. */
+  connectionCode: string | null = null;
   /**
    * True once the API has rejected the login. The executor then kills the CLI, which would otherwise retry for minutes.
    * With a subscription plan, the first rejection does not count, because the CLI reacts by refreshing its token.
    */
   isLoginRejected = false;
   /** Set when the subscription plan's usage limit is reached. `resetsAtSeconds` is a Unix time, or null if unknown. */
-  planLimit: { readonly resetsAtSeconds: number | null } | null = null;
+  planLimit: { readonly resetsAtSeconds: number | null; readonly family: string | null } | null = null;
   /**
    * Whether the last line showed real progress by the model or a tool. Retries and the heartbeats of a hanging tool do
    * not count.
@@ -82,6 +85,7 @@ export class ClaudeTranscript {
       case 'assistant':
         if (event.error != null) this.apiError = event.error;
         else this.hasAnswer = true;
+        this.connectionCode = event.api_error_params?.connection_code ?? null;
         return event.message.content.flatMap((block) => this.#onAssistantBlock(block));
       case 'user':
         return typeof event.message.content === 'string'
@@ -128,9 +132,11 @@ export class ClaudeTranscript {
     return statusEvents(`${problem}; try ${event.attempt ?? '?'} of ${event.max_retries ?? '?'}`);
   }
 
-  #onRateLimit({ rate_limit_info: { status, resetsAt, isBilled } }: EventOf<'rate_limit_event'>): void {
+  #onRateLimit({ rate_limit_info: { status, resetsAt, isBilled, rateLimitType } }: EventOf<'rate_limit_event'>): void {
     const isExhausted = status === 'rejected' && !isBilled;
-    this.planLimit = isExhausted ? { resetsAtSeconds: resetsAt ?? null } : null;
+    this.planLimit = isExhausted
+      ? { resetsAtSeconds: resetsAt ?? null, family: claudeWindowOf(rateLimitType).family }
+      : null;
   }
 
   /** The CLI emits an extra result for a message that arrived during the last turn. */

@@ -1,7 +1,7 @@
 /** The next comment by the person whom an agent has asked is the answer, and needs no `/peer`. */
 
 import { parsePullKey } from '../../../../protocol/values/task-key.ts';
-import { hasPeerCommand, isOnlyCommand } from '../../../commands/syntax/grammar.ts';
+import { hasPeerCommand, hasUnknownOption, isOnlyCommand } from '../../../commands/syntax/grammar.ts';
 import { startsWithMention } from '../../../commands/syntax/mention.ts';
 import type { Post } from '../../../conversation/posts.ts';
 import { roleOf } from '../../../tasks/agent-task.ts';
@@ -23,7 +23,12 @@ export const listAnswers = (
     const others = [issue?.author ?? [], pull.posts.map(({ by }) => by)].flat().filter((login) => login !== asked);
     const isForOther = ({ at, body }: Post): boolean => at >= since && startsWithMention(body, others);
     const first = pull.posts.find(
-      (post) => post.by === asked && post.at > askedAt && post.body.trim() !== '' && !isForOther(post),
+      (post) =>
+        post.by === asked &&
+        post.at > askedAt &&
+        post.body.trim() !== '' &&
+        !isForOther(post) &&
+        !hasUnknownOption(post.body),
     );
     if (first === undefined || hasPeerCommand(first.body) || isOnlyCommand(first.body)) return [];
     // The person may have answered in a terminal, or in a comment that is deleted by now.

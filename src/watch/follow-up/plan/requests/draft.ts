@@ -41,6 +41,7 @@ export function toFollowUpDraft(
   const failed = need.kind === 'reviews' ? findFailedWork(input) : null;
   return {
     key: need.key,
+    modelChoice: input.modelChoice,
     title: followUpTitle(pull, need),
     prompt: joinPassages(
       fitPassages(

@@ -30,5 +30,11 @@ export function planRetry(input: PlanInput): PullAction | null {
   if (post.at < replyRulesSince && hasDeletedRequest(task, pull)) return null;
   // On the issue, the comment answers the question of the issue's own task.
   if (task.hasAsked && post.place === 'issue' && parsePullKey(task.key) === null) return null;
-  return unlessPerformed(input, { type: 'retry', id: `retry ${post.id}`, key: task.key, post });
+  return unlessPerformed(input, {
+    type: 'retry',
+    id: `retry ${post.id}`,
+    key: task.key,
+    post,
+    modelChoice: input.modelChoice,
+  });
 }

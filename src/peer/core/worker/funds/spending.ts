@@ -1,12 +1,13 @@
-import type { AgentReport } from '../../../protocol/agent.ts';
-import type { DaySpend } from '../../../protocol/mesh/hello.ts';
-import { dayOf } from '../../../protocol/values/days.ts';
-import type { PeerId, RunId, WallMs } from '../../../protocol/values/ids.ts';
-import { addUsd } from '../../../protocol/values/money.ts';
-import { costSchema } from '../../../protocol/values/schemas.ts';
-import type { CoreConfig } from '../step/io.ts';
-import type { Step } from '../step/step.ts';
-import type { StoredState } from '../step/stored.ts';
+import type { AgentReport } from '../../../../protocol/agent.ts';
+import { isFinalReport } from '../../../../protocol/agent.ts';
+import type { DaySpend } from '../../../../protocol/mesh/hello.ts';
+import { dayOf } from '../../../../protocol/values/days.ts';
+import type { PeerId, RunId, WallMs } from '../../../../protocol/values/ids.ts';
+import { addUsd } from '../../../../protocol/values/money.ts';
+import { costSchema } from '../../../../protocol/values/schemas.ts';
+import type { CoreConfig } from '../../step/io.ts';
+import type { Step } from '../../step/step.ts';
+import type { StoredState } from '../../step/stored.ts';
 
 /**
  * Tracks the daily cost of agents on this peer, and on other peers as they report it.
@@ -107,6 +108,3 @@ export function sanitizeCost(report: AgentReport): AgentReport {
   if (!('costUsd' in report) || report.costUsd === null || costSchema.safeParse(report.costUsd).success) return report;
   return report.type === 'stopped' ? { type: 'stopped' } : { ...report, costUsd: null };
 }
-
-export const isFinalReport = ({ type }: AgentReport): boolean =>
-  !['progress', 'details', 'reserve', 'extra-usage', 'afresh', 'heard', 'checkpoint', 'tested', 'ready'].includes(type);

@@ -1,0 +1,49 @@
+import type { Edit, Mutant } from '../mutant.ts';
+
+const inWorker = (file: string, find: string, replace: string): Edit => ({
+  file: `src/peer/core/worker/${file}`,
+  find,
+  replace,
+});
+
+const mistakes: readonly Mutant[] = [
+  {
+    id: 'outage-costs-attempts',
+    mistake: 'Outages: every status 500 counts as a failure of the task',
+    breaks: ['I40'],
+    edits: [inWorker('funds/outages.ts', 'count > 1 && previous?.finishedTurns !== this.#finishedTurns', 'count > 0')],
+  },
+  {
+    id: 'bad-task-never-ends',
+    mistake: 'Outages: a task that provokes errors is tried for ever once it is the last one',
+    breaks: ['I5'],
+    edits: [inWorker('funds/outages.ts', 'count >= maxServerErrorsInRow', 'false')],
+  },
+  {
+    id: 'family-limit-stops-all',
+    mistake: 'Limits: the limit of one model family holds back all models of the agent',
+    breaks: ['I41'],
+    edits: [inWorker('funds/agent-limits.ts', "(cause.code === 'model-limit' ? cause.family : null)", 'null')],
+  },
+  {
+    id: 'met-family-forgotten',
+    mistake: 'Limits: a task whose specialist has met a family’s limit is started again at once',
+    breaks: ['I11'],
+    edits: [inWorker('funds/agent-limits.ts', 'this.#recordMet(task, scopeOf(why));', '')],
+  },
+  {
+    id: 'substitute-while-busy',
+    mistake: 'Models: a PC runs another model, although a PC with the task’s model is merely busy or limited',
+    breaks: ['I42'],
+    edits: [inWorker('model-waits.ts', 'return !isAwaited;', 'return true;')],
+  },
+  {
+    id: 'decline-not-corrected',
+    mistake: 'Models: a PC that is paused keeps its decline `busy`, so the others wait for it',
+    breaks: ['I5'],
+    edits: [inWorker('bidder.ts', '    this.#correctDeclines(step);\n', '')],
+  },
+];
+
+/** Mistakes about outages, the limits of model families, and a task's model. */
+export const modelMutants: readonly Mutant[] = mistakes.map((mutant) => ({ ...mutant, profile: 'vendor' }));

@@ -1,0 +1,32 @@
+import { oneLine } from '../../base/lines.ts';
+import type { ExecutorOutcome } from './executor.ts';
+
+/** The API is overloaded, in maintenance or unreachable. One particular request cannot cause these statuses. */
+const unavailableStatuses: ReadonlySet<number> = new Set([502, 503, 529]);
+
+const connectErrorCodes: ReadonlySet<unknown> = new Set([
+  'ECONNREFUSED',
+  'ENOTFOUND',
+  'EAI_AGAIN',
+  'ENETUNREACH',
+  'EHOSTUNREACH',
+  'ENETDOWN',
+  'ETIMEDOUT',
+  'UND_ERR_CONNECT_TIMEOUT',
+]);
+
+/** Returns the status that stands for a network error: 502 for a failure to connect, and 500 for a dropped connection. */
+export const statusOfNetworkError = (code: unknown): number => (connectErrorCodes.has(code) ? 502 : 500);
+
+export const isServerError = (status: number): boolean => status >= 500;
+
+/**
+ * Builds the outcome for a server error that has outlasted the agent's retries. The type `quota` covers every reason why
+ * a model is unavailable. Only the core sees other tasks, so it decides whether this task has caused the error.
+ */
+export const outageOutcome = (reason: string, status: number): ExecutorOutcome => ({
+  type: 'quota',
+  until: null,
+  why: { code: 'api-down', said: oneLine(reason, 300) },
+  ...(!unavailableStatuses.has(status) && { mayBeTaskFault: true }),
+});

@@ -1,0 +1,20 @@
+/** Reads `--model NAME`, the only option that a comment can have. Phones and editors turn `--` into other dashes. */
+import { claudeAliasPattern, familyOf } from '../../../protocol/values/attempt/model-family.ts';
+import { modelPattern } from '../../../protocol/values/names.ts';
+
+const optionPattern = /^( {0,3}\/peer:?(\s+retry)?)\s+[\p{Pd}\u2212]{1,2}model(?:\s*[=:]\s*|\s+)(\S{1,110})(.*)$/isu;
+const otherOptionPattern = /^retry\s+(?:-[a-z]\b(?!['’])|(?:--|[\u2010-\u2015\u2212]{1,2})[a-z]|-model\b)/i;
+
+/**
+ * Splits `/peer retry --model opus be brief` into the model and the line without the option. Without `retry`, the name
+ * must be of a known family, because `/peer --model is ignored by the CLI` is a message for the agent.
+ */
+export function splitModelOption(line: string): { readonly model: string; readonly line: string } | null {
+  const [, command, retry, word = '', rest] = optionPattern.exec(line) ?? [];
+  const name = word.replace(/^[`"'“‘]+|[`"'”’.,:;!]+$/g, '');
+  if (!modelPattern.test(name) || (retry === undefined && familyOf(name) === null)) return null;
+  return { model: claudeAliasPattern.test(name) ? name.toLowerCase() : name, line: `${command}${rest}` };
+}
+
+/** Whether an option directly follows `retry` in the text after `/peer`. A dash that stands alone is punctuation. */
+export const hasOptionAfterRetry = (argumentText: string): boolean => otherOptionPattern.test(argumentText);
