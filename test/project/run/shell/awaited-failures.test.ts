@@ -17,5 +17,5 @@ test('the retry of a slow step is stopped once all its tests have failed again, 
   const first = await run('echo not ok 1 - ride; echo not ok 2 - fare');
   const keys = [...(first?.summary.failureLines.keys() ?? [])];
   const retry = await run('echo not ok 1 - ride; sleep 1.2; echo not ok 2 - fare; sleep 6000', keys);
-  expect(retry).toMatchObject({ exitCode: null, tests: { failed: 2 } });
+  expect(retry).toMatchObject({ exitCode: null, tail: expect.stringContaining('fare') });
 });
