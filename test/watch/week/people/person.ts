@@ -20,6 +20,8 @@ export interface Wish {
   /** Matches a comment of the mesh that is about it. */
   readonly reference: RegExp;
   readonly at: number;
+  /** Set on somebody else's pull request, while only a review has asked the mesh to work there. */
+  readonly isUnfollowed?: boolean;
   isWithdrawn: boolean;
 }
 
@@ -47,6 +49,8 @@ export class Person {
   readonly #planned = new Set<number>();
   /** Where she has given a command. On somebody else's pull request, her reviews are for its author until then. */
   readonly commanded = new Set<number>();
+  /** Where a comment or a label has asked for work since the last stop. */
+  readonly #followed = new Set<number>();
   /** When she last said yes, by issue. */
   readonly #consents = new Map<number, number>();
   /** When she last wrote `/peer`, put the label on or approved, by issue. She then waits for a fresh verdict. */
@@ -210,10 +214,12 @@ export class Person {
   #callOff(issue: number): void {
     this.#stopped.set(issue, this.#forge.exactNow());
     this.#doubtful.delete(issue);
+    this.#followed.delete(issue);
     this.#withdraw((wish) => wish.issue === issue);
   }
 
-  #ask(issue: number): void {
+  #ask(issue: number, isInReview = false): void {
+    if (!isInReview) this.#followed.add(issue);
     this.#stopped.delete(issue);
     this.commanded.add(issue);
     this.askedAt.set(issue, this.#forge.exactNow());
@@ -230,6 +236,7 @@ export class Person {
       this.#forge.deleteComment(comment, anna);
       this.#withdraw(({ word }) => comment.body.includes(`${word} `));
       this.#doubtful.add(issue);
+      this.#followed.delete(issue);
     };
     return [10, deed];
   }
@@ -317,6 +324,7 @@ export class Person {
       issue,
       at: this.#forge.exactNow(),
       reference: new RegExp(reference),
+      isUnfollowed: this.#forge.pulls.has(issue) && !this.#followed.has(issue),
       isWithdrawn: this.#stopped.has(issue) || (this.#forge.pulls.has(issue) && !this.commanded.has(issue)),
     };
     this.wishes.push(wish);
@@ -336,7 +344,7 @@ export class Person {
     this.#tell(pull.number, `reviews #${pull.number} (${id}, ${verdict}): ${body}`);
     const earlier = pull.reviews.filter((review) => verdict === 'approved' && review.verdict === 'changes-requested');
     this.#withdraw(({ word }) => earlier.some((review) => review.body.endsWith(word)));
-    if (body.includes('/peer')) this.#ask(pull.issue);
+    if (body.includes('/peer')) this.#ask(pull.issue, true);
     if (verdict === 'approved') this.askedAt.set(pull.issue, this.#forge.exactNow());
     if (words !== undefined) this.#wish(pull.issue, `pullrequestreview-${id}\\)`);
     pull.reviews.push({ id, by: anna.login, body, at: this.#forge.now(), verdict, commit: pull.head.id });

@@ -2,10 +2,13 @@ import type { Settings } from '../settings.ts';
 
 type Gap = readonly [violation: RegExp, appliesTo: (settings: Settings) => boolean];
 
-/** The violations that the mesh is known to commit. Delete a line to enforce it. WEEK_GAPS=none enforces all. */
+/**
+ * The violations that docs/reference/comments-and-labels.md#known-limits states as limits. Delete a line to enforce it.
+ * WEEK_GAPS=none enforces all.
+ */
 const gaps: readonly Gap[] = [
   // No feed has reviews. On somebody else's pull request, the mesh reads them only after a comment or the label.
-  [/^rule 2: .* on the pull request/, () => true],
+  [/^rule 2: .* on the unfollowed pull request/, () => true],
   // A stranger's request during the work gets no reaction, but gets one once that work is pruned.
   [
     /^rule (5: one more poll reacts|16: .* refusal)/,

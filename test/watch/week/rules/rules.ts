@@ -86,15 +86,18 @@ function answeredBy({ task, state, story }: TaskView): readonly string[] {
 }
 
 const noRequestIsLost: Rule = ({ forge, person, heard, tasks }) =>
-  person.wishes.map(({ word, issue, reference, isWithdrawn }) => {
+  person.wishes.map(({ word, issue, reference, at, isWithdrawn, isUnfollowed }) => {
     if (heard.has(word) || isWithdrawn || tasks.flatMap(answeredBy).includes(word)) return false;
     const places = [issue, ...pullsOf(forge, issue).map(({ number }) => number)];
     // Anna may not know that the work is stopped, if the merge of another pull request has closed the issue.
     const isAnswer = (body: string): boolean => reference.test(body) || body.includes('does not act on comments here');
+    // On a long-lived branch, one refusal answers all earlier requests.
+    const isRefusal = (one: Comment): boolean => one.at > at - 1_000 && one.body.includes('has not started an agent');
+    if (forge.commentsOn(issue).some(isRefusal)) return false;
     const isAnswered = places.flatMap((place) => saidOn(forge, place)).some(isAnswer);
     return (
       !isAnswered &&
-      `${word} on ${forge.pulls.has(issue) ? 'the pull request ' : ''}#${issue} reached no agent, and got no answer`
+      `${word} on ${isUnfollowed ? 'the unfollowed pull request ' : ''}#${issue} reached no agent, and got no answer`
     );
   });
 
