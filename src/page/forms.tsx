@@ -3,6 +3,7 @@ import { messageOf } from '../base/exit.ts';
 import type { RetryRequest, StatusJson, SubmitReplyJson } from '../peer/control/schemas.ts';
 import { isInParts } from '../view/parts.ts';
 import type { TaskJson } from '../view/task-json.ts';
+import { needsPermission } from '../view/text/permission-text.ts';
 import { isEnded } from '../view/text/task-text.ts';
 import { call } from './api.ts';
 import { Line } from './text.tsx';
@@ -54,6 +55,7 @@ function replyWords(task: TaskJson): readonly [label: string, button: string] | 
   if (awaitsApproval(task)) return ['Or correct the plan', 'Send correction'];
   if (task.status === 'needs-answer') return ['Your answer', 'Send answer'];
   if (task.status === 'in-review') return ['Request more changes on this branch', 'Send request'];
+  if (needsPermission(task)) return ['Or ask the agent for a change', 'Send request'];
   if (task.status === 'failed' && !task.pruned) return ['Advice for the agent (optional)', 'Retry'];
   return isEnded(task) ? null : ['A note for the agent', 'Send note'];
 }
@@ -61,7 +63,7 @@ function replyWords(task: TaskJson): readonly [label: string, button: string] | 
 export function TaskActions({ task, workId }: { task: TaskJson; workId: string }) {
   const { id, status } = task;
   const hasParts = task.parts?.state === 'running';
-  const needsNoText = status === 'failed' || task.parts?.state === 'stopped';
+  const needsNoText = (status === 'failed' && !needsPermission(task)) || task.parts?.state === 'stopped';
   const { run, outcome } = useAction();
   const draft = useDraft(workId);
   // The task may end while a person types.

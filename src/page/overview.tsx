@@ -56,7 +56,7 @@ function badgeOf(work: Work): readonly [string, Tone] {
   const wait = waitsFor === 'review' ? findMergeReason(work) : null;
   if (wait !== null) return [rowOf(wait).label, 'warn'];
   if (waitsFor === 'review' && hasConcern(concerns, 'work-left-out')) return ['Incomplete', 'warn'];
-  if (waitsFor === 'review' && head?.verdict === 'unverified' && !isBad(head)) return ['Not verified', 'warn'];
+  if (waitsFor === 'review' && (head?.verdict === 'unverified' || isBad(head))) return ['Not verified', 'warn'];
   return current.result?.nothingToDo ? ['Nothing to do', 'good'] : badges[status];
 }
 
