@@ -128,8 +128,9 @@ describe('a result opens with', () => {
   test('what the whole change does, also after a repair or a request', () => {
     const repair = followUp(`conflict:${commit(1)}`, 2, { ...pushed(2, true), summary: 'I merged main.' });
     const request = followUp('review:5', 3, { ...pushed(3, true), summary: 'Renamed it.' });
-    expect(messagesOf(opening, repair)).toEqual(['Adds a cart.']);
-    expect(messagesOf(opening, repair, request)).toEqual(['Adds a cart.', 'Renamed it.']);
+    const repairs = expect.stringContaining('I merged main.');
+    expect(messagesOf(opening, repair)).toEqual(['Adds a cart.', repairs]);
+    expect(messagesOf(opening, repair, request)).toEqual(['Adds a cart.', 'Renamed it.', repairs]);
   });
 
   test("the agent's last words if the checks still fail", () => {

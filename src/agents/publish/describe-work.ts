@@ -63,6 +63,7 @@ export async function describeWork(workspace: Workspace, snapshot: Snapshot, tas
     title: pullTitle,
     files,
     mergedFiles: mergedFiles.flat(),
+    conflictedPaths: workspace.target.conflictedPaths,
     deletedTests: deletedTests.filter(isOwnChange),
     lacksSignOff,
     rebasedOntoBranch: rewrittenBranch,

@@ -86,6 +86,7 @@ export class ExistingBranchPublisher implements Publisher {
     const reason = findHoldReason(await description);
     const cause = holdCauseOfVerdict((await description).verdict);
     const mayMove = listUnjudged((await description).verdict).length > 0;
+    const isInherited = this.#inheritsRemoval(await description);
     let tipCommit = commit;
     let tipChecks: PublishedWork['checks'] = null;
     const push = async (): Promise<PublishOutcome | null> => {
@@ -107,7 +108,7 @@ export class ExistingBranchPublisher implements Publisher {
         if (pull !== null) await forge.dequeue?.(pull.number);
         // A person's auto-merge may take the commit as soon as it is pushed.
         if (pull !== null && reason !== null)
-          await forge.hold?.(pull.number, { commit, reason, cause, mayDraft: !isAdopted });
+          await forge.hold?.(pull.number, { commit, reason, cause, mayDraft: !isAdopted, isInherited });
         await acquireGrant(this.#deps, 'push', commit, start);
         // A grant can take long, for example while a new leader is elected.
         const endedMeanwhile = await this.#failIfEnded();
@@ -133,6 +134,12 @@ export class ExistingBranchPublisher implements Publisher {
         followUp === null,
       );
     return this.#reply(tip, { summary, verdict: createVerdict('not-run'), files: [], isUnchanged: true }, false);
+  }
+
+  /** Whether the commit resolves a conflict, and lacks only tests that earlier commits have removed. That is no news. */
+  #inheritsRemoval(description: WorkDescription): boolean {
+    const removesTests = holdCauseOfVerdict(description.verdict) === 'removed';
+    return this.#target.followUp?.why === 'conflict' && removesTests && hasSameTests(description);
   }
 
   async #readTextChange(): Promise<TextChange | null> {
@@ -176,9 +183,10 @@ export class ExistingBranchPublisher implements Publisher {
     // The description of a person's pull request has no verdict.
     const warnings = isAdopted ? listWarnings(description.verdict) : [];
     const advice = isUnchanged ? adviseOnChecks(this.#target) : [];
+    const inheritsRemoval = this.#inheritsRemoval(description);
     const omissions = [
       ...warnings,
-      ...formatOmissions(job.task, description),
+      ...formatOmissions(job.task, inheritsRemoval ? { ...description, deletedTests: [] } : description),
       ...(textNotice ? [textNotice] : []),
       ...advice,
     ];
@@ -187,7 +195,11 @@ export class ExistingBranchPublisher implements Publisher {
     const hasResolved = followUp?.why === 'conflict' && hasVerdict;
     // The description or the comment with the test result records the repair. A fork's pull request has neither.
     const isRoutine =
-      hasResolved && !isRequested && !followUp.fork && omissions.length === 0 && findHoldReason(description) === null;
+      hasResolved &&
+      !isRequested &&
+      !followUp.fork &&
+      omissions.length === 0 &&
+      (inheritsRemoval || findHoldReason(description) === null);
     const explanation =
       isExplained || isRoutine ? [] : [buildExplanation(job.task.body, agentText.summary, event, changes, omissions)];
     const isReady = verified === true && !isAdopted && findHoldReason(description) === null;
@@ -198,7 +210,7 @@ export class ExistingBranchPublisher implements Publisher {
       if (hasVerdict && !isAdopted)
         await forge.describe?.(pull.number, {
           ...toVerdictSection(job.task, commit, description),
-          ...(hasResolved && { resolutions: [commit] }),
+          ...(hasResolved && { resolutions: [commit], conflictedPaths: description.conflictedPaths }),
         });
       if (isReady) await forge.markReady?.(pull.number, commit);
     };

@@ -60,6 +60,7 @@ export interface WorkDescription {
   readonly files?: readonly string[];
   /** The files that were changed on the branches that the commit merges. */
   readonly mergedFiles?: readonly string[];
+  readonly conflictedPaths?: readonly string[];
 }
 
 /** For the last line and the verdict's markers. */

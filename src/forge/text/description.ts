@@ -1,5 +1,6 @@
 /** The mesh owns one marked section of its pull request's description, with the verdict of the head commit. */
 
+import { inlineCode, oneLine } from '../../base/lines.ts';
 import { neutralizeForSquash } from '../../base/text/sanitize-for-forge.ts';
 import type { HoldCause } from '../../protocol/merging.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
@@ -19,6 +20,8 @@ export interface VerdictSection {
   readonly costUsd?: number | null;
   /** Commits with which the mesh has resolved a conflict. A description also keeps those that it lists already. */
   readonly resolutions?: readonly string[];
+  /** The files that had these conflicts, as far as they are known. */
+  readonly conflictedPaths?: readonly string[] | undefined;
   /** One line that says what the repair of the current conflict waits for. */
   readonly conflictNote?: string | undefined;
 }
@@ -68,21 +71,43 @@ export const withSection = (body: string, section: VerdictSection): string =>
   withCost(withConflictLines(withVerdict(body, section), section, body), section.costUsd);
 
 const maxListedResolutions = 10;
-const resolutionsPattern = /<!-- issue-mesh:conflict ([\da-f ]+) -->/;
+const maxListedPaths = 10;
+/** The paths have a marker of their own, because older PCs read the marker with the commits. */
+const resolutionsPattern = /(?:<!-- issue-mesh:paths (\S+) --> )?<!-- issue-mesh:conflict ([\da-f ]+) -->[ \r]*$/m;
 const conflictLinePattern = /^.*<!-- issue-mesh:conflict [\da-f ]*-->\s*/gm;
 
-function listConflictLines({ resolutions = [], conflictNote }: VerdictSection, earlier: readonly string[] = []) {
-  const ids = [...new Set([...earlier, ...resolutions.map((id) => id.slice(0, 7))])].slice(-maxListedResolutions);
-  const record = `issue-mesh resolved ${ids.length > 1 ? 'conflicts' : 'a conflict'} with the base branch in ${ids.join(', ')}.`;
+function formatConflictedPaths(paths: readonly string[]): string {
+  const names = paths.slice(0, maxListedPaths).map((path) => inlineCode(path));
+  const list = `${names.join(', ')}${paths.length > names.length ? ' and others' : ''}`;
+  // Two dashes are not allowed in an HTML comment.
+  const encoded = `${new URLSearchParams(paths.map((path): [string, string] => ['path', path]))}`.replaceAll(
+    '-',
+    '%2D',
+  );
+  return `Conflicting ${paths.length > 1 ? 'files' : 'file'}: ${list}. <!-- issue-mesh:paths ${encoded} -->`;
+}
+
+function listConflictLines({ resolutions = [], conflictedPaths = [], conflictNote }: VerdictSection, oldBody = '') {
+  const [, earlierPaths, earlierIds] = resolutionsPattern.exec(oldBody) ?? [];
+  const ids = [...new Set([...(earlierIds?.split(' ') ?? []), ...resolutions.map((id) => id.slice(0, 7))])].slice(
+    -maxListedResolutions,
+  );
+  const newPaths = conflictedPaths.map((path) => neutralizeForSquash(oneLine(path, 200)));
+  const paths = [...new Set([...newPaths, ...new URLSearchParams(earlierPaths).values()])].slice(0, maxListedPaths + 1);
+  const record = [
+    `issue-mesh resolved ${ids.length > 1 ? 'conflicts' : 'a conflict'} with the base branch in ${ids.join(', ')}.`,
+    ...(paths.length > 0 ? [formatConflictedPaths(paths)] : []),
+    `<!-- issue-mesh:conflict ${ids.join(' ')} -->`,
+  ];
   return [
-    ...(ids.length > 0 ? [`${record} <!-- issue-mesh:conflict ${ids.join(' ')} -->`] : []),
+    ...(ids.length > 0 ? [record.join(' ')] : []),
     ...(conflictNote ? [`${conflictNote} <!-- issue-mesh:conflict -->`] : []),
   ];
 }
 
 /** These lines end the section. Unlike the verdict, they can change while the commit stays the same. */
 function withConflictLines(body: string, section: VerdictSection, oldBody: string): string {
-  const lines = listConflictLines(section, resolutionsPattern.exec(oldBody)?.[1]?.split(' '));
+  const lines = listConflictLines(section, oldBody);
   return body.replace(sectionPattern, (current) => {
     const present = current.match(conflictLinePattern)?.map((line) => line.trim()) ?? [];
     if (present.join() === lines.join()) return current;

@@ -157,13 +157,15 @@ export function buildExplanation(
   const typed = answers.length === 0 ? undefined : repliesOf(draft).findLast(({ by }) => by === undefined);
   const request = typed?.question === '' && typed.text ? excerptOf(typed.text) : undefined;
   const forPerson = request === undefined ? 'continues the work.' : `answers this request:\n\n${toQuote(request)}`;
+  // The peer may have made the merge without an agent, and a merge may have no file of its own.
+  const isMerge = source.type === 'pull' && source.why === 'conflict' && !changes.isUnchanged;
   const [subject, verb] =
-    changes.files?.length === 0
+    changes.files?.length === 0 && !isMerge
       ? ['Without changing any files, the agent', 'has answered']
       : [`Commit ${changes.commit.slice(0, 7)}`, source.type === 'pull' && purposes[source.why]];
   const purpose = source.type === 'pull' ? `${verb}.` : forPerson;
-  const text = formatAgentText(summary, changes);
-  const paragraphs = [`${subject} ${purpose}`, text, ...notices, marker];
+  const texts = isMerge && !summary ? [] : [formatAgentText(summary, changes)];
+  const paragraphs = [`${subject} ${purpose}`, ...texts, ...notices, marker];
   return { threadId: null, marker, body: paragraphs.join('\n\n') };
 }
 

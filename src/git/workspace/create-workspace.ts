@@ -85,6 +85,7 @@ async function populate(folder: ViewFolder, views: Views, request: OpenWorkspace
     title,
     commitConventions,
     conflicts: merge.conflicts,
+    resolvedPaths: merge.resolvedPaths ?? [],
     isResolvedByPeer,
     files,
     view,

@@ -65,6 +65,8 @@ export interface WorkspaceContext extends TitledAttempt {
   readonly point: StartPoint;
   /** The files that have conflicts when the agent starts. */
   readonly conflicts: readonly string[];
+  /** The files whose conflicts the peer has resolved before that. */
+  readonly resolvedPaths: readonly string[];
   /** Whether the task's only job was a conflict, which `routine-merge.ts` has resolved. */
   readonly isResolvedByPeer: boolean;
   /** The files of the base commit. */

@@ -9,7 +9,7 @@ import { testProblemText } from '../text/checks/test-problem-text.ts';
 import { verdictText, verdictToneOf } from '../text/checks/verdict-text.ts';
 import { concernLabels, notableChangesOf, proofOf } from '../text/review-text.ts';
 import { hasNewerCommits, type PeerNameLookup, splitQuestion, unchangedText, untestedText } from '../text/task-text.ts';
-import { descriptionOf, findOpeningStep, lastMessageOf, summaryOf, type Work, withHeadOf } from '../work.ts';
+import { descriptionOf, findOpeningStep, isRepair, lastMessageOf, summaryOf, type Work, withHeadOf } from '../work.ts';
 import { type CheckFacts, isDetail, listCheckRows, listNotableRows, sumUpPassingDetails } from './check-rows.ts';
 import { type ReportRow, rowMakerFor } from './row.ts';
 import { shownResultOf } from './shown-result.ts';
@@ -32,7 +32,12 @@ export function reportOn(subject: Subject, nameOf: PeerNameLookup, nowMs: number
   const summary = isAboutWork ? listSummary(work) : message('summary', task.result && task.summary);
   const lastWords = shownResultOf(isAboutWork ? work.published : task)?.details?.lastWords;
   const stillFails = work?.head ? isBad(work.head) : true;
-  const findings = [...message('last words', stillFails && lastWords, 'act'), ...summary, ...listEvidence(task, work)];
+  const findings = [
+    ...message('last words', stillFails && lastWords, 'act'),
+    ...summary,
+    ...listRepairMessages(work, task, summary),
+    ...listEvidence(task, work),
+  ];
   const state = listStateRows(task, work, nameOf, nowMs);
   if (task.result !== null) return [...findings, ...state];
   const question = step === undefined ? listOpenQuestion(task) : listLastWords(step);
@@ -48,6 +53,15 @@ function listSummary(work: Work): readonly ReportRow[] {
     ...message('message', lastMessageOf(work)),
     ...message('update', !isOpening && summary),
   ];
+}
+
+/** The forge gets no comment for an ordinary repair, although its agent may have something to say. */
+function listRepairMessages(work: Work | null, task: TaskJson, shown: readonly ReportRow[]): readonly ReportRow[] {
+  const texts = (work?.steps ?? []).filter(isRepair).flatMap(({ id, summary, result }) => {
+    const isShown = shown.some(({ text }) => text === summary) || (id === task.id && result === null);
+    return summary && !isShown ? `Step ${id.slice(0, 8)}:\n${summary}` : [];
+  });
+  return message('repairs', texts.join('\n\n'));
 }
 
 const listOpenQuestion = ({ status, plan, summary, question }: TaskJson): readonly ReportRow[] =>

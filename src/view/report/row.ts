@@ -36,6 +36,7 @@ export const messageTitles: Readonly<Record<string, string>> = {
   summary: 'What it does',
   message: 'The agent’s last message',
   update: 'The latest change',
+  repairs: 'What agents said about their repairs',
 };
 
 /** In a column of labels, a run of rows with one label shows it once. */

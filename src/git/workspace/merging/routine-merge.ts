@@ -14,6 +14,8 @@ import { isChangeLog, keepsEntries, mergeChangeLog, type Versions } from './chan
 /** The merge that a clone's files hold at the start of an attempt. */
 export interface StartingMerge {
   readonly conflicts: readonly string[];
+  /** The files whose conflicts the peer has resolved. `conflicts` are the remaining ones. */
+  readonly resolvedPaths?: readonly string[];
   /** Whether the merge is complete, and can be published without a look by an agent. */
   readonly isRoutine: boolean;
 }
@@ -79,7 +81,9 @@ export async function planRoutineMerge(
       unresolved.delete(path);
     }
   }
-  return { files, conflicts: [...unresolved], isRoutine: unresolved.size + doubtful.size === 0 };
+  // A forge ignores `merge=union`, so it reports a conflict where git has found none.
+  const resolvedPaths = conflicts.length === 0 ? ownUnions : conflicts.filter((path) => !unresolved.has(path));
+  return { files, resolvedPaths, conflicts: [...unresolved], isRoutine: unresolved.size + doubtful.size === 0 };
 }
 
 const modeOf = (modeAndId: string | null | undefined): string | undefined => modeAndId?.split(' ')[0];

@@ -41,6 +41,11 @@ export class TargetBranch {
     return this.#context.isResolvedByPeer;
   }
 
+  /** The files that conflicted at the start of this attempt. */
+  get conflictedPaths(): readonly string[] {
+    return [...this.#context.conflicts, ...this.#context.resolvedPaths];
+  }
+
   /** Returns the name of the branch that the work aims at. */
   async findName(signal: AbortSignal): Promise<string> {
     const { task, point, remote } = this.#context;

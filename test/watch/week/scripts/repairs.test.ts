@@ -45,6 +45,7 @@ test.each([
     const pull = world.forge.pulls.get(2) as StoredPull;
     const cancellations = world.forge.commentsOn(2).filter(({ body }) => body.includes('A repair has undone'));
     expect([pull.state, cancellations.length]).toEqual(isMerged ? ['merged', 0] : ['open', 1]);
+    expect(world.forge.writes.join()).not.toContain(`decision on commit ${pull.head.id.slice(0, 7)}`);
     if (isMerged) return;
     world.person.sayMerge(pull);
     await world.settle();
