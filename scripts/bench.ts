@@ -26,6 +26,7 @@ import { partsAtOnce } from './bench/parts.ts';
 import { measureQueue, whyNotMeasured } from './bench/queues/measure.ts';
 import { realTask } from './bench/real-task.ts';
 import { repeatedWork } from './bench/repeated-work.ts';
+import { keyToNextDiff } from './bench/review.ts';
 import { connectTime, startTime } from './bench/start.ts';
 import { testedTasks } from './bench/tested-task.ts';
 import { seedRate } from './simulate/seeds.ts';
@@ -69,6 +70,7 @@ const parts: readonly (readonly [string, () => Promise<readonly Figure[]>])[] = 
   ['an issue in parts, on Gitea', () => partsAtOnce(quick ? 20 : 60)],
   ['many pull requests: a change log', () => mergeMany(quick ? 5 : 15, 'CHANGELOG.md')],
   ['many pull requests: code', () => mergeMany(quick ? 5 : 15, 'routes.txt')],
+  ['reviewing', () => keyToNextDiff(quick ? 3 : 7)],
   ...queues.map((name) => [`the same tasks given to ${name}`, () => measured(name)] as const),
   ['a worker killed', () => failover('SIGKILL', quick ? 2 : 30)],
   ['one of two killed', () => failover('SIGKILL', quick ? 1 : 5, 2)],

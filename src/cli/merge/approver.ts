@@ -5,7 +5,6 @@ import { failedError } from '../../base/exit.ts';
 import type { Environment } from '../../base/process-context.ts';
 import { nullIfFailed, nullIfInaccessible, nullOn } from '../../forge/errors.ts';
 import { openForge } from '../../forge/open.ts';
-import type { Pull } from '../../forge/reviews.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
 import { parsePullMarker } from '../../forge/text/pull-marker.ts';
 import type { Comment } from '../../forge/tracker.ts';
@@ -15,7 +14,7 @@ import type { Work } from '../../view/work.ts';
 import { Writers } from '../../watch/commands/access/writers.ts';
 import { idOfPost, type Post } from '../../watch/conversation/posts.ts';
 import { hasWords } from './findings.ts';
-import { type PullState, readPullOfWork, readPullState } from './pull-state.ts';
+import { type PullState, readDiscussion, readPullState, withNewestHead } from './pull-state.ts';
 
 /** An App's variables win over every token. */
 const withoutAppAdvice = 'run `env -u GITHUB_APP_ID -u GITHUB_APP_PRIVATE_KEY_FILE peer merge` with your own token';
@@ -38,8 +37,13 @@ export class Approver {
    * `serverId` names the forge that has the repository.
    * @throws CliError unless the credentials are those of a person with write access.
    */
-  static async open(env: Environment, watch: WatchJson, serverId: string | undefined): Promise<Approver> {
-    const server = openForge(env);
+  static async open(
+    env: Environment,
+    watch: WatchJson,
+    serverId: string | undefined,
+    signal: AbortSignal,
+  ): Promise<Approver> {
+    const server = openForge(env, { signal });
     if (server.id !== serverId)
       throw failedError(
         `this shell uses ${server.url}, and the repository is on another server: check GITEA_SERVER_URL`,
@@ -66,24 +70,14 @@ export class Approver {
   }
 
   /** @throws CliError if the pull request has ended. */
-  async read(work: Work, number: number): Promise<PullState> {
-    const pull = await this.#readPull(number);
-    if (pull.state !== 'open') throw failedError(`it is ${pull.state}`);
-    return readPullState(this.#forge, this.#writers, this.#watch, work, pull);
+  read(work: Work, number: number): Promise<PullState> {
+    return readPullState({ forge: this.#forge, writers: this.#writers, watch: this.#watch }, work, number);
   }
 
-  /** After a push, a forge shows the old head on the pull request for a while. The branch has the new one. */
-  async #readPull(number: number): Promise<Pull> {
-    const pull = await this.#forge.reviews.fetchPull(number);
-    const branch = pull.state === 'open' && pull.fork === null ? await this.#forge.host.findBranch(pull.branch) : null;
-    return { ...pull, head: branch?.commit ?? pull.head };
-  }
-
-  /** Returns the commit that the whole pull request is compared with. */
-  async findDiffBase({ base, head }: Pick<Pull, 'base' | 'head'>): Promise<CommitId> {
-    const commit = await this.#forge.host.findMergeBase(base, head);
-    if (commit === null) throw failedError('it shares no commit with its base branch');
-    return commit;
+  /** Reads only the two commits of the pull request's diff. */
+  async readRange(number: number): Promise<{ readonly head: CommitId; readonly mergeBase: CommitId | null }> {
+    const { base, head } = await this.#forge.reviews.fetchPull(number);
+    return { head, mergeBase: await this.#forge.host.findMergeBase(base, head) };
   }
 
   /**
@@ -102,11 +96,14 @@ export class Approver {
 
   async #findRace(work: Work, shown: PullState, approvalId: number): Promise<string | false> {
     const { number, head, base } = shown.pull;
-    const pull = await this.#readPull(number);
-    if (pull.state !== 'open') return false;
+    const listed = await this.#forge.reviews.fetchPull(number);
+    if (listed.state !== 'open') return false;
+    const [pull, { posts, conversation }] = await Promise.all([
+      withNewestHead(this.#forge, listed),
+      readDiscussion(this.#forge, work, listed),
+    ]);
     if (pull.head !== head) return 'it has just got a new commit';
     if (pull.base !== base) return 'it has just got another base branch';
-    const { posts, conversation } = await readPullOfWork(this.#forge, work, pull);
     const isShown = (post: Post) =>
       shown.posts.some((one) => idOfPost(one) === idOfPost(post) && one.body === post.body);
     for (const post of posts.filter((one) => hasWords(one) && !isShown(one)))

@@ -32,11 +32,13 @@ To approve, the command comments /peer merge on the pull request, with the
 credentials of this shell. The mesh then tests the change again, and merges it.
 The repository must be watched, and your account needs write access.
 
-Right above its question, the command prints CI's state, every warning, and what
-people with write access have written. The key m accepts all of that.
+Right above its question, the command prints CI's state, every warning, what
+people with write access have written, and each request that has led to no
+commit, with the agent's reply. The key m accepts all of that.
 
 ID@COMMIT shows nothing. So it refuses a pull request that has another commit, a
-warning, or a comment that no agent has answered. The exit code is then 1.
+warning, a comment that no agent has answered, a request without a commit, or a
+message that came too late for the agent. The exit code is then 1.
 
 Examples:
   peer merge

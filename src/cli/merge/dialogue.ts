@@ -1,5 +1,5 @@
 /** Shows one result, and asks what to do with it. */
-import { sanitizeLine } from '../../base/console-text.ts';
+import { limitList, sanitizeLine } from '../../base/console-text.ts';
 import { workTitleOf } from '../../view/follow-ups.ts';
 import type { PeerNameLookup } from '../../view/text/task-text.ts';
 import { openInBrowser } from '../browser.ts';
@@ -7,8 +7,9 @@ import type { Context } from '../context.ts';
 import { toExitReport } from '../errors.ts';
 import { withProgress } from '../output/progress.ts';
 import { listNews } from './findings.ts';
-import { findObstacle } from './obstacles.ts';
-import { maxReviewedDiffBytes, type Review } from './review.ts';
+import { findObstacle, isApproved } from './obstacles.ts';
+import type { Review } from './review.ts';
+import { maxReviewedDiffBytes } from './session.ts';
 import { formatFindings, formatSummary } from './summary.ts';
 
 export type Answer = 'approved' | 'changed' | 'skipped' | 'quit' | 'interrupted';
@@ -25,12 +26,12 @@ export async function showAndAsk(
     const name = `${work.origin.repository} PR #${pull.number} at ${pull.head.slice(0, 7)}`;
     const heading = sanitizeLine(`${position}${name}: ${workTitleOf(work.origin)}`);
     context.err('');
-    const isWhole = await review.showDiff(heading, nameOf);
+    const omittedPaths = await review.showDiff(heading, nameOf);
     // A pager may have cleared the screen.
     context.err(`\n${heading}\n${formatSummary(review.state, nameOf, context.columns)}`);
-    if (!isWhole)
+    if (omittedPaths.length > 0)
       context.err(
-        `The diff is too large: you have seen only its first ${maxReviewedDiffBytes / 1024 ** 2} MiB. To read the rest, press o.`,
+        `The diff is too large: you have seen only its first ${maxReviewedDiffBytes / 1024 ** 2} MiB. Not shown in full: ${sanitizeLine(limitList(omittedPaths, 5).join(', '))}. To read the rest, press o.`,
       );
   };
   await show();
@@ -62,10 +63,13 @@ export async function showAndAsk(
 async function ask(context: Context, review: Review): Promise<Exclude<Answer, 'approved'> | 'merge'> {
   const { url } = review.state.pull;
   const obstacle = findObstacle(review.state);
-  if (obstacle !== null) context.err(`You cannot approve this here, because ${sanitizeLine(obstacle)}.`);
-  const question = `${obstacle === null ? '[m]erge, ask' : 'Ask'} for a [c]hange, [s]kip, [o]pen, [q]uit? `;
+  const hasApproval = isApproved(review.state);
+  const mayApprove = obstacle === null && !hasApproval;
+  if (hasApproval) context.err('This pull request is already approved.');
+  else if (obstacle !== null) context.err(`You cannot approve this here, because ${sanitizeLine(obstacle)}.`);
+  const question = `${mayApprove ? '[m]erge, ask' : 'Ask'} for a [c]hange, [s]kip, [o]pen, [q]uit? `;
   for (;;) {
-    switch (await context.askKey?.(question, [...(obstacle === null ? 'mcsoq' : 'csoq')])) {
+    switch (await context.askKey?.(question, [...(mayApprove ? 'mcsoq' : 'csoq')])) {
       case 'm':
         return 'merge';
       case 'c':

@@ -10,10 +10,15 @@ import { visibleText } from '../../forge/text/issue-text.ts';
 import { parsePullMarker } from '../../forge/text/pull-marker.ts';
 import { listWarningsOf } from '../../forge/text/warning.ts';
 import { parseIssueKey } from '../../protocol/values/task-key.ts';
+import { listLateNotes, listUnsettledSteps, type UnsettledStep } from '../../view/concerns/unsettled-steps.ts';
+import { endTypeOf } from '../../view/end-type.ts';
+import { workTitleOf } from '../../view/follow-ups.ts';
+import { hasRunChecks } from '../../view/head.ts';
 import type { MergeReasonType } from '../../view/merge-reason.ts';
 import { rowOf } from '../../view/text/merge/merge-table.ts';
 import { describeWait, polledReasonOf } from '../../view/text/merge/merge-text.ts';
-import type { Work } from '../../view/work.ts';
+import { isEnded } from '../../view/text/task-text.ts';
+import { isRequested, type Work } from '../../view/work.ts';
 import { type Command, commandOfEvent, parseCommand } from '../../watch/commands/command.ts';
 import { isOnlyCommand } from '../../watch/commands/syntax/grammar.ts';
 import { idOfPost, type Post } from '../../watch/conversation/posts.ts';
@@ -22,23 +27,28 @@ import { isFailing, listEvidentWarnings } from '../../watch/follow-up/plan/merge
 import { explain } from '../../watch/follow-up/plan/merge/comments.ts';
 import { findBotVerdict, toRemovedCommitWarning } from '../../watch/follow-up/plan/merge/forge-warnings.ts';
 import { toIgnoredRequestWarning } from '../../watch/follow-up/plan/merge/result-warnings.ts';
+import type { Overlap } from './overlaps.ts';
 import type { PullState } from './pull-state.ts';
 
-/** The work and its pull request at one moment. `label` is that of the watch. */
+/** The work and its pull request at one moment. `label` is that of the watch, and `login` that of the reviewer. */
 export interface ReviewState extends PullState {
   readonly work: Work;
+  readonly overlaps: readonly Overlap[];
+  readonly login: string;
   readonly label: string;
   readonly nowMs: number;
 }
 
 export interface Finding {
-  /** `finding` is a bot's. `CI` and `waits` may change without being news. */
-  readonly label: 'comment' | 'stop' | 'finding' | 'CI' | 'note' | 'warning' | 'waits';
+  /** `finding` is a bot's. `open` is what a step has left unsettled. */
+  readonly label: 'comment' | 'stop' | 'open' | 'finding' | 'CI' | 'note' | 'warning' | 'waits';
   readonly text: string;
   /** What somebody has written. */
   readonly quote?: string;
   /** Tells it from the others, and from its own earlier versions. By default, the text does. */
   readonly id?: string;
+  /** Set if it may appear or change without being news. */
+  readonly isPassing?: true;
   /** Set for a warning that `/peer merge` accepts only after the mesh has listed it. */
   readonly needsSecondApproval?: true;
 }
@@ -48,8 +58,10 @@ export function listFindings(state: ReviewState): readonly Finding[] {
   const all = [
     ...listPostsOfNote(state).map((post) => describePost(post, state)),
     ...listStopEvents(state).map((stop) => describeStop(stop, state)),
+    ...listStepFindings(state),
     ...listBotFindings(state),
     describeCi(state),
+    ...listOverlapNotes(state),
     ...listWarnings(state),
     ...listPolledReason(state),
   ];
@@ -65,7 +77,7 @@ export function listNews(shown: ReviewState, current: ReviewState): readonly Fin
     ...state.posts.filter(hasWords).map((post) => describePost(post, state)),
   ];
   const known = new Set(listAll(shown).map(idOf));
-  const news = listAll(current).filter((one) => one.label !== 'CI' && one.label !== 'waits' && !known.has(idOf(one)));
+  const news = listAll(current).filter((one) => !one.isPassing && !known.has(idOf(one)));
   return [...new Map(news.map((finding) => [idOf(finding), finding])).values()];
 }
 
@@ -129,6 +141,67 @@ export function isStopped(state: ReviewState): boolean {
   return state.work.pull?.stopped === true || commands.at(-1)?.type === 'stop';
 }
 
+/** A task that still runs is an obstacle. One whose request was deleted, or that was retried, has left nothing open. */
+export const listOpenSteps = ({ steps }: Work): readonly UnsettledStep[] =>
+  listUnsettledSteps(steps).filter(
+    ({ step, cause }) =>
+      cause !== 'no-commit' ||
+      step.result !== null ||
+      (isEnded(step) && step.retriedAs === null && endTypeOf(step) !== 'withdrawal'),
+  );
+
+export const unsettledTexts: Readonly<Record<UnsettledStep['cause'], string>> = {
+  'no-commit': 'a request has led to no commit',
+  question: 'the agent’s question has no answer',
+  'late-note': 'a message has come too late for the agent',
+};
+
+function listStepFindings({ work }: ReviewState): readonly Finding[] {
+  const open = listOpenSteps(work);
+  // The commit for a later request may have nothing to do with these.
+  const earlier = work.steps.filter(
+    (step) =>
+      isRequested(step) &&
+      step.result?.pullRequest?.number === work.pull?.number &&
+      !hasRunChecks(step) &&
+      !open.some((one) => one.step === step),
+  );
+  const describe = (label: Finding['label'], { step, cause }: UnsettledStep): readonly Finding[] => {
+    const textOf = (type: UnsettledStep['cause']): string => `In task ${step.id.slice(0, 8)}, ${unsettledTexts[type]}`;
+    const notes = listLateNotes(step).map((quote) => ({
+      label,
+      text: `${textOf('late-note')}:`,
+      quote,
+      id: `${step.id} ${quote}`,
+    }));
+    const lead = cause === 'late-note' ? 'Without that message, the' : `${textOf(cause)}. The`;
+    const reply = step.summary ?? step.question;
+    if (reply) return [...notes, { label, text: `${lead} agent wrote:`, quote: reply, id: `${step.id} reply` }];
+    return cause === 'late-note'
+      ? notes
+      : [...notes, { label, text: `${textOf(cause)}${step.reason ? ` (${step.reason})` : ''}.` }];
+  };
+  return [
+    ...earlier.flatMap((step) => describe('note', { step, cause: 'no-commit' })),
+    ...open.flatMap((one) => describe('open', one)),
+  ];
+}
+
+const maxOverlaps = 5;
+
+function listOverlapNotes({ overlaps }: ReviewState): readonly Finding[] {
+  const texts = overlaps.slice(0, maxOverlaps).map(({ work: { pull, origin }, paths }) => {
+    const names = limitList(
+      paths.map((path) => inlineCode(path)),
+      3,
+    );
+    return `PR #${pull?.number} (${oneLine(workTitleOf(origin), 60)}) also changes ${names.join(', ')}.`;
+  });
+  const others = overlaps.slice(maxOverlaps).map(({ work }) => `#${work.pull?.number}`);
+  if (others.length > 0) texts.push(`Other pull requests with a shared file: ${limitList(others, 20).join(', ')}.`);
+  return texts.map((text) => ({ label: 'note', text, isPassing: true }));
+}
+
 const maxBotFindings = 10;
 
 function listBotFindings({ botFindings }: ReviewState): readonly Finding[] {
@@ -174,7 +247,7 @@ function describeCi(state: ReviewState): Finding {
   // An overdue check is named by its warning.
   const outcome = missingChecks.length > 0 ? 'incomplete' : 'passed';
   const plain = pull.checks.length === 0 ? 'no check has reported' : outcome;
-  return { label: 'CI', text: parts.join(' · ') || plain, id: 'CI' };
+  return { label: 'CI', text: parts.join(' · ') || plain, id: 'CI', isPassing: true };
 }
 
 function listWarnings(state: ReviewState): readonly Finding[] {
@@ -240,11 +313,13 @@ const reasonsFoundAnew: readonly MergeReasonType[] = [
 ];
 
 function listPolledReason({ work: { pull }, lacksReview }: ReviewState): readonly Finding[] {
-  const review: readonly Finding[] = lacksReview ? [{ label: 'waits', text: 'for an approving review' }] : [];
+  const review: readonly Finding[] = lacksReview
+    ? [{ label: 'waits', text: 'for an approving review', isPassing: true }]
+    : [];
   const type = pull && polledReasonOf(pull);
   if (!pull || type === null || rowOf(type).isReady || reasonsFoundAnew.includes(type)) return review;
   const { kind } = rowOf(type);
   const wait = describeWait(type, pull.waitsFor);
-  if (kind === 'wait' || kind === 'blocker') return [...review, { label: 'waits', text: wait }];
+  if (kind === 'wait' || kind === 'blocker') return [...review, { label: 'waits', text: wait, isPassing: true }];
   return [...review, { label: kind === 'warning' ? 'warning' : 'note', text: `The merge waits ${wait}.` }];
 }

@@ -1,24 +1,29 @@
-/** What `peer merge` may not approve. Each function returns a reason, or null. They are pure. */
+/** What `peer merge` may not or need not approve. This file is pure. */
 import { sanitizeName } from '../../base/console-text.ts';
 import { hasWarning } from '../../forge/text/warning.ts';
 import type { LineageJson } from '../../peer/control/work-schemas.ts';
+import { isRecheck } from '../../protocol/values/task-key.ts';
 import { findAcceptableHold } from '../../view/concerns/concerns.ts';
 import { isBad } from '../../view/head.ts';
 import type { MergeReasonType } from '../../view/merge-reason.ts';
 import { verdictText } from '../../view/text/checks/verdict-text.ts';
 import { polledReasonOf } from '../../view/text/merge/merge-text.ts';
-import { findOpeningStep } from '../../view/work.ts';
+import { findOpeningStep, isMerging, isRepair, isRequested, type Work } from '../../view/work.ts';
 import { isNonActionable } from '../../watch/commands/syntax/courtesy.ts';
-import { hasPeerCommand } from '../../watch/commands/syntax/grammar.ts';
+import { hasPeerCommand, isMergeCommand } from '../../watch/commands/syntax/grammar.ts';
 import { type Post, passageOfPost } from '../../watch/conversation/posts.ts';
+import { isConflictRepair } from '../../watch/follow-up/plan/line/repairs.ts';
+import { endOf } from '../../watch/follow-up/plan/recheck.ts';
 import {
   hasWords,
   isStop,
   isStopped,
   listFindings,
+  listOpenSteps,
   listOwnFailures,
   listStopEvents,
   type ReviewState,
+  unsettledTexts,
 } from './findings.ts';
 
 const reasonsForMergeByHand: readonly (MergeReasonType | null)[] = ['by-hand', 'unknown-task', 'merge-impossible'];
@@ -28,8 +33,8 @@ export function findObstacle(state: ReviewState): string | null {
   const { work, pull, editsChecksFile } = state;
   const { head, waitsFor, concerns } = work;
   if (isStopped(state)) return 'someone has stopped the work';
-  if (waitsFor === 'agent' || waitsFor === 'pc' || waitsFor === 'request')
-    return 'an agent has yet to finish its work on it';
+  if (waitsFor === 'request') return 'a request for a change is waiting';
+  if (waitsFor === 'agent' || waitsFor === 'pc') return describeOpenStep(work);
   if (waitsFor !== 'review' && waitsFor !== 'fix') return 'a follow-up has failed or needs you';
   if (concerns.some(({ level }) => level === 'failure'))
     return head && isBad(head)
@@ -43,6 +48,37 @@ export function findObstacle(state: ReviewState): string | null {
   return needsHand ? 'the mesh may not merge it, so you must merge it yourself' : null;
 }
 
+/** Many conflicts need no agent, and no recheck does. */
+function describeOpenStep({ current, waitsFor }: Work): string {
+  if (isRecheck(current)) return 'the mesh has yet to test it';
+  if (isConflictRepair(current)) return 'the mesh has yet to resolve its conflict';
+  return waitsFor === 'pc' ? 'a follow-up waits for a PC' : 'an agent has yet to finish its work on it';
+}
+
+/** A poller may take this long to see a comment. */
+const pollLagMs = 2 * 60_000;
+
+/**
+ * Whether a `/peer merge` stands, so that another one would only move the pull request to the end of the line. In doubt,
+ * the answer is no, because a person must always be able to renew a cancelled approval.
+ */
+export function isApproved(state: ReviewState): boolean {
+  const { work, pull, posts, notices, pushedAt, login, nowMs } = state;
+  const command = posts.findLast(
+    ({ place, body, at, editedAt }) => place === 'conversation' && editedAt === at && isMergeCommand(body),
+  );
+  if (command === undefined) return false;
+  const hasNews =
+    posts.some((post) => hasWords(post) && post.editedAt >= command.at) ||
+    notices.some(({ id }) => id > command.id) ||
+    listStopEvents(state).some(({ at }) => at >= command.at) ||
+    work.steps.some((step) => isRequested(step) && endOf(step) >= command.at);
+  if (hasNews) return false;
+  const isSameHead = pushedAt < command.at;
+  if (!isMerging(work)) return isSameHead && command.by === login && Math.abs(nowMs - command.at) < pollLagMs;
+  return isSameHead || work.steps.some((step) => isRepair(step) && step.result?.commit === pull.head);
+}
+
 type Received = NonNullable<LineageJson['received']>;
 
 /** `ID@COMMIT` shows nothing, so it may accept nothing. `received` is what the finished agents have read. */
@@ -51,6 +87,8 @@ export function findUnseen(state: ReviewState, received: Received): string | nul
   const warning = listFindings(state).find(({ label }) => label === 'warning');
   if (warning) return `it has a warning: ${warning.text.replace(/\.$/, '')}`;
   if (hasWarning(pull.body)) return 'its description has a warning';
+  const open = listOpenSteps(state.work).at(-1);
+  if (open) return unsettledTexts[open.cause];
   const stop = listStopEvents(state).find(({ at }) => at >= pull.openedAt);
   if (stop) return `${sanitizeName(stop.by?.login ?? 'someone')} has stopped the work before`;
   const post = posts.find((one) => one.editedAt >= pull.openedAt && hasWords(one) && !isSettled(one, received));

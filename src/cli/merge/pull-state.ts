@@ -1,13 +1,14 @@
+/** A person waits for these reads, so each request starts as soon as its inputs are known. All throw ForgeError. */
+import { failedError } from '../../base/exit.ts';
 import { BaseChecks } from '../../forge/checks/base-checks.ts';
-import type { CheckSelection } from '../../forge/checks/counted-checks.ts';
 import { MeshComments } from '../../forge/comments.ts';
-import { nullIfInaccessible } from '../../forge/errors.ts';
-import { changesFile } from '../../forge/pulls/pull-commits.ts';
+import { nullIfFailed, nullIfInaccessible, nullIfNotFound } from '../../forge/errors.ts';
+import { differsInFile } from '../../forge/pulls/pull-commits.ts';
 import { findRemovedCommit } from '../../forge/pulls/removed-commits.ts';
 import { failsAlike, type LineComment, type Pull, type PullCheck } from '../../forge/reviews.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
 import { onceMarkerPrefix } from '../../forge/text/marker.ts';
-import type { Comment, IssueEvent } from '../../forge/tracker.ts';
+import type { Comment, Issue, IssueEvent } from '../../forge/tracker.ts';
 import type { WatchJson } from '../../peer/control/watch-schemas.ts';
 import { checksFile } from '../../protocol/checks.ts';
 import { type CommitId, wallMs } from '../../protocol/values/ids.ts';
@@ -15,7 +16,13 @@ import { parseIssueKey } from '../../protocol/values/task-key.ts';
 import type { Work } from '../../view/work.ts';
 import { findBotAuthor } from '../../watch/commands/access/bots.ts';
 import type { Writers } from '../../watch/commands/access/writers.ts';
-import { type OpenPull, type Post, readOpenPull } from '../../watch/follow-up/open-pull.ts';
+import {
+  describePull,
+  type OpenPull,
+  type Post,
+  readPullChecks,
+  toDiscussion,
+} from '../../watch/follow-up/open-pull.ts';
 import { isFailing } from '../../watch/follow-up/plan/merge/ci.ts';
 import { listBotFindings, listRecordedBases } from '../../watch/follow-up/plan/merge/forge-warnings.ts';
 import { toHeads } from '../../watch/follow-up/plan/merge/heads.ts';
@@ -29,6 +36,10 @@ import {
 export interface PullState {
   readonly pull: OpenPull;
   readonly baseTip: CommitId | null;
+  /** The commit that the whole pull request is compared with. */
+  readonly mergeBase: CommitId | null;
+  readonly pushedAt: number;
+  readonly issue: Issue | null;
   /** By users with write access. */
   readonly posts: readonly Post[];
   readonly events: readonly IssueEvent[];
@@ -45,73 +56,124 @@ export interface PullState {
   readonly editsChecksFile: boolean;
 }
 
-/** Reads the pull request with the comments on the work's issue and on its parent. @throws ForgeError */
-export function readPullOfWork(forge: ForgeRepository, { origin }: Work, pull: Pull, selection?: CheckSelection) {
-  const now = wallMs(Date.now());
-  const number = parseIssueKey(origin.key)?.number;
-  const issue =
-    number === undefined ? null : { number, askedAt: now, ...(origin.part && { parent: origin.part.parent }) };
-  return readOpenPull(forge, pull, now, () => false, issue, selection);
+/** After a push, a forge shows the old head on the pull request for a while. The branch has the new one. */
+export async function withNewestHead({ host }: ForgeRepository, pull: Pull): Promise<Pull> {
+  const branch = pull.state === 'open' && pull.fork === null ? await host.findBranch(pull.branch) : null;
+  return { ...pull, head: branch?.commit ?? pull.head };
 }
 
-/** @throws ForgeError */
-export async function readPullState(
-  forge: ForgeRepository,
-  writers: Writers,
-  { bots, ignoredChecks = [], reviewBots = [] }: WatchJson,
-  work: Work,
-  listed: Pull,
-): Promise<PullState> {
-  const { host, reviews, tracker } = forge;
-  const { number, base, head } = listed;
-  const now = wallMs(Date.now());
-  const [rules, baseBranch] = await Promise.all([reviews.fetchMergeRules(base), host.findBranch(base)]);
-  const baseTip = baseBranch?.commit ?? null;
-  const selection = { ...rules, ignoredChecks, reviewBots };
-  const places = [number, parseIssueKey(work.origin.key)?.number ?? [], work.origin.part?.parent ?? []].flat();
-  const [pull, events, removedCommit, ruleState, editsChecksFile] = await Promise.all([
-    readPullOfWork(forge, work, listed, selection),
-    Promise.all(places.map((place) => tracker.listEvents(place))),
-    findRemovedCommit(forge, listed, baseTip, listRecordedBases(work)),
-    nullIfInaccessible(reviews.fetchRuleState(number)),
-    changesFile(forge, listed, baseTip, checksFile),
+/** Reads what people have written on the pull request, on the work's issue and on its parent. */
+export async function readDiscussion({ reviews, tracker }: ForgeRepository, { origin }: Work, pull: Pull) {
+  const issue = parseIssueKey(origin.key)?.number;
+  const [rawReviews, onIssue, onParent, onPull, rawLineComments] = await Promise.all([
+    reviews.listReviews(pull.number),
+    issue === undefined ? [] : tracker.listComments(issue),
+    origin.part && nullIfNotFound(tracker.listComments(origin.part.parent)),
+    tracker.listComments(pull.number),
+    reviews.listLineComments(pull.number),
   ]);
+  return toDiscussion(pull, { rawReviews, onIssue, parentComments: onParent ?? [], onPull, rawLineComments });
+}
 
-  const failing = pull.checks.filter((check) => isFailing(check) && !rules.requiredChecks.has(check.name));
-  const baseChecks = new BaseChecks(forge, base, selection, () => now);
-  const onBase =
-    failing.length === 0 ? [] : await Promise.all([baseChecks.listOn(baseTip), baseChecks.listOnMergeBase(head)]);
-  const threads = pull.comments.length === 0 ? null : await nullIfInaccessible(reviews.fetchThreadStatus(number));
-  const bot = findBotAuthor(listed, { bots: bots.map((login) => ({ login })) });
-  const posts: Post[] = [];
-  for (const post of pull.posts) if (await writers.has(post.by)) posts.push(post);
+export interface PullSource {
+  readonly forge: ForgeRepository;
+  readonly writers: Writers;
+  readonly watch: WatchJson;
+}
+
+/** @throws CliError if the pull request has ended. */
+export async function readPullState(source: PullSource, work: Work, number: number): Promise<PullState> {
+  const { reviews, tracker, name } = source.forge;
+  const issueNumber = parseIssueKey(work.origin.key)?.number;
+  const places = [number, issueNumber ?? [], work.origin.part?.parent ?? []].flat();
+  const readPull = async () => {
+    const listed = await reviews.fetchPull(number);
+    if (listed.state !== 'open') throw failedError(`it is ${listed.state}`);
+    const [{ discussion, ...words }, { pull, ci, ...commits }] = await Promise.all([
+      readWords(source, work, listed),
+      readCommits(source, work, listed),
+    ]);
+    return { ...words, ...commits, pull: { ...describePull(name, pull), ...discussion, ...ci } };
+  };
+  const [{ earlierChecks, lastPush, bot, ...state }, events, ruleState, issue] = await Promise.all([
+    readPull(),
+    Promise.all(places.map((place) => tracker.listEvents(place))),
+    nullIfInaccessible(reviews.fetchRuleState(number)),
+    issueNumber === undefined ? null : nullIfFailed(tracker.fetchIssue(issueNumber)),
+  ]);
+  const now = wallMs(Date.now());
   return {
-    pull,
-    baseTip,
-    posts,
+    ...state,
+    issue,
+    pushedAt: lastPush?.at ?? now,
     events: events.flat(),
-    notices: await new MeshComments(forge).filter(pull.conversation, onceMarkerPrefix),
-    inheritedFailures: failing.filter((check) => onBase.every((checks) => failsAlike(checks, check))),
-    missingChecks: await readMissingChecks(forge, baseChecks, work, pull, bot),
-    botFindings: listBotFindings(pull, threads, { reviewBots }),
-    removedCommit,
-    requiredChecks: rules.requiredChecks,
+    missingChecks: listChecksMissingSince(earlierChecks, {
+      pull: state.pull,
+      bot,
+      now,
+      lastPush,
+      isApprovedByLabel: false,
+    }),
     lacksReview: ruleState?.wait === 'review',
-    editsChecksFile,
   };
 }
 
-async function readMissingChecks(
-  forge: ForgeRepository,
-  checks: BaseChecks,
+async function readWords({ forge, writers, watch: { reviewBots = [] } }: PullSource, work: Work, pull: Pull) {
+  const discussion = await readDiscussion(forge, work, pull);
+  const listWriterPosts = async () => {
+    const posts: Post[] = [];
+    for (const post of discussion.posts) if (await writers.has(post.by)) posts.push(post);
+    return posts;
+  };
+  const [posts, notices, threads] = await Promise.all([
+    listWriterPosts(),
+    new MeshComments(forge).filter(discussion.conversation, onceMarkerPrefix),
+    discussion.comments.length === 0 ? null : nullIfInaccessible(forge.reviews.fetchThreadStatus(pull.number)),
+  ]);
+  return { discussion, posts, notices, botFindings: listBotFindings(discussion, threads, { reviewBots }) };
+}
+
+/** Reads what depends on the head commit and the base branch. */
+async function readCommits(
+  { forge, watch: { bots, ignoredChecks = [], reviewBots = [] } }: PullSource,
   work: Work,
-  pull: OpenPull,
-  bot: string | null,
-): Promise<readonly OpenCheck[]> {
-  // CI may not start on a commit with a conflict, and the repair replaces that commit.
-  if (pull.isMergeable === false) return [];
+  listed: Pull,
+) {
+  const { host, reviews } = forge;
   const now = wallMs(Date.now());
-  const heads = toHeads({ pull, work, headSeenAt: now }, await forge.reviews.listPushes(pull));
-  const earlier = await checks.findFirstChecked(listEarlierCommits(heads));
-  return listChecksMissingSince(earlier, { pull, bot, now, lastPush: heads.at(-1), isApprovedByLabel: false });
+  const [pull, rules, baseBranch, pushes] = await Promise.all([
+    withNewestHead(forge, listed),
+    reviews.fetchMergeRules(listed.base),
+    host.findBranch(listed.base),
+    reviews.listPushes(listed),
+  ]);
+  const baseTip = baseBranch?.commit ?? null;
+  const selection = { ...rules, ignoredChecks, reviewBots };
+  const baseChecks = new BaseChecks(forge, pull.base, selection, () => now);
+  const heads = toHeads({ pull, work, headSeenAt: now }, pushes);
+  const pendingMergeBase = host.findMergeBase(pull.base, pull.head);
+  const [ci, mergeBase, editsChecksFile, removedCommit, earlierChecks] = await Promise.all([
+    readPullChecks(reviews, pull, now, selection),
+    pendingMergeBase,
+    pendingMergeBase.then((start) => differsInFile(host, start ?? baseTip, pull.head, checksFile)),
+    findRemovedCommit(forge, pull, baseTip, listRecordedBases(work)),
+    // CI may not start on a commit with a conflict, and the repair replaces that commit.
+    pull.isMergeable === false ? null : baseChecks.findFirstChecked(listEarlierCommits(heads)),
+  ]);
+  const failing = ci.checks.filter((check) => isFailing(check) && !rules.requiredChecks.has(check.name));
+  const onBase =
+    failing.length === 0 ? [] : await Promise.all([baseChecks.listOn(baseTip), baseChecks.listOn(mergeBase)]);
+  return {
+    pull,
+    ci,
+    baseTip,
+    mergeBase,
+    editsChecksFile,
+    removedCommit,
+    earlierChecks,
+    lastPush: heads.at(-1),
+    bot: findBotAuthor(pull, { bots: bots.map((login) => ({ login })) }),
+    requiredChecks: rules.requiredChecks,
+    inheritedFailures: failing.filter((check) => onBase.every((checks) => failsAlike(checks, check))),
+  };
 }

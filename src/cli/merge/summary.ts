@@ -1,6 +1,8 @@
 /** The lines around the question of `peer merge`. This file is pure. */
 import { sanitizeLine } from '../../base/console-text.ts';
-import { inlineCode } from '../../base/lines.ts';
+import { clip, inlineCode } from '../../base/lines.ts';
+import { visibleText } from '../../forge/text/issue-text.ts';
+import type { Issue } from '../../forge/tracker.ts';
 import { reportOn } from '../../view/report/report.ts';
 import { rowText, withoutRepeatedLabels } from '../../view/report/row.ts';
 import { joinWords } from '../../view/text/cause-text.ts';
@@ -15,6 +17,18 @@ export const formatFindings = (findings: readonly Finding[], columns: number | n
     ...formatDetails([[label, needsSecondApproval ? `${text} ${secondApprovalText}` : text]], columns),
     ...(quote === undefined ? [] : planLines(quote, columns)),
   ]);
+
+const issueStart = { maxLines: 10, maxLength: 800 };
+
+/** Reminds the reviewer of what was asked for. */
+export function formatIssueStart({ number, title, body }: Issue, columns: number | null): string {
+  const lines = visibleText(body)
+    .split(/\r?\n/)
+    .filter((line) => line.trim() !== '');
+  const kept = lines.length > issueStart.maxLines ? [...lines.slice(0, issueStart.maxLines), '…'] : lines;
+  const start = clip(kept.join('\n'), issueStart.maxLength);
+  return [sanitizeLine(`Issue #${number}: ${title}`), ...(start === '' ? [] : planLines(start, columns))].join('\n');
+}
 
 /** Formats all that is known for and against the merge. */
 export function formatSummary(state: ReviewState, nameOf: PeerNameLookup, columns: number | null): string {

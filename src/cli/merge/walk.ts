@@ -22,6 +22,7 @@ import type { JsonOutput } from '../output/json-output.ts';
 import { withProgress } from '../output/progress.ts';
 import { type Answer, showAndAsk } from './dialogue.ts';
 import { Review } from './review.ts';
+import { formatDiffHint, ReviewSession } from './session.ts';
 import { describeNextStep } from './summary.ts';
 
 interface WalkOptions {
@@ -38,9 +39,10 @@ type Outcome = Answer | 'refused';
 export async function reviewResults(context: Context, client: ControlClient, options: WalkOptions): Promise<void> {
   const ids = options.ids.length > 0 ? options.ids : await listResultsToReview(context, client, options.repository);
   const outcomes: Outcome[] = [];
+  await using session = new ReviewSession(context, client);
   for (const [index, id] of ids.entries()) {
     const position = ids.length > 1 ? `[${index + 1}/${ids.length}] ` : '';
-    const outcome = await reviewOrRefuse(context, client, id, position, options);
+    const outcome = await reviewOrRefuse(session, { id, nextId: ids[index + 1], position }, options);
     outcomes.push(outcome);
     if (outcome === 'quit' || outcome === 'interrupted') break;
   }
@@ -80,8 +82,10 @@ const listResults = (tasks: readonly TaskJson[], repository: string | null): rea
     .filter(({ origin }) => repository === null || origin.repository.toLowerCase() === repository.toLowerCase())
     .toSorted((a, b) => (a.pull?.number ?? 0) - (b.pull?.number ?? 0));
 
-const formatByHandLine = ({ origin, published }: Work): string =>
-  sanitizeLine(`To merge "${workTitleOf(origin)}", ${describeMergeByHand(published ?? origin)}.`);
+const formatByHandLine = (work: Work): string =>
+  sanitizeLine(
+    `To merge "${workTitleOf(work.origin)}", ${describeMergeByHand(work.published ?? work.origin)}. ${formatDiffHint(work)}.`,
+  );
 
 /** Returns the ids of the results that the mesh can merge, and says how to merge the others. */
 async function listResultsToReview(context: Context, client: ControlClient, repository: string | null) {
@@ -97,13 +101,23 @@ async function listResultsToReview(context: Context, client: ControlClient, repo
   return mergeable.map(({ id }) => id);
 }
 
+async function findWork({ context, client }: ReviewSession, reference: string, repository: string | null) {
+  const qualified = repository !== null && /^\d{1,7}$/.test(reference) ? `${repository}#${reference}` : reference;
+  const task = await client.task(await resolveTaskArgument(context, client, qualified));
+  // An earlier approval may have changed this result by now.
+  const status = await client.status();
+  const pieces = piecesOfWork(status.tasks);
+  const work = workWithStep(pieces, task.duplicateOf ?? task.id);
+  if (work === undefined) throw failedError('the task is too old');
+  return { work, pieces, watches: status.watches, nameOf: createNameLookup(status) };
+}
+
 async function reviewOrRefuse(
-  context: Context,
-  client: ControlClient,
-  id: string,
-  position: string,
+  session: ReviewSession,
+  { id, nextId, position }: { readonly id: string; readonly nextId: string | undefined; readonly position: string },
   { repository, json }: WalkOptions,
 ): Promise<Outcome> {
+  const { context } = session;
   const { reference, commit } = splitCommit(id);
   let work: Work | undefined;
   let review: Review | undefined;
@@ -118,21 +132,15 @@ async function reviewOrRefuse(
     else context.err(sanitizeLine(`peer: ${name} is not approved: ${reason}.${url ? ` See ${url}` : ''}`));
   };
   try {
-    const qualified = repository !== null && /^\d{1,7}$/.test(reference) ? `${repository}#${reference}` : reference;
-    const task = await client.task(await resolveTaskArgument(context, client, qualified));
-    // An earlier approval may have changed this result by now.
-    const status = await client.status();
-    work = workWithStep(piecesOfWork(status.tasks), task.duplicateOf ?? task.id);
-    if (work === undefined) throw failedError('the task is too old');
-    review = await withProgress(
-      context,
-      'reading the pull request',
-      Review.open(context, client, work, status.watches),
-    );
+    const found = await findWork(session, reference, repository);
+    work = found.work;
+    review = await withProgress(context, 'reading the pull request', Review.open(session, found));
     if (commit !== null && !review.commit.startsWith(commit))
       throw failedError(`its newest commit is ${review.commit.slice(0, 7)}, and not ${commit}`);
     if (commit === null) {
-      const outcome = await showAndAsk(context, review, position, createNameLookup(status));
+      if (nextId !== undefined && splitCommit(nextId).commit === null)
+        session.preloadDiff(findWork(session, nextId, repository));
+      const outcome = await showAndAsk(context, review, position, found.nameOf);
       if (outcome !== 'approved') return outcome;
     } else await review.approveUnseen();
     report(null);

@@ -41,8 +41,8 @@ export interface Diff extends DatedWork {
   /** The output of `git diff`. Has no colours if the changed files contain terminal control characters. */
   readonly text: string;
   readonly hasColours: boolean;
-  /** Whether `text` lacks the end of the diff, because of `maxBytes`. */
-  readonly isTruncated: boolean;
+  /** The files that `text` cuts off or lacks, because of `maxBytes`. */
+  readonly omittedPaths: readonly string[];
 }
 
 export interface DiffStyle {
@@ -57,6 +57,7 @@ export interface DiffStyle {
 export interface DiffRange extends Pick<WorkJson, 'repository'> {
   readonly base: CommitId;
   readonly commit: CommitId;
+  readonly signal?: AbortSignal;
 }
 
 interface ScratchRepository {
@@ -71,10 +72,43 @@ type RunDiff = (flags: readonly string[], options: GitOptions) => ReturnType<typ
 /** git compares each file with each line of the order. Further files come last, by name. */
 const maxOrderedFiles = 2_000;
 
+/** The diff of a generated file must not push the others out of a limited view. */
+export const largeDiffBytes = 100_000;
+
+const fileHeading = 'diff --git ';
+
+/** Returns the size of each file's diff, in git's order. A file that becomes a link has the same heading twice. */
+async function measureDiffs(runDiff: RunDiff): Promise<readonly number[]> {
+  const bytesByHeading = new Map<string, number>();
+  let [heading, unfinishedLine] = ['', ''];
+  const onOutput = (chunk: Buffer): void => {
+    const lines = (unfinishedLine + chunk.toString('latin1')).split('\n');
+    // A minified file may be one endless line.
+    unfinishedLine = lines.pop()?.slice(0, largeDiffBytes) ?? '';
+    for (const line of lines) {
+      if (line.startsWith(fileHeading)) heading = line;
+      bytesByHeading.set(heading, (bytesByHeading.get(heading) ?? 0) + line.length + 1);
+    }
+  };
+  await runDiff([], { onOutput });
+  return [...bytesByHeading.values()];
+}
+
+/** Lists the file in which the text ends, and those after it. */
+async function listOmittedPaths(runDiff: RunDiff, order: string, text: string): Promise<readonly string[]> {
+  const begunCount = new Set(text.split('\n').filter((line) => line.startsWith(fileHeading))).size;
+  const { stdout } = await runDiff([order, '--name-only', '-z'], { loadsUserConfig: true });
+  return splitNul(stdout).slice(Math.max(0, begunCount - 1));
+}
+
 /** Returns the flag that makes git show the files in the order of a review. */
 async function prepareOrder(runDiff: RunDiff, scratchDir: string): Promise<string> {
   const paths = splitNul((await runDiff(['--name-only', '-z'], {})).stdout);
-  const patterns = inReviewOrder(paths)
+  const sizes = await measureDiffs(runDiff);
+  const { small = [], large = [] } = Object.groupBy(paths, (_, index) =>
+    (sizes[index] ?? 0) > largeDiffBytes ? 'large' : 'small',
+  );
+  const patterns = [...inReviewOrder(small), ...inReviewOrder(large)]
     .slice(0, maxOrderedFiles)
     .map((path) => path.replaceAll(/[\\*?[#]/g, '\\$&').replaceAll('\n', '?'));
   const file = join(scratchDir, 'order');
@@ -108,7 +142,8 @@ export const computeDiff = (
     task,
     async (runDiff, { cwd }) => {
       const statArgs = stat ? [columns === null ? '--stat' : `--stat=${columns}`] : [];
-      const flags = [...statArgs, await prepareOrder(runDiff, cwd)];
+      const order = await prepareOrder(runDiff, cwd);
+      const flags = [...statArgs, order];
       const format = (colourMode: string, limit: number) =>
         readUpTo(limit, (onOutput) =>
           runDiff([...flags, `--color=${colourMode}`], { loadsUserConfig: true, onOutput }),
@@ -117,7 +152,8 @@ export const computeDiff = (
       // Only a text that was read to its end is known to have no escape sequences of its own.
       const hasColours = colours && !isTruncated && showControls(text) === text.replaceAll('\r\n', '\n');
       const shown = hasColours ? (await format('always', Number.POSITIVE_INFINITY)).text : text;
-      return { text: shown.replace(/\n$/, ''), hasColours, isTruncated };
+      const omittedPaths = isTruncated ? await listOmittedPaths(runDiff, order, text) : [];
+      return { text: shown.replace(/\n$/, ''), hasColours, omittedPaths };
     },
     range,
   );
@@ -188,13 +224,16 @@ async function withWork<T>(
   const current = range ? describeRange(task, range) : await requestWork(context, client, task);
   if (current.work === null) throw failedError(formatNoWorkReason(task));
   await using scratch = await createScratchFolder(context);
-  const repository = await createScratchRepository(context, current, current.work, scratch.path);
-  const repositoryOptions = { gitDir: repository.gitDir, cwd: repository.cwd };
+  const repository = await createScratchRepository(context, current, current.work, scratch.path, range?.signal);
+  const repositoryOptions = { gitDir: repository.gitDir, cwd: repository.cwd, signal: range?.signal };
   const work = { ...current.work, base: await findDiffBase(current, current.work, repositoryOptions) };
   const commits = [work.base ?? `${work.commit}^`, work.commit];
   const result = await read(
     (flags, options) =>
-      git(['diff', '--no-ext-diff', '--no-textconv', ...flags, ...commits], { ...repositoryOptions, ...options }),
+      git(['diff', '--no-ext-diff', '--no-textconv', '--ignore-submodules=none', ...flags, ...commits], {
+        ...repositoryOptions,
+        ...options,
+      }),
     repository,
   );
   return { ...result, work, ageText: `${formatWorkAge(work)}${isEnded(task) ? '' : '; the task has not ended'}` };
@@ -230,9 +269,10 @@ async function createScratchRepository(
   { repository, lineage, targetTip }: CurrentWork,
   work: Diff['work'],
   scratchDir: string,
+  signal?: AbortSignal,
 ): Promise<ScratchRepository> {
   const gitDir = join(scratchDir, 'work.git');
-  const options = { gitDir, cwd: scratchDir };
+  const options = { gitDir, cwd: scratchDir, signal };
   const isPublished = work.branch !== null;
   const extracting = extractPack(work, scratchDir);
   // Published work is on its branch, and needs the pack only for its description.

@@ -16,8 +16,10 @@ const mergeableStates = ['CLEAN', 'UNSTABLE', 'HAS_HOOKS', 'BEHIND'];
 export async function fetchRuleState(client: RepositoryClient, checks: Checks, number: number): Promise<RuleState> {
   const { base, head } = await client.get(apiPullSchema, `/pulls/${number}`);
   const { requiredChecks } = await fetchMergeRules(client, base.ref);
-  const requiredApprovals = await fetchRequiredApprovals(client, base.ref);
-  const { reviewDecision, mergeStateStatus } = await client.query(mergeStateQuery, { number });
+  const [requiredApprovals, { reviewDecision, mergeStateStatus }] = await Promise.all([
+    fetchRequiredApprovals(client, base.ref),
+    client.query(mergeStateQuery, { number }),
+  ]);
   const reviews = requiredApprovals === 0 ? [] : await client.list(reviewSchema, `/pulls/${number}/reviews`);
   const lacksApprovals = countApprovals(reviews.filter(isSubmitted)) < requiredApprovals;
   const needsReview = requiredApprovals > 0 || reviewDecision !== null;

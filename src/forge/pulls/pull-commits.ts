@@ -15,9 +15,15 @@ export async function changesFile(
   baseTip: CommitId | null,
   path: string,
 ): Promise<boolean> {
-  const start = (await host.findMergeBase(base, head)) ?? baseTip;
-  return (start && (await host.findBlobId(path, start))) !== (await host.findBlobId(path, head));
+  return differsInFile(host, (await host.findMergeBase(base, head)) ?? baseTip, head, path);
 }
+
+export const differsInFile = async (
+  host: ForgeRepository['host'],
+  start: CommitId | null,
+  head: CommitId,
+  path: string,
+): Promise<boolean> => (start && (await host.findBlobId(path, start))) !== (await host.findBlobId(path, head));
 
 /** For somebody else's pull request. `heads` are the approved commit, followed by the commits of the repairs. */
 export async function compareRepairs(

@@ -1,4 +1,4 @@
-import { defaultCheckSelection, readChecks } from '../../forge/checks/counted-checks.ts';
+import { type CheckSelection, defaultCheckSelection, readChecks } from '../../forge/checks/counted-checks.ts';
 import { nullIfNotFound } from '../../forge/errors.ts';
 import { requireConfirmed } from '../../forge/known-comments.ts';
 import type { RepositoryName } from '../../forge/names.ts';
@@ -9,6 +9,7 @@ import {
   type Pull,
   type PullCheck,
   type Review,
+  type Reviews,
   reviewDecisionOf,
 } from '../../forge/reviews.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
@@ -82,7 +83,7 @@ export interface OpenPull extends Pick<Pull, PullFacts | PullFlags | 'openedAt'>
  * @throws ForgeError
  */
 export async function readOpenPull(
-  { name: repository, reviews, tracker }: ForgeRepository,
+  { name, reviews, tracker }: ForgeRepository,
   pull: Pull,
   now: WallMs,
   isWorkRequest: (comment: Comment) => boolean = () => false,
@@ -90,12 +91,62 @@ export async function readOpenPull(
   selection = defaultCheckSelection,
   replyRulesSince = 0,
 ): Promise<OpenPull> {
-  const { number, fork } = pull;
-  const rawReviews = await reviews.listReviews(number);
-  const onIssue = issue === null ? [] : await tracker.listComments(issue.number);
-  const parentComments = (issue?.parent && (await nullIfNotFound(tracker.listComments(issue.parent)))) || [];
-  const onPull = await tracker.listComments(number);
-  const onLines = withEarlierTimes(await reviews.listLineComments(number), replyRulesSince);
+  const listed = {
+    rawReviews: await reviews.listReviews(pull.number),
+    onIssue: issue === null ? [] : await tracker.listComments(issue.number),
+    parentComments: (issue?.parent && (await nullIfNotFound(tracker.listComments(issue.parent)))) || [],
+    onPull: await tracker.listComments(pull.number),
+    rawLineComments: await reviews.listLineComments(pull.number),
+  };
+  const discussion = toDiscussion(pull, listed, isWorkRequest, replyRulesSince);
+  return { ...describePull(name, pull), ...discussion, ...(await readPullChecks(reviews, pull, now, selection)) };
+}
+
+export const describePull = (repository: RepositoryName, pull: Pull) => ({
+  ...pull,
+  repository,
+  // Do not use the name of a fork's branch, because the repository may have an unrelated branch with that name.
+  branch: pull.fork === null ? pull.branch : `pull/${pull.number}/head`,
+  fork: pull.fork === 'deleted' ? null : pull.fork,
+  pushObstacle: findPushObstacle(pull),
+});
+
+/** @throws ForgeError */
+export async function readPullChecks(reviews: Reviews, pull: Pull, now: WallMs, selection: CheckSelection) {
+  const { checks, failedReviewChecks, isComplete, hasCi, excusedSince } = await readChecks(
+    reviews,
+    pull.head,
+    now,
+    selection,
+  );
+  const haveChecksExpired = !hasCi && (await reviews.haveChecksExpired?.(pull));
+  return {
+    checks,
+    failedReviewChecks,
+    areChecksComplete: isComplete,
+    ...(excusedSince !== undefined && { excusedSince }),
+    ...(haveChecksExpired && { haveChecksExpired }),
+  };
+}
+
+/** The reviews and comments as the forge lists them. */
+interface ListedPosts {
+  readonly rawReviews: readonly Review[];
+  readonly onIssue: readonly Comment[];
+  readonly parentComments: readonly Comment[];
+  readonly onPull: readonly Comment[];
+  readonly rawLineComments: readonly LineComment[];
+}
+
+/** Returns the fields of an `OpenPull` that say what people have written. @throws ForgeError */
+export function toDiscussion(
+  pull: Pull,
+  { rawReviews, onIssue, parentComments, onPull, rawLineComments }: ListedPosts,
+  isWorkRequest: (comment: Comment) => boolean = () => false,
+  replyRulesSince = 0,
+) {
+  const { number } = pull;
+  const onLines = withEarlierTimes(rawLineComments, replyRulesSince);
   requireConfirmed([...onIssue, ...parentComments, ...onPull, ...onLines]);
   const quotable = [pull, ...onPull, ...rawReviews, ...onLines];
   const issueComments = dropUnmeantQuotes(onIssue, onIssue, replyRulesSince);
@@ -112,20 +163,7 @@ export async function readOpenPull(
     ...allReviews.map((one) => ({ ...one, editedAt: one.at, place: 'review' as const })),
     ...lineComments.map((one) => ({ ...one, place: 'line' as const })),
   ];
-  const { checks, failedReviewChecks, isComplete, hasCi, excusedSince } = await readChecks(
-    reviews,
-    pull.head,
-    now,
-    selection,
-  );
-  const haveChecksExpired = !hasCi && (await reviews.haveChecksExpired?.(pull));
   return {
-    ...pull,
-    repository,
-    // Do not use the name of a fork's branch, because the repository may have an unrelated branch with that name.
-    branch: fork === null ? pull.branch : `pull/${number}/head`,
-    fork: fork === 'deleted' ? null : fork,
-    pushObstacle: findPushObstacle(pull),
     comments: conversation.reduce(insertThreadReply, lineComments),
     conversation,
     relatedComments: [...parentComments, ...issueComments, ...conversation],
@@ -136,11 +174,6 @@ export async function readOpenPull(
     reviewedAt: allReviews.findLast(({ verdict, body }) => verdict !== 'commented' || body !== '')?.at,
     decisions: latestDecisions(allReviews),
     reviewDecision: reviewDecisionOf(allReviews),
-    checks,
-    failedReviewChecks,
-    areChecksComplete: isComplete,
-    ...(excusedSince !== undefined && { excusedSince }),
-    ...(haveChecksExpired && { haveChecksExpired }),
   };
 }
 

@@ -1,10 +1,13 @@
 import { describe, expect, test } from 'vitest';
 import { listNews, type ReviewState } from '../../../src/cli/merge/findings.ts';
-import { findObstacle, findUnseen } from '../../../src/cli/merge/obstacles.ts';
+import { findObstacle, findUnseen, isApproved } from '../../../src/cli/merge/obstacles.ts';
+import { listOverlaps } from '../../../src/cli/merge/overlaps.ts';
 import { describeNextStep, formatSummary } from '../../../src/cli/merge/summary.ts';
+import { describeTask } from '../../../src/cli/output/describe-task.ts';
 import type { LineComment, PullCheck } from '../../../src/forge/reviews.ts';
 import { formatPullMarker } from '../../../src/forge/text/pull-marker.ts';
 import { formatWarning, withWarningOf } from '../../../src/forge/text/warning.ts';
+import { storedReasons } from '../../../src/protocol/task-end.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
 import type { MergeReasonType } from '../../../src/view/merge-reason.ts';
 import type { PullJson, TaskJson } from '../../../src/view/task-json.ts';
@@ -22,17 +25,23 @@ interface Situation extends Partial<Omit<ReviewState, 'pull' | 'work'>> {
   readonly polled?: Partial<PullJson>;
   readonly pull?: Partial<OpenPull>;
   readonly isOthers?: boolean;
+  readonly followUps?: readonly TaskJson[];
 }
 
 /** The work began at 1:00, and its verified pull request opened at 2:00. */
-function stateOf({ result, polled, pull, isOthers, ...rest }: Situation = {}): ReviewState {
+function stateOf({ result, polled, pull, isOthers, followUps = [], ...rest }: Situation = {}): ReviewState {
   const done = pushed(1, true, polled);
   const fields = { ...done, result: { ...done.result, base: commit(9).slice(0, 12), ...result } };
   const task = isOthers ? followUp(`recheck:${commit(1)}-9`, 1, fields) : step('Fix it', 1, fields);
   return {
-    work: piecesOfWork([task])[0] ?? expect.unreachable(),
+    work: piecesOfWork([task, ...followUps])[0] ?? expect.unreachable(),
     pull: { ...new PullWorld(true).pull, number: 2, head: commit(1), openedAt: timeOf(2), checks: [], ...pull },
     baseTip: commit(9),
+    mergeBase: commit(9),
+    pushedAt: timeOf(2),
+    issue: null,
+    overlaps: [],
+    login: 'anna',
     posts: [],
     events: [],
     notices: [],
@@ -190,7 +199,7 @@ test.each<[string, Situation]>([
   ],
   ['CI fails', { pull: { checks: [check('test', 'failed')] } }],
   ['stopped the work', { posts: [post('/peer stop')] }],
-  ['an agent has yet to finish', { polled: { requestWaiting: true } }],
+  ['a request for a change is waiting', { polled: { requestWaiting: true } }],
   ['`.peer/checks.yml`', { editsChecksFile: true }],
   ['it is a draft', { ...draft, result: removal, isOthers: true }],
 ])('`m` is not offered if %s', (reason, situation) => {
@@ -308,4 +317,98 @@ test('a required check without a result is a wait, and no approval is promised t
   const pull = { checks: [check('build', 'running', { heardAt: timeOf(2) })] };
   expect(summaryOf({ pull })).toContain('only a second approval');
   expect(summaryOf({ pull, requiredChecks: new Set(['build']) })).not.toContain('only a second approval');
+});
+
+describe('what an approval settles', () => {
+  const declined = followUp('review:5', 3, { ...pushed(1, null), summary: 'The service is missing.' });
+  const lateNote = { at: at(3), event: 'note-late', detail: 'anna: Use cents.', by: declined.submitter, attempt: null };
+  const fulfilled = followUp('review:6', 4, { ...pushed(1, true), summary: 'Done.' });
+  const asks = followUp(`conflict:${commit(1)}`, 3, { state: 'failed', reason: 'it asks', question: 'Which side?' });
+
+  test.each([
+    ['a request has led to no commit', declined, /\| The service is missing/],
+    [
+      'a message has come too late for the agent',
+      { ...fulfilled, history: [lateNote] },
+      /\| anna: Use cents.*\| Done/s,
+    ],
+    ['the agent’s question has no answer', asks, /\| Which side/],
+  ])('is shown, is news, and is not approved unseen: %s', (cause, open, quote) => {
+    const situation = { followUps: [open] };
+    expect(summaryOf(situation)).toContain(cause);
+    expect(summaryOf(situation)).toMatch(quote);
+    expect(listNews(stateOf(), stateOf(situation))[0]?.label).toBe('open');
+    expect(findUnseen(stateOf(situation), [])).toBe(cause);
+  });
+
+  test('is only a note once a later request has led to a commit', () => {
+    const situation = { followUps: [declined, fulfilled] };
+    expect(summaryOf(situation)).toMatch(/^note .*no commit.*\n\| The service/m);
+    expect(findUnseen(stateOf(situation), [])).toBeNull();
+  });
+
+  test('is no request that was fulfilled or deleted', () => {
+    const deleted = followUp('review:7', 5, { state: 'cancelled', reason: storedReasons.withdrawal });
+    expect(summaryOf({ followUps: [fulfilled, deleted] })).not.toContain('no commit');
+  });
+});
+
+describe('an earlier `/peer merge`', () => {
+  const command = post('/peer merge');
+  const inLine = { polled: { placeInLine: 2, mergeReason: 'other-pull-first' } };
+  const repair = followUp(`conflict:${commit(1)}`, 4, pushed(2, true));
+  const newHead = { pull: { head: commit(2) }, pushedAt: timeOf(4) };
+
+  test.each<[boolean, string, Situation]>([
+    [true, 'in the line', inLine],
+    [true, 'before the next poll', { nowMs: timeOf(3) + 5_000 }],
+    [true, 'after a repair', { ...inLine, ...newHead, followUps: [repair] }],
+    [false, 'if the poller has not taken it', {}],
+    [false, 'after a push', { ...inLine, ...newHead }],
+    [false, 'after a comment', { ...inLine, posts: [command, post('Wait.', 4)] }],
+    [false, 'after a list of warnings', { ...inLine, notices: listOf('A warning.') }],
+    [false, 'after an edit', { ...inLine, posts: [{ ...command, editedAt: timeOf(4) }] }],
+  ])('stands: %s, %s', (stands, _, situation) => {
+    expect(isApproved(stateOf({ posts: [command], ...situation }))).toBe(stands);
+  });
+});
+
+test.each([`conflict:${commit(1)}`, 'review:5'])('the waiting follow-up %s is not called an agent', (event) => {
+  expect(findObstacle(stateOf({ followUps: [followUp(event, 3)] }))).toMatch(/resolve its conflict|waits for a PC/);
+});
+
+test('`peer task` has the message of every repair once', () => {
+  const repairs = ['It is redundant now.', 'I kept both.'].map((summary, index) =>
+    followUp(`conflict:${commit(index + 1)}`, index + 3, { ...pushed(index + 2, true), summary }),
+  );
+  const steps = [step('Fix it', 1, { ...pushed(1, true), summary: 'Fixed.' }), ...repairs];
+  for (const named of steps)
+    expect(
+      describeTask(named, () => 'pc', null, steps)
+        .match(/redundant|kept both/g)
+        ?.toSorted(),
+    ).toEqual(['kept both', 'redundant']);
+});
+
+test('another open result with the same file is a note, but neither news nor a warning', () => {
+  const changing = (number: number, path: string, more: Partial<TaskJson> = {}, state: PullJson['state'] = 'open') => {
+    const done = pushed(1, true, { number, state });
+    const details = { changedFiles: { paths: [path, 'CHANGELOG.md', 'package-lock.json'], count: 3 } };
+    return step(`Work ${number}`, number, {
+      ...done,
+      key: `text:${number}`,
+      result: { ...done.result, details },
+      ...more,
+    });
+  };
+  const pieces = piecesOfWork([
+    changing(2, 'cart.js'),
+    changing(3, 'cart.js'),
+    changing(4, 'tax.js'),
+    changing(5, 'cart.js', { repository: 'acme/other' }),
+    changing(6, 'cart.js', {}, 'merged'),
+  ]);
+  const situation = { overlaps: listOverlaps(pieces[0] ?? expect.unreachable(), pieces) };
+  expect(summaryOf(situation).match(/.*PR #.*/g)).toEqual(['note       PR #3 (Work 3) also changes `cart.js`.']);
+  expect([listNews(stateOf(), stateOf(situation)), findUnseen(stateOf(situation), [])]).toEqual([[], null]);
 });

@@ -4,8 +4,10 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { run } from '../../../src/cli/main.ts';
+import * as diffs from '../../../src/daemon/work/diff.ts';
 import { formatPullMarker } from '../../../src/forge/text/pull-marker.ts';
 import { stubControlDeps } from '../../../src/peer/control/app.ts';
 import { type Handlers, routes } from '../../../src/peer/control/routes.ts';
@@ -19,6 +21,7 @@ import { name, Setup } from '../../forge/github/setup.ts';
 import { alpha, FakeService, makeView } from '../../peer/control/fake-service.ts';
 import type { Env } from '../../support/cli.ts';
 import { git } from '../../support/git/repository.ts';
+import { waitFor } from '../../support/wait.ts';
 import { commit } from '../work/desk.ts';
 import { World } from '../world.ts';
 
@@ -30,6 +33,8 @@ const { privateKey } = generateKeyPairSync('rsa', {
 const permissions = { contents: 'write', issues: 'write', pull_requests: 'write' } as const;
 const app = { id: 42, slug: 'my-mesh', privateKey, installedOn: ['Acme/Widgets'], permissions };
 
+const issueBody = `<!-- A template. -->\nIt adds up wrongly.\n${'A line of the log.\n'.repeat(20)}The end.`;
+
 let world: World;
 let setup: Setup;
 let service: FakeService;
@@ -37,7 +42,7 @@ let clone: string;
 
 beforeEach(async () => {
   world = new World();
-  const issues = [1, 2, 3].map((number) => ({ number, title: `Issue ${number}`, labels: ['peer'] }));
+  const issues = [1, 2, 3].map((number) => ({ number, title: `Issue ${number}`, body: issueBody, labels: ['peer'] }));
   setup = await Setup.start({ issues, people: { anna: 'write', 'mesh-bot': 'write' } }, app);
   service = new FakeService();
   const watch = { ...name, label: 'peer', since: wallMs(0), bots: [], budgetUsd: null, autoMerge: false };
@@ -254,7 +259,7 @@ describe('approves nothing', () => {
   test('in a repository that is not watched', async () => {
     service.watched = [];
     expect((await merge([publish(1).id])).text).toMatch(
-      /peer watch --repo.*`gh pr merge https:\/\/forge.test\/pull\/4`/,
+      /peer watch --repo.*`gh pr merge https:\/\/forge.test\/pull\/4`.*`peer diff \w{8}`/,
     );
   });
 });
@@ -347,7 +352,9 @@ test('says how to merge a branch that has no pull request', async () => {
     { repository: { type: 'path', path: '/home/ann/my shop', host: hostIdSchema.parse('a'.repeat(32)) } },
     result,
   );
-  expect((await merge([], [])).text).toBe('To merge "Fix it", run `git -C \'/home/ann/my shop\' merge peer/fix`.');
+  expect((await merge([], [])).text).toMatch(
+    /^To merge "Fix it", run `git -C '\/home\/ann\/my shop' merge peer\/fix`. To read the change, run `peer diff \w{8}`.$/,
+  );
 });
 
 test("an earlier approval and a stranger's comment are no obstacle", async () => {
@@ -383,12 +390,53 @@ test('the diff starts with the source, and its escape sequences stay text', asyn
   expect(text).not.toContain('\x1b');
 });
 
-test('a diff that is too large says so before the question', async () => {
-  publish(1, {}, { 'big.txt': `${'x'.repeat(999)}\n`.repeat(1_100) });
+test('a diff that is too large has the small files first, and names the rest before the question', async () => {
+  const kilobytes = (count: number): string => `${'x'.repeat(999)}\n`.repeat(count);
+  publish(1, {}, { 'big.js': kilobytes(1_100), 'c.js': 'x'.repeat(101_000), 'd.js': kilobytes(99), 'e.md': 'e\n' });
   const { code, text } = await merge(['1'], []);
+  expect(text.match(/(?<=^\+\+\+ b\/).*/gm)).toEqual(['d.js', 'e.md', 'big.js']);
+  expect(text).toContain('not shown:\n  big.js\n  c.js\n');
   expect(text.split('\n').slice(-2)).toEqual([
-    expect.stringContaining('too large'),
+    expect.stringMatching(/too large.*big.js, c.js/),
     expect.stringContaining('[m]erge'),
   ]);
   expect(code).toBe(130);
+});
+
+test('shows the start of the issue above the diff', async () => {
+  publish(1);
+  const { text } = await merge(['1'], ['q']);
+  expect(text).toMatch(/Issue #1: Issue 1\n\| It adds up wrongly.*\| …\n.*\+issue 1/s);
+  expect(text).not.toMatch(/A template|The end/);
+});
+
+test('does not approve twice, because that would cost the place in line', async () => {
+  const { number, id } = publish(1);
+  setup.github.pulls();
+  // The forge's times have whole seconds.
+  await delay(1_100);
+  await merge([id]);
+  expect((await merge(['1'], ['q'])).text).toMatch(/already approved\.\nAsk for a \[c\]hange/);
+  expect([(await merge([id])).code, setup.github.comments(number).length]).toEqual([0, 1]);
+});
+
+test.each([
+  ['is shown with the newest comments', false],
+  ['is dropped after a push', true],
+])('the diff that has loaded during a question %s', async (_, isPushed) => {
+  const [, second] = [publish(1), publish(2)];
+  const loads = vi.spyOn(diffs, 'computeDiff');
+  onTestFinished(() => loads.mockRestore());
+  const meanwhile = async (): Promise<void> => {
+    await waitFor(
+      'the second diff',
+      () => loads.mock.calls.length === 2,
+      () => loads.mock.calls.length,
+    );
+    setup.github.comment(second.number, 'anna', 'Wait.');
+    if (isPushed) push(second.branch, { 'a.txt': 'newer\n' });
+  };
+  const { text } = await merge([], [meanwhile, 'q']);
+  expect(text).toMatch(isPushed ? /\+newer.*\| Wait/s : /\+issue 2.*\| Wait/s);
+  expect(loads).toHaveBeenCalledTimes(isPushed ? 3 : 2);
 });

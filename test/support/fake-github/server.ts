@@ -2,6 +2,7 @@ import { createHash, randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { buffer, json } from 'node:stream/consumers';
+import { setTimeout as delay } from 'node:timers/promises';
 import { answerGit, type GitRight, gitRequestOf, isGitUrl, listenLocally } from '../git/git-server.ts';
 import { FakeApp, type FakeAppOptions } from './app.ts';
 import { Description, type Matched } from './description.ts';
@@ -77,6 +78,8 @@ export class FakeGitHub extends People implements AsyncDisposable {
   #close: () => Promise<void> = async () => {};
   /** The scopes of all tokens, if they are classic. Null: they are fine-grained, so GitHub names no scopes. */
   scopes: string | null = null;
+  /** How long each request takes, also one by git. */
+  latencyMs = 0;
   /** The values for GITHUB_API_URL and GITHUB_SERVER_URL. */
   apiUrl = '';
   serverUrl = '';
@@ -132,6 +135,8 @@ export class FakeGitHub extends People implements AsyncDisposable {
   }
 
   async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    if (this.latencyMs > 0) await delay(this.latencyMs);
+    if (request.destroyed) return;
     if (isGitUrl(request.url ?? '')) return this.#answerGit(request, response);
     const log = /^\/logs\/(\d+)$/.exec(request.url ?? '')?.[1];
     if (log !== undefined) return void response.writeHead(200, { 'content-type': 'text/plain' }).end(this.#logOf(log));

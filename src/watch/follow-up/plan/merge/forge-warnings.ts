@@ -41,7 +41,7 @@ export const toRemovedCommitWarning = ({ base }: OpenPull, commit: CommitId): Ke
 
 /** Lists the first comment of each unresolved thread that a bot has opened. */
 export function listBotFindings(
-  { comments, posts }: OpenPull,
+  { comments, posts }: Pick<OpenPull, 'comments' | 'posts'>,
   threads: ThreadStatus | null,
   bots: Bots,
 ): readonly LineComment[] {

@@ -10,7 +10,9 @@ import type { FollowUpTask } from '../../tracked-pull.ts';
 import type { PlanInput } from '../input.ts';
 import { endOf } from '../recheck.ts';
 
-type HeadInput = Pick<PlanInput, 'pull' | 'work' | 'headSeenAt'>;
+type HeadInput = Pick<PlanInput, 'work' | 'headSeenAt'> & {
+  readonly pull: Pick<PlanInput['pull'], 'head' | 'openedAt'>;
+};
 
 /** Returns the pushes that the forge lists. If the forge has no list, returns the pushes of the mesh's own tasks. */
 function listKnownPushes({ pull, work }: HeadInput, listed: readonly Push[] | null): readonly Push[] {
