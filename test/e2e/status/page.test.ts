@@ -156,7 +156,7 @@ describe.skipIf(program === null)('the page, in Chromium if it is on the PATH', 
   beforeAll(start);
   afterAll(() => Promise.all([browser?.close(), mesh?.[Symbol.asyncDispose]()]));
 
-  // The first four tests need a mesh in which no task changes.
+  // The first five tests need a mesh in which no task changes.
   it('shows 15 results without scrolling, and leads through them by keyboard', async () => {
     await using context = await browser.newContext({ viewport: { width: 1_440, height: 900 } });
     await context.route('https://forge.test/**', (route) => route.fulfill({ body: 'A pull request' }));
@@ -214,6 +214,26 @@ describe.skipIf(program === null)('the page, in Chromium if it is on the PATH', 
     const page = await signInWith(context, [finishedWith(createVerdict('passed'), { pull })]);
     const card = await page.getByRole('navigation').getByRole('link').innerText();
     expect(card.match(/conflict|outdated|older base|in line/gi)).toEqual(['in line', 'Conflict']);
+  });
+
+  it('does not call an unverified draft ready, or offer a retry in place of a permission', async () => {
+    await using context = await browser.newContext({ viewport: desktop });
+    const removal = createVerdict('not-run', { removedTests: 1, problem: { code: 'removed', subject: 'npm test' } });
+    const draft = finishedWith(removal, {
+      issue: 1,
+      title: 'Remove it',
+      pull: { merge: 'draft', mergeReason: 'draft' },
+    });
+    const other = finishedWith(createVerdict('passed'), { issue: 2, title: 'Add a workflow' });
+    const attempts = other.attempts.map((attempt) => ({ ...attempt, onlyWorkflows: true as const }));
+    const page = await signInWith(context, [
+      draft,
+      { ...other, state: 'failed', status: 'failed', result: null, attempts },
+    ]);
+    expect(await page.getByRole('link', { name: 'Remove it' }).innerText()).toContain('Not verified');
+    await page.getByRole('link', { name: 'Add a workflow' }).click();
+    await page.getByLabel('Or ask the agent for a change').waitFor();
+    expect(await page.getByRole('main').locator('button.primary').count()).toBe(0);
   });
 
   it('shows the checks, the failing tests and the proof of generated results', async () => {
