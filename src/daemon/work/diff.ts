@@ -73,7 +73,7 @@ type RunDiff = (flags: readonly string[], options: GitOptions) => ReturnType<typ
 const maxOrderedFiles = 2_000;
 
 /** The diff of a generated file must not push the others out of a limited view. */
-export const largeDiffBytes = 100_000;
+const largeDiffBytes = 100_000;
 
 const fileHeading = 'diff --git ';
 
