@@ -20,7 +20,7 @@ export interface Block {
 
 /** The Markdown files that people read. What agents read (`src/`) and test data are not among them. */
 export const documents = (): readonly Document[] =>
-  [...globSync('*.md', { cwd: root }), ...globSync('docs/**/*.md', { cwd: root })]
+  globSync(['*.md', 'docs/**/*.md', 'test/README.md'], { cwd: root })
     .sort()
     .map((path) => ({ path, text: readFileSync(`${root}${path}`, 'utf8') }));
 
