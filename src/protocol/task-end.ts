@@ -1,7 +1,7 @@
 /**
  * How a task can end. Released versions store only three terminal phases: `done`, `cancelled`, and `failed` for every
- * end whose saved work stays. This module alone decodes those stored forms into `TaskEnd`, which the rules and views use.
- * Stamps, ranks and retention use the stored phase, because every version must agree on them.
+ * end whose saved work stays. This module decodes the stored reasons into `TaskEnd`, for code that must know why a task has
+ * ended. Other code reads the phase itself. Stamps, ranks and retention must, because every version has to agree on them.
  */
 
 import type { TaskResult, TaskState, TerminalPhase } from './state.ts';
@@ -16,7 +16,7 @@ export type TaskEnd =
   | { readonly type: 'question' | 'plan'; readonly question: string; readonly isResumable: true }
   /** The attempts have failed, or a limit is reached. Also any end that only a newer version knows. */
   | { readonly type: 'failure'; readonly reason: string; readonly isResumable: true }
-  /** A person has cancelled the task, stopped the work or closed the issue. */
+  /** Any other cancellation: a person has stopped the work or closed the issue, or the mesh no longer needs the task. */
   | { readonly type: 'cancel'; readonly reason: string; readonly isResumable: false }
   /** Another task does the same work. */
   | { readonly type: 'duplicate'; readonly of: TaskId; readonly isResumable: false }
@@ -29,6 +29,8 @@ export type TaskEnd =
 export const storedReasons = {
   /** The only comment that asked for the task was deleted. */
   withdrawal: 'its request was deleted',
+  /** A request was edited before its follow-up had started, so a new follow-up replaces the task. */
+  'request-edited': 'a request in it was edited',
   /** The task was a follow-up, and nobody needs to act on it any more. */
   'pull-ended': 'its pull request was merged or closed',
   /** The task carried a person's decision about a plan in parts, and the poller has written that onto the parent issue. */

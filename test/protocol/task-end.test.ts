@@ -37,6 +37,7 @@ const storedForms: readonly (readonly [TaskEnd['type'], isResumable: boolean, Te
   ['takeover', false, cancelled('a person continues the work on laptop')],
   ['withdrawal', true, failed('its request was deleted')],
   ['withdrawal', false, cancelled('its request was deleted')],
+  ['request-edited', false, cancelled('a request in it was edited')],
   ['pull-ended', true, failed('its pull request was merged or closed')],
   ['order-recorded', false, cancelled('its parts are issues of their own')],
   ['parent-stopped', false, cancelled('its parent issue is stopped')],

@@ -33,7 +33,7 @@ export function planLaterChanges(input: PlanInput): PullAction | null {
   const withdraw = (reason: string): PullAction => ({ type: 'withdraw', id: 'withdraw', key, reason });
   if (decision === 'end' || (isFresh && !outlivesItsComments && deleted.some(({ role }) => role === 'request')))
     return withdraw(storedReasons.withdrawal);
-  if (isFresh && hasEditedRequest(task, input)) return withdraw('a request in it was edited');
+  if (isFresh && hasEditedRequest(task, input)) return withdraw(storedReasons['request-edited']);
 
   const tell = (note: Note, isEdit = false): PullAction | null =>
     note.text === ''
