@@ -139,7 +139,8 @@ ${table(['Setting and flag', 'Value', 'Meaning'], settingRows.map(describeSettin
 ## Environment variables
 
 Set these variables in the terminal where you run \`peer start\`. Other commands use the values that the running peer
-was started with. Instead of a token or a key, you can give the absolute path of a file that contains it, such as
+was started with, except that \`peer merge\` uses your shell's server and credentials.
+Instead of a token or a key, you can give the absolute path of a file that contains it, such as
 \`/run/secrets/token\`.
 
 ${table(

@@ -83,7 +83,7 @@ export function addWatchCommand(program: Command, context: Context): void {
     .option('--no-only-from', 'let everybody with write access start agents (default)')
     .option(
       '--budget-usd <amount>',
-      'the budget for each issue, including all work on its pull request',
+      'the budget for each issue and its follow-ups; an answer or a retry can get a new budget',
       parseUsdOption,
     )
     .option(

@@ -181,7 +181,7 @@ export const settings = {
   allowWorkflows: {
     type: t.perRepository(t.boolean, 'true'),
     ifUnset: 'no',
-    description: 'Whether the tasks that you submit here may publish changes to CI workflows.',
+    description: 'Whether tasks that this PC creates, also from labels, may publish changes to CI workflows.',
   },
   signOff: {
     type: t.perRepository(t.boolean, 'true'),
