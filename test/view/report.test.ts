@@ -156,7 +156,7 @@ describe('a result opens with', () => {
       'The agent’s last message:',
       '| Done!',
       '',
-      'head       1111111111: its checks pass · 212 tests · new tests need the change',
+      'head       1111111111: its checks pass · 212 tests · new tests fail on old code',
       'files      cart.js, cart.test.js, and 1 more',
     ]);
     expect(text).not.toMatch(/ATTEMPT|assigned|submitted|specialty/);

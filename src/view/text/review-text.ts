@@ -19,7 +19,7 @@ const plain = (text: string): StatusLabel => ({ text, tone: 'plain' });
 const warn = (text: string): StatusLabel => ({ text, tone: 'warn' });
 
 export const proofs: Readonly<Record<Proof, StatusLabel>> = {
-  'fails-without': { text: 'new tests need the change', tone: 'good' },
+  'fails-without': { text: 'new tests fail on old code', tone: 'good' },
   'passes-without': warn('its tests pass without the change'),
   'no-new-tests': plain('no new tests'),
 };

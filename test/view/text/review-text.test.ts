@@ -15,7 +15,7 @@ const rowOf = (...steps: TaskJson[]): string =>
   workLabel(piecesOfWork(steps)[0] ?? expect.unreachable(), 'review', () => 'pc', 0).text;
 
 test.each<[Findings, Partial<PullJson>, string]>([
-  [{ proof: 'fails-without' }, {}, 'SIZE · verified · new tests need the change'],
+  [{ proof: 'fails-without' }, {}, 'SIZE · verified · new tests fail on old code'],
   [
     { proof: 'passes-without' },
     { checks: 'passed' },
@@ -48,7 +48,9 @@ test.each<[Findings, Partial<PullJson>, string]>([
 
 test('a recheck without a proof keeps that of the same commit', () => {
   const recheck = followUp(`recheck:${commit(1)}-b`, 2, checked({ base: 'b', proof: null }));
-  expect(rowOf(step('Fix it', 1, checked({ proof: 'fails-without' })), recheck)).toContain('new tests need the change');
+  expect(rowOf(step('Fix it', 1, checked({ proof: 'fails-without' })), recheck)).toContain(
+    'new tests fail on old code',
+  );
 });
 
 test("somebody else's pull request, which has only been tested, says so", () => {
