@@ -125,6 +125,8 @@ export class ClaimKeeper {
       emitNewestEnd(cache.claims.get(request.name), step);
       emitOpenTasks(cache.claims.get(request.name), step);
     }
+    // An agent that starts below must find the work that has waited for this response.
+    this.#settleSalvage(step);
     // C8: an outage keeps no agent from starting.
     if (response.type === 'unreachable') for (const run of this.#runsIn(cache)) this.#supervise(run, true, step);
     notify({ type: 'claims-changed' }, step);

@@ -1,5 +1,6 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { stateAt } from '../support.ts';
+import { repository } from './household.ts';
 import { Mornings } from './mornings.ts';
 
 /** The laptop is closed while its agent runs. */
@@ -9,6 +10,8 @@ function closeLaptop() {
   const task = home.queueOne();
   home.resume('laptop');
   home.wait(3);
+  const hasUnsavedWork = () => home.world.observed.findLast((one) => one.type === 'told')?.report.type === 'progress';
+  while (!hasUnsavedWork()) home.world.runFor(1_000);
   home.world.sleep('laptop');
   return { home, task };
 }
@@ -49,6 +52,24 @@ describe.each(Object.entries(wakes))('C7: a laptop that wakes and %s', (_, wake)
     wake(home);
     home.wait(2);
     const salvaged = home.world.task('server', task)?.salvaged?.saved ?? expect.unreachable();
-    expect(home.world.started.at(-1)?.job.saved?.checkpoint).toEqual(salvaged.checkpoint);
+    expect(home.world.started.at(-1)?.job.saved).toEqual(salvaged);
   });
+});
+
+it('C7: the next attempt gets the last work, although the request that it has waited for times out', () => {
+  const { home } = closeLaptop();
+  const { world } = home;
+  home.resume('desktop');
+  world.until('a second attempt', () => world.started.length === 2);
+  world.kill('desktop');
+  vi.spyOn(home.server, 'request').mockImplementation(() => {});
+  world.wake('laptop');
+  home.wait(0.25);
+  const reports = world.observed.flatMap((one) => (one.type === 'told' && one.peer === 'laptop' ? one.report : []));
+  const last = reports.findLast((report) => report.type === 'checkpoint') ?? expect.unreachable();
+  expect(home.agents).toBe('laptop desktop');
+  world.input('laptop', { type: 'claim-response', repository, response: { type: 'unreachable' } });
+  home.wait(0.1);
+  expect(home.agents).toBe('laptop desktop laptop');
+  expect(world.started.at(-1)?.job.saved?.checkpoint).toEqual(last.checkpoint);
 });
