@@ -9,7 +9,9 @@ import type { Issue } from '../../forge/tracker.ts';
 
 export const maxDependencies = 10;
 
-const keywordPattern = /^[*_]{0,3}(?:depends on|blocked by)(?![a-z\d])[*_:\s]*/i;
+/** The optional words cannot change the subject, as in "This issue is currently blocked by". */
+const keywordPattern =
+  /^[*_]{0,3}(?:this (?:issue )?(?:is )?)?(?:currently )?(?:depends on|blocked by)(?![a-z\d])[*_:\s]*/i;
 const linePattern = /^( *)(?:(#{1,6} )|([-*+] |\d{1,9}[.)] ) *(?:\[([ x])\] )?)?(.*)$/is;
 /** In this order: a link, a remark in round or square brackets, and a word. */
 const tokenPattern = /\[[^[\]]*\]\(([^()\s]*)\)|(\((?:[^()]|\([^()]*\))*\)|\[[^[\]]*\])|[^\s,*<>([]+|[([]/g;
@@ -54,7 +56,7 @@ function* findLists(lines: readonly ProseLine[]): Iterable<string> {
     if (line.text === '' || line.isTicked || line.text.startsWith('>')) continue;
     if (title !== null && !belongsTo(title, line, lines[index - 1]?.text === '')) title = null;
     if (title !== null) yield line.text;
-    for (const sentence of line.text.split(/(?<=[.!?][*_]{0,3}) +(?=[*_]{0,3}(?:depends|blocked) )/i))
+    for (const sentence of line.text.split(/(?<=[.!?][*_]{0,3}) +(?=[*_]{0,3}(?:this|currently|depends|blocked) )/i))
       if (keywordPattern.test(sentence)) yield sentence.replace(keywordPattern, '');
     if (line.text.replace(keywordPattern, '') === '') title = line;
   }

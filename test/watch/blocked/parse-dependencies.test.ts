@@ -13,6 +13,7 @@ const parse = (body: string): string =>
 
 test.each([
   ['Depends on #5', '#5'],
+  ['Show the cart. This issue depends on #5.\nThis is currently blocked by #6', '#5 #6'],
   ['BLOCKED BY: #5.', '#5'],
   ['**Depends on:** #5, #6, and #7', '#5 #6 #7'],
   ['__Blocked by__: **#5** & _#6_', '#5 #6'],
@@ -37,6 +38,7 @@ test.each([
 
 test.each([
   '#6 depends on #5',
+  'This is not blocked by #5',
   'No longer blocked by #5',
   'Depends on what we decide in #5',
   'Depends on: none. #5 is related.',
