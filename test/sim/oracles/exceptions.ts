@@ -15,6 +15,7 @@ export const Exceptions = {
   'holder-slept': ['I33'],
   'young-claim': ['I36'],
   'expired-claim': ['I37'],
+  'running-agent': ['I37'],
   'request-unwritten': ['I39'],
   'older-release': ['I17', 'I19', 'I27'],
 } as const satisfies Record<string, readonly string[]>;

@@ -7,11 +7,6 @@ it.each([31289731, 31289829])('salvaged work hides no later checkpoint of a PC w
   expect(run({ profile: 'hostile', seed, peers: 0, tasks: 0, durationMs: 30 * 60_000 }).violations).toEqual([]);
 });
 
-it('a displaced attempt that has saved nothing does not bring back the checkpoint that it started from', () => {
-  const options = { profile: 'nights', seed: 24, peers: 0, tasks: 0, durationMs: 30 * 60_000 } as const;
-  expect(run(options).violations).toEqual([]);
-});
-
 it('salvaged work replaces an older checkpoint that a restarted PC reports late', () => {
   expect(run({ profile: 'commuter', seed: 47, peers: 2, tasks: 0, durationMs: 30 * 60_000 }).violations).toEqual([]);
 });

@@ -73,3 +73,22 @@ it('C7: the next attempt gets the last work, although the request that it has wa
   expect(home.agents).toBe('laptop desktop laptop');
   expect(world.started.at(-1)?.job.saved?.checkpoint).toEqual(last.checkpoint);
 });
+
+it('C7: a displaced attempt that has saved nothing does not bring back the checkpoint that it started from', () => {
+  const home = new Mornings(30);
+  const { world } = home;
+  const task = home.queueOne();
+  home.resume('desktop');
+  home.wait(2);
+  world.kill('laptop');
+  home.wait(3);
+  home.shutDown('desktop');
+  const newest = stateAt(world, 'server', task)?.checkpoint;
+  world.sleep('server');
+  world.start('laptop');
+  world.until('the takeover', () => world.running('laptop').length > 0, 120_000);
+  expect(world.running('laptop')[0]?.saved?.checkpoint.number).toBeLessThan(newest?.number ?? 0);
+  world.wake('server');
+  home.wait(1);
+  expect(world.started.at(-1)?.job.saved?.checkpoint).toEqual(newest);
+});

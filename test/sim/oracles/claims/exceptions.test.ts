@@ -5,7 +5,7 @@ import { defaultTiming } from '../../../../src/protocol/timing.ts';
 import { type BlobId, runIdOf, wallMs } from '../../../../src/protocol/values/ids.ts';
 import type { Observation, PeerChange } from '../../observers/observation.ts';
 import { peerIdOf } from '../../world.ts';
-import { accepts, assignedTo, commits, doneWith, recorded, starts, task, versionOf } from '../histories.ts';
+import { accepts, assignedTo, commits, doneWith, generation, recorded, starts, task, versionOf } from '../histories.ts';
 import { Judge } from '../oracles.ts';
 
 /** Returns `violated`, the exception that the judge has counted, or `holds`. */
@@ -80,7 +80,8 @@ describe('I33: an attempt without the work of a holder that has woken', () => {
   ];
   const assigns = (at: number): Observation => ({ ...accepts('beta', versionOf(1, 0), assignedTo('beta')), at });
 
-  it('is excused only if it was assigned before the holder woke', () => {
+  it('is excused only if it was assigned before the holder was back', () => {
+    expect(judge('I33', ...history, assigns(60_005))).toBe('I33 holder-slept');
     expect(judge('I33', ...history, assigns(59_000))).toBe('I33 holder-slept');
     expect(judge('I33', ...history, assigns(60_500))).toBe('violated');
   });
@@ -107,4 +108,15 @@ describe('I39: a result without a typed note', () => {
   it("is excused if the note's PC has crashed at once", () => {
     expect(judge('I39', ...types, changes(100, 'alpha', 'crashed'), ...works(60_000))).toBe('I39 request-unwritten');
   });
+});
+
+it('I37: an agent for a closed issue is excused only after a takeover for an agent that was running', () => {
+  const history: readonly Observation[] = [
+    { at: 20, type: 'issue-closed', key: task.body.key },
+    changes(30, 'alpha', 'woke'),
+    { at: 40, peer: 'alpha', type: 'taken-over', task: task.id, generation: generation([]) },
+    { ...starts('alpha', 2), at: 50 },
+  ];
+  expect(judge('I37', starts('alpha', 1), ...history)).toBe('I37 running-agent');
+  expect(judge('I37', starts('beta', 1), ...history)).toBe('violated');
 });

@@ -68,6 +68,7 @@ export class SalvagedWork implements Observer {
   readonly #takenOver = new Set<TaskId>();
   readonly #authors = new Map<BlobId, string>();
   readonly #savedAt = new Map<BlobId, number>();
+  readonly #stoppedAt = new WeakMap<RunningAgent, number>();
   readonly #lastBlobs = new WeakMap<RunningAgent, BlobId>();
 
   constructor(report: Report, agents: RunningAgents) {
@@ -118,9 +119,10 @@ export class SalvagedWork implements Observer {
     if (!this.#assignedAt.has(key)) this.#assignedAt.set(key, at);
   }
 
-  #onStopped({ peer, run, reason }: ObservationOf<'agent-stopped'>): void {
+  #onStopped({ at, peer, run, reason }: ObservationOf<'agent-stopped'>): void {
     const agent = this.#agents.find(peer, run);
     if (agent === undefined || reason === 'draining' || this.#agents.rivalsOf(agent).length > 0) return;
+    this.#stoppedAt.set(agent, at);
     const request = requestOf(agent.job.task.body);
     const holder = this.#holders.get(request);
     if (holder?.name === peer && runIdOf(holder.task, holder.attempt) === run) this.#stopped.set(request, agent);
@@ -143,7 +145,10 @@ export class SalvagedWork implements Observer {
     // Such a PC may not know that the holder's attempt lapsed while it was away, and replaces it as in a failover.
     if (at - this.#agents.awakeSince(peer) < failoverMs && peer !== stopped.peer) return 'just-started';
     const wokeAt = this.#agents.awakeSince(stopped.peer);
-    if ((this.#assignedAt.get(`${peerIdOf(peer)} ${job.run}`) ?? Infinity) < wokeAt) return 'holder-slept';
+    // A PC needs a moment to reconnect. It has done so when it stops its agent.
+    const backAt = Math.min(wokeAt + failoverMs, this.#stoppedAt.get(stopped) ?? wokeAt);
+    const assignedAt = this.#assignedAt.get(`${peerIdOf(peer)} ${job.run}`) ?? Infinity;
+    if (stopped.startedAt < wokeAt && assignedAt < backAt) return 'holder-slept';
     const blob = job.saved?.checkpoint.blob;
     if (blob === undefined || this.#authors.get(blob) === stopped.peer || blob === stopped.job.saved?.checkpoint.blob)
       return null;

@@ -135,10 +135,7 @@ export class TakeoversSpareHolders implements Observer {
   }
 }
 
-/**
- * I37: a PC that takes over a task starts no agent for an issue that was closed while the PC was off or asleep. The
- * exception is a claim that has expired for this PC, while another PC polls and still leaves the issue to its holder.
- */
+/** I37: a PC that takes over a task starts no agent for an issue that was closed while the PC was off or asleep. */
 export class StalePcsAsk implements Observer {
   readonly #report: Report;
   readonly #agents: RunningAgents;
@@ -179,6 +176,7 @@ export class StalePcsAsk implements Observer {
       ([poller, polledAt]) => poller !== peer && polledAt >= this.#agents.awakeSince(poller),
     );
     const exception = this.#claimed.has(task) && isPolledElsewhere ? 'expired-claim' : null;
-    this.#takeovers.set(`${peer} ${task}`, { by: peer, at, exception });
+    const isRunning = this.#agents.all.some((agent) => agent.peer === peer && agent.job.task.id === task);
+    this.#takeovers.set(`${peer} ${task}`, { by: peer, at, exception: isRunning ? 'running-agent' : exception });
   }
 }

@@ -1,4 +1,5 @@
 import { isTerminal } from '../../../../src/protocol/state.ts';
+import type { TaskId } from '../../../../src/protocol/values/ids.ts';
 import type { Observation, Observer } from '../../observers/observation.ts';
 import type { Random } from '../../random.ts';
 import type { World } from '../../world.ts';
@@ -25,6 +26,7 @@ export class NightsAndDays implements Observer {
   readonly #observer: Observer;
   readonly #repository: CommuterRepository;
   readonly #dayMs: number;
+  readonly #takenOver = new Set<TaskId>();
   #cuts = 0;
   #comeHome: (() => void) | null = null;
   #notes = 0;
@@ -40,8 +42,15 @@ export class NightsAndDays implements Observer {
   }
 
   /** The worst moment for the other PCs to come on, or for the laptop to come home, is right after a takeover. */
-  see({ type, at }: Observation): void {
-    if (type !== 'taken-over' || at + interruptionMs >= this.#eveningAt) return;
+  see(observation: Observation): void {
+    if (observation.at + interruptionMs >= this.#eveningAt) return;
+    if (observation.type === 'agent-started' && this.#takenOver.delete(observation.job.task.id)) {
+      // The agent has saved nothing yet, and its checkpoint may be older than that of the other PCs.
+      if (observation.job.saved !== null && this.#random.chance(0.5))
+        this.#world.queue.after(0, () => this.switchAllOn());
+    }
+    if (observation.type !== 'taken-over') return;
+    this.#takenOver.add(observation.task);
     const soon = (action: () => void) => this.#world.queue.after(this.#random.between(0, interruptionMs), action);
     if (this.#random.chance(0.15)) soon(() => this.switchAllOn());
     if (this.#random.chance(0.1)) soon(() => this.#comeHome?.());
