@@ -482,9 +482,11 @@ export class Catalogue {
   }
 }
 
-/** Returns the entry's progress, unless `state` has started another attempt. */
-const progressIn = (state: TaskState, entry: CatalogueEntry): Progress | null =>
-  state.attemptsStarted > entry.state.attemptsStarted ? null : entry.progress;
+/** Returns the entry's progress, unless `state` has another attempt. Two histories may give one number to two PCs. */
+function progressIn(state: TaskState, { state: known, progress }: CatalogueEntry): Progress | null {
+  const isSameWorker = state.attempts.at(-1)?.worker === known.attempts.at(-1)?.worker;
+  return isSameWorker && state.attemptsStarted === known.attemptsStarted ? progress : null;
+}
 
 const toTaskStateRecord = (
   { task, state, story, answers, resolution, progress, salvaged, isEndUnwritten, pendingRequests }: CatalogueEntry,

@@ -2,11 +2,12 @@ import { describe, expect, it } from 'vitest';
 import { taskJson } from '../../../../src/peer/control/json.ts';
 import { savedWorkOf } from '../../../../src/peer/core/tasks/saved-work.ts';
 import { workMissingEvent } from '../../../../src/protocol/checkpoint.ts';
-import { ProgressRank } from '../../../../src/protocol/state.ts';
+import { assign, initialState, ProgressRank } from '../../../../src/protocol/state.ts';
 import { discardedUsdOf } from '../../../../src/protocol/task/discarded-costs.ts';
 import type { TaskId } from '../../../../src/protocol/values/ids.ts';
 import { watchKeyOf } from '../../../../src/protocol/watch.ts';
 import { explainWait, isWaitingForUser } from '../../../../src/view/text/placement/wait-reason.ts';
+import { peerIdOf } from '../../../sim/world.ts';
 import { phaseAt, stateAt } from '../support.ts';
 import { minuteMs, repository } from './household.ts';
 import { Mornings } from './mornings.ts';
@@ -391,6 +392,24 @@ it("counts a killed attempt's cost, although the surviving history gives its PC 
   const { state, story } = home.world.task('laptop', task) ?? expect.unreachable();
   expect(state.attempts[0]?.outcome?.type).toBe('refused');
   expect([state.phase.name, discardedUsdOf({ state, story })]).toEqual(['done', killedUsd]);
+});
+
+it.each([
+  ['laptop', false],
+  ['desktop', true],
+])("the desktop's cost counts for the winning history's attempt on the %s: %s", (worker, isCounted) => {
+  const home = new Mornings(10);
+  const { world } = home;
+  const task = home.queueOne();
+  home.resume('desktop');
+  const hasCost = () => Boolean(world.task('server', task)?.progress?.costUsd);
+  world.until('a cost', hasCost, 2 * minuteMs);
+  const state = assign(initialState, peerIdOf(worker), world.wallMs(worker));
+  const version = { ballot: { number: 99, peer: peerIdOf(worker), incarnation: 1 }, seq: 1 };
+  const summary = { task, version, state, leader: null, stalled: null, answers: [], story: [] };
+  world.input('server', { type: 'message', from: peerIdOf(worker), message: { type: 'summary', summary } });
+  world.until('the other history', () => stateAt(world, 'server', task) === state);
+  expect(hasCost()).toBe(isCounted);
 });
 
 it('an adopted task ranks as publishing too, so that it never gives way to a twin that has given way to it', () => {
