@@ -12,6 +12,9 @@ export const maxDependencies = 10;
 /** The optional words cannot change the subject, as in "This issue is currently blocked by". */
 const keywordPattern =
   /^[*_]{0,3}(?:this (?:issue )?(?:is )?)?(?:currently )?(?:depends on|blocked by)(?![a-z\d])[*_:\s]*/i;
+const sentenceStartPattern = /(?<=[.!?][*_]{0,3}) +(?=[*_]{0,3}(?:this|currently|depends|blocked) )/i;
+/** The number in `#5` or in a URL. */
+const numberPattern = /[#/]\d/;
 const linePattern = /^( *)(?:(#{1,6} )|([-*+] |\d{1,9}[.)] ) *(?:\[([ x])\] )?)?(.*)$/is;
 /** In this order: a link, a remark in round or square brackets, and a word. */
 const tokenPattern = /\[[^[\]]*\]\(([^()\s]*)\)|(\((?:[^()]|\([^()]*\))*\)|\[[^[\]]*\])|[^\s,*<>([]+|[([]/g;
@@ -52,23 +55,38 @@ function toLines(body: string): readonly ProseLine[] {
 /** Yields the texts whose leading references count. A title is a line that has nothing but the keywords. */
 function* findLists(lines: readonly ProseLine[]): Iterable<string> {
   let title: ProseLine | null = null;
+  let hasEntries = false;
   for (const [index, line] of lines.entries()) {
+    const previous = lines[index - 1];
+    // After the first entry, a line such as "These build on it:" introduces another list.
+    const startsOtherList = hasEntries && /:[*_]{0,3}$/.test(line.text) && !numberPattern.test(line.text);
+    hasEntries ||= numberPattern.test(line.text);
     if (line.text === '' || line.isTicked || line.text.startsWith('>')) continue;
-    if (title !== null && !belongsTo(title, line, lines[index - 1]?.text === '')) title = null;
+    if (title !== null && (startsOtherList || !belongsTo(title, line, previous?.text === ''))) title = null;
     if (title !== null) yield line.text;
-    for (const sentence of line.text.split(/(?<=[.!?][*_]{0,3}) +(?=[*_]{0,3}(?:this|currently|depends|blocked) )/i))
-      if (keywordPattern.test(sentence)) yield sentence.replace(keywordPattern, '');
-    if (line.text.replace(keywordPattern, '') === '') title = line;
+    const sentences = line.text.split(sentenceStartPattern).slice(continuesSentence(line, previous) ? 1 : 0);
+    for (const sentence of sentences) if (keywordPattern.test(sentence)) yield sentence.replace(keywordPattern, '');
+    if (sentences.length > 0 && line.text.replace(keywordPattern, '') === '') {
+      title = line;
+      hasEntries = false;
+    }
   }
 }
+
+/** In hard-wrapped prose, "blocked by #5" may follow a line that ends in "It is not". */
+const continuesSentence = ({ type, text }: ProseLine, previous: ProseLine | undefined): boolean =>
+  type === 'text' &&
+  /^[*_]{0,3}[a-z]/.test(text) &&
+  previous?.type !== 'heading' &&
+  /[a-z,]$/i.test(previous?.text ?? '');
 
 function belongsTo(title: ProseLine, { type, indent, text }: ProseLine, followsBlankLine: boolean): boolean {
   // What follows "None", a rule, or another title such as "**Blocks**" or "Related:" is no dependency.
   const isNone = /^[*_(]{0,3}(?:none|nothing|no|n\/a)(?![a-z])/i.test(text);
-  const isOtherTitle = /^(?:[*_]{0,3}[a-z ]{1,20}[*_]{0,3}:[*_]{0,3}|\*\*[a-z ]{1,20}\*\*|-{3,})$/i.test(text);
+  const isOtherTitle = /^(?:[*_]{0,3}[a-z -]{1,20}[*_]{0,3}:[*_]{0,3}|\*\*[a-z -]{1,20}\*\*|-{3,})$/i.test(text);
   if (type === 'heading' || isNone || isOtherTitle) return false;
   if (title.type === 'heading' || indent > title.indent) return true;
-  return title.type === 'text' && (type === 'item' || (!followsBlankLine && /#\d|\/\d/.test(text)));
+  return title.type === 'text' && (type === 'item' || (!followsBlankLine && numberPattern.test(text)));
 }
 
 function* leadingReferences(text: string, forge: MentionContext): Iterable<IssueName> {

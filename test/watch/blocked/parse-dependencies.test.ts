@@ -31,6 +31,9 @@ test.each([
   ['## Blocked by\n\n- #5 needs #9\n- [x] #6\n- a design\n- #7, #8\n\n## Blocks\n\n- #10', '#5 #7 #8'],
   ['### Depends on\n\nAll of these must be merged first:\n\n#5\nBlocks #6', '#5'],
   ['## Depends on\n- #5\n\n**Blocks**\n- #6', '#5'],
+  ['## Depends on\n- #5\n\nFollow-ups:\n- #6', '#5'],
+  ['## Depends on\n- #5\n\nThe following issues build on this one:\n- #6', '#5'],
+  ['Show the cart\nDepends on #5\ndepends on #6', '#5 #6'],
   ['**Depends on:**\n\n- #5\n- #6\n\n#7 is related', '#5 #6'],
   ['Depends on:\n#5\n#6\nRelated\n#7', '#5 #6'],
   ['- Depends on:\n  - #5\n- #6 is related', '#5'],
@@ -39,6 +42,8 @@ test.each([
 test.each([
   '#6 depends on #5',
   'This is not blocked by #5',
+  'It is not\nblocked by #5.',
+  'Issue #9 is separate and\ndepends on #5.',
   'No longer blocked by #5',
   'Depends on what we decide in #5',
   'Depends on: none. #5 is related.',
