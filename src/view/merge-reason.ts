@@ -75,6 +75,7 @@ type OtherReason =
       | 'changes-requested'
       | 'edits-checks-file'
       | 'unknown-task'
+      | 'claims-unread'
       | 'in-queue'
       | 'left-queue'
       | 'not-approved'

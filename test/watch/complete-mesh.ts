@@ -4,6 +4,7 @@ import type { OtherSide } from '../../src/watch/other-side.ts';
 export const noOtherSide: OtherSide = {
   exists: () => false,
   readClaims: async () => {},
+  hasUnreadClaims: () => false,
   confirmPoll: async () => {},
   findWorker: () => null,
   listIssueKeys: () => [],

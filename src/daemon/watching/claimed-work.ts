@@ -25,6 +25,10 @@ export class ClaimedWork implements OtherSide {
       await this.#service.sendCommand({ type: 'read-claims', repository: this.#toRepository(name), maxAgeMs });
   }
 
+  hasUnreadClaims(name: RepositoryName): boolean {
+    return this.#service.view().hasUnreadClaims(this.#toRepository(name));
+  }
+
   async confirmPoll(name: RepositoryName): Promise<void> {
     await this.#service.sendCommand({ type: 'polled', key: watchKeyOf(name) });
   }

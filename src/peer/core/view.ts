@@ -33,7 +33,8 @@ import { newestWorkOf, shouldKeepWork, workExpiryOf } from './tasks/saved-work.t
 import { findKeptSessions } from './tasks/sessions.ts';
 
 interface RequestReach {
-  readonly usesClaims: boolean;
+  /** False if waiting for the write is of no use, for example because the server refuses claims. */
+  readonly canWrite: boolean;
   readonly isWritten: boolean;
   /** The names of the missing members that would ignore the request in the claim. */
   readonly olderPcs: readonly string[];
@@ -199,17 +200,22 @@ export class CoreView {
 
   /** Says whether the missing members can learn what was typed for this task (C10). Null if none needs to. */
   requestReach(id: TaskId): RequestReach | null {
-    const { catalogue, absences, membership, claims, claimedRequests } = this.#machines;
+    const { catalogue, absences, membership, claimedRequests } = this.#machines;
     const entry = catalogue.get(id);
     if (entry === undefined || !claimedRequests.needsClaim(entry, this.#now.monoMs)) return null;
     const olderPcs = this.versions()
       .filter(([peer, version]) => absences.missing.includes(peer) && predatesClaimedRequests(version))
       .map(([peer]) => membership.nameOf(peer));
     return {
-      usesClaims: claims.usesClaims(entry.task.body.repository),
+      canWrite: claimedRequests.canWrite(entry.task, this.#now.monoMs),
       isWritten: claimedRequests.isWritten(entry),
       olderPcs,
     };
+  }
+
+  /** Whether a member is missing, and this peer's last read of the repository's claims has failed. */
+  hasUnreadClaims(repository: Repository): boolean {
+    return this.isApart() && this.#machines.claims.hasReadFailed(repository);
   }
 
   /** Returns the repositories in which claims have failed. In a complete mesh, that does no harm. */

@@ -301,6 +301,7 @@ export class Follower {
       areChecksInFingerprint: fingerprint?.coversChecks === true,
       isMeshFull: pullTasks.isFull(),
       ...(pullTasks.otherSide.exists() && { knowsEndOf: (task: TaskId) => pullTasks.otherSide.knowsEndOf(task) }),
+      hasUnreadClaims: pullTasks.otherSide.hasUnreadClaims(forge.name),
       updatedAt: pullTasks.pc.updatedAt,
       replyRulesSince: pullTasks.pc.replyRulesSince,
       mayMerge: repository !== undefined && !trackedPull.needsPerson && read.fork === null,
@@ -435,7 +436,8 @@ export class Follower {
       if (!(await mayStillMerge?.([number, tracked.issue?.number ?? number], repository))) return null;
       this.#reader.forgetTips();
       const baseTip = (await forge.host.findBranch(read.base))?.commit ?? null;
-      return { baseTip, work: pullTasks.findWork(repository, number, head), now: now() };
+      const hasUnreadClaims = pullTasks.otherSide.hasUnreadClaims(repository);
+      return { baseTip, hasUnreadClaims, work: pullTasks.findWork(repository, number, head), now: now() };
     });
     if (!isConfirmed) return;
     if (await forge.reviews.merge(number, head, isLongLived, read.base)) state.mergedHead = head;

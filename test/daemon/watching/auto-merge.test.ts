@@ -47,6 +47,16 @@ describe('the merge', () => {
     expect(await mesh.settle()).toBe('stopped');
   });
 
+  test('waits while the claims of a missing PC cannot be read, also if only the last read fails', async () => {
+    await using mesh = await start();
+    mesh.passCi();
+    const unread = vi.spyOn(mesh.service, 'hasUnreadClaims');
+    unread.mockReturnValueOnce(false).mockReturnValueOnce(false).mockReturnValue(true);
+    expect(await mesh.reason()).toBe('claims-unread');
+    unread.mockReturnValue(false);
+    expect(await mesh.settle()).toBe('merged');
+  });
+
   test('needs a new approval after a request that brought no commit', async () => {
     await using mesh = await start();
     mesh.approve();

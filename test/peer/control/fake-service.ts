@@ -145,6 +145,10 @@ export class FakeService implements PeerService, View {
     return this.holder === null ? [] : [this.holder.name];
   }
 
+  hasUnreadClaims(): boolean {
+    return false;
+  }
+
   requestReach(): ReturnType<View['requestReach']> {
     return null;
   }

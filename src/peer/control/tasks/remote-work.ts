@@ -41,7 +41,7 @@ export async function awaitRequestInClaim(service: PeerService, id: TaskId): Pro
   if (!service.view().isApart()) return [];
   const isSettled = (): boolean => {
     const reach = service.view().requestReach(id);
-    return reach === null || reach.isWritten || !reach.usesClaims;
+    return reach === null || reach.isWritten || !reach.canWrite;
   };
   await waitUntil(service, isSettled, claimWriteTimeoutMs);
   const reach = service.view().requestReach(id);

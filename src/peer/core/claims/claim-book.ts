@@ -55,6 +55,10 @@ export class ClaimBook implements ClaimQueries {
     return this.usesClaims(repository) && fault?.type !== 'refused' && !hasOlderPc;
   }
 
+  isRefused(repository: Repository, now: MonoMs): boolean {
+    return this.#caches.get(cacheKeyOf(repository))?.isRefused(now) === true;
+  }
+
   hasReadFailed(repository: Repository): boolean {
     return this.#caches.get(cacheKeyOf(repository))?.hasReadFailed === true;
   }

@@ -34,7 +34,7 @@ const maxOpenBytes = Limits.claim / 2;
  */
 export class ClaimedRequests {
   readonly #deps: ClaimedRequestsDeps;
-  /** These cause no further write of their own. */
+  /** These cause no write of their own, until another write has had room for them. */
   readonly #withoutRoom = new WeakSet<Task>();
 
   constructor(deps: ClaimedRequestsDeps) {
@@ -50,17 +50,24 @@ export class ClaimedRequests {
     return carries(this.#deps.claims.claimOf(entry.task)?.open ?? [], entry);
   }
 
+  /** Whether this peer would try to write the task into its claim. */
+  canWrite(task: Task, now: MonoMs): boolean {
+    const { config, claims } = this.#deps;
+    const { repository } = task.body;
+    if (!claims.usesClaims(repository) || claims.isRefused(repository, now) || this.#hasEnded(task)) return false;
+    const claim = claims.claimOf(task);
+    // Replacing an unreadable claim would allow the takeover that it forbids (O1).
+    if (claim?.defect !== undefined || claim?.hasUnreadableEnds) return false;
+    return !this.#withoutRoom.has(task) && config.fitness(repository).noAccess === null;
+  }
+
   /** Returns the tasks whose claims this peer must write. */
   listUnwritten({ monoMs }: Step): readonly Task[] {
-    const { config, catalogue, claims } = this.#deps;
-    return catalogue.tasksWithTypedRequests().flatMap((entry) => {
-      const { task } = entry;
-      if (!this.needsClaim(entry, monoMs) || this.isWritten(entry)) return [];
-      if (this.#withoutRoom.has(task) || this.#hasEnded(task)) return [];
-      // Replacing an unreadable claim would allow the takeover that it forbids (O1).
-      const claim = claims.claimOf(task);
-      if (claim?.defect !== undefined || claim?.hasUnreadableEnds) return [];
-      return config.fitness(task.body.repository).noAccess === null ? task : [];
+    return this.#deps.catalogue.tasksWithTypedRequests().flatMap((entry) => {
+      if (!this.needsClaim(entry, monoMs)) return [];
+      if (!this.isWritten(entry)) return this.canWrite(entry.task, monoMs) ? entry.task : [];
+      this.#withoutRoom.delete(entry.task);
+      return [];
     });
   }
 

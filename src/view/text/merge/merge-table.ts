@@ -244,6 +244,12 @@ export const mergeTable: MergeTable = {
     label: 'Recheck pending',
     text: 'the checks are running again with the latest base branch',
   },
+  'claims-unread': {
+    ...wait,
+    wire: 'forge',
+    label: 'Pending',
+    text: 'a missing PC may have left a request at the git server, and `git fetch` fails on the polling PC',
+  },
   'forge-pending': {
     ...wait,
     wire: 'forge',

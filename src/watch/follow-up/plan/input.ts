@@ -45,6 +45,8 @@ export interface PullSnapshot extends PullWish {
   readonly isMeshFull: boolean;
   /** Set while a member of the mesh is missing. Only that member may know how a task has ended. */
   readonly knowsEndOf?: (task: TaskId) => boolean;
+  /** Set while a missing member may have left a request in a claim that this PC cannot read. */
+  readonly hasUnreadClaims?: boolean;
   /** Set if a person has started `peer run` for the pull request. */
   readonly isAskedNow?: true;
   /** When this PC was updated from a version before 0.3.0. */

@@ -122,9 +122,34 @@ describe('C10: a request on a pull request', () => {
     const { write } = home.server.requestCounts;
     home.wait(2);
     expect([countOpen(home), home.server.requestCounts.write]).toEqual([[room], write]);
-    expect(reachAt(home, 'desktop', last)?.isWritten).toBe(false);
+    expect(reachAt(home, 'desktop', last)).toMatchObject({ isWritten: false, canWrite: false });
+    home.cancel('desktop', home.world.tasks('desktop').find(({ task }) => task.id !== last)?.task.id as TaskId);
+    home.wait(1);
+    home.note('desktop', last);
+    home.wait(0.2);
+    expect(reachAt(home, 'desktop', last)?.isWritten).toBe(true);
   });
 });
+
+it.each([
+  ['works', false, true],
+  ['refuses', false, false],
+  ['down', true, true],
+] as const)(
+  'C10: with a server that %s, claims count as unread: %s, and as writable: %s',
+  (mode, isUnread, canWrite) => {
+    const home = withoutLaptop();
+    home.server.mode = mode;
+    const task = requestChange(home, 'desktop');
+    home.readClaims('desktop');
+    home.wait(0.1);
+    expect(home.world.view('desktop')?.hasUnreadClaims(repository)).toBe(isUnread);
+    expect(reachAt(home, 'desktop', task)?.canWrite).toBe(canWrite);
+    home.world.start('laptop', { capacity: 0 });
+    home.wait(0.1);
+    expect(home.world.view('desktop')?.hasUnreadClaims(repository)).toBe(false);
+  },
+);
 
 describe('C10: a typed note', () => {
   it.each(['noted', 'note-pending'])('reaches the agent of a PC that was off, after the reply %s', (reply) => {

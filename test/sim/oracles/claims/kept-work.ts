@@ -10,6 +10,8 @@ import type { RunningAgent, RunningAgents } from './agents.ts';
 
 /** Right after a cut, the majority cannot tell a worker that has left from one that has died. */
 const failoverMs = 30_000;
+/** For this long after a wake, a holder's files count as those from before its sleep (C7). */
+const oldFilesMs = 60_000;
 
 /**
  * I31: no other PC takes the claim of an agent whose PC has been awake since it wrote the claim, and can publish. While
@@ -145,14 +147,16 @@ export class SalvagedWork implements Observer {
     // Such a PC may not know that the holder's attempt lapsed while it was away, and replaces it as in a failover.
     if (at - this.#agents.awakeSince(peer) < failoverMs && peer !== stopped.peer) return 'just-started';
     const wokeAt = this.#agents.awakeSince(stopped.peer);
+    const stoppedAt = this.#stoppedAt.get(stopped) ?? at;
     // A PC needs a moment to reconnect. It has done so when it stops its agent.
-    const backAt = Math.min(wokeAt + failoverMs, this.#stoppedAt.get(stopped) ?? wokeAt);
+    const backAt = Math.min(wokeAt + failoverMs, stoppedAt);
     const assignedAt = this.#assignedAt.get(`${peerIdOf(peer)} ${job.run}`) ?? Infinity;
     if (stopped.startedAt < wokeAt && assignedAt < backAt) return 'holder-slept';
     const blob = job.saved?.checkpoint.blob;
     if (blob === undefined || this.#authors.get(blob) === stopped.peer || blob === stopped.job.saved?.checkpoint.blob)
       return null;
-    if (stopped.startedAt < wokeAt && (this.#savedAt.get(blob) ?? 0) > stopped.startedAt) return 'holder-slept';
+    const hasJustWoken = stopped.startedAt < wokeAt && stoppedAt - wokeAt < oldFilesMs;
+    if (hasJustWoken && (this.#savedAt.get(blob) ?? 0) > stopped.startedAt) return 'holder-slept';
     return this.#takenOver.has(stopped.job.task.id) ? 'absent-checkpoint' : null;
   }
 }

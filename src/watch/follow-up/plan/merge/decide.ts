@@ -81,6 +81,7 @@ const mergeRules: readonly MergeRule[] = [
   findUnmetProtection,
   findRefusal,
   findOwnStep,
+  ({ hasUnreadClaims }) => (hasUnreadClaims ? { type: 'claims-unread' } : null),
 ];
 
 /** The rules that would still need a person once a conflict is resolved. */

@@ -40,6 +40,7 @@ export function* mustKeepReading(input: PlanInput, decision: MergeDecision): Rul
 const polledReasons: Partial<Record<MergeReasonType, 'always' | 'if-approved' | 'for-an-hour-if-approved'>> = {
   'checks-running': 'always',
   'forge-pending': 'always',
+  'claims-unread': 'always',
   'check-failed': 'if-approved',
   'check-not-inherited': 'if-approved',
   'check-hidden': 'if-approved',
