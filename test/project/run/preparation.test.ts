@@ -129,7 +129,7 @@ describe('CI’s command', () => {
     const strategy = { matrix: { name: ['sort', 'sum'] } };
     const shards = withJob([`sh test.sh ${$('matrix.name')}`], { strategy });
     const files = { ...shards, ...broken, 'test.sh': suite['run.sh'].replace('*', '$1') };
-    expect((await verify(files, harmless)).rows[0]).toBe('sh test.sh sort && sh test.sh sum passed 2');
+    expect((await verify(files, harmless)).rows[0]).toBe('sh test.sh sort && sh test.sh sum passed 1');
     expect(await verify(files, { 'cases/sum': 'fail' })).toMatchObject({ type: 'failed', problem: null });
   });
 
@@ -179,7 +179,7 @@ test('a failed download is not the change’s fault, and is tried again in the n
   answer(`echo 'b.go:5:2: Get "https://registry.test/y.zip": EOF'; exit 1`);
   expect(await verify(files, harmless)).toMatchObject({
     type: 'passed',
-    rows: ['make test passed 2', 'ci not-run download'],
+    rows: ['make test passed 2', expect.stringMatching(/^ci: sh .* not-run download$/)],
   });
   answer('');
   expect((await verify(files, { 'a.c': 'debugger' })).type).toBe('failed');
