@@ -206,12 +206,15 @@ async function findUntestedMembers(root: NodePackage): Promise<readonly string[]
     .map(({ tree }) => tree.folder);
 }
 
+/** Unlike `test:types` or `test:e2e`, these scripts run a package's usual tests. */
+const wholeTestScriptPattern = /^(?:test(?::(?:ci|unit|run|all|cov|coverage))?|coverage)$/;
+
 /** Returns the members whose tests the root's test script runs. */
 const listTestedMembers = (rootScript: string, root: NodePackage, members: readonly NodePackage[]) =>
   rootScript
     .split(/[&;|]/)
     .flatMap((command) => listMemberRuns(command, root, members))
-    .flatMap(({ member, script }) => (/^(?:test|coverage|unit)/.test(script) ? [member] : []));
+    .flatMap(({ member, script }) => (wholeTestScriptPattern.test(script) ? [member] : []));
 
 async function findSuites(
   root: NodePackage,

@@ -7,10 +7,20 @@ export interface MemberRun {
   readonly script: string;
 }
 
-const recursivePattern =
-  /\b(?:turbo|lerna|nx)\b|\b(?:npm|pnpm|yarn|bun)\b.*\s(?:-r|--recursive|-ws?|--filter|-F|(?:--)?workspaces?)\b/;
+const recursiveOptionPattern = /\s(?:-r|--recursive|-ws?|--filter|-F|(?:--)?workspaces?)\b/;
+/** These select by the history or by dependencies. */
+const unknownFilterPattern = /\s(?:(?:--)?affected|--since|--from)\b/;
 const includePattern = /\s(?:--(?:filter|scope|projects|include)|-[Fw]|(?:--)?workspace|(?<=\bnx .*)-p)[ =](\S+)/g;
-const excludePattern = /\s--(?:exclude|ignore)[ =](\S+)/g;
+const excludePattern = /\s--(?:exclude|ignore)[ =](\S+(?: [^\s-]\S*)*)/g;
+
+/** In `yarn mocha --recursive test`, the option belongs to the runner. */
+function isRecursive(text: string, members: readonly NodePackage[]): boolean {
+  if (/\b(?:turbo|lerna|nx)\b/.test(text)) return true;
+  const [, verb = ''] =
+    /\b(?:p?npm|yarn|bun)(?:\s+(?:-\S+|\d+|run(?:-script)?))*\s+(\S+)/.exec(text.replaceAll(includePattern, '')) ?? [];
+  const runsScript = verb === 'workspaces' || members.some(({ manifest }) => Object.hasOwn(manifest.scripts, verb));
+  return runsScript && recursiveOptionPattern.test(text);
+}
 
 /** `command` is a single one, without `&&`. A member counts only if the command's filters are known to select it. */
 export function listMemberRuns(
@@ -18,10 +28,10 @@ export function listMemberRuns(
   root: NodePackage,
   members: readonly NodePackage[],
 ): readonly MemberRun[] {
-  const text = command.replaceAll(/["'\\]/g, '');
-  if (!recursivePattern.test(text)) return [];
+  const text = command.replaceAll(/["'\\]/g, '').replace(/ -- .*/, '');
+  if (!isRecursive(text, members) || unknownFilterPattern.test(text)) return [];
   const valuesOf = (pattern: RegExp) =>
-    [...text.matchAll(pattern)].flatMap(([, value = '']) => value.split(/,(?![^{]*\})/));
+    [...text.matchAll(pattern)].flatMap(([, value = '']) => value.split(/[, ](?![^{]*\})/));
   // In `nx test web`, the project needs no option.
   const filters = [...valuesOf(includePattern), ...valuesOf(/\bnx test (\w\S*|@\S+)/g)];
   const includes = filters.filter((filter) => !filter.startsWith('!'));

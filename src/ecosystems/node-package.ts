@@ -78,7 +78,8 @@ export function matchesGlob(path: string, glob: string): boolean | null {
     glob.split(',').length > maxAlternatives ||
     glob.length > 1_000 ||
     /\{[^}]*\.\.|[*+]\(/.test(glob);
-  return isTooComplex ? null : posix.matchesGlob(path, glob.replaceAll(/^\.\/|\/$/g, ''));
+  // Package managers look for the manifest, so `web/**` also matches `web` itself.
+  return isTooComplex ? null : posix.matchesGlob(`${path}/manifest`, `${glob.replaceAll(/^\.\/|\/$/g, '')}/manifest`);
 }
 
 /** Returns the names and the folders by which a package asks for others, also as in `"money": "workspace:price@*"`. */

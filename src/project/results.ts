@@ -94,6 +94,8 @@ export interface CommandFailure {
 export interface FailureSummary {
   /** The failure lines as they were printed, grouped by their normalized text. */
   readonly failureLines: ReadonlyMap<string, readonly string[]>;
+  /** The keys of those lines that come from a test runner, and not from a log or a compiler. */
+  readonly failedTestKeys?: readonly string[];
   /** The first error messages, for people to read. */
   readonly errors: readonly string[];
   /** The test files that could not be loaded, so that their tests are in no count. For people to read. */

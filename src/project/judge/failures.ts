@@ -29,14 +29,10 @@ export function namesFailedTest(failure: CommandFailure): boolean {
   return failure.stage === 'test' && (findTestName(lines) !== undefined || lines.some(isPlainFailure));
 }
 
-/** Among failure lines, those of a test and not of a log or a compiler. A monorepo's tool may have added a prefix. */
-const failedTestPattern =
-  /(?:^| )(?:not ok\b(?!.*# (?:TODO|SKIP))|FAIL(?:ED)?\b|[✖✗✘×●] (?!Console$|\d+ problems? )|\(fail\)|\d+\) |Failed \S+ \[)/;
-
 /** Returns the keys of the failure lines with which a runner reports a test as soon as it fails. */
 export function listFailedTestKeys({ stage, summary }: CommandFailure): readonly string[] {
   if (stage !== 'test' && stage !== 'check') return [];
-  return [...summary.failureLines].flatMap(([key, [line = '']]) => (failedTestPattern.test(line) ? [key] : []));
+  return summary.failedTestKeys ?? [];
 }
 
 /** Output without a known form of error usually ends with it. The last lines of `make` and npm only repeat the exit code. */

@@ -46,7 +46,7 @@ function findCutOffFailure(job: Job, planned: Step, input: PlanInput): CutOffFai
   const failure = {
     ...first.failure,
     exitDescription: `reported a failed test, and ${first.failure.exitDescription}`,
-    summary: { ...first.failure.summary, failureLines: new Map(lines) },
+    summary: { ...first.failure.summary, failureLines: new Map(lines), failedTestKeys: lines.map(([key]) => key) },
   };
   const step = { ...first, failure };
   if (retry === undefined) return { step, stage: 'needs-retry' };

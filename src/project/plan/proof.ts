@@ -1,12 +1,13 @@
 /** Whether the change's tests would have caught what it fixes. It is told to reviewers, and never decides anything. */
 import { basename } from 'node:path';
 import { ecosystems, isTestFile } from '../../ecosystems/table.ts';
+import { isDocument } from '../../git/review-order.ts';
 import { isChangeLog } from '../../git/workspace/merging/change-log.ts';
 import { listErrors } from '../judge/failures.ts';
 import { isOwnFailure } from '../judge/old-tests.ts';
 import { chooseWays, countBefore, countOf, stepsOf } from '../judge/suite.ts';
 import type { Verdict } from '../judge/verdict.ts';
-import { isProse, jobsOf, stepIdsOf } from '../pipeline.ts';
+import { jobsOf, stepIdsOf } from '../pipeline.ts';
 import { findStep, isTimeout, type Results, type StepResult } from '../results.ts';
 import { allowanceMsOf } from './allowance.ts';
 import { withoutFailedInstalls } from './job-parts.ts';
@@ -17,9 +18,6 @@ import { findEnded, type PlannedWay, type PlanState, type Run, toKey } from './s
 const proofAllowances = 3;
 
 type Finding = Pick<Verdict, 'proof' | 'whyNoProof' | 'proofError' | 'addsTests'>;
-
-const isDocument = (path: string): boolean =>
-  isProse(path) || isChangeLog(path) || /(?:^|\/)docs?\/.*\.(?:mdx|adoc|txt)$/.test(path);
 
 const listKeptTestPaths = ({ changedPaths, deletedTestFiles }: PlanState): readonly string[] =>
   changedPaths.filter((path) => isTestFile(path) && !deletedTestFiles.includes(path));
@@ -44,7 +42,8 @@ export function planProof(state: PlanState, mayPass: boolean): Finding & { reado
     return edits.mayHideTests ? {} : { proof: 'no-new-tests' };
   }
   if (!mayPass) return { whyNoProof: 'not-verified' };
-  if (changedPaths.every((path) => isTestFile(path) || isDocument(path))) return { whyNoProof: 'only-tests' };
+  if (changedPaths.every((path) => isTestFile(path) || isDocument(path) || isChangeLog(path)))
+    return { whyNoProof: 'only-tests' };
   const testIds = listPassedTests(state).map(({ id }) => id);
   if (testIds.some((id) => baseEndings[id] === 'failed')) return { whyNoProof: 'fails-on-base' };
 

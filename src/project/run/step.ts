@@ -197,7 +197,8 @@ export class StepRunner {
     const changed = (await read('changed')).split('\0').filter(Boolean);
     const restored = changed.filter(decidesTests);
     if (restored.length > 0) this.#restoreLines = [restoreLine(stepDir, restored), ...this.#restoreLines];
-    if (failure === null && !step.isBackground && this.#restoreLines.length === 0) checkout.noteBuilt(asBuild);
+    const isPlain = !step.isBackground && Object.keys(step.env).length === 0 && this.#restoreLines.length === 0;
+    if (!step.isOnlyLint) checkout.noteLastStep(failure === null && isPlain ? asBuild : null);
     // The tests of this very step have not seen what it has overwritten.
     const overwrittenPaths = changed.filter((path) => step.role === 'test' || !restored.includes(path));
     if (failure !== null && step.mayFail && failure.exitCode !== null) this.#toleratedFailure = failure;

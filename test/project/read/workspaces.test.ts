@@ -6,7 +6,7 @@ import { findProjects } from '../../../src/project/read/projects.ts';
 import { useFolder } from '../../agents/support.ts';
 import { type Texts, treeOf, writeTree } from '../support.ts';
 
-const scripts = { test: 'node --test', build: 'tsc' };
+const scripts = { test: 'node --test', build: 'tsc', 'test:types': 'tsc' };
 const shop = (root: object, cart: object = { dependencies: { '@shop/price': '*' } }): Texts => ({
   'package.json': JSON.stringify({ workspaces: ['packages/*'], ...root }),
   'packages/cart/package.json': JSON.stringify({ name: '@shop/cart', scripts, ...cart }),
@@ -25,6 +25,7 @@ test.each([
   './packages/*/',
   'packages/[a-z]*',
   'packages/**',
+  'packages/*/**',
   'packages/@(cart|price)',
 ])('the workspaces `%s` have both packages', async (glob) => {
   expect(await listTested(shop({ workspaces: [glob] }))).toBe('cart price');
@@ -60,6 +61,13 @@ test.each([
   ["bun run --filter '*' test", 'root'],
   ['pnpm --filter price test', 'root cart'],
   ['turbo test --filter=!@shop/cart', 'root cart'],
+  ['pnpm -r test:types', 'root cart price'],
+  ['yarn mocha --recursive test', 'root cart price'],
+  ['pnpm exec mocha -r tsx test', 'root cart price'],
+  ['nx affected -t test', 'root cart price'],
+  ['lerna run test --since', 'root cart price'],
+  ['nx run-many -t test --exclude cart price', 'root cart price'],
+  ['pnpm -r run test', 'root'],
   ['nx test cart', 'root price'],
   ['pnpm -r build && node --test e2e', 'root cart price'],
 ])("with the root's script `%s`, the tests run in: %s", async (script, tested) => {

@@ -50,6 +50,8 @@ test('the old tests and the proof run without the steps that only lint or print'
 test.each([
   [['make build', 'make test'], 1],
   [['make test', 'make build'], 1],
+  [['make build', 'rm built', 'make test'], 2],
+  [[{ run: 'make build', env: { GOOS: 'windows' } }, 'make test'], 2],
   [['make test', { run: 'make build', env: { CFLAGS: '-Werror' } }], 2],
   [['make test', 'make build', 'test -e built'], 2],
 ])('the steps %j build %i times', async (steps, count) => {

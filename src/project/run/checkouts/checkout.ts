@@ -98,7 +98,7 @@ export abstract class Checkout implements AsyncDisposable {
   protected readonly options: InspectedView;
   protected readonly warm: WarmCheckout;
   readonly #builds = new Map<string, CommandFailure | null>();
-  readonly #passedLines = new Set<string>();
+  #lastStepKey: string | null = null;
   readonly #baseTree: Tree | null;
 
   constructor(options: InspectedView) {
@@ -258,14 +258,14 @@ export abstract class Checkout implements AsyncDisposable {
     return this.#builds.get(toBuildKey(command)) === null;
   }
 
-  /** Notes a step of CI that has passed, so that a detected build with the same line does not repeat it. */
-  noteBuilt(command: BuildLine): void {
-    this.#passedLines.add(toBuildKey(command));
+  /** A detected build does not repeat the step of CI right before it. Null stands for a step that cannot replace one. */
+  noteLastStep(command: BuildLine | null): void {
+    this.#lastStepKey = command && toBuildKey(command);
   }
 
   async #buildOnce(command: ProjectCommand, activate: (command: ProjectCommand) => ProjectCommand, deadline: Deadline) {
     const key = toBuildKey(command);
-    if (this.#passedLines.has(key)) return null;
+    if (key === this.#lastStepKey) return null;
     const startedAt = performance.now();
     if (!this.#builds.has(key)) this.#builds.set(key, await this.shell.run('build', activate(command), deadline));
     this.buildMs += performance.now() - startedAt;

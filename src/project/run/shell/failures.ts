@@ -22,6 +22,13 @@ const failurePatterns = [
   /^[\w./-]+\.\w+:\d+:(?!(?:\d+:)? (?:note|warning))|^(?:Diff in|\[warn\]|[wW]ould reformat:?) \S+\.\w+/,
 ];
 
+/** The exact forms in which runners report a test. A passing test may log a word such as `FAILED` too. */
+const failedTestPatterns = [
+  /^(?:not ok\b(?!.*# (?:TODO|SKIP))|--- FAIL: |[✖✗✘×●] (?!Console$|\d+ problems? )|\(fail\)|\d+\) |Failed \S+ \[)/,
+  /^FAIL (?:\S+ )?\S+\.[cm]?[jt]sx?\b|^FAIL: \w+ \(|^(?:\[gw\d+\] \[ ?\d+%\] )?FAILED \S+::/,
+  / \.\.\. FAIL(?:ED)?$|^\S+(?:::| > )\S.* FAILED(?: \[ ?\d+%\])?$/,
+];
+
 /** The name of a passed test may have any words, such as `prints error: no cart`. */
 const passedTestPattern = /^\s*[✓✔√] /;
 
@@ -63,6 +70,7 @@ const normalize = (line: string): string =>
 
 export class FailureCollector {
   readonly #lines = new Map<string, string[]>();
+  readonly #failedTestKeys = new Set<string>();
   readonly #hash = createHash('sha256');
   #failureLineCount = 0;
   #hasLocation = false;
@@ -94,6 +102,7 @@ export class FailureCollector {
     const linesForKey = this.#lines.get(key) ?? [];
     linesForKey.push(line);
     this.#lines.set(key, linesForKey);
+    if (failedTestPatterns.some(matches)) this.#failedTestKeys.add(key);
     return 'failure';
   }
 
@@ -104,6 +113,7 @@ export class FailureCollector {
   end(): Omit<FailureSummary, 'errors' | 'unloadedFiles' | 'missingProgram'> {
     return {
       failureLines: this.#lines,
+      failedTestKeys: [...this.#failedTestKeys],
       digest: this.#hash.digest('hex'),
       hasLocation: this.#hasLocation,
       hasFailedDownload: this.#hasFailedDownload,

@@ -1,4 +1,4 @@
-# That line is no failed test, and costs no further run.
+# Those lines are no failed tests, and cost no further run.
 files: { pytest.ini: '', tests/test_a.py: '' }
 ci:
   slow: { steps: [./journeys] }
@@ -10,4 +10,4 @@ seconds:
 onStart:
   pytest: 5 passed in 0.1s
 onChange:
-  ./journeys: { exit: 1, output: "ERROR no such ride" }
+  ./journeys: { exit: 1, output: "ERROR payment FAILED for order 7\njob state: FAILED\nFAILED to connect" }
