@@ -85,11 +85,15 @@ async function signIn(context: BrowserContext, link: string): Promise<Page> {
 }
 
 /** Shows these tasks in place of the mesh's own, which has no forge. */
-async function signInWith(context: BrowserContext, tasks: readonly TaskJson[]): Promise<Page> {
+async function signInWith(
+  context: BrowserContext,
+  tasks: readonly TaskJson[],
+  ...flags: readonly string[]
+): Promise<Page> {
   await context.route(/\/api\/cluster\/status\?/, async (route) =>
     route.fulfill({ json: { ...(await (await route.fetch()).json()), tasks } }),
   );
-  return signIn(context, await linkOf());
+  return signIn(context, await linkOf(...flags));
 }
 
 /** Reaches an element with the Tab key alone. */
@@ -226,10 +230,8 @@ describe.skipIf(program === null)('the page, in Chromium if it is on the PATH', 
     });
     const other = finishedWith(createVerdict('passed'), { issue: 2, title: 'Add a workflow' });
     const attempts = other.attempts.map((attempt) => ({ ...attempt, onlyWorkflows: true as const }));
-    const page = await signInWith(context, [
-      draft,
-      { ...other, state: 'failed', status: 'failed', result: null, attempts },
-    ]);
+    const withheld: TaskJson = { ...other, state: 'failed', status: 'failed', result: null, attempts };
+    const page = await signInWith(context, [draft, withheld], '--write');
     expect(await page.getByRole('link', { name: 'Remove it' }).innerText()).toContain('Not verified');
     await page.getByRole('link', { name: 'Add a workflow' }).click();
     await page.getByLabel('Or ask the agent for a change').waitFor();
