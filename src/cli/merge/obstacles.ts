@@ -8,7 +8,7 @@ import { isBad } from '../../view/head.ts';
 import type { MergeReasonType } from '../../view/merge-reason.ts';
 import { verdictText } from '../../view/text/checks/verdict-text.ts';
 import { polledReasonOf } from '../../view/text/merge/merge-text.ts';
-import { findOpeningStep, isMerging, isRepair, isRequested, type Work } from '../../view/work.ts';
+import { findOpeningStep, hadNoAgent, isMerging, isRepair, isRequested, type Work } from '../../view/work.ts';
 import { isNonActionable } from '../../watch/commands/syntax/courtesy.ts';
 import { hasPeerCommand, isMergeCommand } from '../../watch/commands/syntax/grammar.ts';
 import { type Post, passageOfPost } from '../../watch/conversation/posts.ts';
@@ -72,11 +72,15 @@ export function isApproved(state: ReviewState): boolean {
     posts.some((post) => hasWords(post) && post.editedAt >= command.at) ||
     notices.some(({ id }) => id > command.id) ||
     listStopEvents(state).some(({ at }) => at >= command.at) ||
+    listOpenSteps(work).some(({ step }) => endOf(step) >= command.at) ||
     work.steps.some((step) => isRequested(step) && endOf(step) >= command.at);
   if (hasNews) return false;
   const isSameHead = pushedAt < command.at;
   if (!isMerging(work)) return isSameHead && command.by === login && Math.abs(nowMs - command.at) < pollLagMs;
-  return isSameHead || work.steps.some((step) => isRepair(step) && step.result?.commit === pull.head);
+  // Only a poll after an agent's repair tells whether the change is still whole.
+  const isJudged = work.pull?.head === pull.head && polledReasonOf(work.pull) !== 'agent-working';
+  const repair = work.steps.find((step) => isRepair(step) && step.result?.commit === pull.head);
+  return isSameHead || (repair !== undefined && (hadNoAgent(repair) || isJudged));
 }
 
 type Received = NonNullable<LineageJson['received']>;

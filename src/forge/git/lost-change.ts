@@ -12,13 +12,16 @@ export type RepairKind = 'conflict' | 'checks';
 /** Returns the first file that has lost a hunk, or null. */
 export function findLostFile({ before, after, base }: RepairDiffs, kind: RepairKind): string | null {
   const [findAfter, findOnBase] = [indexByPath(after), indexByPath(base)];
-  const repairedLines = collectLines(after);
+  const [linesBefore, linesAfter] = [countLines(hunksOf(before)), countLines(hunksOf(after))];
   const hasLostHunk = (file: FileDiff): boolean => {
     const onBase = findOnBase([file]);
     const repaired = findAfter([file, ...onBase]);
-    // To fix a check, an agent must be free to rewrite the change.
-    if (repaired.length > 0 && (kind === 'checks' || file.isOpaque)) return false;
-    const baseLines = collectLines(onBase);
+    // An agent must be free to reword a document, and to rewrite the change so that a check passes.
+    if (repaired.length > 0 && (kind === 'checks' || file.isOpaque || isDocument(file.path))) return false;
+    const [ownLines, baseLines] = [countLines(file.hunks), countLines(hunksOf(onBase).map(withoutEditedLines))];
+    // The same fix in a second file is no sign that this one has moved there.
+    const isMissing = (side: Side, line: string): boolean =>
+      baseLines(side, line) === 0 && linesAfter(side, line) <= linesBefore(side, line) - ownLines(side, line);
     // Removed lines count too: if the base branch has renamed `sum`, the repair rightly drops that word.
     const knownTokens = tokensOf(
       hunksOf([...repaired, ...onBase]).flatMap(({ added, removed }) => [...added, ...removed]),
@@ -26,9 +29,7 @@ export function findLostFile({ before, after, base }: RepairDiffs, kind: RepairK
     return file.hunks.some((hunk) => {
       const side = listTellingLines(hunk.added).length > 0 ? 'added' : 'removed';
       const lines = listTellingLines(hunk[side]);
-      const missing = lines.filter(
-        (line) => ![repairedLines, baseLines].some((known) => known[side].has(normalize(line))),
-      );
+      const missing = lines.filter((line) => isMissing(side, line));
       if (missing.length * 2 <= lines.length) return false;
       const replacedTokens = tokensOf(side === 'added' ? hunk.removed : []);
       return (
@@ -37,11 +38,25 @@ export function findLostFile({ before, after, base }: RepairDiffs, kind: RepairK
       );
     });
   };
-  return before.filter(isCompared).find(hasLostHunk)?.path ?? null;
+  return selectComparedFiles(before).find(hasLostHunk)?.path ?? null;
 }
 
-/** A repair generates lock files again, and may reword documents. */
-const isCompared = ({ path }: FileDiff): boolean => !isLockFile(path) && !isDocument(path) && !isChangeLog(path);
+/** Lock files and change logs only accompany a change. So do documents, unless there is nothing else. */
+function selectComparedFiles(change: readonly FileDiff[]): readonly FileDiff[] {
+  const files = change.filter(({ path }) => !isLockFile(path) && !isChangeLog(path));
+  const code = files.filter(({ path }) => !isDocument(path));
+  return code.length > 0 ? code : files;
+}
+
+/** A hunk that turns `log(password)` into `info(password)` has not deleted that line: half of its words remain. */
+function withoutEditedLines({ added, removed }: Hunk): Hunk {
+  const addedTokens = tokensOf(added);
+  const isDeleted = (line: string): boolean => {
+    const tokens = [...tokensOf([line])];
+    return tokens.filter((token) => addedTokens.has(token)).length * 2 < tokens.length;
+  };
+  return { added, removed: removed.filter(isDeleted) };
+}
 
 /** Returns a function that finds the same files in `diff`, also under their names before or after a rename. */
 function indexByPath(diff: readonly FileDiff[]): (files: readonly FileDiff[]) => readonly FileDiff[] {
@@ -52,9 +67,17 @@ function indexByPath(diff: readonly FileDiff[]): (files: readonly FileDiff[]) =>
 
 const hunksOf = (files: readonly FileDiff[]): readonly Hunk[] => files.flatMap(({ hunks }) => hunks);
 
-function collectLines(files: readonly FileDiff[]): Record<keyof Hunk, ReadonlySet<string>> {
-  const collect = (side: keyof Hunk) => new Set(hunksOf(files).flatMap((hunk) => hunk[side].map(normalize)));
-  return { added: collect('added'), removed: collect('removed') };
+type Side = keyof Hunk;
+
+/** Returns a function that says how often the hunks add or remove a line. */
+function countLines(hunks: readonly Hunk[]): (side: Side, line: string) => number {
+  const group = (side: Side) =>
+    Map.groupBy(
+      hunks.flatMap((hunk) => hunk[side]),
+      normalize,
+    );
+  const groups = { added: group('added'), removed: group('removed') };
+  return (side, line) => groups[side].get(normalize(line))?.length ?? 0;
 }
 
 /** Removes what a formatter changes within a line. */

@@ -24,7 +24,7 @@ export interface RepairDiffs {
   /** The whole pull request before the repair. */
   readonly before: readonly FileDiff[];
   readonly after: readonly FileDiff[];
-  /** What the repair has merged from the base branch. */
+  /** What the repair has merged from the base branch, in the files of `before`. */
   readonly base: readonly FileDiff[];
 }
 
@@ -39,25 +39,45 @@ export async function fetchRepairDiffs(
   return await readRepairDiffs(before, after, await fetchCommits(remote, commits, folder.path));
 }
 
-export const readRepairDiffs = async (
-  before: Revision,
-  after: Revision,
-  options: GitOptions,
-): Promise<RepairDiffs> => ({
-  before: await readDiff(before.mergeBase, before.head, options),
-  after: await readDiff(after.mergeBase, after.head, options),
-  base: await readDiff(before.mergeBase, after.mergeBase, options),
-});
+export async function readRepairDiffs(before: Revision, after: Revision, options: GitOptions): Promise<RepairDiffs> {
+  const change = await readDiff(before.mergeBase, before.head, options);
+  return {
+    before: change,
+    after: await readDiff(after.mergeBase, after.head, options),
+    base: await readBaseDiff(before.mergeBase, after.mergeBase, change, options),
+  };
+}
+
+/** A command line has a limited length. */
+const maxFilesPerCommand = 200;
+
+/** Reads only the files of the change, because the base branch may have reformatted everything. */
+async function readBaseDiff(from: CommitId, to: CommitId, change: readonly FileDiff[], options: GitOptions) {
+  const changedPaths = new Set(change.flatMap(({ oldPath, path }) => [oldPath, path]));
+  const list = (await gitBytes([...listArgs, from, to], options)).toString();
+  const shared = [...list.matchAll(entryPattern)]
+    .map((entry) => entry.slice(-2).filter(Boolean))
+    .filter((paths) => paths.some((path) => changedPaths.has(path)));
+  const files: FileDiff[] = [];
+  for (let start = 0; start < shared.length; start += maxFilesPerCommand)
+    files.push(...(await readDiff(from, to, options, shared.slice(start, start + maxFilesPerCommand).flat())));
+  return files;
+}
+
+const listArgs = ['-c', 'core.bigFileThreshold=1m', 'diff-tree', '-r', '-z', '--raw', '--find-renames'];
 
 /** As in `:100644 100644 <id> <id> M`, followed by the path. A rename has the old path first. */
 const entryPattern = /:(\d+) (\d+) (\w+) (\w+) (?:R\d+\0([^\0]+)|\w+)\0([^\0]+)\0/gy;
 
 /** The list of files has exact paths, and the patch after it has the same order. A file over 1 MiB counts as binary. */
-async function readDiff(from: CommitId, to: CommitId, options: GitOptions): Promise<readonly FileDiff[]> {
-  const flags = ['-r', '-z', '--raw', '--patch', '--unified=0', '--find-renames', '--no-ext-diff', '--no-textconv'];
-  const output = (
-    await gitBytes(['-c', 'core.bigFileThreshold=1m', 'diff-tree', ...flags, from, to], options)
-  ).toString();
+async function readDiff(
+  from: CommitId,
+  to: CommitId,
+  options: GitOptions,
+  paths: readonly string[] = [],
+): Promise<readonly FileDiff[]> {
+  const args = [...listArgs, '--patch', '--unified=0', '--no-ext-diff', '--no-textconv', from, to, '--', ...paths];
+  const output = (await gitBytes(args, { ...options, env: { GIT_LITERAL_PATHSPECS: '1' } })).toString();
   const sections = output.slice(output.indexOf('\0\0') + 2).split(/\n(?=diff --git )/);
   // A file that becomes a link has two sections with the same heading.
   const patches = [...Map.groupBy(sections, (section) => section.split('\n', 1)[0]).values()];

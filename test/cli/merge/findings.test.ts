@@ -357,12 +357,16 @@ describe('an earlier `/peer merge`', () => {
   const command = post('/peer merge');
   const inLine = { polled: { placeInLine: 2, mergeReason: 'other-pull-first' } };
   const repair = followUp(`conflict:${commit(1)}`, 4, pushed(2, true));
+  const judged = { ...repair, ...pushed(2, true, { ...inLine.polled, head: commit(2) }) };
+  const lateNote = { at: at(4), event: 'note-late', detail: 'Wait.', by: repair.submitter, attempt: null };
   const newHead = { pull: { head: commit(2) }, pushedAt: timeOf(4) };
 
   test.each<[boolean, string, Situation]>([
     [true, 'in the line', inLine],
     [true, 'before the next poll', { nowMs: timeOf(3) + 5_000 }],
-    [true, 'after a repair', { ...inLine, ...newHead, followUps: [repair] }],
+    [true, 'after a repair that the poller has judged', { ...newHead, followUps: [judged] }],
+    [false, 'after a repair that no poll has seen', { ...inLine, ...newHead, followUps: [repair] }],
+    [false, 'after a late message', { ...newHead, followUps: [{ ...judged, history: [lateNote] }] }],
     [false, 'if the poller has not taken it', {}],
     [false, 'after a push', { ...inLine, ...newHead }],
     [false, 'after a comment', { ...inLine, posts: [command, post('Wait.', 4)] }],

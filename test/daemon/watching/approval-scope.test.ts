@@ -248,6 +248,20 @@ describe.each(['`/peer merge`', '`--auto-merge`'])('repairs of the mesh’s own 
   });
 });
 
+test('`--auto-merge` does not replace a person’s approval that a repair has cancelled', async () => {
+  await using mesh = await startWithPull();
+  for (const text of ['first();\n', null]) {
+    if (text === null) await mesh.say('/peer merge');
+    mesh.github.discussion().check(mesh.head(), [{ name: 'test', step: 'Run', log: 'no', conclusion: 'failure' }]);
+    await mesh.settle();
+    await mesh.clock.pass(1_000);
+    commitFiles(mesh.bare, branch, { 'try.js': text });
+    mesh.endStep();
+  }
+  mesh.passCi();
+  expect(await mesh.reason()).toBe('change-undone');
+});
+
 describe('a pull request from a long-lived branch', () => {
   async function startWithRelease(isStrict = false) {
     const mesh = await startWithOthersPull(false, { isStrict });

@@ -49,7 +49,13 @@ test.each<[string, Files, Files, Files]>([
   ['the lines have moved to another file', cart(fixed), cart(taxed), { 'floor.js': floor }],
   ['main has renamed a function', cart(fixed), cart(old.replace('sum', 'add')), cart(fixed.replaceAll('sum', 'add'))],
   ['only half of a hunk is gone', cart(`${fixed}\nlog();`), cart(taxed), cart(`${taxed}\n${floor}`)],
-  ['only documents and lock files are gone', { 'a.md': 'a', CHANGES: 'b', 'package-lock.json': 'c' }, {}, {}],
+  [
+    'only documents and lock files are gone',
+    { ...cart(fixed), 'a.md': 'a', CHANGES: 'b', 'package-lock.json': 'c' },
+    {},
+    cart(fixed),
+  ],
+  ['the only document is reworded', { 'a.md': 'a' }, { 'a.md': 'b' }, { 'a.md': 'c' }],
   ['only a blank line is gone', cart(`${old}\n`), cart(taxed), {}],
   ['a picture is generated again', { 'a.png': '\0a' }, { 'a.png': '\0b' }, { 'a.png': '\0c' }],
 ])('nothing is lost if %s', async (_, change, onMain, repair) => {
@@ -57,6 +63,9 @@ test.each<[string, Files, Files, Files]>([
 });
 
 test.each<[string, Files, Files, Files, string?]>([
+  ['the deletion of a line that main has edited', cart(''), cart(old.replace('sum', 'add')), {}],
+  ['one of two equal fixes', { ...cart(fixed), 'twin.js': floor }, cart(taxed), { 'twin.js': floor }],
+  ['a document that is the whole change', { 'a.md': 'a', CHANGES: 'b' }, { 'a.md': 'c' }, { CHANGES: 'b' }, 'a.md'],
   ['a whole file', cart(fixed), cart(taxed), {}],
   ['one of two hunks', strict(fixed), cart(taxed), strict(taxed)],
   ['an operator', strict(old.replace('<', '<=')), cart(taxed), strict(taxed)],

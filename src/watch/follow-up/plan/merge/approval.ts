@@ -101,8 +101,9 @@ function* judgeAutoMerge(input: PlanInput): Rule<ApprovalState> {
     .sort((a, b) => a.at - b.at)
     .at(-1);
   const state = newest && (yield* judgeApproval(input, newest));
-  // If a stop, such as `/peer stop`, has cancelled a person's approval, do not fall back to the `implied` approval.
-  const mayBeImplied = state === undefined || (state.type === 'cancelled' && state.reason.type !== 'newer-stop');
+  // If a stop or a lost change has cancelled a person's approval, do not fall back to the `implied` approval.
+  const mayBeImplied =
+    state === undefined || (state.type === 'cancelled' && !['newer-stop', 'change-undone'].includes(state.reason.type));
   if (demand !== 'checks' || !mayBeImplied) return state ?? { type: 'missing' };
   const implied = yield* judgeApproval(input, { type: 'implied', id: 0, at: input.pull.openedAt });
   return implied.type !== 'cancelled' ? implied : (state ?? implied);
