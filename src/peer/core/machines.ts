@@ -124,7 +124,7 @@ export function createMachines(config: CoreConfig, stored: StoredState, tasks: r
   const firstPolls = new FirstPolls({ membership, absences, watches, pollers });
   const { adoption } = generations;
   const orphans = new Orphans({ config, catalogue, membership, absences, claims, firstPolls, runs: worker, adoption });
-  const modelWaits = new ModelWaits(config.self, membership, absences);
+  const modelWaits = new ModelWaits(config, membership, absences);
   const bidder = new Bidder({
     config,
     catalogue,

@@ -2,7 +2,7 @@ import { majorityOf } from '../../election/majority.ts';
 import type { RetentionStatus } from '../../protocol/agent.ts';
 import { type ClaimHolder, claimSubjectOf } from '../../protocol/coordination/claim.ts';
 import { generationOf } from '../../protocol/coordination/generation.ts';
-import { predatesClaimedRequests, predatesSharedBudget } from '../../protocol/mesh/hello.ts';
+import { predatesClaimedRequests, predatesModels } from '../../protocol/mesh/hello.ts';
 import { queueRefOf } from '../../protocol/queue.ts';
 import { isTerminal } from '../../protocol/state.ts';
 import { formatRepository, type Repository } from '../../protocol/task/repository.ts';
@@ -99,7 +99,7 @@ export class CoreView {
   spend(): SpendView {
     const { config, funds, catalogue } = this.#machines;
     const meshBudget = funds.budgets.meshBudget(this.#now.wallMs);
-    const ignoredBy = this.versions().flatMap(([peer, version]) => (predatesSharedBudget(version) ? peer : []));
+    const ignoredBy = this.versions().flatMap(([peer, version]) => (predatesModels(version) ? peer : []));
     return {
       here: funds.spending.localSpendToday(this.#now.wallMs),
       meshUsd: sumTodayUsd(catalogue, this.#now.wallMs, config.timing.budgetDayMs),

@@ -32,8 +32,8 @@ export const predatesClaims = (version: string): boolean => /^0\.[0-4]\./.test(v
 /** Whether this version of issue-mesh ignores the open tasks in a claim. */
 export const predatesClaimedRequests = (version: string): boolean => /^0\.[0-8]\./.test(version);
 
-/** Whether this version of issue-mesh obeys only its own `meshDailyBudgetUsd`. */
-export const predatesSharedBudget = (version: string): boolean => /^0\.[0-8]\./.test(version);
+/** Whether this version of issue-mesh bids whatever a task's model is, and obeys only its own `meshDailyBudgetUsd`. */
+export const predatesModels = (version: string): boolean => /^0\.[0-8]\./.test(version);
 
 /** Why a peer currently takes no work. */
 export const unavailableSchema = z.object({ until: wallMsSchema.nullable(), why: causeSchema });

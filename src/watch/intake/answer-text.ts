@@ -41,11 +41,11 @@ function wordingOf(answer: Answer, label: string): Wording {
       };
     case 'unknown-option':
       return {
-        hint: `**issue-mesh** started nothing, because the only option in a comment is \`--model NAME\`, as in \`/peer retry --model opus\`. For other options, run \`peer retry ${answer.issue}\` on one of the mesh’s PCs.`,
+        hint: `**issue-mesh** started nothing, because the only option in a comment is \`--model NAME\`, directly after \`/peer\` or \`/peer retry\`. For other options, run \`peer retry ${answer.issue}\` on one of the mesh’s PCs.`,
       };
     case 'model-unchanged':
       return {
-        hint: `**issue-mesh** did not change the model, because ${sanitizeSummary(oneLine(answer.problem, 1_000))}.`,
+        hint: `**issue-mesh** did not change the model, because ${sanitizeSummary(oneLine(answer.problem, 1_000))}. Later follow-ups on the pull request will use the model that you chose.`,
       };
     case 'misspelt':
       return {

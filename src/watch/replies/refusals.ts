@@ -14,6 +14,8 @@ const reasons = {
   'same-model': 'the task already asks for that model',
   'work-at-risk': 'a PC with a version before 0.7.0 would delete the saved work of the waiting task: update that PC',
   'no-leader': 'too few of the PCs that store the task have answered: try again when they are on',
+  'stop-pending':
+    'too few of the PCs that store the task have answered. Once they do, the task stops and keeps its work: repeat your command then',
   'just-ended': 'the task has just ended: try again',
   'issue-closed': 'the issue is closed: reopen it first',
   'parts-edited':

@@ -141,7 +141,7 @@ export class Replies {
     if (read()?.state.phase.name !== 'open') return hasEnded() ? 'just-ended' : 'model-in-use';
     await this.#mesh.send({ type: 'cancel', task, reason: storedReasons['model-changed'], keepsWork: true });
     // The leader's answer can overtake its summary.
-    if (!(await pollUntil(async () => hasEnded(), summaryTimeoutMs))) return 'no-leader';
+    if (!(await pollUntil(async () => hasEnded(), summaryTimeoutMs))) return 'stop-pending';
     const ended = read();
     return ended !== null && endOf(ended.state)?.type === 'model-changed' ? ended : 'just-ended';
   }

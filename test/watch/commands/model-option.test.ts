@@ -13,6 +13,7 @@ test.each([
   ['/peer --model opus, and mind the tax', 'opus', 'and mind the tax'],
   ['/peer --model opus\r\nMind the tax.', 'opus', 'Mind the tax.'],
   ['/peer --model is ignored by the CLI', undefined, '--model is ignored by the CLI'],
+  ['/peer --model default is ignored', undefined, '--model default is ignored'],
   ['/peer --verbose should be the default', undefined, '--verbose should be the default'],
   ['/peer document --model opus', undefined, 'document --model opus'],
   ['/peer retry - look in index.html', undefined, 'retry - look in index.html'],
@@ -39,4 +40,8 @@ test('a quote, a code block and a bot choose no model, and the option approves n
   } as const;
   const choiceBy = (isBot: boolean) => findLastModelChoice([{ ...command, by: { login: 'x', isBot } }])?.model;
   expect([choiceBy(false), choiceBy(true)]).toEqual(['opus', undefined]);
+});
+
+test('`/peer approve` with an option only gets a hint', () => {
+  expect(typeOf('/peer approve --model opus')).toBe('unclear-start');
 });

@@ -11,7 +11,7 @@ const mistakes: readonly Mutant[] = [
     id: 'outage-costs-attempts',
     mistake: 'Outages: every status 500 counts as a failure of the task',
     breaks: ['I40'],
-    edits: [inWorker('funds/outages.ts', 'count > 1 && previous?.finishedTurns !== this.#finishedTurns', 'count > 0')],
+    edits: [inWorker('funds/outages.ts', 'count > 1 && haveOthersFinished', 'count > 0')],
   },
   {
     id: 'bad-task-never-ends',
@@ -29,7 +29,7 @@ const mistakes: readonly Mutant[] = [
     id: 'met-family-forgotten',
     mistake: 'Limits: a task whose specialist has met a family’s limit is started again at once',
     breaks: ['I11'],
-    edits: [inWorker('funds/agent-limits.ts', 'this.#recordMet(task, scopeOf(why));', '')],
+    edits: [inWorker('funds/agent-limits.ts', 'this.recordMet(task, scopeOf(why));', '')],
   },
   {
     id: 'substitute-while-busy',

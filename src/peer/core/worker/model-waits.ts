@@ -1,8 +1,11 @@
+import type { Cause } from '../../../protocol/causes.ts';
 import type { BidAnswer, Decline } from '../../../protocol/coordination/bids.ts';
+import { type Advert, predatesModels } from '../../../protocol/mesh/hello.ts';
 import { transientAgentCauses } from '../../../protocol/values/attempt/transient-causes.ts';
 import type { MonoMs, PeerId, TaskId } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 import type { Membership } from '../mesh/membership.ts';
+import type { CoreConfig } from '../step/io.ts';
 import type { CatalogueEntry } from '../tasks/catalogue.ts';
 
 /** A PC that restarts or updates is back within this time. Until then, no other PC substitutes a model. */
@@ -22,6 +25,7 @@ export interface MissingMembers {
  */
 export class ModelWaits {
   readonly #self: PeerId;
+  readonly #agentNames: readonly string[];
   readonly #membership: Membership;
   readonly #absences: MissingMembers;
   /** A new auction clears `stalled`, so this peer must remember that it has accepted the task. */
@@ -29,9 +33,10 @@ export class ModelWaits {
   readonly #lastCorrections = new Map<TaskId, { readonly outlook: string; readonly at: MonoMs }>();
   #peerUpAt = -Infinity;
 
-  constructor(self: PeerId, membership: Membership, absences: MissingMembers) {
+  constructor({ self, executor }: CoreConfig, membership: Membership, absences: MissingMembers) {
     this.#absences = absences;
     this.#self = self;
+    this.#agentNames = 'name' in executor ? [executor, ...(executor.next ?? [])].map(({ name }) => name) : [];
     this.#membership = membership;
   }
 
@@ -40,8 +45,11 @@ export class ModelWaits {
     const membership = this.#membership;
     if (task.body.model === undefined || membership.knownPeers.size === 0) return true;
     if (stalled === null) return this.#tasksWithSubstitute.has(task.id);
+    const promising = answers.filter(({ peer, answer }) => willBid(answer) && membership.isLive(peer));
     const isAwaited =
-      answers.some(({ peer, answer }) => peer !== this.#self && willBid(answer) && membership.isLive(peer)) ||
+      membership
+        .otherAdverts()
+        .some((advert) => promising.some(({ peer }) => peer === advert.peer) && this.#isCredible(advert)) ||
       this.#awaitsNewcomer(answers, now) ||
       this.#absences.missing.some((peer) => membership.goneForMs(peer, now) < restartGraceMs);
     if (isAwaited) this.#tasksWithSubstitute.delete(task.id);
@@ -67,6 +75,15 @@ export class ModelWaits {
     this.#peerUpAt = now;
   }
 
+  /** An older PC neither considers the model nor corrects its decline, so its advert must support the decline. */
+  #isCredible({ version, unavailable, executor, agents }: Advert): boolean {
+    if (!predatesModels(version)) return true;
+    const names = agents?.map(({ name }) => name) ?? [executor ?? ''];
+    return (
+      (unavailable === null || isTemporary(unavailable.why)) && names.some((name) => !this.#agentNames.includes(name))
+    );
+  }
+
   #awaitsNewcomer(answers: CatalogueEntry['answers'], now: MonoMs): boolean {
     if (now - this.#peerUpAt >= firstAnswerMs) return false;
     return this.#membership.livePeers().some((peer) => !answers.some((answer) => answer.peer === peer));
@@ -82,12 +99,11 @@ export class ModelWaits {
 const isModelLimit = (answer: BidAnswer | undefined): answer is Decline =>
   answer?.type === 'decline' && answer.why.code === 'model-limit';
 
+const isTemporary = ({ code }: Cause): boolean =>
+  code === 'busy' || code === 'draining' || transientAgentCauses.includes(code);
+
 /** Whether the PC will bid without a user's help. */
-export function willBid(answer: BidAnswer): boolean {
-  if (answer.type === 'bid') return false;
-  const { code } = answer.why;
-  return code === 'busy' || code === 'draining' || transientAgentCauses.includes(code);
-}
+export const willBid = (answer: BidAnswer): boolean => answer.type === 'decline' && isTemporary(answer.why);
 
 function outlookOf(answer: BidAnswer | undefined): string {
   if (isModelLimit(answer)) return `limited until ${answer.until}`;

@@ -5,7 +5,7 @@ import { visibleText } from '../../../forge/text/issue-text.ts';
 import { isApproval } from '../../../protocol/task/plan.ts';
 import { asksOnlyToMerge, asksToRetry, parseBareCommand } from './bare-command.ts';
 import { findPastedMail, listOwnLines, withoutOriginalMessage } from './mail.ts';
-import { hasOptionAfterRetry, splitModelOption } from './model-option.ts';
+import { hasOptionAfterCommand, splitModelOption } from './model-option.ts';
 import { findPassedQuote } from './quotes.ts';
 
 /** A parsed `/peer` line that starts or stops work. */
@@ -119,7 +119,7 @@ export const hasWorkflowsFlag = (comment: string): boolean =>
   );
 
 export const hasUnknownOption = (comment: string): boolean =>
-  findCandidateLines(comment).some(({ line }) => commandPattern.test(line) && hasOptionAfterRetry(argumentOf(line)));
+  findCandidateLines(comment).some(({ line }) => commandPattern.test(line) && hasOptionAfterCommand(argumentOf(line)));
 
 export const findChosenModel = (comment: string): string | undefined =>
   /model/i.test(comment) ? findCandidateLines(comment).find(({ model }) => model !== undefined)?.model : undefined;
@@ -239,7 +239,7 @@ function parseCommandArguments(argumentText: string, isSpecialty: (name: string)
       isApproval(argumentText) ||
       correctCommand(argumentText) !== null ||
       workflowsFlagPattern.test(argumentText) ||
-      hasOptionAfterRetry(argumentText),
+      hasOptionAfterCommand(argumentText),
     specialties,
   };
 }

@@ -3,7 +3,7 @@ import { claudeAliasPattern, familyOf } from '../../../protocol/values/attempt/m
 import { modelPattern } from '../../../protocol/values/names.ts';
 
 const optionPattern = /^( {0,3}\/peer:?(\s+retry)?)\s+[\p{Pd}\u2212]{1,2}model(?:\s*[=:]\s*|\s+)(\S{1,110})(.*)$/isu;
-const otherOptionPattern = /^retry\s+(?:-[a-z]\b(?!['’])|(?:--|[\u2010-\u2015\u2212]{1,2})[a-z]|-model\b)/i;
+const otherOptionPattern = /^(?:retry|approve)\s+(?:-[a-z]\b(?!['’])|(?:--|[\u2010-\u2015\u2212]{1,2})[a-z]|-model\b)/i;
 
 /**
  * Splits `/peer retry --model opus be brief` into the model and the line without the option. Without `retry`, the name
@@ -12,9 +12,9 @@ const otherOptionPattern = /^retry\s+(?:-[a-z]\b(?!['’])|(?:--|[\u2010-\u2015\
 export function splitModelOption(line: string): { readonly model: string; readonly line: string } | null {
   const [, command, retry, word = '', rest] = optionPattern.exec(line) ?? [];
   const name = word.replace(/^[`"'“‘]+|[`"'”’.,:;!]+$/g, '');
-  if (!modelPattern.test(name) || (retry === undefined && familyOf(name) === null)) return null;
+  if (!modelPattern.test(name) || (retry === undefined && !familyOf(name)?.name)) return null;
   return { model: claudeAliasPattern.test(name) ? name.toLowerCase() : name, line: `${command}${rest}` };
 }
 
-/** Whether an option directly follows `retry` in the text after `/peer`. A dash that stands alone is punctuation. */
-export const hasOptionAfterRetry = (argumentText: string): boolean => otherOptionPattern.test(argumentText);
+/** Whether an option directly follows `retry` or `approve` in the text after `/peer`. A dash that stands alone is punctuation. */
+export const hasOptionAfterCommand = (argumentText: string): boolean => otherOptionPattern.test(argumentText);

@@ -17,7 +17,9 @@ const status500 = { ...overloaded, mayBeTaskFault: true } as const;
 
 /** Alpha has Claude, unless `changes` says otherwise. Agents work until a test reports for them. */
 function start(changes: Partial<PeerSpec> = {}, ...others: readonly PeerSpec[]) {
-  const world = new World([{ name: 'alpha', agents: [claude], ...changes }, ...others], { agent: endlessAgent });
+  const world = new World([{ name: 'alpha', agents: [claude], advertisedVersion: '0.9.0', ...changes }, ...others], {
+    agent: endlessAgent,
+  });
   world.runFor(100);
   const running = (name = 'alpha'): readonly TaskId[] => world.running(name).map(({ task }) => task.id);
   const inMs = (ms: number) => wallMs(Math.round(world.wallMs('alpha') + ms));
@@ -85,6 +87,16 @@ describe('an outage', () => {
     expect(outcomes(stateAt(world, 'alpha', urgent))).toEqual(['quota', outcome]);
   });
 
+  it('keeps a task at the back if only its model stays overloaded', () => {
+    const { submit, report, finish, running } = start();
+    const [hard, second, third, fourth] = [submit({ model: 'opus' }), submit(), submit(), submit()];
+    for (const healthy of [second, third]) {
+      report(hard, overloaded);
+      finish(healthy);
+    }
+    expect(running()).toEqual([fourth]);
+  });
+
   it('does not blame a task that has finished a turn of its own between two errors', () => {
     const { world, submit, report, finish } = start();
     const [task, other] = [submit(), submit()];
@@ -124,6 +136,18 @@ describe('the limit of a family', () => {
     const [hard, plain] = [submit(), submit()];
     report(hard, opusLimit());
     expect(running()).toEqual([plain]);
+  });
+
+  it.each(['reserve', 'budget'])('stops a later run as soon as its specialist’s model meets the %s', (kind) => {
+    const { world, submit, report, running, inMs } = start({ capacity: 3, meshDailyUsd: 1 });
+    const [earlier, until] = [submit(), inMs(hour)];
+    world.command('alpha', { type: 'spend', usd: 2 });
+    const reserve = { type: 'reserve', until, why: usageLimitCause('', 'opus') } as const;
+    report(earlier, kind === 'reserve' ? reserve : { type: 'extra-usage', until, family: 'opus' });
+    const [hard, plain] = [submit(), submit()];
+    for (const task of [earlier, hard, plain])
+      report(task, { type: 'details', details: { model: task === plain ? 'claude-sonnet-5-6' : 'claude-opus-5-6' } });
+    expect(running()).toEqual([earlier, plain]);
   });
 
   it('stops a run on extra usage for the reserve, and no run that the subscription still covers', () => {

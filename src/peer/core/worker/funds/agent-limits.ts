@@ -85,7 +85,7 @@ export class AgentLimits {
 
   recordExtraUsage(task: TaskId, family: string | null, until: WallMs | null, now: WallMs): void {
     this.#extraUsageUntil.set(family, this.#endOfWindow(until, now));
-    this.#recordMet(task, family);
+    this.recordMet(task, family);
   }
 
   reserve({ until, why }: LimitReport, step: Step): void {
@@ -105,7 +105,7 @@ export class AgentLimits {
     const hasExpired = until !== null && until <= now;
     const end = hasExpired ? wallMs(now + expiredLimitRetryMs) : this.#endOfWindow(until, now);
     this.#extend('limit', { until: end, why }, until !== null && !hasExpired, step);
-    this.#recordMet(task, scopeOf(why));
+    this.recordMet(task, scopeOf(why));
     return end;
   }
 
@@ -159,7 +159,7 @@ export class AgentLimits {
     this.outages.removeTask(task);
   }
 
-  #recordMet(task: TaskId, family: string | null): void {
+  recordMet(task: TaskId, family: string | null): void {
     if (family !== null) this.#metFamiliesByTask.set(task, [...new Set([...this.metFamiliesOf(task), family])]);
   }
 

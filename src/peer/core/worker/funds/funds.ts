@@ -11,6 +11,7 @@ import {
 import { type AgentReport, isFinalReport, type Job } from '../../../../protocol/agent.ts';
 import type { Advert } from '../../../../protocol/mesh/hello.ts';
 import type { Task } from '../../../../protocol/record.ts';
+import { familyOf } from '../../../../protocol/values/attempt/model-family.ts';
 import type { PeerId, RunId, TaskId, WallMs } from '../../../../protocol/values/ids.ts';
 import { remainingUsd } from '../../../../protocol/values/money.ts';
 import { isRecheck } from '../../../../protocol/values/task-key.ts';
@@ -31,6 +32,8 @@ type QuotaReport = Extract<AgentReport, { type: 'quota' }>;
 interface FundedRun {
   readonly task: Task;
   readonly limits: AgentLimits;
+  /** The limits of families at the run's start. They stop the run if it turns out to use such a family after all. */
+  readonly earlierLimits: readonly ScopedLimit[];
   /** Set if the daily budget limits the run, and not the task's budget. */
   readonly dailyCapUsd?: number;
 }
@@ -132,6 +135,7 @@ export class Funds {
   /** Clears all usage limits at a user's request. */
   clearLimits(step: Step): void {
     for (const limits of this.#agentLimits) limits.clear(step);
+    for (const [id, run] of this.#runs) this.#runs.set(id, { ...run, earlierLimits: [] });
   }
 
   removeTask(task: TaskId): void {
@@ -147,7 +151,8 @@ export class Funds {
     if (isRecheck(task.body)) return { spendableUsd: null };
     const limits = this.#agentLimits.find((one) => one.agent.name === agent);
     if (limits === undefined) return { spendableUsd: 0, isUnfunded: true };
-    const run = { task, limits };
+    const earlierLimits = this.#statusOf(limits, step.wallMs).limits.filter(({ family }) => family !== null);
+    const run = { task, limits, earlierLimits };
     const { budgetUsd } = task.body.limits;
     const taskLimitUsd = budgetUsd === null ? null : remainingUsd(budgetUsd, spentUsd);
     const leftTodayUsd = this.budgets.remainingTodayUsd(step.wallMs);
@@ -173,6 +178,7 @@ export class Funds {
     if (run === undefined) return report;
     if (isFinalReport(report)) this.#runs.delete(id);
     const { task, limits, dailyCapUsd } = run;
+    if (report.type === 'details') recordModel(run, report.details.model);
     if (report.type === 'reserve') limits.reserve(report, step);
     if (report.type === 'extra-usage') limits.recordExtraUsage(task.id, report.family ?? null, report.until, now);
     if (report.type === 'quota-window') this.#readings.record(limits.agent.name, report.window, now);
@@ -219,8 +225,14 @@ export class Funds {
   #hardLimit(run: FundedRun, now: WallMs): Unavailability | null {
     const isRunBilled = isBilled(run, now);
     const budget = isRunBilled ? this.budgets.checkDaily(now) : null;
-    return findLimit([...run.limits.listLimitsOnRuns(isRunBilled), ...toScoped(budget, [null])], familiesOf(run), now);
+    const limits = [...run.limits.listLimitsOnRuns(isRunBilled), ...run.earlierLimits, ...toScoped(budget, [null])];
+    return findLimit(limits, familiesOf(run), now);
   }
+}
+
+function recordModel({ task, limits, earlierLimits }: FundedRun, model: string | undefined): void {
+  const family = familyOf(model)?.name ?? null;
+  if (earlierLimits.some((limit) => limit.family === family)) limits.recordMet(task.id, family);
 }
 
 function applyQuotaReport({ task, limits }: FundedRun, report: QuotaReport, step: Step): AgentReport {

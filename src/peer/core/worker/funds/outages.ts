@@ -11,6 +11,8 @@ interface ErrorStreak {
   /** The agent's number of finished turns at the last error. */
   readonly finishedTurns: number;
   readonly lastAt: WallMs;
+  /** Set if the API has stayed unavailable for this task while it worked for others: its model alone is overloaded. */
+  readonly isAloneAffected: boolean;
 }
 
 /** Who is to blame for a server error. `unknown` counts against both: the agent pauses, and the attempt fails. */
@@ -31,15 +33,17 @@ export class Outages {
   onServerError(task: TaskId, mayBeTaskFault: boolean, now: WallMs): Blame {
     const previous = this.#streaks.get(task);
     const count = mayBeTaskFault ? (previous?.count ?? 0) + 1 : 0;
-    this.#streaks.set(task, { count, finishedTurns: this.#finishedTurns, lastAt: now });
-    if (count > 1 && previous?.finishedTurns !== this.#finishedTurns) return 'task';
+    const haveOthersFinished = previous !== undefined && previous.finishedTurns !== this.#finishedTurns;
+    const isAloneAffected = !mayBeTaskFault && (haveOthersFinished || previous?.isAloneAffected === true);
+    this.#streaks.set(task, { count, finishedTurns: this.#finishedTurns, lastAt: now, isAloneAffected });
+    if (count > 1 && haveOthersFinished) return 'task';
     return count >= maxServerErrorsInRow ? 'unknown' : 'api';
   }
 
-  /** Returns when the API last failed for this task, unless it has worked for another task since. */
+  /** Returns when the API last failed for this task, or null if it has probably recovered. */
   deferredAt(task: TaskId): WallMs | null {
     const streak = this.#streaks.get(task);
-    return streak?.finishedTurns === this.#finishedTurns ? streak.lastAt : null;
+    return streak?.isAloneAffected || streak?.finishedTurns === this.#finishedTurns ? streak.lastAt : null;
   }
 
   /** Returns the length of the next pause. */
