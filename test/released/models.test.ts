@@ -56,7 +56,7 @@ describe.skipIf(whyNotReleased !== null).each(['released', '0.8.0'] as const)(
         costUsd: null,
       });
       world.runFor(290_000);
-      expect(workersOf(world, task)).toHaveLength(1);
+      expect(workersOf(world, task)).toEqual([]);
       world.runFor(30_000);
       world.report('beta', runOf(task, 2), readyToPush);
       untilPhase(world, task, 'done');

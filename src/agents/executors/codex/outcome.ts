@@ -132,7 +132,9 @@ function storedLoginErrorOutcome(codexExit: CodexExit): LaunchOutcome | null {
   // The CLI has no name for most answers with the status 400. Only for those, its message is the bare body.
   const isBadRequest = name === 'bad_request' || (name === 'other' && excerpt.startsWith('{'));
   if (isBadRequest || status === 400) return { type: 'rejected', reason: excerpt };
-  const isTransient = statusByTransientReason.has(name) || status === 429 || isServerError(status ?? 0);
+  // The CLI has no name for a stream that was cut either.
+  const isCut = name === 'other' && excerpt.startsWith('stream disconnected before completion');
+  const isTransient = isCut || statusByTransientReason.has(name) || status === 429 || isServerError(status ?? 0);
   return isTransient ? retryOutcome(codexExit, status ?? statusByTransientReason.get(name) ?? 500) : null;
 }
 
