@@ -63,8 +63,6 @@ function apiKeyErrorOutcome(codexExit: CodexExit): LaunchOutcome | null {
   const { status, code, retryAfterSeconds } = apiError;
   if (policyCodes.has(code ?? '')) return { type: 'refused', reason: failureMessage(codexExit) };
   if (status === 400 && code !== 'model_not_found') return { type: 'rejected', reason: failureMessage(codexExit) };
-  if (isServerError(status) && (retryAfterSeconds ?? 0) > maxRetryAfterSeconds)
-    return outageOutcome(failureMessage(codexExit), status);
   return status === 429 || status >= 500 ? retryOutcome(codexExit, status, (retryAfterSeconds ?? 0) * 1_000) : null;
 }
 
@@ -102,7 +100,9 @@ export function toQuotaOutcome(apiError: OpenAiError, now: WallMs): ExecutorOutc
       until: wallMs(Math.ceil(resetsAtSeconds * 1_000)),
       why: usageLimitCause(excerpt, apiError.family ?? null),
     };
-  if (status !== 429 || retryAfterSeconds === null || retryAfterSeconds <= maxRetryAfterSeconds) return null;
+  if (retryAfterSeconds === null || retryAfterSeconds <= maxRetryAfterSeconds) return null;
+  if (isServerError(status)) return outageOutcome(excerpt, status);
+  if (status !== 429) return null;
   return { type: 'quota', until: wallMs(now + retryAfterSeconds * 1_000), why: { code: 'usage-limit', said: excerpt } };
 }
 
