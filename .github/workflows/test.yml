@@ -67,3 +67,31 @@ jobs:
           sudo apt-get install -y bubblewrap socat ripgrep
           sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
           sudo env "PATH=$PATH" .ci/run --long --shard ${{ matrix.piece }}/${{ strategy.job-total }}
+
+  suites:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    strategy:
+      fail-fast: false
+      matrix:
+        # The agents talk to scripted model APIs, so no suite needs a secret.
+        suite: [claude-code, codex, acp, renovate, containers, soak]
+    runs-on: ubuntu-latest
+    timeout-minutes: 240
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+      - uses: mamba-org/setup-micromamba@v2
+      - name: Install the programs that the tests need
+        run: |
+          sudo apt-get update
+          sudo apt-get install -y bubblewrap socat ripgrep podman podman-compose
+          sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+          micromamba create -y -q -p "$RUNNER_TEMP/forge" -c conda-forge gitea
+          echo "TOOLCHAINS=$RUNNER_TEMP/forge/bin" >>"$GITHUB_ENV"
+      - run: npm ci
+      - run: npm run test:${{ matrix.suite }}

@@ -1,4 +1,5 @@
 // @module-tag slow
+// @module-tag promise (the peer runs nothing that an agent has left in its clone)
 
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync, rmSync } from 'node:fs';
