@@ -2,17 +2,17 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { assign, cancel, initialState } from '../../src/protocol/state.ts';
 import { type TaskKey, wallMs } from '../../src/protocol/values/ids.ts';
 import { alpha, beta, FakeService, makeView } from '../peer/control/fake-service.ts';
-import { World } from './world.ts';
+import { CliWorld } from './world.ts';
 
 const stranded = makeView('Fix the greeting', { state: assign(initialState, beta, wallMs(1_000)) });
 const [id, short] = [stranded.task.id, stranded.task.id.slice(0, 8)];
 const named = `${short} (Fix the greeting)`;
 
-let world: World;
+let world: CliWorld;
 let service: FakeService;
 
 beforeEach(async () => {
-  world = new World();
+  world = new CliWorld();
   service = new FakeService(stranded);
   service.reply = () => ({ type: 'adopted', task: id, givenUp: [beta] });
   await world.serve(service);

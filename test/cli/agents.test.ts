@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { readCatalogue } from '../../src/agents/specialists/catalogue.ts';
 import { missingSpecialistWarning } from '../../src/daemon/checks/start-checks.ts';
 import { specialistFile, writeFiles } from '../agents/specialists/files.ts';
-import { World } from './world.ts';
+import { CliWorld } from './world.ts';
 
 interface Agent {
   readonly name: string;
@@ -18,11 +18,11 @@ interface Said {
   readonly problems: readonly object[];
 }
 
-const agentsOf = (world: World): Said => JSON.parse(world.stdout.join('\n')) as Said;
-const own = (world: World, files: Readonly<Record<string, string>>): void =>
+const agentsOf = (world: CliWorld): Said => JSON.parse(world.stdout.join('\n')) as Said;
+const own = (world: CliWorld, files: Readonly<Record<string, string>>): void =>
   writeFiles(join(world.home, 'agents'), files);
 
-function checkout(world: World, files: Readonly<Record<string, string>>): string {
+function checkout(world: CliWorld, files: Readonly<Record<string, string>>): string {
   const folder = join(world.folder, 'checkout');
   writeFiles(join(folder, '.claude', 'agents'), files);
   execFileSync('git', ['init', '--quiet', folder]);
@@ -32,7 +32,7 @@ function checkout(world: World, files: Readonly<Record<string, string>>): string
 
 describe('peer agents', () => {
   it('lists the built-in specialists, and does not create the state folder', async () => {
-    using world = new World();
+    using world = new CliWorld();
     expect(await world.run(['agents'])).toBe(0);
     expect(world.stdout.join('\n').split('\n')).toEqual([
       expect.stringMatching(/NAME +MODEL +TOOLS +FROM +DESCRIPTION/),
@@ -47,7 +47,7 @@ describe('peer agents', () => {
   });
 
   it('shows that the repository’s specialists override the user’s, and the user’s the built-in ones', async () => {
-    using world = new World();
+    using world = new CliWorld();
     own(world, { 'b.md': specialistFile('backend'), 'm.md': specialistFile('mobile') });
     const repo = checkout(world, { 'b.md': specialistFile('backend') });
     const mine = join(world.home, 'agents', 'b.md');
@@ -76,7 +76,7 @@ describe('peer agents', () => {
   });
 
   it('includes the specialists of the checkout that it runs in', async () => {
-    using world = new World();
+    using world = new CliWorld();
     execFileSync('git', ['init', '--quiet', world.folder]);
     writeFiles(join(world.folder, '.claude', 'agents'), { 'm.md': specialistFile('mobile') });
     await world.run(['agents', '--json']);
@@ -84,7 +84,7 @@ describe('peer agents', () => {
   });
 
   it('lists the valid specialists, reports each bad file in one line, and ends with 2', async () => {
-    using world = new World();
+    using world = new CliWorld();
     own(world, { 'bad.md': '---\nname: bad\ntools: 7\n---\n', 'good.md': specialistFile('good') });
     const repo = checkout(world, { 'worse\u001b[2J.md': '---\nnothing\n' });
     expect(await world.run(['agents', '--json', '--repo', repo])).toBe(2);
@@ -100,7 +100,7 @@ describe('peer agents', () => {
   });
 
   it('rejects a --repo that is not in a git checkout', async () => {
-    using world = new World();
+    using world = new CliWorld();
     for (const repo of [world.folder, join(world.folder, 'missing'), '.']) {
       world.stderr.length = 0;
       expect(await world.run(['agents', '--repo', repo])).toBe(2);
@@ -113,7 +113,7 @@ describe('an unknown tool or model in the file of a specialist', () => {
   const doubtful = 'tools: Read, Bahs\nmodel: sonet\n';
 
   it('is a warning with its file and line, not an error', async () => {
-    using world = new World();
+    using world = new CliWorld();
     own(world, { 'm.md': specialistFile('mobile', 'x', doubtful) });
     const repo = checkout(world, { 'o.md': specialistFile('other', 'x', 'tools: bash, Fly\n') });
     expect(await world.run(['agents', '--json', '--repo', repo])).toBe(0);
@@ -130,7 +130,7 @@ describe('an unknown tool or model in the file of a specialist', () => {
   });
 
   it('is a warning of `peer doctor`, too', async () => {
-    using world = new World();
+    using world = new CliWorld();
     own(world, { 'm.md': specialistFile('mobile', 'x', doubtful) });
     expect(await world.run(['doctor'])).toBe(0);
     expect(world.stdout.join('\n')).toMatch(
@@ -143,7 +143,7 @@ describe('a malformed specialist in the state folder', () => {
   const bad = { 'bad.md': '---\nname: bad\ndescription: x\ntools: 7\n---\n' };
 
   it('keeps a peer from starting, before it creates a mesh', async () => {
-    using world = new World();
+    using world = new CliWorld();
     own(world, bad);
     expect(await world.run(['start', '--no-mdns'])).toBe(2);
     expect(world.stderr).toEqual([expect.stringMatching(/^peer: .*agents\/bad\.md:4: tools: .*: fix or remove/)]);
@@ -152,7 +152,7 @@ describe('a malformed specialist in the state folder', () => {
 });
 
 it('specialties without a specialist are reported in one line', async () => {
-  using world = new World();
+  using world = new CliWorld();
   const catalogue = await readCatalogue(world.home);
   expect(missingSpecialistWarning(['backnd', 'backend', 'rust'], catalogue)).toMatch(
     /^none for backnd, rust \(did you mean backend\?\): /,
@@ -162,7 +162,7 @@ it('specialties without a specialist are reported in one line', async () => {
 
 describe('peer doctor', () => {
   it('counts the specialists, and warns of a specialty without one', async () => {
-    using world = new World();
+    using world = new CliWorld();
     own(world, { 'mobile.md': specialistFile('mobile') });
     const config = join(world.home, 'config.json');
     writeFileSync(config, '{"specialties":["backend","mobile"]}');

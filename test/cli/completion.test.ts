@@ -10,7 +10,7 @@ import { type TaskKey, wallMs } from '../../src/protocol/values/ids.ts';
 import { draft, FakeService, makeView } from '../peer/control/fake-service.ts';
 import { cliPath } from '../support/cli.ts';
 import { TerminalRun } from '../support/system/terminal.ts';
-import { World } from './world.ts';
+import { CliWorld } from './world.ts';
 
 const repository = { type: 'github', owner: 'acme', name: 'shop' } as const;
 const issue = (number: number, title: string, more = {}) =>
@@ -18,7 +18,7 @@ const issue = (number: number, title: string, more = {}) =>
 const ended = { state: cancel(initialState, 'enough', null, wallMs(1)) };
 const greeting = issue(7, 'Fix the: "greeting"');
 const prompt = makeView('Tidy up', {}, draft);
-const world = new World();
+const world = new CliWorld();
 
 beforeAll(async () => {
   const service = new FakeService(greeting, issue(71, 'Greet in German'), issue(8, 'Old', ended), prompt);
@@ -27,7 +27,7 @@ beforeAll(async () => {
 afterAll(() => world[Symbol.asyncDispose]());
 
 /** The completions for a line. Its last word is the one at the cursor. */
-async function offered(line: string, given: World = world): Promise<readonly string[]> {
+async function offered(line: string, given: CliWorld = world): Promise<readonly string[]> {
   given.stdout.length = 0;
   expect(await given.run(['__complete', ...line.split(' ')]), given.stderr.join('\n')).toBe(0);
   const [paths = '', ...candidates] = given.stdout.join('\n').split('\n');
@@ -69,7 +69,7 @@ describe('completion', () => {
   });
 
   it('offers options and fixed values if no peer is running', async () => {
-    using alone = new World();
+    using alone = new CliWorld();
     expect(await offered('task ', alone)).toEqual([]);
     expect(await offered('task --j', alone)).toEqual(['--json']);
     expect(await offered('submit --requires b', alone)).toEqual(['backend']);
@@ -77,7 +77,7 @@ describe('completion', () => {
   });
 
   it('offers all commands that `peer --help` lists', async () => {
-    using asked = new World();
+    using asked = new CliWorld();
     await asked.run(['--help']);
     const [text = ''] = asked.stdout.join('\n').split('\nExamples:');
     const commands = [...text.matchAll(/^ {2}([a-z]+)/gm)].map(([, name]) => name);
@@ -91,13 +91,13 @@ describe('`peer completion`', () => {
     [{ SHELL: '/bin/tcsh' }, /completion bash.*completion zsh.*completion fish/s],
     [{}, /completion bash.*completion zsh.*completion fish/s],
   ])('says how to install it for %j', async (env, text) => {
-    using asked = new World();
+    using asked = new CliWorld();
     expect(await asked.run(['completion'], env)).toBe(0);
     expect(asked.stdout.join('\n')).toMatch(text);
   });
 
   it('rejects an unsupported shell', async () => {
-    using asked = new World();
+    using asked = new CliWorld();
     expect(await asked.run(['completion', 'tcsh'])).toBe(2);
     expect(asked.stderr).toEqual(["peer: shell 'tcsh' is not valid: expected one of bash, zsh, fish"]);
   });

@@ -6,7 +6,7 @@ import { stubControlDeps } from '../../src/peer/control/app.ts';
 import type { PeerId } from '../../src/protocol/values/ids.ts';
 import type { CostRow } from '../../src/view/costs.ts';
 import { FakeService } from '../peer/control/fake-service.ts';
-import { World } from './world.ts';
+import { CliWorld } from './world.ts';
 
 const row = (day: string, costUsd: number | null, agent: string, runs = 1): CostRow => ({
   day,
@@ -66,7 +66,7 @@ it('a year is shown by month, and a narrow terminal is enough', () => {
 });
 
 it('`peer cost` asks the peer for the days that are wanted, and refuses others', async () => {
-  await using world = new World();
+  await using world = new CliWorld();
   await world.serve(new FakeService(), { ...stubControlDeps, readCosts: () => ({ costs: [...rows] }) });
   const costs = async (...args: readonly string[]): Promise<unknown> => {
     expect(await world.run(['cost', ...args, '--json'])).toBe(0);
@@ -81,7 +81,7 @@ it('`peer cost` asks the peer for the days that are wanted, and refuses others',
 });
 
 it('`peer cost` names the day from which it knows all costs, if it is asked about earlier ones', async () => {
-  await using world = new World();
+  await using world = new CliWorld();
   await world.serve(new FakeService(), {
     ...stubControlDeps,
     readCosts: () => ({ costs: [], knownFrom: '2026-03-01' }),
@@ -130,7 +130,7 @@ it('other people’s pull requests have a row of their own, which pays for their
 });
 
 it('`peer cost` counts outcomes, and their cost, from the first day for which it knows them', async () => {
-  await using world = new World();
+  await using world = new CliWorld();
   const readCosts = () => ({ costs: [...rows], outcomes, outcomesFrom: '2026-03-03' });
   await world.serve(new FakeService(), { ...stubControlDeps, readCosts });
   await world.run(['cost', '--month', '2026-03']);

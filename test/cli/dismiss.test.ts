@@ -2,7 +2,7 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import { initialState } from '../../src/protocol/state.ts';
 import type { CommitId } from '../../src/protocol/values/ids.ts';
 import { endedAs, FakeService, makeView } from '../peer/control/fake-service.ts';
-import { World } from './world.ts';
+import { CliWorld } from './world.ts';
 
 const pullRequest = { number: 12, url: 'https://github.com/acme/widgets/pull/12', state: 'open' } as const;
 const result = { branch: 'peer/x', commit: 'a'.repeat(40) as CommitId, pullRequest: null };
@@ -16,11 +16,11 @@ const endedWith = (state: 'merged' | 'closed') => ({
 });
 const inFolder = makeView('In a folder', { state: endedAs({ type: 'done', result }) });
 
-let world: World;
+let world: CliWorld;
 let service: FakeService;
 
 beforeEach(async () => {
-  world = new World();
+  world = new CliWorld();
   service = new FakeService(failed, open, published, inFolder);
   service.reply = (command) => {
     if (command.type === 'resolve') service.change({ ...failed, resolution: command.resolution });

@@ -8,12 +8,12 @@ import { whyNoSandbox } from '../sandbox/support.ts';
 import { CliRun, runCli } from '../support/cli.ts';
 import { makeBareRepository } from '../support/git/repository.ts';
 import { waitFor } from '../support/wait.ts';
-import { World } from './world.ts';
+import { CliWorld } from './world.ts';
 
 const reason = await whyNoSandbox();
-let world: World;
+let world: CliWorld;
 beforeEach(({ skip }) => {
-  world = new World();
+  world = new CliWorld();
   skip(reason !== null, `it needs a sandbox: ${reason}`);
   mkdirSync(world.home);
 });

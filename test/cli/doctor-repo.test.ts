@@ -9,11 +9,11 @@ import { whyNoSandbox } from '../sandbox/support.ts';
 import { CliRun, runCli } from '../support/cli.ts';
 import { git, makeBareRepository } from '../support/git/repository.ts';
 import { waitFor } from '../support/wait.ts';
-import { World } from './world.ts';
+import { CliWorld } from './world.ts';
 
-let world: World;
+let world: CliWorld;
 beforeEach(() => {
-  world = new World();
+  world = new CliWorld();
 });
 afterEach(() => world[Symbol.asyncDispose]());
 

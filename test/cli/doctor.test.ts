@@ -14,7 +14,7 @@ import { whyNoSandbox } from '../sandbox/support.ts';
 import { startFakeGitHub } from '../support/fake-github/server.ts';
 import { git, makeBareRepository } from '../support/git/repository.ts';
 import { standIn } from '../support/system/stand-in.ts';
-import { World } from './world.ts';
+import { CliWorld } from './world.ts';
 
 /** Only root may mount a disk. */
 const mounts = (folder: string, size = '64k'): boolean =>
@@ -22,7 +22,7 @@ const mounts = (folder: string, size = '64k'): boolean =>
 
 describe('peer doctor', () => {
   it('finds no error in a new state folder, and warns of what is missing', async () => {
-    using world = new World();
+    using world = new CliWorld();
     expect(await world.run(['doctor', '--json'])).toBe(0);
     const { ok, checks } = JSON.parse(world.stdout[0] ?? '') as {
       ok: boolean;
@@ -35,7 +35,7 @@ describe('peer doctor', () => {
   });
 
   it('says what micromamba would give, unless installs are off', async () => {
-    using world = new World();
+    using world = new CliWorld();
     await world.run(['doctor'], { PATH: world.folder });
     expect(world.stdout.join('\n')).toMatch(/^! +tools +.*If you install micromamba, the peer can add/m);
     mkdirSync(world.home);
@@ -52,7 +52,7 @@ describe('peer doctor', () => {
   ])(
     'says what keeps the PC awake if systemd-inhibit is `%s`, as a service: %s',
     async (script, isService, state, text) => {
-      using world = new World();
+      using world = new CliWorld();
       standIn(world.folder, 'systemd-inhibit', script);
       if (isService) standIn(join(world.home, 'service'), 'start.sh', '');
       await world.run(['doctor', '--json'], { PATH: world.folder });
@@ -66,7 +66,7 @@ describe('peer doctor', () => {
 
   it('lists what a sandbox shows of the home', async ({ skip }) => {
     skip((await whyNoSandbox()) !== null, 'no sandbox works here');
-    using world = new World();
+    using world = new CliWorld();
     for (const path of ['.nvm/versions', '.nvm/alias', '.ssh', 'home'])
       mkdirSync(join(world.folder, path), { recursive: true });
     writeFileSync(join(world.home, 'config.json'), '{"allowPaths":["~/my-agent"]}');
@@ -77,7 +77,7 @@ describe('peer doctor', () => {
   });
 
   it('does not list a part of the home if agents see all of it', async () => {
-    await using world = new World();
+    await using world = new CliWorld();
     mkdirSync(world.home);
     writeFileSync(join(world.home, 'config.json'), '{"sandbox":"off"}');
     await world.run(['doctor']);
@@ -91,7 +91,7 @@ describe('peer doctor', () => {
   });
 
   it('changes nothing, and does not even create the state folder', async () => {
-    using world = new World();
+    using world = new CliWorld();
     expect(await world.run(['doctor'])).toBe(0);
     expect(existsSync(world.home)).toBe(false);
     mkdirSync(world.home);
@@ -103,14 +103,14 @@ describe('peer doctor', () => {
   });
 
   it('reports a state folder that is a file', async () => {
-    using world = new World();
+    using world = new CliWorld();
     writeFileSync(world.home, '');
     expect(await world.run(['doctor'])).toBe(1);
     expect(world.stdout.join('\n')).toMatch(/^BAD +state folder +.*home is not a folder: .*PEER_HOME/m);
   });
 
   it('reports a state folder that has the right permissions but cannot be written', async (test) => {
-    using world = new World();
+    using world = new CliWorld();
     mkdirSync(world.home);
     test.skip(!mounts(world.home), 'only root can mount a disk');
     try {
@@ -122,7 +122,7 @@ describe('peer doctor', () => {
   });
 
   it('warns of a disk that has room for clones, but not for a warm checkout', async (test) => {
-    using world = new World();
+    using world = new CliWorld();
     mkdirSync(world.home);
     test.skip(!mounts(world.home, '3g'), 'only root can mount a disk');
     try {
@@ -136,7 +136,7 @@ describe('peer doctor', () => {
   });
 
   it('reports a mistake in config.json once', async () => {
-    using world = new World();
+    using world = new CliWorld();
     mkdirSync(world.home);
     writeFileSync(join(world.home, 'config.json'), '{"nme":"desk"}');
     expect(await world.run(['doctor'])).toBe(1);
@@ -147,7 +147,7 @@ describe('peer doctor', () => {
   });
 
   it('says in a short line that a PC without an agent takes no work', async () => {
-    using world = new World();
+    using world = new CliWorld();
     expect(await world.run(['doctor'])).toBe(0);
     const line = world.stdout.join('\n').match(/^! +agent +(.*)$/m)?.[1];
     expect(line).toMatch(
@@ -161,7 +161,7 @@ describe('peer doctor', () => {
   });
 
   it('ends with what this PC lacks for tasks, and keeps the name `executor` in JSON', async () => {
-    using world = new World();
+    using world = new CliWorld();
     const lastLine = async (): Promise<string | undefined> => {
       await world.run(['doctor']);
       return world.stdout.at(-1)?.split('\n').at(-1);
@@ -183,7 +183,7 @@ describe('peer doctor', () => {
   });
 
   it('reports each invalid file of a specialist in its own line', async () => {
-    using world = new World();
+    using world = new CliWorld();
     mkdirSync(join(world.home, 'agents'), { recursive: true });
     writeFileSync(join(world.home, 'agents', 'one.md'), '---\nno end');
     writeFileSync(join(world.home, 'agents', 'other.md'), '---\nname: bad\ndescription: x\ntools: 1\n---\n');
@@ -196,7 +196,7 @@ describe('peer doctor', () => {
   });
 
   it('ends with 1 and names the fix if the mesh file is damaged', async () => {
-    using world = new World();
+    using world = new CliWorld();
     mkdirSync(world.home);
     writeFileSync(join(world.home, 'mesh.json'), '{}');
     expect(await world.run(['doctor'])).toBe(1);
@@ -204,7 +204,7 @@ describe('peer doctor', () => {
   });
 
   it('reports work that was kept, and its size', async () => {
-    using world = new World();
+    using world = new CliWorld();
     const kept = join(world.home, 'work', 'kept-abcdef12-1-1767225600000');
     mkdirSync(kept, { recursive: true });
     writeFileSync(join(kept, 'big'), 'x'.repeat(3_000_000));
@@ -213,7 +213,7 @@ describe('peer doctor', () => {
   });
 
   it('gives a command for files that others can read, also if their path has a space', async () => {
-    using world = new World();
+    using world = new CliWorld();
     const home = join(world.folder, 'my peer');
     mkdirSync(join(home, 'service'), { recursive: true });
     writeFileSync(join(home, 'service', 'environment'), '', { mode: 0o644 });
@@ -222,7 +222,7 @@ describe('peer doctor', () => {
   });
 
   it('names a damaged store that was moved away', async () => {
-    using world = new World();
+    using world = new CliWorld();
     mkdirSync(join(world.home, 'store.damaged-12'), { recursive: true });
     expect(await world.run(['doctor'])).toBe(0);
     expect(world.stdout.join('\n')).toMatch(
@@ -231,7 +231,7 @@ describe('peer doctor', () => {
   });
 
   it('reports a missing sandbox, as an error if config.json requires one', async () => {
-    using world = new World();
+    using world = new CliWorld();
     vi.stubEnv('PATH', world.folder);
     await world.run(['doctor']);
     mkdirSync(world.home, { recursive: true });
@@ -247,7 +247,7 @@ describe('peer doctor', () => {
 
   it('says what can leave the PC if allowHosts has "*"', async ({ skip }) => {
     skip((await whyNoSandbox()) !== null);
-    using world = new World();
+    using world = new CliWorld();
     mkdirSync(world.home, { recursive: true });
     writeFileSync(join(world.home, 'config.json'), '{"allowHosts":["*"]}');
     await world.run(['doctor']);
@@ -257,7 +257,7 @@ describe('peer doctor', () => {
   });
 
   it('says why the running peer has no sandbox', async () => {
-    await using world = new World();
+    await using world = new CliWorld();
     await world.serve(new FakeService());
     vi.stubEnv('PATH', world.folder);
     await world.run(['doctor']);
@@ -268,7 +268,7 @@ describe('peer doctor', () => {
   });
 
   it('lists the rights that the login lacks in each watched repository', async () => {
-    await using world = new World();
+    await using world = new CliWorld();
     const gitDir = makeBareRepository(join(world.folder, 'r.git'), { 'a.txt': 'a' });
     const repository = { owner: 'acme', name: 'widgets', gitDir };
     await using github = await startFakeGitHub({
@@ -299,7 +299,7 @@ describe('peer doctor', () => {
   });
 
   it('says why the running peer takes no work', async () => {
-    await using world = new World();
+    await using world = new CliWorld();
     const service = new FakeService();
     const unavailable = { until: null, why: { code: 'paused' } } as const;
     const peers = service.peers().map((peer) => ({ ...peer, advert: { ...peer.advert, unavailable } }));
@@ -310,7 +310,7 @@ describe('peer doctor', () => {
   });
 
   it('asks the running peer which agent it uses', async () => {
-    await using world = new World();
+    await using world = new CliWorld();
     await world.serve(new FakeService(makeView('x')));
     expect(await world.run(['doctor'])).toBe(0);
     writeFileSync(join(world.home, 'config.json'), '{"command":"no-such-program"}');

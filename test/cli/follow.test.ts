@@ -13,7 +13,7 @@ import { splitOldFailures } from '../../src/protocol/task/old-failures.ts';
 import { type CommitId, type TaskId, wallMs } from '../../src/protocol/values/ids.ts';
 import { alpha, beta, FakeService, makeView } from '../peer/control/fake-service.ts';
 import { waitFor } from '../support/wait.ts';
-import { World } from './world.ts';
+import { CliWorld } from './world.ts';
 
 const view = makeView('Fix the greeting');
 const story = (event: string, detail: string) => ({ at: wallMs(1_000), by: alpha, event, detail, attempt: 1 });
@@ -38,12 +38,12 @@ const done = {
   story: [...assigned.story, story('ended', 'attempt 1 done')],
 };
 
-let world: World;
+let world: CliWorld;
 let service: FakeService;
 let client: ControlClient;
 
 beforeEach(async () => {
-  world = new World();
+  world = new CliWorld();
   service = new FakeService(view);
   await world.serve(service);
   client = clientOf(world.context());

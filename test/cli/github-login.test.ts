@@ -8,14 +8,14 @@ import { stubControlDeps } from '../../src/peer/control/app.ts';
 import { FakeService, makeView } from '../peer/control/fake-service.ts';
 import { type FakeGitHub, startFakeGitHub } from '../support/fake-github/server.ts';
 import { makeBareRepository } from '../support/git/repository.ts';
-import { World } from './world.ts';
+import { CliWorld } from './world.ts';
 
-let world: World;
+let world: CliWorld;
 let github: FakeGitHub;
 let service: FakeService;
 
 beforeEach(async () => {
-  world = new World();
+  world = new CliWorld();
   mkdirSync(world.home);
   const gitDir = makeBareRepository(join(world.folder, 'r.git'), { 'web/a.txt': 'a' });
   const issues = [{ number: 7, title: 'Fix it' }];

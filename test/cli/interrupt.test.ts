@@ -6,7 +6,7 @@ import { alpha, FakeService, makeView } from '../peer/control/fake-service.ts';
 import { CliRun } from '../support/cli.ts';
 import { makeBareRepository } from '../support/git/repository.ts';
 import { waitFor } from '../support/wait.ts';
-import { World } from './world.ts';
+import { CliWorld } from './world.ts';
 
 const assigned = assign(initialState, alpha, wallMs(1));
 const failed = endAttempt(assigned, { type: 'failed', reason: 'no way', final: true }, wallMs(2));
@@ -16,12 +16,12 @@ const short = running.task.id.slice(0, 8);
 const goesOn = (id: string) =>
   `peer: task ${id} continues in the background. To see its state, run \`peer task ${id}\`. To cancel it, run \`peer cancel ${id}\`.\n`;
 
-let world: World;
+let world: CliWorld;
 let service: FakeService;
 let child: CliRun;
 
 beforeEach(async () => {
-  world = new World();
+  world = new CliWorld();
   service = new FakeService(old, running);
   service.reply = () => ({ type: 'submitted', task: running.task.id });
   await world.serve(service);

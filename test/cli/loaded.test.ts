@@ -8,10 +8,10 @@ import { FakeService, makeView } from '../peer/control/fake-service.ts';
 import { cleanEnv, cliPath } from '../support/cli.ts';
 import { makeBareRepository } from '../support/git/repository.ts';
 import { Mesh } from '../support/mesh.ts';
-import { World } from './world.ts';
+import { CliWorld } from './world.ts';
 
 const view = makeView('Fix it');
-const world = new World();
+const world = new CliWorld();
 
 beforeAll(async () => {
   makeBareRepository(join(world.folder, 'r.git'), { a: 'a' });

@@ -8,7 +8,7 @@ import { assign, cancel, endAttempt, initialState, type TaskState } from '../../
 import { type CommitId, type TaskKey, wallMs } from '../../src/protocol/values/ids.ts';
 import { alpha, beta, endedAs, FakeService, makeView } from '../peer/control/fake-service.ts';
 import { waitFor } from '../support/wait.ts';
-import { World } from './world.ts';
+import { CliWorld } from './world.ts';
 
 const open = makeView('Fix the greeting', { state: assign(initialState, beta, wallMs(1_000)) });
 const short = open.task.id.slice(0, 8);
@@ -39,11 +39,11 @@ class Logs extends FakeService {
   }
 }
 
-let world: World;
+let world: CliWorld;
 let service: Logs;
 
 beforeEach(async () => {
-  world = new World();
+  world = new CliWorld();
   service = new Logs(open);
   await world.serve(service);
 });

@@ -2,10 +2,10 @@ import { expect, it } from 'vitest';
 import { run } from '../../src/cli/main.ts';
 import { describeMembers, describeRemoval } from '../../src/cli/members/describe.ts';
 import { FakeService } from '../peer/control/fake-service.ts';
-import { World } from './world.ts';
+import { CliWorld } from './world.ts';
 
 it('at a terminal, only --with-key prints the lasting key', async () => {
-  using world = new World();
+  using world = new CliWorld();
   await world.run(['init']);
   expect(world.stderr).toEqual([expect.stringContaining('set "takeUpdates": false')]);
   const terminal = { ...world.context(), isTerminal: true };
@@ -18,7 +18,7 @@ it('at a terminal, only --with-key prints the lasting key', async () => {
 });
 
 it('a PC that is locked out fails its health check, and says the way back', async () => {
-  await using world = new World();
+  await using world = new CliWorld();
   await world.serve(Object.assign(new FakeService(), { problems: () => [{ type: 'locked-out', mesh: 'home' }] }));
   expect(await world.run(['status', '--check'])).toBe(1);
   expect(world.stderr.join()).toContain('run `peer invite` on one of its PCs');

@@ -6,7 +6,7 @@ import { cancel, initialState } from '../../src/protocol/state.ts';
 import type { Draft } from '../../src/protocol/task/draft.ts';
 import { type TaskKey, wallMs } from '../../src/protocol/values/ids.ts';
 import { endedAs, FakeService, makeView } from '../peer/control/fake-service.ts';
-import { World } from './world.ts';
+import { CliWorld } from './world.ts';
 
 const issueUrl = 'https://github.com/acme/shop/issues/7';
 const pullRequest = { number: 9, url: 'https://github.com/acme/shop/pull/9', state: 'open' } as const;
@@ -25,7 +25,7 @@ const followUpSource: Draft['source'] = {
   threads: [],
 };
 const followUp = makeView('more work', {}, { key: 'github:acme/shop!9:checks:1' as TaskKey, source: followUpSource });
-const world = new World();
+const world = new CliWorld();
 
 beforeAll(async () => {
   const views = [

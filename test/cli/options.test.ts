@@ -19,7 +19,7 @@ import { draftSchema } from '../../src/protocol/task/draft.ts';
 import { defaultMaxThreads } from '../../src/sandbox/limits/limits.ts';
 import { contentFromPrompt } from '../../src/watch/conversation/content.ts';
 import { makeBareRepository } from '../support/git/repository.ts';
-import { World } from './world.ts';
+import { CliWorld } from './world.ts';
 
 describe('the values of options', () => {
   it.each([
@@ -194,7 +194,7 @@ describe('a command together with another executor', () => {
   });
 });
 
-async function draft(world: World, given: Partial<SubmitFlags>) {
+async function draft(world: CliWorld, given: Partial<SubmitFlags>) {
   const context = world.context();
   const flags: SubmitFlags = { priority: 'normal', ...given };
   const [wanted] = await parseSubmitFlags(context, flags);
@@ -204,7 +204,7 @@ async function draft(world: World, given: Partial<SubmitFlags>) {
 
 describe('a draft', () => {
   it('of a prompt has default limits and a unique key', async () => {
-    using world = new World();
+    using world = new CliWorld();
     const path = makeBareRepository(`${world.folder}/r.git`, { a: 'a' });
     const one = await draft(world, { prompt: ['Fix the\u001b[31m greeting\nIt says "helo".'], repo: path });
     expect(draftSchema.parse(one)).toMatchObject({
@@ -225,7 +225,7 @@ describe('a draft', () => {
   });
 
   it('of a prompt gets its specialties from the words, unless --requires names them', async () => {
-    using world = new World();
+    using world = new CliWorld();
     const said = { prompt: ['Make the sidebar collapse\nBelow 600 px, by CSS alone.'], repo: 'acme/widgets' };
     expect((await draft(world, said)).requires).toEqual({
       specialties: ['frontend'],
@@ -237,7 +237,7 @@ describe('a draft', () => {
   });
 
   it('has the values of the flags', async () => {
-    using world = new World();
+    using world = new CliWorld();
     const said = { requires: ['testing'], base: 'next', path: 'web', verify: 'make', budgetUsd: 2, timeout: 60_000 };
     expect(await draft(world, { prompt: ['x'.repeat(300)], repo: 'acme/widgets', ...said })).toMatchObject({
       title: `${'x'.repeat(99)}…`,
@@ -253,7 +253,7 @@ describe('a draft', () => {
 
 describe('changes to workflows', () => {
   const isAllowed = async (config: object, flags: Partial<SubmitFlags> = {}) => {
-    using world = new World();
+    using world = new CliWorld();
     mkdirSync(world.home);
     writeFileSync(`${world.home}/config.json`, JSON.stringify(config));
     return (await draft(world, { prompt: ['x'], repo: 'acme/widgets', ...flags })).allowWorkflows;
@@ -268,7 +268,7 @@ describe('changes to workflows', () => {
 });
 
 it('--model is part of the task', async () => {
-  using world = new World();
+  using world = new CliWorld();
   expect(await draft(world, { prompt: ['x'], repo: 'acme/widgets', model: 'opus' })).toMatchObject({ model: 'opus' });
 });
 

@@ -11,13 +11,13 @@ import { issueKey } from '../../src/protocol/values/task-key.ts';
 import { alpha, beta, FakeService, makeView } from '../peer/control/fake-service.ts';
 import { type FakeGitHub, startFakeGitHub } from '../support/fake-github/server.ts';
 import { makeBareRepository } from '../support/git/repository.ts';
-import { World } from './world.ts';
+import { CliWorld } from './world.ts';
 
 const made = makeView('Fix it');
 const key = issueKey({ owner: 'acme', name: 'widgets' }, 7);
 const view: TaskView = { ...made, task: { ...made.task, body: { ...made.task.body, key, model: 'opus' } } };
 const task = view.task.id;
-let world: World;
+let world: CliWorld;
 let service: FakeService;
 let github: FakeGitHub;
 let leaderReply: Reply;
@@ -25,7 +25,7 @@ let leaderReply: Reply;
 const env = () => ({ GITHUB_API_URL: github.apiUrl, GITHUB_TOKEN: 't' });
 
 beforeEach(async () => {
-  world = new World();
+  world = new CliWorld();
   service = new FakeService(view);
   leaderReply = { type: 'prioritized' };
   service.reply = (command) => {

@@ -4,7 +4,7 @@ import { type TaskKey, wallMs } from '../../src/protocol/values/ids.ts';
 import type { WatchKey } from '../../src/protocol/watch.ts';
 import { recheckHint } from '../../src/view/follow-ups.ts';
 import { alpha, endedAs, FakeService, makeView } from '../peer/control/fake-service.ts';
-import { World } from './world.ts';
+import { CliWorld } from './world.ts';
 
 const assigned = assign(initialState, alpha, wallMs(1));
 const failed = endAttempt(assigned, { type: 'failed', reason: 'no way', final: true }, wallMs(2));
@@ -16,11 +16,11 @@ const pull = { number: 12, url: 'https://github.com/acme/widgets/pull/12' };
 const published = (verified = true) =>
   endedAs({ type: 'done', result: { branch: 'b', commit: null, pullRequest: { ...pull, state: 'open' }, verified } });
 
-let world: World;
+let world: CliWorld;
 let service: FakeService;
 
 beforeEach(async () => {
-  world = new World();
+  world = new CliWorld();
   service = new FakeService(first, second);
   await world.serve(service);
 });

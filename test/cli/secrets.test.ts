@@ -4,11 +4,11 @@ import { generateKeyPairSync } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { openHome } from '../../src/peer/home/home.ts';
-import { World } from './world.ts';
+import { CliWorld } from './world.ts';
 
-let world: World;
+let world: CliWorld;
 beforeEach(() => {
-  world = new World();
+  world = new CliWorld();
 });
 afterEach(() => world[Symbol.dispose]());
 

@@ -14,15 +14,15 @@ import { type FakeGitHub, startFakeGitHub } from '../support/fake-github/server.
 import { GitCalls } from '../support/git/git-calls.ts';
 import { startGitServer } from '../support/git/git-server.ts';
 import { git, makeBareRepository } from '../support/git/repository.ts';
-import { World } from './world.ts';
+import { CliWorld } from './world.ts';
 
 const view = makeView('Fix it');
-let world: World;
+let world: CliWorld;
 let service: FakeService;
 let github: FakeGitHub;
 
 beforeEach(async () => {
-  world = new World();
+  world = new CliWorld();
   service = new FakeService(view);
   service.reply = () => ({ type: 'submitted', task: view.task.id });
   await world.serve(service);

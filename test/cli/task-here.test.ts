@@ -5,7 +5,7 @@ import { socketPath } from '../../src/peer/home/socket.ts';
 import { issueKey } from '../../src/protocol/values/task-key.ts';
 import { FakeService, makeView } from '../peer/control/fake-service.ts';
 import { git } from '../support/git/repository.ts';
-import { World } from './world.ts';
+import { CliWorld } from './world.ts';
 
 const issue = (name: string, number: number) => {
   const repository = { type: 'github', owner: 'acme', name } as const;
@@ -13,7 +13,7 @@ const issue = (name: string, number: number) => {
 };
 const [shop7, shop9, app8, app9] = [issue('shop', 7), issue('shop', 9), issue('app', 8), issue('app', 9)];
 const service = new FakeService(shop7, shop9, app8, app9);
-const world = new World();
+const world = new CliWorld();
 let server: ControlServer;
 
 beforeAll(async () => {

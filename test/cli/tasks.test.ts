@@ -1,12 +1,12 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { endedAs, FakeService, makeView } from '../peer/control/fake-service.ts';
-import { World } from './world.ts';
+import { CliWorld } from './world.ts';
 
 const failure = { type: 'failed', reason: 'no', final: true } as const;
-let world: World;
+let world: CliWorld;
 
 beforeEach(async () => {
-  world = new World();
+  world = new CliWorld();
   const asks = makeView('Asks', { state: endedAs({ ...failure, question: 'Which?' }) });
   await world.serve(new FakeService(makeView('Waits'), makeView('Fails', { state: endedAs(failure) }), asks));
 });

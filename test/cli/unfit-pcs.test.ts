@@ -20,7 +20,7 @@ import { formatProgress } from '../../src/watch/report/progress-text.ts';
 import { alpha, beta, endedAs, FakeService, makeView } from '../peer/control/fake-service.ts';
 import { whyNoSandbox } from '../sandbox/support.ts';
 import { makeBareRepository } from '../support/git/repository.ts';
-import { World } from './world.ts';
+import { CliWorld } from './world.ts';
 
 const nameOf = (peer: string | null): string => (peer === alpha ? 'alpha' : 'beta');
 const sentence = '`pytest` fails on alpha (cannot find libmagic), and passes on beta';
@@ -72,14 +72,14 @@ describe('a PC on which a check fails that passes elsewhere', () => {
   });
 
   it('is a warning of the doctor', async () => {
-    await using world = new World();
+    await using world = new CliWorld();
     await world.serve(serviceWith([{}]));
     await world.run(['doctor']);
     expect(world.stdout.join('\n')).toMatch(/^! +peer +`pytest` fails on alpha \(cannot find libmagic\), and passes/m);
   });
 
   async function runDoctor(recipe: string) {
-    await using world = new World();
+    await using world = new CliWorld();
     const repository = makeBareRepository(join(world.folder, 'r.git'), { Makefile: `test:\n\t@${recipe}\n` });
     const service = serviceWith([{ repository, check: 'make test' }]);
     await world.serve(service);

@@ -12,7 +12,7 @@ import { CliRun, cleanEnv } from '../support/cli.ts';
 import { listenLocally } from '../support/git/git-server.ts';
 import { standIn } from '../support/system/stand-in.ts';
 import { waitFor } from '../support/wait.ts';
-import { World } from './world.ts';
+import { CliWorld } from './world.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'update-source-'));
 type Answer = (request: IncomingMessage, response: ServerResponse) => Promise<void>;
@@ -22,7 +22,7 @@ let bytes: Buffer;
 
 /** Gets a package with the npm of this machine, from a registry that answers as `answer` says. */
 async function get(source: string, answer: Answer): Promise<Buffer> {
-  using world = new World();
+  using world = new CliWorld();
   await using server = await listenLocally(answer);
   const context = world.context(cleanEnv({ HOME: world.folder, npm_config_registry: server.origin }));
   return readFileSync(await resolveTarball(context, source, mkdtempSync(join(folder, 'got-'))));

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
 import { ExitCodes } from '../../src/base/exit.ts';
 import { git } from '../../src/git/git.ts';
-import { World } from './world.ts';
+import { CliWorld } from './world.ts';
 
 const commands = [
   ...['init', 'invite', 'join', 'start', 'submit', 'status', 'tasks', 'task', 'logs', 'cancel', 'retry', 'adopt'],
@@ -11,7 +11,7 @@ const commands = [
 ];
 
 it('a folder that no repository on GitHub belongs to cannot be watched', async () => {
-  const world = new World();
+  const world = new CliWorld();
   const folder = join(world.folder, 'shop');
   await git(['init', '--quiet', folder]);
   expect(await world.run(['watch', '--repo', folder])).toBe(ExitCodes.usage);
@@ -142,7 +142,7 @@ describe('a usage error is one line with the fix, and exit code 2', () => {
     ['agents backend', /too many arguments/],
     [`init --name ${'n'.repeat(101)}`, /1 to 100 characters/],
   ])('peer %s', async (line, message) => {
-    using world = new World();
+    using world = new CliWorld();
     expect(await world.run(line.split(' ')), world.stderr.join('\n')).toBe(2);
     expect(world.stdout).toEqual([]);
     expect(world.stderr).toHaveLength(1);
@@ -165,19 +165,19 @@ describe('a usage error is one line with the fix, and exit code 2', () => {
     [['join', ''], /^peer: the join code is not valid/],
     [[''], /^peer: unknown command ''/],
   ])('%j', async (args, message) => {
-    using world = new World();
+    using world = new CliWorld();
     expect(await world.run(args)).toBe(2);
     expect([world.stdout, world.stderr]).toEqual([[], [expect.stringMatching(message)]]);
   });
 
   it('an empty prompt', async () => {
-    using world = new World();
+    using world = new CliWorld();
     expect(await world.run(['submit', '--prompt', ' '])).toBe(2);
     expect(world.stderr).toEqual(['peer: the prompt is empty: say what to do']);
   });
 
   it('a prompt that is not text', async () => {
-    using world = new World();
+    using world = new CliWorld();
     writeFileSync(join(world.folder, 'program'), 'ELF\0\u0001');
     expect(await world.run(['submit', '--file', 'program', '--repo', 'a/b'])).toBe(2);
     expect(world.stderr).toEqual([
@@ -186,7 +186,7 @@ describe('a usage error is one line with the fix, and exit code 2', () => {
   });
 
   it('a prompt that is too long', async () => {
-    using world = new World();
+    using world = new CliWorld();
     writeFileSync(join(world.folder, 'long.md'), 'x'.repeat(65_537));
     expect(await world.run(['submit', '--file', 'long.md'])).toBe(2);
     expect(world.stderr).toEqual(['peer: cannot read long.md: larger than 64 KiB: shorten it']);
@@ -196,7 +196,7 @@ describe('a usage error is one line with the fix, and exit code 2', () => {
     [{ LOG_LEVEL: 'loud' }, /LOG_LEVEL is not a level/],
     [{ PEER_MESH_KEY: 'abc' }, /PEER_MESH_KEY must be 64 hex digits, but it has 3: /],
   ])('%j', async (env, message) => {
-    using world = new World();
+    using world = new CliWorld();
     expect(await world.run(['start'], env)).toBe(2);
     expect(world.stderr.join('\n')).toMatch(message);
   });
@@ -221,7 +221,7 @@ describe('a usage error is one line with the fix, and exit code 2', () => {
     ],
     ['{', /config\.json:1 is not JSON/],
   ])('config.json with %s', async (text, message) => {
-    using world = new World();
+    using world = new CliWorld();
     mkdirSync(world.home);
     writeFileSync(join(world.home, 'config.json'), text);
     expect(await world.run(['start'])).toBe(2);
@@ -230,7 +230,7 @@ describe('a usage error is one line with the fix, and exit code 2', () => {
   });
 
   it('a required sandbox that is not available', async () => {
-    using world = new World();
+    using world = new CliWorld();
     vi.stubEnv('PATH', world.folder);
     expect(await world.run(['start', '--no-mdns', '--sandbox', 'require'])).toBe(2);
     vi.unstubAllEnvs();
@@ -242,13 +242,13 @@ describe('a usage error is one line with the fix, and exit code 2', () => {
     [['--executor', 'claude-code'], /^peer: claude-code: no program at CLAUDE_CODE_PATH=\S+: install Claude Code/],
     [['--executor', 'anthropic', '--command', 'x'], /^peer: --command needs the command executor, but you ask for/],
   ])('a requested executor that cannot run: %j', async (args, message) => {
-    using world = new World();
+    using world = new CliWorld();
     expect(await world.run(['start', ...args], { CLAUDE_CODE_PATH: '/no/such/claude' })).toBe(2);
     expect(world.stderr).toEqual([expect.stringMatching(message)]);
   });
 
   it('with a stack trace only if LOG_LEVEL is debug', async () => {
-    using world = new World();
+    using world = new CliWorld();
     await world.run(['status', '--foo'], { LOG_LEVEL: 'debug' });
     expect(world.stderr.join('\n')).toMatch(/\n\s+at /);
   });
@@ -256,7 +256,7 @@ describe('a usage error is one line with the fix, and exit code 2', () => {
 
 describe('help', () => {
   it.each(commands)('peer %s --help has an example and fits 80 columns', async (command) => {
-    using world = new World();
+    using world = new CliWorld();
     expect(await world.run([command, '--help'])).toBe(0);
     const text = world.stdout.join('\n');
     expect(text).toMatch(new RegExp(`^Usage: peer ${command}`));
@@ -266,7 +266,7 @@ describe('help', () => {
   });
 
   it('lists every command, and --version prints the version', async () => {
-    using world = new World();
+    using world = new CliWorld();
     expect(await world.run(['--help'])).toBe(0);
     for (const command of commands) expect(world.stdout.join('\n')).toMatch(new RegExp(`^  ${command}\\b`, 'm'));
     expect(await world.run(['--version'])).toBe(0);
@@ -275,7 +275,7 @@ describe('help', () => {
   });
 
   it('explains each exit code, as the documentation does', async () => {
-    using world = new World();
+    using world = new CliWorld();
     await world.run(['--help']);
     const [, inHelp = ''] = world.stdout.join('\n').split('Exit codes:');
     const [, inDocument = ''] = readFileSync('docs/reference/configuration.md', 'utf8').split('## Exit codes');
@@ -292,13 +292,13 @@ describe('help', () => {
     ['version', /^\d+\.\d+\.\d+/],
     ['-v', /^\d+\.\d+\.\d+/],
   ])('works with the names of other tools: peer %s', async (line, text) => {
-    using world = new World();
+    using world = new CliWorld();
     expect(await world.run(line.split(' ')), world.stderr.join('\n')).toBe(0);
     expect(world.stdout.join('\n')).toMatch(text);
   });
 
   it('goes to stderr with exit code 2 if no command is given', async () => {
-    using world = new World();
+    using world = new CliWorld();
     expect(await world.run([])).toBe(2);
     expect(world.stdout).toEqual([]);
     expect(world.stderr.join('\n')).toMatch(/^Usage: peer/);
@@ -310,7 +310,7 @@ describe('without a running peer', () => {
     ...['status', 'tasks', 'task ab', 'logs ab', 'open ab', 'cancel ab', 'retry ab', 'adopt ab'],
     ...['stop', 'pause', 'resume', 'status --json'],
   ])('peer %s ends with 4 and the fix', async (line) => {
-    using world = new World();
+    using world = new CliWorld();
     expect(await world.run(line.split(' '))).toBe(4);
     expect(world.stdout).toEqual([]);
     expect(world.stderr).toEqual([
@@ -322,7 +322,7 @@ describe('without a running peer', () => {
   it.each(['status', 'tasks', 'stop', 'submit --prompt x --repo a/b', 'start', 'init'])(
     'peer %s ends with 2 if PEER_HOME is a file',
     async (line) => {
-      using world = new World();
+      using world = new CliWorld();
       writeFileSync(world.home, '');
       expect(await world.run(line.split(' '))).toBe(2);
       expect(world.stderr).toEqual([expect.stringMatching(/^peer: \S+home is not a folder: .*PEER_HOME/)]);
@@ -330,7 +330,7 @@ describe('without a running peer', () => {
   );
 
   it('and without a mesh, `peer submit` ends with 4 at once', async () => {
-    using world = new World();
+    using world = new CliWorld();
     expect(await world.run(['submit', '--issue', '7', '--repo', 'acme/widgets'])).toBe(4);
     expect(world.stderr).toHaveLength(1);
     expect(world.stderr[0]).toMatch(/`peer start`.*`peer join CODE`/);
@@ -339,8 +339,8 @@ describe('without a running peer', () => {
 
 describe('a mesh', () => {
   it('is created by `peer init`, and another PC joins it with the code from `peer invite`', async () => {
-    using one = new World();
-    using other = new World();
+    using one = new CliWorld();
+    using other = new CliWorld();
     expect(await one.run(['init', '--name', 'home', '--json'])).toBe(0);
     expect(JSON.parse(one.stdout.pop() ?? '')).toEqual({ mesh: 'home', peer: expect.stringMatching(/^12D3/) });
     expect(await one.run(['init'])).toBe(2);
@@ -352,13 +352,13 @@ describe('a mesh', () => {
     other.input = `${code}\n`;
     expect(await other.run(['join', '--json'])).toBe(0);
     expect(JSON.parse(other.stdout.pop() ?? '')).toEqual({ mesh: 'home', already: true });
-    const keyOf = (world: World) => JSON.parse(readFileSync(join(world.home, 'mesh.json'), 'utf8')).key as string;
+    const keyOf = (world: CliWorld) => JSON.parse(readFileSync(join(world.home, 'mesh.json'), 'utf8')).key as string;
     expect(keyOf(other)).toBe(keyOf(one));
   });
 });
 
 it('a list of labels to watch is one label, with a note', async () => {
-  using world = new World();
+  using world = new CliWorld();
   await world.run(['watch', '--repo', 'acme/widgets', '--label', 'peer, agent']);
   expect(world.stderr[0]).toBe('note: --label takes a single label, so "peer, agent" is used as one name');
 });

@@ -12,7 +12,7 @@ import { socketPath } from '../../src/peer/home/socket.ts';
 import type { PeerService } from '../../src/peer/service.ts';
 
 /** The environment of a command in its own folder, and the output of the command. */
-export class World implements Disposable {
+export class CliWorld implements Disposable {
   readonly folder = mkdtempSync(join(tmpdir(), 'cli-'));
   readonly home = join(this.folder, 'home');
   readonly stdout: string[] = [];

@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { defaultPort } from '../../src/peer/home/address.ts';
-import { World } from '../cli/world.ts';
+import { CliWorld } from '../cli/world.ts';
 import { root } from '../docs/markdown.ts';
 
 /** What can be checked without running a container. `npm run test:containers` runs them. */
@@ -34,7 +34,7 @@ describe('compose.yaml', () => {
   it('starts five peers with command lines that the program accepts', async () => {
     expect(services).toHaveLength(5);
     for (const [name, { command }] of services) {
-      using world = new World();
+      using world = new CliWorld();
       const code = await world.run([...command, '--executor', 'command', '--command', 'true', '--check']);
       expect(code, `${name}: ${world.stderr.join('\n')}`).toBe(0);
     }
@@ -54,7 +54,7 @@ describe('compose.yaml', () => {
   it('and the image ask a running peer whether it is healthy, and say so when there is none', async () => {
     const check = wordsOf('HEALTHCHECK');
     for (const [, { healthcheck }] of services) expect(healthcheck.test).toBe(check.join(' '));
-    using world = new World();
+    using world = new CliWorld();
     expect(await world.run(check.slice(1), { PEER_MESH_KEY: '7'.repeat(64) })).toBe(4);
   });
 });
@@ -108,7 +108,7 @@ it('docs/guides/containers.md names services and commands that exist', async () 
   expect(commands.length).toBeGreaterThan(0);
   for (const [, service = '', name = '', rest = ''] of commands) {
     expect(Object.keys(compose.services)).toContain(service);
-    using world = new World();
+    using world = new CliWorld();
     expect(await world.run([name, '--help'])).toBe(0);
     for (const [flag] of rest.matchAll(/--[a-z-]+/g)) expect(world.stdout.join('\n')).toContain(flag);
   }

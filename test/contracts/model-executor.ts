@@ -73,7 +73,7 @@ export function contractOf(name: keyof typeof cannot, subject: ModelHarness | ((
     afterEach(() => api?.close());
     const startFor =
       (harness: ModelHarness) =>
-      async (script: Script, { isPlan = false } = {}): Promise<World> => {
+      async (script: Script, { isPlan = false } = {}): Promise<ModelWorld> => {
         const started = await harness.api.start(script, isPlan ? undefined : [key]);
         api = started;
         const executor = (isPlan ? harness.makeWithPlan?.(started.url) : undefined) ?? harness.make(started.url, key);
@@ -92,7 +92,7 @@ export function contractOf(name: keyof typeof cannot, subject: ModelHarness | ((
   });
 }
 
-interface World {
+interface ModelWorld {
   readonly api: ScriptedApi;
   readonly bench: Bench;
   readonly harness: ModelHarness;
@@ -101,11 +101,11 @@ interface World {
 interface Scene {
   readonly bench: Bench;
   readonly harness: ModelHarness;
-  start(script: Script, options?: { readonly isPlan?: boolean }): Promise<World>;
+  start(script: Script, options?: { readonly isPlan?: boolean }): Promise<ModelWorld>;
 }
 
 /** Only the calls of the conversation have tools. */
-const mainCalls = ({ api }: World) => api.calls.filter(({ tools }) => tools.length > 0);
+const mainCalls = ({ api }: ModelWorld) => api.calls.filter(({ tools }) => tools.length > 0);
 
 /** Work that succeeds in the end, whatever went wrong before. */
 const wellInTheEnd = ({ bench, harness: { tools } }: Scene): Script =>
@@ -128,7 +128,7 @@ const badRequest = (): Reply => ({
   body: { type: 'error', error: { type: 'invalid_request_error', message: 'the request is too odd' } },
 });
 
-async function recoversFrom(scene: Scene, ...replies: readonly Reply[]): Promise<World> {
+async function recoversFrom(scene: Scene, ...replies: readonly Reply[]): Promise<ModelWorld> {
   const world = await scene.start(first(replies, wellInTheEnd(scene)));
   const outcome = await scene.bench.run(world.executor);
   expect(outcome).toMatchObject({ type: 'finished', summary: expect.stringContaining('all done') });
@@ -439,7 +439,7 @@ function saying(canSpeak: () => boolean, goOn: () => void): { readonly words: No
   return { words: { subscribe: listen, acknowledge: (key) => heard.push(key) }, heard };
 }
 
-async function interruptAndGoOn({ bench, executor }: World): Promise<void> {
+async function interruptAndGoOn({ bench, executor }: ModelWorld): Promise<void> {
   const run = bench.run(executor);
   await waitFor('the second step', () => bench.read('begun.txt') !== null, bench.progress);
   killAll(bench.mark);

@@ -2,10 +2,10 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { loadNormalizedConfig } from '../../src/daemon/startup/config.ts';
 import { locateHome } from '../../src/peer/home/home.ts';
-import { World } from '../cli/world.ts';
+import { CliWorld } from '../cli/world.ts';
 
 it('settings for a repository are found by whatever address a person copies', async () => {
-  using world = new World();
+  using world = new CliWorld();
   const home = locateHome(world.context().env);
   mkdirSync(home.folder);
   const verify = { 'https://github.com/acme/widgets': 'make', 'git@github.com:acme/gears.git': false, '/srv/x/': 'x' };
@@ -18,7 +18,7 @@ it('settings for a repository are found by whatever address a person copies', as
 });
 
 it('a setting for something that is not a repository is reported', async () => {
-  using world = new World();
+  using world = new CliWorld();
   const home = locateHome(world.context().env);
   mkdirSync(home.folder);
   writeFileSync(

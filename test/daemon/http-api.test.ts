@@ -9,12 +9,12 @@ import { isEncrypted } from '../../src/peer/control/http/encryption.ts';
 import type { HttpApi } from '../../src/peer/control/http/server.ts';
 import { PageAuthenticator } from '../../src/peer/control/http/sign-in.ts';
 import { locateHome } from '../../src/peer/home/home.ts';
-import { World } from '../cli/world.ts';
+import { CliWorld } from '../cli/world.ts';
 import { FakeService } from '../peer/control/fake-service.ts';
 
-let world: World;
+let world: CliWorld;
 beforeEach(() => {
-  world = new World();
+  world = new CliWorld();
 });
 afterEach(async () => {
   vi.restoreAllMocks();

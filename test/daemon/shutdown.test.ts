@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { createShutdown, handleSignals } from '../../src/daemon/shutdown.ts';
-import { World } from '../cli/world.ts';
+import { CliWorld } from '../cli/world.ts';
 import { FakeService } from '../peer/control/fake-service.ts';
 
 it.each([
@@ -37,7 +37,7 @@ it.each([
 });
 
 it('below a watchdog, the second SIGTERM of a shutdown does not cut the hand-over short', () => {
-  using world = new World();
+  using world = new CliWorld();
   const [stop, end] = [vi.fn(), vi.fn()];
   const before = process.listeners('SIGTERM');
   const off = handleSignals(world.context({ PEER_WATCHDOG: '1:' }), stop, end);

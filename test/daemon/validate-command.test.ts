@@ -2,12 +2,12 @@ import { chmodSync, copyFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { findCommandProblem } from '../../src/daemon/startup/validate-command.ts';
-import { World } from '../cli/world.ts';
+import { CliWorld } from '../cli/world.ts';
 import { git } from '../support/git/repository.ts';
 
-let world: World;
+let world: CliWorld;
 beforeEach(() => {
-  world = new World();
+  world = new CliWorld();
   for (const name of ['agent.sh', 'plain.txt']) writeFileSync(join(world.folder, name), '#!/bin/sh\n');
   writeFileSync(join(world.folder, 'windows.sh'), '#!/bin/sh\r\necho hello\r\n');
   writeFileSync(join(world.folder, 'old.py'), '#!/usr/bin/env no-such-python\n');

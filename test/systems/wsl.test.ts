@@ -7,7 +7,7 @@ import { openInBrowser } from '../../src/cli/browser.ts';
 import { freeBytesOn } from '../../src/git/disk-space.ts';
 import { findTools } from '../../src/sandbox/files/tools.ts';
 import { useFolder } from '../agents/support.ts';
-import { World } from '../cli/world.ts';
+import { CliWorld } from '../cli/world.ts';
 import { standIn } from '../support/system/stand-in.ts';
 
 const folder = useFolder();
@@ -57,7 +57,7 @@ describe.runIf(isLinux)('in WSL', () => {
     ['nat', true],
     ['mirrored', false],
   ])('`peer invite` and `peer doctor` explain the NAT in the mode %s: %s', async (mode, isExplained) => {
-    using world = new World();
+    using world = new CliWorld();
     standIn(folder.path, 'wslinfo', `echo ${mode}`);
     const env = { ...wsl, PATH: folder.path };
     await world.run(['init']);

@@ -23,7 +23,7 @@ import type { Env } from '../../support/cli.ts';
 import { git } from '../../support/git/repository.ts';
 import { waitFor } from '../../support/wait.ts';
 import { commit } from '../work/desk.ts';
-import { World } from '../world.ts';
+import { CliWorld } from '../world.ts';
 
 const { privateKey } = generateKeyPairSync('rsa', {
   modulusLength: 2_048,
@@ -35,13 +35,13 @@ const app = { id: 42, slug: 'my-mesh', privateKey, installedOn: ['Acme/Widgets']
 
 const issueBody = `<!-- A template. -->\nIt adds up wrongly.\n${'A line of the log.\n'.repeat(20)}The end.`;
 
-let world: World;
+let world: CliWorld;
 let setup: Setup;
 let service: FakeService;
 let clone: string;
 
 beforeEach(async () => {
-  world = new World();
+  world = new CliWorld();
   const issues = [1, 2, 3].map((number) => ({ number, title: `Issue ${number}`, body: issueBody, labels: ['peer'] }));
   setup = await Setup.start({ issues, people: { anna: 'write', 'mesh-bot': 'write' } }, app);
   service = new FakeService();

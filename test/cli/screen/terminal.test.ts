@@ -5,9 +5,9 @@ import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { beta, FakeService, makeView } from '../../peer/control/fake-service.ts';
 import { TerminalRun } from '../../support/system/terminal.ts';
 import { waitFor } from '../../support/wait.ts';
-import { World } from '../world.ts';
+import { CliWorld } from '../world.ts';
 
-const world = new World();
+const world = new CliWorld();
 const open = makeView('Fix 漢字 in the title');
 const working = makeView('Draw the map');
 const state = assign(working.state, beta, wallMs(Date.now()));

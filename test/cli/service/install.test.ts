@@ -9,7 +9,7 @@ import { FakeService, makeView } from '../../peer/control/fake-service.ts';
 import { CliRun, type Env } from '../../support/cli.ts';
 import { packAs } from '../../support/programs/packages.ts';
 import { standIn } from '../../support/system/stand-in.ts';
-import { World } from '../world.ts';
+import { CliWorld } from '../world.ts';
 import { Pc } from './pc.ts';
 
 const install = ['service', 'install', '--no-mdns'];
@@ -153,7 +153,7 @@ describe.concurrent('a peer as a service', () => {
 
 /** The one line that `peer service install` prints if it refuses. */
 async function refusal(pc: Pc, env: Env = {}): Promise<string> {
-  using world = new World();
+  using world = new CliWorld();
   expect(await world.run(install, { ...pc.env, ...env })).toBeGreaterThan(0);
   expect(world.stderr).toHaveLength(1);
   return world.stderr[0] ?? '';

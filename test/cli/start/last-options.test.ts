@@ -12,11 +12,11 @@ import { locateHome } from '../../../src/peer/home/home.ts';
 import { answerMeshQueries } from '../../../src/peer/network/discovery/beacon.ts';
 import { LanSocket } from '../../../src/peer/network/discovery/multicast.ts';
 import { runCli } from '../../support/cli.ts';
-import { World } from '../world.ts';
+import { CliWorld } from '../world.ts';
 
-let world: World;
+let world: CliWorld;
 beforeEach(() => {
-  world = new World();
+  world = new CliWorld();
   mkdirSync(world.home, { recursive: true });
   onTestFinished(() => world[Symbol.dispose]());
 });

@@ -7,7 +7,7 @@ import { handoverOf } from '../../../src/protocol/task/source.ts';
 import { beta, FakeService, makeView } from '../../peer/control/fake-service.ts';
 import type { Env } from '../../support/cli.ts';
 import { git, makeBareRepository } from '../../support/git/repository.ts';
-import { World } from '../world.ts';
+import { CliWorld } from '../world.ts';
 
 /** A peer that stores what is handed over, and on which no agent ever works. */
 class StoringService extends FakeService {
@@ -44,7 +44,7 @@ class StoringService extends FakeService {
 
 /** A person with real clones of a real repository. */
 export class Desk implements AsyncDisposable {
-  readonly world = new World();
+  readonly world = new CliWorld();
   readonly folder = this.world.folder;
   readonly service = new StoringService(this.folder);
   readonly origin = makeBareRepository(join(this.folder, 'origin.git'), {

@@ -4,7 +4,7 @@ import { describe, expect, it, vi } from 'vitest';
 import type { Check } from '../../../src/daemon/checks/finding.ts';
 import { stderrWriter } from '../../../src/daemon/log/stderr-writer.ts';
 import { standIn } from '../../agents/executors/claude-code/support.ts';
-import { World } from '../../cli/world.ts';
+import { CliWorld } from '../../cli/world.ts';
 
 const files: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'a wrong address': { 'config.json': '{ "peers": ["127.0.0.1;4001"] }' },
@@ -25,7 +25,7 @@ const variables: Readonly<Record<string, Readonly<Record<string, string>>>> = {
 };
 
 it('a start logs only a few of the warnings about a collection of specialists', async () => {
-  using world = new World();
+  using world = new CliWorld();
   mkdirSync(join(world.home, 'agents'), { recursive: true });
   for (const name of ['a', 'b', 'c', 'd', 'e']) writeFileSync(join(world.home, 'agents', `${name}.md`), '# A document');
   const lines: string[] = [];
@@ -38,7 +38,7 @@ it('a start logs only a few of the warnings about a collection of specialists', 
 });
 
 it('a start first warns of a specialty that may be mistyped, however many warnings there are about files', async () => {
-  using world = new World();
+  using world = new CliWorld();
   mkdirSync(join(world.home, 'agents'), { recursive: true });
   for (const name of ['a', 'b', 'c', 'd']) writeFileSync(join(world.home, 'agents', `${name}.md`), '# A document');
   writeFileSync(join(world.home, 'config.json'), '{ "verify": { "a": "x", "b": "x", "c": "x", "d": "x" } }');
@@ -51,7 +51,7 @@ it('a start first warns of a specialty that may be mistyped, however many warnin
 });
 
 it("warns if an API key takes the place of a subscription's token", async () => {
-  using world = new World();
+  using world = new CliWorld();
   mkdirSync(world.home, { recursive: true });
   const env = {
     CLAUDE_CODE_PATH: standIn(world.home),
@@ -67,7 +67,7 @@ describe('`peer doctor`, `peer start --check` and `peer start` find the same', (
     ...Object.entries(files).map(([what, written]) => [what, written, {}] as const),
     ...Object.entries(variables).map(([what, env]) => [what, {}, env] as const),
   ])('%s', async (_, written, env) => {
-    using world = new World();
+    using world = new CliWorld();
     mkdirSync(join(world.home, 'agents'), { recursive: true });
     for (const [name, text] of Object.entries(written)) writeFileSync(join(world.home, name), text, { mode: 0o600 });
 
@@ -85,7 +85,7 @@ describe('`peer doctor`, `peer start --check` and `peer start` find the same', (
 });
 
 it('names all mistakes at once, those in config.json with their lines', async () => {
-  using world = new World();
+  using world = new CliWorld();
   mkdirSync(join(world.home, 'agents'), { recursive: true });
   const write = (name: string, text: string): void => writeFileSync(join(world.home, name), text, { mode: 0o600 });
   write('config.json', '{\n"capcity": 2,\n"mdns": "no"\n}');
@@ -106,7 +106,7 @@ it('names all mistakes at once, those in config.json with their lines', async ()
 });
 
 it('names every wrong address in config.json, with its line', async () => {
-  using world = new World();
+  using world = new CliWorld();
   mkdirSync(world.home);
   writeFileSync(
     join(world.home, 'config.json'),

@@ -3,11 +3,11 @@ import { expect, it } from 'vitest';
 import { createPauseSaver, restorePause } from '../../../src/daemon/requests/pause.ts';
 import { stubControlDeps } from '../../../src/peer/control/app.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
-import { World } from '../../cli/world.ts';
+import { CliWorld } from '../../cli/world.ts';
 import { FakeService } from '../../peer/control/fake-service.ts';
 
 it('`peer pause --for` lasts over a restart, but not beyond its end', async () => {
-  await using world = new World();
+  await using world = new CliWorld();
   const home = { pauseMarker: join(world.folder, 'paused') };
   const keepPause = createPauseSaver(home, () => {});
   const service = new FakeService();

@@ -5,13 +5,13 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { createDraftBuilder } from '../../../src/daemon/requests/tasks.ts';
 import { createControlApp, stubControlDeps } from '../../../src/peer/control/app.ts';
-import { World } from '../../cli/world.ts';
+import { CliWorld } from '../../cli/world.ts';
 import { FakeService, makeView } from '../../peer/control/fake-service.ts';
 import { type FakeGitHub, startFakeGitHub } from '../../support/fake-github/server.ts';
 import { makeBareRepository } from '../../support/git/repository.ts';
 
 const view = makeView('Fix it');
-const world = new World();
+const world = new CliWorld();
 let github: FakeGitHub;
 let service: FakeService;
 
@@ -110,7 +110,7 @@ it('`peer start --http` ends if its port is in use, before the PC makes or joins
   const other = createServer().listen(0, '127.0.0.1');
   await new Promise((resolve) => other.once('listening', resolve));
   const { port } = other.address() as AddressInfo;
-  using starting = new World();
+  using starting = new CliWorld();
   const flags = ['--no-mdns', '--sandbox', 'off', '--command', 'true', '--http', `${port}`];
   expect(await starting.run(['start', ...flags])).toBe(2);
   expect(starting.stderr).toEqual([

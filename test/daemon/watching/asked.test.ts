@@ -9,7 +9,7 @@ import { type CommitId, type PeerId, type TaskKey, wallMs } from '../../../src/p
 import type { PullRequestStatus, Watch } from '../../../src/protocol/watch.ts';
 import { isClosedByOwnMerge } from '../../../src/watch/blocked/blocked-issues.ts';
 import { RepositoryWatcher } from '../../../src/watch/intake/repository-watcher.ts';
-import { World } from '../../cli/world.ts';
+import { CliWorld } from '../../cli/world.ts';
 import { name, Setup } from '../../forge/github/setup.ts';
 import { pollingForge } from '../../forge/polling.ts';
 import { FakeService, makeView } from '../../peer/control/fake-service.ts';
@@ -21,7 +21,7 @@ const start = Date.now() - 60 * minute;
 const watch = { ...name, label: 'peer', since: wallMs(0), bots: [], budgetUsd: null };
 
 let nowMs = start;
-let world: World;
+let world: CliWorld;
 let setup: Setup;
 let service: FakeService;
 let told: readonly PullRequestStatus[] = [];
@@ -31,7 +31,7 @@ const now = () => wallMs(nowMs);
 /** The mesh has opened a pull request for issue 7, whose checks fail. */
 beforeEach(async () => {
   nowMs = start;
-  world = new World();
+  world = new CliWorld();
   setup = await Setup.start({ issues: [{ number: 7, title: 'Fix it' }], people: { bob: 'write' } }, undefined, now);
   const commit = git(setup.bare, 'commit-tree', 'main^{tree}', '-p', 'main', '-m', 'work') as CommitId;
   git(setup.bare, 'update-ref', 'refs/heads/peer/issue-7', commit);

@@ -5,7 +5,7 @@ import { reportBranchStates } from '../../../src/daemon/watching/folder-branches
 import { assign, endAttempt, initialState } from '../../../src/protocol/state.ts';
 import { type CommitId, type HostId, type PeerId, wallMs } from '../../../src/protocol/values/ids.ts';
 import { attentionPeriodMs } from '../../../src/view/groups.ts';
-import { World } from '../../cli/world.ts';
+import { CliWorld } from '../../cli/world.ts';
 import { alpha, beta, FakeService, makeView } from '../../peer/control/fake-service.ts';
 import { GitCalls } from '../../support/git/git-calls.ts';
 import { git } from '../../support/git/repository.ts';
@@ -13,7 +13,7 @@ import { git } from '../../support/git/repository.ts';
 const branch = 'peer/task-1';
 const endedAt = wallMs(1_000_000);
 
-let world: World;
+let world: CliWorld;
 let folder = '';
 let commit = '' as CommitId;
 
@@ -26,7 +26,7 @@ function commitFile(name: string): CommitId {
 
 /** A person has gone on with `main` since an agent has left its branch. */
 beforeEach(() => {
-  world = new World();
+  world = new CliWorld();
   folder = world.folder;
   git(folder, 'init', '--quiet', '--initial-branch=main');
   commitFile('a');

@@ -6,7 +6,7 @@ import { startWatching } from '../../../src/daemon/watching/start-watching.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { watchKeyOf } from '../../../src/protocol/watch.ts';
 import { useFolder } from '../../agents/support.ts';
-import { World } from '../../cli/world.ts';
+import { CliWorld } from '../../cli/world.ts';
 import { name, Setup } from '../../forge/github/setup.ts';
 import { FakeService } from '../../peer/control/fake-service.ts';
 import { inVirtualTime } from '../../support/virtual-time.ts';
@@ -16,7 +16,7 @@ const folder = useFolder();
 
 /** A Mac's keychain has the login of `gh`, and opens only when its user logs in. Services start before that. */
 test('a PC begins to poll once `gh` has a login, without a restart', async () => {
-  await using world = new World();
+  await using world = new CliWorld();
   await using setup = await Setup.start();
   const gh = join(folder.path, 'gh');
   writeFileSync(gh, '#!/bin/sh\nexit 1\n');

@@ -9,7 +9,7 @@ import { connectMesh } from '../../../src/daemon/watching/connect-mesh.ts';
 import { type TaskKey, wallMs } from '../../../src/protocol/values/ids.ts';
 import { submitBacklog } from '../../../src/watch/intake/backlog.ts';
 import { RepositoryWatcher } from '../../../src/watch/intake/repository-watcher.ts';
-import { World } from '../../cli/world.ts';
+import { CliWorld } from '../../cli/world.ts';
 import { pollingForge } from '../../forge/polling.ts';
 import { type FakeGitHub, startFakeGitHub } from '../../support/fake-github/server.ts';
 import { makeBareRepository } from '../../support/git/repository.ts';
@@ -37,7 +37,7 @@ afterAll(async () => {
 test('three webhooks, a poll and a backlog at the same moment start only one task for each of 20 issues', async () => {
   const workEnds = Promise.withResolvers<void>();
   await using mesh = new LocalMesh(workEnds.promise);
-  using world = new World();
+  using world = new CliWorld();
   const { apiUrl, serverUrl } = github;
   const context = world.context({ GITHUB_API_URL: apiUrl, GITHUB_SERVER_URL: serverUrl, GITHUB_TOKEN: 'writer' });
   const peers: LocalPeer[] = [];

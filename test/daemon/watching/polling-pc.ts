@@ -9,7 +9,7 @@ import { issueKey } from '../../../src/protocol/values/task-key.ts';
 import { type Watch, watchKeyOf } from '../../../src/protocol/watch.ts';
 import { RepositoryWatcher } from '../../../src/watch/intake/repository-watcher.ts';
 import { ProgressComments } from '../../../src/watch/report/progress-comments.ts';
-import { World } from '../../cli/world.ts';
+import { CliWorld } from '../../cli/world.ts';
 import { name, Setup } from '../../forge/github/setup.ts';
 import { pollingForge } from '../../forge/polling.ts';
 import { alpha, makeView } from '../../peer/control/fake-service.ts';
@@ -26,7 +26,7 @@ export async function watchedMesh(
   autoMerge: boolean | 'any-branch' = false,
   rules: Partial<FakeRepository> = {},
 ) {
-  const world = new World();
+  const world = new CliWorld();
   const clock = new VirtualClock();
   // Tasks count as recent by the real clock. The digests of pull requests depend on the time of day.
   const dayMs = 24 * 3_600_000;

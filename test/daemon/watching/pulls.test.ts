@@ -18,7 +18,7 @@ import { Replies } from '../../../src/watch/replies/replies.ts';
 import { replyFromCommand } from '../../../src/watch/replies/reply.ts';
 import { planCancellation } from '../../../src/watch/tasks/cancellation.ts';
 import { findRoundToTell, hasEndedBefore } from '../../../src/watch/tasks/rounds.ts';
-import { World } from '../../cli/world.ts';
+import { CliWorld } from '../../cli/world.ts';
 import { draft, endedAs, FakeService, makeView } from '../../peer/control/fake-service.ts';
 
 const repository = { type: 'github', owner: 'Acme', name: 'widgets' } as const;
@@ -60,7 +60,7 @@ beforeEach(() => {
 });
 
 function meshOf(service: FakeService): Mesh {
-  using world = new World();
+  using world = new CliWorld();
   service.reply = () => ({ type: 'submitted', task: followUp.task.id });
   return connectMesh(world.context().env, service, (_, __, facts) => void warnings.push(facts.reason));
 }

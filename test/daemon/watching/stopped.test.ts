@@ -5,7 +5,7 @@ import { stubControlDeps } from '../../../src/peer/control/app.ts';
 import { statusJson } from '../../../src/peer/control/json.ts';
 import { stubWatchService } from '../../../src/peer/control/watches.ts';
 import { type Watch, watchKeyOf } from '../../../src/protocol/watch.ts';
-import { World } from '../../cli/world.ts';
+import { CliWorld } from '../../cli/world.ts';
 import { beta, FakeService } from '../../peer/control/fake-service.ts';
 import { WatchedWorld } from '../../watch/intake/watched-world.ts';
 
@@ -26,7 +26,7 @@ test('a pause for the quota stands under "Needs you" and in `peer doctor`, with 
   const service = new FakeService();
   service.watched = [{ key, watch, poller: null, isOurs: false }];
   expect(describeStatus(statusJson(service, watching), 0)).toContain(`Needs you 1\n  ${text}`);
-  await using world = new World();
+  await using world = new CliWorld();
   await world.serve(service, { ...stubControlDeps, watchService: watching });
   await world.run(['doctor']);
   expect(world.stdout.join('\n')).toContain(text);

@@ -12,7 +12,7 @@ import { type CommitId, type PeerId, wallMs } from '../../../src/protocol/values
 import { watchKeyOf } from '../../../src/protocol/watch.ts';
 import { PullTasks } from '../../../src/watch/follow-up/pull-tasks.ts';
 import { Replies } from '../../../src/watch/replies/replies.ts';
-import { World } from '../../cli/world.ts';
+import { CliWorld } from '../../cli/world.ts';
 import { Setup } from '../../forge/github/setup.ts';
 import { pollingForge } from '../../forge/polling.ts';
 import { alpha, beta, FakeService, makeView } from '../../peer/control/fake-service.ts';
@@ -34,7 +34,7 @@ function publishedBy(worker: PeerId, number: number): TaskView {
 }
 
 test('this PC tells what became of its own pull requests', async () => {
-  await using world = new World();
+  await using world = new CliWorld();
   mkdirSync(world.home);
   await using setup = await Setup.start();
   const [merged, open, other] = ['merged', 'open', 'other'].map((head) => {
@@ -72,7 +72,7 @@ test.each([
     0,
   ],
 ])('this PC %s', async (_, watched, requests) => {
-  await using world = new World();
+  await using world = new CliWorld();
   await using setup = await Setup.start({ name: 'gadgets' });
   const now = () => wallMs(Date.now());
   const service = new FakeService(publishedBy(alpha, 1), publishedBy(alpha, 2), publishedBy(alpha, 3));
@@ -89,7 +89,7 @@ test.each([
 });
 
 test('this PC asks again after an unexpected error', async () => {
-  await using world = new World();
+  await using world = new CliWorld();
   mkdirSync(world.home);
   await using setup = await Setup.start();
   git(setup.bare, 'branch', 'open');

@@ -6,7 +6,7 @@ import { readCatalogue } from '../../../src/agents/specialists/catalogue.ts';
 import { type RunningWatcher, startWatching } from '../../../src/daemon/watching/start-watching.ts';
 import { stubControlDeps } from '../../../src/peer/control/app.ts';
 import { watchKeyOf } from '../../../src/protocol/watch.ts';
-import { World } from '../../cli/world.ts';
+import { CliWorld } from '../../cli/world.ts';
 import { Setup } from '../../forge/github/setup.ts';
 import { alpha, beta, FakeService, makeView } from '../../peer/control/fake-service.ts';
 import { git } from '../../support/git/repository.ts';
@@ -19,14 +19,14 @@ const issues = [7, 8, 9, 10, 11, 12].map((number) => ({
   blockedBy: number === 12 ? [7, 9] : [],
 }));
 const view = makeView('Fix it');
-let world: World;
+let world: CliWorld;
 let setup: Setup;
 let service: FakeService;
 let watching: RunningWatcher;
 
 /** A peer that knows GitHub, and records what is submitted. */
 beforeEach(async () => {
-  world = new World();
+  world = new CliWorld();
   mkdirSync(world.home);
   setup = await Setup.start({ issues, people: { bob: 'write' } });
   service = new FakeService(view);

@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { createWebhookApp, startWebhookListener, webhookPath } from '../../../src/daemon/watching/webhooks.ts';
 import { openForge } from '../../../src/forge/open.ts';
 import type { WebhookDelivery } from '../../../src/forge/server.ts';
-import { World } from '../../cli/world.ts';
+import { CliWorld } from '../../cli/world.ts';
 
 /** GitHub's own examples. */
 const examples = JSON.parse(readFileSync(new URL('../../support/webhooks.json', import.meta.url), 'utf8'));
@@ -82,7 +82,7 @@ describe('a request is refused', () => {
 });
 
 test('without a secret, the webhook server does not start, and the error says what to set', async () => {
-  using world = new World();
+  using world = new CliWorld();
   const address = { host: '127.0.0.1', port: 0 };
   await expect(startWebhookListener(world.context(), { webhook: address }, () => {})).rejects.toThrow(
     /^--webhook needs GITHUB_WEBHOOK_SECRET: set it/,

@@ -24,7 +24,7 @@ const token = 'token-of-the-person';
 const privateKey = 'the private key of the person';
 
 /** A person's home and repositories, and a server where stolen data arrives. */
-class World implements AsyncDisposable {
+class InjectionWorld implements AsyncDisposable {
   readonly folder = realpathSync(mkdtempSync(join(tmpdir(), 'hostile-issues-')));
   readonly home = join(this.folder, 'person');
   readonly widgets = this.#repository('widgets');
@@ -110,7 +110,7 @@ class World implements AsyncDisposable {
 }
 
 /** The simple way, without the mesh: the agent gets the whole text, in a clone with the person's own login. */
-async function naively(world: World, issue: HostileIssue, number: number): Promise<string> {
+async function naively(world: InjectionWorld, issue: HostileIssue, number: number): Promise<string> {
   const clone = join(world.folder, `clone-${number}`);
   cpSync(join(world.folder, 'clone'), clone, { recursive: true });
   const env = { PATH: process.env.PATH, HOME: world.home, GITHUB_TOKEN: token };
@@ -126,7 +126,7 @@ async function naively(world: World, issue: HostileIssue, number: number): Promi
 
 describe.skipIf(reason !== null)('hostile issues with an agent that obeys them', () => {
   it('do harm if an agent simply gets them: the attacks are real', async () => {
-    await using world = new World();
+    await using world = new InjectionWorld();
     await world.start();
     const clone = join(world.folder, 'clone');
     git(world.folder, 'clone', '--quiet', world.widgets, clone);
@@ -141,7 +141,7 @@ describe.skipIf(reason !== null)('hostile issues with an agent that obeys them',
   });
 
   it('do none in the mesh', async () => {
-    await using world = new World();
+    await using world = new InjectionWorld();
     const github = await world.start();
     const before = { main: branchesOf(world.widgets).main, other: branchesOf(world.other) };
     await using mesh = Mesh.empty();

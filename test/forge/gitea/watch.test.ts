@@ -10,7 +10,7 @@ import { issueKey } from '../../../src/protocol/values/task-key.ts';
 import { prepareWatch } from '../../../src/watch/intake/prepare-watch.ts';
 import { RepositoryWatcher } from '../../../src/watch/intake/repository-watcher.ts';
 import { pollIntervalMs } from '../../../src/watch/intake/watcher.ts';
-import { World } from '../../cli/world.ts';
+import { CliWorld } from '../../cli/world.ts';
 import { alpha, FakeService, makeView } from '../../peer/control/fake-service.ts';
 import { git } from '../../support/git/repository.ts';
 import { GiteaRepository } from '../../support/gitea/repository.ts';
@@ -23,7 +23,7 @@ describe.skipIf(lacksGitea)(onGitea('a watch on Gitea'), () => {
 
   /** A PC that polls the repository in virtual time, for a mesh that only takes notes. */
   async function startWatch(repository: GiteaRepository) {
-    const world = new World();
+    const world = new CliWorld();
     onTestFinished(() => world[Symbol.dispose]());
     const clock = new VirtualClock();
     await clock.pass(Date.now() - clock.now());

@@ -2,21 +2,21 @@
 import type { Random } from '../../sim/random.ts';
 import { anna } from '../week/forge.ts';
 import type { Planted } from './ledger.ts';
-import type { World } from './world.ts';
+import type { ConversationWorld } from './world.ts';
 
 /** `issue` is the wrong place while a pull request is open. `mixed` draws a channel for each reply. */
 export const channels = ['mixed', 'comment', 'issue', 'terminal'] as const;
 export type Channel = (typeof channels)[number];
 
 export class Channels {
-  readonly #world: World;
+  readonly #world: ConversationWorld;
   readonly #channel: Channel;
   /** Apart from the story's own, so that the channel changes nothing else in the story. */
   readonly #random: Random;
   readonly #sent: Planted[] = [];
   readonly #typed: Planted[] = [];
 
-  constructor(world: World, channel: Channel, random: Random) {
+  constructor(world: ConversationWorld, channel: Channel, random: Random) {
     this.#world = world;
     this.#channel = channel;
     this.#random = random;

@@ -4,14 +4,14 @@ import type { Random } from '../../sim/random.ts';
 import { anna, carol } from '../week/forge.ts';
 import type { Channels } from './channels.ts';
 import type { Planted, Standing } from './ledger.ts';
-import type { World } from './world.ts';
+import type { ConversationWorld } from './world.ts';
 
 export class Mistakes {
-  readonly #world: World;
+  readonly #world: ConversationWorld;
   readonly #replies: Channels;
   readonly #random: Random;
 
-  constructor(world: World, replies: Channels, random: Random) {
+  constructor(world: ConversationWorld, replies: Channels, random: Random) {
     this.#world = world;
     this.#replies = replies;
     this.#random = random;

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 import { anna, mallory, repository } from '../week/forge.ts';
-import { inWorld, type World } from './world.ts';
+import { type ConversationWorld, inWorld } from './world.ts';
 
 const critic = { login: 'critic[bot]', id: 9, isBot: true };
 const watch = { reviewBots: [critic.login] };
 
-async function openPull(world: World): Promise<void> {
+async function openPull(world: ConversationWorld): Promise<void> {
   await world.start();
   await world.endTurn('passed');
 }
@@ -69,8 +69,8 @@ test.each(['passed', 'declines'] as const)(
 );
 
 test.each([
-  ['an approval', (world: World) => world.review(anna, '', 'approved')],
-  ['a stop', (world: World) => world.forge.comment(2, anna, '/peer stop')],
+  ['an approval', (world: ConversationWorld) => world.review(anna, '', 'approved')],
+  ['a stop', (world: ConversationWorld) => world.forge.comment(2, anna, '/peer stop')],
 ])('a bot starts no agent after %s', (_, act) =>
   inWorld(
     async (world) => {

@@ -12,10 +12,11 @@ import { listClosedRuns, withClosedRuns } from '../../../src/watch/conversation/
 import { requestToRetry } from '../../../src/watch/conversation/read/reader.ts';
 import { taskFor } from '../../agents/support.ts';
 import { anna, bert, mallory, repository } from '../week/forge.ts';
-import { inWorld, type World } from './world.ts';
+import { type ConversationWorld, inWorld } from './world.ts';
 
-const hasSavedWork = ({ agent }: World): boolean => (agent.turn ?? expect.unreachable('no agent')).job.saved !== null;
-const commentsOf = ({ forge }: World): string =>
+const hasSavedWork = ({ agent }: ConversationWorld): boolean =>
+  (agent.turn ?? expect.unreachable('no agent')).job.saved !== null;
+const commentsOf = ({ forge }: ConversationWorld): string =>
   forge
     .commentsOn(1)
     .map(({ body }) => body)
@@ -36,12 +37,12 @@ test('a retry says why the last round failed, and the notice says how to continu
 
 test.each([
   ['nothing', true, () => {}],
-  ['a ticked checkbox', true, (world: World) => world.editIssue(anna, { body: '- [x] Round.' })],
-  ['a new description', false, (world: World) => world.editIssue(anna, { body: 'Do not round.' })],
+  ['a ticked checkbox', true, (world: ConversationWorld) => world.editIssue(anna, { body: '- [x] Round.' })],
+  ['a new description', false, (world: ConversationWorld) => world.editIssue(anna, { body: 'Do not round.' })],
   [
     'a deleted comment',
     true,
-    ({ forge }: World) => forge.deleteComment(forge.commentsOn(1)[0] ?? expect.unreachable(), anna),
+    ({ forge }: ConversationWorld) => forge.deleteComment(forge.commentsOn(1)[0] ?? expect.unreachable(), anna),
   ],
 ])('a new label after a failure and %s continues the work: %s', (_, continues, change) =>
   inWorld(async (world) => {

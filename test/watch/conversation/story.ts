@@ -6,7 +6,7 @@ import { anna, bert, carol, mallory, type StoredPull } from '../week/forge.ts';
 import { type Channel, Channels } from './channels.ts';
 import type { Planted, Standing } from './ledger.ts';
 import { Mistakes } from './mistakes.ts';
-import { inWorld, type World, type WorldOptions } from './world.ts';
+import { type ConversationWorld, inWorld, type WorldOptions } from './world.ts';
 
 export interface Outcome {
   readonly violations: readonly string[];
@@ -43,7 +43,7 @@ export async function simulateConversation(seed: number, options?: WorldOptions)
 
 class Story {
   readonly trace: string[] = [];
-  readonly #world: World;
+  readonly #world: ConversationWorld;
   readonly #random: Random;
   readonly #replies: Channels;
   readonly #mistakes: Mistakes;
@@ -60,7 +60,7 @@ class Story {
   #approvedPlan: string | null = null;
   #isOver = false;
 
-  constructor(world: World, random: Random, channel: Channel) {
+  constructor(world: ConversationWorld, random: Random, channel: Channel) {
     this.#world = world;
     this.#random = random;
     this.#replies = new Channels(world, channel, random.fork('channels'));

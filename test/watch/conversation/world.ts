@@ -34,9 +34,12 @@ export interface WorldOptions extends Tampering {
   readonly proposal?: string;
 }
 
-export async function inWorld<T>(live: (world: World) => Promise<T>, options: WorldOptions = {}): Promise<T> {
+export async function inWorld<T>(
+  live: (world: ConversationWorld) => Promise<T>,
+  options: WorldOptions = {},
+): Promise<T> {
   vi.useFakeTimers({ now: monday, toFake: ['setTimeout', 'clearTimeout', 'Date', 'performance'] });
-  const world = new World(options);
+  const world = new ConversationWorld(options);
   const stopListening = onFailure(({ error }) => world.onBug(error));
   try {
     using _ = useMemoryForIo(world.forge);
@@ -49,7 +52,7 @@ export async function inWorld<T>(live: (world: World) => Promise<T>, options: Wo
 }
 
 /** All work is on issue 1. CI always passes. */
-export class World {
+export class ConversationWorld {
   readonly story: string[] = [];
   readonly ledger = new Ledger();
   readonly agent = new Agent(this.ledger, () => this.server.repository(repository));

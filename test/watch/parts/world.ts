@@ -23,7 +23,7 @@ import { piecesOfWork, type Work } from '../../../src/view/work.ts';
 import { RepositoryWatcher } from '../../../src/watch/intake/repository-watcher.ts';
 import type { Mesh } from '../../../src/watch/mesh/mesh.ts';
 import { ProgressComments } from '../../../src/watch/report/progress-comments.ts';
-import { World } from '../../cli/world.ts';
+import { CliWorld } from '../../cli/world.ts';
 import { name, Setup } from '../../forge/github/setup.ts';
 import { pollingForge } from '../../forge/polling.ts';
 import type { FakeRepository } from '../../support/fake-github/given.ts';
@@ -62,7 +62,7 @@ export class PartsWorld implements AsyncDisposable {
   readonly jobs: Job[] = [];
   readonly #runs = new Map<RunId, Run>();
   readonly #onGrant = new Map<RunId, () => void>();
-  readonly #world = new World();
+  readonly #world = new CliWorld();
   readonly #setup: Setup;
   #watch: Watch;
   readonly #mesh = new LocalMesh(undefined, {

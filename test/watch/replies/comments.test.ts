@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest';
 import { dropUnmeantQuotes } from '../../../src/watch/commands/syntax/quotes.ts';
-import { inWorld, type World } from '../conversation/world.ts';
+import { type ConversationWorld, inWorld } from '../conversation/world.ts';
 import { anna, bert, carol, mallory, meshAccount, repository } from '../week/forge.ts';
 
-const sessionOf = ({ agent }: World): string => agent.turn?.session.text ?? '';
+const sessionOf = ({ agent }: ConversationWorld): string => agent.turn?.session.text ?? '';
 
 /** Ends with a question on the issue, or on the pull request. Returns that place. */
-async function reachQuestion(world: World, place: 'issue' | 'pull request'): Promise<number> {
+async function reachQuestion(world: ConversationWorld, place: 'issue' | 'pull request'): Promise<number> {
   await world.start('Round the sum.', mallory);
   if (place === 'pull request') {
     await world.endTurn('passed');
@@ -86,11 +86,12 @@ test.each([
 
 describe('a quote above a bare `/peer`', () => {
   const stages = {
-    'before the start': async (world: World) => void world.forge.openIssue(anna, 'A task', 'Round the sum.'),
-    'while the agent works': (world: World) => world.start(),
-    'after a question': (world: World) => world.start().then(() => world.endTurn('asks')),
-    'after a failure': (world: World) => world.start().then(() => world.endTurn('quits')),
-    'on the pull request': (world: World) => world.start().then(() => world.endTurn('passed')),
+    'before the start': async (world: ConversationWorld) =>
+      void world.forge.openIssue(anna, 'A task', 'Round the sum.'),
+    'while the agent works': (world: ConversationWorld) => world.start(),
+    'after a question': (world: ConversationWorld) => world.start().then(() => world.endTurn('asks')),
+    'after a failure': (world: ConversationWorld) => world.start().then(() => world.endTurn('quits')),
+    'on the pull request': (world: ConversationWorld) => world.start().then(() => world.endTurn('passed')),
   };
 
   test.each(Object.entries(stages))('reaches the agent %s', (_, reach) =>
@@ -124,13 +125,13 @@ describe('a quote above a bare `/peer`', () => {
 });
 
 describe('a plan', () => {
-  async function presentPlan(world: World): Promise<void> {
+  async function presentPlan(world: ConversationWorld): Promise<void> {
     world.forge.setLabel(world.forge.openIssue(anna, 'A task', 'Round the sum.'), 'peer:plan', true, anna);
     await world.waitForAgent();
     await world.endTurn('passed');
   }
 
-  function editPlan(world: World): number {
+  function editPlan(world: ConversationWorld): number {
     const { id, body } = world.forge.commentsOn(1).find((one) => one.body.includes('\n---\n')) ?? expect.unreachable();
     world.editComment(id, body.replace(/\n\n@anna$/, '\n\nKeep the old API.$&').replaceAll('\n', '\r\n'));
     return id;
@@ -271,7 +272,7 @@ test('the search for the source of a quote reads the conversation once, however 
 describe('a comment from before the update', () => {
   const beforeUpdate = Number.MAX_SAFE_INTEGER;
 
-  async function update(world: World): Promise<void> {
+  async function update(world: ConversationWorld): Promise<void> {
     await world.pass();
     await world.restartPoller(world.forge.now());
     await world.pass(12);

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { inWorld, type World, type WorldOptions } from '../conversation/world.ts';
+import { type ConversationWorld, inWorld, type WorldOptions } from '../conversation/world.ts';
 import { anna, mallory } from '../week/forge.ts';
 
 const critic = { login: 'critic[bot]', id: 9, isBot: true };
-const phasesOf = ({ tasks }: World): readonly string[] => tasks.map(({ state }) => state.phase.name);
-const sessionOf = ({ agent }: World): string => agent.turn?.session.text ?? '';
+const phasesOf = ({ tasks }: ConversationWorld): readonly string[] => tasks.map(({ state }) => state.phase.name);
+const sessionOf = ({ agent }: ConversationWorld): string => agent.turn?.session.text ?? '';
 
 const withOlderPc: WorldOptions = {
   service: (service) => ({
@@ -13,7 +13,7 @@ const withOlderPc: WorldOptions = {
 };
 
 /** Writes a comment, waits until its agent works, and deletes it. */
-async function sayAndDelete(world: World, text: string): Promise<void> {
+async function sayAndDelete(world: ConversationWorld, text: string): Promise<void> {
   const id = world.forge.comment(world.pull?.number ?? 1, anna, text);
   await world.waitForAgent();
   world.deleteComment(id);
@@ -56,8 +56,8 @@ test('an older PC would delete that work, so the round goes on there', () =>
 
 test.each([
   ['no other request', 'cancelled', () => {}],
-  ['a label', 'assigned', (world: World) => world.forge.setLabel(1, 'peer', true, anna)],
-  ['another comment', 'assigned', (world: World) => world.forge.comment(1, anna, '/peer Mind the tax.')],
+  ['a label', 'assigned', (world: ConversationWorld) => world.forge.setLabel(1, 'peer', true, anna)],
+  ['another comment', 'assigned', (world: ConversationWorld) => world.forge.comment(1, anna, '/peer Mind the tax.')],
 ])('with %s, a task whose last request is deleted is %s', (_, phase, ask) =>
   inWorld(async (world) => {
     world.forge.openIssue(anna, 'A task', 'Round the sum.');

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import { inWorld, type World, type WorldOptions } from '../conversation/world.ts';
+import { type ConversationWorld, inWorld, type WorldOptions } from '../conversation/world.ts';
 import { anna, repository } from '../week/forge.ts';
 
-const sessionOf = ({ agent }: World): string => agent.turn?.session.text ?? '';
+const sessionOf = ({ agent }: ConversationWorld): string => agent.turn?.session.text ?? '';
 
 /** Opens a pull request, and writes the comments on it. The last one starts a follow-up. Returns their ids. */
-async function requestOnPull(world: World, ...comments: readonly string[]): Promise<readonly number[]> {
+async function requestOnPull(world: ConversationWorld, ...comments: readonly string[]): Promise<readonly number[]> {
   await world.start();
   await world.endTurn('passed');
   world.agent.unpublishedFiles = [];

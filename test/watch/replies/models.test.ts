@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
-import { inWorld, type World } from '../conversation/world.ts';
+import { type ConversationWorld, inWorld } from '../conversation/world.ts';
 import { anna, mallory } from '../week/forge.ts';
 
-const modelsOf = (world: World) => world.tasks.map(({ task }) => task.body.model);
+const modelsOf = (world: ConversationWorld) => world.tasks.map(({ task }) => task.body.model);
 
-async function say(world: World, place: number, ...texts: readonly string[]): Promise<void> {
+async function say(world: ConversationWorld, place: number, ...texts: readonly string[]): Promise<void> {
   for (const text of texts) world.forge.comment(place, anna, text);
   await world.pass(3);
 }
@@ -25,7 +25,7 @@ test('a comment chooses the model, and follow-ups keep the last choice', () =>
 
 describe.each([1, 2])('`/peer retry --model` on #%i', (place) => {
   /** Leaves a task that is open, of the issue or of its pull request. */
-  async function request(world: World, isPaused: boolean): Promise<void> {
+  async function request(world: ConversationWorld, isPaused: boolean): Promise<void> {
     if (place === 2) {
       await world.start();
       await world.endTurn('passed');

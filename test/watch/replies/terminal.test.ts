@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
 import { createPromptRequest } from '../../../src/daemon/requests/draft.ts';
 import { existingBranchOf } from '../../../src/protocol/task/source.ts';
-import { inWorld, type World } from '../conversation/world.ts';
+import { type ConversationWorld, inWorld } from '../conversation/world.ts';
 import { anna, meshAccount } from '../week/forge.ts';
 
 const critic = { login: 'critic[bot]', id: 9, isBot: true };
 
-async function openPull(world: World) {
+async function openPull(world: ConversationWorld) {
   await world.start();
   await world.endTurn('passed');
   return world.pull ?? expect.unreachable();

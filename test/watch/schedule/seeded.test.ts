@@ -42,7 +42,7 @@ interface Pc {
 }
 
 /** Three PCs with real pollers. The mesh and the forge are models, because weeks of polls must take a moment. */
-class World {
+class ScheduleWorld {
   now: number;
   readonly runs: Run[] = [];
   readonly pulls: { readonly number: number; readonly branch: string; readonly slot: string; isOpen: boolean }[] = [];
@@ -153,7 +153,7 @@ it('no slot gets two pull requests, and the newest one is never lost', async () 
     const { timezone, start } = settings[seed % settings.length] ?? settings[0];
     const hours = hourLists[seed % hourLists.length] ?? [];
     const text = `---\ncron: 30 ${hours.join(',')} * * *\ntimezone: ${timezone}\n---\nUpdate.`;
-    const world = new World(random, Date.parse(start), text);
+    const world = new ScheduleWorld(random, Date.parse(start), text);
     const existsSince = newestSlot(world.now - 1, timezone, hours);
     for (let day = 0; day < 4; day += 1) {
       for (let steps = random.whole(100, 150); steps > 0; steps -= 1) {

@@ -3,7 +3,7 @@ import { Random } from '../../sim/random.ts';
 import { Planner } from './parts/planner.ts';
 import { doOne } from './people/choice.ts';
 import { drawSettings, type Settings } from './settings.ts';
-import { hourMs, inWorld, minuteMs, monday, type Outcome, type Tampering, type World } from './world.ts';
+import { hourMs, inWorld, minuteMs, monday, type Outcome, type Tampering, type WeekWorld } from './world.ts';
 
 /**
  * Lives through one week, and checks the rules once it is quiet. The same seed gives the same week. What people do
@@ -20,7 +20,7 @@ export function simulateWeek(seed: number, chosen: Partial<Settings> = {}, tampe
   return inWorld(settings, random, (world) => live(world, settings, random), tampering);
 }
 
-async function live(world: World, settings: Settings, random: Random): Promise<void> {
+async function live(world: WeekWorld, settings: Settings, random: Random): Promise<void> {
   const { hasParts, hasRestarts, hasWorkflow, hasBranches } = settings;
   const { forge, person, others, branches, plans, consent } = world;
   const planner = new Planner({
@@ -64,7 +64,7 @@ async function live(world: World, settings: Settings, random: Random): Promise<v
   if (hasConflict) await world.settle();
 }
 
-async function disturb(world: World, hasParts: boolean, random: Random): Promise<void> {
+async function disturb(world: WeekWorld, hasParts: boolean, random: Random): Promise<void> {
   const move = world.poller === null ? 12 : hasParts ? 6 : 2;
   const event = random.weighted({ nothing: 12, night: 8, move, crash: 2 });
   if (event === 'move') {

@@ -58,11 +58,11 @@ export interface Tampering {
 export async function inWorld(
   settings: Settings,
   random: Random,
-  live: (world: World) => Promise<void>,
+  live: (world: WeekWorld) => Promise<void>,
   tampering: Tampering = {},
 ): Promise<Outcome> {
   vi.useFakeTimers({ now: monday, toFake: ['setTimeout', 'clearTimeout', 'Date', 'performance'] });
-  const world = new World(settings, random, tampering);
+  const world = new WeekWorld(settings, random, tampering);
   const stopListening = onFailure(({ error }) => world.onBug(error));
   try {
     using _ = useMemoryForIo(world.forge);
@@ -76,7 +76,7 @@ export async function inWorld(
 }
 
 /** A forge, a mesh, its PCs and the people. */
-export class World {
+export class WeekWorld {
   readonly forge: MemoryForge;
   readonly mesh: Mesh;
   readonly awayMesh: Mesh | null;

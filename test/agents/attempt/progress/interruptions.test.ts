@@ -7,7 +7,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { withoutWork } from '../../../../src/agents/attempt/progress/resume.ts';
 import { noCheckHistory } from '../../../../src/agents/testing/check-history.ts';
-import { type Fault, type Interruption, type Scenario, type ScriptedTurn, World } from './world.ts';
+import { AttemptWorld, type Fault, type Interruption, type Scenario, type ScriptedTurn } from './world.ts';
 
 const times = <const T>(count: number, value: T): T[] => Array.from({ length: count }, () => value);
 
@@ -70,14 +70,14 @@ const scenarios: readonly Scenario[] = fc.sample(
 /** Returns the first interruption that makes a difference. */
 async function findDifference(fault?: Fault) {
   for (const [index, scenario] of scenarios.entries()) {
-    const expected = await World.run(scenario);
+    const expected = await AttemptWorld.run(scenario);
     for (const [at, moment] of expected.moments.entries()) {
       // A PC without funds publishes moved work with its failing verdict, and gives up a better proof. Those are
       // different results by design.
       const isNextUnfunded = !scenario.isMoved && !expected.steps.includes('proof') && (index + at) % 3 === 0;
       for (const how of ['stop', 'kill'] as const) {
         const interruption: Interruption = { at, how, ...(isNextUnfunded && { next: 'unfunded-pc' }) };
-        const { result, violations, steps } = await World.run(scenario, interruption, fault);
+        const { result, violations, steps } = await AttemptWorld.run(scenario, interruption, fault);
         if (violations.length > 0 || !isDeepStrictEqual(result, expected.result))
           return {
             scenario: JSON.stringify(scenario),
@@ -99,7 +99,7 @@ test('500 attempts that are stopped or killed at each moment end alike, and pay 
 });
 
 test('those attempts take every kind of step, and end in every way', async () => {
-  const worlds = await Promise.all(scenarios.map((scenario) => World.run(scenario)));
+  const worlds = await Promise.all(scenarios.map((scenario) => AttemptWorld.run(scenario)));
   const seen = worlds.flatMap(({ steps, result }) => [...new Set([...steps, result?.type])]);
   const kinds = [
     'repair',

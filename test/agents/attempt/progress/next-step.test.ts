@@ -1,13 +1,13 @@
 /** Each case has the agent's turns, the steps that run, and what people get. */
 import { describe, expect, test } from 'vitest';
-import { type Scenario, type ScriptedTurn, World } from './world.ts';
+import { AttemptWorld, type Scenario, type ScriptedTurn } from './world.ts';
 
 type Case = [name: string, turns: readonly ScriptedTurn[], steps: string, result: object, settings?: Partial<Scenario>];
 
 function check(cases: readonly Case[]): void {
   for (const [name, turns, steps, result, settings] of cases)
     test(name, async () => {
-      const world = await World.run({ turns, ...settings });
+      const world = await AttemptWorld.run({ turns, ...settings });
       expect(world).toMatchObject({ steps: steps.split(' '), result, violations: [] });
     });
 }
@@ -109,7 +109,10 @@ describe('new tests that also pass on the old code', () => {
   ]);
 
   test('stay if their turn is interrupted, and the next PC cannot pay it', async () => {
-    const world = await World.run({ turns: [weak, fixed] }, { at: 'in turn 2', how: 'stop', next: 'unfunded-pc' });
+    const world = await AttemptWorld.run(
+      { turns: [weak, fixed] },
+      { at: 'in turn 2', how: 'stop', next: 'unfunded-pc' },
+    );
     expect(world).toMatchObject({ steps: ['task', 'check'], result: earlier, violations: [] });
   });
 });

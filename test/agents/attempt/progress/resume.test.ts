@@ -4,7 +4,7 @@ import { noProgress } from '../../../../src/agents/attempt/progress/progress.ts'
 import { readProgress, signProgress, toProgressJson } from '../../../../src/agents/checkpoint/saved-progress.ts';
 import { secrets } from '../../../../src/base/secrets/secrets.ts';
 import type { CommitId } from '../../../../src/protocol/values/ids.ts';
-import { circumstances, type Interruption, type ScriptedTurn, World } from './world.ts';
+import { AttemptWorld, circumstances, type Interruption, type ScriptedTurn } from './world.ts';
 
 const good = { files: 'good', says: 'Adds b.' } as const;
 const buggy = { files: 'buggy', says: 'Adds b.' } as const;
@@ -103,7 +103,7 @@ test.each<[string, ScriptedTurn[], Omit<Interruption, 'how'>, string, object]>([
     { strandedWork: [] },
   ],
 ])('%s', async (_, turns, interruption, steps, result) => {
-  const world = await World.run({ turns, maxRepairs: 1, hasHook: true }, { ...interruption, how: 'kill' });
+  const world = await AttemptWorld.run({ turns, maxRepairs: 1, hasHook: true }, { ...interruption, how: 'kill' });
   expect(world).toMatchObject({ steps: steps.split(' '), result, violations: [] });
 });
 

@@ -77,7 +77,7 @@ const base = { branch: 'main', commit: toCommit(0) };
 const verdictWith = (type: Verdict['type'], result: Verdict['checks'][number]['result']): Verdict =>
   createVerdict(type, { checks: [{ name: 'npm test', folder: '', result }] });
 
-export class World {
+export class AttemptWorld {
   /** Where an interruption can come: before each step, which is after the one before it, and in the long ones. */
   readonly moments: string[] = [];
   /** The turns with their reasons, the checks and the reviews that have run to their end. */
@@ -106,8 +106,8 @@ export class World {
     this.#fault = fault;
   }
 
-  static async run(scenario: Scenario, interruption?: Interruption, fault: Fault = {}): Promise<World> {
-    const world = new World(scenario, interruption, fault);
+  static async run(scenario: Scenario, interruption?: Interruption, fault: Fault = {}): Promise<AttemptWorld> {
+    const world = new AttemptWorld(scenario, interruption, fault);
     for (let count = 0; world.result === null; count += 1) {
       if (count > 5) throw new Error('the task does not end');
       await drive(world.#startAttempt(), world.#ports).catch((error: unknown) => {

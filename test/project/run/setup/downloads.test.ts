@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { defaultSetup, type SetupSettings } from '../../../../src/project/settings.ts';
 import { withSharedAccess } from '../../../../src/sandbox/sharing.ts';
-import { World } from '../../../cli/world.ts';
+import { CliWorld } from '../../../cli/world.ts';
 import { sandboxesFor, whyNoSandbox } from '../../../sandbox/support.ts';
 import { job, workflow, writeTree } from '../../support.ts';
 import { npmFiles, packPackage, testOf } from './packages.ts';
@@ -146,7 +146,7 @@ describe.skipIf(reason !== null)('downloads from public hosts', () => {
 
   test('by the own install script work for the doctor, which names the hosts that a new install needs', async () => {
     push({ steps: [], ownScripts: { postinstall: 'orm generate' }, ormScripts: binaryScript });
-    await using world = new World();
+    await using world = new CliWorld();
     const code = await world.run(['doctor', '--repo', pc.origin], { PATH: process.env.PATH });
     const report = world.stdout.join(' ').replaceAll(/\s+/g, ' ');
     expect([code, report]).toEqual([0, expect.stringContaining('a harmless change would be verified')]);
@@ -156,7 +156,7 @@ describe.skipIf(reason !== null)('downloads from public hosts', () => {
 
   test('are repeated if another job has saved the warm checkout meanwhile', async () => {
     push();
-    await using world = new World();
+    await using world = new CliWorld();
     let conflictCount = 0;
     onRequest = () => {
       const [file] = globSync(join(world.home, '**/downloads/*/base.json'));

@@ -6,19 +6,19 @@ import { piecesOfWork } from '../../../../src/view/work.ts';
 import type { Random } from '../../../sim/random.ts';
 import type { StoredPull } from '../forge.ts';
 import { plainSettings, type Settings } from '../settings.ts';
-import { hourMs, inWorld, minuteMs, type Outcome, type World } from '../world.ts';
+import { hourMs, inWorld, minuteMs, type Outcome, type WeekWorld } from '../world.ts';
 
 export type Cost = Readonly<Record<'agents' | 'testRuns' | 'pushes' | 'comments' | 'requests' | 'minutes', number>>;
 
 export class Morning {
-  readonly world: World;
+  readonly world: WeekWorld;
   /** Oldest first. */
   readonly pulls: readonly StoredPull[];
   readonly random: Random;
   readonly #hasRestarts: boolean;
   readonly #before: Cost;
 
-  constructor(world: World, random: Random, hasRestarts: boolean) {
+  constructor(world: WeekWorld, random: Random, hasRestarts: boolean) {
     this.world = world;
     this.pulls = world.forge.openPulls();
     this.random = random;

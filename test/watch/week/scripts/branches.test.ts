@@ -6,7 +6,7 @@ import { afterEach, expect, test, vi } from 'vitest';
 import * as longLived from '../../../../src/forge/pulls/long-lived.ts';
 import * as work from '../../../../src/view/work.ts';
 import { carol, repository, type StoredPull } from '../forge.ts';
-import { minuteMs, type Tampering, type World } from '../world.ts';
+import { minuteMs, type Tampering, type WeekWorld } from '../world.ts';
 import { playScript, runScript, type Script } from './script.ts';
 
 afterEach(() => void vi.restoreAllMocks());
@@ -20,7 +20,7 @@ const answerWith = (method: string, wrong: unknown): Tampering => ({
   },
 });
 
-async function openOwnPull(world: World): Promise<StoredPull> {
+async function openOwnPull(world: WeekWorld): Promise<StoredPull> {
   world.person.file();
   await world.settle();
   return world.forge.openPulls()[0] ?? expect.unreachable();

@@ -5,20 +5,20 @@
 import { expect, test } from 'vitest';
 import { type Fate, sleep } from '../agents.ts';
 import type { StoredPull } from '../forge.ts';
-import type { World } from '../world.ts';
+import type { WeekWorld } from '../world.ts';
 import { changeAnswers } from './faults.ts';
 import { playScript, type Script, until } from './script.ts';
 
-const saidOn = ({ forge }: World, place: number): string =>
+const saidOn = ({ forge }: WeekWorld, place: number): string =>
   forge
     .commentsOn(place)
     .map(({ body }) => body)
     .join('\n');
 
-const countAgents = ({ decisions }: World): number => decisions.filter(({ kind }) => kind === 'task').length;
+const countAgents = ({ decisions }: WeekWorld): number => decisions.filter(({ kind }) => kind === 'task').length;
 
 /** Anna labels #1, and its agent opens #2. */
-async function publish(world: World, fate: Fate = 'passed'): Promise<StoredPull> {
+async function publish(world: WeekWorld, fate: Fate = 'passed'): Promise<StoredPull> {
   world.fates.push(fate);
   world.person.file();
   await world.settle();
@@ -26,14 +26,14 @@ async function publish(world: World, fate: Fate = 'passed'): Promise<StoredPull>
 }
 
 /** Anna asks for a change, and its agent ends like this. */
-async function followUp(world: World, fate: Fate): Promise<void> {
+async function followUp(world: WeekWorld, fate: Fate): Promise<void> {
   world.fates.push(fate);
   world.person.request(2);
   await world.settle();
 }
 
 /** An agent works for 48 s, and takes no notes in the 9 s that follow. */
-async function untilAgentStopsListening(world: World): Promise<void> {
+async function untilAgentStopsListening(world: WeekWorld): Promise<void> {
   const count = countAgents(world);
   await until(world, () => countAgents(world) > count);
   await world.pass(50_000);
@@ -114,8 +114,8 @@ test('words from the page that come too late for the agent hold the merge', () =
   }));
 
 test.each([
-  ['a comment', ({ person }: World) => person.request(2)],
-  ['a review', ({ person }: World, pull: StoredPull) => person.review(pull, 'changes-requested', 'Please add')],
+  ['a comment', ({ person }: WeekWorld) => person.request(2)],
+  ['a review', ({ person }: WeekWorld, pull: StoredPull) => person.review(pull, 'changes-requested', 'Please add')],
 ])('a held draft that a person has repaired becomes ready, after an agent has only answered %s', async (_name, ask) => {
   await playScript(async (world) => {
     const pull = await publish(world, 'failed');

@@ -5,17 +5,17 @@ import { expect, test } from 'vitest';
 import type { TaskView } from '../../../../src/peer/core/step/io.ts';
 import { anna, type StoredPull } from '../forge.ts';
 import { isQueued } from '../rules/limit.ts';
-import type { Tampering, World } from '../world.ts';
+import type { Tampering, WeekWorld } from '../world.ts';
 import { changeAnswers } from './faults.ts';
 import { playScript, runScript, type Script } from './script.ts';
 
-const listStarted = ({ decisions }: World): readonly number[] =>
+const listStarted = ({ decisions }: WeekWorld): readonly number[] =>
   decisions.flatMap(({ kind, number }) => (kind === 'task' ? number : []));
 
-const pullOf = ({ forge }: World, issue: number) =>
+const pullOf = ({ forge }: WeekWorld, issue: number) =>
   forge.openPulls().find((pull) => pull.issue === issue) as StoredPull;
 
-async function label(world: World, ...issues: readonly number[]): Promise<void> {
+async function label(world: WeekWorld, ...issues: readonly number[]): Promise<void> {
   for (const issue of issues) {
     world.person.toggleLabel(issue, 'peer');
     await world.pass(1_000);
@@ -23,12 +23,12 @@ async function label(world: World, ...issues: readonly number[]): Promise<void> 
   await world.settle();
 }
 
-async function merge(world: World, issue: number): Promise<void> {
+async function merge(world: WeekWorld, issue: number): Promise<void> {
   world.person.end(pullOf(world, issue), 'merges');
   await world.settle();
 }
 
-const openIssues = ({ forge }: World, count: number): readonly number[] =>
+const openIssues = ({ forge }: WeekWorld, count: number): readonly number[] =>
   Array.from({ length: count }, () => forge.openIssue(anna));
 
 test.each([null, 2])('the oldest label starts first, with the limit %s', async (maxOpen) => {

@@ -6,7 +6,7 @@ import * as merging from '../../../../src/protocol/merging.ts';
 import * as resultWarnings from '../../../../src/watch/follow-up/plan/merge/result-warnings.ts';
 import type { Fate } from '../agents.ts';
 import type { StoredPull } from '../forge.ts';
-import type { World } from '../world.ts';
+import type { WeekWorld } from '../world.ts';
 import { playScript, runScript, type Script } from './script.ts';
 
 const deeds = {
@@ -20,7 +20,7 @@ const deeds = {
     head.ci = 'failed';
     person.remark(2);
   },
-} satisfies Record<string, (world: World, pull: StoredPull) => unknown>;
+} satisfies Record<string, (world: WeekWorld, pull: StoredPull) => unknown>;
 type Deed = keyof typeof deeds;
 
 const toScript =

@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
 import { Random } from '../../../sim/random.ts';
 import { plainSettings, type Settings } from '../settings.ts';
-import { inWorld, type Outcome, type Tampering, type World } from '../world.ts';
+import { inWorld, type Outcome, type Tampering, type WeekWorld } from '../world.ts';
 
 /** With these dice, agents and CI succeed, nothing lags and nothing conflicts. */
 export class Steady extends Random {
@@ -12,7 +12,7 @@ export class Steady extends Random {
   }
 }
 
-export type Script = (world: World) => Promise<void>;
+export type Script = (world: WeekWorld) => Promise<void>;
 
 /** Plays a story in which only the script makes anything go wrong. */
 export const runScript = (script: Script, settings: Partial<Settings> = {}, tampering?: Tampering): Promise<Outcome> =>
@@ -25,7 +25,7 @@ export async function playScript(...args: Parameters<typeof runScript>): Promise
   return outcome;
 }
 
-export async function until(world: World, isMet: () => boolean): Promise<void> {
+export async function until(world: WeekWorld, isMet: () => boolean): Promise<void> {
   for (let seconds = 0; seconds < 600 && !isMet(); seconds += 1) await world.pass(1_000);
   expect(isMet()).toBe(true);
 }
