@@ -129,6 +129,19 @@ const roomsInOrder: Rule = (source) => {
     .map((target) => `imports ${target}`);
 };
 
+/** The same holds within `src/watch/intake`. The files at its top are its entry points, so no room imports them. */
+const intakeRooms = ['decide', 'read', 'perform', 'poll'].map((room) => `src/watch/intake/${room}`);
+
+const intakeInOrder: Rule = (source) => {
+  const index = intakeRooms.findIndex((room) => isUnder(source.path, [room]));
+  if (index === -1) return [];
+  return source.imports
+    .filter(isOurs)
+    .map((one) => targetOf(source, one))
+    .filter((target) => isUnder(target, ['src/watch/intake']) && !isUnder(target, intakeRooms.slice(0, index + 1)))
+    .map((target) => `imports ${target}`);
+};
+
 /** Which of our folders each folder may import. The first entry that matches a path applies. */
 const layers: readonly (readonly [folder: string, mayImport: readonly string[]])[] = [
   ['src/base', ['src/base']],
@@ -273,6 +286,7 @@ const rules = {
   runsNothing,
   decidesOnly,
   roomsInOrder,
+  intakeInOrder,
   layered,
   libp2pOnlyInTheNetwork,
   forgeNeutral,
@@ -307,6 +321,7 @@ describe('the source', () => {
 
   it('has no two rooms in src/watch that import each other', () => {
     expect(violations(rules.roomsInOrder, sources)).toEqual([]);
+    expect(violations(rules.intakeInOrder, sources)).toEqual([]);
   });
 
   it.each([
@@ -411,6 +426,7 @@ describe('the rules', () => {
     ['runsNothing', 'src/project/read/a.ts', "import { b } from '../run/b.ts';"],
     ['runsNothing', 'src/project/read/a.ts', "import { readFile } from 'node:fs/promises';"],
     ['runsNothing', 'src/project/judge/a.ts', 'const a = await b;'],
+    ['intakeInOrder', 'src/watch/intake/read/a.ts', "import { a } from '../poll/turns.ts';"],
     ['decidesOnly', 'src/watch/intake/decide/a.ts', 'const at = Date.now();'],
     ['decidesOnly', 'src/watch/commands/wish.ts', 'const a = await b;'],
     ['roomsInOrder', 'src/watch/commands/a.ts', "import type { B } from '../tasks/b.ts';"],

@@ -41,7 +41,7 @@ import { maxFollowUps, maxUnattendedRepairs } from '../../src/watch/follow-up/pl
 import { runningCheckTimeoutMs } from '../../src/watch/follow-up/plan/merge/ci.ts';
 import { missingCheckTimeoutMs } from '../../src/watch/follow-up/plan/merge/requirements.ts';
 import { lineCommentDebounceMs, maxCheckFixes, maxRepliesPerThread } from '../../src/watch/follow-up/pull-to-task.ts';
-import { maxTurnsPerPoll } from '../../src/watch/intake/turns.ts';
+import { maxTurnsPerPoll } from '../../src/watch/intake/poll/turns.ts';
 import { activePollIntervalMs, pollIntervalMs } from '../../src/watch/intake/watcher.ts';
 import { maxSchedules } from '../../src/watch/schedule/schedule-poller.ts';
 

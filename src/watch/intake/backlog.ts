@@ -12,11 +12,11 @@ import type { Mesh } from '../mesh/mesh.ts';
 import { roundsOf } from '../mesh/mesh-tasks.ts';
 import { priorityOfLabels } from '../tasks/priority-labels.ts';
 import { latestOf } from '../tasks/rounds.ts';
-import { Performer } from './performer.ts';
-import { listPulls, type Reading, readDecision } from './read-facts.ts';
-import { openSources, type Sources } from './sources.ts';
-import type { SubmitOutcome } from './start-task.ts';
-import { hasQuotaForTurns } from './turns.ts';
+import { Performer } from './perform/performer.ts';
+import type { SubmitOutcome } from './perform/start-task.ts';
+import { hasQuotaForTurns } from './poll/turns.ts';
+import { listPulls, type Reading, readDecision } from './read/read-facts.ts';
+import { openSources, type Sources } from './read/sources.ts';
 
 /**
  * Starts the open issues that have one of the watch's labels, by priority and then oldest label first. The rules are

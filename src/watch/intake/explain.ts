@@ -7,8 +7,8 @@ import { isRestricted, listedLoginsOf, type Watch } from '../../protocol/watch.t
 import type { Explanation } from '../../view/reason.ts';
 import type { Mesh } from '../mesh/mesh.ts';
 import { factsOf } from './decide/facts.ts';
-import { listPulls, readDecision, readPullState } from './read-facts.ts';
-import { openSources } from './sources.ts';
+import { listPulls, readDecision, readPullState } from './read/read-facts.ts';
+import { openSources } from './read/sources.ts';
 
 /**
  * Decides about an issue or a pull request as the poller does, and returns the reason. Changes nothing, so any PC may

@@ -8,8 +8,8 @@ import { type Watch, type WatchKey, watchKeyOf } from '../../protocol/watch.ts';
 import type { Clock } from '../clock.ts';
 import type { Mesh, PolledWatch } from '../mesh/mesh.ts';
 import { PartsTasks } from '../parts/parts-tasks.ts';
-import type { RejectedTrigger, TriggerListener } from './performer.ts';
-import { RepositoryWatcher } from './repository-watcher.ts';
+import type { RejectedTrigger, TriggerListener } from './perform/performer.ts';
+import { RepositoryWatcher } from './poll/repository-watcher.ts';
 
 export const pollIntervalMs = 30_000;
 /** For `activePeriodMs` after activity in a repository, a person is probably there, and waits for the mesh. */

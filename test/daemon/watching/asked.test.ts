@@ -8,7 +8,7 @@ import { assign, cancel, endAttempt, initialState } from '../../../src/protocol/
 import { type CommitId, type PeerId, type TaskKey, wallMs } from '../../../src/protocol/values/ids.ts';
 import type { PullRequestStatus, Watch } from '../../../src/protocol/watch.ts';
 import { isClosedByOwnMerge } from '../../../src/watch/blocked/blocked-issues.ts';
-import { RepositoryWatcher } from '../../../src/watch/intake/repository-watcher.ts';
+import { RepositoryWatcher } from '../../../src/watch/intake/poll/repository-watcher.ts';
 import { CliWorld } from '../../cli/world.ts';
 import { name, Setup } from '../../forge/github/setup.ts';
 import { pollingForge } from '../../forge/polling.ts';

@@ -8,7 +8,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { connectMesh } from '../../../src/daemon/watching/connect-mesh.ts';
 import { type TaskKey, wallMs } from '../../../src/protocol/values/ids.ts';
 import { submitBacklog } from '../../../src/watch/intake/backlog.ts';
-import { RepositoryWatcher } from '../../../src/watch/intake/repository-watcher.ts';
+import { RepositoryWatcher } from '../../../src/watch/intake/poll/repository-watcher.ts';
 import { CliWorld } from '../../cli/world.ts';
 import { pollingForge } from '../../forge/polling.ts';
 import { type FakeGitHub, startFakeGitHub } from '../../support/fake-github/server.ts';

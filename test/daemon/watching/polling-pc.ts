@@ -7,7 +7,7 @@ import { assign, endAttempt, initialState } from '../../../src/protocol/state.ts
 import { type CommitId, wallMs } from '../../../src/protocol/values/ids.ts';
 import { issueKey } from '../../../src/protocol/values/task-key.ts';
 import { type Watch, watchKeyOf } from '../../../src/protocol/watch.ts';
-import { RepositoryWatcher } from '../../../src/watch/intake/repository-watcher.ts';
+import { RepositoryWatcher } from '../../../src/watch/intake/poll/repository-watcher.ts';
 import { ProgressComments } from '../../../src/watch/report/progress-comments.ts';
 import { CliWorld } from '../../cli/world.ts';
 import { name, Setup } from '../../forge/github/setup.ts';

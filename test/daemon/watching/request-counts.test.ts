@@ -6,7 +6,7 @@
  */
 import { expect, test } from 'vitest';
 import { assign, endAttempt, initialState } from '../../../src/protocol/state.ts';
-import { maxTurnsPerPoll } from '../../../src/watch/intake/turns.ts';
+import { maxTurnsPerPoll } from '../../../src/watch/intake/poll/turns.ts';
 import { alpha } from '../../peer/control/fake-service.ts';
 import { watchedMesh } from './polling-pc.ts';
 

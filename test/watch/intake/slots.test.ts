@@ -6,7 +6,7 @@ import { storedReasons } from '../../../src/protocol/task-end.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { issueKey, pullKey } from '../../../src/protocol/values/task-key.ts';
 import { type PullRequestStatus, watchKeyOf } from '../../../src/protocol/watch.ts';
-import { listTakenSlots } from '../../../src/watch/intake/slots.ts';
+import { listTakenSlots } from '../../../src/watch/intake/read/slots.ts';
 import { beta, makeView } from '../../peer/control/fake-service.ts';
 
 const repository = { type: 'github', owner: 'acme', name: 'widgets' } as const;

@@ -20,7 +20,7 @@ import { type CommitId, type RunId, wallMs } from '../../../src/protocol/values/
 import { parseIssueKey } from '../../../src/protocol/values/task-key.ts';
 import type { Watch } from '../../../src/protocol/watch.ts';
 import { piecesOfWork, type Work } from '../../../src/view/work.ts';
-import { RepositoryWatcher } from '../../../src/watch/intake/repository-watcher.ts';
+import { RepositoryWatcher } from '../../../src/watch/intake/poll/repository-watcher.ts';
 import type { Mesh } from '../../../src/watch/mesh/mesh.ts';
 import { ProgressComments } from '../../../src/watch/report/progress-comments.ts';
 import { CliWorld } from '../../cli/world.ts';

@@ -52,7 +52,7 @@ export interface Facts extends Lookups {
   readonly rounds: readonly IssueRound[];
 }
 
-/** See `intake/slots.ts`. */
+/** See `intake/read/slots.ts`. */
 export interface Slots {
   readonly taken: number;
   readonly maxOpen: number;
@@ -84,7 +84,7 @@ export interface PullFacts extends Facts {
   readonly own: Pick<TrackedPull, 'needsPerson'> | null;
 }
 
-/** Why the mesh does not do what a command says. `intake/answer-text.ts` has the words. */
+/** Why the mesh does not do what a command says. `intake/perform/answer-text.ts` has the words. */
 export type Answer =
   | { readonly type: 'unclear' | 'no-plan' | 'missed' | 'at-work' | 'was-closed' | 'parts-run' | 'words-for-parts' }
   | { readonly type: 'missed-correction' | 'below-mail' | 'label-removed' | 'merge-fork' | 'merge-own-checks' }

@@ -6,24 +6,24 @@
  * An event only says which issue to look at. The first decision is made from the feeds' copy of the timeline, and costs
  * no request. If it has something to do, the comments are read from the forge, and only a second decision is carried out.
  */
-import { isTransient } from '../../base/retry.ts';
-import { ForgeError, nullIfInaccessible, nullIfNotFound } from '../../forge/errors.ts';
-import { isSameRepository } from '../../forge/names.ts';
-import { isBlockedComment, progressMarker } from '../../forge/text/marker.ts';
-import type { Comment } from '../../forge/tracker.ts';
-import type { WallMs } from '../../protocol/values/ids.ts';
-import { issueKey, pullKeyPrefix } from '../../protocol/values/task-key.ts';
-import { hasLabel, mergeLabelOf } from '../../protocol/watch.ts';
-import type { Reason } from '../../view/reason.ts';
-import { feedStartOf, maxCommandAgeMs } from '../commands/horizon.ts';
-import type { ExpiredPull, TrackedPull } from '../follow-up/tracked-pull.ts';
-import { findLabelTime, listLabelledIssues } from '../labelled-issues.ts';
-import { isFull, listIssuesWithOpenTask, roundsOf } from '../mesh/mesh-tasks.ts';
-import { type Action, hasFreeSlot } from './decide/facts.ts';
-import { IssuePriorities } from './issue-priorities.ts';
-import type { Performer } from './performer.ts';
-import { findExpiry, listPulls, type MeshPulls, readDecision, readMeshFacts, readSlots } from './read-facts.ts';
-import type { Sources } from './sources.ts';
+import { isTransient } from '../../../base/retry.ts';
+import { ForgeError, nullIfInaccessible, nullIfNotFound } from '../../../forge/errors.ts';
+import { isSameRepository } from '../../../forge/names.ts';
+import { isBlockedComment, progressMarker } from '../../../forge/text/marker.ts';
+import type { Comment } from '../../../forge/tracker.ts';
+import type { WallMs } from '../../../protocol/values/ids.ts';
+import { issueKey, pullKeyPrefix } from '../../../protocol/values/task-key.ts';
+import { hasLabel, mergeLabelOf } from '../../../protocol/watch.ts';
+import type { Reason } from '../../../view/reason.ts';
+import { feedStartOf, maxCommandAgeMs } from '../../commands/horizon.ts';
+import type { ExpiredPull, TrackedPull } from '../../follow-up/tracked-pull.ts';
+import { findLabelTime, listLabelledIssues } from '../../labelled-issues.ts';
+import { isFull, listIssuesWithOpenTask, roundsOf } from '../../mesh/mesh-tasks.ts';
+import { type Action, hasFreeSlot } from '../decide/facts.ts';
+import type { Performer } from '../perform/performer.ts';
+import { IssuePriorities } from '../read/issue-priorities.ts';
+import { findExpiry, listPulls, type MeshPulls, readDecision, readMeshFacts, readSlots } from '../read/read-facts.ts';
+import type { Sources } from '../read/sources.ts';
 import { hasQuotaForTurns, maxTurnsPerPoll } from './turns.ts';
 
 const dayMs = 24 * 3_600_000;

@@ -1,21 +1,21 @@
 /** Reads what the deciders need to know about an issue or a pull request. The async functions throw ForgeError. */
-import { nullIfNotFound } from '../../forge/errors.ts';
-import type { Pull } from '../../forge/reviews.ts';
-import { isByMesh } from '../../forge/text/replies.ts';
-import { issueKey, pullKeyPrefix } from '../../protocol/values/task-key.ts';
-import { isClosedByOwnMerge } from '../blocked/blocked-issues.ts';
-import { findBotAuthor } from '../commands/access/bots.ts';
-import { restrictedUntil } from '../commands/access/restriction.ts';
-import { afterExpiry } from '../commands/horizon.ts';
-import type { ReadContext } from '../commands/read-timeline.ts';
-import type { Timeline } from '../commands/timeline.ts';
-import { findPushObstacle } from '../follow-up/open-pull.ts';
-import type { ExpiredPull, TrackedPull } from '../follow-up/tracked-pull.ts';
-import { isFull, lookupOf, roundsOf } from '../mesh/mesh-tasks.ts';
-import { findOpenQuestion, type IssueRound, latestOf } from '../tasks/rounds.ts';
-import { type Decision, isQuery, type Lookups, type PullState, type Query, type Slots } from './decide/facts.ts';
-import { decideIssue } from './decide/issue.ts';
-import { decidePull } from './decide/pull.ts';
+import { nullIfNotFound } from '../../../forge/errors.ts';
+import type { Pull } from '../../../forge/reviews.ts';
+import { isByMesh } from '../../../forge/text/replies.ts';
+import { issueKey, pullKeyPrefix } from '../../../protocol/values/task-key.ts';
+import { isClosedByOwnMerge } from '../../blocked/blocked-issues.ts';
+import { findBotAuthor } from '../../commands/access/bots.ts';
+import { restrictedUntil } from '../../commands/access/restriction.ts';
+import { afterExpiry } from '../../commands/horizon.ts';
+import type { ReadContext } from '../../commands/read-timeline.ts';
+import type { Timeline } from '../../commands/timeline.ts';
+import { findPushObstacle } from '../../follow-up/open-pull.ts';
+import type { ExpiredPull, TrackedPull } from '../../follow-up/tracked-pull.ts';
+import { isFull, lookupOf, roundsOf } from '../../mesh/mesh-tasks.ts';
+import { findOpenQuestion, type IssueRound, latestOf } from '../../tasks/rounds.ts';
+import { type Decision, isQuery, type Lookups, type PullState, type Query, type Slots } from '../decide/facts.ts';
+import { decideIssue } from '../decide/issue.ts';
+import { decidePull } from '../decide/pull.ts';
 import { listTakenSlots } from './slots.ts';
 import type { Sources } from './sources.ts';
 

@@ -1,13 +1,13 @@
-import { MeshComments } from '../../forge/comments.ts';
-import { nullIfNotFound } from '../../forge/errors.ts';
-import { markerPrefix, onceMarker, onceMarkerPrefix } from '../../forge/text/marker.ts';
-import { issueKey } from '../../protocol/values/task-key.ts';
-import { formatBothTimes, formatSkew } from '../../view/text/clock-text.ts';
-import { type Command, keyOf } from '../commands/command.ts';
-import { Histories } from '../commands/histories.ts';
-import { feedStartOf } from '../commands/horizon.ts';
-import { roundsOf } from '../mesh/mesh-tasks.ts';
-import type { Sources } from './sources.ts';
+import { MeshComments } from '../../../forge/comments.ts';
+import { nullIfNotFound } from '../../../forge/errors.ts';
+import { markerPrefix, onceMarker, onceMarkerPrefix } from '../../../forge/text/marker.ts';
+import { issueKey } from '../../../protocol/values/task-key.ts';
+import { formatBothTimes, formatSkew } from '../../../view/text/clock-text.ts';
+import { type Command, keyOf } from '../../commands/command.ts';
+import { Histories } from '../../commands/histories.ts';
+import { feedStartOf } from '../../commands/horizon.ts';
+import { roundsOf } from '../../mesh/mesh-tasks.ts';
+import type { Sources } from '../read/sources.ts';
 
 /** The last poll of the repository may have been this long before a PC found that nobody polls. */
 const lastPollAgeMs = 60_000;

@@ -1,5 +1,5 @@
 /** Limits the work for new labels, so that hundreds of them leave time and quota for stops, replies and merges. */
-import type { ForgeServer } from '../../forge/server.ts';
+import type { ForgeServer } from '../../../forge/server.ts';
 
 /** Starting or queueing an issue takes about ten requests. */
 export const maxTurnsPerPoll = 20;

@@ -1,12 +1,12 @@
-import { nullIfNotFound } from '../../forge/errors.ts';
-import type { TaskKey, WallMs } from '../../protocol/values/ids.ts';
-import type { Priority } from '../../protocol/values/names.ts';
-import { formatTaskKey, issueKey } from '../../protocol/values/task-key.ts';
-import type { Mesh } from '../mesh/mesh.ts';
-import { listIssuesWithOpenTask, lookupOf } from '../mesh/mesh-tasks.ts';
-import { findTaskToPrioritize } from '../tasks/priority.ts';
-import { priorityOfLabel, priorityOfLabels } from '../tasks/priority-labels.ts';
-import type { Sources } from './sources.ts';
+import { nullIfNotFound } from '../../../forge/errors.ts';
+import type { TaskKey, WallMs } from '../../../protocol/values/ids.ts';
+import type { Priority } from '../../../protocol/values/names.ts';
+import { formatTaskKey, issueKey } from '../../../protocol/values/task-key.ts';
+import type { Mesh } from '../../mesh/mesh.ts';
+import { listIssuesWithOpenTask, lookupOf } from '../../mesh/mesh-tasks.ts';
+import { findTaskToPrioritize } from '../../tasks/priority.ts';
+import { priorityOfLabel, priorityOfLabels } from '../../tasks/priority-labels.ts';
+import type { Sources } from '../read/sources.ts';
 
 /** Gives an open task a new priority when somebody adds or removes a priority label on its issue. */
 export class PriorityLabelChanges {

@@ -1,15 +1,15 @@
 /** Finds the work that counts against a watch's `maxOpen`. This file is pure. */
 
-import type { RepositoryName } from '../../forge/names.ts';
-import { orderOf } from '../../protocol/parts/orders.ts';
-import { isTerminal } from '../../protocol/state.ts';
-import { existingBranchOf } from '../../protocol/task/source.ts';
-import { questionOf } from '../../protocol/task-end.ts';
-import type { TaskKey } from '../../protocol/values/ids.ts';
-import { issueKey, parseIssueKey } from '../../protocol/values/task-key.ts';
-import { watchKeyOf } from '../../protocol/watch.ts';
-import { listMeshPulls } from '../follow-up/find-tasks.ts';
-import { findLatestTask, type KnownTask, type TaskLookup } from '../tasks/known-task.ts';
+import type { RepositoryName } from '../../../forge/names.ts';
+import { orderOf } from '../../../protocol/parts/orders.ts';
+import { isTerminal } from '../../../protocol/state.ts';
+import { existingBranchOf } from '../../../protocol/task/source.ts';
+import { questionOf } from '../../../protocol/task-end.ts';
+import type { TaskKey } from '../../../protocol/values/ids.ts';
+import { issueKey, parseIssueKey } from '../../../protocol/values/task-key.ts';
+import { watchKeyOf } from '../../../protocol/watch.ts';
+import { listMeshPulls } from '../../follow-up/find-tasks.ts';
+import { findLatestTask, type KnownTask, type TaskLookup } from '../../tasks/known-task.ts';
 
 /**
  * Returns the keys of the work that holds a slot. An issue holds at most one, with all its rounds, follow-ups and parts.

@@ -1,31 +1,31 @@
 /** Gives an issue's open request to `replies/`, and starts the work from nothing if it says so. */
 
-import { isTransient } from '../../base/retry.ts';
-import { ForgeError } from '../../forge/errors.ts';
-import { conversationOf } from '../../protocol/task/conversation.ts';
-import { draftSchema, withEarlierWork } from '../../protocol/task/draft.ts';
-import type { Trigger } from '../../protocol/task/source.ts';
-import { interruptionOf } from '../../protocol/task-end.ts';
-import type { TaskId } from '../../protocol/values/ids.ts';
-import { Priorities } from '../../protocol/values/names.ts';
-import { issueKey } from '../../protocol/values/task-key.ts';
-import { findLastModelChoice, toTrigger } from '../commands/command.ts';
-import { contentFromIssue } from '../conversation/content.ts';
-import { passagesWithNotes } from '../conversation/history.ts';
-import { fetchIssue, toLabels } from '../conversation/read/read-issue.ts';
-import type { TaskContent } from '../mesh/mesh.ts';
-import { lookupOf, submitTask } from '../mesh/mesh-tasks.ts';
-import type { PreparedTask } from '../parts/parts-tasks.ts';
-import type { ReplyRefusal } from '../replies/refusals.ts';
-import { formatReplyRefusal } from '../replies/refusals.ts';
-import type { ReplyOutcome } from '../replies/replies.ts';
-import { admitsRequestsOf } from '../replies/replies.ts';
-import { replyFromIssue } from '../replies/reply.ts';
-import { needsPlan } from '../tasks/issue-rounds.ts';
-import type { KnownTask } from '../tasks/known-task.ts';
-import { findLatestTask } from '../tasks/known-task.ts';
-import type { StartRequest } from './decide/facts.ts';
-import type { Sources } from './sources.ts';
+import { isTransient } from '../../../base/retry.ts';
+import { ForgeError } from '../../../forge/errors.ts';
+import { conversationOf } from '../../../protocol/task/conversation.ts';
+import { draftSchema, withEarlierWork } from '../../../protocol/task/draft.ts';
+import type { Trigger } from '../../../protocol/task/source.ts';
+import { interruptionOf } from '../../../protocol/task-end.ts';
+import type { TaskId } from '../../../protocol/values/ids.ts';
+import { Priorities } from '../../../protocol/values/names.ts';
+import { issueKey } from '../../../protocol/values/task-key.ts';
+import { findLastModelChoice, toTrigger } from '../../commands/command.ts';
+import { contentFromIssue } from '../../conversation/content.ts';
+import { passagesWithNotes } from '../../conversation/history.ts';
+import { fetchIssue, toLabels } from '../../conversation/read/read-issue.ts';
+import type { TaskContent } from '../../mesh/mesh.ts';
+import { lookupOf, submitTask } from '../../mesh/mesh-tasks.ts';
+import type { PreparedTask } from '../../parts/parts-tasks.ts';
+import type { ReplyRefusal } from '../../replies/refusals.ts';
+import { formatReplyRefusal } from '../../replies/refusals.ts';
+import type { ReplyOutcome } from '../../replies/replies.ts';
+import { admitsRequestsOf } from '../../replies/replies.ts';
+import { replyFromIssue } from '../../replies/reply.ts';
+import { needsPlan } from '../../tasks/issue-rounds.ts';
+import type { KnownTask } from '../../tasks/known-task.ts';
+import { findLatestTask } from '../../tasks/known-task.ts';
+import type { StartRequest } from '../decide/facts.ts';
+import type { Sources } from '../read/sources.ts';
 
 /** The submitted task, or the reason for the refusal. If `isFull`, a retry can succeed once other tasks have ended. */
 export type SubmitOutcome = { readonly task: TaskId } | { readonly refused: string; readonly isFull?: boolean };

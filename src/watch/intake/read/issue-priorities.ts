@@ -1,6 +1,6 @@
-import { type Priority, priorityRank } from '../../protocol/values/names.ts';
-import { listLabelledIssues } from '../labelled-issues.ts';
-import { priorityOfLabels } from '../tasks/priority-labels.ts';
+import { type Priority, priorityRank } from '../../../protocol/values/names.ts';
+import { listLabelledIssues } from '../../labelled-issues.ts';
+import { priorityOfLabels } from '../../tasks/priority-labels.ts';
 import type { Sources } from './sources.ts';
 
 /** Caches the priorities of the issues that wait for a slot. A priority label may be older than the feeds. */

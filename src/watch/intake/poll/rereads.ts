@@ -1,7 +1,7 @@
-import type { RepositoryName } from '../../forge/names.ts';
-import type { Comment } from '../../forge/tracker.ts';
-import type { Mesh } from '../mesh/mesh.ts';
-import { listIssuesWithOpenTask } from '../mesh/mesh-tasks.ts';
+import type { RepositoryName } from '../../../forge/names.ts';
+import type { Comment } from '../../../forge/tracker.ts';
+import type { Mesh } from '../../mesh/mesh.ts';
+import { listIssuesWithOpenTask } from '../../mesh/mesh-tasks.ts';
 import { maxTurnsPerPoll } from './turns.ts';
 
 /**

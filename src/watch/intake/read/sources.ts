@@ -1,18 +1,18 @@
-import type { ForgeRepository } from '../../forge/server.ts';
-import type { WallMs } from '../../protocol/values/ids.ts';
-import type { Watch } from '../../protocol/watch.ts';
-import { Blockers } from '../blocked/blocked-issues.ts';
-import { withOwnAccounts } from '../commands/access/restriction.ts';
-import { type Writers, writersOf } from '../commands/access/writers.ts';
-import { Histories } from '../commands/histories.ts';
-import { findHorizon, type Horizon } from '../commands/horizon.ts';
-import { TimelineReader } from '../commands/read-timeline.ts';
-import { PullTasks } from '../follow-up/pull-tasks.ts';
-import type { Mesh } from '../mesh/mesh.ts';
-import { isSpecialty, roundsOf } from '../mesh/mesh-tasks.ts';
-import { Families, trustOf } from '../parts/families.ts';
-import { PartsTasks } from '../parts/parts-tasks.ts';
-import { Replies } from '../replies/replies.ts';
+import type { ForgeRepository } from '../../../forge/server.ts';
+import type { WallMs } from '../../../protocol/values/ids.ts';
+import type { Watch } from '../../../protocol/watch.ts';
+import { Blockers } from '../../blocked/blocked-issues.ts';
+import { withOwnAccounts } from '../../commands/access/restriction.ts';
+import { type Writers, writersOf } from '../../commands/access/writers.ts';
+import { Histories } from '../../commands/histories.ts';
+import { findHorizon, type Horizon } from '../../commands/horizon.ts';
+import { TimelineReader } from '../../commands/read-timeline.ts';
+import { PullTasks } from '../../follow-up/pull-tasks.ts';
+import type { Mesh } from '../../mesh/mesh.ts';
+import { isSpecialty, roundsOf } from '../../mesh/mesh-tasks.ts';
+import { Families, trustOf } from '../../parts/families.ts';
+import { PartsTasks } from '../../parts/parts-tasks.ts';
+import { Replies } from '../../replies/replies.ts';
 
 /** All that the decisions about one watched repository are read from. Each part may keep a cache, and nothing else. */
 export interface Sources {
