@@ -336,12 +336,10 @@ async function checkPeer(client: ControlClient): Promise<Finding | readonly Find
   if (!(await client.isPeerRunning())) return warningFinding('not running: start it with `peer start`');
   const { name, peers, refused, problems } = await client.peers();
   const localPeer = peers.find(({ self }) => self);
-  const isTrouble = localPeer?.unavailable && localPeer.unavailable.why.code !== 'off-hours';
-  const unavailableReason = isTrouble ? unavailableText(localPeer, Date.now()) : null;
+  const toFinding = localPeer?.unavailable?.why.code === 'off-hours' ? goodFinding : warningFinding;
+  const unavailableReason = localPeer?.unavailable ? unavailableText(localPeer, Date.now()) : null;
   const findings = [
-    ...(unavailableReason === null
-      ? []
-      : [warningFinding(sanitizeLine(`${name} takes no work: ${unavailableReason}`))]),
+    ...(unavailableReason === null ? [] : [toFinding(sanitizeLine(`${name} takes no work: ${unavailableReason}`))]),
     ...refused.map(({ reason }) => badFinding(sanitizeLine(reason))),
     ...problems
       .filter(({ type }) => !problemsWithOwnRow.includes(type))

@@ -12,6 +12,7 @@ import { messageTitles, type ReportRow, withoutRepeatedLabels } from '../view/re
 import type { PullJson, TaskJson } from '../view/task-json.ts';
 import { describeProposal, findEndedPart, steeringHint } from '../view/text/parts-text.ts';
 import { needsPermission, permissionHint } from '../view/text/permission-text.ts';
+import { adviseOnWait } from '../view/text/placement/wait-reason.ts';
 import { placeInLineText } from '../view/text/review-text.ts';
 import { isUpForReview } from '../view/text/status-label.ts';
 import { isEnded, type PeerNameLookup, pullStateOrUnknownText, stepStatusWord } from '../view/text/task-text.ts';
@@ -33,6 +34,7 @@ export function WorkPage({ work, parent, nameOf }: { work: Work; parent: Work | 
   const [description, setDescription] = useState<Description>();
   // The checks below have the verdict, and the button has the number.
   const stateLine = isUpForReview(work) && pull ? describeWait(work, pull) : stateLineOf(work, nameOf);
+  const waitAdvice = adviseOnWait(current.waiting, current.id.slice(0, 8));
   return (
     <>
       <h2 tabIndex={-1}>
@@ -56,6 +58,11 @@ export function WorkPage({ work, parent, nameOf }: { work: Work; parent: Work | 
         </p>
       )}
       <p class={status === 'working' ? 'clipped' : ''}>{!isAsking && <Line text={stateLine} />}</p>
+      {waitAdvice && (
+        <p>
+          <Line text={waitAdvice} />
+        </p>
+      )}
       {work.parts && <PartList parent={work} nameOf={nameOf} />}
       {needsPermission(current) && (
         <p>

@@ -88,7 +88,7 @@ test.skipIf(lacksGitea)('twelve issues get through a night with an outage and a 
   expect(tasks.flatMap(({ attempts }) => attempts.map(({ outcome }) => outcome))).not.toContain('failed');
   const { stdout } = await peer.cli(['status']);
   expect(stdout).toMatch(/weekly limit: 50% left.*\n.*weekly opus limit: 0% left/);
-  expect(stdout).toMatch(/usage limit for opus \(until .*`peer retry \w+ --model sonnet`/);
+  expect(stdout).toMatch(/its opus limit \(until .*`peer retry \w+ --model sonnet`/);
 
   const begun = tasks.find(({ attempts }) => attempts.some(({ why }) => why?.code === 'model-limit'));
   const issue = Number(begun?.key.split('#')[1]);

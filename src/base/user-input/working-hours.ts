@@ -7,23 +7,33 @@ export interface DailyHours {
 const dayMinutes = 24 * 60;
 const timePattern = /^(\d{1,2})(?:[:.]([0-5]\d))?\s*(?:([ap])\.?m\.?)?$/i;
 
-/** Parses `22:00-07:00`, `22-7` or `10pm to 7am`, with any dash. Returns null for other text, and for an empty range. */
+/** Parses `22:00-07:00`, `22-7` or `10pm to 7am`, with any dash. Returns null for other text, and for an empty or ambiguous range. */
 export function parseWorkingHours(text: string): DailyHours | null {
   const times = text.split(/[\p{Pd}\u2212]|\bto\b/iu).map((part) => parseTime(part.trim()));
   const [start, end] = times;
   // `9-5pm` and `1-5pm` would need different guesses.
   if (times.length !== 2 || !start || !end || start.hasSuffix !== end.hasSuffix) return null;
+  // `9-5` probably means office hours, and not 20 hours.
+  if (start.mayBePm && end.mayBePm && end.minute < start.minute) return null;
   if (start.minute % dayMinutes === end.minute || start.minute === end.minute) return null;
   return { startMinute: start.minute % dayMinutes, endMinute: end.minute };
 }
 
-function parseTime(text: string): { readonly minute: number; readonly hasSuffix: boolean } | null {
+interface TimeOfDay {
+  readonly minute: number;
+  readonly hasSuffix: boolean;
+  readonly mayBePm: boolean;
+}
+
+function parseTime(text: string): TimeOfDay | null {
   const [, hourText, minuteText = '0', suffix] = timePattern.exec(text) ?? [];
   const hour = Number(hourText);
   if (hourText === undefined || (suffix !== undefined && (hour < 1 || hour > 12))) return null;
   const hourOfDay = suffix === undefined ? hour : (hour % 12) + (suffix.toLowerCase() === 'p' ? 12 : 0);
   const minute = hourOfDay * 60 + Number(minuteText);
-  return minute > dayMinutes ? null : { minute, hasSuffix: suffix !== undefined };
+  const hasSuffix = suffix !== undefined;
+  const mayBePm = !hasSuffix && hour <= 12 && !hourText.startsWith('0');
+  return minute > dayMinutes ? null : { minute, hasSuffix, mayBePm };
 }
 
 /**

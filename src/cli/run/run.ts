@@ -72,12 +72,12 @@ export async function run(context: Context, flags: RunFlags, loadStartFlags: () 
 
 /** The user waits at this PC, so the working hours of its running peer do not apply to the command's tasks. */
 function ignoreHours(client: ControlClient): FollowGuard {
-  const exemptIds = new Set<string>();
+  const seenIds = new Set<string>();
   return async ({ id, waiting }) => {
-    const isOffHours = waiting?.type === 'declined' && waiting.declined.some(({ why }) => why.code === 'off-hours');
-    if (!isOffHours || exemptIds.has(id)) return;
-    exemptIds.add(id);
-    await client.call('ignoreHours', { id });
+    if (seenIds.has(id) && waiting === null) return;
+    seenIds.add(id);
+    // An older peer has no such route, and never this cause.
+    if ((await fetchUnavailableCause(client))?.code === 'off-hours') await client.call('ignoreHours', { id });
   };
 }
 

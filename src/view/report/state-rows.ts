@@ -69,7 +69,7 @@ export function listStateRows(
     ...state('why', explainPlacement(task, nameOf)),
     ...state('saved', checkpointsText(task, nowMs)),
     ...(result ? [] : cost),
-    ...state('model', modelsText([task]) ?? task.model ?? null),
+    ...state('model', modelsText([task]) ?? (task.model === undefined ? null : `${task.model} (requested)`)),
     ...state(
       'warning',
       mayRunTwice(task) && !hasLostMajority(task) && 'a disconnected PC may also be working on this task',

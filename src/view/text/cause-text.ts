@@ -177,7 +177,7 @@ function describeCause(
     case 'usage-limit':
       return { summary: `${name} ${has} reached a usage limit`, detail: cause.said };
     case 'model-limit':
-      return { summary: `${name} ${has} reached the usage limit for ${cause.family}`, detail: cause.said };
+      return { summary: `${name} ${has} reached ${their} ${cause.family} limit`, detail: cause.said };
     case 'no-model':
       return { summary: `${name} ${does} not offer the model ${cause.model}` };
     case 'off-hours':

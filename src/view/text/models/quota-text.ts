@@ -13,7 +13,7 @@ export interface QuotaWindowText {
 /** What is left of one agent's subscription. */
 export interface QuotaText {
   readonly agent: string;
-  /** The age of the oldest window's reading, as in `as of 12m ago`. */
+  /** The age of the oldest window's reading, as in `as of 12 min ago`. */
   readonly age: string;
   readonly windows: readonly QuotaWindowText[];
 }
