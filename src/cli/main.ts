@@ -224,7 +224,13 @@ function findUnknownCommand([firstArg, secondArg]: readonly string[]): string | 
   return isCommand(name) ? null : name;
 }
 
+/** The README shows these npm scripts, which the installed package lacks. */
+const cloneOnlyScripts = ['demo', 'simulate'];
+
 function unknownCommandError(name: string): CliError {
+  if (cloneOnlyScripts.includes(name)) {
+    return usageError(`unknown command '${name}': run \`npm run ${name}\` in a clone of issue-mesh`);
+  }
   const closestCommand =
     (Object.hasOwn(suggestedCommands, name) && suggestedCommands[name]) || findClosestWord(name, Object.keys(commands));
   const suggestion = closestCommand === null ? '' : ` (Did you mean ${closestCommand}?)`;

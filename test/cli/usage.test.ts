@@ -22,6 +22,8 @@ describe('a usage error is one line with the fix, and exit code 2', () => {
   it.each<readonly [string, RegExp]>([
     ['foo', /^peer: unknown command 'foo': see `peer --help`$/],
     ['bogus', /^peer: unknown command 'bogus': see `peer --help`$/],
+    ['demo', /^peer: unknown command 'demo': run `npm run demo` in a clone of issue-mesh$/],
+    ['simulate --peers 5', /run `npm run simulate` in a clone/],
     ['foo --help', /unknown command 'foo'/],
     ['foo -h --json', /unknown command 'foo'/],
     ['help foo', /unknown command 'foo'/],

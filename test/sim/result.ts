@@ -1,5 +1,6 @@
 /** The options and results of a seeded run: the simulator's interface for its tools and tests. */
 
+import type { Cause } from '../../src/protocol/causes.ts';
 import { releases } from '../support/programs/releases.ts';
 
 export const Profiles = [
@@ -94,6 +95,7 @@ export interface AuctionAnswer {
   readonly atMs: number;
   /** Null if the peer has declined. */
   readonly score: number | null;
+  readonly declineCause?: Cause;
 }
 
 /** The time in which a peer believed that it led. */

@@ -1,5 +1,6 @@
-/** Tells what has happened to one task of a run: the bids, the lease, and if possible a failover. */
-import { limitList } from '../../../src/base/console-text.ts';
+/** Tells what has happened to one task of a run: the lease, the bids, and if possible a failover. */
+import { formatLocalTime, limitList } from '../../../src/base/console-text.ts';
+import { causeText } from '../../../src/view/text/cause-text.ts';
 import type { AttemptSpan, RunResult, TaskHistory } from '../../../test/sim/result.ts';
 import { clock } from './format.ts';
 
@@ -13,8 +14,8 @@ const faultTexts: Readonly<Record<string, string>> = {
 };
 const maxListedPeers = 5;
 const maxAuctionMs = 5_000;
-/** A leader that gives up sooner after a fault has seen the connection close, and has missed no heartbeat. */
-const minSilenceMs = 2_000;
+/** A longer failover has met a second fault, or has waited for a free PC. */
+const maxPlainFailoverMs = 6_000;
 
 /** Returns no lines if no task of the run has a short story. */
 export function storyLines(result: RunResult): readonly string[] {
@@ -39,20 +40,32 @@ export function storyLines(result: RunResult): readonly string[] {
 }
 
 function listMoments(attempt: AttemptSpan, last: AttemptSpan | undefined, result: RunResult): readonly Moment[] {
-  const { worker, startedMs, isResumed, answers = [] } = attempt;
+  const { worker, startedMs, isResumed } = attempt;
   const calledMs = callTimeOf(attempt);
   const specialtiesOf = (peer: string) => result.pcs.find(({ name }) => name === peer)?.specialties.join(', ');
   const bidders = listBidders(attempt).map((peer) => `${peer} (${specialtiesOf(peer)})`);
-  const decliners = answers.flatMap(({ peer, score }) => (score === null ? peer : []));
   const fault = last && findFault(last, calledMs, result);
   const start = last === undefined ? 'gets the task, and starts its agent' : 'gets the task next';
   return [
     ...(fault ? [[fault.fromMs, `${last.worker} ${faultTexts[fault.kind]}`] as const] : []),
     ...(last ? [[calledMs, `the leader gives up on ${last.worker}: ${last.lapseReason}`] as const] : []),
-    [calledMs, `bids, best first: ${listPeers(bidders)}`],
-    ...(decliners.length > 0 ? [[calledMs, `declines: ${listPeers(decliners)}`] as const] : []),
+    // Peers already bid during the vote. The bids stand beside the assignment that they explain.
+    [startedMs, `bids, best first: ${listPeers(bidders)}`],
+    ...listDeclines(attempt).map((text): Moment => [startedMs, text]),
     [startedMs, `${worker} ${start}${isResumed ? ', and continues the saved work' : ''}`],
   ];
+}
+
+/** Returns one line for each reason. */
+function listDeclines({ answers = [] }: AttemptSpan): readonly string[] {
+  const declines = answers.flatMap(({ peer, declineCause: cause }) => (cause ? { peer, cause } : []));
+  const groups = Map.groupBy(declines, ({ cause }) => causeText(cause, null, formatLocalTime));
+  return [...groups.values()].flatMap(([first, ...others]) => {
+    if (first === undefined) return [];
+    const isSingular = others.length === 0;
+    const names = listPeers([first, ...others].map(({ peer }) => peer));
+    return `${names} ${isSingular ? 'declines' : 'decline'}: ${causeText(first.cause, null, formatLocalTime, isSingular)}`;
+  });
 }
 
 const callTimeOf = ({ answers = [] }: AttemptSpan): number => Math.min(...answers.map(({ atMs }) => atMs));
@@ -87,7 +100,7 @@ function interestOf({ attempts, leaders, specialty }: TaskHistory, result: RunRe
   const fault = first && second && findFault(first, callTimeOf(second), result);
   const qualities = [
     fault !== undefined,
-    fault && second && callTimeOf(second) - fault.fromMs >= minSilenceMs,
+    fault && second && second.startedMs - fault.fromMs <= maxPlainFailoverMs,
     specialty !== 'general' &&
       result.pcs.some((pc) => pc.name === first?.worker && pc.specialties.includes(specialty ?? '')),
     leaders.every(({ peer }) => peer !== first?.worker),

@@ -59,7 +59,11 @@ describe('the report', () => {
     const answer = (peer: string, atMs: number, score: number | null) => ({ peer, atMs, score });
     const lost = {
       ...attempt(1, 'ada', 200, 5_000, 'killed'),
-      answers: [answer('bob', 100, 0.2), answer('ada', 101, 0.9), answer('cid', 102, null)],
+      answers: [
+        answer('bob', 100, 0.2),
+        answer('ada', 101, 0.9),
+        { ...answer('cid', 102, null), declineCause: { code: 'paused' } as const },
+      ],
       lapseReason: 'no heartbeat for 3.0 s',
     };
     const next = { ...attempt(2, 'bob', 8_100, 60_000), answers: [answer('bob', 8_000, 0.2)], isResumed: true };
@@ -77,13 +81,13 @@ describe('the report', () => {
         .map((line) => line.slice(17)),
     ).toEqual([
       '0:00.000  somebody submits a task that prefers backend',
-      '0:00.100  bids, best first: ada (backend), bob (general)',
-      '0:00.100  declines: cid',
       "0:00.150  cid wins the vote for the task's lease, and so leads it",
+      '0:00.200  bids, best first: ada (backend), bob (general)',
+      expect.stringMatching(/^0:00.200 {2}cid declines: it is paused/),
       '0:00.200  ada gets the task, and starts its agent',
       '0:05.000  ada crashes',
       '0:08.000  the leader gives up on ada: no heartbeat for 3.0 s',
-      '0:08.000  bids, best first: bob (general)',
+      '0:08.100  bids, best first: bob (general)',
       '0:08.100  bob gets the task next, and continues the saved work',
       '1:00.000  bob publishes the result, and the task is done',
     ]);

@@ -131,7 +131,8 @@ export class History implements Observer {
   #onAnswer({ at, peer, task, attempt, answer }: ObservationOf<'answered'>): void {
     const byAttempt = this.#answers.get(task) ?? new Map<number, Map<string, AuctionAnswer>>();
     const byPeer = byAttempt.get(attempt) ?? new Map<string, AuctionAnswer>();
-    byPeer.set(peer, { peer, atMs: at, score: answer.type === 'bid' ? answer.score : null });
+    const offer = answer.type === 'bid' ? { score: answer.score } : { score: null, declineCause: answer.why };
+    byPeer.set(peer, { peer, atMs: at, ...offer });
     this.#answers.set(task, byAttempt.set(attempt, byPeer));
   }
 
