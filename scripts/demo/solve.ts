@@ -1,5 +1,6 @@
 import { reportOn } from '../../src/view/report/report.ts';
 import { rowText } from '../../src/view/report/row.ts';
+import { offerText } from '../../src/view/text/placement/auction-text.ts';
 import { piecesOfWork } from '../../src/view/work.ts';
 import { branchesOf, git } from '../../test/support/git/repository.ts';
 import type { Mesh, PeerProcess, TaskJson } from '../../test/support/mesh.ts';
@@ -35,12 +36,12 @@ export async function solve(
 const withWorker = (task: TaskJson): TaskJson | null => (task.worker === null ? null : task);
 
 function showBids(say: Say, mesh: Mesh, task: TaskJson): void {
-  for (const { peer, score, declined } of task.bids) {
+  for (const { peer, parts, declined } of task.bids) {
     say(
-      `  ${mesh.peer(peer).name.padEnd(12)} ${declined === null ? `bids ${score.toFixed(2)}` : `declines: ${declined}`}`,
+      `  ${mesh.peer(peer).name.padEnd(12)} ${declined === null ? `bids: it ${offerText(parts.specialty ?? 0, task.requires)}` : `declines: ${declined}`}`,
     );
   }
-  say(`  ${nameOf(mesh, task.worker)} works on it`);
+  say(`  ${nameOf(mesh, task.worker)} wins the task, and works on it`);
 }
 
 export async function kill(say: Say, mesh: Mesh, submitter: PeerProcess, task: TaskJson): Promise<void> {

@@ -26,10 +26,11 @@ export async function drawPullRequest(opened: DisposeStack): Promise<void> {
 
   const args = ['--disable-background-networking', '--disable-component-update', '--disable-sync', '--no-first-run'];
   const browser = opened.use(await chromium.launch({ executablePath, args }));
-  const page = await browser.newPage({ viewport: { width, height: 1_200 }, deviceScaleFactor: 2, locale: 'en-US' });
+  const page = await browser.newPage({ viewport: { width, height: 1_800 }, deviceScaleFactor: 2, locale: 'en-US' });
   await page.goto(`${repository.url}/pulls/${issue + 1}`);
   await page.addStyleTag({ content: ':root { --fonts-override: Inter, sans-serif }' });
   const description = page.locator('.timeline-item.comment').first();
+  await description.locator('summary', { hasText: 'Checks' }).click();
   const text = await description.innerText();
   if (!/Verified.*empty database/s.test(text)) throw new Error(`the change was not verified with Postgres:\n${text}`);
   await description.getByAltText('The shop').evaluate((image) => image.decode());

@@ -40,8 +40,8 @@ export function bidText({ parts, decline }: BidJson, requires: readonly string[]
 
 /** `match` is a result of `specialtyMatch`. */
 export function offerText(match: number, requires: readonly string[]): string {
-  if (requires.length === 0) return match === 1 ? 'offers general' : 'offers only specialties';
+  if (requires.length === 0) return match === 1 ? 'is a generalist' : 'specializes in other work';
   if (match === 1) return `offers ${joinWords(requires, 'and')}`;
-  if (match === generalistMatch) return 'offers general';
+  if (match === generalistMatch) return 'is a generalist';
   return match === 0 ? `does not offer ${joinWords(requires, 'or')}` : `offers some of ${joinWords(requires, 'and')}`;
 }

@@ -1,8 +1,9 @@
 import { groupDeclines } from '../../../election/placement/placement.ts';
-import { ScoreCriteria } from '../../../election/placement/score.ts';
+import { generalistMatch, ScoreCriteria } from '../../../election/placement/score.ts';
 import { wallMs } from '../../../protocol/values/ids.ts';
 import { hasMovedWork } from '../../attempts.ts';
 import type { BidJson, TaskJson } from '../../task-json.ts';
+import { joinWords } from '../cause-text.ts';
 import type { PeerNameLookup } from '../task-text.ts';
 import { offerText } from './auction-text.ts';
 import { formatWaitReason } from './wait-reason.ts';
@@ -16,6 +17,12 @@ function advantageText(part: (typeof ScoreCriteria)[number]['part'], offer: stri
     idleCores: 'it has more idle cores',
     warm: 'it already has a clone of the repository',
   }[part];
+}
+
+function specialtyAdvantageText(match: number, requires: readonly string[]): string {
+  const offer = `it ${offerText(match, requires)}`;
+  if (requires.length === 0) return `the task needs no specialty, and ${offer}`;
+  return match === generalistMatch ? `${offer}, and no ${joinWords(requires, 'or')} specialist was available` : offer;
 }
 
 /** Explains why the worker was chosen, based on the latest bids. Returns null if there was no choice. */
@@ -59,7 +66,7 @@ function explainWinningBid(
   const decisive = ScoreCriteria.find(
     ({ part }) => part in winningBid.parts && part in competingBid.parts && leadIn(part) !== 0,
   );
-  const offer = `${requires.length === 0 ? 'the task needs no specialty, and ' : ''}it ${offerText(winningBid.parts.specialty ?? 0, requires)}`;
+  const offer = specialtyAdvantageText(winningBid.parts.specialty ?? 0, requires);
   return decisive !== undefined && leadIn(decisive.part) > 0
     ? advantageText(decisive.part, offer, competitorName)
     : `its bid was higher than that of ${competitorName}`;
