@@ -117,11 +117,11 @@ export const chargeToOthers = (row: CostRow): CostRow => (row.costUsd ? { ...row
 
 type RowKeyFunction = (row: CostRow) => string;
 
+export const rowKeyOf: RowKeyFunction = ({ day, repository, peer, agent }) =>
+  JSON.stringify([day, repository, peer, agent]);
+
 /** Sums the rows that share a key. The default key is the day, repository, PC and agent. */
-export function sumRows(
-  rows: readonly CostRow[],
-  keyOf: RowKeyFunction = ({ day, repository, peer, agent }) => JSON.stringify([day, repository, peer, agent]),
-): readonly CostRow[] {
+export function sumRows(rows: readonly CostRow[], keyOf: RowKeyFunction = rowKeyOf): readonly CostRow[] {
   return [...Map.groupBy(rows, keyOf).values()].flatMap(([first, ...others]) =>
     first === undefined ? [] : [others.reduce(addRows, first)],
   );

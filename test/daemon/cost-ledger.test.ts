@@ -275,3 +275,15 @@ it("an older version's book knows the outcomes only as far back as the tombstone
     expect(book.read()).toEqual({ costs: [], outcomes: [], outcomesFrom: '2026-02-21' });
   }
 });
+
+it('two PCs list the same rows in the same order, whichever task each has heard of first', async () => {
+  const at = wallMs(start);
+  const state = endAttempt(assign(initialState, beta, at), { type: 'failed', reason: 'no', final: true }, at, 2, 'acp');
+  const views = [ended('a', 0, 1), makeView('b', { state }, {}, at)];
+  for (const first of views) {
+    await rm(join(folder, 'costs'), { force: true });
+    await totalOn(0, new FakeService(first));
+    await using book = await bookOf(new FakeService(...views), 0);
+    expect(book.read().costs.map(({ agent }) => agent)).toEqual(['acp', 'codex']);
+  }
+});

@@ -2,11 +2,13 @@
  * The daily totals of the mesh's costs. Tasks are pruned and their tombstones evicted, so each task is added once, when
  * this PC first sees that it has ended. Pure.
  */
+
 import { z } from 'zod';
 import { tasksJson } from '../../peer/control/json.ts';
 import type { View } from '../../peer/core/view.ts';
 import { taskIdOf } from '../../protocol/record.ts';
 import type { Tombstone } from '../../protocol/tombstone.ts';
+import { compareStrings } from '../../protocol/values/compare-strings.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
 import {
   allCosts,
@@ -15,6 +17,7 @@ import {
   chargeToOthers,
   costRowSchema,
   dayText,
+  rowKeyOf,
   sumRows,
 } from '../../view/costs.ts';
 import type { TaskJson } from '../../view/task-json.ts';
@@ -108,7 +111,8 @@ export function listCosts(ledger: Ledger, view: LedgerView, nowMs: number): Cost
   ]);
   const outcomesFrom = findLatestDay(knownFrom, pullsFrom);
   return {
-    costs: [...costs],
+    // Each PC's ledger has the order in which that PC has heard of the tasks.
+    costs: costs.toSorted((a, b) => compareStrings(rowKeyOf(a), rowKeyOf(b))),
     ...(knownFrom !== undefined && { knownFrom }),
     outcomes: countOutcomes(pulls, nowMs),
     ...(othersPulls.length > 0 && { othersOutcomes: countOutcomes(othersPulls, nowMs) }),
