@@ -127,7 +127,7 @@ export async function isClosedByOwnMerge(forge: ForgeRepository, number: number,
 export async function listOpenBlockers(
   forge: ForgeRepository,
   issue: number,
-  described = new DescribedDependencies(forge, Date.now),
+  described: DescribedDependencies,
 ): Promise<readonly IssueName[]> {
   const { tracker } = forge;
   const [linked, subIssues, inDescription] = await Promise.all([

@@ -12,6 +12,7 @@ import type { TaskKey } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 import { issueKey } from '../../../protocol/values/task-key.ts';
 import { listOpenBlockers, toReferences } from '../../blocked/blocked-issues.ts';
+import { DescribedDependencies } from '../../blocked/described-dependencies.ts';
 import type { Bots } from '../../commands/access/bots.ts';
 import { writersOf } from '../../commands/access/writers.ts';
 import { fitPassages } from '../fit.ts';
@@ -62,12 +63,22 @@ export interface IssueReadOptions {
  * edited the issue after the trigger.
  */
 export async function fetchIssue(
-  requested: ForgeRepository,
+  forge: ForgeRepository,
   number: number,
-  { trigger = null, allComments = false, bots = {} }: IssueReadOptions = {},
+  options: IssueReadOptions = {},
 ): Promise<IssueSnapshot> {
-  const issue = await requested.tracker.fetchIssue(number).catch((error) => rethrowNotFound(error, requested, number));
-  const { repository } = issue;
+  return readSnapshot(forge, await requireIssue(forge, number), options);
+}
+
+const requireIssue = (forge: ForgeRepository, number: number): Promise<Issue> =>
+  forge.tracker.fetchIssue(number).catch((error) => rethrowNotFound(error, forge, number));
+
+async function readSnapshot(
+  requested: ForgeRepository,
+  issue: Issue,
+  { trigger = null, allComments = false, bots = {} }: IssueReadOptions,
+): Promise<IssueSnapshot> {
+  const { repository, number } = issue;
   if (issue.isPull)
     throw new ForgeError(
       'invalid',
@@ -129,9 +140,12 @@ export async function fetchIssueWithBlockers(
   number: number,
   allComments: boolean,
 ): Promise<IssueSnapshot> {
+  const fetched = await requireIssue(forge, number);
+  const described = new DescribedDependencies(forge, Date.now);
+  described.update(number, fetched);
   const [issue, blockers, pulls] = await Promise.all([
-    fetchIssue(forge, number, { allComments }),
-    nullIfFailed(listOpenBlockers(forge, number)),
+    readSnapshot(forge, fetched, { allComments }),
+    nullIfFailed(listOpenBlockers(forge, number, described)),
     nullIfFailed(forge.tracker.listClosingPulls(number)),
   ]);
   return {
