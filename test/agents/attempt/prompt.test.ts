@@ -99,8 +99,17 @@ describe('a pull request without the changes to workflows', () => {
     return formatPullRequest(taskFor('/r', { source }), 1, head, { summary: null, verdict, leftOut }, 0).body;
   };
 
+  test.each(['Closes #1', '[skip ci]'])(
+    'leaves out a patch with "%s", which a squash would carry to the base branch',
+    (words) => {
+      const body = bodyWith(`--- a/x\n+++ b/x\n@@ -0,0 +1 @@\n+${words}\n`);
+      expect(body).not.toContain(words);
+      expect(body).toContain('To see it, run `peer logs');
+    },
+  );
+
   test('shows them as a patch, in a code block that the patch cannot end', () => {
-    const patch = '--- a/x\n+++ b/x\n@@ -1 +1,2 @@\n `````\n+Closes #1, @everyone <!--\n';
+    const patch = '--- a/x\n+++ b/x\n@@ -1 +1,2 @@\n `````\n+See #1, @everyone <!--\n';
     expect(bodyWith(patch)).toContain(
       `apply this patch with \`git apply\`:\n\n\`\`\`\`\`\`diff\n${patch}\`\`\`\`\`\`\n\n`,
     );

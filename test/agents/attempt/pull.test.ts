@@ -110,7 +110,14 @@ describe('more work on a pull request', () => {
     const attempt = pc.start(`${command}; echo I fixed it.`, jobFor(task));
     const { commit } = await (reason === null ? attempt.published() : pushed(attempt));
     const cause = verdict === 'failed' ? 'change' : 'removed';
-    const hold = { commit, cause, reason: expect.stringMatching(reason ?? ''), mayDraft: true, isPushed: false };
+    const hold = {
+      commit,
+      cause,
+      reason: expect.stringMatching(reason ?? ''),
+      mayDraft: true,
+      isPushed: false,
+      isInherited: false,
+    };
     expect([pc.forge.holds, pc.forge.ready]).toEqual(reason === null ? [[], [12]] : [[hold], []]);
     expect(pc.forge.sections).toMatchObject([{ commit, verdict }]);
     expect(pc.forge.replies).toMatchObject([
