@@ -9,15 +9,10 @@ import { codexTools } from '../support/agents/codex-tools.ts';
 import { messagesApi } from '../support/messages-api/kind.ts';
 import { conversation, says, turn } from '../support/messages-api/script.ts';
 import { responsesApi } from '../support/responses-api/server.ts';
+import { claudeEnv, codexEnv } from './peer-env.ts';
 import { versions } from './support.ts';
 
 const [newest = ''] = versions;
-const codexEnv = (apiUrl: string, key: string) => ({
-  HOME: inject('codexHome'),
-  CODEX_PATH: inject('codexPaths')[newest] ?? '',
-  OPENAI_BASE_URL: apiUrl,
-  CODEX_API_KEY: key,
-});
 
 const setup: ModelSetup = {
   executor: 'codex',
@@ -58,17 +53,8 @@ test('Codex finishes on another PC what Claude Code has begun, when the Claude p
       turn([says('Both halves are committed.')]),
     ]),
   );
-  const claudeEnv = {
-    HOME: inject('emptyHome'),
-    CLAUDE_CODE_PATH: Object.values(inject('claudePaths'))[0] ?? '',
-    ANTHROPIC_BASE_URL: claude.url,
-    CLAUDE_CODE_OAUTH_TOKEN: 'sk-ant-oat01-of-ann',
-    // Nothing of an invented login may reach Anthropic.
-    HTTPS_PROXY: 'http://127.0.0.1:9',
-    NO_PROXY: '127.0.0.1,localhost',
-  };
-  const withClaude = { args: ['--executor', 'claude-code', '--checkpoint-every', '1s'], env: claudeEnv };
-  const withCodex = { args: ['--executor', 'codex'], env: codexEnv(openAi.url, 'sk-of-ann') };
+  const withClaude = { args: ['--executor', 'claude-code', '--checkpoint-every', '1s'], env: claudeEnv(claude.url) };
+  const withCodex = { args: ['--executor', 'codex'], env: codexEnv(openAi.url) };
   await using scene = await Scene.start(
     [
       { name: 'alpha', ...withClaude },

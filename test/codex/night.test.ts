@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { expect, inject, test } from 'vitest';
+import { expect, test } from 'vitest';
 import type { ToolSpelling } from '../contracts/model-executor.ts';
 import { Scene, slug } from '../e2e/support.ts';
 import { claudeTools } from '../support/agents/claude-tools.ts';
@@ -11,7 +11,7 @@ import { messagesApi } from '../support/messages-api/kind.ts';
 import { broken, conversation, familyLimit, type Script, says, turn } from '../support/messages-api/script.ts';
 import { responsesApi } from '../support/responses-api/server.ts';
 import { waitFor } from '../support/wait.ts';
-import { versions } from './support.ts';
+import { claudeEnv, codexEnv } from './peer-env.ts';
 
 /** Commits one file that is named after the model, and is then done. */
 const modelWith =
@@ -20,13 +20,6 @@ const modelWith =
     const work = tools.bash(`date +%N > ${call.model}.txt; git add -A; git commit -qm 'Add a note'`);
     return conversation([turn([work]), turn([says('The note is there.')])])(call);
   };
-
-const codexEnv = (url: string) => ({
-  HOME: inject('codexHome'),
-  CODEX_PATH: inject('codexPaths')[versions[0] ?? ''] ?? '',
-  OPENAI_BASE_URL: url,
-  CODEX_API_KEY: 'sk-of-ann',
-});
 
 test.skipIf(lacksGitea)('twelve issues get through a night with an outage and a limit on Opus', async () => {
   // These headers make both agents give up without their minutes of retries.
@@ -43,17 +36,8 @@ test.skipIf(lacksGitea)('twelve issues get through a night with an outage and a 
   await using gitea = new Gitea();
   await gitea.start();
   const repository = await GiteaRepository.create(gitea, { 'notes.txt': 'Notes\n' });
-  const claudeEnv = {
-    HOME: inject('emptyHome'),
-    CLAUDE_CODE_PATH: Object.values(inject('claudePaths'))[0] ?? '',
-    ANTHROPIC_BASE_URL: claude.url,
-    CLAUDE_CODE_OAUTH_TOKEN: 'sk-ant-oat01-of-ann',
-    // Nothing of an invented login may reach Anthropic.
-    HTTPS_PROXY: 'http://127.0.0.1:9',
-    NO_PROXY: '127.0.0.1,localhost',
-  };
   const starts = [
-    { name: 'desktop', args: ['--executor', 'claude-code'], env: claudeEnv },
+    { name: 'desktop', args: ['--executor', 'claude-code'], env: claudeEnv(claude.url) },
     { name: 'laptop', args: ['--executor', 'codex'], env: codexEnv(openAi.url) },
   ];
   await using mesh = await Mesh.start(starts, gitea.envOf());
