@@ -19,7 +19,7 @@ export function findLostFile({ before, after, base }: RepairDiffs, kind: RepairK
     // An agent must be free to reword a document, and to rewrite the change so that a check passes.
     if (repaired.length > 0 && (kind === 'checks' || file.isOpaque || isDocument(file.path))) return false;
     const [ownLines, baseLines] = [countLines(file.hunks), countLines(hunksOf(onBase).map(withoutEditedLines))];
-    // The same fix in a second file is no sign that this one has moved there.
+    // Lines are counted, so that the same fix in a second file is not mistaken for a move to that file.
     const isMissing = (side: Side, line: string): boolean =>
       baseLines(side, line) === 0 && linesAfter(side, line) <= linesBefore(side, line) - ownLines(side, line);
     // Removed lines count too: if the base branch has renamed `sum`, the repair rightly drops that word.
