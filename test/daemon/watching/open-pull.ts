@@ -76,7 +76,7 @@ async function follow(mesh: Awaited<ReturnType<typeof watchedMesh>>, number: num
       const statuses = service.commands.flatMap((command) => (command.type === 'pulls' ? command.pulls : []));
       return statuses.findLast((status) => status.number === number)?.reason;
     },
-    /** Polls, and returns what the merge waits for. */
+    /** Polls, and returns `merged`, or the `wire` value of the reason in `mergeTable`. */
     async settle() {
       for (const _ of ['act', 'see']) await poll();
       const statuses = service.commands.flatMap((command) => (command.type === 'pulls' ? command.pulls : []));

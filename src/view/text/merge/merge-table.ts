@@ -23,7 +23,7 @@ export interface MergeRow<Reason = MergeReason> {
   readonly kind: 'wait' | 'warning' | 'blocker' | 'approval';
   /** Who must act. */
   readonly actor: 'you' | 'CI' | 'the mesh' | 'the bot';
-  /** The released value of the field `merge`, which older PCs read too. */
+  /** The released value of the field `merge`, which older PCs read too. `consent` also leaves the merge queue. */
   readonly wire: MergeWait;
   /** For a badge or a heading. */
   readonly label: string;

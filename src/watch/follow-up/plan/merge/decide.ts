@@ -55,7 +55,7 @@ type Finding = MergeReason | { readonly type: 'warnings'; readonly warnings: rea
 type MergeRule = (input: MergeInput) => Finding | Rule<Finding>;
 
 /** The first rule with a finding decides. If no rule has a finding, the mesh merges. */
-const mergeRules: readonly MergeRule[] = [
+const orderedRules: readonly MergeRule[] = [
   ({ isStopped }) => (isStopped ? { type: 'stopped' } : null),
   (input) => (isAgentWorking(input) ? { type: 'agent-working' } : null),
   (input) => (findWaitingRequest(input) ? { type: 'request-waiting' } : null),
@@ -112,7 +112,7 @@ export const retryDelayMs = { min: 2_000, max: 10 * 60_000 };
 /** How long the forge may take to get ready for a merge, or to update a branch, before the mesh reports a problem. */
 export const forgePatienceMs = 2 * 60_000;
 
-export function* decideMerge(input: PlanInput, rules = mergeRules): Rule<MergeDecision> {
+export function* decideMerge(input: PlanInput, rules = orderedRules): Rule<MergeDecision> {
   const requirements = yield* listRequirements(input);
   let approval: ApprovalState | undefined;
   const mergeInput: MergeInput = {
