@@ -33,7 +33,7 @@ const helpers = ['src/sandbox/processes/supervisor.ts', 'src/sandbox/network/bin
 const groups = {
   start: /src\/(?:cli\/main|daemon\/updater\/launch)\.ts$/,
   commands: /src\/cli\/(?:commands\/|completion\/(?:command|print-completions)\.ts$)/,
-  protocol: /src\/protocol\/(?:task\/(?:draft|plan)|state)\.ts$/,
+  protocol: /src\/protocol\/(?:task\/(?:conversation|source)|watch)\.ts$/,
   api: /src\/peer\/control\/routes\.ts$/,
   submit: /src\/cli\/submit\.ts$/,
 };

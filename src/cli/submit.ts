@@ -9,7 +9,7 @@ import { warnAboutRepeating } from '../view/follow-ups.ts';
 import { sanitizeTitle, taskName } from '../view/text/task-name.ts';
 import { connectToMesh } from './connection.ts';
 import type { Context } from './context.ts';
-import { type FollowGuard, follow } from './follow/follow.ts';
+import type { FollowGuard } from './follow/follow.ts';
 import { resolveGrant } from './forge/other-repositories.ts';
 import { createSubmissionLookups } from './forge/peer-queries.ts';
 import { printBilling } from './output/billing.ts';
@@ -36,6 +36,7 @@ export async function submitRequests(
   guard?: FollowGuard,
   followedIds: string[] = [],
 ): Promise<void> {
+  const follower = flags.follow === true ? await import('./follow/follow.ts') : null;
   await using connection = await connectToMesh(context, { needsTasks: flags.with !== undefined });
   const { client } = connection;
   const repositories = new Map(requests.map(({ repository }) => [formatRepository(repository), repository]));
@@ -54,7 +55,7 @@ export async function submitRequests(
   }
   for (const id of followedIds) {
     if (followedIds.length > 1 && flags.json !== true) context.out(`\n── ${taskNamesById.get(id)}`);
-    await follow(taskContext, client, id, flags.json === true, guard);
+    await follower?.follow(taskContext, client, id, flags.json === true, guard);
   }
   context.setExitCode(exitCodes.find((code) => code !== ExitCodes.done) ?? ExitCodes.done);
 }

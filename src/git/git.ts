@@ -11,7 +11,7 @@ import {
   openTrace,
   type RemoteFailure,
   tracedSshCommand,
-} from './remote-failure.ts';
+} from './remote/failure.ts';
 
 /** A repository to fetch from and push to. */
 export interface GitRemote {

@@ -3,10 +3,9 @@ import { existsSync, mkdirSync, utimesSync } from 'node:fs';
 import { readdir, rename, rm, stat } from 'node:fs/promises';
 import { isAbsolute, join } from 'node:path';
 import PQueue from 'p-queue';
-import { listEntries, lstatOrNull, readFileOrEmpty } from '../base/files/inspect.ts';
+import { listEntries, readFileOrEmpty } from '../base/files/inspect.ts';
 import { cleanUp } from '../base/files/remove.ts';
 import { type CommitId, commitIdSchema } from '../protocol/values/ids.ts';
-import { readRepositoryHead } from './commit/clone-refs.ts';
 import {
   type FreeSpaceReader,
   freeBytesOf,
@@ -16,9 +15,10 @@ import {
 } from './disk-space.ts';
 import { WorkspaceError } from './errors.ts';
 import { removeFolderAtOnce } from './folders.ts';
-import { GitError, type GitOptions, type GitRemote, git, quietFetchArgs } from './git.ts';
+import { GitError, type GitRemote, git, quietFetchArgs } from './git.ts';
 import { hasCommit, isAncestor, resolveCommit } from './git-queries.ts';
 import { changeMirrorRefs, listMirrorRefs } from './mirror-refs.ts';
+import { emptyRepositoryError, noDefaultBranchError } from './remote/branches.ts';
 
 /** The branch and commit that the work starts from. */
 export interface Base {
@@ -285,50 +285,6 @@ export class Mirrors {
   }
 }
 
-export interface RemoteBranches {
-  /** In a person's clone, this is the branch that is checked out. */
-  readonly defaultBranch: string | undefined;
-  /** If the remote is itself a clone: the default branch of its origin. */
-  readonly originDefaultBranch: string | undefined;
-  readonly tips: ReadonlyMap<string, CommitId>;
-}
-
-export async function readRemoteBranches(
-  remote: GitRemote,
-  signal: AbortSignal,
-  options: GitOptions = {},
-): Promise<RemoteBranches> {
-  const args = ['ls-remote', '--symref', '--', remote.url, 'HEAD', 'refs/heads/*'];
-  const { stdout } = await git(args, { ...options, remote, signal });
-  const lines = [...stdout.matchAll(/^(\w+)\trefs\/heads\/(.+)$/gm)];
-  return {
-    defaultBranch: /^ref: refs\/heads\/(.+)\tHEAD$/m.exec(stdout)?.[1],
-    originDefaultBranch: /^ref: refs\/remotes\/origin\/(.+)\trefs\/remotes\/origin\/HEAD$/m.exec(stdout)?.[1],
-    tips: new Map(lines.map(([, commit, branch = '']) => [branch, commitIdSchema.parse(commit)])),
-  };
-}
-
-/**
- * Returns the remote's default branch and its tip.
- *
- * @throws WorkspaceError if there is none.
- */
-export async function readDefaultBase(remote: GitRemote, signal: AbortSignal): Promise<Base> {
-  // In a folder of this PC, two files usually have the answer, for which `ls-remote` starts three processes.
-  const head = isOwnFolder(remote.url) ? await readRepositoryHead(remote.url) : null;
-  if (head?.branch && head.commit) return { branch: head.branch, commit: head.commit };
-  const { defaultBranch: branch = '', tips } = await readRemoteBranches(remote, signal);
-  const commit = tips.get(branch);
-  if (commit === undefined) throw tips.size === 0 ? emptyRepositoryError() : noDefaultBranchError();
-  return { branch, commit };
-}
-
-/** Only git knows whether the user trusts another user's repository. */
-const isOwnFolder = (url: string): boolean => isAbsolute(url) && lstatOrNull(url)?.uid === process.geteuid?.();
-
-const noDefaultBranchError = (): WorkspaceError =>
-  new WorkspaceError('no-default-branch', 'the repository has no default branch: name one with --base');
-
 /**
  * Converts a failed first fetch into a specific error. A new mirror cannot be corrupt, so the cause is the connection
  * or, if the remote is a local folder, a corrupt remote.
@@ -395,9 +351,6 @@ async function findAnyRemoteCommit(remote: GitRemote, signal: AbortSignal): Prom
   if (!parsed.success) throw emptyRepositoryError();
   return parsed.data;
 }
-
-const emptyRepositoryError = (): WorkspaceError =>
-  new WorkspaceError('empty-repository', 'the repository is empty: push a first commit to it');
 
 /**
  * Fetches all branches and tags.

@@ -62,6 +62,11 @@ it.each([
   expect(packages.filter((name) => slow.test(name))).toEqual([]);
 });
 
+it('`peer submit` outside a clone loads nothing for mirrors or manifests', async () => {
+  const packages = await packagesLoadedBy(['submit', '--prompt', 'x', '--repo', './r.git']);
+  expect(packages).toEqual(['@noble/hashes', 'cborg', 'commander', 'zod']);
+});
+
 it('`peer status` loads the schemas only to validate the reply of another build', async () => {
   await using mesh = await Mesh.start([{ name: 'solo', args: ['--no-mdns'], program: cliPath }]);
   expect(await packagesLoadedBy(['status'], mesh.peer('solo').home)).toEqual(['commander']);

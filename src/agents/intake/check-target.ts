@@ -1,12 +1,11 @@
 import type { Environment } from '../../base/process-context.ts';
 import type { RepositoryInfo } from '../../forge/code-host.ts';
 import { ForgeError } from '../../forge/errors.ts';
-import { readBranchCommit } from '../../forge/git/branches.ts';
 import { forgeAddress } from '../../forge/http/address.ts';
 import { slugOf } from '../../forge/names.ts';
 import { WorkspaceError } from '../../git/errors.ts';
 import { GitError, type GitRemote, git } from '../../git/git.ts';
-import { readDefaultBase } from '../../git/mirror.ts';
+import { readDefaultBase, readRemoteBranches } from '../../git/remote/branches.ts';
 import { formatRepository, type Repository } from '../../protocol/task/repository.ts';
 import { RepositoryError } from './errors.ts';
 
@@ -108,7 +107,7 @@ async function checkGitTarget(
   const url = repository.type === 'git' ? repository.url : repository.path;
   const remote: GitRemote = { url, authorization: null };
   const branch = base ?? (await readDefaultBase(remote, signal)).branch;
-  if (base !== null && (await readBranchCommit(remote, base, signal)) === null) throw noBranchError(url, base);
+  if (base !== null && !(await readRemoteBranches(remote, signal)).tips.has(base)) throw noBranchError(url, base);
   if (repository.type === 'git' || path === null) return;
   const { stdout } = await git(['ls-tree', '--full-tree', `refs/heads/${branch}`, '--', path], {
     cwd: url,

@@ -1,3 +1,4 @@
+import { checkTarget } from '../../agents/intake/check-target.ts';
 import type { Environment } from '../../base/process-context.ts';
 import type { SubmissionLookups } from '../../daemon/requests/draft.ts';
 import type { BranchPull, PullQuery } from '../../forge/pulls/branch-pull.ts';
@@ -42,7 +43,6 @@ export function createSubmissionLookups(client: ControlClient, env: Environment)
         return fetchIssueWithBlockers((await loadForge(env)).repository({ owner, name }), number, allComments);
       }),
     checkTarget: async ({ repository, base, path }) => {
-      const { checkTarget } = await import('../../agents/intake/check-target.ts');
       const lookUpLocally = () => checkTarget(env, { repository, base, path });
       // For repositories outside GitHub, git uses the user's own keys, so the peer is not needed.
       if (repository.type !== 'github') return lookUpLocally();

@@ -7,7 +7,7 @@ import type { BranchPull } from '../../forge/pulls/branch-pull.ts';
 import { gitOutputOrNull, isAncestor } from '../../git/git-queries.ts';
 import { findLocalClone, type LocalClone } from '../../git/local/clone.ts';
 import { findParentBranch, type LocalBranch, readCurrentBranch } from '../../git/local/target.ts';
-import { type RemoteBranches, readRemoteBranches } from '../../git/mirror.ts';
+import { type RemoteBranches, readRemoteBranches } from '../../git/remote/branches.ts';
 import { type ControlClient, ControlError } from '../../peer/control/client.ts';
 import type { LineageJson } from '../../peer/control/work-schemas.ts';
 import { formatRepository } from '../../protocol/task/repository.ts';

@@ -2,7 +2,6 @@ import { pluralize } from '../../base/console-text.ts';
 import { messageOf } from '../../base/exit.ts';
 import { findRemoteFor } from '../../daemon/work/repository.ts';
 import { rememberClone } from '../../daemon/work/user-clones.ts';
-import { countChangedFiles, countUnpushedCommits, readUncommittedChanges } from '../../git/local/changes.ts';
 import { findLocalClone } from '../../git/local/clone.ts';
 import type { Repository } from '../../protocol/task/repository.ts';
 import type { Context } from '../context.ts';
@@ -12,6 +11,9 @@ export async function warnAboutLocalWork(context: Context, repository: Repositor
   const clone = await findLocalClone(context.cwd);
   const remote = clone && (await findRemoteFor(repository, clone, context));
   if (clone === null || remote === null) return;
+  const { countChangedFiles, countUnpushedCommits, readUncommittedChanges } = await import(
+    '../../git/local/changes.ts'
+  );
   const commitCount = remote.name === null ? 0 : await countUnpushedCommits(clone, remote.name);
   const fileCount = countChangedFiles(await readUncommittedChanges(clone));
   const counts = [

@@ -6,7 +6,7 @@ import { secrets } from '../../base/secrets/secrets.ts';
 import { createIdleCoresMeter } from '../../base/systems/idle-cores.ts';
 import { createForgeResolver, openForge } from '../../forge/open.ts';
 import { freeBytesOf } from '../../git/disk-space.ts';
-import { setTraceFolder } from '../../git/remote-failure.ts';
+import { setTraceFolder } from '../../git/remote/failure.ts';
 import { CheckpointFolder } from '../../peer/checkpoints/folder.ts';
 import type { Log } from '../../peer/driver.ts';
 import type { Home } from '../../peer/home/home.ts';

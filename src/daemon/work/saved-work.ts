@@ -7,7 +7,7 @@ import { type GitOptions, git, quietFetchArgs } from '../../git/git.ts';
 import { hasCommit } from '../../git/git-queries.ts';
 import { type BundlePack, splitBundle } from '../../git/local/bundle-pack.ts';
 import { findLocalClone } from '../../git/local/clone.ts';
-import { readRemoteBranches } from '../../git/mirror.ts';
+import { readRemoteBranches } from '../../git/remote/branches.ts';
 import { type ControlClient, rethrowAsOutdatedPeer } from '../../peer/control/client.ts';
 import type { LineageJson, WorkJson } from '../../peer/control/work-schemas.ts';
 import { locateHome } from '../../peer/home/home.ts';

@@ -3,8 +3,7 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node
 import { connect as connectTcp, isIP, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { connect as connectTls } from 'node:tls';
-import { shellQuote } from '../base/console-text.ts';
+import { shellQuote } from '../../base/console-text.ts';
 
 /** The reason why a git command that contacts a remote failed. */
 export type RemoteFailure =
@@ -127,11 +126,12 @@ const probeTimeoutMs = 5_000;
 const canConnectTcp = (host: string, port: number): Promise<boolean> =>
   waitForConnect(connectTcp({ host, port }), 'connect');
 
-const canConnectTls = (host: string, port: number): Promise<boolean> =>
-  waitForConnect(
-    connectTls({ host, port, ...(isIP(host) ? {} : { servername: host }), rejectUnauthorized: false }),
-    'secureConnect',
-  );
+function canConnectTls(host: string, port: number): Promise<boolean> {
+  // Every command that runs git imports this module, and few need TLS.
+  const { connect } = process.getBuiltinModule('node:tls');
+  const socket = connect({ host, port, ...(isIP(host) ? {} : { servername: host }), rejectUnauthorized: false });
+  return waitForConnect(socket, 'secureConnect');
+}
 
 function waitForConnect(socket: Socket, event: string): Promise<boolean> {
   const { promise, resolve } = Promise.withResolvers<boolean>();
