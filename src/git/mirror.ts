@@ -18,13 +18,7 @@ import { removeFolderAtOnce } from './folders.ts';
 import { GitError, type GitRemote, git, quietFetchArgs } from './git.ts';
 import { hasCommit, isAncestor, resolveCommit } from './git-queries.ts';
 import { changeMirrorRefs, listMirrorRefs } from './mirror-refs.ts';
-import { emptyRepositoryError, noDefaultBranchError } from './remote/branches.ts';
-
-/** The branch and commit that the work starts from. */
-export interface Base {
-  readonly branch: string;
-  readonly commit: CommitId;
-}
+import { type Base, emptyRepositoryError, noDefaultBranchError, readDefaultBase } from './remote/branches.ts';
 
 /**
  * A reference to a mirror: a bare repository with the remote's branches and tags. The mirror is not removed or replaced

@@ -5,7 +5,7 @@ import { createCommand } from '../../ecosystems/ecosystem.ts';
 import { toCodeBlock } from '../../forge/text/markdown/code-block.ts';
 import type { Snapshot } from '../../git/commit/work.ts';
 import type { GitFileEntry } from '../../git/file-entries.ts';
-import type { Base } from '../../git/mirror.ts';
+import type { Base } from '../../git/remote/branches.ts';
 import { listNewCommits } from '../../git/workspace/merging/trial-merge.ts';
 import { createVerdict, type Verdict } from '../../project/judge/verdict.ts';
 import type { Deadline } from '../../project/run/shell/shell.ts';

@@ -4,7 +4,7 @@ import { mayBeDatabase } from '../../base/service-address.ts';
 import { toCodeBlock } from '../../forge/text/markdown/code-block.ts';
 import { sanitizeText } from '../../forge/text/summary.ts';
 import { formatWarning } from '../../forge/text/warning.ts';
-import type { Base } from '../../git/mirror.ts';
+import type { Base } from '../../git/remote/branches.ts';
 import { describeEnvironment } from '../../project/judge/environment.ts';
 import {
   type CheckReport,

@@ -10,6 +10,7 @@ import { Checkouts } from '../../project/run/checkouts/checkouts.ts';
 import type { LogPlace } from '../../project/run/checkouts/target.ts';
 import type { Programs } from '../../project/run/programs.ts';
 import { fingerprintSetup } from '../../project/run/setup/fingerprint.ts';
+import { withWaitNotice } from '../../project/run/wait-notice.ts';
 import type { ProjectSettings } from '../../project/settings.ts';
 import type { Task } from '../../protocol/record.ts';
 import { startBranchOf } from '../../protocol/task/branch-names.ts';
@@ -54,7 +55,8 @@ export async function openClone(
     hostFor: (place) => toHost(context, place),
   });
   await checkouts.warmUpForClone(request);
-  return { checkouts, workspace: await createWorkspace(views, request) };
+  const creating = createWorkspace(views, request);
+  return { checkouts, workspace: await withWaitNotice('making a fresh checkout', context.reportProgress, creating) };
 }
 
 /** Decides which warm checkout the task uses. A few files without a setup are quicker to check out again. */

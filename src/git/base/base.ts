@@ -110,6 +110,7 @@ export class BaseFolder {
   readonly #readFreeBytes: FreeSpaceReader;
   /** The version that each view was reset to since its last use. It is not stored, so a crash cannot break V2. */
   readonly #cleanViews = new Map<number, string>();
+  #pendingSaveCount = 0;
   #lastOperation: Promise<unknown> = Promise.resolve();
 
   constructor(dir: string, trashDir: string, readFreeBytes: FreeSpaceReader) {
@@ -122,9 +123,10 @@ export class BaseFolder {
     return parseJsonAs(stateSchema, await readFile(join(this.#dir, 'base.json'), 'utf8').catch(() => ''));
   }
 
-  /** Waits for a save that has started, during which `readState` finds no state. */
-  readSettledState(): Promise<BaseState | null> {
-    return this.#runExclusive(() => this.readState());
+  /** Waits for a save that has started, during which `readState` finds no state. Waits for no other copy. */
+  async readSettledState(): Promise<BaseState | null> {
+    const state = this.#pendingSaveCount === 0 ? await this.readState() : null;
+    return state ?? this.#runExclusive(() => this.readState());
   }
 
   /** Returns the disk space of one copy, the views, and the time of the last use. That is 0 without a valid base. */
@@ -160,6 +162,7 @@ export class BaseFolder {
 
   /** Makes the view in `root` the base, unless another view was saved since `taken`. Returns the new state. */
   save(view: number, root: string, taken: BaseState | null, request: SaveRequest): Promise<BaseState | undefined> {
+    this.#pendingSaveCount += 1;
     return this.#runExclusive(async () => {
       if ((await this.readState())?.version !== taken?.version) return;
       const { fingerprint, copies = '', lentFiles, hasRunCommands, onlyPaths, signal } = request;
@@ -213,6 +216,8 @@ export class BaseFolder {
       const state: BaseState = { ...facts, version, savedFrom: view, bytes };
       await writeFileAtomic(join(this.#dir, 'base.json'), JSON.stringify(state));
       return state;
+    }).finally(() => {
+      this.#pendingSaveCount -= 1;
     });
   }
 

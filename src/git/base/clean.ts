@@ -30,13 +30,21 @@ export async function cleanClone(request: CleanRequest, keptPaths: readonly stri
   await removePaths(clone, paths, keptPaths);
 }
 
+/** Frees an absolute path. */
+export type Discard = (path: string) => Promise<void>;
+
 /** Removes files and folders, except for `keptPaths` in them. Paths are relative to `root`. No symlink leads out of it. */
-export async function removePaths(root: string, paths: readonly string[], keptPaths: readonly string[] = []) {
+export async function removePaths(
+  root: string,
+  paths: readonly string[],
+  keptPaths: readonly string[] = [],
+  discard: Discard = removeFolder,
+) {
   const kept = new Set(keptPaths);
   const parents = new Set(keptPaths.flatMap(parentFoldersOf));
   const remove = async (path: string): Promise<void> => {
     if (kept.has(path)) return;
-    if (!parents.has(path) || !lstatOrNull(join(root, path))?.isDirectory()) return removeFolder(join(root, path));
+    if (!parents.has(path) || !lstatOrNull(join(root, path))?.isDirectory()) return discard(join(root, path));
     for (const child of childrenOf(root, path)) await remove(child);
   };
   for (const path of paths) {

@@ -5,7 +5,12 @@ import { type CommitId, commitIdSchema } from '../../protocol/values/ids.ts';
 import { readRepositoryHead } from '../commit/clone-refs.ts';
 import { WorkspaceError } from '../errors.ts';
 import { type GitOptions, type GitRemote, git } from '../git.ts';
-import type { Base } from '../mirror.ts';
+
+/** The branch and commit that the work starts from. */
+export interface Base {
+  readonly branch: string;
+  readonly commit: CommitId;
+}
 
 export interface RemoteBranches {
   /** In a person's clone, this is the branch that is checked out. */

@@ -14,7 +14,8 @@ import { listChangedWorkflows } from '../commit/workflows.ts';
 import { WorkspaceError } from '../errors.ts';
 import { type GitOptions, git } from '../git.ts';
 import { fetchById, gitList, gitOutput, gitSucceeds, hasCommit, isAncestor } from '../git-queries.ts';
-import { type Base, findForcePushedTip, type Mirror } from '../mirror.ts';
+import { findForcePushedTip, type Mirror } from '../mirror.ts';
+import type { Base } from '../remote/branches.ts';
 import { noMerge, resolveRoutineConflicts, type StartingMerge } from './merging/routine-merge.ts';
 
 /**

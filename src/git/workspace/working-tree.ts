@@ -13,7 +13,7 @@ import { noArtifacts } from '../commit/staging/artifacts.ts';
 import { watchClone } from '../commit/staging/stage.ts';
 import type { Snapshot, SnapshotRequest } from '../commit/work.ts';
 import { attemptPaths, findSkippableFolders, makeReadableForGit, withTempDir } from '../folders.ts';
-import type { Base } from '../mirror.ts';
+import type { Base } from '../remote/branches.ts';
 import { writeArtifacts } from './attempt-record.ts';
 import { hasMerge, type StartPoint } from './start-point.ts';
 import { commitMetadataOf, type WorkspaceContext } from './workspace-context.ts';

@@ -102,7 +102,12 @@ export interface SaveFacts extends Pick<ViewFacts, 'purpose'> {
   /** How many files the warm checkout is behind the view, and may stay behind an agent's if no command had to run. */
   readonly behindCount: number;
   readonly maxBehindCount: number;
+  /** How long the install has taken, if no other job is planned that could reuse it. */
+  readonly lastJobInstallMs?: number | undefined;
 }
+
+/** After the last job, only a retry could use the copy of an install. A retry is rare, so it repeats a quick install. */
+const maxRepeatedInstallMs = 30_000;
 
 export interface Saves {
   /** What the warm checkout gets, if the view is trusted. */
@@ -125,5 +130,6 @@ export function planSaves(facts: SaveFacts): Saves {
   // A warm checkout that is built is worth more to the next agent than a clean one with the same packages.
   const isBetter = packages === 'new' || (!isBaseBuilt && (hasInstalled || behindCount > 0));
   const otherwise = hasNewBrowsers ? 'downloads' : 'nothing';
-  return { base: isSound && isBetter ? 'view' : otherwise, change: isSound && (hasInstalled || hasNewBrowsers) };
+  const isWorthCopying = hasInstalled && (facts.lastJobInstallMs ?? Infinity) > maxRepeatedInstallMs;
+  return { base: isSound && isBetter ? 'view' : otherwise, change: isSound && (isWorthCopying || hasNewBrowsers) };
 }

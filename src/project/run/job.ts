@@ -24,6 +24,7 @@ import {
 import type { Checkout } from './checkouts/checkout.ts';
 import { type Checkouts, retryCold } from './checkouts/checkouts.ts';
 import type { LogPlace, Target } from './checkouts/target.ts';
+import type { InstallNeeds } from './setup/setup.ts';
 import { type Deadline, limitDeadline, setupTimeoutMs } from './shell/shell.ts';
 import { StepRunner } from './step.ts';
 import { findTimeoutMs } from './time-limit.ts';
@@ -40,6 +41,7 @@ export interface LastCall {
 
 export interface JobRequest
   extends Pick<PlannedJob, 'testIds' | 'restMs' | 'awaitedFailures'>,
+    Pick<InstallNeeds, 'isLastJob'>,
     Pick<LogPlace, 'label'> {
   readonly checkouts: Checkouts;
   /** Lets the trusted branch download what the job lacks. */
@@ -79,10 +81,10 @@ export async function runJob(target: Target, job: Job, request: JobRequest): Pro
 
 /** Goes on after a failed step, so that a broken one hides no later one. Only a change's failed tests end it early. */
 async function runInCheckout(target: Target, job: Job, request: JobRequest, isCold: boolean): Promise<JobRun> {
-  const { checkouts, testIds, deadline, label, base, renewedSince, endsAfter } = request;
+  const { checkouts, testIds, deadline, label, base, renewedSince, isLastJob, endsAfter } = request;
   const lastCall = request.lastCall?.signal;
   const setupDeadline = { ...deadline, remainingLimits: () => deadline.remainingLimits(setupTimeoutMs) };
-  const needs = { ...job, renewedSince };
+  const needs = { ...job, renewedSince, isLastJob };
   await using opened = await checkouts.openForJob(target, needs, { isCold, label, deadline: setupDeadline });
   const { checkout } = opened;
   const { steps: installs, rewrittenPaths } = opened.setup;

@@ -23,6 +23,7 @@ import type { Rehearsal } from './rehearse.ts';
 import { type ScheduledTask, schedule } from './scheduler.ts';
 import { type Deadline, limitDeadline } from './shell/shell.ts';
 import type { StartingCommit } from './starting-commit.ts';
+import { withWaitNotice } from './wait-notice.ts';
 
 const hasTestFiles = memoize((paths: readonly string[]) => paths.some(mayHoldTests));
 
@@ -71,6 +72,7 @@ async function openOldTests({ checkouts, change, edits, withoutEdits }: VerifyRe
 type Runner = Pick<JobRequest, 'checkouts' | 'downloader'>;
 
 const isOnBase = ({ type }: Run): boolean => type === 'compare' || type === 'count';
+const usesInstallOfChange = (run: Run): boolean => !isOnBase(run) && run.type !== 'proof';
 
 class Verification {
   readonly #request: VerifyRequest;
@@ -132,10 +134,11 @@ class Verification {
       slot: 'job' in run ? `${isOnBase(run) ? 'base' : 'change'} ${run.job.id}` : run.type,
       isExclusive: run.type === 'retry',
       run: async (signal, isBeside) => {
-        const { rehearsal } = this.#request;
+        const { rehearsal, onNotice } = this.#request;
         // The plan is asked again afterwards, and has the count by then, or asks for it once more.
         if (rehearsal?.isRunning && run.type === 'count') {
-          await Promise.race([rehearsal.ended, once(signal, 'abort')]);
+          const ending = Promise.race([rehearsal.ended, once(signal, 'abort')]);
+          await withWaitNotice('waiting for the baseline run to count the tests', onNotice, ending);
           return;
         }
         this.#hasOverlapped ||= isBeside || rehearsal?.isRunning === true;
@@ -177,6 +180,7 @@ class Verification {
       restMs,
       awaitedFailures,
       deadline,
+      isLastJob: planRuns(this.#input).filter(usesInstallOfChange).length <= 1,
       base: start.commit,
       baseDurationsMs: start.recallDurationsMs(job),
       label: hasAnyStep(job, testIds) ? undefined : this.#toLabel(job.name),

@@ -133,6 +133,24 @@ describe('a view', () => {
     expect(state?.setup).toEqual(setup);
   });
 
+  test('of a change does not wait for the copy that replaces it in the base', async () => {
+    let freeBytes = Promise.resolve(100 * gib);
+    await bases.close();
+    bases = new Bases(folder.path, () => freeBytes, false);
+    await build();
+    const change = 'b'.repeat(40) as CommitId;
+    const first = await take({}, change);
+    const request = { commit: change, setup: 'of the change', lentFiles: [], hasRunCommands: true, signal };
+    await first.lease.saveChange(first.root, request);
+    // A new copy first asks for the free space.
+    const answer = Promise.withResolvers<number>();
+    freeBytes = answer.promise;
+    await first.close();
+    const { state } = await take({}, change);
+    answer.resolve(100 * gib);
+    expect(state?.setup).toBe('of the change');
+  });
+
   test('for an attempt that began before the branch moved does not cost the newer base', async () => {
     const mirrorDir = makeBareRepository(join(folder.path, 'mirror.git'), { 'a.txt': 'a' });
     const older = git(mirrorDir, 'rev-parse', 'main') as CommitId;

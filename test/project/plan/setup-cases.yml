@@ -65,3 +65,9 @@ saves:
   a new browser is added to a built checkout:
     given: { hasNewBrowsers: true }
     expected: { base: downloads, change: true }
+  the last job of a change does not copy a quick install:
+    given: { packages: same, lastJobInstallMs: 30000 }
+    expected: { base: nothing, change: false }
+  the last job keeps a slow install for its retry:
+    given: { packages: same, lastJobInstallMs: 30001 }
+    expected: { base: nothing, change: true }

@@ -34,7 +34,7 @@ export class AgentCheckout extends Checkout {
    */
   async setUp(deadline: Deadline, { maxUnsavedFiles = 0 } = {}): Promise<SetupResult> {
     const { settings, view } = this.options;
-    await this.setup.clean('agent');
+    await this.clean('agent');
     const lendResult = await this.provideFiles(deadline);
     const builds = await this.withPublicAccess(async () => {
       await this.install(deadline);

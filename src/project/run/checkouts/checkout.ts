@@ -23,6 +23,7 @@ import { WarmCheckout, type WarmCheckoutOptions } from '../setup/warm-checkout.t
 import { canRun, type Deadline, Shell, type ShellOptions } from '../shell/shell.ts';
 import { compilesC } from '../tools/ccache.ts';
 import { type Toolchain, withToolchain } from '../tools/toolchain.ts';
+import { withWaitNotice } from '../wait-notice.ts';
 
 type BuildLine = Pick<ProjectCommand, 'folder' | 'line'>;
 const toBuildKey = ({ folder, line }: BuildLine): string => `${folder} ${line}`;
@@ -166,11 +167,16 @@ export abstract class Checkout implements AsyncDisposable {
 
   /** The part of a check's setup that all jobs of a commit share. */
   protected async installForChecks(deadline: Deadline, needs: InstallNeeds): Promise<LendResult> {
-    await this.setup.clean('checks', needs);
+    await this.clean('checks', needs);
     const lendResult = await this.provideFiles(deadline);
+    const startedAt = performance.now();
     await this.withPublicAccess(() => this.install(deadline), this.options.programs.installHosts);
-    await this.saveSetup([], 0);
+    await this.saveSetup([], 0, needs.isLastJob ? performance.now() - startedAt : undefined);
     return lendResult;
+  }
+
+  protected clean(...args: Parameters<Setup['clean']>): Promise<void> {
+    return withWaitNotice('removing old packages and build output', this.options.onNotice, this.setup.clean(...args));
   }
 
   protected async install(deadline: Deadline): Promise<void> {
@@ -209,13 +215,14 @@ export abstract class Checkout implements AsyncDisposable {
     return access?.during(action, onHost) ?? action();
   }
 
-  protected saveSetup(builds: readonly SetupStep[], maxBehindCount: number): Promise<void> {
+  protected saveSetup(builds: readonly SetupStep[], maxBehindCount: number, lastJobInstallMs?: number): Promise<void> {
     return this.warm.saveSetup(this.setup.record, {
       ...this.setup.describeForSave(builds),
       hasRunCommands: this.shell.hasRunCommands,
       hasNewBrowsers: this.browsers.hasDownloaded,
       behindCount: this.#baseTree === null ? Infinity : this.tree.changedSince(this.#baseTree).length,
       maxBehindCount,
+      lastJobInstallMs,
     });
   }
 

@@ -25,6 +25,7 @@ import { type PipelineRequest, readPipeline } from '../../read/read-pipeline.ts'
 import { WarmSetupError } from '../setup/installer.ts';
 import type { InstallNeeds } from '../setup/setup.ts';
 import type { Deadline } from '../shell/shell.ts';
+import { withWaitNotice } from '../wait-notice.ts';
 import { AgentCheckout } from './agent-checkout.ts';
 import { type CheckoutOptions, type InspectedView, inspectView } from './checkout.ts';
 import { DownloadCheckout } from './download-checkout.ts';
@@ -104,7 +105,8 @@ export class Checkouts {
     const { source, base, folder, changedPaths, hasLowPriority } = target;
     const host = hostFor({ ...target, label });
     await using resources = new DisposeStack();
-    const { view, paths } = resources.use(await views.open(target, isCold, deadline.signal));
+    const opening = views.open(target, isCold, deadline.signal);
+    const { view, paths } = resources.use(await withWaitNotice('making a fresh checkout', host.onNotice, opening));
     const sandbox = resources.adopt(host.openSandbox(), (one) => one.close());
     const tree = Tree.of(paths.clone, view.files);
     const before = source && this.#agent?.initialState;

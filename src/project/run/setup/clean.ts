@@ -7,7 +7,7 @@ import { join, posix } from 'node:path';
 import { listEntries } from '../../../base/files/inspect.ts';
 import { ecosystems, sharedCacheFolders } from '../../../ecosystems/table.ts';
 import type { Tree } from '../../../ecosystems/tree.ts';
-import { removePaths } from '../../../git/base/clean.ts';
+import { type Discard, removePaths } from '../../../git/base/clean.ts';
 import type { View } from '../../../git/base/view.ts';
 import type { Project } from '../../read/projects.ts';
 import { browsersFolder } from './browsers.ts';
@@ -45,6 +45,7 @@ export async function removeInstalls(
   projects: readonly Project[],
   record: SetupRecord,
   removed: readonly Install[],
+  discard: Discard,
 ): Promise<SetupRecord> {
   const paths = new Set(removed.flatMap(({ packagePaths }) => packagePaths));
   const isKept = (one: Install): boolean => !removed.includes(one) && !one.packagePaths.some((path) => paths.has(path));
@@ -52,7 +53,7 @@ export async function removeInstalls(
   const lacking = projects.filter(({ id, install }) => install !== null && !(id in installs));
   for (const path of lacking.flatMap(listPackagePaths)) paths.add(path);
   const keptPaths = [...record.customPaths, ...Object.values(installs).flatMap(({ packagePaths }) => packagePaths)];
-  if (paths.size > 0) await removePaths(root.clone, toUntracked(root, [...paths]), keptPaths);
+  if (paths.size > 0) await removePaths(root.clone, toUntracked(root, [...paths]), keptPaths, discard);
   return { ...record, installs };
 }
 

@@ -1,9 +1,12 @@
 /** Performs the steps of `plan/setup.ts` in one view, and keeps the record of what the view has. */
 
+import { join } from 'node:path';
+import { removeFolder } from '../../../base/files/remove.ts';
 import { createCommand, type InstallCommand, type ProjectCommand } from '../../../ecosystems/ecosystem.ts';
 import { ecosystems } from '../../../ecosystems/table.ts';
 import type { Tree } from '../../../ecosystems/tree.ts';
 import type { View } from '../../../git/base/view.ts';
+import { moveToTrash } from '../../../git/folders.ts';
 import type { Job } from '../../pipeline.ts';
 import {
   type PlannedStep,
@@ -58,6 +61,8 @@ export interface SetupOptions extends InstallerOptions {
 export interface InstallNeeds extends Partial<Pick<Job, 'projectIds' | 'purpose'>> {
   /** An install without a lock file that is older than this runs again. */
   readonly renewedSince?: InstallTimes | undefined;
+  /** Whether no other job is planned that could reuse the install. */
+  readonly isLastJob?: boolean | undefined;
 }
 
 interface Progress extends Pick<ProjectState, 'stage' | 'origin'> {
@@ -137,7 +142,7 @@ export class Setup {
       installs: this.#baseInstalls,
     });
     const dropped = droppedIds.flatMap((id) => this.record.installs[id] ?? []);
-    this.record = await removeInstalls(tree, this.projects, this.record, dropped);
+    this.record = await removeInstalls(tree, this.projects, this.record, dropped, (path) => this.#discard(path));
     // A new install must show which cache folders it makes.
     if (purpose === 'checks' || dropped.length > 0) await cleanHome(home, this.record);
     if (!cleans) return;
@@ -145,6 +150,12 @@ export class Setup {
     const caches = purpose === 'agent' ? listBuildCaches(this.projects) : [];
     this.record = await cleanView(view, tree, projects, { ...this.record, customPaths }, caches);
     this.#isClean = true;
+  }
+
+  /** Deleting packages takes seconds. A check's scratch folder is deleted in the background after the job. */
+  async #discard(path: string): Promise<void> {
+    if (this.#purpose === 'checks') await moveToTrash(path, join(this.#options.scratchDir, 'trash'));
+    else await removeFolder(path);
   }
 
   /** The install of a project that is gone is outdated: the projects below its folder would still find its packages. */

@@ -3,6 +3,7 @@ import type { SaveRequest } from '../../../git/base/base.ts';
 import type { View } from '../../../git/base/view.ts';
 import type { LentFile } from '../../../git/commit/checks/leaks.ts';
 import { planSaves, type SaveFacts } from '../../plan/setup.ts';
+import { withWaitNotice } from '../wait-notice.ts';
 import { emptyRecord, maxUnlockedAgeMs, type SetupRecord, setupRecordSchema } from './record.ts';
 
 export interface WarmCheckoutOptions {
@@ -49,18 +50,18 @@ export class WarmCheckout {
   }
 
   async #save(save: View['saveChange'], request: Pick<SaveRequest, 'setup' | 'hasRunCommands' | 'onlyPaths'>) {
+    if (!save) return;
     const { view, signal, onNotice } = this.#options;
     // An empty file is not private, nor is one that the repository also has, such as an unchanged `.env.example`.
     const lentFiles = this.lent.files.map(({ path, blobId, readContent }) => {
       const isPrivate = blobId !== null && !view.files.some(({ modeAndId }) => modeAndId.endsWith(blobId));
       return { path, privateContent: isPrivate ? readContent() : null };
     });
-    const isSaved = await save?.({ ...request, lentFiles, lentAtMs: this.lent.atMs, signal }).catch(
-      (error: unknown) => {
-        signal.throwIfAborted();
-        onNotice(`could not cache the setup for the next task: ${messageOf(error)}`);
-      },
-    );
+    const saving = save({ ...request, lentFiles, lentAtMs: this.lent.atMs, signal });
+    const isSaved = await withWaitNotice('caching the installed files', onNotice, saving).catch((error: unknown) => {
+      signal.throwIfAborted();
+      onNotice(`could not cache the setup for the next task: ${messageOf(error)}`);
+    });
     if (isSaved === false && (await view.isOutdated?.())) this.hasSaveConflict = true;
     return isSaved;
   }

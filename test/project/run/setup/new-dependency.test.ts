@@ -1,5 +1,6 @@
 // @module-tag slow
 
+import { globSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { defaultSetup } from '../../../../src/project/settings.ts';
 import { sandboxesFor, whyNoSandbox } from '../../../sandbox/support.ts';
@@ -56,6 +57,20 @@ test.for([
     expect(ofChange('installs'), log).toHaveLength(row.installCount);
   },
 );
+
+test("a change's only job keeps no copy of its install, and gets none of the old packages", async () => {
+  has(
+    'npm',
+    'if [ $1 = ci ]; then mkdir -p node_modules/v$(cat package-lock.json); else echo checks $(ls node_modules); echo ok 1; fi',
+  );
+  const manifest = JSON.stringify({ scripts: { test: 'a' }, dependencies: { a: '*' } });
+  pc.personPushes({ 'package.json': manifest, 'package-lock.json': '1' });
+  const { said, log } = await work("sed -i 's/[*]/2/' package.json; echo 2 > package-lock.json");
+  expect(new Set(said('checks')), log).toEqual(new Set(['v1', 'v2']));
+  const copiesOf = (name: string) => globSync(`downloads/*/clone/node_modules/${name}`, { cwd: pc.home });
+  expect(copiesOf('v1')).not.toEqual([]);
+  expect(copiesOf('v2')).toEqual([]);
+});
 
 test("the old tests get nothing that a `setup` command has made from the change's tests", async () => {
   has('npm', 'echo "checks" $(cat test/*.js) / $(ls made); echo ok 1');
