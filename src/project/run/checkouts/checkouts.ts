@@ -79,7 +79,7 @@ export class Checkouts {
 
   /** Returns a checkout that is set up, and in which nothing else has run. */
   async openForJob(target: Target, needs: InstallNeeds, request: CheckoutRequest) {
-    await this.#besideAgent;
+    await withWaitNotice('waiting for the warm checkout', this.#options.hostFor(target).onNotice, this.#besideAgent);
     if (target.source) await this.#warmUp('before-check');
     await using resources = new DisposeStack();
     const checkout = resources.use(new JobCheckout(await this.#openView(target, request)));

@@ -20,6 +20,7 @@ import {
 import { findProjectsForFolder, type Project } from '../../read/projects.ts';
 import { type InstallTimes, isOutage, type PartialInstall } from '../../results.ts';
 import type { Deadline } from '../shell/shell.ts';
+import { withWaitNotice } from '../wait-notice.ts';
 import { buildForAgent, isWrapper } from './builder.ts';
 import { cleanHome, cleanView, removeInstalls, survivesCleaning } from './clean.ts';
 import {
@@ -290,7 +291,7 @@ export class Setup {
 
   /** Brings the rest of the installs up to date, and with `builds` also the builds. Returns the steps of the builds. */
   async finishForAgent(deadline: Deadline, builds: boolean): Promise<readonly SetupStep[]> {
-    const { tree, baseTree, view, shell, canRun, customCommand } = this.#options;
+    const { tree, baseTree, view, shell, canRun, customCommand, onNotice } = this.#options;
     const isCurrent = baseTree !== null && tree.changedSince(baseTree).length === 0;
     for (const [id, progress] of this.#progress)
       if (isCurrent && progress.stage === 'installed' && this.record.installs[id]?.isRefreshed)
@@ -299,8 +300,9 @@ export class Setup {
     await this.#advance(installed, 'refreshed', deadline);
     // Only a view that becomes the warm checkout must know what the repository's own code does among the packages.
     let finishWatch: (() => Promise<void>) | undefined;
+    const withNotice = <T>(work: Promise<T>) => withWaitNotice('listing the installed files', onNotice, work);
     const startWatch = async (): Promise<void> => {
-      if (view.save !== null) finishWatch ??= await this.#watchPackages(deadline.signal);
+      if (view.save !== null) finishWatch ??= await withNotice(this.#watchPackages(deadline.signal));
     };
     if (this.#plan(installed, 'ready').length > 0) await startWatch();
     await this.#advance(installed, 'ready', deadline);
@@ -314,7 +316,7 @@ export class Setup {
       canRun,
       run: (command) => startWatch().then(() => shell.run('install', command, deadline)),
     });
-    await finishWatch?.();
+    if (finishWatch) await withNotice(finishWatch());
     this.record = { ...this.record, built: builtIds };
     return steps;
   }
