@@ -33,6 +33,10 @@ const listCutOffSteps = (job: Job, stage: CutOffFailure['stage'], result: JobRes
     .filter((one) => one.stage === stage && !result?.steps.some(({ id }) => id === one.step.id))
     .map(({ step }) => step);
 
+/** A retry whose install has failed shows no flaky step, and so must not replace the first failure. */
+const isRetryWithoutInstall = ({ failedIds = [] }: PlannedJob, { steps }: JobResult): boolean =>
+  steps.some((step) => failedIds.includes(step.id) && lacksInstall(step));
+
 /**
  * Adds up the runs of a job on the change. A step that the allowance has cut off has no result, unless it hangs or the
  * change fails one of its tests.
@@ -41,7 +45,7 @@ export function collectResult(job: Job, input: PlanInput): JobResult | undefined
   let collected: JobResult | undefined;
   for (const { run, results, restMs } of listEnded(input, job, 'check', 'retry')) {
     const result = results[job.id];
-    if (result === undefined) continue;
+    if (result === undefined || isRetryWithoutInstall(run, result)) continue;
     const isCutOff = result.cause !== null && !hangs(job, result, restMs, input);
     const steps = result.steps.filter((step) => !(isCutOff && isTimeout(step)) || run.testIds.includes(step.id));
     const lacksRest = run.restMs === 0 && stepsThrough(run.part, run.testIds).length < run.part.steps.length;

@@ -106,7 +106,7 @@ export interface SaveFacts extends Pick<ViewFacts, 'purpose'> {
   readonly lastJobInstallMs?: number | undefined;
 }
 
-/** After the last job, only a retry could use the copy of an install. A retry is rare, so it repeats a quick install. */
+/** Only an unplanned run, such as a retry, could use the last job's install. That is rare, so it repeats a quick one. */
 const maxRepeatedInstallMs = 30_000;
 
 export interface Saves {
