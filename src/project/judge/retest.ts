@@ -86,10 +86,13 @@ export const isWeakerThan = (own: Verdict, earlier: Coverage): boolean =>
 export function toTestReport(own: Verdict, published: Verdict | null): TestReport {
   const pending = published === null ? [] : listUnjudged(published).map(({ name }) => name);
   const causes = published?.checks.filter(isUnjudged).map(({ cause }) => cause?.code) ?? [];
+  // W4: a check that has found a bug works here, so it must not look like one that fails on every PC.
+  const isOpen = ({ result }: CheckReport): boolean =>
+    result !== 'passed' && result !== 'ci-only' && !(result === 'failed' && isChangeAtFault(own));
   return {
     base: own.base?.commit.slice(0, baseDigits) ?? '',
     isPass: own.type === 'passed',
-    notPassed: own.checks.filter(({ result }) => result !== 'passed' && result !== 'ci-only').map(nameOf),
+    notPassed: own.checks.filter(isOpen).map(nameOf),
     unjudged: listUnjudged(own),
     pending,
     ...(causes.length > 0 && causes.every((code) => code === 'no-sandbox') && { needsSandbox: true }),

@@ -65,7 +65,7 @@ export type Findings = z.infer<typeof findingsSchema>;
 /** An attempt's report to its core, after its last run of the checks. */
 export interface TestReport {
   readonly base: string;
-  /** Whether this PC's own verdict is a pass, and which of its checks have not passed, for whatever reason. */
+  /** Whether this PC's own verdict is a pass, and which of its checks have neither passed nor blamed the change. */
   readonly isPass: boolean;
   readonly notPassed: readonly string[];
   /** Those of `notPassed` that another PC may be able to judge. */

@@ -118,6 +118,18 @@ describe('work that its PC cannot judge', () => {
     expect(mesh.payingPcs).toEqual(['studio']);
   });
 
+  it('still moves after the next PC has published a bug that the check has found', () => {
+    const mesh = new Mesh(
+      [
+        { name: 'studio', lacks: 'job' },
+        { ...tower, dailyUsd: 0 },
+      ],
+      { bugs: 1 },
+    );
+    mesh.finish();
+    expect(mesh.finish()).toMatchObject({ path: 'studio tower', verified: false });
+  });
+
   it('keeps its verdict if the next PC passes fewer tests', () => {
     const mesh = new Mesh([
       { name: 'studio', lacks: 'job' },
