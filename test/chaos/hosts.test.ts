@@ -110,9 +110,10 @@ describe.skipIf(reason !== null)('five hosts on one switch, with GitHub', () => 
     });
     hosts.split(right);
     github.label(9, 'peer', 'acme');
+    // The side that loses the claim shows its task as assigned only for a moment, but the attempt stays listed.
     const working = async ([name]: readonly string[]): Promise<string | undefined> =>
-      (await tasksOn(name ?? '')).find(({ state }) => state === 'assigned')?.id;
-    const sides = await waitFor('both sides work on it', async () => {
+      (await tasksOn(name ?? '')).find(({ attempts }) => attempts.length > 0)?.id;
+    const sides = await waitFor('both sides have assigned it', async () => {
       const found = await Promise.all([left, right].map(working));
       return found.every((id) => id !== undefined) && found;
     });
