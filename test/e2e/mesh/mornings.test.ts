@@ -35,13 +35,18 @@ describe.skipIf(lacksGitea)(onGitea('five PCs that are shut down with a queue'),
       mesh.add({ name, args, config: { capacity: 0 }, ...program }, gitea.envOf());
     }
     const first = mesh.peer('first');
+    // Several PCs poll a new watch until they agree on its poller, so the first issue may get a duplicate task.
+    const tasksOn = async (peer: PeerProcess) =>
+      (await peer.status()).tasks.filter(({ duplicateOf }) => duplicateOf === null);
     const until = (what: string, condition: () => Promise<boolean>) =>
       waitFor(
         what,
         () => delay(1_000).then(condition),
-        () => mesh.peers.map(({ log }) => log.slice(-3_000)),
+        async () => ({
+          tasks: (await tasksOn(first)).map(({ title, state, electors }) => [title, state, electors.length].join()),
+          logs: mesh.peers.map(({ log }) => log.slice(-3_000)),
+        }),
       );
-    const tasksOn = async (peer: PeerProcess) => (await peer.status()).tasks;
     const listRuns = () => readFileSync(runsFile, 'utf8').split('\n').filter(Boolean).sort();
 
     await mesh.makeWhole();
