@@ -91,7 +91,7 @@ export const maxTestNameLength = 100;
 export interface CheckRow {
   /** The command, or the name of the job. */
   readonly command: string;
-  /** The steps of the job that the result is about. They are no part of `command`, by which merge rules match rows. */
+  /** The steps of the job that the result is about. Absent if `command` ends with them (`isNamedWithStep`). */
   readonly step?: string;
   /** One of `CheckResults`, or `newer`. */
   readonly result: string;
@@ -102,6 +102,16 @@ export interface CheckRow {
   /** How many tests were skipped, if any. */
   readonly skipped?: number;
 }
+
+/**
+ * Whether a job's `command` has the form `job: step`, which programs written for 0.8.0 expect for these results. A job
+ * that has failed or passed keeps its bare name, because merge rules match those rows by name, also on older PCs.
+ */
+export const isNamedWithStep = ({ result, reason }: Pick<CheckRow, 'result' | 'reason'>): boolean =>
+  result === 'fails-on-base' || result === 'not-comparable' || (result === 'not-run' && reason === 'too-slow');
+
+export const isRowOf = (row: CheckRow, name: string): boolean =>
+  row.command === name || (isNamedWithStep(row) && row.command.startsWith(`${name}: `));
 
 const unpackCheck = ([command, result, reason]: PackedChecks[number]): CheckRow => ({
   command,

@@ -18,7 +18,7 @@ import {
   type Verdict,
 } from '../../project/judge/verdict.ts';
 import { formatWithFolder } from '../../project/pipeline.ts';
-import type { CheckRow } from '../../protocol/checks.ts';
+import { type CheckRow, isNamedWithStep } from '../../protocol/checks.ts';
 import { addsNoFailure } from '../../protocol/merging.ts';
 import { formatRepository, type Repository } from '../../protocol/task/repository.ts';
 import type { ResultFindings } from '../../view/concerns/concern-text.ts';
@@ -201,16 +201,18 @@ export const listLogLines = (verdict: Verdict, repository: Repository): readonly
   describeVerdict(verdict),
 ];
 
-export const nameCheck = ({ name, setupCommand, folder }: Omit<CheckReport, 'result'>): string =>
-  formatWithFolder(setupCommand ?? name, folder);
+export const nameCheck = (check: CheckReport): string => toCheckRow(check).command;
 
 function toCheckRow(check: CheckReport): CheckRow {
   const { passed, skipped } = shownCountsOf(check);
+  const { name, step, setupCommand, folder, result } = check;
+  const reason = check.cause?.code ?? null;
+  const isStepInName = step !== undefined && isNamedWithStep({ result, reason });
   return {
-    command: nameCheck(check),
-    ...(check.step && { step: check.step }),
-    result: check.result,
-    reason: check.cause?.code ?? null,
+    command: formatWithFolder(setupCommand ?? (isStepInName ? `${name}: ${step}` : name), folder),
+    ...(step && !isStepInName && { step }),
+    result,
+    reason,
     ...(passed > 0 && { tests: passed }),
     ...(skipped > 0 && { skipped }),
   };

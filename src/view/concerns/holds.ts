@@ -1,4 +1,5 @@
 /** What the results of a piece of work, also those of its earlier commits, have against a merge. */
+import { isRowOf } from '../../protocol/checks.ts';
 import { harmlessResults } from '../../protocol/merging.ts';
 import { isRecheck, parsePullKey } from '../../protocol/values/task-key.ts';
 import { type Head, hasRunChecks, holdCauseOf } from '../head.ts';
@@ -33,7 +34,7 @@ function isFixedOnHead(step: TaskJson, { head, steps }: History): boolean {
   // A command may also be missing because a result had no room for it, or for its whole name.
   const isAbridged = omittedChecks !== undefined || [...failed, ...checks].some(({ command }) => /^$|…/.test(command));
   return failed.every(({ command }) => {
-    const onHead = checks.filter((check) => check.command === command);
+    const onHead = checks.filter((check) => isRowOf(check, command));
     return onHead.length === 0
       ? hasInstalled && !isAbridged
       : onHead.every(({ result, tests }) => result === 'passed' && !tests);

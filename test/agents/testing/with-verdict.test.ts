@@ -13,6 +13,7 @@ import { decodeCbor, encodeCbor } from '../../../src/protocol/values/cbor.ts';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import { isHeld } from '../../../src/view/concerns/holds.ts';
 import type { TaskJson } from '../../../src/view/task-json.ts';
+import { checkTitle } from '../../../src/view/text/checks/check-text.ts';
 import { piecesOfWork } from '../../../src/view/work.ts';
 import { failureWith, finishedWith, verdicts } from '../../view/results.ts';
 
@@ -115,6 +116,8 @@ test('packing keeps what the rules decide on, with up to 100 checks', () => {
 const jobs = (count: number, result: CheckReport['result'], name = 'job'): CheckReport[] =>
   Array.from({ length: count }, (_, index) => ({ name: `${name} number ${index}`, folder: '', result }));
 
+const tooSlow = { result: 'not-run', cause: { code: 'too-slow', subject: '' } } as const;
+
 test.each<[string, boolean, Partial<Verdict>, Partial<Verdict>]>([
   [
     'one failure among 100 checks is fixed',
@@ -135,6 +138,18 @@ test.each<[string, boolean, Partial<Verdict>, Partial<Verdict>]>([
     { checks: jobs(1, 'failed') },
     { checks: [...jobs(99, 'passed', 'other'), ...jobs(1, 'ci-only')], isUpdateBuilt: true },
   ],
+  [
+    'the failed job is now too slow, and has its step in its name',
+    true,
+    { checks: [{ name: 'lint', folder: '', result: 'failed' }] },
+    { checks: [{ name: 'lint: ruff check', folder: '', ...tooSlow }], isUpdateBuilt: true },
+  ],
+  [
+    'the failed install works now, and another job is too slow',
+    false,
+    { checks: [{ name: 'npm ci', folder: '', result: 'failed' }] },
+    { checks: [{ name: 'lint: ruff check', folder: '', ...tooSlow }], isUpdateBuilt: true },
+  ],
 ])('if %s, the packed results block the merge: %s', (_, isBlocked, before, after) => {
   const steps = [createVerdict('failed', before), createVerdict('not-run', after)].map(
     (verdict, index): TaskJson => ({
@@ -149,3 +164,13 @@ test('a failed job keeps its name, by which the merge rules find it in a later r
   const checks = [{ name: 'lint', folder: '', result: 'failed', step: 'ruff check' }] as const;
   expect(toCheckRows(createVerdict('failed', { checks }))).toMatchObject([{ command: 'lint', step: 'ruff check' }]);
 });
+
+test.each([{ result: 'fails-on-base' }, { result: 'not-comparable' }, tooSlow] as const)(
+  'a job with the result $result has its step in `command`, as in 0.8.0',
+  (ending) => {
+    const checks = [{ name: 'lint', folder: '', step: 'ruff check', ...ending }];
+    const verdict = createVerdict('not-run', { checks });
+    expect(finishedWith(verdict).result?.checks).toMatchObject([{ command: 'lint: ruff check' }]);
+    expect(toCheckRows(verdict).map(checkTitle)).toEqual(['lint: ruff check']);
+  },
+);
