@@ -125,7 +125,7 @@ export class Verifier {
       mustPass: task.body.verify !== null && !isRecheck(task.body),
       failedSuiteIds,
       withOnlyPaths: async (paths) =>
-        open(await workspace.target.withOnlyPaths(target, paths, deadline.signal), 'with only the tests, ', before),
+        open(await workspace.target.withOnlyPaths(target, paths, deadline.signal), 'on the old code, ', before),
       withoutEdits: async (undone) =>
         open(await this.#reader.commitWithoutEdits(target, changedPaths, undone), 'with the old tests, ', before),
       idleMeter: this.#canRunBeside ? createIdleCoresSampler : null,
