@@ -145,10 +145,15 @@ describe('a view', () => {
     // A new copy first asks for the free space.
     const answer = Promise.withResolvers<number>();
     freeBytes = answer.promise;
-    await first.close();
-    const { state } = await take({}, change);
-    answer.resolve(100 * gib);
-    expect(state?.setup).toBe('of the change');
+    let isSettled = false;
+    const second = first
+      .close()
+      .then(() => take({}, change))
+      .finally(() => {
+        isSettled = true;
+      });
+    await waitFor('the second view opens during the copy', () => isSettled).finally(() => answer.resolve(100 * gib));
+    expect((await second).state?.setup).toBe('of the change');
   });
 
   test('for an attempt that began before the branch moved does not cost the newer base', async () => {
