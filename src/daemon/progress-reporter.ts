@@ -62,7 +62,7 @@ export function startProgressReporter(
     if (polledWatches.length === 0) return;
     const tasks = underCurrentNames(view, server.id)
       .tasks()
-      .filter(({ task }) => task.body.repository.type === 'github')
+      .filter(({ task, isPendingDuplicate }) => task.body.repository.type === 'github' && !isPendingDuplicate)
       .map((task) => toReportedTask(task, polledWatches));
     const names = new Map<string, string>(view.names());
     const nameOf = (peer: string): string => names.get(peer) ?? 'another PC';

@@ -328,12 +328,19 @@ function toTaskView(entry: CatalogueEntry, machines: Machines, now: Now): TaskVi
     cancelPending: hasPendingCancel(entry) && !isTerminal(state),
     ...(state.phase.name === 'cancelled' &&
       machines.claimedEnds.isMissingFromClaim(entry, now.monoMs) && { isCancelUnclaimed: true }),
+    ...(isPendingDuplicate(entry, machines) && { isPendingDuplicate: true }),
     keptWork: savedWork && {
       finished: savedWork.checkpoint.finished,
       until: workExpiryOf(entry, config.timing),
       peers: describePeers(savedWork.holders),
     },
   };
+}
+
+/** An attempt without progress may still wait for its claim. An agent that already runs may finish. */
+function isPendingDuplicate({ task, state, progress }: CatalogueEntry, { catalogue }: Machines): boolean {
+  const hasNoAgent = state.phase.name === 'open' || (state.phase.name === 'assigned' && progress === null);
+  return hasNoAgent && catalogue.findEndedTwinOf(task.id) !== null;
 }
 
 /** A claim may be newer than the last auction, and explains more than missing electors do. */

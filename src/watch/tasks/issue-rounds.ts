@@ -34,8 +34,10 @@ interface Inheritance {
 export function listRounds(lookup: TaskLookup, key: TaskKey): readonly (IssueRound & { readonly task: TaskId })[] {
   const all = lookup.rounds(key);
   // Two pollers may start the same round. The one that has lost must not count as the issue's last.
-  const hasLost = ({ round, end }: KnownRound): boolean =>
-    isDuplicate(end) && all.some((other) => other.round === round && !isDuplicate(other.end));
+  const hasLost = ({ task, round, end }: KnownRound): boolean =>
+    end === null
+      ? lookup.task(task)?.isPendingDuplicate === true
+      : isDuplicate(end) && all.some((other) => other.round === round && !isDuplicate(other.end));
   const rounds = all.filter((round) => !hasLost(round)).sort((a, b) => a.round - b.round);
   let inherited: Inheritance | null = null;
   return rounds.map((round) => {

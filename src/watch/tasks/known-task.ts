@@ -17,6 +17,8 @@ export interface KnownTask {
   readonly pull: PullRequestStatus | null;
   readonly leader: PeerId | null;
   readonly stalled: { readonly type: string } | null;
+  /** Set if it is open only until its leader has cancelled it as a duplicate. It will never run. */
+  readonly isPendingDuplicate?: true;
 }
 
 /** What is left of a task after it has been pruned. */
@@ -39,6 +41,10 @@ export function findLatestTask<T extends KnownTask>(lookup: TaskLookup<T>, key: 
   const latest = rounds.toSorted((a, b) => a.round - b.round).at(-1);
   return latest === undefined ? null : lookup.task(latest.task);
 }
+
+/** Whether a submission with this key would still get the pending duplicate, instead of a new round. */
+export const hasPendingDuplicate = (lookup: TaskLookup, key: TaskKey): boolean =>
+  lookup.rounds(key).some(({ task, end }) => end === null && lookup.task(task)?.isPendingDuplicate);
 
 /** Lists the tasks whose key starts with the prefix, without rechecks. */
 export const listAgentTasks = (lookup: TaskLookup, prefix: string): readonly KnownTask[] =>

@@ -57,6 +57,7 @@ export class Mesh {
   readonly #attempts = new Map<RunId, Attempt>();
   readonly #listeners = new Set<(event: PeerEvent) => void>();
   readonly #onBug: (error: unknown) => void;
+  #heldMessages: Input[] | null = null;
 
   constructor(
     world: AgentWorld,
@@ -110,6 +111,15 @@ export class Mesh {
     return () => this.#listeners.delete(listener);
   };
 
+  /** Delays the core's messages to itself, as a slow disk does, so that no task changes meanwhile. */
+  async withoutCommits(action: () => Promise<void>): Promise<void> {
+    const held: Input[] = [];
+    this.#heldMessages = held;
+    await action();
+    this.#heldMessages = null;
+    for (const input of held) this.#put(input);
+  }
+
   #put(input: Input): void {
     if (this.#inputs.push(input) > 1) return;
     // The loop also visits the inputs that its effects add.
@@ -144,9 +154,11 @@ export class Mesh {
     switch (effect.type) {
       case 'claim-request':
         return this.#requestClaims(effect);
-      case 'send':
+      case 'send': {
         if (effect.to === this.#side?.other) return;
-        return this.#put({ type: 'message', from: effect.to, message: this.#receive(effect.message) } as Input);
+        const input = { type: 'message', from: effect.to, message: this.#receive(effect.message) } as Input;
+        return this.#heldMessages === null ? this.#put(input) : void this.#heldMessages.push(input);
+      }
       case 'set-timer': {
         const tickMs = this.#side === null ? 120_000 : 15_000;
         const afterMs = effect.timer.type === 'tick' ? tickMs : Math.ceil(effect.afterMs);

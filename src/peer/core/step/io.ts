@@ -484,6 +484,8 @@ export interface TaskView {
   readonly cancelPending: boolean;
   /** Set if the task was cancelled while a member is away, and its claim does not say so yet. */
   readonly isCancelUnclaimed?: true;
+  /** Set if another task has ended the same request, and the leader has yet to cancel this one as its duplicate (C5). */
+  readonly isPendingDuplicate?: true;
   /** The work that a retry would continue from. Null if the task has not failed or saved nothing. */
   readonly keptWork: RetainedWork | null;
   readonly salvaged?: SalvagedWork;

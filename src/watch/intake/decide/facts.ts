@@ -71,6 +71,8 @@ export interface IssueFacts extends Facts {
   readonly expiredPulls: readonly ExpiredPull[];
   readonly role: PartsRole | null;
   readonly isMeshFull: boolean;
+  /** Set while a task that `rounds` leaves out is being cancelled as a duplicate. No round can start before that. */
+  readonly hasPendingDuplicate?: boolean;
   /** Set while the poller looks at other things first. A label then neither starts work nor joins the queue. */
   readonly lacksTurn?: boolean;
   /** Absent if the watch has no limit, or if the issue holds a slot already. */
@@ -132,7 +134,7 @@ export interface Decision {
   /** Each may be repeated, also by a second poller. */
   readonly actions: readonly Action[];
   readonly reason: Reason;
-  /** Set if a label waits only for its turn. */
+  /** Set if a label waits only for its turn, or any request for a pending duplicate. Each poll then decides again. */
   readonly awaitsTurn?: true;
   /** Set for somebody else's pull request: when a person last asked the mesh to follow or to merge it. */
   readonly adoptedAt?: WallMs;

@@ -72,6 +72,7 @@ function decideWork(wish: Wish, given: IssueFacts): Decision | Query {
   // Only a label waits. A `/peer` comment starts the work at once.
   const mayWait = routed.open.every(({ source }) => source === 'label');
   const due = { type: 'due', ...factsOf(last) } as const;
+  if (facts.hasPendingDuplicate) return { actions, reason: due, awaitsTurn: true };
   const lacksTurn = mayWait && facts.lacksTurn === true;
   // Until its turn, a new label costs no request.
   const wait = mayWait && (!lacksTurn || isWaiting(facts)) ? findWait(last, facts) : null;

@@ -36,7 +36,7 @@ interface Look {
   cycle?: readonly number[] | undefined;
   /** When the request that waits was made. */
   waitsSince?: number;
-  /** Set if its label is due, once the more urgent and the older labels have had their turn. */
+  /** Set if its request is due, once the more urgent and the older ones have had their turn. */
   awaitsTurn?: true;
 }
 

@@ -12,6 +12,7 @@ import type { Timeline } from '../../commands/timeline.ts';
 import { findPushObstacle } from '../../follow-up/open-pull.ts';
 import type { ExpiredPull, TrackedPull } from '../../follow-up/tracked-pull.ts';
 import { isFull, lookupOf, roundsOf } from '../../mesh/mesh-tasks.ts';
+import { hasPendingDuplicate } from '../../tasks/known-task.ts';
 import { findOpenQuestion, type IssueRound, latestOf } from '../../tasks/rounds.ts';
 import { type Decision, isQuery, type Lookups, type PullState, type Query, type Slots } from '../decide/facts.ts';
 import { decideIssue } from '../decide/issue.ts';
@@ -50,7 +51,8 @@ export function readMeshFacts(sources: Sources, number: number, isPull: boolean,
     const claimedBy = mesh.otherSide.findWorker(watch(), [number, own?.issue?.number]);
     return { isPull, claimedBy, rounds, expiredAt, own: ownFacts } as const;
   }
-  const rounds = roundsOf(mesh, issueKey(watch(), number));
+  const key = issueKey(watch(), number);
+  const rounds = roundsOf(mesh, key);
   const hasOpened = (pull: { readonly number: number }): boolean => rounds.some((round) => round.pull === pull.number);
   const followedPulls = pulls.followed.filter((pull) => hasOpened(pull) && isOpen(pull)).map((pull) => pull.number);
   const expiredPulls = pulls.expired.filter(hasOpened).map(({ number, expiredAt }) => ({ number, expiredAt }));
@@ -61,6 +63,7 @@ export function readMeshFacts(sources: Sources, number: number, isPull: boolean,
     isPull,
     claimedBy,
     rounds,
+    hasPendingDuplicate: hasPendingDuplicate(lookupOf(mesh), key),
     pullRounds,
     followedPulls,
     expiredPulls,

@@ -187,6 +187,30 @@ describe('a laptop that is away', () => {
     home.wait(5.3);
     expect(home.agents).toBe('desktop laptop');
   });
+
+  it('shows its task as a pending duplicate, from reading the question until the cancellation', () => {
+    const home = apart(['desktop'], { ...quick, questions: 1 });
+    home.submit('desktop');
+    home.wait(2);
+    const twin = home.submit('laptop');
+    const read = () => home.world.view('laptop')?.task(twin);
+    home.world.until('the pending duplicate', () => read()?.isPendingDuplicate === true);
+    // The attempt is assigned, and waits for its claim.
+    expect(read()?.state.phase.name).toBe('assigned');
+    home.world.until('the end of the wait', () => read()?.isPendingDuplicate === undefined);
+    expect(read()?.state.phase.name).toBe('cancelled');
+  });
+
+  it('shows no pending duplicate if its agent runs, although the desktop has cancelled its own task', () => {
+    const home = apart();
+    const running = home.submit('laptop');
+    home.wait(1);
+    const task = home.submit('desktop');
+    home.world.reply(home.world.command('desktop', { type: 'cancel', task, reason: '' }));
+    home.wait(1);
+    expect(home.resultsAt('laptop').toSorted()).toEqual(['assigned', 'cancelled']);
+    expect(home.world.view('laptop')?.task(running)?.isPendingDuplicate).toBeUndefined();
+  });
 });
 
 describe('when the sides meet', () => {

@@ -228,6 +228,20 @@ describe('a request', () => {
     ],
     ['after the merge starts another task', [merged], [labeled(day(18))], 'start: due'],
     ['waits while the mesh is full', [], [labeled(day(15))], 'nothing: mesh-full', { isMeshFull: true }],
+    [
+      'waits without an answer while a duplicate is being cancelled',
+      [planned],
+      [said(day(14), '/peer approve')],
+      'nothing: due',
+      { hasPendingDuplicate: true },
+    ],
+    [
+      'stops although a duplicate is being cancelled',
+      [planned],
+      [said(day(14), '/peer stop')],
+      'stop, record-stop: stopped',
+      { hasPendingDuplicate: true },
+    ],
     ['in backticks gets a hint', [open], [said(day(14), '`/peer stop`')], 'answer unclear: working'],
     [
       'in backticks does not hide a label',

@@ -1,11 +1,14 @@
 // @module-tag slow
 // @module-tag promise (each request gets one agent)
 
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { tasksJson } from '../../../../src/peer/control/json.ts';
+import { isTerminal } from '../../../../src/protocol/state.ts';
 import { piecesOfWork } from '../../../../src/view/work.ts';
-import { playScript, runScript, type Script } from '../scripts/script.ts';
+import { playScript, runScript, type Script, until } from '../scripts/script.ts';
+import { plainSettings } from '../settings.ts';
 import { simulateWeek } from '../week.ts';
+import { minuteMs, type WeekWorld } from '../world.ts';
 
 const [first = 1, last = first] = (process.env.WEEK_SEEDS ?? '1-40').split('-').map(Number);
 const seeds = Array.from({ length: last - first + 1 }, (_, index) => first + index);
@@ -36,6 +39,60 @@ test('the idle side shows the result, and writes nothing over the comment of the
   expect(edits.slice(edits.findLastIndex((line) => line.includes('is working'))).join()).not.toMatch(
     /paused|claimed|reached/,
   );
+});
+
+describe('a side that has yet to cancel its duplicate of an ended task', () => {
+  /** Both sides submit what Anna asks for, and the laptop ends it. She replies, and only the desktop polls. */
+  async function replyMeanwhile(world: WeekWorld, ask: () => number, reply: string): Promise<void> {
+    const { mesh, awayMesh, forge, person } = world;
+    const hasDuplicate = () => {
+      const [first, second] = [...mesh.archive.values()].slice(-2).map(({ state }) => isTerminal(state));
+      return first === false && second === true;
+    };
+    for (const side of [mesh, awayMesh]) await side?.sendCommand({ type: 'pause' });
+    const place = ask();
+    await world.pass(2 * minuteMs);
+    await mesh.withoutCommits(async () => {
+      await awayMesh?.sendCommand({ type: 'resume' });
+      await until(world, hasDuplicate);
+      await world.pass(minuteMs);
+      expect(forge.writes.join()).not.toContain('No action is needed');
+      world.switchOff('away');
+      person.say(place, reply);
+      await world.pass(2 * plainSettings.pollMs);
+      expect(hasDuplicate()).toBe(true);
+    });
+    await world.handPollingTo('alpha');
+    await world.settle();
+  }
+
+  test.each([
+    { reply: '/peer approve', label: 'peer:plan', fate: 'passed' },
+    { reply: '/peer retry', label: 'peer', fate: 'quits' },
+    { reply: '/peer', label: 'peer', fate: 'quits' },
+  ] as const)('keeps $reply on an issue for the next round', async ({ reply, label, fate }) => {
+    await playScript(async (world) => {
+      world.fates.push(fate);
+      await replyMeanwhile(world, () => world.person.file(label), reply);
+      expect(world.forge.writes.join()).not.toContain('already has a task');
+      expect(world.forge.openPulls()).toHaveLength(1);
+    }, settings);
+  });
+
+  test.each(['/peer retry', '/peer retry --model opus'])('keeps %s on a pull request', async (reply) => {
+    await playScript(async (world) => {
+      await workAway(world);
+      const pull = world.forge.openPulls()[0] ?? expect.unreachable();
+      const { head } = pull;
+      const ask = (): number => {
+        world.person.request(pull.number);
+        return pull.number;
+      };
+      world.fates.push('quits');
+      await replyMeanwhile(world, ask, reply);
+      expect(pull.head).not.toBe(head);
+    }, settings);
+  });
 });
 
 test('without claims, both sides do the work', async () => {
