@@ -337,10 +337,11 @@ function toTaskView(entry: CatalogueEntry, machines: Machines, now: Now): TaskVi
   };
 }
 
-/** An attempt without progress may still wait for its claim. An agent that already runs may finish. */
-function isPendingDuplicate({ task, state, progress }: CatalogueEntry, { catalogue }: Machines): boolean {
-  const hasNoAgent = state.phase.name === 'open' || (state.phase.name === 'assigned' && progress === null);
-  return hasNoAgent && catalogue.findEndedTwinOf(task.id) !== null;
+/** An agent that already runs may finish. Only the worker knows that its attempt still waits, as it does for a claim. */
+function isPendingDuplicate({ task, state, progress }: CatalogueEntry, { catalogue, config }: Machines): boolean {
+  const { phase } = state;
+  const waitsHere = phase.name === 'assigned' && phase.worker === config.self && progress === null;
+  return (phase.name === 'open' || waitsHere) && catalogue.findEndedTwinOf(task.id) !== null;
 }
 
 /** A claim may be newer than the last auction, and explains more than missing electors do. */

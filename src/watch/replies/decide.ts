@@ -74,6 +74,10 @@ export function decideReply(work: WorkState | null, reply: PersonReply): ReplyDe
   if (loneCommand)
     return { type: 'refusal', refusal: { type: 'lone-command', command: loneCommand, task: work.named.task.id } };
 
+  // A note for a duplicate would be lost. A poller comes back to a comment by itself.
+  if (channel === 'terminal' && [work.named, ...work.tasks].some(({ isPendingDuplicate }) => isPendingDuplicate))
+    return refuse('just-ended');
+
   // 2. An issue that is built in parts has no agent of its own.
   const forParts = channel === 'terminal' ? decideForParts(work, reply) : null;
   if (forParts !== null) return forParts;

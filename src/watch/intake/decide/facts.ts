@@ -134,7 +134,7 @@ export interface Decision {
   /** Each may be repeated, also by a second poller. */
   readonly actions: readonly Action[];
   readonly reason: Reason;
-  /** Set if a label waits only for its turn, or any request for a pending duplicate. Each poll then decides again. */
+  /** Set if a label waits only for its turn, or if a request waits until a duplicate is cancelled. */
   readonly awaitsTurn?: true;
   /** Set for somebody else's pull request: when a person last asked the mesh to follow or to merge it. */
   readonly adoptedAt?: WallMs;

@@ -210,6 +210,12 @@ describe('a laptop that is away', () => {
     home.wait(1);
     expect(home.resultsAt('laptop').toSorted()).toEqual(['assigned', 'cancelled']);
     expect(home.world.view('laptop')?.task(running)?.isPendingDuplicate).toBeUndefined();
+    // A summary has no progress, so the desktop cannot tell whether the agent has started.
+    home.world.heal();
+    const read = () => home.world.view('desktop')?.task(running);
+    home.world.until('the task at the desktop', () => read()?.state.phase.name === 'assigned');
+    expect(read()).toMatchObject({ progress: null });
+    expect(read()?.isPendingDuplicate).toBeUndefined();
   });
 });
 

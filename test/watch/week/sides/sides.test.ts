@@ -41,57 +41,86 @@ test('the idle side shows the result, and writes nothing over the comment of the
   );
 });
 
-describe('a side that has yet to cancel its duplicate of an ended task', () => {
-  /** Both sides submit what Anna asks for, and the laptop ends it. She replies, and only the desktop polls. */
-  async function replyMeanwhile(world: WeekWorld, ask: () => number, reply: string): Promise<void> {
-    const { mesh, awayMesh, forge, person } = world;
-    const hasDuplicate = () => {
-      const [first, second] = [...mesh.archive.values()].slice(-2).map(({ state }) => isTerminal(state));
-      return first === false && second === true;
-    };
+describe.each(['alpha', 'away'])('a side that has yet to cancel its duplicate, if %s has submitted last,', (late) => {
+  /** Both sides submit what Anna asks for, and the laptop ends it. She replies while only the desktop polls. */
+  async function replyMeanwhile(world: WeekWorld, ask: () => number, reply: (place: number) => unknown): Promise<void> {
+    const { mesh, awayMesh, forge } = world;
+    const countOpen = () => [...mesh.archive.values()].filter(({ state }) => !isTerminal(state)).length;
     for (const side of [mesh, awayMesh]) await side?.sendCommand({ type: 'pause' });
+    world.switchOff(late);
     const place = ask();
     await world.pass(2 * minuteMs);
+    await world.handPollingTo('alpha');
+    await world.pass(2 * minuteMs);
+    const knownCount = mesh.archive.size;
     await mesh.withoutCommits(async () => {
       await awayMesh?.sendCommand({ type: 'resume' });
-      await until(world, hasDuplicate);
+      await until(world, () => mesh.archive.size > knownCount);
       await world.pass(minuteMs);
       expect(forge.writes.join()).not.toContain('No action is needed');
       world.switchOff('away');
-      person.say(place, reply);
-      await world.pass(2 * plainSettings.pollMs);
-      expect(hasDuplicate()).toBe(true);
+      await Promise.all([reply(place), world.pass(2 * plainSettings.pollMs)]);
+      expect(countOpen()).toBe(1);
     });
-    await world.handPollingTo('alpha');
+    await mesh.sendCommand({ type: 'resume' });
     await world.settle();
   }
+
+  /** The rules expect that the laptop knows the desktop's tasks. */
+  const play = (script: Script) =>
+    playScript(async (world) => {
+      await script(world);
+      await world.handPollingTo('alpha');
+    }, settings);
 
   test.each([
     { reply: '/peer approve', label: 'peer:plan', fate: 'passed' },
     { reply: '/peer retry', label: 'peer', fate: 'quits' },
     { reply: '/peer', label: 'peer', fate: 'quits' },
   ] as const)('keeps $reply on an issue for the next round', async ({ reply, label, fate }) => {
-    await playScript(async (world) => {
+    await play(async (world) => {
+      const { forge, person } = world;
       world.fates.push(fate);
-      await replyMeanwhile(world, () => world.person.file(label), reply);
-      expect(world.forge.writes.join()).not.toContain('already has a task');
-      expect(world.forge.openPulls()).toHaveLength(1);
-    }, settings);
+      await replyMeanwhile(
+        world,
+        () => person.file(label),
+        (issue) => person.say(issue, reply),
+      );
+      expect(forge.writes.join()).not.toContain('already has a task');
+      expect(forge.openPulls()).toHaveLength(1);
+    });
   });
 
   test.each(['/peer retry', '/peer retry --model opus'])('keeps %s on a pull request', async (reply) => {
-    await playScript(async (world) => {
+    await play(async (world) => {
+      const { forge, person } = world;
       await workAway(world);
-      const pull = world.forge.openPulls()[0] ?? expect.unreachable();
-      const { head } = pull;
+      const pull = forge.openPulls()[0] ?? expect.unreachable();
+      const { head, number } = pull;
       const ask = (): number => {
-        world.person.request(pull.number);
-        return pull.number;
+        person.request(number);
+        return number;
       };
       world.fates.push('quits');
-      await replyMeanwhile(world, ask, reply);
+      await replyMeanwhile(world, ask, () => person.say(number, reply));
       expect(pull.head).not.toBe(head);
-    }, settings);
+    });
+  });
+
+  test('refuses an answer on the page, and takes it a moment later', async () => {
+    const { story } = await play(async (world) => {
+      const { forge, person } = world;
+      world.fates.push('asks');
+      await replyMeanwhile(
+        world,
+        () => person.file(),
+        (issue) => person.answerOnPage(issue),
+      );
+      await Promise.all([person.answerOnPage(1), world.pass(minuteMs)]);
+      await world.settle();
+      expect(forge.openPulls()).toHaveLength(1);
+    });
+    expect(story.filter((line) => line.endsWith('is refused'))).toHaveLength(1);
   });
 });
 
