@@ -36,16 +36,18 @@ export const provesChange = (step: StepResult): boolean => step.role === 'test' 
 /** Returns what is known so far, and the runs that would tell more. `mayPass` is false once the tests have not passed. */
 export function planProof(state: PlanState, mayPass: boolean): Finding & { readonly runs?: readonly Run[] } {
   const { basePipeline, baseEndings, changedPaths, edits } = state;
+  const testIds = listPassedTests(state).map(({ id }) => id);
+  const failsOnBase = testIds.some((id) => baseEndings[id] === 'failed');
   if (listKeptTestPaths(state).length === 0) {
     if (!mayPass) return {};
-    if (countNewTests(state) > 0) return { whyNoProof: 'inseparable' };
+    // An old test that starts to pass raises the count too.
+    if (!failsOnBase && countNewTests(state) > 0) return { whyNoProof: 'inseparable' };
     return edits.mayHideTests ? {} : { proof: 'no-new-tests' };
   }
   if (!mayPass) return { whyNoProof: 'not-verified' };
   if (changedPaths.every((path) => isTestFile(path) || isDocument(path) || isChangeLog(path)))
     return { whyNoProof: 'only-tests' };
-  const testIds = listPassedTests(state).map(({ id }) => id);
-  if (testIds.some((id) => baseEndings[id] === 'failed')) return { whyNoProof: 'fails-on-base' };
+  if (failsOnBase) return { whyNoProof: 'fails-on-base' };
 
   const way = withoutFailedInstalls(chooseWays(state), state.change);
   const limitMs = proofAllowances * allowanceMsOf(state);
