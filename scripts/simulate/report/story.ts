@@ -12,6 +12,12 @@ const faultTexts: Readonly<Record<string, string>> = {
   sleep: 'goes to sleep',
   cut: 'loses its network',
 };
+const silenceTexts: Readonly<Record<string, string>> = {
+  crash: 'has crashed',
+  pause: 'is frozen',
+  sleep: 'is asleep',
+  cut: 'is cut off',
+};
 const maxListedPeers = 5;
 const maxAuctionMs = 5_000;
 /** A longer failover has met a second fault, or has waited for a free PC. */
@@ -51,7 +57,7 @@ function listMoments(attempt: AttemptSpan, last: AttemptSpan | undefined, result
     ...(last ? [[calledMs, `the leader gives up on ${last.worker}: ${last.lapseReason}`] as const] : []),
     // Peers already bid during the vote. The bids stand beside the assignment that they explain.
     [startedMs, `bids, best first: ${listPeers(bidders)}`],
-    ...listDeclines(attempt).map((text): Moment => [startedMs, text]),
+    ...[...listDeclines(attempt), ...listSilences(attempt, last, result)].map((text): Moment => [startedMs, text]),
     [startedMs, `${worker} ${start}${isResumed ? ', and continues the saved work' : ''}`],
   ];
 }
@@ -66,6 +72,27 @@ function listDeclines({ answers = [] }: AttemptSpan): readonly string[] {
     const names = listPeers([first, ...others].map(({ peer }) => peer));
     return `${names} ${isSingular ? 'declines' : 'decline'}: ${causeText(first.cause, null, formatLocalTime, isSingular)}`;
   });
+}
+
+/** Returns one line for each reason why peers have not answered. The story has told already what the last worker did. */
+function listSilences(attempt: AttemptSpan, last: AttemptSpan | undefined, result: RunResult): readonly string[] {
+  const { answers = [], startedMs } = attempt;
+  const silent = result.pcs
+    .map(({ name }) => name)
+    .filter((name) => name !== last?.worker && !answers.some(({ peer }) => peer === name));
+  const reasonOf = (peer: string): string | undefined =>
+    result.faults
+      .filter(
+        ({ peers, fromMs, untilMs }) =>
+          peers.includes(peer) && fromMs <= startedMs && startedMs < (untilMs ?? Infinity),
+      )
+      .map(({ kind }) => silenceTexts[kind])
+      .findLast((text) => text !== undefined);
+  return [...Map.groupBy(silent, reasonOf)].map(([reason, peers]) =>
+    reason === undefined
+      ? `no answer in time from ${listPeers(peers)}`
+      : `no answer from ${listPeers(peers)}: ${peers.length === 1 ? 'it' : 'each'} ${reason}`,
+  );
 }
 
 const callTimeOf = ({ answers = [] }: AttemptSpan): number => Math.min(...answers.map(({ atMs }) => atMs));

@@ -70,9 +70,12 @@ describe('the report', () => {
     const leaders = [{ peer: 'cid', fromMs: 150, untilMs: null }];
     const task = taskOf({ submittedMs: 0, endedMs: 60_000, specialty: 'backend', leaders, attempts: [lost, next] });
     const text = reported({
-      pcs: ['backend', 'general'].map((one, index) => equalPc(index === 0 ? 'ada' : 'bob', 0, [one])),
+      pcs: ['ada', 'bob', 'cid', 'dan'].map((name) => equalPc(name, 0, [name === 'ada' ? 'backend' : 'general'])),
       tasks: [taskOf({ attempts: [next] }), task],
-      faults: [{ kind: 'crash', peers: ['ada'], fromMs: 5_000, untilMs: null }],
+      faults: [
+        { kind: 'sleep', peers: ['dan'], fromMs: 0, untilMs: 6_000 },
+        { kind: 'crash', peers: ['ada'], fromMs: 5_000, untilMs: null },
+      ],
     });
     expect(
       text
@@ -84,10 +87,12 @@ describe('the report', () => {
       "0:00.150  cid wins the vote for the task's lease, and so leads it",
       '0:00.200  bids, best first: ada (backend), bob (general)',
       expect.stringMatching(/^0:00.200 {2}cid declines: it is paused/),
+      '0:00.200  no answer from dan: it is asleep',
       '0:00.200  ada gets the task, and starts its agent',
       '0:05.000  ada crashes',
       '0:08.000  the leader gives up on ada: no heartbeat for 3.0 s',
       '0:08.100  bids, best first: bob (general)',
+      '0:08.100  no answer in time from cid, dan',
       '0:08.100  bob gets the task next, and continues the saved work',
       '1:00.000  bob publishes the result, and the task is done',
     ]);
