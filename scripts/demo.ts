@@ -35,12 +35,14 @@ async function show(demo: DemoMesh): Promise<void> {
 
   const finished: Finished[] = [];
   for (const issue of solvedIssues) {
-    const isLast = issue === solvedIssues.at(-1);
-    finished.push({ issue, task: await solve(demo, issue, isLast, say) });
+    // The README's picture shows this issue.
+    const killsWorker = issue === solvedIssues[0];
+    finished.push({ issue, task: await solve(demo, issue, killsWorker, say) });
+    if (!killsWorker) continue;
+    await mesh.makeWhole();
+    say('\nThe killed peer has been started again.');
   }
 
-  await mesh.makeWhole();
-  say('\nThe killed peer has been started again.');
   const parts = await solveInParts(demo, say);
 
   say('\n── Pull requests ──');
