@@ -96,7 +96,7 @@ export const model = matching(modelPattern, modelNameHint);
 
 export const dailyHours: SettingType<string> = {
   schema: (z) => z.string().refine((text) => parseWorkingHours(text) !== null),
-  expected: 'a range of local time, such as "22:00-07:00" or "10pm-7am"',
+  expected: 'a range of local time, such as "22:00-07:00", "9-17" or "10pm-7am"',
 };
 
 export const duration: SettingType<string> = {
