@@ -108,12 +108,13 @@ describe.skipIf(reason !== null)('five hosts on one switch, with GitHub', () => 
       const all = await Promise.all(peers.map((peer) => peer.status()));
       return all.every(({ watches }) => watches.some(({ poller }) => poller !== null));
     });
+    // The server refuses claims. With them, the side that polls later would leave the issue alone.
+    git(bare, 'config', 'receive.hideRefs', 'refs/issue-mesh');
     hosts.split(right);
     github.label(9, 'peer', 'acme');
-    // The side that loses the claim shows its task as assigned only for a moment, but the attempt stays listed.
     const working = async ([name]: readonly string[]): Promise<string | undefined> =>
-      (await tasksOn(name ?? '')).find(({ attempts }) => attempts.length > 0)?.id;
-    const sides = await waitFor('both sides have assigned it', async () => {
+      (await tasksOn(name ?? '')).find(({ state }) => state === 'assigned')?.id;
+    const sides = await waitFor('both sides work on it', async () => {
       const found = await Promise.all([left, right].map(working));
       return found.every((id) => id !== undefined) && found;
     });
