@@ -63,7 +63,8 @@ const additions: readonly (readonly [Release | 'unreleased', readonly string[]])
   ['479453b2', ['kept sessions']],
   ['0.4.0', ['prioritize', 'tested']],
   ['0.8.0', ['polled', 'afresh']],
-  ['unreleased', ['turn-finished', 'quota-window', 'ignore-hours']],
+  ['0.9.0', ['turn-finished', 'quota-window', 'ignore-hours']],
+  ['unreleased', []],
 ];
 
 const releasedModules = [
