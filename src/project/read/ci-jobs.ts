@@ -1,4 +1,6 @@
 /** Gives each step of CI its role, and leaves out what cannot run on this PC or what the warm checkout has done. */
+
+import { findWorkFolder, listCommands, type ScriptCommand, withoutCommands } from '../../ecosystems/script.ts';
 import { make } from '../../ecosystems/table.ts';
 import { isInFolder } from '../../ecosystems/tree.ts';
 import { checksFile } from '../../protocol/checks.ts';
@@ -13,7 +15,6 @@ import {
   plainInstallPattern,
   toolInstallPattern,
 } from './commands/commands.ts';
-import { findWorkFolder, listCommands, type ScriptCommand, withoutCommands } from './commands/script.ts';
 import type { Project } from './projects.ts';
 import { adaptPythonSteps } from './python/python-steps.ts';
 import type { CiJob, CiStep } from './workflows/workflow.ts';

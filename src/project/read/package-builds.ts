@@ -2,9 +2,10 @@
  * A package's `build` script often takes longer than the tests, and finds errors that no test does. So it gets its own time,
  * once for each package. Other builds, such as `make fuzz` or `npm run build:release`, share the allowance.
  */
+
+import { findWorkFolder, listCommands, type ScriptCommand } from '../../ecosystems/script.ts';
 import { isChecking, type Job, type Step } from '../pipeline.ts';
 import { findRole, mayRunTests } from './commands/commands.ts';
-import { findWorkFolder, listCommands, type ScriptCommand } from './commands/script.ts';
 
 const buildScriptPattern =
   /^(?:(?:npx )?turbo|p?npm|yarn|bun)(?: (?:(?:-[CFw]|--(?:prefix|cwd|dir|filter|workspace)|workspace) \S+|-\S+|run|run-script|turbo))* build(?: |$)/;

@@ -1,11 +1,11 @@
 /** Finds the step of CI that is a project's own test command with coverage or reporters. `plan/stand-ins.ts` decides on it. */
 import { posix } from 'node:path';
 import { readPackage } from '../../ecosystems/node-package.ts';
+import { listCommands } from '../../ecosystems/script.ts';
 import type { Tree } from '../../ecosystems/tree.ts';
 import { stepIdsOf, type TestRun } from '../pipeline.ts';
 import type { RoledJob } from './ci-jobs.ts';
 import { findRole, normalizeCommand } from './commands/commands.ts';
-import { listCommands } from './commands/script.ts';
 import { commandIdOf, type OwnCommand } from './own-commands.ts';
 import { findDifferences, findTestStep, listTestSteps, type TestStep } from './test-job.ts';
 import { describeRun, failsWithCommand, toSubject, type Ways } from './ways.ts';

@@ -1,12 +1,12 @@
 /** Finds the jobs of CI that test a project. */
 import type { TestSuite } from '../../ecosystems/ecosystem.ts';
+import type { ScriptCommand } from '../../ecosystems/script.ts';
 import { make } from '../../ecosystems/table.ts';
 import { isInFolder } from '../../ecosystems/tree.ts';
 import type { TestRun, Variables } from '../pipeline.ts';
 import { findServiceKind, namesService } from '../service-kinds.ts';
 import { canRun, isFileTestJob, type RoledJob, type RoledStep } from './ci-jobs.ts';
 import { coversCommand, ecosystemOf, findRole } from './commands/commands.ts';
-import type { ScriptCommand } from './commands/script.ts';
 
 /** What is to be tested. Without a command, it is a project that has none. */
 export interface Subject {

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { listCommands } from '../../../src/ecosystems/script.ts';
 import { findPublishingCommand, findRole } from '../../../src/project/read/commands/commands.ts';
-import { listCommands } from '../../../src/project/read/commands/script.ts';
 
 test.each(
   Object.entries({

@@ -1,9 +1,9 @@
 import { join, relative } from 'node:path';
 import { quoteIfNeeded } from '../../../base/console-text.ts';
 import { clip, inlineCode } from '../../../base/lines.ts';
+import { listCommands, withoutCommands } from '../../../ecosystems/script.ts';
 import { nameBrowsers } from '../../../project/browser-kinds.ts';
 import { laterRunner, type ScriptStep, type Step } from '../../../project/pipeline.ts';
-import { listCommands, withoutCommands } from '../../../project/read/commands/script.ts';
 import type { ProvidedBrowsers } from '../../../project/results.ts';
 import type { Project } from '../project.ts';
 import { preparingStepsOf } from './agent-steps.ts';

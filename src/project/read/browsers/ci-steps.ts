@@ -1,10 +1,11 @@
 /** Takes the installs of Playwright's browsers out of CI's jobs, because the setup does them, and marks the browser tests. */
+
+import { listCommands, replaceCommands, type ScriptCommand } from '../../../ecosystems/script.ts';
 import type { Tree } from '../../../ecosystems/tree.ts';
 import { browsersPathVariable } from '../../browser-kinds.ts';
 import type { BrowserRequest, Variables } from '../../pipeline.ts';
 import { findRole } from '../commands/commands.ts';
 import { expandCommand } from '../commands/expand-command.ts';
-import { listCommands, replaceCommands, type ScriptCommand } from '../commands/script.ts';
 import type { Project } from '../projects.ts';
 import type { CiJob, CiStep } from '../workflows/workflow.ts';
 import { listInstalls, playwrightPattern, withoutInstalls, withoutRootInstalls } from './installs.ts';

@@ -2,7 +2,7 @@
 
 import { posix } from 'node:path';
 import type { ProjectCommand } from '../../../ecosystems/ecosystem.ts';
-import type { ScriptCommand } from './script.ts';
+import type { ScriptCommand } from '../../../ecosystems/script.ts';
 
 /**
  * Tools and scripts name the act: `npm publish`, `./deploy.sh`, `semantic-release`, `docker build --push`. A script can

@@ -3,8 +3,8 @@ import { escapeRegExp } from '../../../base/lines.ts';
 import type { ProjectCommand } from '../../../ecosystems/ecosystem.ts';
 import { makefileNames } from '../../../ecosystems/makefile.ts';
 import { readPackage } from '../../../ecosystems/node-package.ts';
+import { listCommands, type ScriptCommand } from '../../../ecosystems/script.ts';
 import type { Tree } from '../../../ecosystems/tree.ts';
-import { listCommands, type ScriptCommand } from './script.ts';
 
 /** Bounds the work for scripts that call each other in a cycle. */
 const maxExpansions = 100;

@@ -4,12 +4,12 @@
  */
 import { posix } from 'node:path';
 import type { ProjectCommand } from '../../../ecosystems/ecosystem.ts';
+import type { ScriptCommand } from '../../../ecosystems/script.ts';
 import { ecosystems, mayHoldTests } from '../../../ecosystems/table.ts';
 import { folderOf, isInFolder, type Tree } from '../../../ecosystems/tree.ts';
 import { type Doubt, isProse, type Job, type Step } from '../../pipeline.ts';
 import { findRole, hasOwnRunners } from './commands.ts';
 import { expandCommand } from './expand-command.ts';
-import type { ScriptCommand } from './script.ts';
 
 /** What starts a program of the project's packages. */
 const launcherPattern =

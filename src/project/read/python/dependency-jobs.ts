@@ -6,10 +6,10 @@
 import { createCommand } from '../../../ecosystems/ecosystem.ts';
 import { findInstallInputs } from '../../../ecosystems/install-inputs.ts';
 import { python } from '../../../ecosystems/python/python.ts';
+import type { ScriptCommand } from '../../../ecosystems/script.ts';
 import type { Tree } from '../../../ecosystems/tree.ts';
 import type { Job, Step } from '../../pipeline.ts';
 import { canRun, type RoledJob, toJob } from '../ci-jobs.ts';
-import type { ScriptCommand } from '../commands/script.ts';
 import type { Project } from '../projects.ts';
 import { listTestSteps } from '../test-job.ts';
 import { environmentOf } from './python-steps.ts';

@@ -1,9 +1,9 @@
 /** pre-commit and prek clone their hooks on first use. `install-hooks` does only that, and runs none of them. */
 import { quoteIfNeeded } from '../../../base/console-text.ts';
+import { listCommands, type ScriptCommand } from '../../../ecosystems/script.ts';
 import type { Tree } from '../../../ecosystems/tree.ts';
 import type { Job, Step } from '../../pipeline.ts';
 import { findRole } from '../commands/commands.ts';
-import { listCommands, type ScriptCommand } from '../commands/script.ts';
 
 /** prek also runs the hooks without `run`. */
 const runPattern = /^.*\b(?:pre[-_]commit|prek)(?:@\S+)?(?= run\b)|^(?:uvx |uv run )?prek(?= -|$)/;

@@ -2,8 +2,9 @@
  * In CI, a job has one Python that it installs into. Here that is the `.venv` of the job's project, which has the
  * project's packages already.
  */
+
+import { listCommands, replaceCommands, type ScriptCommand, withoutCommands } from '../../../ecosystems/script.ts';
 import { findRole } from '../commands/commands.ts';
-import { listCommands, replaceCommands, type ScriptCommand, withoutCommands } from '../commands/script.ts';
 import type { Project } from '../projects.ts';
 import type { CiJob, CiStep } from '../workflows/workflow.ts';
 

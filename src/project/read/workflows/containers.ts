@@ -2,8 +2,8 @@
 import { posix } from 'node:path';
 import { parseArgs, parseEnv } from 'node:util';
 import { z } from 'zod';
+import { listCommands, type ScriptCommand } from '../../../ecosystems/script.ts';
 import { laterRunner, type Service, type Variables } from '../../pipeline.ts';
-import { listCommands, type ScriptCommand } from '../commands/script.ts';
 import { resolveText, Unknown, type Values } from './expression.ts';
 import { type JobSyntax, readYaml } from './syntax.ts';
 import type { WorkflowSource } from './workflow.ts';

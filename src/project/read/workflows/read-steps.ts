@@ -2,11 +2,11 @@
 
 import { posix } from 'node:path';
 import { oneLine } from '../../../base/lines.ts';
+import { listCommands, toOpaqueCommand, withoutCommands } from '../../../ecosystems/script.ts';
 import { checksFile } from '../../../protocol/checks.ts';
 import { formatRepository } from '../../../protocol/task/repository.ts';
 import { type Cause, laterRunner, type OtherCheckout, type Service, type Variables } from '../../pipeline.ts';
 import { findPublishingCommand, findRole, preparingActionPattern, seemsToBuild } from '../commands/commands.ts';
-import { listCommands, toOpaqueCommand, withoutCommands } from '../commands/script.ts';
 import { managesServices, readJobServices, readStartedServices } from './containers.ts';
 import { withForgeValues, withoutUnknowns, withRunner } from './events.ts';
 import {

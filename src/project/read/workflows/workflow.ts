@@ -1,6 +1,6 @@
+import type { ScriptCommand } from '../../../ecosystems/script.ts';
 import type { Repository } from '../../../protocol/task/repository.ts';
 import type { Cause, Job, OtherCheckout, ScriptStep, Variables } from '../../pipeline.ts';
-import type { ScriptCommand } from '../commands/script.ts';
 
 /** A commit, as far as its workflows depend on it. */
 export interface WorkflowSource {
