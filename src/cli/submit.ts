@@ -12,6 +12,7 @@ import type { Context } from './context.ts';
 import type { FollowGuard } from './follow/follow.ts';
 import { resolveGrant } from './forge/other-repositories.ts';
 import { createSubmissionLookups } from './forge/peer-queries.ts';
+import { fetchNames } from './forge/repository-names.ts';
 import { printBilling } from './output/billing.ts';
 import { printSubmission } from './output/print-submission.ts';
 import { withProgress } from './output/progress.ts';
@@ -68,7 +69,11 @@ function createDraftBuilder(context: Context, client: ControlClient) {
     resolveGrant(context, client, repository, texts),
   );
   const printNote = oncePerKey((text: string) => context.err(`note: ${text}`));
-  const origin: SubmissionContext = { ...context, warn: (text) => printNote(text(asFlag)) };
+  const origin: SubmissionContext = {
+    ...context,
+    warn: (text) => printNote(text(asFlag)),
+    namesOf: oncePerKey((repository: Repository) => fetchNames(client, repository)),
+  };
   return async (request: SubmitRequest, flags: SubmitFlags): Promise<Draft> => {
     const draft = await buildCheckedDraft(origin, flags, request, { ...lookups, checkTarget });
     return { ...draft, ...(await findGrant(draft.repository, flags.with)) };

@@ -2,6 +2,7 @@ import type { CommitChecks } from '../git/commit/commit.ts';
 import type { GitRemote } from '../git/git.ts';
 import type { OtherRemote } from '../git/other-repositories.ts';
 import type { Cause } from '../protocol/causes.ts';
+import type { ForgeIdentity } from '../protocol/repository-names.ts';
 import type { TaskResult } from '../protocol/state.ts';
 import type { Repository } from '../protocol/task/repository.ts';
 import type { Fork } from '../protocol/task/source.ts';
@@ -83,6 +84,8 @@ export interface Forge {
    * Never put the header on a command line or into a file.
    */
   remote(): Promise<GitRemote>;
+  /** Returns the repository's current name, which differs from the task's after a rename. */
+  identify?(): Promise<ForgeIdentity>;
   /**
    * Checks the permissions before an agent starts.
    * @throws ForgeError if this PC's login is known to lack the permission to publish.

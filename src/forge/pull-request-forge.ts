@@ -2,6 +2,7 @@ import { tmpdir } from 'node:os';
 import { isCommitMessageOfTask } from '../git/commit/commit.ts';
 import { GitError, type GitRemote } from '../git/git.ts';
 import type { OtherRemote } from '../git/other-repositories.ts';
+import type { ForgeIdentity } from '../protocol/repository-names.ts';
 import type { TaskResult } from '../protocol/state.ts';
 import type { Fork } from '../protocol/task/source.ts';
 import type { CommitId } from '../protocol/values/ids.ts';
@@ -91,6 +92,10 @@ export class PullRequestForge implements Forge {
     const authorization = await this.#repository.host.gitAuthorization();
     const remote = { url: this.#urlOf(info), authorization, defaultBranch: info.defaultBranch };
     return info.isPrivate ? remote : { ...remote, findSubmoduleProblem: (url) => this.#findSubmoduleProblem(url) };
+  }
+
+  async identify(): Promise<ForgeIdentity> {
+    return (await this.#current()).info;
   }
 
   /** Every view of an attempt asks, so the answers are kept. */

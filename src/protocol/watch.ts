@@ -87,6 +87,8 @@ export const watchSchema = extensible({
    * The repository's key before its last rename. Tasks created before the rename have this old name in their task keys.
    */
   formerly: watchKeySchema.optional(),
+  /** The keys before `formerly`, newest first. Read both with `formerNamesOf`. */
+  earlier: z.array(watchKeySchema).refine(fitsUnknownFields).readonly().optional(),
   /** See `serverHashOf`. The whole address might not fit beside the other fields that older peers do not know. */
   server: z.string().max(8).optional(),
   /** The other repositories that every attempt in this repository may read. */
@@ -119,7 +121,7 @@ export function excessBytesOf({ owner, name, label, since, bots, budgetUsd, ...l
   return Math.max(0, encodeCbor(laterFields).length - Limits.unknownFields);
 }
 
-/** Whether a PC with this version may drop a watch that has excess bytes. Version 0.6.0 knows every field. */
+/** Whether a PC with this version may drop a watch that has excess bytes. Version 0.6.0 lacks only `earlier`. */
 export const dropsLargeWatches = (version: string): boolean => /^0\.[0-5]\./.test(version);
 
 /**
@@ -139,16 +141,24 @@ export const listedLoginsOf = (watch: Pick<Watch, 'from' | 'liftedAt'>): readonl
 export const watchKeyOf = ({ owner, name }: Pick<Watch, 'owner' | 'name'>): WatchKey =>
   `${owner}/${name}`.toLowerCase() as WatchKey;
 
+/** Newest first. An older PC leaves `earlier` as it is at a rename, so that list may have any of the other names. */
+export const formerNamesOf = (watch: Pick<Watch, 'owner' | 'name' | 'formerly' | 'earlier'>): readonly WatchKey[] =>
+  [...new Set([watch.formerly ?? [], watch.earlier ?? []].flat())].filter((name) => name !== watchKeyOf(watch));
+
 /** Returns the short hash by which a watch names its forge. GitHub has none. */
 export const serverHashOf = (server?: string): string | undefined =>
   server && bytesToHex(sha256(utf8ToBytes(server))).slice(0, 8);
 
-/** Returns the watch of a task's repository, also if the task has the repository's former name. */
+/** Returns the watch of a task's repository, also if the task has a former name of the repository. */
 export function findWatchOf(repository: Repository, watches: readonly { readonly watch: Watch }[]): Watch | null {
   if (repository.type !== 'github') return null;
   const key = watchKeyOf(repository);
   const onForge = watches.map(({ watch }) => watch).filter(({ server }) => server === serverHashOf(repository.server));
-  return onForge.find((watch) => watchKeyOf(watch) === key) ?? onForge.find(({ formerly }) => formerly === key) ?? null;
+  return (
+    onForge.find((watch) => watchKeyOf(watch) === key) ??
+    onForge.find((watch) => formerNamesOf(watch).includes(key)) ??
+    null
+  );
 }
 
 export const requiredSpecialtiesOf = (

@@ -6,6 +6,7 @@ import { retryCold } from '../../project/run/checkouts/checkouts.ts';
 import { Programs } from '../../project/run/programs.ts';
 import { type AgentReport, type Job, type PublishStep, type StopReason, savesProgress } from '../../protocol/agent.ts';
 import { eventIdOf } from '../../protocol/record.ts';
+import type { RepositoryNames } from '../../protocol/repository-names.ts';
 import { existingBranchOf, isPlanning } from '../../protocol/task/source.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
 import { ProcessTree } from '../../sandbox/processes/process-tree.ts';
@@ -57,6 +58,7 @@ export class Attempt {
   readonly notes: Notes;
   /** Prefix of the tags that mark this attempt's child processes, so that they can be found and killed. */
   readonly #processTagPrefix: string;
+  #names: RepositoryNames;
   #others: readonly OtherRepository[] = [];
   #stopReason: StopReason | null = null;
   #workspace: Workspace | null = null;
@@ -68,6 +70,7 @@ export class Attempt {
   constructor(job: Job, deps: RunnerDeps, report: (report: AgentReport) => void) {
     this.#job = job;
     this.#deps = deps;
+    this.#names = [job.task.body.repository];
     this.#processTagPrefix = `${deps.processTagPrefix}${randomUUID()}.`;
     this.#sendReport = report;
     this.#programs = new Programs(deps.packages);
@@ -126,7 +129,7 @@ export class Attempt {
 
   async #runAttempt(): Promise<AttemptResult> {
     const { task, attempt } = this.#job;
-    const { forgeFor, watchOf, logs } = this.#deps;
+    const { forgeFor, watchOf, namesOf, logs } = this.#deps;
     this.#signal.throwIfAborted();
     this.#reporter.attachLog(logs.open(task.id, attempt));
     this.#reporter.log(`task: ${task.body.title}`);
@@ -134,6 +137,7 @@ export class Attempt {
     const forge = forgeFor(repository, existingBranchOf(task.body)?.followUp?.fork, watchOf(repository)?.base);
     if ('noAccess' in forge) return refusedResult(forge.noAccess);
     await this.#openOtherRepositories(forge);
+    this.#names = namesOf(repository, await forge.identify?.());
     if (!isRecheck(task.body)) return this.#runTask(forge);
     const result = await runRecheck(this.#viewContext, this.#job, forge, this.#sendReport);
     await confirmReadAccess(this.#viewContext, forge, this.#others);
@@ -161,7 +165,7 @@ export class Attempt {
     const template = (publisher.isNewWork ? forge.fetchPullTemplate?.() : null) ?? Promise.resolve(null);
     template.catch(() => {});
     try {
-      const preflightResult = await preflight(forge, task, this.#deps.identityFor(task.body.repository));
+      const preflightResult = await preflight(forge, task, this.#deps.identityFor(this.#names));
       const resources = { executor, publisher, forge, defaultPullTemplate: template, preflight: preflightResult };
       return await retryCold(async (isCold) => {
         if (isCold) {
@@ -272,6 +276,7 @@ export class Attempt {
     return {
       ...this.#deps,
       task: this.#job.task,
+      names: this.#names,
       others: this.#others,
       programs: this.#programs,
       isUnfit: this.#job.isUnfit === true,

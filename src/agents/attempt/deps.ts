@@ -8,6 +8,7 @@ import type { Workspace } from '../../git/workspace/workspace.ts';
 import { Workspaces } from '../../git/workspace/workspaces.ts';
 import type { Checkouts } from '../../project/run/checkouts/checkouts.ts';
 import { defaultSetup, defaultVerify } from '../../project/settings.ts';
+import { namesOf } from '../../protocol/repository-names.ts';
 import { noSandboxFactory, type Sandbox } from '../../sandbox/sandbox.ts';
 import type { Executor, ExecutorEvent } from '../executors/executor.ts';
 import { readGitIdentity } from '../publish/identity.ts';
@@ -57,6 +58,7 @@ export function createRunnerDeps(options: AgentRunnerOptions) {
     retentionStatusOf: () => 'unknown',
     watchedBranchOf: () => null,
     watchOf: () => null,
+    namesOf: (repository, identity) => namesOf(repository, [], identity),
     mayHaveParts: () => false,
     readWholeNote: async (_repository, note) => note,
     verify: defaultVerify,

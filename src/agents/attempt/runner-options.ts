@@ -2,6 +2,7 @@ import type { ForgeResolver } from '../../forge/forge.ts';
 import type { FreeSpaceReader } from '../../git/disk-space.ts';
 import type { SetupSettings, VerifySettings } from '../../project/settings.ts';
 import type { RetentionStatus } from '../../protocol/agent.ts';
+import type { ForgeIdentity, RepositoryNames } from '../../protocol/repository-names.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
 import type { Repository } from '../../protocol/task/repository.ts';
 import type { Effort } from '../../protocol/values/attempt/effort.ts';
@@ -50,6 +51,8 @@ export interface AgentRunnerOptions {
   readonly watchedBranchOf?: (repository: Repository) => string | null;
   /** Returns the repository's watch, or null if it is not watched. */
   readonly watchOf?: (repository: Repository) => Pick<Watch, 'owner' | 'name' | 'with' | 'base'> | null;
+  /** Returns the repository's current and former names. */
+  readonly namesOf?: (repository: Repository, identity?: ForgeIdentity) => RepositoryNames;
   /** Whether a poller would build the parts of this task's plan. */
   readonly mayHaveParts?: (draft: Draft) => boolean;
   /** Reads the rest of a note from the forge. @throws ForgeError */

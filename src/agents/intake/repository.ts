@@ -7,23 +7,27 @@ import { run } from '../../base/processes/run.ts';
 import { cleanPastedText, parseReference, type Reference } from '../../base/user-input/reference.ts';
 import { forgeAddress } from '../../forge/http/address.ts';
 import { folderId } from '../../git/folder-id.ts';
+import type { RepositoryNames } from '../../protocol/repository-names.ts';
 import { formatRepository, type Repository } from '../../protocol/task/repository.ts';
 import type { HostId } from '../../protocol/values/ids.ts';
 import { RepositoryError } from './errors.ts';
 import { expandGitUrl, gitRootOf, originUrlOf } from './local-repository.ts';
 
 /**
- * Looks up a repository in a map of per-repository settings. Returns null if it has no entry. A key is a
- * case-insensitive `owner/name`, a URL or a path.
+ * Looks up a repository in a map of per-repository settings, under the first of its names that has an entry. Returns
+ * null if none has. A key is a case-insensitive `owner/name`, a URL or a path.
  */
 export function settingFor<Setting>(
-  repository: Repository,
+  names: RepositoryNames,
   settings: Readonly<Record<string, Setting>>,
 ): Setting | null {
-  const name = formatRepository(repository);
-  const matchesKey = (key: string): boolean =>
-    key === name || (repository.type === 'github' && key.toLowerCase() === name.toLowerCase());
-  return Object.entries(settings).find(([key]) => matchesKey(key))?.[1] ?? null;
+  const entries = names.flatMap((repository) => {
+    const name = formatRepository(repository);
+    return Object.entries(settings).filter(
+      ([key]) => key === name || (repository.type === 'github' && key.toLowerCase() === name.toLowerCase()),
+    );
+  });
+  return entries[0]?.[1] ?? null;
 }
 
 /**

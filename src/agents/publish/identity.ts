@@ -2,7 +2,7 @@ import { createTempFolder } from '../../base/files/temp-folder.ts';
 import { oneLine } from '../../base/lines.ts';
 import { commitTree, type GitIdentity, meshIdentity } from '../../git/commit/commit.ts';
 import { GitError, git } from '../../git/git.ts';
-import type { Repository } from '../../protocol/task/repository.ts';
+import type { RepositoryNames } from '../../protocol/repository-names.ts';
 import { settingFor } from '../intake/repository.ts';
 
 /** What git's conditional settings (`includeIf`) depend on. */
@@ -19,9 +19,9 @@ export interface IdentitySource {
  * before an agent runs, and never in the agent's clone.
  */
 export async function readGitIdentity(
-  repository: Repository,
+  names: RepositoryNames,
   signOffByRepository: Readonly<Record<string, boolean>> = {},
-  { clone = repository.type === 'path' ? repository.path : '/', remoteUrls = [] }: IdentitySource = {},
+  { clone = names[0].type === 'path' ? names[0].path : '/', remoteUrls = [] }: IdentitySource = {},
 ): Promise<GitIdentity> {
   const settings = await readUserSettings(clone, remoteUrls);
   const name = settings.get('user.name') ?? '';
@@ -30,7 +30,7 @@ export async function readGitIdentity(
   const identity = {
     name,
     email,
-    ...(settingFor(repository, signOffByRepository) === true && { signsOff: true as const }),
+    ...(settingFor(names, signOffByRepository) === true && { signsOff: true as const }),
   };
   if (!/^(?:true|yes|on|1)$/i.test(settings.get('commit.gpgsign') ?? 'no')) return identity;
   const signingSettings = [...settings].filter(([key]) => key === 'user.signingkey' || key.startsWith('gpg.'));

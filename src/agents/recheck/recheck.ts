@@ -50,7 +50,7 @@ export async function runRecheck(
 
 async function openHead(context: RunnerDeps & ViewContext, { task, attempt }: Job, forge: Forge) {
   const { others, mirrors, workspaces, signal } = context;
-  const identity = await context.identityFor(task.body.repository);
+  const identity = await context.identityFor(context.names);
   const remote = await forge.remote();
   const mirror = await mirrors.refresh(remote, startBranchOf(task.body), signal);
   try {

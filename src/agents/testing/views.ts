@@ -13,6 +13,7 @@ import { fingerprintSetup } from '../../project/run/setup/fingerprint.ts';
 import { withWaitNotice } from '../../project/run/wait-notice.ts';
 import type { ProjectSettings } from '../../project/settings.ts';
 import type { Task } from '../../protocol/record.ts';
+import type { RepositoryNames } from '../../protocol/repository-names.ts';
 import { startBranchOf } from '../../protocol/task/branch-names.ts';
 import type { RunnerDeps, StepDeps } from '../attempt/deps.ts';
 import { meshLogEvent } from '../executors/cli/output.ts';
@@ -23,6 +24,8 @@ export interface ViewContext
   extends Omit<StepDeps, 'workspace' | 'checkouts' | 'sandbox'>,
     Pick<RunnerDeps, 'home' | 'setup' | 'verify' | 'sandboxes' | 'watchedBranchOf' | 'workspaces'> {
   readonly task: Task;
+  /** The names under which the repository's settings may stand. */
+  readonly names: RepositoryNames;
   /** The other repositories that the attempt may read. */
   readonly others: readonly OtherRepository[];
   readonly programs: Programs;
@@ -93,8 +96,8 @@ function toHost(context: ViewContext, { logPrefix, label, isBackground }: LogPla
 
 /** The task's own test command wins over that of the PC. */
 export function settingsOf(context: ViewContext): ProjectSettings {
-  const { repository, verify } = context.task.body;
-  const settings = projectSettingsFor(repository, context);
+  const { verify } = context.task.body;
+  const settings = projectSettingsFor(context.names, context);
   return { ...settings, verify: verify ?? settings.verify };
 }
 

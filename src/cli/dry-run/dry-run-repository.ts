@@ -28,6 +28,7 @@ import { noSandboxFactory } from '../../sandbox/sandbox.ts';
 import { withSharedAccess } from '../../sandbox/sharing.ts';
 import { type Context, clientOf } from '../context.ts';
 import { findWatchJson, parseOtherRepositories, requireOnForge } from '../forge/other-repositories.ts';
+import { fetchNames } from '../forge/repository-names.ts';
 import { rememberCloneOrWarn } from '../work/local-work.ts';
 import { describePipeline, findErrorLine, orderChecks, summarizeDryRun } from './checks.ts';
 import { buildFixPrompt } from './fix-prompt.ts';
@@ -92,15 +93,17 @@ export async function dryRunRepository(
     // The warm checkout has the git identity, so it is of use only to a task with the same one.
     await rememberCloneOrWarn(context, repository);
     err(`cloning ${sanitizeLine(formatRepository(repository))} …`);
+    const names = await fetchNames(clientOf(context), repository, await forge.identify?.());
+    const settings = projectSettingsFor(names, options);
     const dryRunResult = await dryRun({
       repository,
       remote: await forge.remote(),
       otherRemotes,
-      settings: projectSettingsFor(repository, options),
+      settings,
       openSandbox: () => sandboxes.open((detail) => err(`  ${sanitizeLine(detail)}`)),
       sandboxName: sandboxes.name,
       stateDir: home.folder,
-      identity: await readGitIdentity(repository, options.signOff, await findIdentitySource(repository, env)),
+      identity: await readGitIdentity(names, options.signOff, await findIdentitySource(names, env)),
       isInPlace: sandboxes.isInPlace === true,
       programs: new Programs(openPackages(home.folder, options.setup)),
       scratchFolder,
@@ -125,7 +128,7 @@ export async function dryRunRepository(
     const allChecks = [...orderChecks(checks, dryRunResult), ...summary.checks, ...ownFaults];
     const { verdict, environment, checksFile } = dryRunResult;
     // No file of the repository gives this PC a sandbox or a server, or overrides its own test command.
-    const hasOwnCommand = projectSettingsFor(repository, options).verify !== null;
+    const hasOwnCommand = settings.verify !== null;
     const isPcAtFault =
       !isSandboxed ||
       verdict?.missingBrowsers !== undefined ||

@@ -1,11 +1,16 @@
 import type { WatchJson } from '../../peer/control/watch-schemas.ts';
 
 /**
- * Returns the watch of the repository `slug` (`owner/name`). Also matches a renamed repository's former name, which a
+ * Returns the watch of the repository `slug` (`owner/name`). Also matches a renamed repository's former names, which a
  * clone may still use.
  */
-export const findWatch = (slug: string, watches: readonly WatchJson[]): WatchJson | undefined =>
-  watches.find(({ repository, formerly }) => [repository.toLowerCase(), formerly].includes(slug.toLowerCase()));
+export function findWatch(slug: string, watches: readonly WatchJson[]): WatchJson | undefined {
+  const key = slug.toLowerCase();
+  return (
+    watches.find(({ repository }) => repository.toLowerCase() === key) ??
+    watches.find(({ formerly, earlier = [] }) => [formerly, ...earlier].includes(key))
+  );
+}
 
 export const isWatched = (slug: string, watches: readonly WatchJson[]): boolean =>
   findWatch(slug, watches) !== undefined;

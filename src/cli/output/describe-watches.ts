@@ -44,10 +44,11 @@ export function describeWatches(
 }
 
 /**
- * Describes a watch's former repository name, who may start agents, and the settings that are not the default.
+ * Describes a watch's former repository names, who may start agents, and the settings that are not the default.
  */
 const settingLines = ({
   formerly,
+  earlier = [],
   bots,
   reviewBots,
   onlyFrom,
@@ -59,7 +60,7 @@ const settingLines = ({
   with: others,
   ignoredChecks,
 }: WatchJson): readonly string[] => [
-  ...(formerly === undefined ? [] : [`renamed from ${formerly}`]),
+  ...(formerly === undefined ? [] : [`renamed from ${[formerly, ...earlier].join(', before that from ')}`]),
   onlyFrom === undefined
     ? 'everybody with write access can start agents on your PCs; to limit that, use --only-from me'
     : `only ${sanitizeLine(onlyFrom.join(', '))} can start agents`,

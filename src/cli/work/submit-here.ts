@@ -71,7 +71,7 @@ export async function submitHere(
     changes,
     ...range,
     allowWorkflows: draft.allowWorkflows === true,
-    identity: await readGitIdentity(draft.repository, {}, { clone: clone.root }),
+    identity: await readGitIdentity([draft.repository], {}, { clone: clone.root }),
     message: toRepositoryStyleTitle(
       { title: 'Save work in progress', labels: [] },
       (await readCommitConventions(head, clone.options)).recentSubjects,

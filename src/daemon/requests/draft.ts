@@ -13,6 +13,7 @@ import { forgeAddress, formatOtherForgeHint, withServer } from '../../forge/http
 import { isSameRepository, slugOf } from '../../forge/names.ts';
 import { ControlError } from '../../peer/control/errors.ts';
 import { locateHome } from '../../peer/home/home.ts';
+import type { RepositoryNames } from '../../protocol/repository-names.ts';
 import { withConversation } from '../../protocol/task/conversation.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
 import { describeOffForge, type Repository } from '../../protocol/task/repository.ts';
@@ -59,6 +60,8 @@ type RequestContext = Pick<ProcessContext, 'env' | 'cwd'>;
 export interface SubmissionContext extends RequestContext {
   /** Shows the user a warning that does not block the submission. */
   readonly warn: (text: OptionText) => void;
+  /** Returns the repository's current and former names. Without it, only the given name counts. */
+  readonly namesOf?: (repository: Repository) => RepositoryNames | Promise<RepositoryNames>;
 }
 
 export const defaultTaskTimeoutMs = 60 * 60_000;
@@ -261,7 +264,7 @@ async function checkDraftTarget({ warn }: SubmissionContext, draft: Draft, looku
 
 /** Combines the task's content with the flags and config.json into a draft. */
 export async function buildDraft(
-  { env, warn }: SubmissionContext,
+  { env, warn, namesOf = (repository) => [repository] }: SubmissionContext,
   flags: TaskOptions,
   { labels, conversation, ...content }: TaskContent,
 ): Promise<Draft> {
@@ -283,7 +286,8 @@ export async function buildDraft(
     verify: flags.verify ?? null,
     allowWorkflows:
       flags.allowWorkflows ??
-      settingFor(content.repository, config.allowWorkflows ?? {}) ??
+      (config.allowWorkflows &&
+        settingFor(await namesOf(withServer(content, env).repository), config.allowWorkflows)) ??
       flags.inheritedAllowWorkflows ??
       false,
     requires: await withSpecialist(requires, locateHome(env).folder, (text) => warn(() => text)),

@@ -5,6 +5,7 @@ import { nullIfNotFound } from '../../forge/errors.ts';
 import { slugOf } from '../../forge/names.ts';
 import { openForge } from '../../forge/open.ts';
 import type { RouteReply, RouteRequest } from '../../peer/control/routes.ts';
+import { formerNamesOf } from '../../protocol/watch.ts';
 import { explainIssue } from '../../watch/intake/explain.ts';
 import type { RunningPeer } from '../running-peer.ts';
 import { connectMesh } from '../watching/connect-mesh.ts';
@@ -19,7 +20,7 @@ export async function findReason(
   const watches = service.view().watches();
   const withName = (repository: string) =>
     watches.filter(({ key, watch }) =>
-      [key, watch.formerly].some((one) => `/${one}`.endsWith(`/${repository.toLowerCase()}`)),
+      [key, ...formerNamesOf(watch)].some((one) => `/${one}`.endsWith(`/${repository.toLowerCase()}`)),
     );
   const inClone = currentRepository === null ? [] : withName(currentRepository);
   const matches = named === '' ? (inClone.length > 0 ? inClone : watches) : withName(named);

@@ -14,6 +14,7 @@ import { findTask } from '../../peer/control/lookup.ts';
 import type { TaskRequest } from '../../peer/control/schemas.ts';
 import { HomeError } from '../../peer/home/errors.ts';
 import type { PeerService } from '../../peer/service.ts';
+import { namesOf } from '../../protocol/repository-names.ts';
 import { fetchIssueWithBlockers } from '../../watch/conversation/read/read-issue.ts';
 import {
   buildCheckedDraft,
@@ -31,7 +32,12 @@ export function createDraftBuilder(context: ProcessContext, service: PeerService
   return async (request) => {
     const warnings: string[] = [];
     // Resolve relative paths against `/`: the caller does not know this peer's working directory.
-    const origin: SubmissionContext = { env: context.env, cwd: '/', warn: (text) => void warnings.push(text(asField)) };
+    const origin: SubmissionContext = {
+      env: context.env,
+      cwd: '/',
+      warn: (text) => void warnings.push(text(asField)),
+      namesOf: (repository) => namesOf(repository, service.view().watches()),
+    };
     try {
       const taskOptions = toTaskOptions(request);
       return {

@@ -23,6 +23,7 @@ import type { PeerService } from '../../peer/service.ts';
 import { startPeer } from '../../peer/start.ts';
 import type { Store } from '../../peer/store/store.ts';
 import { mayHaveParts } from '../../protocol/parts/orders.ts';
+import { namesOf } from '../../protocol/repository-names.ts';
 import { hostIdSchema } from '../../protocol/values/ids.ts';
 import { findWatchOf, watchKeyOf } from '../../protocol/watch.ts';
 import { keepAwake } from '../../sandbox/processes/keep-awake.ts';
@@ -136,8 +137,8 @@ export async function startService(
         freeBytes: async (folder) => Math.max(0, (await freeBytesOf(folder)) - options.minFreeDiskBytes),
         sandboxes: options.sandboxes,
         verify: options.verify,
-        identityFor: async (repository) => ({
-          ...(await readGitIdentity(repository, options.signOff, await findIdentitySource(repository, env))),
+        identityFor: async (names) => ({
+          ...(await readGitIdentity(names, options.signOff, await findIdentitySource(names, env))),
           creditsAgent: options.coAuthor,
         }),
         setup: options.setup,
@@ -146,6 +147,7 @@ export async function startService(
             getWatches().find(({ key }) => key === watchKeyOf(repository))?.watch.base) ||
           null,
         watchOf: (repository) => findWatchOf(repository, getWatches()),
+        namesOf: (repository, identity) => namesOf(repository, getWatches(), identity),
         mayHaveParts: (draft) => mayHaveParts(draft, getWatches()),
         readWholeNote: async (repository, note) =>
           repository.type === 'github' ? readWholeNote(forge.repository(repository), note) : note,

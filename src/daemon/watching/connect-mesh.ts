@@ -6,8 +6,9 @@ import type { Reply } from '../../peer/core/step/io.ts';
 import { findRoundLinks } from '../../peer/core/tasks/rounds.ts';
 import type { Log } from '../../peer/driver.ts';
 import type { PeerService } from '../../peer/service.ts';
+import { namesOf } from '../../protocol/repository-names.ts';
 import type { CommandResult, LocalPc, Mesh } from '../../watch/mesh/mesh.ts';
-import { buildDraft } from '../requests/draft.ts';
+import { buildDraft, type SubmissionContext } from '../requests/draft.ts';
 import { ClaimedWork } from './claimed-work.ts';
 import type { KnownPulls } from './known-pulls.ts';
 
@@ -20,6 +21,13 @@ export interface PollerFacts extends Partial<Pick<LocalPc, 'specialists' | 'upda
 export function connectMesh(env: Environment, service: PeerService, log: Log, facts: PollerFacts = {}): Mesh {
   const { knownPulls, specialists = new Set(), updatedAt = 0, replyRulesSince = 0 } = facts;
   const server = forgeAddress(env).id;
+  // A task that starts in the background has no terminal for its warnings.
+  const context: SubmissionContext = {
+    env,
+    cwd: '/',
+    warn: () => {},
+    namesOf: (repository) => namesOf(repository, service.view().watches()),
+  };
   return {
     pc: { id: service.self, server, specialists, updatedAt, replyRulesSince },
     otherSide: new ClaimedWork(service, server),
@@ -33,8 +41,7 @@ export function connectMesh(env: Environment, service: PeerService, log: Log, fa
         : taskJson(view);
     },
     listPullStatuses: () => knownPulls?.list() ?? [],
-    // A task that starts in the background has no terminal for its warnings.
-    buildDraft: (content, options) => buildDraft({ env, cwd: '/', warn: () => {} }, options, content),
+    buildDraft: (content, options) => buildDraft(context, options, content),
     send: async (command) => toResult(service, await service.sendCommand(command)),
     warn: (reason) => log('warn', 'watch', { reason }),
   };

@@ -14,11 +14,13 @@ import type { Reply } from '../../peer/core/step/io.ts';
 import type { Log } from '../../peer/driver.ts';
 import type { UpdateTimes } from '../../peer/home/update-time.ts';
 import type { PeerService } from '../../peer/service.ts';
+import { withFormerNames } from '../../protocol/repository-names.ts';
 import { endTimeOf } from '../../protocol/state.ts';
 import { wallMs } from '../../protocol/values/ids.ts';
 import {
   dropsLargeWatches,
   excessBytesOf,
+  findWatchOf,
   serverHashOf,
   type Watch,
   type WatchKey,
@@ -115,7 +117,8 @@ export function startWatching(
     const view = watcher !== null && event.type === 'task' ? service.view().task(event.task) : null;
     if (view?.task.body.repository.type !== 'github') return;
     const endedAt = endTimeOf(view.task.body, view.state);
-    const key = watchKeyOf(view.task.body.repository);
+    const { repository } = view.task.body;
+    const key = watchKeyOf(findWatchOf(repository, service.view().watches()) ?? repository);
     if (endedAt !== null) watcher?.noteTaskEnd(key, endedAt);
     else if (view.task.body.order !== undefined) watcher?.noteOrder(key);
   });
@@ -212,13 +215,13 @@ async function updateWatchName(service: PeerService, key: WatchKey, { owner, nam
   const updatedWatch = { ...storedWatch, owner, name, id };
   const newKey = watchKeyOf(updatedWatch);
   if (newKey === key) return isWatchAccepted(await service.sendCommand({ type: 'watch', watch: updatedWatch }));
-  // The repository was renamed. Record the old name in `formerly` if older peers have room for it. Otherwise set
-  // `since` to now, so that past events start no work.
-  const hasRoomForFormerName =
-    listOlderPcs(service, dropsLargeWatches).length === 0 ||
-    excessBytesOf({ ...updatedWatch, ...watches.get(newKey), formerly: key }) === 0;
-  const historyFields = hasRoomForFormerName ? { formerly: key } : { since: wallMs(Date.now()) };
-  const watch = { ...updatedWatch, ...watches.get(newKey), ...historyFields };
+  // The repository was renamed. If older peers have no room for even the last name, set `since` to now, so that past
+  // events start no work.
+  const hasOlderPcs = listOlderPcs(service, dropsLargeWatches).length > 0;
+  const fits = (candidate: Watch): boolean => !hasOlderPcs || excessBytesOf(candidate) === 0;
+  const underNewName = { ...updatedWatch, ...watches.get(newKey) };
+  const withNames = withFormerNames(underNewName, storedWatch, fits);
+  const watch = fits(withNames) ? withNames : { ...underNewName, since: wallMs(Date.now()) };
   if (!isWatchAccepted(await service.sendCommand({ type: 'watch', watch }))) return false;
   await service.sendCommand({ type: 'unwatch', key });
   return true;

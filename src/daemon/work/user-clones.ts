@@ -8,6 +8,7 @@ import { forgeAddress } from '../../forge/http/address.ts';
 import { findLocalClone } from '../../git/local/clone.ts';
 import { tryReadFile, writeAtomically } from '../../peer/home/files.ts';
 import { locateHome } from '../../peer/home/home.ts';
+import type { RepositoryNames } from '../../protocol/repository-names.ts';
 import { formatRepository, type Repository } from '../../protocol/task/repository.ts';
 import { findRemoteFor } from './repository.ts';
 
@@ -19,17 +20,23 @@ export async function rememberClone(
   { cwd, env }: Pick<ProcessContext, 'cwd' | 'env'>,
   repository: Repository,
 ): Promise<void> {
-  const root = await findCloneOf(repository, cwd, env);
+  const root = await findCloneOf([repository], cwd, env);
   if (root === null) return;
   await mkdir(locateHome(env).clones, { recursive: true, mode: 0o700 });
   await writeAtomically(pointerPath(repository, env), root);
 }
 
-/** Returns the user's clone of `repository`, or else the addresses that such a clone would have. */
-export async function findIdentitySource(repository: Repository, env: Environment): Promise<IdentitySource> {
-  const folder = await tryReadFile(pointerPath(repository, env));
-  const clone = folder === null ? null : await findCloneOf(repository, folder, env);
-  if (clone !== null) return { clone };
+/**
+ * Returns the user's clone of the repository, or else the addresses that such a clone would have. After a rename, the
+ * clone is remembered under a former name, and its remote may have any of the names.
+ */
+export async function findIdentitySource(names: RepositoryNames, env: Environment): Promise<IdentitySource> {
+  for (const remembered of names) {
+    const folder = await tryReadFile(pointerPath(remembered, env));
+    const clone = folder === null ? null : await findCloneOf(names, folder, env);
+    if (clone !== null) return { clone };
+  }
+  const [repository] = names;
   const name = formatRepository(repository);
   if (repository.type !== 'github') return { remoteUrls: [name] };
   const { url } = forgeAddress(env);
@@ -37,9 +44,11 @@ export async function findIdentitySource(repository: Repository, env: Environmen
   return { remoteUrls: [`${url}/${name}.git`, `${login}:${name}.git`, `ssh://${login}/${name}.git`] };
 }
 
-async function findCloneOf(repository: Repository, folder: string, env: Environment): Promise<string | null> {
+async function findCloneOf(names: RepositoryNames, folder: string, env: Environment): Promise<string | null> {
   const clone = isFolder(folder) ? await findLocalClone(folder) : null;
-  return clone !== null && (await findRemoteFor(repository, clone, { env })) !== null ? clone.root : null;
+  if (clone === null) return null;
+  for (const repository of names) if ((await findRemoteFor(repository, clone, { env })) !== null) return clone.root;
+  return null;
 }
 
 const pointerPath = (repository: Repository, env: Environment): string =>

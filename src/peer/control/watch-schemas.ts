@@ -16,6 +16,8 @@ export const watchJsonSchema = z.object({
   repository: z.string(),
   /** The repository's lowercase name before its last rename. */
   formerly: z.string().exactOptional(),
+  /** Its names before `formerly`, newest first. */
+  earlier: z.array(z.string()).exactOptional(),
   /** The issue label that starts work. */
   label: z.string(),
   /** Events before this time are ignored. */

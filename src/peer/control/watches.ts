@@ -1,5 +1,5 @@
 import type { Watch, WatchKey } from '../../protocol/watch.ts';
-import { isRestricted, listedLoginsOf, pollsByOlderRules, watchKeyOf } from '../../protocol/watch.ts';
+import { formerNamesOf, isRestricted, listedLoginsOf, pollsByOlderRules, watchKeyOf } from '../../protocol/watch.ts';
 import { warnAboutUnreachedPcs } from '../../view/text/apart-text.ts';
 import type { WatchView } from '../core/step/io.ts';
 import type { PeerService } from '../service.ts';
@@ -97,6 +97,7 @@ const watchJson = (
   ...(isRestricted(watch) && { onlyFrom: [...listedLoginsOf(watch)] }),
   budgetUsd: watch.budgetUsd,
   ...(watch.formerly !== undefined && { formerly: watch.formerly }),
+  ...(watch.earlier !== undefined && { earlier: [...watch.earlier] }),
   ...(watch.maxOpen && { maxOpen: watch.maxOpen }),
   ...(watch.requires && { requires: [...watch.requires] }),
   ...(watch.base !== undefined && { base: watch.base }),
@@ -139,12 +140,12 @@ function parseWatchKey(repo: string): WatchKey {
   return watchKeyOf({ owner, name });
 }
 
-/** Finds a watch by the repository's current name, or else by its former name. */
+/** Finds a watch by the repository's current name, or else by a former name. */
 function findWatch(service: PeerService, repo: string): WatchView | undefined {
   const watches = service.view().watches();
   return (
     watches.find(({ key }) => key === parseWatchKey(repo)) ??
-    watches.find(({ watch }) => watch.formerly === parseWatchKey(repo))
+    watches.find(({ watch }) => formerNamesOf(watch).includes(parseWatchKey(repo)))
   );
 }
 

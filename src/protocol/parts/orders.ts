@@ -14,7 +14,7 @@ import { repliesOf, toReply, wholeAnswersOf, withReply } from '../task/replies.t
 import { buildsOnEarlierWork, withPlan } from '../task/source.ts';
 import { endOf, planQuestion } from '../task-end.ts';
 import { Limits } from '../values/limits.ts';
-import { type Watch, watchKeyOf } from '../watch.ts';
+import { findWatchOf, type Watch } from '../watch.ts';
 import { parseParts } from './sections.ts';
 
 export type Order = NonNullable<Draft['order']>;
@@ -29,7 +29,8 @@ export function mayHaveParts(draft: Draft, watches: WatchList): boolean {
   const { source, repository, base, part, afterParts } = draft;
   if (source.type !== 'issue' || repository.type !== 'github' || buildsOnEarlierWork(draft)) return false;
   if (source.plan === 'approved' || part !== undefined || afterParts) return false;
-  return watches.some(({ watch }) => watchKeyOf(watch) === watchKeyOf(repository) && (watch.base ?? null) === base);
+  const watch = findWatchOf(repository, watches);
+  return watch !== null && (watch.base ?? null) === base;
 }
 
 /** Whether approving this plan makes parts, and not one pull request. */

@@ -3,7 +3,7 @@ import { isTerminal } from '../../protocol/state.ts';
 import { buildsOnEarlierWork, withPlan } from '../../protocol/task/source.ts';
 import { endOf, storedReasons } from '../../protocol/task-end.ts';
 import type { TaskId } from '../../protocol/values/ids.ts';
-import { defaultLabel, watchKeyOf } from '../../protocol/watch.ts';
+import { defaultLabel, findWatchOf } from '../../protocol/watch.ts';
 import type { Mesh, MeshView } from '../mesh/mesh.ts';
 import { needsPlan } from '../tasks/issue-rounds.ts';
 import { findLatestTask } from '../tasks/known-task.ts';
@@ -40,7 +40,7 @@ export class SkippedPlans {
 function skipsPlan(view: MeshView, { id, body }: Task): boolean {
   const { source, repository, key } = body;
   if (source.type !== 'issue' || source.plan || repository.type !== 'github' || buildsOnEarlierWork(body)) return false;
-  const label = view.watches().find((entry) => entry.key === watchKeyOf(repository))?.watch.label ?? defaultLabel;
+  const label = findWatchOf(repository, view.watches())?.label ?? defaultLabel;
   // The first release cannot see tasks with a plan, so its round may have any number.
   const last = findLatestTask(view, key, id);
   return needsPlan(source.labels, label, source.trigger?.event === 'comment', last);

@@ -1,7 +1,7 @@
 import type { TaskKey } from '../../protocol/values/ids.ts';
 import { replaceKeyRepository } from '../../protocol/values/task-key.ts';
-import { type PullRequestStatus, watchKeyOf } from '../../protocol/watch.ts';
-import type { KnownTask, TaskLookup } from '../tasks/known-task.ts';
+import { formerNamesOf, type PullRequestStatus, watchKeyOf } from '../../protocol/watch.ts';
+import type { KnownRound, KnownTask, TaskLookup } from '../tasks/known-task.ts';
 import type { MeshView } from './mesh.ts';
 
 /**
@@ -14,34 +14,29 @@ export function underCurrentNames<T extends KnownTask>(
   view: TaskLookup<T> & Pick<MeshView, 'watches'>,
   server: string | undefined,
 ): TaskLookup<T> {
-  const watches = view.watches();
-  const renames = watches.flatMap(({ key, watch }) => {
-    if (watch.formerly === undefined) return [];
-    // Another watched repository may have taken over the old name.
-    const until = watches.find((other) => other.key === watch.formerly)?.watch.since ?? Infinity;
-    return { from: watch.formerly, to: key, until, owner: watch.owner, name: watch.name };
-  });
+  const renames = listRenames(view.watches());
   const isOnServer = ({ task: { body } }: T) => body.repository.type !== 'github' || body.repository.server === server;
   const formerRoundsOf = (key: TaskKey) =>
-    renames
-      .flatMap(({ from, to }) => replaceKeyRepository(key, to, from) ?? [])
-      .flatMap((formerKey) => view.rounds(formerKey));
-  // Round numbers start again under the new name.
-  const roundOffsetOf = (key: TaskKey): number => Math.max(0, ...formerRoundsOf(key).map(({ round }) => round));
+    renames.flatMap(({ from, to, until }) => {
+      const formerKey = replaceKeyRepository(key, to, from);
+      const isOwn = ({ task, endedAt }: KnownRound) => (view.task(task)?.task.body.createdAt ?? endedAt ?? 0) < until;
+      return formerKey === null ? [] : [view.rounds(formerKey).filter(isOwn)];
+    });
+  const rounds = (key: TaskKey) => mergeRounds([...formerRoundsOf(key), view.rounds(key)]);
   const translate = (taskView: T): T => {
     if (renames.length === 0) return taskView;
     const { task, pull } = taskView;
     const { body } = task;
     const repositoryKey = body.repository.type === 'github' ? watchKeyOf(body.repository) : null;
     const rename = renames.find(({ from, until }) => from === repositoryKey && body.createdAt < until);
-    if (rename === undefined)
-      return { ...taskView, task: { ...task, body: { ...body, round: body.round + roundOffsetOf(body.key) } } };
-    const { from, to, owner, name } = rename;
-    const key = replaceKeyRepository(body.key, from, to) ?? body.key;
+    const key = (rename && replaceKeyRepository(body.key, rename.from, rename.to)) ?? body.key;
+    const round = rounds(key).find((one) => one.task === task.id)?.round ?? body.round;
+    if (rename === undefined) return { ...taskView, task: { ...task, body: { ...body, round } } };
+    const repository = { ...body.repository, type: 'github', owner: rename.owner, name: rename.name } as const;
     return {
       ...taskView,
-      task: { ...task, body: { ...body, key, repository: { ...body.repository, type: 'github', owner, name } } },
-      pull: pull && { ...pull, repository: to },
+      task: { ...task, body: { ...body, key, round, repository } },
+      pull: pull && { ...pull, repository: rename.to },
     };
   };
   return {
@@ -50,11 +45,44 @@ export function underCurrentNames<T extends KnownTask>(
       const taskView = view.task(id);
       return taskView && isOnServer(taskView) ? translate(taskView) : null;
     },
-    rounds: (key) => [
-      ...formerRoundsOf(key),
-      ...view.rounds(key).map((round) => ({ ...round, round: round.round + roundOffsetOf(key) })),
-    ],
+    rounds,
   };
+}
+
+/** Lists each watch's former names, oldest first. The tasks that were created before `until` are the watch's own. */
+function listRenames(watches: ReturnType<MeshView['watches']>) {
+  return watches.flatMap(({ key, watch }) =>
+    formerNamesOf(watch)
+      .toReversed()
+      .map((from) => {
+        // Another watched repository may have taken over the old name, and may have been renamed since.
+        const successors = watches.filter(
+          (other) =>
+            other.key === from || (other.watch.since > watch.since && formerNamesOf(other.watch).includes(from)),
+        );
+        const until = Math.min(...successors.map((other) => other.watch.since));
+        return { from, to: key, until, owner: watch.owner, name: watch.name };
+      }),
+  );
+}
+
+/**
+ * Round numbers start again under each name, so each round's number is raised by the rounds that have ended before it
+ * under the other names. The order of the names only breaks ties, because a repository can get an old name back.
+ */
+function mergeRounds(roundsByName: readonly (readonly KnownRound[])[]): readonly KnownRound[] {
+  const lists = roundsByName.filter((rounds) => rounds.length > 0);
+  if (lists.length < 2) return lists[0] ?? [];
+  const endOf = ({ endedAt }: KnownRound): number => endedAt ?? Infinity;
+  const offsetOf = (round: KnownRound, ownIndex: number): number =>
+    lists.reduce((sum, others, index) => {
+      const isBefore = (other: KnownRound) =>
+        endOf(other) < endOf(round) || (endOf(other) === endOf(round) && index < ownIndex);
+      return index === ownIndex ? sum : sum + Math.max(0, ...others.filter(isBefore).map((other) => other.round));
+    }, 0);
+  return lists
+    .flatMap((rounds, index) => rounds.map((round) => ({ ...round, round: round.round + offsetOf(round, index) })))
+    .sort((a, b) => a.round - b.round);
 }
 
 /** The way back: the core matches a pull request to its tasks by the repository's name as a task has stored it. */
@@ -62,9 +90,9 @@ export function alsoUnderFormerNames(
   view: MeshView,
   pulls: readonly PullRequestStatus[],
 ): readonly PullRequestStatus[] {
-  const formerNames = new Map(view.watches().map(({ key, watch }) => [key, watch.formerly]));
-  return pulls.flatMap((pull) => {
-    const repository = formerNames.get(pull.repository);
-    return repository === undefined || formerNames.has(repository) ? pull : [{ ...pull, repository }, pull];
-  });
+  const renames = listRenames(view.watches()).filter(({ until }) => until === Infinity);
+  return pulls.flatMap((pull) => [
+    ...renames.filter(({ to }) => to === pull.repository).map(({ from }) => ({ ...pull, repository: from })),
+    pull,
+  ]);
 }

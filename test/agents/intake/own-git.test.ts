@@ -106,7 +106,7 @@ test('a bare repository is one even if git is told not to look for such reposito
   const repository = await parse(bare);
   expect(repository).toEqual(here(bare));
   expect(await checkTarget({}, { repository, base: null, path: 'src' })).toEqual({ type: 'there' });
-  expect(await readGitIdentity(repository)).toMatchObject({ name: 'Ada' });
+  expect(await readGitIdentity([repository])).toMatchObject({ name: 'Ada' });
 });
 
 test.runIf(process.getuid?.() === 0)(

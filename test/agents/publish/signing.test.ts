@@ -34,7 +34,7 @@ const repository = { type: 'github', owner: 'acme', name: 'widgets' } as const;
 
 test('commits are signed as the person’s own are', async () => {
   makeKey('');
-  expect(await readGitIdentity(repository)).toMatchObject({
+  expect(await readGitIdentity([repository])).toMatchObject({
     name: 'Ada',
     signing: expect.arrayContaining([`user.signingkey=${key}.pub`, 'gpg.format=ssh']),
   });
@@ -46,25 +46,25 @@ test('a setting without a value means yes, and an empty one no, as in git', asyn
   const text = readFileSync(config, 'utf8');
   const who = `[user]\nname = Ada\nemail = ada@example.org\nsigningkey = ${key}.pub\n`;
   writeFileSync(config, text.replace('gpgsign = true', `gpgsign\n${who}`));
-  expect(await readGitIdentity(repository)).toMatchObject({ name: 'Ada', signing: expect.any(Array) });
+  expect(await readGitIdentity([repository])).toMatchObject({ name: 'Ada', signing: expect.any(Array) });
   writeFileSync(config, text.replace('gpgsign = true', 'gpgsign ='));
-  expect(await readGitIdentity(repository)).toEqual({ name: 'Ada', email: 'ada@example.org' });
+  expect(await readGitIdentity([repository])).toEqual({ name: 'Ada', email: 'ada@example.org' });
 });
 
 test('a key that needs its owner is not used, so that no finished work is lost', async () => {
   makeKey('a password');
-  expect(await readGitIdentity(repository)).toEqual({ name: 'Ada', email: 'ada@example.org', isUnsigned: true });
+  expect(await readGitIdentity([repository])).toEqual({ name: 'Ada', email: 'ada@example.org', isUnsigned: true });
 });
 
 test('commits are signed off only in repositories for which the person allows it', async () => {
-  expect(await readGitIdentity(repository, { 'acme/other': true })).not.toHaveProperty('signsOff');
-  expect(await readGitIdentity(repository, { 'Acme/Widgets': false })).not.toHaveProperty('signsOff');
-  expect(await readGitIdentity(repository, { 'Acme/Widgets': true })).toMatchObject({ name: 'Ada', signsOff: true });
+  expect(await readGitIdentity([repository], { 'acme/other': true })).not.toHaveProperty('signsOff');
+  expect(await readGitIdentity([repository], { 'Acme/Widgets': false })).not.toHaveProperty('signsOff');
+  expect(await readGitIdentity([repository], { 'Acme/Widgets': true })).toMatchObject({ name: 'Ada', signsOff: true });
 });
 
 test('nobody is signed off if git does not know the person', async () => {
   writeFileSync(process.env.GIT_CONFIG_GLOBAL ?? '', '');
-  expect(await readGitIdentity(repository, { 'acme/widgets': true })).toEqual(meshIdentity);
+  expect(await readGitIdentity([repository], { 'acme/widgets': true })).toEqual(meshIdentity);
 });
 
 /** Gives Ada another address under `condition`. */
@@ -73,8 +73,11 @@ function useWorkAddress(condition: string) {
   writeFileSync(file, '[user]\nemail = ada@work.example\n');
   appendFileSync(process.env.GIT_CONFIG_GLOBAL ?? '', `[includeIf "${condition}"]\npath = ${file}\n`);
   const env = { PEER_HOME: join(folder.path, 'state') };
-  const addressFor = async (owner: string): Promise<string> => {
-    const target = { ...repository, owner };
+  const addressFor = async (owner: string, ...formerOwners: string[]): Promise<string> => {
+    const target = [
+      { ...repository, owner },
+      ...formerOwners.map((former) => ({ ...repository, owner: former })),
+    ] as const;
     return (await readGitIdentity(target, {}, await findIdentitySource(target, env))).email;
   };
   return { env, addressFor };
@@ -86,7 +89,7 @@ test.each(['https://github.com/acme/**', 'git@github.com:acme/**'])('a rule for 
   expect(await addressFor('ada')).toBe('ada@example.org');
 });
 
-test('a rule for a folder applies to the repository that is cloned there, while the clone exists', async () => {
+test('a rule for a folder applies to the repository that is cloned there, also after a transfer, while the clone exists', async () => {
   const { env, addressFor } = useWorkAddress('gitdir:employer/');
   const cwd = join(folder.path, 'employer', 'widgets');
   execFileSync('git', ['init', '-q', cwd]);
@@ -94,6 +97,9 @@ test('a rule for a folder applies to the repository that is cloned there, while 
   for (const owner of ['acme', 'ada']) await rememberClone({ cwd, env }, { ...repository, owner });
   expect(await addressFor('acme')).toBe('ada@work.example');
   expect(await addressFor('ada')).toBe('ada@example.org');
+  expect(await addressFor('umbrella', 'acme')).toBe('ada@work.example');
+  execFileSync('git', ['remote', 'set-url', 'origin', 'https://github.com/umbrella/widgets.git'], { cwd });
+  expect(await addressFor('umbrella', 'acme')).toBe('ada@work.example');
   rmSync(cwd, { recursive: true });
   expect(await addressFor('acme')).toBe('ada@example.org');
 });

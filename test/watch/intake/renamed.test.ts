@@ -45,6 +45,23 @@ test.each([
   for (const watcher of [...before, ...after]) watcher.close();
 });
 
+test.each([
+  ['a third name', 'umbrella/gadgets', ['acme/widgets']],
+  ['its first name again', 'acme/widgets', undefined],
+])('nothing is done twice after a transfer and %s', async (_, last, earlier) => {
+  await using world = await start();
+  const watcher = world.watcher('alpha');
+  world.github.rename('acme/widgets', 'umbrella/widgets');
+  world.github.label(2, 'peer', 'anna', 'labeled', 'umbrella/widgets');
+  await world.clock.pass(minute);
+  world.end('github:umbrella/widgets#2');
+  world.github.rename('umbrella/widgets', last);
+  await world.clock.pass(5 * minute);
+  expect(startedIn(world)).toEqual({ ...done, 'github:umbrella/widgets#2': 1 });
+  expect(world.watches.map((watch) => [watch.formerly, watch.earlier])).toEqual([['umbrella/widgets', earlier]]);
+  watcher.close();
+});
+
 test('a watch does not follow another repository that gets the old name', async () => {
   await using world = await start();
   renameAndReplace(world);

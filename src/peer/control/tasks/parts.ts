@@ -4,7 +4,7 @@ import { parseParts } from '../../../protocol/parts/sections.ts';
 import { draftOf } from '../../../protocol/record.ts';
 import { isTerminal } from '../../../protocol/state.ts';
 import { findPlan } from '../../../protocol/task/plan.ts';
-import { type Watch, watchKeyOf } from '../../../protocol/watch.ts';
+import { findWatchOf, type Watch } from '../../../protocol/watch.ts';
 import type { PartsJson, TaskJson } from '../../../view/task-json.ts';
 import type { Reply, TaskView } from '../../core/step/io.ts';
 import type { PeerService } from '../../service.ts';
@@ -32,11 +32,7 @@ function partsJson(view: TaskView, watches: Watches): PartsJson | null {
     return { number, title, specialties: [...specialties], after: [...after], issue, state: partState };
   });
   if (order === null) {
-    const { repository } = task.body;
-    const found = watches.find(
-      ({ watch }) => repository.type === 'github' && watchKeyOf(watch) === watchKeyOf(repository),
-    );
-    return { state: 'proposed', list, budgetUsd: found?.watch.budgetUsd ?? null };
+    return { state: 'proposed', list, budgetUsd: findWatchOf(task.body.repository, watches)?.budgetUsd ?? null };
   }
   if (isUnrecorded) return { state: 'approved', list };
   return { state: status?.state === 'closed' ? 'closed' : status?.isStopped ? 'stopped' : 'running', list };

@@ -7,6 +7,7 @@ import { isBlockedComment, isMeshComment } from '../../../forge/text/marker.ts';
 import { isByMesh } from '../../../forge/text/replies.ts';
 import type { Issue } from '../../../forge/tracker.ts';
 import { encodeQueueLength } from '../../../protocol/queue.ts';
+import { withFormerNames } from '../../../protocol/repository-names.ts';
 import type { WallMs } from '../../../protocol/values/ids.ts';
 import { serverHashOf, type Watch, watchKeyOf } from '../../../protocol/watch.ts';
 import { checkExemptionsOf } from '../../commands/access/bots.ts';
@@ -109,13 +110,8 @@ export class RepositoryWatcher {
     await requireWriteAccess(this.#forge.server.repository({ owner, name }), mayPush);
     await requireAgreeingClocks(this.#forge.server);
     this.#clockNotices = null;
-    return {
-      ...watch,
-      owner,
-      name,
-      id,
-      ...(!this.#isWatchedRepository({ owner, name }) && { formerly: watchKeyOf(watch) }),
-    };
+    const current = { ...watch, owner, name, id };
+    return this.#isWatchedRepository(current) ? current : withFormerNames(current, watch);
   }
 
   /**
