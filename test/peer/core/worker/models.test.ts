@@ -199,6 +199,19 @@ describe('a task for Opus beside an idle PC with Codex', () => {
     expect(running('beta')).toContain(second);
   });
 
+  it('waits for the answer of a PC that has just come on', () => {
+    const { world, submit } = start({}, { name: 'beta', agents: [codex], capacity: 3 }, { name: 'gamma', capacity: 0 });
+    world.kill('alpha');
+    world.reply(world.command('beta', { type: 'pause' }));
+    world.runFor(5 * minute);
+    for (let count = 0; count < 2; count += 1) submit({ model: 'opus' }, 'beta');
+    world.start('alpha');
+    world.until('beta sees alpha', () => world.peers('beta').includes('alpha'));
+    world.command('beta', { type: 'resume' });
+    world.runFor(3 * minute);
+    expect(world.started.map(({ peer }) => peer)).toEqual(['alpha']);
+  });
+
   it('runs in a mesh that has only Codex', () => {
     const { world, submit } = start({ agents: [codex] }, { name: 'beta', agents: [codex] });
     submit({ model: 'opus' });
