@@ -84,7 +84,7 @@ const stateFolder: Readonly<Record<Exclude<keyof Home, 'folder'>, string>> = {
   tools:
     'The [tools and servers](setup.md#tools-and-versions) that the peer has installed. You can delete them while no task is running.',
   checks:
-    '[Cached information](test-results.md#cached-information-about-checks) about the checks of each repository. You can delete this folder.',
+    '[Cached information](../guides/tests.md#which-checks-run) about the checks of each repository. You can delete this folder.',
   workspaces: 'The clones in which agents work. `kept-*` folders hold unpublished work.',
   agentLogs: 'The [recent](limits.md#how-long-data-is-kept) output of agents.',
   service:
@@ -157,7 +157,8 @@ ${table(
 
 ## The state folder
 
-The peer keeps all its data in \`~/.issue-mesh\`. To use a different folder, set \`PEER_HOME\`.
+The peer keeps its data in \`~/.issue-mesh\`. To use a different folder, set \`PEER_HOME\`. Without bubblewrap, the clones of agents
+are in \`~/issue-mesh-work\`.
 
 ${table(['File or folder', 'Content'], stateRows())}
 

@@ -60,13 +60,13 @@ limit only if its row names a setting.
 | Limit | Value | Setting |
 | --- | --- | --- |
 | Tasks that one PC runs at the same time | ${settings.capacity.default} | \`--capacity\` |
-| Failed attempts before a task fails | [${AttemptLimits.maxFailures}](agents.md#failed-attempts) | |
+| Failed attempts before a task fails | [${AttemptLimits.maxFailures}](../guides/issues.md#retry-after-a-failure) | |
 | Time that an agent can work in one attempt | [${duration(defaultTaskTimeoutMs)}](../guides/issues.md#change-the-agents-timeout) | \`--timeout\` |
 | Time that an agent can run without printing anything | [${duration(defaultIdleTimeoutMs)}](../guides/issues.md#change-the-agents-timeout) | |
 | Cost of an attempt with an API key | [$${defaultAttemptBudgetUsd}](../guides/costs.md#what-does-an-issue-cost) | \`--budget-usd\`, \`dailyBudgetUsd\` |
 | Cost of a task with an API key | [$${defaultTaskBudgetUsd}](../guides/costs.md#what-does-an-issue-cost) | \`--budget-usd\`, \`dailyBudgetUsd\` |
 | Cost per day | No limit | \`dailyBudgetUsd\`, \`meshDailyBudgetUsd\` |
-| Chances for an agent to fix failing checks, in each attempt | [${settings.maxFixes.default}](test-results.md#how-the-checks-run) | \`maxFixes\` |
+| Chances for an agent to fix failing checks, in each attempt | [${settings.maxFixes.default}](../guides/tests.md#what-verified-means) | \`maxFixes\` |
 | Time for a review by a second agent | [${duration(reviewTimeoutMs)}](../guides/agents.md#have-a-second-agent-review-each-change) | |
 | Time that finished work waits for another PC to test it | [${duration(defaultTiming.workMoveTimeoutMs)}](../guides/placement.md#if-a-pc-cannot-run-your-tests) | |
 | Time after which the claim of a silent PC expires | ${duration(defaultTiming.claimTtlMs)} | |
@@ -76,7 +76,7 @@ limit only if its row names a setting.
 | Time that a PC stays unfit for a repository | [${duration(defaultTiming.checkFaultMs)}](../guides/placement.md#unfit-pcs) | |
 | Messages that you can send to a working agent | ${Limits.notes} for each task | |
 | Unfinished tasks submitted from one PC | ${Limits.openTasks} | |
-| Dependencies in an issue's description | [${maxDependencies}](comments-and-labels.md#dependencies-in-a-description) | |
+| Dependencies in an issue's description | [${maxDependencies}](../guides/issues.md#control-the-order-of-issues) | |
 | Parts in a plan | [2 to ${Limits.parts}](../guides/parts.md#split-an-issue-into-several-pull-requests) | |
 | Schedules in one repository | [${maxSchedules}](../guides/schedules.md#how-schedules-run) | |
 | Shortest time between two runs of a schedule | [1 hour](../guides/schedules.md#how-schedules-run) | |
@@ -88,13 +88,13 @@ limit only if its row names a setting.
 | Time for which the mesh follows a pull request | [${duration(pullTrackingMs)}](comments-and-labels.md#how-long-the-mesh-follows-a-pull-request) |
 | Follow-ups on one pull request | [${maxFollowUps}](../guides/costs.md#what-does-an-issue-cost), one at a time |
 | Repairs of CI in a row, before the mesh waits for a commit from you | [${maxCheckFixes}](../guides/pull-requests.md#when-ci-fails) |
-| Conflict repairs by agents while a pull request needs a person | [${maxUnattendedRepairs}](merge-rules.md#the-order-of-merges) |
-| Time without a change of the base branch before such a repair | [${duration(quietBaseMs)}](merge-rules.md#the-order-of-merges) |
+| Conflict repairs by agents while a pull request needs a person | ${maxUnattendedRepairs} |
+| Time without a change of the base branch before such a repair | ${duration(quietBaseMs)} |
 | Replies from the mesh in one review thread | ${maxRepliesPerThread} |
 | Delay between your last line comment and the start of an agent | [${duration(lineCommentDebounceMs)}](../guides/pull-requests.md#ask-for-changes) |
-| Time that the mesh waits for an expected CI check to start | [${duration(missingCheckTimeoutMs)}](merge-rules.md#checks-that-have-not-started) |
-| Time before the mesh warns about a CI check that is still running | [${duration(runningCheckTimeoutMs)}](merge-rules.md#warnings) |
-| Time that a bot gets to resolve a conflict in its own pull request | [${duration(rebaseTimeoutMs)}](merge-rules.md#pull-requests-from-bots) |
+| Time that the mesh waits for an expected CI check to start | ${duration(missingCheckTimeoutMs)} |
+| Time before the mesh warns about a CI check that is still running | ${duration(runningCheckTimeoutMs)} |
+| Time that a bot gets to resolve a conflict in its own pull request | [${duration(rebaseTimeoutMs)}](../guides/dependency-updates.md#what-happens-to-an-update) |
 | Commits from an agent, before the peer squashes them | [${maxCommits}](../guides/commits.md#what-happens-to-commits) |
 
 ## Setup and tests
@@ -103,9 +103,9 @@ limit only if its row names a setting.
 | --- | --- | --- |
 | Time for installing and building | [${duration(setupTimeoutMs)}](setup.md#detected-commands) | |
 | Age at which an install without a lock file expires | [${duration(maxUnlockedAgeMs)}](setup.md#when-the-peer-installs-again) | |
-| Time for each test command | [${duration(testTimeoutMs)}](test-results.md#time-limits) | \`timeout-minutes\`, up to [${duration(maxTestTimeoutMs)}](test-results.md#time-limits) |
-| Time for all other checks together, such as linters. Builds before the tests, a package's \`build\` script and browser tests do not count. | As long as the tests took, and at least [${duration(allowanceMsFor(0))}](test-results.md#time-limits) | |
-| Time for which the peer remembers that the base commit has passed its tests | [${duration(maxPassAgeMs)}](test-results.md#cached-information-about-checks) | |
+| Time for each test command | [${duration(testTimeoutMs)}](../guides/tests.md#give-slow-tests-more-time) | \`timeout-minutes\`, up to [${duration(maxTestTimeoutMs)}](../guides/tests.md#give-slow-tests-more-time) |
+| Time for all other checks together, such as linters. Builds before the tests, a package's \`build\` script and browser tests do not count. | As long as the tests took, and at least [${duration(allowanceMsFor(0))}](../guides/tests.md#give-slow-tests-more-time) | |
+| Time for which the peer remembers that the base commit has passed its tests | ${duration(maxPassAgeMs)} | |
 | Processes and threads | [4,096, or 512 per core](sandbox.md#memory-process-and-disk-limits) if that is more | \`agentLimits\` |
 | Free memory below which the peer stops the largest program | [${size(minFreeMemoryBytes)}](sandbox.md#memory-process-and-disk-limits), or less on a small PC | \`agentLimits\` |
 | Free disk space below which the peer stops a running attempt | [${size(minFreeBytesToRun)}](sandbox.md#memory-process-and-disk-limits) | \`agentLimits\` |
@@ -115,8 +115,8 @@ limit only if its row names a setting.
 
 | Limit | Value |
 | --- | --- |
-| A prompt, or the text of an issue with its comments | [${size(Limits.prompt)}](../guides/issues.md#what-the-agent-reads) |
-| A message from a terminal or the web page | [${size(Limits.reply)}](../guides/issues.md#what-the-agent-reads), or ${count(Limits.answer)} characters for a working agent |
+| A prompt, or the text of an issue with its comments | ${size(Limits.prompt)} |
+| A message from a terminal or the web page | ${size(Limits.reply)}, or ${count(Limits.answer)} characters for a working agent |
 | CI logs that an agent gets as files | ${Limits.checkLogs} logs of ${count(maxWholeLogLength)} characters each |
 | A plan or a reply from an agent | ${count(Limits.plan)} characters |
 | The description of a pull request | ${count(maxDescriptionLength)} characters |
@@ -126,7 +126,7 @@ limit only if its row names a setting.
 | One file that you provide with \`lend\` | ${size(maxLentFileBytes)} |
 | One file in an agent's commit | ${size(maxPublishedFileBytes)} |
 | Work that you hand over with \`--here\` | ${size(Limits.checkpoint)} |
-| A checkpoint of an agent's work | [${size(Limits.checkpoint)}, or ${size(Limits.finishedCheckpoint)}](agents.md#checkpoints) for finished work |
+| A checkpoint of an agent's work | ${size(Limits.checkpoint)}, or ${size(Limits.finishedCheckpoint)} for finished work |
 | Specialist files | ${count(maxSpecialists)} files of ${size(maxSpecialistFileBytes)} each. The peer sends only files of up to [${size(Limits.specialist)}](../guides/specialists.md#add-your-own-specialist) to other PCs. |
 | Warm checkouts | [${size(maxBaseBytes)} each, and ${size(maxTotalBaseBytes)} in total](setup.md#disk-space) |
 
@@ -135,7 +135,7 @@ limit only if its row names a setting.
 | Data | Retention |
 | --- | --- |
 | A failed task or a question in the list "Needs you" of \`peer status\` | [${duration(attentionPeriodMs)}](../guides/monitoring.md#see-all-work) |
-| Cached information about checks | [${duration(maxCheckCacheAgeMs)}](test-results.md#cached-information-about-checks) |
+| Cached information about checks | ${duration(maxCheckCacheAgeMs)} |
 | An agent's saved work and conversation | ${duration(defaultTiming.savedWorkRetentionMs)} |
 | Agent logs | ${duration(logRetentionMs)}, and at most ${size(maxTotalLogBytes)} |
 | Unused warm checkouts and installed tools | ${duration(maxUnusedMs)} |
@@ -152,7 +152,7 @@ limit only if its row names a setting.
 | Allowed bots for each watched repository | ${Limits.botsPerWatch} |
 | Largest value of \`--max-open\` | ${Limits.maxOpen} |
 | Other repositories that a task can read with \`--with\` | ${Limits.otherRepositories} |
-| Size of the options of one watched repository | ${Limits.unknownFields} bytes for each of \`--requires\`, \`--ignore-check\`, \`--review-bot\` and \`--only-from\`. Each login for \`--only-from\` takes its own length, plus up to 12 bytes. While the mesh has a PC with a version before 0.6.0, these options, \`--base\` and \`--with\` share about 150 bytes. |
+| Size of the options of one watched repository | ${Limits.unknownFields} bytes for each of \`--requires\`, \`--ignore-check\`, \`--review-bot\` and \`--only-from\`. Each login for \`--only-from\` takes its own length, plus up to 12 bytes. |
 | Length of the branch name for \`peer watch --base\` | ${Limits.baseBranchName} bytes, if the name also fits into the size of the options |
 | Time between two polls of a repository | [${duration(pollIntervalMs)}, or ${duration(activePollIntervalMs)}](../guides/github.md#polling) after activity |
 | Newly labelled issues that one poll takes in | [${maxTurnsPerPoll}](../guides/github.md#rate-limits) |

@@ -16,7 +16,7 @@ const paths = inject('acpPaths');
 const [key, model] = ['sk-ant-of-the-agent', 'claude-sonnet-4-5'];
 
 /**
- * The commands are those of docs/guides/custom-agents.md. The other variables lead the agents to the scripted API
+ * The commands are those of docs/guides/agents.md. The other variables lead the agents to the scripted API
  * alone.
  */
 const agents = {
@@ -127,8 +127,8 @@ describe.each(['opencode', 'copilot'] as const)('%s', (name) => {
   });
 });
 
-test('docs/guides/custom-agents.md names the host that opencode asks for its models, and the program that it searches with', async () => {
-  const page = readFileSync(join(import.meta.dirname, '../../docs/guides/custom-agents.md'), 'utf8');
+test('docs/guides/agents.md names the host that opencode asks for its models, and the program that it searches with', async () => {
+  const page = readFileSync(join(import.meta.dirname, '../../docs/guides/agents.md'), 'utf8');
   const script = conversation([
     turn([uses('grep', { pattern: 'hello' }), bash('pwd > greeting.txt')]),
     turn([says('Done.\n[end of turn]')]),

@@ -36,7 +36,7 @@ async function makeRepository(): Promise<void> {
   });
 }
 
-test('the first request differs from that of `claude -p` only as docs/reference/agents.md says', async () => {
+test('the first request differs from that of `claude -p` only as docs/guides/agents.md says', async () => {
   await makeRepository();
   await using api = await new MessagesApi(conversation([done])).start();
   const env = { PATH: process.env.PATH, HOME: home.path, ANTHROPIC_BASE_URL: api.url, ...key };
@@ -49,7 +49,7 @@ test('the first request differs from that of `claude -p` only as docs/reference/
   const [terminal, mesh] = talk(api);
   for (const text of ['Use tabs.', 'Use long names.', 'About release.', 'About auditor.', 'mcp__docs__look'])
     for (const call of [terminal, mesh]) expect(textOf(call)).toContain(text);
-  const documented = readFileSync(join(import.meta.dirname, '../../docs/reference/agents.md'), 'utf8');
+  const documented = readFileSync(join(import.meta.dirname, '../../docs/guides/agents.md'), 'utf8');
   const lacking = terminal?.tools.filter((tool) => !mesh?.tools.includes(tool));
   expect(lacking?.filter((tool) => !documented.includes(`\`${tool}\``))).toEqual([]);
 });

@@ -1,6 +1,10 @@
 /**
  * Tells whether a repair has lost a part of the mesh's own change. A repair may move, reformat and adapt lines, and the
  * base branch may have got the same change, so a missing line alone proves nothing. This file is pure.
+ *
+ * A hunk is lost if more than half of its lines are missing, and either its file has left the diff, or a word that those
+ * lines brought in is in neither the repaired diff nor the base branch's. So in a file with other changes, an edit
+ * without a new word, such as two swapped arguments, can be lost unnoticed. So can the content of a binary or large file.
  */
 import { isLockFile } from '../../base/lock-files.ts';
 import { isDocument } from '../../git/review-order.ts';

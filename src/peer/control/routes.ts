@@ -117,7 +117,7 @@ export const routes = {
   }),
   adopt: post('/api/tasks/{id}/adopt', {
     access: 'token',
-    summary: 'Continues a task after most of the PCs that store it are permanently gone.',
+    summary: 'Continues a task without the PCs that store it, if no PC takes it over by itself.',
     response: { Adopted: schemas.adoptReplySchema },
   }),
   ignoreHours: post('/api/tasks/{id}/ignore-hours', {

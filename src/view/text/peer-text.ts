@@ -52,7 +52,7 @@ export function unavailableText({ unavailable, noGitHub, running }: PeerJson, no
   return untilPrefix + causeText(unavailable.why, null, null);
 }
 
-/** Describes a PC's agents, such as `codex takes new work, claude-code rests until 17:00`. */
+/** Describes a PC's agents, such as `codex takes new work, claude-code is paused until 17:00`. */
 export function agentsText({ agents, executor }: PeerJson, nowMs: number): string {
   if (agents.length < 2) return executor ?? 'none';
   return agents

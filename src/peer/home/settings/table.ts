@@ -159,13 +159,14 @@ export const settings = {
   setup: {
     type: t.perRepository(t.commandOrNone, '"npm ci"'),
     ifUnset: 'the detected install and build',
-    description: 'The [install command](setup.md#settings) for each repository. `false` installs nothing.',
+    description:
+      'The [install command](../guides/tests.md#set-the-install-command) for each repository. `false` installs nothing.',
   },
   setupNetwork: {
     type: t.oneOf(['public', 'allowed']),
     default: 'public',
     description:
-      'Which hosts [the setup of the default branch](sandbox.md#network-access-during-the-setup) may reach. Even with `allowed`, the peer downloads a missing [browser](setup.md#browsers) from the hosts of Playwright. To prevent that, run `playwright install` in your own clone first, or use a mirror.',
+      'Which hosts [the setup of the default branch](sandbox.md#network-access-during-the-setup) may reach. Even with `allowed`, the peer downloads a missing [browser](../guides/tests.md#run-browser-tests) from the hosts of Playwright. To prevent that, run `playwright install` in your own clone first, or use a mirror.',
   },
   installTools: {
     type: t.boolean,
@@ -176,7 +177,7 @@ export const settings = {
   lend: {
     type: t.perRepository(t.lentFiles, '{".env": "~/code/name/.env"}'),
     description:
-      '[Files from this PC](setup.md#settings), such as `.env`, that are copied into the clone but never published.',
+      '[Files from this PC](../guides/tests.md#give-the-tests-a-secret-or-a-env-file), such as `.env`, that are copied into the clone but never published.',
   },
   allowWorkflows: {
     type: t.perRepository(t.boolean, 'true'),

@@ -3,7 +3,7 @@ import type { Settings } from '../settings.ts';
 type Gap = readonly [violation: RegExp, appliesTo: (settings: Settings) => boolean];
 
 /**
- * The violations that docs/reference/comments-and-labels.md#known-limits states as limits. Delete a line to enforce it.
+ * The violations that are known limits of the product. Delete a line to enforce it.
  * WEEK_GAPS=none enforces all.
  */
 const gaps: readonly Gap[] = [

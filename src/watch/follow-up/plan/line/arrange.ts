@@ -1,7 +1,7 @@
 /**
  * The pull requests into one base branch form a line, because each merge outdates the test results and the conflict
  * repairs of all others. `arrangeLine` says which one is merged next, and which conflict is repaired now.
- * See docs/reference/merge-rules.md#the-order-of-merges.
+ * See docs/internals/modules/merging.md#the-order-of-merges.
  */
 
 /** No wait in the line is longer, except for the wait behind an approved pull request that makes progress. */

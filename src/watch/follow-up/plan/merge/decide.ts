@@ -1,6 +1,6 @@
 /**
  * The mesh merges a pull request that has an approval, no blocker, no unaccepted warning, and nothing left to wait for.
- * `decideMerge` runs at each poll, and once more right before the merge. See docs/reference/merge-rules.md.
+ * `decideMerge` runs at each poll, and once more right before the merge. See docs/guides/merging.md.
  */
 
 import { isRecheck } from '../../../../protocol/values/task-key.ts';
