@@ -37,9 +37,11 @@ const withWorker = (task: TaskJson): TaskJson | null => (task.worker === null ? 
 
 function showBids(say: Say, mesh: Mesh, task: TaskJson): void {
   for (const { peer, parts, declined } of task.bids) {
-    say(
-      `  ${mesh.peer(peer).name.padEnd(12)} ${declined === null ? `bids: it ${offerText(parts.specialty ?? 0, task.requires)}` : `declines: ${declined}`}`,
-    );
+    const match = parts.specialty ?? 0;
+    // Such a PC would still take the task, so "does not offer" would read like a refusal.
+    const offer = match === 0 ? 'specializes in other work' : offerText(match, task.requires);
+    const bid = `${peer === task.worker ? 'bids highest' : 'bids lower'}: it ${offer}`;
+    say(`  ${mesh.peer(peer).name.padEnd(12)} ${declined === null ? bid : `declines: ${declined}`}`);
   }
   say(`  ${nameOf(mesh, task.worker)} wins the task, and works on it`);
 }
