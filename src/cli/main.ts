@@ -1,6 +1,6 @@
 import { readFileSync, statSync } from 'node:fs';
 import { enableCompileCache, findPackageJSON } from 'node:module';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { Command } from 'commander';
 import { sanitizeLine } from '../base/console-text.ts';
 import { type CliError, type ExitCode, ExitCodes, usageError } from '../base/exit.ts';
@@ -11,6 +11,7 @@ import { normalizeEnv } from '../base/user-input/variables.ts';
 import { stderrWriter } from '../daemon/log/stderr-writer.ts';
 import { isForegroundStart } from '../daemon/updater/launch.ts';
 import { locateHome, normalizeHomeEnv } from '../peer/home/home.ts';
+import { type CommandEntry, commandGroups } from './command-list.ts';
 import type { Context } from './context.ts';
 import { toExitReport } from './errors.ts';
 import { wrapLines } from './output/table.ts';
@@ -237,59 +238,7 @@ function unknownCommandError(name: string): CliError {
   return usageError(`unknown command '${clip(sanitizeLine(name), 60)}'${suggestion}: see \`peer --help\``);
 }
 
-type RegisterCommand = (program: Command, context: Context) => void;
-type CommandLoaders = Readonly<Record<string, () => Promise<RegisterCommand>>>;
-
-/**
- * Lazy loaders for the commands, in the order of `peer --help`. The help loads all of these modules, so a command must
- * import slow dependencies (libp2p, git, GitHub, YAML) only when it runs.
- */
-const commandGroups: Readonly<Record<string, CommandLoaders>> = {
-  'Turn issues into pull requests:': {
-    submit: async () => (await import('./commands/submit.ts')).addSubmitCommand,
-    run: async () => (await import('./commands/run.ts')).addRunCommand,
-    watch: async () => (await import('./commands/watch.ts')).addWatchCommand,
-    unwatch: async () => (await import('./commands/watch.ts')).addUnwatchCommand,
-  },
-  'Follow and steer the work:': {
-    status: async () => (await import('./commands/status.ts')).addStatusCommand,
-    tasks: async () => (await import('./commands/tasks.ts')).addTasksCommand,
-    task: async () => (await import('./commands/tasks.ts')).addTaskCommand,
-    cost: async () => (await import('./cost/command.ts')).addCostCommand,
-    logs: async () => (await import('./commands/logs.ts')).addLogsCommand,
-    diff: async () => (await import('./work/commands.ts')).addDiffCommand,
-    checkout: async () => (await import('./work/commands.ts')).addCheckoutCommand,
-    open: async () => (await import('./commands/tasks.ts')).addOpenCommand,
-    merge: async () => (await import('./merge/command.ts')).addMergeCommand,
-    answer: async () => (await import('./commands/retry.ts')).addAnswerCommand,
-    cancel: async () => (await import('./commands/cancel.ts')).addCancelCommand,
-    retry: async () => (await import('./commands/retry.ts')).addRetryCommand,
-    dismiss: async () => (await import('./commands/cancel.ts')).addDismissCommand,
-    adopt: async () => (await import('./commands/adopt.ts')).addAdoptCommand,
-  },
-  'Connect your PCs:': {
-    init: async () => (await import('./commands/mesh.ts')).addInitCommand,
-    invite: async () => (await import('./commands/mesh.ts')).addInviteCommand,
-    join: async () => (await import('./commands/mesh.ts')).addJoinCommand,
-    members: async () => (await import('./members/command.ts')).addMembersCommand,
-    remove: async () => (await import('./members/command.ts')).addRemoveCommand,
-    start: async () => (await import('./commands/start.ts')).addStartCommand,
-    pause: async () => (await import('./commands/pause.ts')).addPauseCommand,
-    resume: async () => (await import('./commands/pause.ts')).addResumeCommand,
-    stop: async () => (await import('./commands/pause.ts')).addStopCommand,
-    restart: async () => (await import('./commands/pause.ts')).addRestartCommand,
-    service: async () => (await import('./commands/service.ts')).addServiceCommand,
-    update: async () => (await import('./update/command.ts')).addUpdateCommand,
-  },
-  'Get help:': {
-    doctor: async () => (await import('./commands/doctor.ts')).addDoctorCommand,
-    agents: async () => (await import('./commands/agents.ts')).addAgentsCommand,
-    skill: async () => (await import('./work/skill.ts')).addSkillCommand,
-    completion: async () => (await import('./completion/command.ts')).addCompletionCommand,
-  },
-};
-
-const commands: CommandLoaders = Object.assign({}, ...Object.values(commandGroups));
+const commands: Readonly<Record<string, CommandEntry>> = Object.assign({}, ...Object.values(commandGroups));
 
 const isCommand = (name: string): boolean => Object.hasOwn(commands, name);
 
@@ -303,7 +252,7 @@ function commandsToLoad(firstArg: string): readonly string[] {
 
 export async function createProgram(firstArg: string, context: Context): Promise<Command> {
   const program = new Command('peer')
-    .description('Turns GitHub and Gitea issues into pull requests, with coding agents on your own PCs and no server.')
+    .description('Turns GitHub and Gitea issues into pull requests, with agents on your own PCs.')
     .version(context.version, '-v, --version')
     .exitOverride()
     .configureOutput({
@@ -314,13 +263,18 @@ export async function createProgram(firstArg: string, context: Context): Promise
     })
     .addHelpText('after', helpFooter);
   const commandNames = commandsToLoad(firstArg);
-  for (const [heading, loaders] of Object.entries(commandGroups)) {
+  for (const [heading, entries] of Object.entries(commandGroups)) {
     program.commandsGroup(heading);
-    for (const name of commandNames.filter((commandName) => Object.hasOwn(loaders, commandName)))
-      (await loaders[name]?.())?.(program, context);
+    for (const [name, { summary, load }] of Object.entries(entries)) {
+      if (!commandNames.includes(name)) continue;
+      (await load())(program, context);
+      program.commands.at(-1)?.summary(summary);
+    }
   }
+  // A command inherits the settings that exist when it is added, and its own subcommands should show their arguments.
+  program.configureHelp({ subcommandTerm: (command) => command.name() });
   // Add the `help` command after the loop, so that Commander lists it in the last group.
-  return program.helpCommand(true);
+  return program.helpCommand('help [command]', "show a command's options and examples");
 }
 
 /** Handles `peer __complete`, which the shell completion scripts call with the words typed so far. */
@@ -342,22 +296,21 @@ function toCompletionWords(typedWords: readonly string[]): readonly string[] {
   return typedWords.length > 1 ? resolveAliases(typedWords) : typedWords;
 }
 
-const helpFooter = `
-Examples:
-  peer start --specialties backend --command ~/agent.sh
-  peer submit 7 --repo acme/widgets --follow
+const findPackageFile = (): string => findPackageJSON(import.meta.url) ?? '';
 
-Exit codes:
-  0    success, which includes a result whose checks fail
-  1    the task failed, or needs your answer
-  2    invalid arguments or configuration
-  3    the task was cancelled
-  4    no peer was found
-  130  you pressed Ctrl-C while following a task (a running peer continues it)
+const helpFooter = (): string => `
+Exit codes: 0 success (even if checks fail), 1 failed or needs your answer,
+2 invalid arguments or settings, 3 cancelled, 4 no peer found, 130 Ctrl-C.
 
-To use another state folder than ~/.issue-mesh, set PEER_HOME.`;
+First steps, in a clone of your repository:
+  peer doctor --repo .            # checks this PC, and runs your tests
+  peer run 7                      # turns issue 7 into a pull request
+  peer start --background         # keeps a peer running
+  peer watch --repo OWNER/NAME    # from now on, the label "peer" starts work
+
+The manual: ${join(dirname(findPackageFile()), 'docs', 'README.md')}`;
 
 function readPackageVersion(): string {
-  const { version } = JSON.parse(readFileSync(findPackageJSON(import.meta.url) ?? '', 'utf8'));
+  const { version } = JSON.parse(readFileSync(findPackageFile(), 'utf8'));
   return version;
 }

@@ -79,7 +79,7 @@ describe('completion', () => {
   it('offers all commands that `peer --help` lists', async () => {
     using asked = new CliWorld();
     await asked.run(['--help']);
-    const [text = ''] = asked.stdout.join('\n').split('\nExamples:');
+    const [text = ''] = asked.stdout.join('\n').split('\nExit codes:');
     const commands = [...text.matchAll(/^ {2}([a-z]+)/gm)].map(([, name]) => name);
     expect(await offered('')).toEqual(commands);
   });

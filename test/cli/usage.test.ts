@@ -276,13 +276,29 @@ describe('help', () => {
     expect(world.stdout.at(-1)).toBe(version);
   });
 
+  it('has one line for each command, and ends with the first steps and the manual', async () => {
+    using world = new CliWorld();
+    await world.run(['--help']);
+    const [list = '', steps = '', manual = ''] = world.stdout.join('\n').split(/^First steps.*|^The manual: /m);
+    expect(list.split('\n').filter((line) => line.length > 80 || line.startsWith('   '))).toEqual([]);
+    expect(steps.match(/(?<=^ {2}peer )\w+/gm)).toEqual(['doctor', 'run', 'start', 'watch']);
+    expect(readFileSync(manual, 'utf8')).toMatch(/^# The issue-mesh manual/);
+  });
+
+  it.each(commands)('peer %s --help has at most ten options under one heading', async (command) => {
+    using world = new CliWorld();
+    await world.run([command, '--help']);
+    const groups = world.stdout.join('\n').split('\n\n');
+    expect(groups.filter((group) => (group.match(/^ {2}-/gm) ?? []).length > 10)).toEqual([]);
+  });
+
   it('explains each exit code, as the documentation does', async () => {
     using world = new CliWorld();
     await world.run(['--help']);
     const [, inHelp = ''] = world.stdout.join('\n').split('Exit codes:');
     const [, inDocument = ''] = readFileSync('docs/reference/configuration.md', 'utf8').split('## Exit codes');
     for (const code of Object.values(ExitCodes)) {
-      expect(inHelp).toMatch(new RegExp(`^  ${code} +\\w`, 'm'));
+      expect(inHelp).toMatch(new RegExp(`\\s${code} \\w`));
       expect(inDocument).toContain(`\n| ${code} | `);
     }
   });

@@ -20,12 +20,22 @@ interface Flags {
 export function addCancelCommand(program: Command, context: Context): void {
   program
     .command('cancel')
-    .description('cancel tasks, except those whose result is already being published')
+    .description('stop tasks, and delete their saved work')
     .argument('<id...>', taskArgumentHelp, collectTaskReferences)
     .option(...repoOption)
     .hook('preAction', applyRepoOption(context))
     .option('--json', 'as JSON, one line for each task')
-    .addHelpText('after', '\nExamples:\n  peer cancel 3f9a\n  peer cancel 12 14 15')
+    .addHelpText(
+      'after',
+      `
+The agent's unpublished changes and its conversation are deleted. To keep them,
+use \`peer checkout --take\` instead. An open pull request stays. A task whose
+result is already being published cannot be cancelled.
+
+Examples:
+  peer cancel 3f9a
+  peer cancel 12 14 15`,
+    )
     .action((ids: readonly string[], flags: Flags) => forEachTask(context, ids, 'cancel', flags, cancel));
 }
 

@@ -5,14 +5,16 @@ import type { Context } from '../context.ts';
 import { exitCodeHelp } from '../follow/help.ts';
 import type { RunFlags } from '../run/run.ts';
 import { addSettingFlags, collectRawOptions, mergeWithSavedOptions } from '../start/last-options.ts';
-import { addTaskOptions, mergePositionalArguments } from './submit.ts';
+import { addTaskOptions, mergePositionalArguments, taskOptionGroups } from './submit.ts';
 
 export function addRunCommand(program: Command, context: Context): void {
   const command = addTaskOptions(
     program.command('run').description('work on an issue or a prompt now, and wait for the result'),
   );
-  addSettingFlags(command, [settings.executor, settings.command, settings.sandbox])
+  addSettingFlags(command.optionsGroup(taskOptionGroups.agent), [settings.executor, settings.command, settings.sandbox])
+    .optionsGroup(taskOptionGroups.output)
     .option('--json', 'print JSON: one event per line, and the task on the last line')
+    .helpOption(true)
     .addHelpText(
       'after',
       `

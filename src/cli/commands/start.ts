@@ -3,7 +3,7 @@ import { usageError } from '../../base/exit.ts';
 import type { StartFlags } from '../../daemon/startup/start-options.ts';
 import { type Context, clientOf } from '../context.ts';
 import { collectRawOptions, mergeWithSavedOptions } from '../start/last-options.ts';
-import { addStartFlags } from '../start/start-flags.ts';
+import { addStartFlags, startGroup } from '../start/start-flags.ts';
 
 interface Flags extends StartFlags {
   readonly background?: boolean;
@@ -13,15 +13,16 @@ export function addStartCommand(program: Command, context: Context): void {
   const startCommand = program
     .command('start')
     .description('start a peer on this PC, reusing the options of the last start')
+    .optionsGroup(startGroup)
     .option('--background', 'run the peer in the background, and return when it is ready');
   addStartFlags(startCommand)
     .addHelpText(
       'after',
       `
 Examples:
-  peer start --specialties backend --command ~/agent.sh
+  peer start --background
   peer start --specialties frontend,testing --capacity 2
-  peer start --peer 192.168.1.10:4001 --background
+  peer start --executor codex --http 8080
 
 The peer remembers your options for the next start. To clear them, use
 --defaults. Settings in config.json in the state folder, such as "capacity": 2,

@@ -24,37 +24,27 @@ function dropDefaultPriority(command: Command): void {
   if (command.getOptionValueSource('priority') === 'default') command.setOptionValue('priority', undefined);
 }
 
+/** The headings in the help, under which `submit` and `run` also list options of their own. */
+export const taskOptionGroups = { work: 'What to work on:', agent: 'The agent:', output: 'Output:' } as const;
+
 /** Adds the arguments and options that `submit` and `run` share. */
 export const addTaskOptions = (command: Command): Command =>
   command
     .argument('[issues...]', 'issues on GitHub or Gitea: 7, acme/widgets#7 or a URL; each becomes a task')
+    .optionsGroup(taskOptionGroups.work)
     .option('--issue <n|url>', 'same as the argument; may be repeated', collectRepeated)
     .option('--prompt <text>', 'what to do, or - for standard input; may be repeated', collectRepeated)
     .option('--file <path>', 'a text file with the prompt, or -; may be repeated', collectRepeated)
     .option('--repo <repository>', "owner/name, a URL or a path (default: the current clone's origin)")
     .option(
-      '--priority <which>',
-      `${Priorities.join(', ')}; without it, a label such as "priority: high" counts`,
-      createChoiceParser(Priorities),
-      'normal',
-    )
-    .hook('preAction', dropDefaultPriority)
-    .option(
       '--base <branch>',
       "the branch to start from (default: the repository's default branch)",
       createTextParser(250),
     )
-    .option(
-      '--verify <cmd>',
-      "the test command; if it fails, the pull request is a draft (default: the repository's tests)",
-      createTextParser(2_000),
-    )
-    .option(...withOption)
-    .option('--plan', 'let the agent write a plan first; the work starts after `peer answer --approve`')
-    .option('--allow-workflows', 'also publish changes to CI workflows; CI runs them before anyone reviews them')
-    .option('--all-comments', 'let the agent read comments by people without write access, too')
-    .option('--label <name>', 'labels for the pull request, separated by commas; may be repeated', parseCommaList)
     .option('--path <dir>', 'the folder to work in, for monorepos; --verify runs there too', parseSubfolderOption)
+    .option('--plan', 'let the agent write a plan first; the work starts after `peer answer --approve`')
+    .option('--again', 'start a new task even if the issue is closed or its task has ended')
+    .optionsGroup(taskOptionGroups.agent)
     .option(
       '--model <name>',
       "the agent's model, such as opus (default: chosen by the PC that does the work)",
@@ -66,18 +56,38 @@ export const addTaskOptions = (command: Command): Command =>
       "the agent's time limit for each attempt, not counting the checks (default: 60m)",
       parseDurationOption,
     )
-    .option('--again', 'start a new task even if the issue is closed or its task has ended');
+    .option(
+      '--priority <which>',
+      `${Priorities.join(', ')}; without it, a label such as "priority: high" counts`,
+      createChoiceParser(Priorities),
+      'normal',
+    )
+    .option(...withOption)
+    .option('--all-comments', 'let the agent read comments by people without write access, too')
+    .optionsGroup('Tests and the pull request:')
+    .option(
+      '--verify <cmd>',
+      "the test command; if it fails, the pull request is a draft (default: the repository's tests)",
+      createTextParser(2_000),
+    )
+    .option('--label <name>', 'labels for the pull request, separated by commas; may be repeated', parseCommaList)
+    .option('--allow-workflows', 'also publish changes to CI workflows; CI runs them before anyone reviews them')
+    .hook('preAction', dropDefaultPriority);
 
 export function addSubmitCommand(program: Command, context: Context): void {
   addTaskOptions(program.command('submit').description('submit issues or a prompt, and print the ids of the tasks'))
+    .optionsGroup(taskOptionGroups.work)
     .option('--here', 'continue the work in this clone: send its unpushed commits, changes and new files')
     .option(
       '--session [id]',
       `with --here, also send a ${formatCliNames('or')} conversation (default: the last one here)`,
     )
+    .optionsGroup(taskOptionGroups.agent)
     .option('--requires <list>', 'run the task only on a PC that has all these specialties', parseSpecialties)
+    .optionsGroup(taskOptionGroups.output)
     .option(...followOption)
     .option('--json', 'print JSON; with --follow, one event per line, and the task on the last line')
+    .helpOption(true)
     .addHelpText(
       'after',
       `

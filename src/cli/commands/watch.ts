@@ -65,9 +65,21 @@ export function addWatchCommand(program: Command, context: Context): void {
   program
     .command('watch')
     .description("turn a repository's labelled issues into pull requests, or list the watched repositories")
+    .optionsGroup('What starts work:')
     .option('--repo <repository>', "owner/name or a URL (default: the current clone's origin)")
     .option('--label <name>', 'the label that starts work (default: peer)', createTextParser(50))
     .option('--backlog', 'also submit the open issues that have the label now')
+    .option(
+      '--max-open <number>',
+      'the maximum number of issues in progress or in review; other labelled issues wait (default: 0, no limit)',
+      parseMaxOpen,
+    )
+    .option(
+      '--only-from <login>',
+      "let only this account start agents; `me` is the token's account; may be repeated",
+      collectLogins,
+    )
+    .option('--no-only-from', 'let everybody with write access start agents (default)')
     .option('--allow-bot <login>', 'a bot that may start work too, such as renovate; may be repeated', parseCommaList)
     .option(
       '--review-bot <login>',
@@ -75,24 +87,17 @@ export function addWatchCommand(program: Command, context: Context): void {
       collectLogins,
     )
     .option('--no-review-bot', "let no bot's review start an agent (default)")
-    .option(
-      '--only-from <login>',
-      "let only this account start agents; `me` is the token's account; may be repeated",
-      collectLogins,
-    )
-    .option('--no-only-from', 'let everybody with write access start agents (default)')
+    .optionsGroup('The agents:')
     .option(
       '--budget-usd <amount>',
       'the budget for each issue and its follow-ups; an answer or a retry can get a new budget',
       parseUsdOption,
     )
-    .option(
-      '--max-open <number>',
-      'the maximum number of issues in progress or in review; other labelled issues wait (default: 0, no limit)',
-      parseMaxOpen,
-    )
     .option('--requires <list>', 'let only PCs with all these specialties work in the repository', collectSpecialties)
     .option('--no-requires', 'let every PC work in the repository (default)')
+    .option(...withOption)
+    .option('--no-with', 'let the agent read no other repository (default)')
+    .optionsGroup('Pull requests and merges:')
     .option('--base <branch>', 'the base branch of pull requests (default: the default branch)')
     .option('--auto-merge', "merge the mesh's pull requests after an approval, or once required checks pass")
     .option('--no-auto-merge', 'merge only after `peer merge` or a `/peer merge` comment (default)')
@@ -102,9 +107,9 @@ export function addWatchCommand(program: Command, context: Context): void {
       collectCheckName,
     )
     .option('--no-ignore-check', 'let every CI check count (default)')
-    .option(...withOption)
-    .option('--no-with', 'let the agent read no other repository (default)')
+    .optionsGroup('Output:')
     .option('--json', 'as JSON')
+    .helpOption(true)
     .addHelpText(
       'after',
       `

@@ -307,8 +307,11 @@ export const settings = {
   http: {
     type: t.httpAddress(8080),
     ifUnset: 'off',
-    flag: { usage: '--http <address>', help: 'serve the HTTP API at this address, such as 127.0.0.1:8080 or 8080' },
-    description: 'Where to serve the [HTTP API](api.md).',
+    flag: {
+      usage: '--http <address>',
+      help: 'serve the web page and the HTTP API at this address, such as 127.0.0.1:8080 or 8080',
+    },
+    description: 'Where to serve the web page and the [HTTP API](api.md).',
   },
   pageUrl: {
     type: t.httpsOrigin,
