@@ -1,6 +1,6 @@
-/** The commands of a step's script. The shell runs the script; the peer only finds its parts, and leaves some out. */
+/** The commands of a shell script. The shell runs the script; the peer only finds its parts, and leaves some out. */
 import { posix } from 'node:path';
-import { type PipelineNode, parse, type Statement } from 'unbash';
+import { type Command, type PipelineNode, parse, type Statement } from 'unbash';
 
 /** A command that runs whenever all before it have passed. A loop, an `if` or an `a || b` is one command. */
 export interface ScriptCommand {
@@ -23,14 +23,66 @@ export function listCommands(script: string, stepFolder: string): readonly Scrip
   const commands: ScriptCommand[] = [];
   let folder = stepFolder;
   for (const node of statements.flatMap(splitAtAnd)) {
-    const text = script.slice(node.pos, node.end);
-    const command = { text, start: node.pos, folder, hasHereDoc: /(?<!<)<<(?!<)/.test(text), ...readWords(node) };
+    const command = toCommand(script, node, folder);
     commands.push(command);
-    const [program, path = ''] = command.words;
-    if (program === 'cd') folder = toFolder(posix.join(folder, path));
+    folder = folderAfter(command);
   }
   return commands;
 }
+
+/** One program with its arguments. A loop or an `if` is not taken apart, and has no words. */
+export interface SimpleCommand extends ScriptCommand {
+  /** The assignments, the program and its arguments, with their quotes. */
+  readonly written: readonly string[];
+  readonly redirects: readonly string[];
+  /** Whether the script can pass only if this command has run and passed. Not so for `a` in `a; b` and `a || b`. */
+  readonly mustPass: boolean;
+}
+
+/** Unlike `listCommands`, it also looks into pipes, parentheses and `a || b`. The shell is one without `-e`. */
+export function listSimpleCommands(script: string, startFolder: string): readonly SimpleCommand[] {
+  const { commands: statements, errors = [] } = parse(script);
+  if (errors.length > 0) return [{ ...toOpaqueCommand(script, startFolder), ...readWritten(script), mustPass: true }];
+  const commands: SimpleCommand[] = [];
+  let folder = startFolder;
+  const visitAll = (list: readonly Statement[], mustPass: boolean): void => {
+    for (const one of list) visit(one.command, mustPass && one === list.at(-1) && !one.background);
+  };
+  const visit = (node: Statement['command'], mustPass: boolean): void => {
+    if (node.type === 'AndOr') {
+      for (const one of node.commands) visit(one, mustPass && !node.operators.includes('||'));
+    } else if (node.type === 'Pipeline') {
+      const isNegated = node.prefixes.some(({ type }) => type === 'Negation');
+      for (const one of node.commands) visit(one, mustPass && !isNegated && one === node.commands.at(-1));
+    } else if (node.type === 'Subshell') {
+      const outerFolder = folder;
+      visitAll(node.body.commands, mustPass);
+      folder = outerFolder;
+    } else {
+      const command = toCommand(script, node, folder);
+      commands.push({ ...command, ...readWritten(script, node.type === 'Command' ? node : undefined), mustPass });
+      folder = folderAfter(command);
+    }
+  };
+  visitAll(statements, true);
+  return commands;
+}
+
+function readWritten(script: string, node?: Command): Pick<SimpleCommand, 'written' | 'redirects'> {
+  if (node === undefined) return { written: [], redirects: [] };
+  const textOf = ({ pos, end }: Pick<Command, 'pos' | 'end'>): string => script.slice(pos, end);
+  const assignments = node.prefix.filter(({ type }) => type === 'Assignment');
+  const written = [...assignments, ...(node.name ? [node.name] : []), ...node.args].map(textOf);
+  return { written, redirects: node.redirects.map(textOf) };
+}
+
+function toCommand(script: string, node: Statement['command'], folder: string): ScriptCommand {
+  const text = script.slice(node.pos, node.end);
+  return { text, start: node.pos, folder, hasHereDoc: /(?<!<)<<(?!<)/.test(text), ...readWords(node) };
+}
+
+const folderAfter = ({ words: [program, path = ''], folder }: ScriptCommand): string =>
+  program === 'cd' ? joinFolder(folder, path) : folder;
 
 /** For a script in another language, or one that does not parse. */
 export const toOpaqueCommand = (text: string, folder: string): ScriptCommand => ({
@@ -45,10 +97,10 @@ export const toOpaqueCommand = (text: string, folder: string): ScriptCommand => 
 /** Returns the folder in which a command works, also after an option as in `npm --prefix web` or `make -C api`. */
 export function findWorkFolder({ words, folder }: ScriptCommand): string {
   const [, path = ''] = / (?:-C|--(?:prefix|cwd|dir|directory|project))[ =](\S+)/.exec(words.join(' ')) ?? [];
-  return toFolder(posix.join(folder, path));
+  return joinFolder(folder, path);
 }
 
-const toFolder = (path: string): string => path.replace(/^\.\/?$|\/$/, '');
+export const joinFolder = (folder: string, path: string): string => posix.join(folder, path).replace(/^\.\/?$|\/$/, '');
 
 const splitAtAnd = ({ command }: Statement): readonly Statement['command'][] =>
   command.type === 'AndOr' && !command.operators.includes('||') ? command.commands : [command];
@@ -71,10 +123,10 @@ function readWords(
 }
 
 /** Gives each of `commands` another text. They are in the order of the script. */
-export const replaceCommands = (
+export const replaceCommands = <Replaced extends ScriptCommand>(
   script: string,
-  commands: readonly ScriptCommand[],
-  toText: (command: ScriptCommand) => string,
+  commands: readonly Replaced[],
+  toText: (command: Replaced) => string,
 ): string =>
   commands
     .filter(({ hasHereDoc }) => !hasHereDoc)

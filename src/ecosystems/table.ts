@@ -6,8 +6,8 @@ import { lstatOrNull, readFileOrEmpty } from '../base/files/inspect.ts';
 import { parseJsonAs } from '../base/parse-json.ts';
 import { listCompiledCrates, listCompiledMixDependencies, listFetchedCMakeSources } from './compiled-packages.ts';
 import { createCommand, type Ecosystem, type InstallCommand, type ProjectCommand } from './ecosystem.ts';
-import { javascript } from './javascript.ts';
 import { findMakeLints, findMakeSuite } from './makefile.ts';
+import { javascript } from './node/javascript.ts';
 import { python } from './python/python.ts';
 import type { Tree } from './tree.ts';
 

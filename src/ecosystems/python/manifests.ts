@@ -2,7 +2,7 @@
 import { posix } from 'node:path';
 import { z } from 'zod';
 import { isInForeignFolder, isInSideFolder } from '../folders.ts';
-import { findFoldersMatching } from '../node-package.ts';
+import { findFoldersMatching } from '../node/package.ts';
 import { folderOf, isInFolder, type Tree } from '../tree.ts';
 
 export const requirementsFilePattern =

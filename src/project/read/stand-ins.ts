@@ -1,6 +1,6 @@
 /** Finds the step of CI that is a project's own test command with coverage or reporters. `plan/stand-ins.ts` decides on it. */
 import { posix } from 'node:path';
-import { readPackage } from '../../ecosystems/node-package.ts';
+import { readPackage } from '../../ecosystems/node/package.ts';
 import { listCommands } from '../../ecosystems/script.ts';
 import type { Tree } from '../../ecosystems/tree.ts';
 import { stepIdsOf, type TestRun } from '../pipeline.ts';

@@ -1,6 +1,6 @@
 import { execSync } from 'node:child_process';
 import { describe, expect, test } from 'vitest';
-import { findFoldersMatching } from '../../../src/ecosystems/node-package.ts';
+import { findFoldersMatching } from '../../../src/ecosystems/node/package.ts';
 import { findOwnCommands } from '../../../src/project/read/own-commands.ts';
 import { findProjects } from '../../../src/project/read/projects.ts';
 import { useFolder } from '../../agents/support.ts';

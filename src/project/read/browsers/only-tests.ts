@@ -1,8 +1,8 @@
 /** If a project has no other tests, its browser tests are its tests. `npm init playwright` writes no script for them. */
 import { posix } from 'node:path';
 import { createCommand, type ProjectCommand } from '../../../ecosystems/ecosystem.ts';
-import { testFilePattern } from '../../../ecosystems/node-build.ts';
-import { dependenciesOf, readPackage } from '../../../ecosystems/node-package.ts';
+import { testFilePattern } from '../../../ecosystems/node/build.ts';
+import { dependenciesOf, readPackage } from '../../../ecosystems/node/package.ts';
 import { listCommands } from '../../../ecosystems/script.ts';
 import { folderOf, isInFolder, type Tree } from '../../../ecosystems/tree.ts';
 import type { BrowserRequest } from '../../pipeline.ts';

@@ -1,6 +1,6 @@
 /** Finds the packages that depend on Playwright, and the browsers that they need. */
-import { javascript } from '../../../ecosystems/javascript.ts';
-import { dependenciesOf, findMemberFolders, type NodePackage, readPackage } from '../../../ecosystems/node-package.ts';
+import { javascript } from '../../../ecosystems/node/javascript.ts';
+import { dependenciesOf, findMemberFolders, type NodePackage, readPackage } from '../../../ecosystems/node/package.ts';
 import { python } from '../../../ecosystems/python/python.ts';
 import { type BrowserInstall, browserNames } from '../../browser-kinds.ts';
 import type { BrowserRequest } from '../../pipeline.ts';

@@ -1,34 +1,29 @@
 /** Follows a detected command through package scripts and Make targets, to the programs that it runs. */
-import { escapeRegExp } from '../../../base/lines.ts';
+
 import type { ProjectCommand } from '../../../ecosystems/ecosystem.ts';
 import { makefileNames } from '../../../ecosystems/makefile.ts';
-import { readPackage } from '../../../ecosystems/node-package.ts';
+import { readPackage } from '../../../ecosystems/node/package.ts';
+import { followLine, withHooks } from '../../../ecosystems/node/scripts.ts';
 import { listCommands, type ScriptCommand } from '../../../ecosystems/script.ts';
 import type { Tree } from '../../../ecosystems/tree.ts';
 
 /** Bounds the work for scripts that call each other in a cycle. */
 const maxExpansions = 100;
 
-/** Returns the scripts that a command stands for. Null if it is a program, or if they are not known for sure. */
-type Expander = (words: readonly string[], folder: Tree) => Promise<readonly string[] | null>;
-
 const isPlainName = (word: string): boolean => /^\w[\w:.*-]*$/.test(word);
 
-const expandPackageScripts: Expander = async ([program = '', ...args], folder) => {
-  const isManager = /^(?:p?npm|yarn)$/.test(program) || (program === 'bun' && args[0] === 'run');
-  if (!isManager && !/^(?:run-[sp]|npm-run-all2?)$/.test(program)) return null;
-  const patterns = args.filter((word) => !/^(?:run|-[sp]|--silent|--parallel|--serial)$/.test(word));
-  if (!patterns.every(isPlainName)) return null;
-  const { scripts } = (await readPackage(folder)).manifest;
-  const matches = patterns.map((pattern) => {
-    const regExp = new RegExp(`^(?:pre|post)?${pattern.split(/\*+/, 3).map(escapeRegExp).join('.*')}$`);
-    return Object.entries(scripts).flatMap(([name, script]) => (regExp.test(name) ? [script] : []));
-  });
-  return matches.length > 0 && matches.every((found) => found.length > 0) ? matches.flat() : null;
-};
+/** Returns null if the command is a program, or if it is not known for sure what it runs. */
+async function expandPackageScripts(root: Tree, { text, folder }: ScriptCommand) {
+  const workspace = { root: await readPackage(root.subtree(folder)), members: [] };
+  const [command, ...others] = await followLine(workspace, text, folder);
+  if (command === undefined || others.length > 0 || command.runs.length === 0) return null;
+  // A wrapper such as `nyc` does work of its own.
+  if (command.wrapper.some((word) => !/=|^env$/.test(word))) return null;
+  return command.runs.flatMap(withHooks).flatMap(({ script, pkg }) => listCommands(script, pkg.tree.folder));
+}
 
 /** Knows plain variables and explicit rules. A prerequisite becomes `make NAME`, and stays that if it has no rule. */
-const expandMakeTargets: Expander = async ([program, ...args], folder) => {
+async function expandMakeTargets([program, ...args]: readonly string[], folder: Tree) {
   const targets = args.filter((word) => !/^(?:-s|--silent|--no-print-directory)$/.test(word));
   if (program !== 'make' || targets.length === 0 || !targets.every(isPlainName)) return null;
   const file = await folder.read(makefileNames.find((name) => folder.has(name)) ?? '');
@@ -52,7 +47,7 @@ const expandMakeTargets: Expander = async ([program, ...args], folder) => {
         .map((name) => `make ${name}`),
       ...[inlineRecipe, ...recipe.split('\n')].map((line) => substitute(line).replace(/^[\s@+-]+/, '')),
     ]);
-};
+}
 
 /** What cannot be followed stays as it is, such as `./run.sh` or `make $(TESTS)`. */
 export async function expandCommand(
@@ -62,17 +57,17 @@ export async function expandCommand(
   let expansionCount = 0;
   const expand = async (command: ScriptCommand): Promise<readonly ScriptCommand[]> => {
     if (expansionCount >= maxExpansions || command.text.includes('|')) return [command];
-    const [{ words }, tree] = [command, root.subtree(command.folder)];
-    const scripts = (await expandPackageScripts(words, tree)) ?? (await expandMakeTargets(words, tree));
-    if (scripts === null) return [command];
+    const programs = await expandPackageScripts(root, command);
+    const recipes = programs ? null : await expandMakeTargets(command.words, root.subtree(command.folder));
+    const inner = programs ?? recipes?.flatMap((recipe) => listCommands(recipe, command.folder));
+    if (inner === undefined) return [command];
     expansionCount += 1;
-    return expandAll(scripts, command.folder);
+    return expandAll(inner);
   };
-  const expandAll = async (scripts: readonly string[], start: string): Promise<readonly ScriptCommand[]> => {
+  const expandAll = async (commands: readonly ScriptCommand[]): Promise<readonly ScriptCommand[]> => {
     const expanded: ScriptCommand[] = [];
-    for (const command of scripts.flatMap((script) => listCommands(script, start)))
-      expanded.push(...(await expand(command)));
+    for (const command of commands) expanded.push(...(await expand(command)));
     return expanded;
   };
-  return expandAll([name], folder);
+  return expandAll(listCommands(name, folder));
 }

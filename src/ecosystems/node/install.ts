@@ -1,11 +1,11 @@
 /** The part of a JavaScript install that depends on the repository's own code. */
 import { posix } from 'node:path';
 import { z } from 'zod';
-import { shellQuote } from '../base/console-text.ts';
-import { parseJsonAs } from '../base/parse-json.ts';
-import { createCommand, type InstallCommand } from './ecosystem.ts';
-import { dependenciesOf, inDependencyOrder, type NodePackage, type PackageJson, readPackage } from './node-package.ts';
-import { isInFolder, type Tree } from './tree.ts';
+import { shellQuote } from '../../base/console-text.ts';
+import { parseJsonAs } from '../../base/parse-json.ts';
+import { createCommand, type InstallCommand } from '../ecosystem.ts';
+import { isInFolder, type Tree } from '../tree.ts';
+import { dependenciesOf, inDependencyOrder, type NodePackage, type PackageJson, readPackage } from './package.ts';
 
 export interface Workspace {
   readonly root: NodePackage;

@@ -1,6 +1,6 @@
 /** Says which scripts of a workspace's members a command of the root runs, such as `pnpm --filter web test`. */
 import { posix } from 'node:path';
-import { inDependencyOrder, matchesGlob, type NodePackage } from './node-package.ts';
+import { inDependencyOrder, matchesGlob, type NodePackage } from './package.ts';
 
 export interface MemberRun {
   readonly member: NodePackage;
@@ -15,20 +15,20 @@ const excludePattern = /\s--(?:exclude|ignore)[ =](\S+(?: [^\s-]\S*)*)/g;
 
 /** In `yarn mocha --recursive test`, the option belongs to the runner. */
 function isRecursive(text: string, members: readonly NodePackage[]): boolean {
-  if (/\b(?:turbo|lerna|nx)\b/.test(text)) return true;
+  if (/^(?:turbo|lerna|nx) /.test(text)) return true;
   const [, verb = ''] =
-    /\b(?:p?npm|yarn|bun)(?:\s+(?:-\S+|\d+|run(?:-script)?))*\s+(\S+)/.exec(text.replaceAll(includePattern, '')) ?? [];
+    /^(?:p?npm|yarn|bun)(?:\s+(?:-\S+|\d+|run(?:-script)?))*\s+(\S+)/.exec(text.replaceAll(includePattern, '')) ?? [];
   const runsScript = verb === 'workspaces' || members.some(({ manifest }) => Object.hasOwn(manifest.scripts, verb));
   return runsScript && recursiveOptionPattern.test(text);
 }
 
-/** `command` is a single one, without `&&`. A member counts only if the command's filters are known to select it. */
+/** `words` begin with the program. A member counts only if the command's filters are known to select it. */
 export function listMemberRuns(
-  command: string,
+  words: readonly string[],
   root: NodePackage,
   members: readonly NodePackage[],
 ): readonly MemberRun[] {
-  const text = command.replaceAll(/["'\\]/g, '').replace(/ -- .*/, '');
+  const text = words.join(' ').replace(/ -- .*/, '');
   if (!isRecursive(text, members) || unknownFilterPattern.test(text)) return [];
   const valuesOf = (pattern: RegExp) =>
     [...text.matchAll(pattern)].flatMap(([, value = '']) => value.split(/[, ](?![^{]*\})/));
@@ -36,12 +36,12 @@ export function listMemberRuns(
   const filters = [...valuesOf(includePattern), ...valuesOf(/\bnx test (\w\S*|@\S+)/g)];
   const includes = filters.filter((filter) => !filter.startsWith('!'));
   const excludes = [...valuesOf(excludePattern), ...filters.flatMap((filter) => /^!(.+)/.exec(filter)?.[1] ?? [])];
-  const words = text.replaceAll(includePattern, '').split(/[\s=,]+/);
+  const scriptNames = text.replaceAll(includePattern, '').split(/[\s=,]+/);
   return inDependencyOrder(members).flatMap((member) => {
     const { name, scripts } = member.manifest;
     const names = [name, posix.basename(name), posix.relative(root.tree.folder, member.tree.folder)];
     const selects = (filter: string) => names.some((one) => matchesGlob(one, filter.replaceAll(/^\.{3}|\.{3}$/g, '')));
     if ((includes.length > 0 && !includes.some(selects)) || excludes.some(selects)) return [];
-    return words.filter((word) => Object.hasOwn(scripts, word)).map((script) => ({ member, script }));
+    return scriptNames.filter((word) => Object.hasOwn(scripts, word)).map((script) => ({ member, script }));
   });
 }

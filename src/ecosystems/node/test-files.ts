@@ -1,9 +1,9 @@
 /** Finds the test command of a package that has test files, but no test script. Their imports name the runner. */
-import { shellQuote } from '../base/console-text.ts';
-import { createCommand, type TestSuite } from './ecosystem.ts';
-import { findMakeTestCommand, makefileNames } from './makefile.ts';
-import { dependenciesOf, type NodePackage } from './node-package.ts';
-import { folderOf, isInFolder, type Tree } from './tree.ts';
+import { shellQuote } from '../../base/console-text.ts';
+import { createCommand, type TestSuite } from '../ecosystem.ts';
+import { findMakeTestCommand, makefileNames } from '../makefile.ts';
+import { folderOf, isInFolder, type Tree } from '../tree.ts';
+import { dependenciesOf, type NodePackage } from './package.ts';
 
 const runners = [
   { module: 'bun:test', scriptPattern: /\bbun test\b/ },

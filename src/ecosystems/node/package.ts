@@ -1,8 +1,8 @@
 import { posix } from 'node:path';
 import { z } from 'zod';
-import { memoize } from '../base/memoize.ts';
-import { parseJsonAs } from '../base/parse-json.ts';
-import { folderOf, isInFolder, type Tree } from './tree.ts';
+import { memoize } from '../../base/memoize.ts';
+import { parseJsonAs } from '../../base/parse-json.ts';
+import { folderOf, isInFolder, type Tree } from '../tree.ts';
 
 const dependencyMapSchema = z.record(z.string(), z.unknown()).catch({});
 const globsSchema = z.array(z.string());
@@ -53,6 +53,20 @@ export async function findMemberFolders({ tree, manifest }: NodePackage): Promis
   const pnpmGlobs = await readPnpmGlobs(tree);
   return findFoldersMatching(tree, /\/package\.json$/, [...manifest.workspaces, ...pnpmGlobs]);
 }
+
+export const readMembers = async (root: NodePackage): Promise<readonly NodePackage[]> =>
+  Promise.all((await findMemberFolders(root)).map((folder) => readPackage(root.tree.subtree(folder))));
+
+export const isYarnClassic = async ({ tree, manifest }: NodePackage): Promise<boolean> =>
+  !tree.has('.yarnrc.yml') &&
+  !/^yarn@(?!1\.)/.test(manifest.packageManager) &&
+  !(await tree.anyContentMatches(['yarn.lock'], /^__metadata:/m));
+
+/** Returns the name of the test script. Skips the placeholder from `npm init`, which always fails. */
+export const findTestScript = ({ manifest: { scripts } }: NodePackage): string | undefined =>
+  ['test', 'test:ci', 'test:unit'].find(
+    (name) => /\S/.test(scripts[name] ?? '') && !/no test specified/i.test(scripts[name] ?? ''),
+  );
 
 /** Returns the folders with a manifest that match the globs of a workspace. A glob that begins with `!` excludes. */
 export function findFoldersMatching(tree: Tree, manifestPattern: RegExp, globs: readonly string[]): readonly string[] {

@@ -1,7 +1,8 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { findInstallScripts } from './node-install.ts';
-import type { NodePackage } from './node-package.ts';
+import { findInstallScripts } from './install.ts';
+import { findTestScript, type NodePackage } from './package.ts';
+import { type FollowedCommand, followScript, listPrograms, listRuns, type ScriptRun } from './scripts.ts';
 
 export const testFilePattern = /(?:^|[/.])(?:tests?|spec|__tests__)(?:[/.].*)?\.[cm]?[jt]sx?$/;
 const outputFolderPattern = '(?:dist|build|lib|out|cjs|esm)';
@@ -11,20 +12,19 @@ const outputFolderPattern = '(?:dist|build|lib|out|cjs|esm)';
  * network access.
  */
 export async function needsBuild(pkg: NodePackage, members: readonly NodePackage[] = []): Promise<boolean> {
-  const { scripts } = pkg.manifest;
-  const installAndTestScripts = [
-    scripts.pretest,
-    scripts.test,
-    ...findInstallScripts(pkg.manifest).map((name) => scripts[name]),
-  ];
-  if (
-    installAndTestScripts.some((scriptText) =>
-      /\b(?:run|yarn|pnpm|run-s|npm-run-all)\s.*\bbuild(?![\w:/-])/.test(scriptText ?? ''),
-    )
-  )
-    return false;
-  return members.some(createMustBuildPredicate(members)) || (await testsUseBuildOutput(pkg));
+  const follow = (name: string) => followScript({ root: pkg, members }, pkg, name);
+  const tests = await follow(findTestScript(pkg) ?? 'test');
+  const installs = await Promise.all(findInstallScripts(pkg.manifest).map(follow));
+  // What a member builds for its own tests may not be all that the others need.
+  const callsBuild = [...installs, { ...tests, post: null }]
+    .flatMap(listRuns)
+    .filter((run) => run.pkg.tree.folder === pkg.tree.folder)
+    .some(({ commands }) => commands.some(({ runs }) => runs.some(({ name }) => name === 'build')));
+  return !callsBuild && (members.some(createMustBuildPredicate(members)) || (await testsUseBuildOutput(tests)));
 }
+
+/** These name an output folder to delete it, or to leave it out. */
+const ignoresOutputPattern = /^(?:echo|printf|rm|rimraf|del|eslint|prettier|biome)$/;
 
 const hasGeneratedEntryPoint = (pkg: NodePackage): boolean => findGeneratedFolders(pkg).length > 0;
 
@@ -50,16 +50,20 @@ const createMustBuildPredicate =
     );
 
 /**
- * Whether the tests use build output: the test script names an output folder, or a test file imports an output folder
+ * Whether the tests use build output: a command of the test script names an output folder, or a test file imports an output folder
  * or the package's generated entry point.
  */
-async function testsUseBuildOutput(pkg: NodePackage): Promise<boolean> {
+async function testsUseBuildOutput(tests: ScriptRun): Promise<boolean> {
+  const { pkg } = tests;
   const { tree, manifest } = pkg;
   const outputFolders = ['dist', 'build', 'lib', 'out'].filter(
     (name) => name === 'dist' || tree.pathsMatching(new RegExp(`^${name}/`)).length === 0,
   );
   const folderPattern = `(?:${outputFolders.join('|')})`;
-  if (new RegExp(`(?:^|[\\s'"])(?:\\./)?${folderPattern}/`).test(manifest.scripts.test ?? '')) return true;
+  const pathPattern = new RegExp(`(?:^|[\\s'"])(?:\\./)?${folderPattern}/`);
+  const namesOutput = ({ text, folder, call }: FollowedCommand): boolean =>
+    folder === tree.folder && pathPattern.test(text) && !ignoresOutputPattern.test(call[0] ?? '');
+  if (listPrograms({ ...tests, pre: null, post: null }).some(namesOutput)) return true;
   const selfImportPattern = hasGeneratedEntryPoint(pkg)
     ? `|\\.\\./?['"]|${manifest.name.replaceAll(/\W/g, '\\$&')}['"]`
     : '';

@@ -1,25 +1,28 @@
 import { posix } from 'node:path';
-import { escapeRegExp } from '../base/lines.ts';
+import { escapeRegExp } from '../../base/lines.ts';
 import {
   createCommand,
   type Ecosystem,
   type InstallCommand,
   type ProjectCommand,
   type TestSuite,
-} from './ecosystem.ts';
-import { lacksBuildOutput, needsBuild, testFilePattern } from './node-build.ts';
-import { findInstallScripts, findOwnInstallParts, inPackage, readInstallParts } from './node-install.ts';
-import { listMemberRuns } from './node-member-runs.ts';
+} from '../ecosystem.ts';
+import { lacksBuildOutput, needsBuild, testFilePattern } from './build.ts';
+import { findInstallScripts, findOwnInstallParts, inPackage, readInstallParts } from './install.ts';
 import {
   dependenciesOf,
   findAffectedMembers,
   findMemberFolders,
+  findTestScript,
   inDependencyOrder,
+  isYarnClassic,
   type NodePackage,
+  readMembers,
   readPackage,
-} from './node-package.ts';
-import { findImpliedSuites, hasTestsWithoutManifest } from './node-test-files.ts';
-import { expandWatchingScript, findSingleRunOption } from './node-watch.ts';
+} from './package.ts';
+import { followScript, listRuns, type ScriptRun, withHooks } from './scripts.ts';
+import { findImpliedSuites, hasTestsWithoutManifest } from './test-files.ts';
+import { expandWatchingScript, findSingleRunOption } from './watch.ts';
 
 const lockFiles = {
   npm: ['package-lock.json', 'npm-shrinkwrap.json'],
@@ -129,11 +132,6 @@ async function getInstallCommandLines(
   }
 }
 
-const isYarnClassic = async ({ tree, manifest }: NodePackage): Promise<boolean> =>
-  !tree.has('.yarnrc.yml') &&
-  !/^yarn@(?!1\.)/.test(manifest.packageManager) &&
-  !(await tree.anyContentMatches(['yarn.lock'], /^__metadata:/m));
-
 async function findInstallCommand(root: NodePackage): Promise<InstallCommand | null> {
   const { tree, manifest } = root;
   const manager = detectPackageManager(root);
@@ -165,28 +163,25 @@ async function toTestLine(root: NodePackage, { manifest }: NodePackage, script: 
   return [...hook(`pre${script}`), command, ...hook(`post${script}`)].join(' && ');
 }
 
-/** Returns the name of the test script. Skips the placeholder from `npm init`, which always fails. */
-const findTestScript = ({ manifest: { scripts } }: NodePackage): string | undefined =>
-  ['test', 'test:ci', 'test:unit'].find(
-    (name) => /\S/.test(scripts[name] ?? '') && !/no test specified/i.test(scripts[name] ?? ''),
-  );
-
-const readMembers = async (root: NodePackage): Promise<readonly NodePackage[]> =>
-  Promise.all((await findMemberFolders(root)).map((folder) => readPackage(root.tree.subtree(folder))));
-
 const lintScripts = ['format:check', 'lint', 'typecheck', 'type-check', 'build'];
 
 /** Leaves out a script that the tests run anyway, and a build that comes before them. */
 async function findLints(root: NodePackage): Promise<readonly ProjectCommand[]> {
   const { scripts } = root.manifest;
   const manager = detectPackageManager(root);
-  const testWords = ['pretest', findTestScript(root) ?? '', 'posttest', ...findInstallScripts(root.manifest)].flatMap(
-    (name) => scripts[name]?.split(/\s+/) ?? [],
-  );
-  const isBuilt = scripts.build !== undefined && (await needsBuild(root, await readMembers(root)));
-  return lintScripts
-    .filter((name) => scripts[name] && !testWords.includes(name) && !(name === 'build' && isBuilt))
-    .map((name) => createCommand(root.tree, `${manager} run ${name}`));
+  const members = await readMembers(root);
+  const follow = (name: string) => followScript({ root, members }, root, name);
+  const earlier = await Promise.all([findTestScript(root) ?? [], findInstallScripts(root.manifest)].flat().map(follow));
+  const done = earlier.flatMap(listRuns).filter(({ mustPass, args }) => mustPass && args.length === 0);
+  // A script such as `turbo run lint` does nothing but call others.
+  const isDone = (run: ScriptRun): boolean =>
+    done.some(({ pkg, name }) => pkg === run.pkg && name === run.name && run.args.length === 0) ||
+    withHooks(run).every(({ commands }) => commands.every(({ runs }) => runs.length > 0 && runs.every(isDone)));
+  const isBuilt = scripts.build !== undefined && (await needsBuild(root, members));
+  const lints = await Promise.all(lintScripts.filter((name) => scripts[name]).map(follow));
+  return lints
+    .filter((run) => !isDone(run) && !(run.name === 'build' && isBuilt))
+    .map(({ name }) => createCommand(root.tree, `${manager} run ${name}`));
 }
 
 /** A member is tested if it or a member that depends on it has tests, or if the root's tests name it. */
@@ -209,12 +204,18 @@ async function findUntestedMembers(root: NodePackage): Promise<readonly string[]
 /** Unlike `test:types` or `test:e2e`, these scripts run a package's usual tests. */
 const wholeTestScriptPattern = /^(?:test(?::(?:ci|unit|run|all|cov|coverage))?|coverage)$/;
 
-/** Returns the members whose tests the root's test script runs. */
-const listTestedMembers = (rootScript: string, root: NodePackage, members: readonly NodePackage[]) =>
-  rootScript
-    .split(/[&;|]/)
-    .flatMap((command) => listMemberRuns(command, root, members))
-    .flatMap(({ member, script }) => (wholeTestScriptPattern.test(script) ? [member] : []));
+/** Any other argument may select some of the tests. */
+const wholeRunArgumentPattern =
+  /^--(?:run|ci|no-watch|watch(?:All)?=false|(?:code-)?coverage|passWithNoTests|runInBand|silent|verbose|reporters?=.*)$/;
+
+/** Returns the folders of the packages whose tests must pass for the root's test script to pass. */
+async function listTestedFolders(root: NodePackage, members: readonly NodePackage[]): Promise<readonly string[]> {
+  const script = findTestScript(root);
+  return (script === undefined ? [] : listRuns(await followScript({ root, members }, root, script)))
+    .filter(({ name, mustPass }) => mustPass && wholeTestScriptPattern.test(name))
+    .filter(({ args }) => args.every((arg) => wholeRunArgumentPattern.test(arg)))
+    .map(({ pkg }) => pkg.tree.folder);
+}
 
 async function findSuites(
   root: NodePackage,
@@ -223,10 +224,9 @@ async function findSuites(
 ): Promise<readonly TestSuite[]> {
   const manager = detectPackageManager(root);
   const members = await readMembers(root);
-  const rootScript = root.manifest.scripts[findTestScript(root) ?? ''] ?? '';
-  const testedByRoot = new Set(listTestedMembers(rootScript, root, members));
+  const testedByRoot = new Set(await listTestedFolders(root, members));
   const affectedMembers = (changedPaths === null ? members : findAffectedMembers(members, changedPaths)).filter(
-    (member) => !testedByRoot.has(member),
+    (member) => !testedByRoot.has(member.tree.folder),
   );
   const fullBuild = await findBuildCommand(root, manager, members);
   const affectedSinceBuild = unbuiltPaths === null ? members : findAffectedMembers(members, unbuiltPaths);
@@ -238,16 +238,17 @@ async function findSuites(
   const suites: TestSuite[] = [];
   for (const pkg of [root, ...affectedMembers]) {
     const script = findTestScript(pkg);
-    const implied = script === undefined && rootScript === '' ? await findImpliedSuites(pkg, root, manager) : [];
+    const implied = (script ?? findTestScript(root)) === undefined ? await findImpliedSuites(pkg, root, manager) : [];
     if (script === undefined && implied.length === 0) continue;
     const build = fullBuild !== null || pkg === root ? sharedBuild : await findOwnBuild(pkg);
     suites.push(...implied.map((suite) => ({ ...suite, ...(build !== null && { build }) })));
     if (script === undefined) continue;
     const testCommand = script === 'test' && manager !== 'bun' ? `${manager} test` : `${manager} run ${script}`;
     const failsWithoutTests = /\b(?:jest|vitest|react-scripts test)\b/.test(pkg.manifest.scripts[script] ?? '');
-    const option = findSingleRunOption(pkg.manifest.scripts[script] ?? '');
+    const run = await followScript({ root, members }, pkg, script);
+    const option = findSingleRunOption(run);
     const singleRun = option === undefined ? testCommand : `${testCommand}${manager === 'npm' ? ' --' : ''} ${option}`;
-    const expanded = option === undefined ? await expandWatchingScript({ root, members, manager }, pkg, script) : null;
+    const expanded = option === undefined ? expandWatchingScript({ root, manager }, run) : null;
     suites.push({
       ...createCommand(pkg.tree, testCommand, expanded ?? (await toTestLine(root, pkg, script, singleRun))),
       ...((expanded !== null || option !== undefined) && { promptLine: expanded ?? singleRun }),

@@ -1,0 +1,86 @@
+/** A test script for people may wait for changes after its tests. `CI=true` stops only the runners that do so unasked. */
+import { posix } from 'node:path';
+import { shellQuote } from '../../base/console-text.ts';
+import { replaceCommands } from '../script.ts';
+import type { Workspace } from './install.ts';
+import type { NodePackage } from './package.ts';
+import { type FollowedCommand, listPrograms, type ScriptRun, withHooks } from './scripts.ts';
+
+const runners: readonly { readonly watches: RegExp; readonly option: string }[] = [
+  { watches: /\bng (?:test|t)\b(?!.*--(?:no-watch|watch[= ]false))/, option: '--watch=false' },
+  {
+    watches: /\b(?:jest|react-scripts test)\b.* --watch(?:All)?(?:=true)?(?: |$)/,
+    option: '--watch=false --watchAll=false',
+  },
+  { watches: /\bvitest\b.* (?:--watch|-w|watch|dev)(?: |$)/, option: '--run' },
+  { watches: /\bmocha\b.* (?:--watch|-w)(?: |$)/, option: '--no-watch' },
+  { watches: /\bkarma start\b(?!.*--single-?[rR]un)/, option: '--single-run' },
+];
+
+/** By runner, the words that change nothing with `CI=true`. */
+const impliedWords: readonly { readonly runner: RegExp; readonly word: RegExp }[] = [
+  { runner: /^vitest(?: |$)/, word: /^--(?:run|no-watch|watch=false)$/ },
+  { runner: /^(?:jest|(?:react-scripts|craco) test)(?: |$)/, word: /^--(?:ci|no-watch(?:All)?|watch(?:All)?=false)$/ },
+];
+
+/** Returns what the program does as part of a test command: with `CI=true`, and ending after one run. */
+export function toSingleRunWords(command: FollowedCommand): readonly string[] {
+  const line = [...command.call, findOptionFor(command) ?? []].flat();
+  const implied = impliedWords.find(({ runner }) => runner.test(line.join(' ')))?.word;
+  const words = line[0] === 'vitest' && line[1] === 'run' ? line.toSpliced(1, 1) : line;
+  return words.filter((word) => !implied?.test(word));
+}
+
+/** Returns the option that makes a program end after one run, if it needs one. */
+export function findOptionFor({ call, runs }: FollowedCommand): string | undefined {
+  if (runs.length > 0 || /^(?:echo|printf)$/.test(call[0] ?? '')) return undefined;
+  // A quoted command belongs to another program, which would get the option.
+  const line = call.filter((word) => !/\s/.test(word)).join(' ');
+  return runners.find(({ watches }) => watches.test(line))?.option;
+}
+
+/** An option for a script reaches only its last command. Returns it if that is the only one that would wait. */
+export function findSingleRunOption(run: ScriptRun): string | undefined {
+  const last = run.commands.at(-1);
+  const watchers = listPrograms(run).filter((one) => findOptionFor(one) !== undefined);
+  return last && watchers.length === 1 ? findOptionFor(last) : undefined;
+}
+
+/**
+ * No option reaches a runner behind another script, as in `npm test --workspaces`. So this returns a line with the
+ * script's own commands, in which each runner ends after one run. Returns null if no runner would wait.
+ */
+export function expandWatchingScript(workspace: Pick<Workspace, 'root' | 'manager'>, start: ScriptRun): string | null {
+  const waits = (run: ScriptRun): boolean => listPrograms(run).some((one) => findOptionFor(one) !== undefined);
+
+  function toLine(run: ScriptRun): string {
+    const { manager, root } = workspace;
+    const separator = manager === 'npm' && run.args.length > 0 ? ['--'] : [];
+    if (!waits(run)) return [manager, 'run', shellQuote(run.name), ...separator, ...run.args].join(' ');
+    const commands = replaceCommands(run.script, run.commands, toText);
+    // A comment at the end would hide the parenthesis.
+    const body = `(${toPathLine(root, run.pkg)} && ${commands}${commands.includes('#') ? '\n' : ''})`;
+    return withHooks(run)
+      .map((one) => (one === run ? body : toLine(one)))
+      .join(' && ');
+  }
+
+  function toText(command: FollowedCommand): string {
+    const { written, redirects, wrapper, runs, folder, text } = command;
+    const option = findOptionFor(command);
+    if (option !== undefined) return [...written, option, ...redirects].join(' ');
+    if (!runs.some(waits)) return text;
+    const toPath = ({ pkg }: ScriptRun) => shellQuote(`./${posix.relative(folder, pkg.tree.folder)}`);
+    const line = runs.map((run) => `(cd ${toPath(run)} && ${toLine(run)})`).join(' && ');
+    return [...wrapper, wrapper.length > 0 ? `sh -c ${shellQuote(line)}` : `{ ${line}; }`, ...redirects].join(' ');
+  }
+
+  return waits(start) ? toLine(start) : null;
+}
+
+/** A package manager gives a script the programs of its package and of the workspace. */
+function toPathLine(root: NodePackage, { tree }: NodePackage): string {
+  const folders = new Set(['', posix.relative(tree.folder, root.tree.folder)]);
+  const dirs = [...folders].map((folder) => `"$PWD"/${shellQuote(posix.join(folder, 'node_modules/.bin'))}`);
+  return `PATH=${dirs.join(':')}:"$PATH"`;
+}
