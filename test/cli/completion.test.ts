@@ -37,7 +37,7 @@ async function offered(line: string, given: CliWorld = world): Promise<readonly 
 describe('completion', () => {
   it.each<readonly [string, readonly string[]]>([
     ['can', ['cancel']],
-    ['sta', ['status', 'start']],
+    ['sta', ['start', 'status']],
     ['service un', ['uninstall']],
     ['help sto', ['stop']],
     ['--v', ['--version']],
