@@ -25,6 +25,8 @@ export interface Unavailability {
 export interface ScopedLimit extends Unavailability {
   /** The model family that the limit covers. Null if it covers the account. */
   readonly family: string | null;
+  /** Set if this limit alone is no reason to pay: the billed agents after this one then wait for its end too. */
+  readonly barsBilledFallback?: boolean;
 }
 
 export interface AgentStatus extends AgentModels {
@@ -54,9 +56,8 @@ export function chooseAgent(need: AgentNeed, agents: readonly AgentStatus[], now
     const fixes = [`only ${session.agent} continues this conversation: add it to --executor`];
     return noAgent({ code: 'no-executor', fixes });
   }
-  const candidates = agents
-    .toSorted((a, b) => Number(hasSession(b)) - Number(hasSession(a)))
-    .map((agent) => ({ agent, limit: findLimit(agent.limits, listFamilies(agent, model), now) }));
+  const ordered = agents.toSorted((a, b) => Number(hasSession(b)) - Number(hasSession(a)));
+  const candidates = listCandidates(ordered, model, now);
   const usual = soonestOf(candidates);
   if (usual === undefined) return noAgent({ code: 'no-executor', fixes: [] });
   if (model === null || session?.isRequired) return toChoice(usual);
@@ -71,6 +72,17 @@ export function chooseAgent(need: AgentNeed, agents: readonly AgentStatus[], now
   );
   const chosen = soonestOf(offering) ?? (need.acceptsSubstitute ? usual : undefined);
   return chosen === undefined ? noAgent({ code: 'no-model', model }) : toChoice(chosen);
+}
+
+function listCandidates(agents: readonly AgentStatus[], model: string | null, now: WallMs): readonly Candidate[] {
+  const bars: ScopedLimit[] = [];
+  return agents.map((agent) => {
+    const families = listFamilies(agent, model);
+    const limit = findLimit(agent.isPrepaid ? agent.limits : [...agent.limits, ...bars], families, now);
+    const reasonsToPay = agent.limits.filter(({ barsBilledFallback }) => !barsBilledFallback);
+    if (limit !== null && findLimit(reasonsToPay, families, now) === null) bars.push({ ...limit, family: null });
+    return { agent, limit };
+  });
 }
 
 /** An unknown name passes, because it may be a gateway's name or a new model. */

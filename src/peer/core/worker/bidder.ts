@@ -325,7 +325,7 @@ export class Bidder implements BidQueries {
   }
 
   /** Computes this peer's bid or decline for a task, ignoring other waiting tasks. */
-  #computeAnswer(entry: CatalogueEntry, step: Step): BidAnswer {
+  #computeAnswer(entry: CatalogueEntry, step: Step, ignoresModel = false): BidAnswer {
     const now = step.wallMs;
     const { config, worker, availability, mover, claims, locator, salvage, watches } = this.#deps;
     const { capacity, specialties } = config;
@@ -338,7 +338,7 @@ export class Bidder implements BidQueries {
     const { noAccess, warm } = config.fitness(body.repository);
     const choice = availability.chooseAgent(
       entry.task,
-      this.#deps.modelWaits.acceptsSubstitute(entry, step.monoMs),
+      ignoresModel || this.#deps.modelWaits.acceptsSubstitute(entry, step.monoMs),
       now,
     );
     const obstacle =
@@ -385,7 +385,8 @@ export class Bidder implements BidQueries {
       tasks: tasks.map(toQueued),
       self: { specialties: this.#deps.config.specialties, freeSlots: this.#freeSlots },
       others,
-      mayBid: ({ entry }) => this.#computeAnswer(entry, step).type === 'bid',
+      // O1: only an auction shows whether a task must wait for its model, and an orphan has no leader to hold one.
+      mayBid: ({ entry, needsTakeover }) => this.#computeAnswer(entry, step, needsTakeover).type === 'bid',
       mayOtherBid: ({ advert }, { entry, isMoved }) =>
         !isMoved &&
         seemsAble(advert, entry.task.body) &&

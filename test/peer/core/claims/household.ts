@@ -44,11 +44,14 @@ export class Household {
     return this.world.started.map(({ peer }) => peer).join(' ');
   }
 
-  submit(name: string, number = 7): TaskId {
+  submit(name: string, number = 7, model?: string): TaskId {
     const source: TaskSource = { type: 'issue', number, url: '', author: 'ann', labels: [] };
     return submitted(
       this.world,
-      this.world.submit(name, draftOf({ key: issueKey(repository, number), source, repository })),
+      this.world.submit(
+        name,
+        draftOf({ key: issueKey(repository, number), source, repository, ...(model && { model }) }),
+      ),
     );
   }
 

@@ -41,6 +41,19 @@ function cutOffAtWork(prepare: (home: Mornings) => void = () => {}) {
 }
 
 describe('O1: a task whose majority is away', () => {
+  it.each([
+    [['laptop'], 'laptop'],
+    [['laptop', 'attic'], 'attic'],
+  ])('is taken over by a PC without its model, and with %j on it runs on the %s', (early, worker) => {
+    const home = new Mornings(1, ['attic', 'desktop', 'server', 'cellar']);
+    const task = home.submit('desktop', 1, 'opus');
+    home.shutAllDown();
+    home.world.start('laptop', { agents: [{ name: 'codex', vendor: 'openai' }] });
+    if (early.includes('attic')) home.world.start('attic', { advertisedVersion: '0.9.0' });
+    home.wait(4);
+    expect([new Set(home.takeovers), home.agents]).toEqual([new Set([task]), worker]);
+  });
+
   it('is taken over after a minute, one task for each free slot, in the order of the queue', () => {
     const home = new Mornings();
     const tasks = home.queue(3);

@@ -12,6 +12,7 @@ import { declinesAt, outcomes, stateAt, submitted } from '../support.ts';
 const [minute, hour, day] = [60_000, 3_600_000, 86_400_000];
 const claude: Agent = { name: 'claude', vendor: 'anthropic', defaultModel: 'sonnet', account: 'a', isPrepaid: true };
 const codex: Agent = { name: 'codex', vendor: 'openai', isPrepaid: true };
+const billed: Agent = { name: 'key', vendor: 'anthropic' };
 const overloaded = { type: 'quota', until: null, why: { code: 'api-down', said: 'oops' }, costUsd: null } as const;
 const status500 = { ...overloaded, mayBeTaskFault: true } as const;
 
@@ -49,7 +50,7 @@ function start(changes: Partial<PeerSpec> = {}, ...others: readonly PeerSpec[]) 
 }
 
 describe('an outage', () => {
-  it('pauses new work for 1 to 15 minutes, and counts a 500 only from the twentieth in a row', () => {
+  it('holds a task for 1 to 15 minutes, and fails it at the twentieth 500 in a row', () => {
     const { world, submit, report } = start();
     const task = submit();
     for (let count = 0; count < 19; count += 1) report(task, status500);
@@ -58,7 +59,7 @@ describe('an outage', () => {
       .slice(1, 7)
       .map(({ at }, index) => Math.round((at - (world.started[index]?.at ?? 0)) / minute));
     expect(gaps).toEqual([1, 2, 4, 8, 15, 15]);
-    for (let count = 0; count < 3; count += 1) report(task, status500);
+    report(task, status500);
     expect(stateAt(world, 'alpha', task)?.phase).toMatchObject({
       name: 'failed',
       reason: expect.stringMatching(/oops/),
@@ -76,15 +77,64 @@ describe('an outage', () => {
   });
 
   it.each([
-    ['blames a 500', status500, 'failed'],
-    ['does not blame a 529', overloaded, 'quota'],
-  ])('puts even an urgent task behind the others until one finishes, and then %s on it', (_, error, outcome) => {
-    const { world, submit, report, finish } = start();
-    const [urgent, second] = [submit({ priority: 'high' }), submit(), submit()];
+    ['500', status500],
+    ['529', overloaded],
+  ])('puts even an urgent task behind the others until one finishes, and then holds only it after a %s', (_, error) => {
+    const { world, submit, report, finish, running, advert } = start();
+    const [urgent, second, third] = [submit({ priority: 'high' }), submit(), submit()];
     report(urgent, error);
     finish(second);
     report(urgent, error);
-    expect(outcomes(stateAt(world, 'alpha', urgent))).toEqual(['quota', outcome]);
+    expect(outcomes(stateAt(world, 'alpha', urgent))).toEqual(['quota', 'quota']);
+    expect([running(), advert()?.unavailable]).toEqual([[third], null]);
+  });
+
+  it.each([1, 2])(
+    'of one task ends that task, delays no other, and starts no billed agent, with %i slots',
+    (capacity) => {
+      const { world, submit, report, finish, running } = start({ agents: [claude, billed], capacity });
+      const [bad, first] = [submit(), submit()];
+      report(bad, status500);
+      expect(running()).toEqual([first]);
+      if (capacity === 1) finish(first);
+      for (let count = 2; count < 20; count += 1) {
+        report(bad, status500);
+        const other = submit();
+        expect(running()).toContain(other);
+        if (count > 2 || capacity === 1) finish(other);
+        else world.command('alpha', { type: 'cancel', task: other, reason: 'a person asked' });
+      }
+      report(bad, status500);
+      expect(stateAt(world, 'alpha', bad)?.phase.name).toBe('failed');
+      expect(world.nowMs).toBeGreaterThan(3 * hour);
+      expect(new Set(world.started.map(({ job }) => job.agent))).toEqual(new Set(['claude']));
+    },
+  );
+
+  it.each([
+    ['one 529', overloaded, 1, 1],
+    ['a 500 for each of two tasks', status500, 2, 1],
+    ['two 500s for the only task', status500, 1, 2],
+  ])('starts the billed fallback after %s', (_, error, taskCount, errorCount) => {
+    const { world, submit, report } = start({ agents: [claude, billed] });
+    for (const task of Array.from({ length: taskCount }, () => submit()))
+      for (let count = 0; count < errorCount; count += 1) report(task, error);
+    expect(world.running('alpha').map(({ agent }) => agent)).toEqual(['key']);
+  });
+
+  it('hands a task to another subscription at its first 500', () => {
+    const { world, submit, report } = start({ agents: [claude, codex] });
+    report(submit(), status500);
+    expect(world.running('alpha').map(({ agent }) => agent)).toEqual(['codex']);
+  });
+
+  it('holds no task any longer after a resume', () => {
+    const { world, submit, report, resume, running } = start();
+    const task = submit();
+    report(task, status500);
+    resume();
+    world.runFor(1_000);
+    expect(running()).toEqual([task]);
   });
 
   it('keeps a task at the back if only its model stays overloaded', () => {
@@ -97,11 +147,10 @@ describe('an outage', () => {
     expect(running()).toEqual([fourth]);
   });
 
-  it('does not blame a task that has finished a turn of its own between two errors', () => {
-    const { world, submit, report, finish } = start();
-    const [task, other] = [submit(), submit()];
-    report(task, status500);
-    finish(other);
+  it('counts anew once the task has finished a turn of its own', () => {
+    const { world, submit, report } = start();
+    const task = submit();
+    for (let count = 0; count < 19; count += 1) report(task, status500);
     report(task, { type: 'turn-finished' }, status500);
     expect(stateAt(world, 'alpha', task)?.failures).toBe(0);
   });

@@ -55,8 +55,8 @@ export class Funds {
   readonly #agentLimits: readonly AgentLimits[];
   readonly #runs = new Map<RunId, FundedRun>();
   readonly #readings = new QuotaReadings();
-  /** The agents and scopes that were held back at the last refresh. */
-  #limitedScopes: readonly string[] = [];
+  /** The agents, with the scopes or tasks, that were held back at the last refresh. */
+  #limitedScopes: string[] = [];
 
   constructor(deps: BudgetsDeps, stored: Pick<StoredState, 'spend' | 'quotas'>) {
     const { config } = deps;
@@ -85,7 +85,10 @@ export class Funds {
 
   /** Whether `clearLimits` would clear anything. */
   hasLimits(now: WallMs): boolean {
-    return this.#agentLimits.some(({ limitsOnNewWork }) => limitsOnNewWork.some(({ until }) => until > now));
+    return this.#agentLimits.some(
+      ({ limitsOnNewWork, outages }) =>
+        limitsOnNewWork.some(({ until }) => until > now) || outages.listTasksInBackoff(now).length > 0,
+    );
   }
 
   /** Whether a daily budget holds back every agent. */
@@ -183,7 +186,7 @@ export class Funds {
     if (report.type === 'extra-usage') limits.recordExtraUsage(task.id, report.family ?? null, report.until, now);
     if (report.type === 'quota-window') this.#readings.record(limits.agent.name, report.window, now);
     if (report.type === 'turn-finished') limits.outages.onTurnFinished(task.id);
-    if (report.type === 'quota') return applyQuotaReport(run, report, step);
+    if (report.type === 'quota') return this.#applyQuotaReport(run, report, step);
     if (report.type !== 'failed' || report.final || dailyCapUsd === undefined || costUsd < dailyCapUsd) return report;
     const budgetUsd = this.#config.budgets.dailyUsd ?? 0;
     const reason = this.#hardLimit(run, now) ?? { until: null, why: { code: 'daily-budget', budgetUsd } as const };
@@ -191,7 +194,7 @@ export class Funds {
   }
 
   /**
-   * Prunes old spending and expired limits. Returns true if an agent or a family has become available again. Called
+   * Prunes old spending and expired limits. Returns true if an agent, a family or a task has become free again. Called
    * every few seconds and after a sleep.
    */
   refresh(step: Step): boolean {
@@ -202,7 +205,24 @@ export class Funds {
     this.#limitedScopes = this.#listAgents(step.wallMs).flatMap(({ name, limits }) =>
       limits.map(({ family }) => `${name} ${family}`),
     );
+    for (const { agent, outages } of this.#agentLimits)
+      this.#limitedScopes.push(...outages.listTasksInBackoff(step.wallMs).map((task) => `${agent.name} ${task}`));
     return previous.some((scope) => !this.#limitedScopes.includes(scope));
+  }
+
+  #applyQuotaReport({ task, limits }: FundedRun, report: QuotaReport, step: Step): AgentReport {
+    const { why, costUsd, mayBeTaskFault = false } = report;
+    if (why.code !== 'api-down') return { ...report, until: limits.recordLimit(task.id, report, step) };
+    const areOthersRunning = [...this.#runs.values()].some((run) => run.limits === limits);
+    const effect = limits.outages.onServerError(task.id, { why, mayBeTaskFault, areOthersRunning }, step.wallMs);
+    if (effect.type === 'fail')
+      return {
+        type: 'failed',
+        reason: `the model's API has failed for this task for hours: ${why.said}`,
+        final: true,
+        costUsd,
+      };
+    return { ...report, until: effect.type === 'pause' ? limits.recordOutage(why, step) : effect.until };
   }
 
   /** Without their models, so that only the limits of whole accounts apply. */
@@ -213,8 +233,10 @@ export class Funds {
   #statusOf(agentLimits: AgentLimits, now: WallMs, task?: TaskId): AgentStatus {
     const billedScopes = agentLimits.listBilledScopes(now);
     const budget = billedScopes.length === 0 ? null : this.budgets.checkBoth(now);
+    const backoff = task && agentLimits.outages.backoffOf(task);
     const limits = [
       ...agentLimits.limitsOnNewWork,
+      ...(backoff ? [backoff] : []),
       ...toScoped(budget, billedScopes),
       ...toScoped(this.hours.findLimit(now, task), [null]),
     ];
@@ -233,16 +255,6 @@ export class Funds {
 function recordModel({ task, limits, earlierLimits }: FundedRun, model: string | undefined): void {
   const family = familyOf(model)?.name ?? null;
   if (earlierLimits.some((limit) => limit.family === family)) limits.recordMet(task.id, family);
-}
-
-function applyQuotaReport({ task, limits }: FundedRun, report: QuotaReport, step: Step): AgentReport {
-  const { why, costUsd, mayBeTaskFault = false } = report;
-  if (why.code !== 'api-down') return { ...report, until: limits.recordLimit(task.id, report, step) };
-  const blame = limits.outages.onServerError(task.id, mayBeTaskFault, step.wallMs);
-  const until = blame === 'task' ? null : limits.recordOutage(why, step);
-  if (blame === 'api') return { ...report, until };
-  const finding = blame === 'task' ? 'fails for this task, but works for others' : 'has failed for this task for hours';
-  return { type: 'failed', reason: `the model's API ${finding}: ${why.said}`, final: false, costUsd };
 }
 
 const familiesOf = ({ task, limits }: FundedRun): readonly string[] =>

@@ -1,9 +1,24 @@
-import type { TaskId, WallMs } from '../../../../protocol/values/ids.ts';
+import type { ScopedLimit } from '../../../../election/placement/choose-agent.ts';
+import type { Cause } from '../../../../protocol/causes.ts';
+import { type TaskId, type WallMs, wallMs } from '../../../../protocol/values/ids.ts';
 
 export const firstOutagePauseMs = 60_000;
 export const maxOutagePauseMs = 15 * 60_000;
-/** With the pauses between them, this many errors of one task take four hours. */
+/** With the backoffs between them, this many errors of one task take three to four hours. */
 export const maxServerErrorsInRow = 20;
+
+export interface ServerError {
+  readonly why: Cause;
+  readonly mayBeTaskFault: boolean;
+  /** Whether the agent is at work on other tasks, which will show whether its API is down. */
+  readonly areOthersRunning: boolean;
+}
+
+/** What a server error holds back: all tasks of the agent, or only its own task for a while or for good. */
+export type ErrorEffect =
+  | { readonly type: 'pause' }
+  | { readonly type: 'backoff'; readonly until: WallMs }
+  | { readonly type: 'fail' };
 
 interface ErrorStreak {
   /** The number of errors that the task may have caused. */
@@ -11,14 +26,18 @@ interface ErrorStreak {
   /** The agent's number of finished turns at the last error. */
   readonly finishedTurns: number;
   readonly lastAt: WallMs;
-  /** Set if the API has stayed unavailable for this task while it worked for others: its model alone is overloaded. */
+  /** Set once another task has finished a turn between two errors: only this task, or its model, is affected. */
   readonly isAloneAffected: boolean;
+  readonly backoffMs: number;
+  readonly backoff: ScopedLimit | null;
 }
 
-/** Who is to blame for a server error. `unknown` counts against both: the agent pauses, and the attempt fails. */
-export type Blame = 'api' | 'task' | 'unknown';
+const doubled = (lastMs: number): number => Math.min(Math.max(2 * lastMs, firstOutagePauseMs), maxOutagePauseMs);
 
-/** Tells an outage of one agent's API from a task whose requests provoke server errors. A restart forgets all. */
+/**
+ * Tells an outage of one agent's API from errors that hit a single task. Those may be the task's fault, or an outage of
+ * its model, and only time tells the two apart. A restart forgets all.
+ */
 export class Outages {
   readonly #streaks = new Map<TaskId, ErrorStreak>();
   #finishedTurns = 0;
@@ -27,36 +46,70 @@ export class Outages {
   onTurnFinished(task: TaskId): void {
     this.#streaks.delete(task);
     this.#finishedTurns += 1;
-    this.resetBackoff();
+    this.#pauseMs = 0;
   }
 
-  onServerError(task: TaskId, mayBeTaskFault: boolean, now: WallMs): Blame {
+  onServerError(task: TaskId, { why, mayBeTaskFault, areOthersRunning }: ServerError, now: WallMs): ErrorEffect {
     const previous = this.#streaks.get(task);
+    this.#streaks.delete(task);
     const count = mayBeTaskFault ? (previous?.count ?? 0) + 1 : 0;
-    const haveOthersFinished = previous !== undefined && previous.finishedTurns !== this.#finishedTurns;
-    const isAloneAffected = !mayBeTaskFault && (haveOthersFinished || previous?.isAloneAffected === true);
-    this.#streaks.set(task, { count, finishedTurns: this.#finishedTurns, lastAt: now, isAloneAffected });
-    if (count > 1 && haveOthersFinished) return 'task';
-    return count >= maxServerErrorsInRow ? 'unknown' : 'api';
+    if (count >= maxServerErrorsInRow) return { type: 'fail' };
+    const isAloneAffected = previous !== undefined && (previous.isAloneAffected || !this.#isUnrefuted(previous));
+    const isOutage = !isAloneAffected && (!mayBeTaskFault || this.#haveOthersFailed(now));
+    const backoffMs = doubled(previous?.isAloneAffected === isAloneAffected ? previous.backoffMs : 0);
+    const until = wallMs(now + backoffMs);
+    // If no other task can tell, the second error counts as an outage for the fallback's sake.
+    const isSuspect = mayBeTaskFault && (isAloneAffected || count === 1 || areOthersRunning);
+    const limit = { until, why, family: null, barsBilledFallback: isSuspect };
+    const backoff = mayBeTaskFault || isAloneAffected ? limit : null;
+    const finishedTurns = this.#finishedTurns;
+    this.#streaks.set(task, { count, finishedTurns, lastAt: now, isAloneAffected, backoffMs, backoff });
+    return isOutage ? { type: 'pause' } : { type: 'backoff', until };
+  }
+
+  /** Returns what holds back this task alone. It may have expired. */
+  backoffOf(task: TaskId): ScopedLimit | null {
+    return this.#findLastingStreak(task)?.backoff ?? null;
+  }
+
+  listTasksInBackoff(now: WallMs): readonly TaskId[] {
+    return [...this.#streaks.keys()].filter((task) => (this.backoffOf(task)?.until ?? 0) > now);
   }
 
   /** Returns when the API last failed for this task, or null if it has probably recovered. */
   deferredAt(task: TaskId): WallMs | null {
-    const streak = this.#streaks.get(task);
-    return streak?.isAloneAffected || streak?.finishedTurns === this.#finishedTurns ? streak.lastAt : null;
+    return this.#findLastingStreak(task)?.lastAt ?? null;
   }
 
-  /** Returns the length of the next pause. */
+  /** Returns the length of the agent's next pause. */
   growBackoff(): number {
-    this.#pauseMs = Math.min(Math.max(2 * this.#pauseMs, firstOutagePauseMs), maxOutagePauseMs);
+    this.#pauseMs = doubled(this.#pauseMs);
     return this.#pauseMs;
   }
 
   resetBackoff(): void {
     this.#pauseMs = 0;
+    for (const [task, streak] of this.#streaks) this.#streaks.set(task, { ...streak, backoff: null });
   }
 
   removeTask(task: TaskId): void {
     this.#streaks.delete(task);
+  }
+
+  #findLastingStreak(task: TaskId): ErrorStreak | undefined {
+    const streak = this.#streaks.get(task);
+    return streak !== undefined && (streak.isAloneAffected || this.#isUnrefuted(streak)) ? streak : undefined;
+  }
+
+  /** Whether no turn has finished since the streak's last error. */
+  #isUnrefuted({ finishedTurns }: ErrorStreak): boolean {
+    return finishedTurns === this.#finishedTurns;
+  }
+
+  /** A task that still waits here has been tried again within two pauses. */
+  #haveOthersFailed(now: WallMs): boolean {
+    return [...this.#streaks.values()].some(
+      (streak) => !streak.isAloneAffected && this.#isUnrefuted(streak) && now - streak.lastAt < 2 * maxOutagePauseMs,
+    );
   }
 }
