@@ -1,12 +1,14 @@
 import { availableParallelism } from 'node:os';
 import { NamedEvents, type OtherVersion, type Profile } from '../../test/sim/result.ts';
+import { whyNotBeside } from '../../test/sim/scenario/versions.ts';
 import type { Context } from './context.ts';
 import { SeedPool } from './pool.ts';
-import { agentTimeText, count, duration, plural } from './report/format.ts';
+import { agentTimeText, count, duration, percent, plural } from './report/format.ts';
 import { Progress } from './report/progress.ts';
-import { type Failure, type SwarmSummary, Tally } from './report/tally.ts';
+import { type Failure, type SwarmSummary, Tally, usualMs } from './report/tally.ts';
 import { type ExitCode, ExitCodes, violationText } from './report/violations.ts';
 import type { SwarmRun } from './swarm-thread.ts';
+import { UsageError } from './usage.ts';
 
 export interface SwarmFlags {
   readonly seeds: number;
@@ -21,11 +23,11 @@ export interface SwarmFlags {
   readonly json?: true;
 }
 
-const usualMs = 30 * 60_000;
-
 /** Runs many seeds in parallel. Prints failures as they occur, and a summary at the end. */
 export async function swarm(flags: SwarmFlags, context: Context): Promise<void> {
   const { profile, peers, tasks, seeds, firstSeed } = flags;
+  const obstacle = whyNotBeside(profile, flags.beside);
+  if (obstacle !== null) throw new UsageError(obstacle);
   const common: SwarmRun = {
     profile,
     peers,
@@ -65,8 +67,12 @@ export async function swarm(flags: SwarmFlags, context: Context): Promise<void> 
   context.exit(swarmExitCode(summary));
 }
 
-export function swarmExitCode({ failing, never, isEnough, cutShort }: SwarmSummary): ExitCode {
-  if (failing.length > 0) return ExitCodes.unsafe;
+const repeatsTooMuch = ({ agentTime, maxRepeatedShare }: SwarmSummary): boolean =>
+  maxRepeatedShare !== null && agentTime.repeatedMs > maxRepeatedShare * agentTime.totalMs;
+
+export function swarmExitCode(summary: SwarmSummary): ExitCode {
+  const { failing, never, isEnough, cutShort } = summary;
+  if (failing.length > 0 || repeatsTooMuch(summary)) return ExitCodes.unsafe;
   if (cutShort !== null) return ExitCodes.interrupted;
   return isEnough && never.length > 0 ? ExitCodes.unsafe : ExitCodes.fine;
 }
@@ -93,7 +99,7 @@ export function swarmText(summary: SwarmSummary): string {
     ...(never.length === 0
       ? []
       : [`${isEnough ? 'Never occurred, so not tested' : 'Not yet occurred'}: ${never.join(', ')}`]),
-    failing.length === 0 ? `${plural(seeds, 'seed')}, 0 violations` : failingText(summary),
+    failing.length === 0 ? `${plural(seeds, 'seed')}, 0 violations${ceilingText(summary)}` : failingText(summary),
   ].join('\n');
 }
 
@@ -103,6 +109,11 @@ function exceptionLines({ exceptions }: SwarmSummary): readonly string[] {
     .map(([name, tasks]) => `${count(tasks).padStart(10)}  ${name}`);
   return rows.length === 0 ? [] : ['Tasks that needed an exception to an invariant:', ...rows];
 }
+
+const ceilingText = (summary: SwarmSummary): string =>
+  repeatsTooMuch(summary)
+    ? `, but more than ${percent(summary.maxRepeatedShare ?? 0)} of the agents' time was spent twice`
+    : '';
 
 const failingText = ({ seeds, failing }: SwarmSummary): string =>
   `${plural(seeds, 'seed')}, ${count(failing.length)} failing: ${failing.map(({ seed }) => seed).join(', ')}; reproduce the first with: ${failing[0]?.replay}`;

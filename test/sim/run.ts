@@ -28,6 +28,7 @@ import { People, submitMs } from './scenario/people.ts';
 import { type Traits, traitsOf } from './scenario/profile.ts';
 import { Replacement } from './scenario/replacement.ts';
 import { runVendorNight } from './scenario/vendor/run.ts';
+import { whyNotBeside } from './scenario/versions.ts';
 import { peerIdOf, World } from './world.ts';
 
 const taskCounts = [3, 6, 10, 15] as const;
@@ -66,6 +67,8 @@ interface Unended {
 
 /** One run: a phase with faults and submissions, then a phase without faults in which every task must end. */
 export function run(options: RunOptions): RunResult {
+  const obstacle = whyNotBeside(options.profile, options.beside);
+  if (obstacle !== null) throw new Error(obstacle);
   if (options.profile === 'vendor') return runVendorNight(options);
   if (options.profile === 'nights') return runNights(options);
   if (options.profile === 'commuter') return runCommuterWeek(options);

@@ -47,6 +47,7 @@ export const Invariants = [
   'I40',
   'I41',
   'I42',
+  'I43',
 ] as const;
 export type Invariant = (typeof Invariants)[number];
 

@@ -20,6 +20,8 @@ export interface SwarmSummary {
   readonly seedsPerMinute: number;
   readonly virtualMs: number;
   readonly agentTime: AgentTime;
+  /** The highest share of the agents' time that may be spent twice. Null if this swarm has no ceiling. */
+  readonly maxRepeatedShare: number | null;
   readonly exceptions: ExceptionCounts;
   readonly notes: NoteCounts;
   readonly failing: readonly Failure[];
@@ -33,6 +35,12 @@ export interface SwarmSummary {
 }
 
 const enoughSeeds = 500;
+
+/** I32 allows repeated work after a sleep, so a ceiling keeps it rare. It holds for the profile's usual PCs and tasks. */
+const maxRepeatedShares: Partial<Record<SwarmRun['profile'], number>> = { nights: 0.06 };
+/** With fewer seeds, the share depends too much on chance. */
+const enoughSeedsForShare = 100;
+export const usualMs = 30 * 60_000;
 
 export class Tally {
   readonly #run: SwarmRun;
@@ -76,13 +84,16 @@ export class Tally {
   }
 
   summary(elapsedMs: number, cutShort: readonly number[] | null): SwarmSummary {
-    const isHostile = this.#run.profile === 'hostile';
+    const { profile, peers, tasks, durationMs } = this.#run;
+    const isHostile = profile === 'hostile';
+    const hasCeiling = this.#seeds >= enoughSeedsForShare && peers === 0 && tasks === 0 && durationMs === usualMs;
     return {
-      profile: this.#run.profile,
+      profile,
       seeds: this.#seeds,
       seedsPerMinute: (this.#seeds * 60_000) / elapsedMs,
       virtualMs: this.#virtualMs,
       agentTime: this.#agentTime,
+      maxRepeatedShare: hasCeiling ? (maxRepeatedShares[profile] ?? null) : null,
       exceptions: this.#exceptions,
       notes: this.#notes,
       failing: this.#failures.toSorted((a, b) => a.seed - b.seed),

@@ -191,6 +191,29 @@ describe('a swarm', () => {
     expect(swarmText(summary)).toMatch(says);
   });
 
+  it.each([
+    [1, /0 violations, but more than \d+ % of the agents' time was spent twice$/, 100, 20],
+    [0, /0 violations$/, 99, 20],
+    [0, /0 violations$/, 100, 3],
+  ])('exits with %i and prints %s after %i nights with %i % of repeated work', (code, says, seeds, repeatedMs) => {
+    const tally = new Tally({ profile: 'nights', peers: 0, tasks: 0, durationMs: 30 * 60_000 });
+    const report = { violations: [], lastEvents: [], occurred: {}, virtualMs: 1, error: null };
+    for (let seed = 0; seed < seeds; seed += 1) tally.add({ ...report, seed, agentTime: { totalMs: 100, repeatedMs } });
+    const summary = tally.summary(1_000, null);
+    expect([swarmExitCode(summary), swarmText(summary)]).toEqual([code, expect.stringMatching(says)]);
+  });
+
+  it.each(['members', 'commuter', 'nights', 'vendor'])(
+    'refuses %s beside a release without its rules',
+    async (name) => {
+      for (const command of ['swarm --profile', '--profile'])
+        expect(await told(`${command} ${name} --beside 0.8.0`)).toMatchObject({
+          code: 2,
+          err: expect.stringMatching(/--beside 0\.9\.0/),
+        });
+    },
+  );
+
   it('stops early when interrupted, and lists the seeds that were running', async () => {
     const { code, out } = await told('swarm --seeds 100 --workers 1 --peers 9', {}, 100);
     expect(code).toBe(130);

@@ -11,7 +11,7 @@ import { type Waiting, waitFor } from './waiting.ts';
 import { lost, type RequestKind, type Wire } from './wire.ts';
 
 export type Ending = Extract<AgentReport, { type: 'done' | 'failed' | 'refused' | 'quota' | 'stopped' }>;
-type Published = Extract<Ending, { type: 'done' | 'failed' }>;
+type Published = Extract<Ending, { type: 'done' | 'failed' | 'refused' }>;
 
 export interface PublishingParts {
   readonly job: Job;
@@ -95,7 +95,7 @@ export class Publishing {
     const { publication, task, notes = [] } = this.#parts.job;
     for (const branch of this.#branches) {
       const tip = yield* this.#tip(branch);
-      if (tip === lost) return failed('the forge cannot be reached');
+      if (tip === lost) return this.#unreachable();
       if (tip === null) continue;
       const isOwn = tip.commit === publication?.commit || (tip.task === task.id && notes.length === 0);
       if (!(this.#isFollowUp ? tip.event === this.#event : isOwn)) continue;
@@ -112,7 +112,7 @@ export class Publishing {
   *findStart(): Waiting<Published | null> {
     if (!this.#isFollowUp) return null;
     const tip = yield* this.#tip();
-    if (tip === lost) return failed('the forge cannot be reached');
+    if (tip === lost) return this.#unreachable();
     if (tip === null) return failed('the branch was deleted', true);
     const answer = this.#parts.forge.answerIn(tip.commit, this.#event);
     if (answer !== null) return yield* this.#open(answer);
@@ -129,7 +129,7 @@ export class Publishing {
     if (this.start !== null) return yield* this.#addToPull(commit, this.start);
     for (let moves = 0, losses = 0; moves < maxMoves; ) {
       const tip = yield* this.#tip();
-      if (tip === lost) return failed('the forge cannot be reached');
+      if (tip === lost) return this.#unreachable();
       const verdict = judgeTip(
         tip,
         { task: job.task.id, attempt: job.attempt, event: this.#event, commit },
@@ -154,7 +154,7 @@ export class Publishing {
         continue;
       }
       const pauseMs = backoffMs[losses];
-      if (pauseMs === undefined) return failed('the forge cannot be reached');
+      if (pauseMs === undefined) return this.#unreachable();
       losses += 1;
       yield* sleeping(host, pauseMs);
     }
@@ -180,7 +180,7 @@ export class Publishing {
       if (pushed === 'refused') return failed('the server refuses the push', true);
       if (pauseMs !== null) yield* sleeping(host, pauseMs);
     }
-    return failed('the forge cannot be reached');
+    return this.#unreachable();
   }
 
   /** Answers the reviewers, if there are any. */
@@ -198,7 +198,7 @@ export class Publishing {
       if (sent !== lost) return { type: 'done', result, costUsd: null };
       if (pauseMs !== null) yield* sleeping(host, pauseMs);
     }
-    return failed('GitHub cannot be reached');
+    return this.#unreachable();
   }
 
   *#open(commit: CommitId): Waiting<Published> {
@@ -214,7 +214,7 @@ export class Publishing {
       if (result !== lost) return { type: 'done', result, costUsd: null };
       if (pauseMs !== null) yield* sleeping(host, pauseMs);
     }
-    return failed('GitHub cannot be reached');
+    return this.#unreachable();
   }
 
   /** Null if GitHub refuses it, unless somebody else has just opened one. */
@@ -265,6 +265,14 @@ export class Publishing {
     const answer = yield* waitFor<T | typeof lost>((resume) => wire.request(host, kind, carryOut, resume), false);
     this.forgeMs += host.clocks().monoMs - sentAtMs;
     return answer;
+  }
+
+  /** A PC that cannot connect at all refuses the attempt. Lost answers fail it. */
+  #unreachable(): Published {
+    const { wire, host } = this.#parts;
+    return wire.offlinePcs.has(host.peer)
+      ? { type: 'refused', why: { code: 'unreachable' } }
+      : failed('the forge cannot be reached');
   }
 
   #resultOf({ number, state, place }: Pull, commit: CommitId): TaskResult {

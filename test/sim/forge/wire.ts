@@ -36,6 +36,7 @@ interface Request {
  * may a push that was delayed by its PC's sleep. Nobody gets the answer then.
  */
 export class Wire {
+  offlinePcs: ReadonlySet<string> = new Set();
   readonly #queue: Pick<Clockwork, 'after'>;
   readonly #random: Random;
   readonly #underWay = new Map<string, Set<Request>>();
@@ -52,6 +53,7 @@ export class Wire {
   }
 
   request<T>(host: Pc, kind: RequestKind, carryOut: () => T, answer: (result: T | typeof lost) => void): void {
+    if (this.offlinePcs.has(host.peer)) return host.after(this.#random.between(...soonMs), () => answer(lost));
     const request: Request = { stopped: false, orphaned: false };
     const all = this.#underWay.get(host.peer) ?? new Set();
     this.#underWay.set(host.peer, all.add(request));

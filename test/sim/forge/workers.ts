@@ -344,8 +344,8 @@ export class Workers implements VirtualAgents {
   *#work(work: RunningAttempt, workMs: number, random: Random, untilShare: number): Waiting<Ending | null> {
     const { host, job } = work;
     while (work.share < untilShare) {
-      if (this.api?.findRefusal(host, job)?.why.code === 'api-down') yield* sleeping(host, retriesMs);
-      const refusal = this.api?.findRefusal(host, job);
+      if (this.#findRefusal(work)?.why.code === 'api-down') yield* sleeping(host, retriesMs);
+      const refusal = this.#findRefusal(work);
       if (refusal) return refusal;
       const ms = Math.min((untilShare - work.share) * workMs, random.magnitude(...milestoneMs));
       yield* sleeping(host, ms);
@@ -360,6 +360,11 @@ export class Workers implements VirtualAgents {
       if (isSpent(work)) break;
     }
     return null;
+  }
+
+  #findRefusal({ host, job }: RunningAttempt): ReturnType<ModelApi['findRefusal']> {
+    if (!this.#wire.offlinePcs.has(host.peer)) return this.api?.findRefusal(host, job) ?? null;
+    return { type: 'quota', until: null, why: { code: 'api-down', said: 'no connection' }, costUsd: null };
   }
 
   /** A model call has ended and must be paid for. The cost of the last call is reported with the end of the attempt. */

@@ -69,6 +69,8 @@ function lineOf(observation: Observation): Omit<Line, 'at'> | null {
       return { about: null, text: `${observation.peer}, which was stolen, must get nothing from now on` };
     case 'leaked':
       return { about: null, text: `${observation.peer} gets ${observation.what} from ${observation.from}` };
+    case 'internet':
+      return { about: null, text: `${observation.peer} is ${observation.isOnline ? 'online' : 'offline'}` };
     case 'cut':
       return { about: null, text: `${observation.kind} of ${observation.peers.join(', ')} starts (${observation.id})` };
     case 'healed':

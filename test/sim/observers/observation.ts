@@ -41,6 +41,8 @@ type PeerObservation =
       /** At a start: the tasks whose end is on its disk. An end is written lazily, so a crash can lose it. */
       readonly storedEnds?: readonly TaskId[] | undefined;
     }
+  /** Without the internet, a PC reaches neither the forge nor a model. */
+  | { readonly type: 'internet'; readonly isOnline: boolean }
   /** The peer has lost its disk and never comes back. `by` is its replacement. */
   | { readonly type: 'replaced'; readonly by: string }
   /** A task's record is on a disk, or about to be. */

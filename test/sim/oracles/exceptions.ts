@@ -8,7 +8,6 @@ export const Exceptions = {
   'move-limit': ['I27'],
   'histories-meet': ['I31'],
   failover: ['I31'],
-  'end-unwritten': ['I32'],
   'just-started': ['I33', 'I34'],
   'further-fault': ['I33'],
   'absent-checkpoint': ['I33'],
@@ -17,7 +16,7 @@ export const Exceptions = {
   'expired-claim': ['I37'],
   'running-agent': ['I37'],
   'request-unwritten': ['I39'],
-  'older-release': ['I17', 'I19', 'I27'],
+  'older-release': ['I17', 'I19', 'I27', 'I35', 'I40'],
 } as const satisfies Record<string, readonly string[]>;
 export type Exception = keyof typeof Exceptions;
 

@@ -2,10 +2,10 @@ import type { TaskId } from '../../../src/protocol/values/ids.ts';
 import type { Observation, Observer } from '../observers/observation.ts';
 import type { ExceptionCounts, NoteCounts, Violation } from '../result.ts';
 import { peerIdOf, type World } from '../world.ts';
-import { RunningAgents } from './claims/agents.ts';
+import { type ClaimFacts, RunningAgents } from './claims/agents.ts';
 import { AnswersFindWork } from './claims/answers.ts';
 import { HealthyHolders, SalvagedWork } from './claims/kept-work.ts';
-import { OneFinisher, ShortOverlaps } from './claims/one-agent.ts';
+import { EndsAreWritten, OneFinisher, ShortOverlaps } from './claims/one-agent.ts';
 import { NoTaskIsLeft, StalePcsAsk, TakeoversSpareHolders } from './claims/orphans.ts';
 import { RequestsOutlast } from './claims/requests.ts';
 import { TypedRequestsReach } from './claims/typed-requests.ts';
@@ -18,9 +18,11 @@ import { ShutOut } from './members/members.ts';
 import { TrueAccounts } from './money/accounts.ts';
 import { WithinFunds } from './money/funds.ts';
 import {
+  findWorkingPc,
   type ModelFacts,
   NoIdleModels,
   NoNeedlessSubstitute,
+  type OutageFacts,
   RespectedLimits,
   SurvivedOutages,
 } from './money/models.ts';
@@ -51,6 +53,9 @@ import { KeptForRetries } from './work/retries.ts';
 const mostFindings = 20;
 /** The invariants that hold only within one history of a task. */
 const withinOneHistory: readonly string[] = ['I1', 'I6', 'I9', 'I17'];
+
+/** By then, two PCs that have just met know each other's tasks, and have answered for them. */
+const settledMs = 120_000;
 
 /** All oracles together, I1 to I22 and I24 to I29. I18, I19 and I27 need a run without faults. */
 export class Judge implements Observer {
@@ -104,12 +109,13 @@ export class Judge implements Observer {
     ];
   }
 
-  /** Adds I30 to I39, which hold only while every PC uses claims and the git server answers. */
-  watchClaims(): void {
+  /** Adds I30 to I39 and I43, which hold only while every PC uses claims and the git server answers. */
+  watchClaims(facts: ClaimFacts): void {
     const report = (finding: Finding): void => this.#note(finding);
-    const agents = new RunningAgents();
+    const agents = new RunningAgents(facts);
     const oracles = [
       ShortOverlaps,
+      EndsAreWritten,
       HealthyHolders,
       SalvagedWork,
       AnswersFindWork,
@@ -118,13 +124,25 @@ export class Judge implements Observer {
       StalePcsAsk,
     ].map((Oracle) => new Oracle(report, agents, this.#electorates));
     this.#oracles.push(agents, new OneFinisher(report), this.#requests, new TypedRequestsReach(report), ...oracles);
+    if (facts.abilities === null) return;
+    this.#oracles.push(
+      new NoNeedlessSubstitute(report, (peer, task, at) => agents.findPcWithModel(peer, task, at - settledMs)),
+    );
   }
 
-  /** Adds I40 to I42, which need to know what the models' vendors do. */
+  /** Adds I40, and I11 for the limits of model families. */
+  watchOutages(facts: OutageFacts): void {
+    const report = (finding: Finding): void => this.#note(finding);
+    this.#oracles.push(new SurvivedOutages(report, facts), new RespectedLimits(report));
+  }
+
+  /** Adds I41 and I42 for PCs that are always on and in reach. */
   watchModels(facts: ModelFacts): void {
     const report = (finding: Finding): void => this.#note(finding);
-    const oracles = [SurvivedOutages, NoIdleModels, NoNeedlessSubstitute].map((Oracle) => new Oracle(report, facts));
-    this.#oracles.push(new RespectedLimits(report), ...oracles);
+    this.#oracles.push(
+      new NoIdleModels(report, facts),
+      new NoNeedlessSubstitute(report, (_, task) => findWorkingPc(facts, task)),
+    );
   }
 
   see(observation: Observation): void {

@@ -4,6 +4,7 @@ import { LastingRemovals } from '../oracles/members/removals.ts';
 import { Random } from '../random.ts';
 import { NamedEvents, type RunOptions, type RunResult, type Violation } from '../result.ts';
 import { peerIdOf, World } from '../world.ts';
+import { withVersions } from './versions.ts';
 
 const founders = ['ada', 'bea', 'cid', 'dan'];
 const names = [...founders, 'eva', 'fay', 'gus'];
@@ -15,11 +16,11 @@ const settleMs = 90_000;
  * The profile `members`: people invite and remove PCs and change the key, while PCs are off or cut off. A removed PC
  * keeps running, and its thief uses the same commands.
  */
-export function runMembership({ seed }: RunOptions): RunResult {
+export function runMembership({ seed, beside }: RunOptions): RunResult {
   const random = new Random(seed).fork('members');
   const trace = new Trace();
   const specs = names.map((name) => ({ name, later: !founders.includes(name) }));
-  const world = new World(specs, { seed, trace, recording: false });
+  const world = new World(withVersions(specs, beside, random.fork('versions')), { seed, trace, recording: false });
   const violations: Violation[] = [];
   const oracle = new LastingRemovals((text) =>
     violations.push({ invariant: 'I21', atMs: Math.round(world.nowMs), text }),
@@ -115,6 +116,7 @@ export function runMembership({ seed }: RunOptions): RunResult {
     virtualMs: world.nowMs,
     events: trace.events,
     violations: violations.slice(0, 1),
+    exceptions: {},
     occurred: Object.fromEntries(NamedEvents.map((name) => [name, 0])) as RunResult['occurred'],
     trace: trace.hash,
     lastEvents: violations.length === 0 ? [] : log,

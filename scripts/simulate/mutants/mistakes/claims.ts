@@ -23,7 +23,7 @@ const mistakes: readonly Mutant[] = [
   {
     id: 'question-not-carried',
     mistake: 'C5: a claim carries only results, and no question or failure',
-    breaks: ['I32'],
+    breaks: ['I32', 'I43'],
     edits: edit(
       `${folder}/claimed-ends.ts`,
       'end === null || isOutdated',

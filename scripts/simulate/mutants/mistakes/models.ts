@@ -9,9 +9,15 @@ const inWorker = (file: string, find: string, replace: string): Edit => ({
 const mistakes: readonly Mutant[] = [
   {
     id: 'outage-costs-attempts',
-    mistake: 'Outages: every status 500 counts as a failure of the task',
+    mistake: 'Outages: a 500 fails a task if another task has finished a turn since the last one',
     breaks: ['I40'],
-    edits: [inWorker('funds/outages.ts', 'count > 1 && haveOthersFinished', 'count > 0')],
+    edits: [
+      inWorker(
+        'funds/outages.ts',
+        'count >= maxServerErrorsInRow',
+        'count >= maxServerErrorsInRow || (count > 1 && previous?.finishedTurns !== this.#finishedTurns)',
+      ),
+    ],
   },
   {
     id: 'bad-task-never-ends',

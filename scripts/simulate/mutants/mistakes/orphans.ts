@@ -11,6 +11,18 @@ const mistakes: readonly Mutant[] = [
     edits: [edit(orphans, 'next.includes(entry.task.id) || ', '')],
   },
   {
+    id: 'orphan-needs-model',
+    mistake: 'O1: a PC does not take over a task whose model it lacks',
+    breaks: ['I35'],
+    edits: [edit('worker/bidder.ts', '(entry, step, needsTakeover)', '(entry, step)')],
+  },
+  {
+    id: 'end-written-late',
+    mistake: 'C5: a PC writes an end only with its next claim for that work, or with the release of its claim',
+    breaks: ['I43'],
+    edits: [edit('claims/claim-keeper.ts', '...claimedEnds.listUnwritten(step), ', '')],
+  },
+  {
     id: 'pending-cancel-waits',
     mistake: 'O1: a PC does not take over a task to cancel it',
     breaks: ['I35'],

@@ -1,5 +1,5 @@
 import type { Job } from '../../../../src/protocol/agent.ts';
-import { requestOf } from '../../../../src/protocol/record.ts';
+import { requestOf, type Task } from '../../../../src/protocol/record.ts';
 import type { RunId } from '../../../../src/protocol/values/ids.ts';
 import type { Observation, Observer } from '../../observers/observation.ts';
 
@@ -9,13 +9,40 @@ export interface RunningAgent {
   readonly startedAt: number;
 }
 
+/** What the PCs' agents, budgets and working hours allow. */
+export interface Abilities {
+  hasModel(peer: string, task: Task): boolean;
+  /** Since when nothing of these has kept the PC from the task. Infinite while something does. */
+  ableSince(peer: string, task: Task): number;
+}
+
+export interface ClaimFacts {
+  readonly members: readonly string[];
+  /** The PCs with release 0.9.0. */
+  readonly olderPcs: readonly string[];
+  /** Null if every PC can always do every task. */
+  readonly abilities: Abilities | null;
+}
+
 /** Tracks the running agents, and when each PC was last unable to reach the git server. */
 export class RunningAgents implements Observer {
   readonly #agents = new Map<string, RunningAgent>();
   readonly #awakeSince = new Map<string, number>();
+  readonly #onlineSince = new Map<string, number>();
+  /** By id: one side of each cut, and when it was healed. */
+  readonly #cuts = new Map<number, { readonly side: readonly string[]; healedAt: number }>();
+  readonly facts: ClaimFacts;
+
+  constructor(facts: ClaimFacts) {
+    this.facts = facts;
+  }
 
   see(observation: Observation): void {
     const { at, type } = observation;
+    if (type === 'internet') this.#onlineSince.set(observation.peer, observation.isOnline ? at : Infinity);
+    if (type === 'cut') this.#cuts.set(observation.id, { side: observation.peers, healedAt: Infinity });
+    const healed = type === 'healed' ? this.#cuts.get(observation.id) : undefined;
+    if (healed !== undefined) healed.healedAt = at;
     if (type === 'agent-started')
       this.#agents.set(`${observation.peer} ${observation.job.run}`, { ...observation, startedAt: at });
     if (type === 'agent-ended') this.#agents.delete(`${observation.peer} ${observation.run}`);
@@ -26,9 +53,29 @@ export class RunningAgents implements Observer {
       );
   }
 
-  /** Infinite while the PC sleeps or is off. */
+  /** Infinite while the PC sleeps, is off or has no internet. */
   awakeSince(peer: string): number {
-    return this.#awakeSince.get(peer) ?? 0;
+    return Math.max(this.#awakeSince.get(peer) ?? 0, this.#onlineSince.get(peer) ?? 0);
+  }
+
+  /** Infinite while the PC is not awake, or its agents, budget or working hours keep it from the task. */
+  ableSince(peer: string, task: Task): number {
+    return Math.max(this.awakeSince(peer), this.facts.abilities?.ableSince(peer, task) ?? 0);
+  }
+
+  hasModel(peer: string, task: Task): boolean {
+    return this.facts.abilities?.hasModel(peer, task) ?? true;
+  }
+
+  /** Returns a PC with the task's model that has been awake and in this PC's reach since that time. */
+  findPcWithModel(peer: string, task: Task, since: number): string | undefined {
+    const isCutOff = (other: string): boolean =>
+      [...this.#cuts.values()].some(
+        ({ side, healedAt }) => healedAt > since && side.includes(peer) !== side.includes(other),
+      );
+    const isThere = (other: string): boolean =>
+      Math.max(this.awakeSince(peer), this.awakeSince(other)) <= since && !isCutOff(other);
+    return this.facts.members.find((other) => this.hasModel(other, task) && isThere(other));
   }
 
   get all(): readonly RunningAgent[] {

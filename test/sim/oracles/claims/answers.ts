@@ -8,7 +8,7 @@ import type { RunningAgents } from './agents.ts';
 const noticeMs = 90_000;
 const maxBusyMs = 30 * 60_000;
 
-/** I34: the first agent for an answer continues the saved work, if a PC with a copy is on and not paused. */
+/** I34: the first agent for an answer continues the saved work, if a PC with a copy is on and able to work. */
 export class AnswersFindWork implements Observer {
   readonly #report: Report;
   readonly #agents: RunningAgents;
@@ -54,7 +54,7 @@ export class AnswersFindWork implements Observer {
     this.#begunRequests.add(request);
     if (type === 'went-on' || startedAt - (this.#requestedAt.get(request) ?? 0) >= maxBusyMs) return;
     for (const holder of this.#copies.get(savedWork.checkpoint.blob) ?? []) {
-      const ableMs = startedAt - Math.max(this.#agents.awakeSince(holder), this.#resumedAt.get(holder) ?? 0);
+      const ableMs = startedAt - Math.max(this.#agents.ableSince(holder, job.task), this.#resumedAt.get(holder) ?? 0);
       const text = `attempt ${job.attempt} of ${peer} starts from nothing, although ${holder} has the saved work`;
       const exception = ableMs < noticeMs ? 'just-started' : null;
       if (ableMs >= 0) this.#report({ invariant: 'I34', at, task: job.task.id, text, exception });

@@ -11,7 +11,7 @@ import { Judge } from '../oracles.ts';
 /** Returns `violated`, the exception that the judge has counted, or `holds`. */
 function judge(invariant: string, ...history: readonly Observation[]): string {
   const oracles = new Judge();
-  oracles.watchClaims();
+  oracles.watchClaims({ members: ['alpha', 'beta'], olderPcs: [], abilities: null });
   for (const observation of [recorded(), ...history].sort((a, b) => a.at - b.at)) oracles.see(observation);
   if (oracles.findings.some((finding) => finding.invariant === invariant)) return 'violated';
   return Object.keys(oracles.exceptions).find((name) => name.startsWith(`${invariant} `)) ?? 'holds';
@@ -32,7 +32,7 @@ function finishes(at: number, peer: string, done: TaskState = doneWith(commits[0
 }
 
 it.each([
-  [defaultTiming.drainTimeoutMs, 'I32 end-unwritten'],
+  [defaultTiming.drainTimeoutMs, 'holds'],
   [1_000, 'violated'],
 ])('I32: a second agent finishes the work after a shutdown of %i ms: %s', (shutdownMs, verdict) => {
   const history: readonly Observation[] = [
@@ -43,6 +43,29 @@ it.each([
     finishes(900_000, 'beta'),
   ];
   expect(judge('I32', ...history)).toBe(verdict);
+});
+
+describe('an end that its PC has not written', () => {
+  const report = { type: 'failed', reason: 'it asks', final: true, costUsd: 1 } as const;
+  const ends: readonly Observation[] = [
+    { at: 200, peer: 'alpha', type: 'agent-ended', run, how: 'failed' },
+    { at: 200, peer: 'alpha', type: 'told', run, report, wallMs: 1, day: 1, dailyUsd: null },
+    finishes(60_000, 'alpha'),
+  ];
+  const goesOffline = (at: number): Observation => ({ at, peer: 'alpha', type: 'internet', isOnline: false });
+  const verdicts = (...more: readonly Observation[]) =>
+    ['I32', 'I43'].map((invariant) => judge(invariant, ...ends, ...more, finishes(900_000, 'beta')));
+
+  it('may be repeated only if that PC is gone, and must be written if it stays for two minutes', () => {
+    expect(verdicts()).toEqual(['violated', 'violated']);
+    expect(verdicts(changes(70_000, 'alpha', 'slept'))).toEqual(['holds', 'holds']);
+    expect(verdicts(goesOffline(70_000))).toEqual(['holds', 'holds']);
+    expect(verdicts(changes(200_000, 'alpha', 'slept'))).toEqual(['holds', 'violated']);
+  });
+
+  it('needs no claim if every member knows it', () => {
+    expect(judge('I43', ...ends, finishes(60_001, 'beta'), changes(900_000, 'beta', 'slept'))).toBe('holds');
+  });
 });
 
 describe('I33: an attempt without the work of a holder that has woken', () => {

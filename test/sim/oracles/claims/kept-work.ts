@@ -123,7 +123,8 @@ export class SalvagedWork implements Observer {
 
   #onStopped({ at, peer, run, reason }: ObservationOf<'agent-stopped'>): void {
     const agent = this.#agents.find(peer, run);
-    if (agent === undefined || reason === 'draining' || this.#agents.rivalsOf(agent).length > 0) return;
+    const isHandover = reason === 'draining' || reason === 'quota';
+    if (agent === undefined || isHandover || this.#agents.rivalsOf(agent).length > 0) return;
     this.#stoppedAt.set(agent, at);
     const request = requestOf(agent.job.task.body);
     const holder = this.#holders.get(request);

@@ -1,5 +1,5 @@
 import { requestOf } from '../../../../src/protocol/record.ts';
-import type { AttemptRecord } from '../../../../src/protocol/state.ts';
+import { type AttemptRecord, isDuplicate, terminalPhaseOf } from '../../../../src/protocol/state.ts';
 import { defaultTiming } from '../../../../src/protocol/timing.ts';
 import { type TaskId, taskOfRun } from '../../../../src/protocol/values/ids.ts';
 import type { Observation, ObservationOf, Observer } from '../../observers/observation.ts';
@@ -7,10 +7,8 @@ import type { Report } from '../oracle.ts';
 import type { RunningAgent, RunningAgents } from './agents.ts';
 
 const maxOverlapMs = 60_000;
-/** A push and its answer take at most this long, also after a conflict. */
-const writeMs = 20_000;
-/** An end is written only once a member counts as missing. */
-const noticeMs = 30_000;
+/** A minute until the takeover of a task without a majority, 30 s to notice a missing member, and 30 s for the pushes. */
+const endWriteMs = 120_000;
 
 /** I30: two agents work on one request at the same time for at most a minute. */
 export class ShortOverlaps implements Observer {
@@ -37,19 +35,20 @@ export class ShortOverlaps implements Observer {
 }
 
 /**
- * I32: a request is ended by one agent, with a result, a question or a failure. The exception is an end that no other PC
- * can know of: its PC went to sleep or off while it published, or before it could write that end into the claim. A
- * shutdown counts only if it has reached its time limit.
+ * I32: two agents end one request, with a result, a question or a failure, only if the first PC slept, went off or lost
+ * the internet before its end was in the claim. A shutdown counts only if it has reached its time limit.
  */
 export class OneFinisher implements Observer {
   readonly #report: Report;
   readonly #requests = new Map<TaskId, string>();
   readonly #ends = new Map<string, AttemptRecord>();
-  /** By peer, then by request: when the agent has ended by itself. Infinite while it publishes. */
-  readonly #finishedAt = new Map<string, Map<string, number>>();
+  /** By peer: the requests that its agents have ended, or are publishing. */
+  readonly #finished = new Map<string, Set<string>>();
   readonly #written = new Set<string>();
   readonly #drainStartedAt = new Map<string, number>();
-  readonly #excused = new Set<string>();
+  readonly #offlinePcs = new Set<string>();
+  /** The requests whose PC was gone before their end was in the claim. */
+  readonly #stranded = new Set<string>();
 
   constructor(report: Report) {
     this.#report = report;
@@ -67,12 +66,15 @@ export class OneFinisher implements Observer {
         if (observation.command.type === 'drain') this.#drainStartedAt.set(observation.peer, observation.at);
         return;
       case 'peer':
-        return this.#isAbrupt(observation) ? this.#onSleep(observation) : undefined;
+        return this.#isAbrupt(observation) ? this.#onGone(observation.peer) : undefined;
+      case 'internet':
+        if (observation.isOnline) return void this.#offlinePcs.delete(observation.peer);
+        this.#offlinePcs.add(observation.peer);
+        return this.#onGone(observation.peer);
       case 'wants-grant':
-        return this.#onFinish(observation, Infinity);
+        return this.#onFinish(observation);
       case 'agent-ended':
-        if (observation.how === 'killed') return;
-        return this.#onFinish(observation, ['done', 'failed'].includes(observation.how) ? observation.at : -Infinity);
+        return ['done', 'failed'].includes(observation.how) ? this.#onFinish(observation) : undefined;
       case 'told-end':
         return this.#onEnd(observation);
       default:
@@ -84,15 +86,17 @@ export class OneFinisher implements Observer {
     return Math.round(at - (this.#drainStartedAt.get(peer) ?? at)) >= defaultTiming.drainTimeoutMs;
   }
 
-  #onSleep({ at, peer }: ObservationOf<'peer'>): void {
-    for (const [request, finishedAt] of this.#finishedAt.get(peer) ?? [])
-      if (at - finishedAt < noticeMs + writeMs && !this.#written.has(request)) this.#excused.add(request);
-    this.#finishedAt.delete(peer);
+  #onGone(peer: string): void {
+    for (const request of this.#finished.get(peer) ?? []) if (!this.#written.has(request)) this.#stranded.add(request);
+    this.#finished.delete(peer);
   }
 
-  #onFinish({ peer, run }: ObservationOf<'wants-grant' | 'agent-ended'>, at: number): void {
-    const finishedAt = this.#finishedAt.get(peer) ?? new Map<string, number>();
-    this.#finishedAt.set(peer, finishedAt.set(this.#requests.get(taskOfRun(run)) ?? '', at));
+  #onFinish({ peer, run }: ObservationOf<'wants-grant' | 'agent-ended'>): void {
+    this.#finished.set(
+      peer,
+      (this.#finished.get(peer) ?? new Set<string>()).add(this.#requests.get(taskOfRun(run)) ?? ''),
+    );
+    if (this.#offlinePcs.has(peer)) this.#onGone(peer);
   }
 
   #onEnd({ at, task, state }: ObservationOf<'told-end'>): void {
@@ -102,12 +106,80 @@ export class OneFinisher implements Observer {
     const first = this.#ends.get(request);
     if (first === undefined) return void this.#ends.set(request, attempt);
     if (first.worker === attempt.worker && first.startedAt === attempt.startedAt) return;
+    const text = `${request} is ended by ${first.worker} and by ${attempt.worker}`;
+    if (!this.#stranded.has(request)) this.#report({ invariant: 'I32', at, task, text });
+  }
+}
+
+interface UnwrittenEnd {
+  readonly peer: string;
+  readonly task: TaskId;
+  readonly at: number;
+}
+
+/**
+ * I43: two minutes after an agent's result or question, an end of its request is in the claim or on every member's disk,
+ * if its PC stays awake and online. An agent that has a successor ends nothing, and I32 covers that case.
+ */
+export class EndsAreWritten implements Observer {
+  readonly #report: Report;
+  readonly #agents: RunningAgents;
+  readonly #requests = new Map<TaskId, string>();
+  /** All by request. */
+  readonly #unwritten = new Map<string, UnwrittenEnd>();
+  readonly #informedPcs = new Map<string, Set<string>>();
+  readonly #published = new Set<string>();
+
+  constructor(report: Report, agents: RunningAgents) {
+    this.#report = report;
+    this.#agents = agents;
+  }
+
+  see(observation: Observation): void {
+    for (const [request, end] of this.#unwritten) if (observation.at - end.at > endWriteMs) this.#check(request, end);
+    switch (observation.type) {
+      case 'record':
+        return void this.#requests.set(observation.task.id, requestOf(observation.task.body));
+      case 'peer':
+      case 'internet':
+        for (const [request, { peer }] of this.#unwritten)
+          if (peer === observation.peer) this.#unwritten.delete(request);
+        return;
+      case 'told':
+        return this.#onReport(observation);
+      case 'agent-started':
+        return void this.#unwritten.delete(requestOf(observation.job.task.body));
+      case 'claim-written':
+        for (const { summary } of observation.claim.ends) this.#published.add(this.#requests.get(summary.task) ?? '');
+        return;
+      case 'told-end': {
+        if (isDuplicate(terminalPhaseOf(observation.state))) return;
+        const request = this.#requests.get(observation.task) ?? '';
+        const informed = (this.#informedPcs.get(request) ?? new Set<string>()).add(observation.peer);
+        this.#informedPcs.set(request, informed);
+        if (informed.size === this.#agents.facts.members.length) this.#published.add(request);
+        return;
+      }
+      default:
+    }
+  }
+
+  #onReport({ at, peer, run, report }: ObservationOf<'told'>): void {
+    const task = taskOfRun(run);
+    const isEnd = report.type === 'done' || (report.type === 'failed' && report.final);
+    if (isEnd && this.#agents.awakeSince(peer) <= at)
+      this.#unwritten.set(this.#requests.get(task) ?? '', { peer, task, at });
+  }
+
+  #check(request: string, { peer, task, at }: UnwrittenEnd): void {
+    this.#unwritten.delete(request);
+    const hasSuccessor = this.#agents.all.some(({ job }) => requestOf(job.task.body) === request);
+    if (this.#published.has(request) || hasSuccessor) return;
     this.#report({
-      invariant: 'I32',
-      at,
+      invariant: 'I43',
+      at: at + endWriteMs,
       task,
-      text: `${request} is ended by ${first.worker} and by ${attempt.worker}`,
-      exception: this.#excused.has(request) ? 'end-unwritten' : null,
+      text: `${peer} has not written its end into the claim`,
     });
   }
 }

@@ -12,7 +12,7 @@ const minuteMs = 60_000;
 
 function breaks(invariant: string, ...history: readonly Observation[]): boolean {
   const judge = new Judge();
-  judge.watchClaims();
+  judge.watchClaims({ members: ['alpha', 'beta'], olderPcs: [], abilities: null });
   for (const observation of [recorded(), ...history]) judge.see(observation);
   return judge.findings.some((finding) => finding.invariant === invariant);
 }

@@ -22,7 +22,7 @@ const subjectOf = ({ body }: Task): string => String(claimSubjectOf(body));
 
 /**
  * I35: within ten minutes, an idle PC starts a task that it knows, while no agent works on its issue or pull request,
- * and no PC has reserved it. A pending cancel applies within four minutes.
+ * and no PC has reserved it. A PC without the task's model does so if it reaches no PC with that model. A pending cancel applies within four minutes.
  */
 export class NoTaskIsLeft implements Observer {
   readonly #report: Report;
@@ -65,12 +65,15 @@ export class NoTaskIsLeft implements Observer {
     const waitingSince = new Map<TaskId, number>();
     for (const { task } of tasks) {
       const isAtWork = awake.some(({ job }) => subjectOf(job.task) === subjectOf(task));
-      if (!isIdle || isAtWork) continue;
+      const lacksModel = !this.#agents.hasModel(peer, task);
+      if (!isIdle || isAtWork || (lacksModel && this.#agents.findPcWithModel(peer, task, at) !== undefined)) continue;
       const since = this.#waitingSince.get(peer)?.get(task.id) ?? at;
       waitingSince.set(task.id, since);
-      if (at - Math.max(since, this.#reservedAt.get(requestOf(task.body)) ?? 0) < maxIdleMs) continue;
+      const reservedAt = this.#reservedAt.get(requestOf(task.body)) ?? 0;
+      if (at - Math.max(since, reservedAt, this.#agents.ableSince(peer, task)) < maxIdleMs) continue;
       const text = `${peer} is idle, and does not start it`;
-      this.#report({ invariant: 'I35', at, task: task.id, text });
+      const exception = lacksModel && this.#agents.facts.olderPcs.includes(peer) ? 'older-release' : null;
+      this.#report({ invariant: 'I35', at, task: task.id, text, exception });
       waitingSince.delete(task.id);
     }
     this.#waitingSince.set(peer, waitingSince);

@@ -15,7 +15,7 @@ interface TypedRequest {
   readonly noteKey: string | null;
   readonly peer: string;
   readonly at: number;
-  /** Whether its PC went to sleep or off too early to write the claim. */
+  /** Whether its PC had no internet, or went to sleep or off too early to write the claim. */
   isInterrupted: boolean;
 }
 
@@ -27,6 +27,7 @@ export class TypedRequestsReach implements Observer {
   readonly #report: Report;
   readonly #tasks = new Map<TaskId, Task>();
   readonly #commands = new Map<string, Command>();
+  readonly #offlinePcs = new Set<string>();
   readonly #typed: TypedRequest[] = [];
   /** By peer and key: the last round that the peer has stored. */
   readonly #knownRounds = new Map<string, number>();
@@ -39,6 +40,7 @@ export class TypedRequestsReach implements Observer {
   }
 
   see(observation: Observation): void {
+    if (observation.type === 'internet') this.#offlinePcs[observation.isOnline ? 'delete' : 'add'](observation.peer);
     switch (observation.type) {
       case 'record': {
         const { peer, task } = observation;
@@ -51,6 +53,7 @@ export class TypedRequestsReach implements Observer {
       case 'replied':
         return this.#onReply(observation);
       case 'peer':
+      case 'internet':
         for (const typed of this.#typed)
           typed.isInterrupted ||= typed.peer === observation.peer && observation.at - typed.at < writeMs;
         return;
@@ -73,7 +76,7 @@ export class TypedRequestsReach implements Observer {
   #onReply({ at, peer, id, reply }: ObservationOf<'replied'>): void {
     const command = this.#commands.get(id);
     const accept = (task: Task | undefined, noteKey: string | null): void => {
-      if (task !== undefined) this.#typed.push({ task, noteKey, peer, at, isInterrupted: false });
+      if (task !== undefined) this.#typed.push({ task, noteKey, peer, at, isInterrupted: this.#offlinePcs.has(peer) });
     };
     if (command?.type === 'note' && command.note.by === null && ['noted', 'note-pending'].includes(reply.type))
       accept(this.#tasks.get(command.task), command.note.key);

@@ -1,9 +1,10 @@
-/** The oracles of the profile `vendor`. They know what the vendors really do, which no PC does. */
+/** The oracles about models, outages and limits. They know what the vendors really do, which no PC does. */
 import type { Job } from '../../../../src/protocol/agent.ts';
 import type { Task } from '../../../../src/protocol/record.ts';
-import type { RunId, TaskId } from '../../../../src/protocol/values/ids.ts';
+import { type RunId, runIdOf, type TaskId, type TaskKey } from '../../../../src/protocol/values/ids.ts';
 import type { Observation, ObservationOf, Observer } from '../../observers/observation.ts';
-import { hasModel, type Vendors } from '../../scenario/vendor/vendors.ts';
+import { hasModel, maxBackoffMs, type Vendors } from '../../scenario/vendor/vendors.ts';
+import { peerIdOf } from '../../world.ts';
 import type { Report } from '../oracle.ts';
 
 export interface ModelFacts {
@@ -14,24 +15,56 @@ export interface ModelFacts {
 
 const minuteMs = 60_000;
 
-/** I40: outages and limits alone fail no task. */
+export interface OutageFacts {
+  /** The tasks that always provoke a server error. */
+  readonly badTasks: ReadonlySet<TaskKey>;
+  /** The PCs with release 0.9.0, which takes the outage of one model for the task's fault. */
+  readonly olderPcs: readonly string[];
+  /** Whether a task may fail for other reasons than its model. */
+  readonly doAgentsFail: boolean;
+}
+
+/** I40: outages and limits alone fail no task, and cost it no attempt. */
 export class SurvivedOutages implements Observer {
   readonly #report: Report;
-  readonly #facts: ModelFacts;
+  readonly #facts: OutageFacts;
   readonly #goodTasks = new Set<TaskId>();
+  /** By worker and run. */
+  readonly #refusedRuns = new Set<string>();
 
-  constructor(report: Report, facts: ModelFacts) {
+  constructor(report: Report, facts: OutageFacts) {
     this.#report = report;
     this.#facts = facts;
   }
 
   see(observation: Observation): void {
-    if (observation.type === 'record' && !this.#facts.vendors.badTasks.has(observation.task.body.key))
+    if (observation.type === 'record' && !this.#facts.badTasks.has(observation.task.body.key))
       this.#goodTasks.add(observation.task.id);
-    if (observation.type !== 'told-end') return;
-    const { at, task, state } = observation;
-    if (state.phase.name === 'failed' && this.#goodTasks.has(task))
-      this.#report({ invariant: 'I40', at, task, text: `has failed: ${state.phase.reason}` });
+    if (observation.type === 'told' && observation.report.type === 'quota')
+      this.#refusedRuns.add(`${peerIdOf(observation.peer)} ${observation.run}`);
+    // Two histories may each have an attempt with this number on this PC.
+    if (observation.type === 'agent-started')
+      this.#refusedRuns.delete(`${peerIdOf(observation.peer)} ${observation.job.run}`);
+    if (observation.type === 'told-end' && this.#goodTasks.has(observation.task)) this.#onEnd(observation);
+  }
+
+  #onEnd({ at, task, state: { phase, attempts } }: ObservationOf<'told-end'>): void {
+    const lost = attempts.filter(
+      ({ number, worker, outcome }) =>
+        outcome?.type === 'failed' && this.#refusedRuns.has(`${worker} ${runIdOf(task, number)}`),
+    );
+    for (const { number, worker } of lost) {
+      const exception = this.#facts.olderPcs.some((name) => peerIdOf(name) === worker) ? 'older-release' : null;
+      this.#report({
+        invariant: 'I40',
+        at,
+        task,
+        text: `an outage or a limit has failed attempt ${number}`,
+        exception,
+      });
+    }
+    if (phase.name === 'failed' && lost.length === 0 && !this.#facts.doAgentsFail)
+      this.#report({ invariant: 'I40', at, task, text: `has failed: ${phase.reason}` });
   }
 }
 
@@ -69,7 +102,7 @@ export class NoIdleModels implements Observer {
     const runs = [...this.#running.values()];
     const canRun = (agent: string, { body }: Task): boolean =>
       hasModel(agent, body.model) &&
-      at - (this.#serverErrorAt.get(`${peer} ${agent}`) ?? -Infinity) > 15 * minuteMs &&
+      at - (this.#serverErrorAt.get(`${peer} ${agent}`) ?? -Infinity) > maxBackoffMs &&
       vendors.familiesOf(agent, body).every((family) => vendors.findTrouble(agent, family) === undefined);
     const isIdle = runs.filter((run) => run.peer === peer).length < capacity;
     const startable = tasks.filter(
@@ -89,26 +122,32 @@ export class NoIdleModels implements Observer {
   }
 }
 
+/** Returns a PC that has the task's model, and for which `peer` must therefore wait. */
+type FindPcWithModel = (peer: string, task: Task, at: number) => string | undefined;
+
 /** I42: another model runs than the task asks for only if no working PC has that model. */
 export class NoNeedlessSubstitute implements Observer {
   readonly #report: Report;
-  readonly #facts: ModelFacts;
+  readonly #findPcWithModel: FindPcWithModel;
 
-  constructor(report: Report, facts: ModelFacts) {
+  constructor(report: Report, findPcWithModel: FindPcWithModel) {
     this.#report = report;
-    this.#facts = facts;
+    this.#findPcWithModel = findPcWithModel;
   }
 
   see(observation: Observation): void {
     if (observation.type !== 'agent-started') return;
-    const { agent, task } = observation.job;
-    const { model } = task.body;
-    if (agent === undefined || hasModel(agent, model)) return;
-    const able = [...this.#facts.workingPcs].find(([, { agents }]) => agents.some((one) => hasModel(one, model)));
-    const text = `runs on ${agent}, although ${able?.[0]} has ${model}`;
-    if (able) this.#report({ invariant: 'I42', at: observation.at, task: task.id, text });
+    const { at, peer, job } = observation;
+    const { agent, task } = job;
+    if (agent === undefined || hasModel(agent, task.body.model)) return;
+    const able = this.#findPcWithModel(peer, task, at);
+    const text = `runs on ${agent}, although ${able} has ${task.body.model}`;
+    if (able !== undefined) this.#report({ invariant: 'I42', at, task: task.id, text });
   }
 }
+
+export const findWorkingPc = ({ workingPcs }: ModelFacts, { body }: Task): string | undefined =>
+  [...workingPcs].find(([, { agents }]) => agents.some((agent) => hasModel(agent, body.model)))?.[0];
 
 /** I11 for a family: a task that has met a family's limit on a PC does not start on that agent before the reset. */
 export class RespectedLimits implements Observer {

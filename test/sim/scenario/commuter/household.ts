@@ -14,8 +14,11 @@ import { EventQueue } from '../../queue.ts';
 import { Random } from '../../random.ts';
 import type { Pc, RunOptions, RunResult, Violation } from '../../result.ts';
 import { World } from '../../world.ts';
+import { Equipment } from '../nights/equipment.ts';
 import { drawLongQueueLength } from '../pcs.ts';
 import { traitsOf } from '../profile.ts';
+import { maxBackoffMs, Vendors } from '../vendor/vendors.ts';
+import { listOlderPcs, withVersions } from '../versions.ts';
 import { CommuterRepository } from './repository.ts';
 
 const metMs = 5_000;
@@ -32,26 +35,29 @@ const agents: AgentTraits = {
   shareBeforeQuestion: 0.5,
 };
 
-interface Household {
+export interface Household {
   readonly world: World;
   readonly random: (purpose: string) => Random;
   readonly observers: Observers;
   readonly repository: CommuterRepository;
   /** The laptop comes first. A retired PC is left out. */
   readonly names: readonly string[];
+  setOnline(name: string, isOnline: boolean): void;
 }
 
 interface Habits {
   readonly pcRange: readonly [fewest: number, most: number];
   /** The share of runs with one more member, which never comes back. */
   readonly retiredShare: number;
+  /** If set, the PCs have unequal agents, budgets and working hours, and the models have troubles for this many days. */
+  readonly troubledDays?: number;
   /** Runs the days. At their end, all PCs are on and at home. */
   live(household: Household): void;
 }
 
-/** Runs one person's PCs, which watch one repository and always reach its forge while they are awake. */
-export function runHousehold(options: RunOptions, { pcRange, retiredShare, live }: Habits): RunResult {
-  const { seed, profile } = options;
+/** Runs one person's PCs, which watch one repository. */
+export function runHousehold(options: RunOptions, { pcRange, retiredShare, troubledDays, live }: Habits): RunResult {
+  const { seed, profile, durationMs: dayMs } = options;
   const root = new Random(seed).fork(profile);
   const random = (purpose: string): Random => root.fork(purpose);
   const pcs = drawPcs(options, pcRange, random('pcs'));
@@ -60,35 +66,59 @@ export function runHousehold(options: RunOptions, { pcRange, retiredShare, live 
 
   const [queue, trace, observers] = [new EventQueue(), new Trace(), new Observers()];
   const forge = new VirtualForge(() => queue.nowMs, observers);
-  const wire = new Wire(queue, random('wire'), calm.wire);
+  const offlinePcs = new Set<string>();
+  const connect = (purpose: string) => Object.assign(new Wire(queue, random(purpose), calm.wire), { offlinePcs });
+  const wire = connect('wire');
   const workers = new Workers(forge, wire, random('agents'), { ...agents, workMs: options.workMs ?? agents.workMs });
   const maintainers = new Maintainers(queue, random('maintainers'), forge, { ...calm.maintainers, comments: 0.35 });
   const longQueueLength = drawLongQueueLength(random('long queues'));
-  const specs = [...pcs.map((pc) => ({ ...pc, longQueueLength })), ...retired.map((name) => ({ name }))];
+  const plainSpecs = pcs.map((pc) => ({ ...pc, longQueueLength }));
+  const versionedSpecs = withVersions(plainSpecs, options.beside, random('versions'));
+  const times = troubledDays && {
+    startsWithinMs: (troubledDays - 0.5) * dayMs,
+    shortestMs: dayMs / 10,
+    longestMs: dayMs,
+  };
+  const vendors = times ? new Vendors(random('vendors'), () => queue.nowMs, times) : null;
+  const equipment = vendors && new Equipment(versionedSpecs, vendors, random('equipment'), dayMs);
+  workers.api = vendors;
+  const specs = [...(equipment?.specs ?? versionedSpecs), ...retired.map((name) => ({ name }))];
   const world = new World(specs, {
     queue,
     random,
     agents: workers,
-    claimRefs: new VirtualClaimRefs(new Wire(queue, random('claims'), calm.wire)),
+    claimRefs: new VirtualClaimRefs(connect('claims')),
     conditions: calm.conditions,
+    timing: { budgetDayMs: dayMs },
     observer: observers,
     trace,
     recording: false,
   });
   const followUps = new FollowUps(world, forge);
-  const repository = new CommuterRepository(world, random('repository'), followUps);
+  const repository = new CommuterRepository(world, random('repository'), followUps, offlinePcs);
   const costs = new ReportedCosts();
   for (const observer of [maintainers, followUps, repository, costs]) observers.add(observer);
-  observers.judge.watchClaims();
+  const olderPcs = listOlderPcs(specs);
+  observers.judge.watchClaims({ members: world.names, olderPcs, abilities: equipment });
+  observers.judge.watchOutages({ badTasks: new Set(), olderPcs, doAgentsFail: true });
+  equipment?.attach(world);
+  if (equipment !== null) observers.add(equipment);
+  const setOnline = (peer: string, isOnline: boolean): void => {
+    if (isOnline) offlinePcs.delete(peer);
+    else offlinePcs.add(peer);
+    observers.see({ at: world.nowMs, peer, type: 'internet', isOnline });
+  };
 
   world.runFor(metMs);
   for (const name of retired) world.kill(name);
   repository.watch(names);
-  live({ world, random, observers, repository, names });
+  live({ world, random, observers, repository, names, setOnline });
 
   workers.calmDown();
   maintainers.calmDown();
-  const unsolved = finishWork(world, repository, names, observers);
+  equipment?.calmDown(world.nowMs);
+  // A spent budget lasts until the next day, and a backoff may follow the last outage.
+  const unsolved = finishWork({ world, repository, names, observers }, equipment === null ? 0 : dayMs + maxBackoffMs);
   const { judge, history, failovers, named, log } = observers;
   return {
     seed,
@@ -126,14 +156,12 @@ function drawPcs({ peers }: RunOptions, pcRange: Habits['pcRange'], random: Rand
 
 /** With all PCs at home, every task must end, and every issue must get a result. */
 function finishWork(
-  world: World,
-  repository: CommuterRepository,
-  names: readonly string[],
-  observers: Observers,
+  { world, repository, names, observers }: Omit<Household, 'random' | 'setOnline'>,
+  longestWaitMs: number,
 ): readonly Violation[] {
   const isBusy = (name: string): boolean =>
     repository.listUnsolved(name).length > 0 || world.tasks(name).some(({ state }) => !isTerminal(state));
-  const untilMs = world.nowMs + (repository.listUnsolved('desktop').length + 3) * issueMs;
+  const untilMs = world.nowMs + longestWaitMs + (repository.listUnsolved('desktop').length + 3) * issueMs;
   do world.runFor(stretchMs);
   while (names.some(isBusy) && world.nowMs < untilMs);
   const at = world.nowMs;

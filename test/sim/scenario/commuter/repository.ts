@@ -22,6 +22,7 @@ export class CommuterRepository implements Observer {
   readonly #world: World;
   readonly #random: Random;
   readonly #followUps: FollowUps;
+  readonly #offlinePcs: ReadonlySet<string>;
   readonly #issues: Draft[] = [];
   readonly #tasks = new Map<TaskId, Task>();
   readonly #closed = new Set<TaskKey>();
@@ -31,7 +32,8 @@ export class CommuterRepository implements Observer {
   readonly #answeredAt = new Map<string, number>();
   #outageEndsAt = 0;
 
-  constructor(world: World, random: Random, followUps: FollowUps) {
+  constructor(world: World, random: Random, followUps: FollowUps, offlinePcs: ReadonlySet<string>) {
+    this.#offlinePcs = offlinePcs;
     this.#world = world;
     this.#random = random;
     this.#followUps = followUps;
@@ -44,10 +46,11 @@ export class CommuterRepository implements Observer {
     for (const pc of names) this.#world.queue.after(this.#random.between(0, pollEveryMs), () => this.#poll(pc));
   }
 
-  label(): void {
+  label(model: string | null = null): void {
     const number = 1_001 + this.#issues.length;
     const source: TaskSource = { type: 'issue', number, url: '', author: 'ann', labels: [] };
-    this.#issues.push(draftOf({ key: issueKey(repository, number), title: `Issue ${number}`, source, repository }));
+    const key = issueKey(repository, number);
+    this.#issues.push(draftOf({ key, title: `Issue ${number}`, source, repository, ...(model && { model }) }));
   }
 
   /** Polls fail for this long, as at a rate limit. The git server still answers. */
@@ -91,7 +94,7 @@ export class CommuterRepository implements Observer {
   }
 
   #decide(name: string): void {
-    if (this.#world.nowMs < this.#outageEndsAt) return;
+    if (this.#world.nowMs < this.#outageEndsAt || this.#offlinePcs.has(name)) return;
     const cancels: string[] = [];
     const reason = 'the issue was closed';
     for (const draft of this.#issues) {

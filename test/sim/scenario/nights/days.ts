@@ -3,7 +3,9 @@ import type { TaskId } from '../../../../src/protocol/values/ids.ts';
 import type { Observation, Observer } from '../../observers/observation.ts';
 import type { Random } from '../../random.ts';
 import type { World } from '../../world.ts';
+import type { Household } from '../commuter/household.ts';
 import type { CommuterRepository } from '../commuter/repository.ts';
+import { drawModel } from '../vendor/vendors.ts';
 
 const eveningShare = 0.05;
 const interruptionMs = 12_000;
@@ -18,11 +20,14 @@ const skippedNightMs = 8 * 3_600_000;
 
 /**
  * What happens to the PCs of a person who switches all of them off at night. They go off in any order and in any way,
- * with tasks in the queue. Any of them are on in the morning, and the laptop may be away for most of the day.
+ * with tasks in the queue. Any of them are on in the morning, and the laptop may be away for most of the day, also
+ * without internet.
  */
 export class NightsAndDays implements Observer {
   readonly #world: World;
   readonly #random: Random;
+  readonly #models: Random;
+  readonly #setOnline: Household['setOnline'];
   readonly #observer: Observer;
   readonly #repository: CommuterRepository;
   readonly #dayMs: number;
@@ -32,10 +37,12 @@ export class NightsAndDays implements Observer {
   #notes = 0;
   #eveningAt = 0;
 
-  constructor(world: World, random: Random, observer: Observer, repository: CommuterRepository, dayMs: number) {
+  constructor({ world, random, observers, repository, setOnline }: Household, dayMs: number) {
     this.#world = world;
-    this.#random = random;
-    this.#observer = observer;
+    this.#random = random('days');
+    this.#models = random('models');
+    this.#observer = observers;
+    this.#setOnline = setOnline;
     this.#repository = repository;
     this.#dayMs = dayMs;
     this.#sample();
@@ -99,7 +106,7 @@ export class NightsAndDays implements Observer {
   }
 
   #label(count: number): void {
-    for (let issue = 0; issue < count; issue += 1) this.#repository.label();
+    for (let issue = 0; issue < count; issue += 1) this.#repository.label(drawModel(this.#models));
   }
 
   #switchOn(name: string): void {
@@ -126,13 +133,22 @@ export class NightsAndDays implements Observer {
 
   /** The laptop is back before the day ends. */
   #leaveHome(): void {
-    const [peers, others] = [this.#world.names.slice(0, 1), this.#world.names.slice(1)];
+    const [laptop = '', ...others] = this.#world.names;
+    const peers = [laptop];
     this.#cuts += 1;
     const id = this.#cuts;
     const cut = this.#world.cut(peers, others);
     this.#observer.see({ at: this.#world.nowMs, type: 'cut', id, kind: 'cut', peers, others });
+    let isOffline = this.#random.chance(0.4);
+    const goOnline = (): void => {
+      if (isOffline) this.#setOnline(laptop, true);
+      isOffline = false;
+    };
+    if (isOffline) this.#setOnline(laptop, false);
+    this.#after(0.02, 0.4, goOnline);
     this.#comeHome = () => {
       this.#comeHome = null;
+      goOnline();
       this.#world.heal(cut);
       this.#observer.see({ at: this.#world.nowMs, type: 'healed', id });
     };

@@ -8,7 +8,8 @@ const workMs = [40_000, 240_000] as const;
 
 /**
  * The profile `nights`: an evening and two days of three to five PCs, which are all off at night. A day lasts `durationMs`. People
- * label and close issues, answer questions, cancel tasks, send notes and ask for changes.
+ * label and close issues, answer questions, cancel tasks, send notes and ask for changes. The PCs differ in their agents,
+ * budgets and working hours, and the models have outages and limits.
  */
 export const runNights = (options: RunOptions): RunResult =>
   runHousehold(
@@ -16,8 +17,10 @@ export const runNights = (options: RunOptions): RunResult =>
     {
       pcRange: [3, 5],
       retiredShare: 0,
-      live({ world, random, observers, repository }) {
-        const life = new NightsAndDays(world, random('days'), observers, repository, options.durationMs);
+      troubledDays: days,
+      live(household) {
+        const { observers } = household;
+        const life = new NightsAndDays(household, options.durationMs);
         observers.add(life);
         const issues = Math.ceil(options.tasks / (days + 1)) || usualIssuesPerDay;
         life.runEvening(issues);
