@@ -3,9 +3,12 @@ import { retentionMs as logRetentionMs, maxTotalLogBytes } from '../../src/agent
 import { maxPictureBytes, maxPictures } from '../../src/agents/description/output.ts';
 import { maxTextLength as maxDescriptionLength } from '../../src/agents/description/section.ts';
 import { maxImages } from '../../src/agents/executors/anthropic/conversation.ts';
+import { maxCommandTimeoutMs } from '../../src/agents/executors/anthropic/tools.ts';
 import { defaultAttemptBudgetUsd, defaultTaskBudgetUsd } from '../../src/agents/executors/executor.ts';
+import { maxGuidanceBytes } from '../../src/agents/executors/guidance.ts';
 import { reviewTimeoutMs } from '../../src/agents/review/review-change.ts';
 import { maxSpecialistFileBytes, maxFiles as maxSpecialists } from '../../src/agents/specialists/read-specialists.ts';
+import { maxReviewedDiffBytes } from '../../src/cli/merge/session.ts';
 import { retentionMs as costRetentionMs } from '../../src/daemon/costs/ledger.ts';
 import { invitationTtlMs } from '../../src/daemon/mesh/routes.ts';
 import { deliveryTimeoutMs } from '../../src/daemon/notify/channels.ts';
@@ -35,6 +38,8 @@ import { minFreeBytes as minFreeMemoryBytes } from '../../src/sandbox/limits/lim
 import { attentionPeriodMs, pullTrackingMs } from '../../src/view/groups.ts';
 import { maxDependencies } from '../../src/watch/blocked/parse-dependencies.ts';
 import { maxCommandAgeMs } from '../../src/watch/commands/horizon.ts';
+import { maxOpinionBytes } from '../../src/watch/conversation/opinions.ts';
+import { maxBodyBytes as maxMentionBytes, maxMentions } from '../../src/watch/conversation/read/linked-issues.ts';
 import { rebaseTimeoutMs } from '../../src/watch/follow-up/plan/bot-updates.ts';
 import { quietBaseMs } from '../../src/watch/follow-up/plan/line/arrange.ts';
 import { maxFollowUps, maxUnattendedRepairs } from '../../src/watch/follow-up/plan/line/repairs.ts';
@@ -63,6 +68,7 @@ limit only if its row names a setting.
 | Failed attempts before a task fails | [${AttemptLimits.maxFailures}](../guides/issues.md#retry-after-a-failure) | |
 | Time that an agent can work in one attempt | [${duration(defaultTaskTimeoutMs)}](../guides/issues.md#change-the-agents-timeout) | \`--timeout\` |
 | Time that an agent can run without printing anything | [${duration(defaultIdleTimeoutMs)}](../guides/issues.md#change-the-agents-timeout) | |
+| Time for a foreground command of the \`anthropic\` agent | At most ${maxCommandTimeoutMs / 1_000} seconds | |
 | Cost of an attempt with an API key | [$${defaultAttemptBudgetUsd}](../guides/costs.md#what-does-an-issue-cost) | \`--budget-usd\`, \`dailyBudgetUsd\` |
 | Cost of a task with an API key | [$${defaultTaskBudgetUsd}](../guides/costs.md#what-does-an-issue-cost) | \`--budget-usd\`, \`dailyBudgetUsd\` |
 | Cost per day | No limit | \`dailyBudgetUsd\`, \`meshDailyBudgetUsd\` |
@@ -117,6 +123,10 @@ limit only if its row names a setting.
 | --- | --- |
 | A prompt, or the text of an issue with its comments | ${size(Limits.prompt)} |
 | A message from a terminal or the web page | ${size(Limits.reply)}, or ${count(Limits.answer)} characters for a working agent |
+| Mentioned issues that an agent gets | ${maxMentions} from the description and ${maxMentions} from comments, with ${size(maxMentionBytes)} each |
+| Line comments by bots that an agent gets | ${size(maxOpinionBytes)} |
+| An instruction file for the \`anthropic\` agent | ${size(maxGuidanceBytes)} |
+| A diff that \`peer merge\` shows | ${size(maxReviewedDiffBytes)} |
 | CI logs that an agent gets as files | ${Limits.checkLogs} logs of ${count(maxWholeLogLength)} characters each |
 | A plan or a reply from an agent | ${count(Limits.plan)} characters |
 | The description of a pull request | ${count(maxDescriptionLength)} characters |

@@ -66,7 +66,7 @@ createServer(({ url }, response) => response.end(url === '/style.css' ? readFile
 const testsFor = (...texts: readonly string[]): string => `const test = require('node:test');
 const { render } = require('../page');
 
-for (const text of ${JSON.stringify(texts)}) test('shows ' + text, (t) => t.assert.ok(render().includes(text)));
+for (const text of ${JSON.stringify(texts)}) test('shows ' + text, (t) => t.assert.ok(render().includes(text), 'the page lacks "' + text + '"'));
 `;
 
 const scripts = { migrate: 'psql -Xqf schema.sql $DATABASE_URL', test: 'node --test' };

@@ -3,7 +3,7 @@ import { dirname, join, sep } from 'node:path';
 import { exists } from '../../base/files/inspect.ts';
 import { readText } from '../../base/user-input/text-file.ts';
 
-const maxGuidanceBytes = 64 * 1024;
+export const maxGuidanceBytes = 64 * 1024;
 
 /** A repository's instruction file for agents, such as AGENTS.md. */
 export interface Guidance {

@@ -9,7 +9,7 @@ import { readPictureSize } from './picture-size.ts';
 import type { AgentRequest } from './wire-protocol.ts';
 
 /** The SDK's shell allows no more. */
-const maxCommandTimeoutMs = 295_000;
+export const maxCommandTimeoutMs = 295_000;
 const maxDetailLength = 200;
 /** The API rejects a request with a larger picture, and so every later request of that conversation. */
 const maxPicturePixels = 8_000;

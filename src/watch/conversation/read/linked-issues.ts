@@ -13,8 +13,8 @@ import { canQuote } from '../../comments.ts';
 import { withoutUnseenEdits } from './approval.ts';
 
 /** How many issues to fetch of those that the description mentions, and again of those in comments. */
-const maxMentions = 5;
-const maxBodyBytes = 8 * 1024;
+export const maxMentions = 5;
+export const maxBodyBytes = 8 * 1024;
 
 export const isLink = ({ id }: Passage): boolean => id.startsWith('link-');
 
