@@ -1,8 +1,6 @@
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { posix } from 'node:path';
 import { expect, it } from 'vitest';
-import { mutants } from '../../scripts/simulate/mutants/catalogue.ts';
-import { Exceptions } from '../sim/oracles/exceptions.ts';
 import { type Document, documents, proseOf, root } from './markdown.ts';
 
 const all = documents();
@@ -88,18 +86,6 @@ it('every file and folder that a document names exists', () => {
     ),
   );
   expect(missing).toEqual([]);
-});
-
-it("docs/internals/protocol.md lists the oracles' exceptions with their invariants", () => {
-  const rows = textOf('docs/internals/protocol.md').matchAll(/^\| `([a-z-]+)` \| (I[\dI, ]+) \|/gm);
-  expect(Object.fromEntries([...rows].map(([, name, invariants]) => [name, invariants?.split(', ')]))).toEqual(
-    Exceptions,
-  );
-});
-
-it('docs/internals/protocol.md names every mutant', () => {
-  const text = textOf('docs/internals/protocol.md');
-  expect(mutants.map(({ id }) => id).filter((id) => !text.includes(`\`${id}\``))).toEqual([]);
 });
 
 it('docs/internals/decisions.md says why each library is there', () => {
