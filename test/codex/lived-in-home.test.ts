@@ -4,9 +4,9 @@ import { dirname, join } from 'node:path';
 import { expect, inject } from 'vitest';
 import { describeInALivedInHome, privateWord } from '../contracts/lived-in-home.ts';
 import { codexTools } from '../support/agents/codex-tools.ts';
-import { expiredLogin } from '../support/agents/vendors.ts';
+import { expiredLogin, loginText } from '../support/agents/vendors.ts';
 import { responsesApi } from '../support/responses-api/server.ts';
-import { loginText, versions } from './support.ts';
+import { versions } from './support.ts';
 
 const [newest = ''] = versions;
 const model = 'gpt-6.2-sol';

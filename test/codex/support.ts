@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { inject } from 'vitest';
 import { CodexExecutor } from '../../src/agents/executors/codex/executor.ts';
 import { type CodexSettings, readCodexSettings } from '../../src/agents/executors/codex/settings.ts';
-import { chatGptToken } from '../support/agents/vendors.ts';
+import { chatGptToken, loginText } from '../support/agents/vendors.ts';
 
 // What the agent inherits.
 process.env.HOME = inject('codexHome');
@@ -23,12 +23,6 @@ export const realCodex = (version: string, changes: Partial<CodexSettings> = {})
   });
 
 export const keyOf = (key: string) => ({ type: 'api-key', key, origin: 'CODEX_API_KEY' }) as const;
-
-/** Returns the `auth.json` that `codex login` writes for a plan. */
-export function loginText(token: string, refreshToken = 'rt-one'): string {
-  const tokens = { id_token: token, access_token: token, refresh_token: refreshToken, account_id: 'account-1' };
-  return JSON.stringify({ auth_mode: 'chatgpt', OPENAI_API_KEY: null, tokens, last_refresh: new Date().toISOString() });
-}
 
 export function logIn(email = 'ann@example.com', home = inject('codexHome')): void {
   mkdirSync(join(home, '.codex'), { recursive: true });

@@ -17,6 +17,12 @@ export function chatGptToken(validForDays: number, email = 'ann@example.com'): s
     .join('.');
 }
 
+/** Returns the `auth.json` that `codex login` writes for a plan. */
+export function loginText(token: string, refreshToken = 'rt-one'): string {
+  const tokens = { id_token: token, access_token: token, refresh_token: refreshToken, account_id: 'account-1' };
+  return JSON.stringify({ auth_mode: 'chatgpt', OPENAI_API_KEY: null, tokens, last_refresh: new Date().toISOString() });
+}
+
 /** A login that works only once it is renewed. The refresh token can be used once. */
 export const expiredLogin = {
   claude: 'sk-ant-oat01-expired-0123456789',
