@@ -21,8 +21,8 @@ export class RepositoryClient {
   /** What every `path` follows. */
   readonly root: string;
   readonly absences: Absences;
-  /** By path, the ETag of the first page that `listRecent` has read last. */
-  readonly etags = new Map<string, string | null>();
+  /** By path, identifies the first page that `listRecent` has read last. An empty list keeps its ETag at a rename. */
+  readonly listVersions = new Map<string, string>();
 
   constructor(api: GitHubApi, repository: RepositoryName) {
     this.api = api;
@@ -85,7 +85,7 @@ export class RepositoryClient {
     let pageCount = 0;
     for await (const page of this.#pages(path, { ...query, page: 1 })) {
       pageCount += 1;
-      if (pageCount === 1) this.etags.set(path, page.headers.get('etag'));
+      if (pageCount === 1) this.listVersions.set(path, [page.headers.get('etag'), page.isRedirected].join());
       // A malformed item must not hide the others. But if none fits, the user must hear of it.
       const items = page.data.flatMap((item) => schema.safeParse(item).data ?? []);
       if (items.length === 0) this.api.parse(z.array(schema), page);

@@ -40,7 +40,7 @@ export const createTracker = (client: RepositoryClient): Tracker => ({
     // An edit during paging moves a comment to the first page, so another comment may be listed twice.
     return [...new Map(comments.map((comment) => [comment.id, comment])).values()];
   },
-  listsVersion: () => [...client.etags.values()].join(),
+  listsVersion: () => [...client.listVersions.values()].join(),
   async listComments(issue, count = 0) {
     const path = `/issues/${issue}/comments`;
     if (count > 2 * pageSize) return client.list(commentSchema, path, { page: Math.ceil(count / pageSize) - 1 });

@@ -44,6 +44,8 @@ export interface Answer {
   readonly data: unknown;
   /** Set if the forge has only confirmed that `data` is unchanged. The headers may then be stale. */
   readonly isCached?: boolean;
+  /** Set if the request was redirected, as after a rename of the repository. */
+  readonly isRedirected?: true;
 }
 
 interface ApiServer {
@@ -120,18 +122,15 @@ export abstract class ForgeApi<Request extends ApiRequest = ApiRequest> {
   protected async exchange(request: ApiRequest, login: HeaderValues, baseUrl = this.#server.apiUrl): Promise<Answer> {
     const { addressFix } = this.#server;
     let answer = await this.#fetch(request, login, baseUrl);
-    for (
-      let redirects = 0;
-      answer.status >= 300 && answer.status < 400 && answer.headers.has('location');
-      redirects += 1
-    ) {
+    let redirects = 0;
+    for (; answer.status >= 300 && answer.status < 400 && answer.headers.has('location'); redirects += 1) {
       const target = URL.parse(answer.headers.get('location') ?? '', baseUrl);
       if (redirects === maxRedirects || !target?.href.startsWith(`${baseUrl}/`))
         throw new ForgeError('network', `${new URL(baseUrl).origin} redirects to ${target?.origin}`, addressFix, null);
       answer = await this.#fetch({ ...request, path: target.href.slice(baseUrl.length), query: {} }, login, baseUrl);
     }
     if (answer.status < 300 && answer.data === undefined && !isWrite(request)) throw this.#notTheForgeError();
-    return { ...answer, request };
+    return { ...answer, request, ...(redirects > 0 && { isRedirected: true }) };
   }
 
   async #fetch(request: ApiRequest, login: HeaderValues, baseUrl: string): Promise<Answer> {

@@ -62,6 +62,16 @@ test.each([
   watcher.close();
 });
 
+test('the watch follows a repository in which nothing else happens', async () => {
+  await using world = await WatchedWorld.start();
+  const watcher = world.watcher('alpha');
+  await world.clock.pass(2 * minute);
+  world.github.rename('acme/widgets', 'acme/gadgets');
+  await world.clock.pass(minute);
+  expect(world.watches).toMatchObject([{ name: 'gadgets' }]);
+  watcher.close();
+});
+
 test('a watch does not follow another repository that gets the old name', async () => {
   await using world = await start();
   renameAndReplace(world);

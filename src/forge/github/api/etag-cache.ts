@@ -31,7 +31,7 @@ export class EtagCache {
       setBounded(this.#entries, keyOf(request), cached, this.#maxEntries);
       // The date and the token's scopes are not part of what the ETag covers.
       const current = new Headers(Object.fromEntries([...cached.answer.headers, ...headers]));
-      return { ...cached.answer, headers: current, isCached: true };
+      return { ...answer, status: cached.answer.status, data: cached.answer.data, headers: current, isCached: true };
     }
     const etag = headers.get('etag');
     // A log can have many megabytes.
