@@ -327,7 +327,11 @@ const cases = {
   'fails when it reaches its limit of turns': async (scene: Scene) => {
     const world = await scene.start(forEver(scene.harness));
     const outcome = await scene.bench.run(world.executor, { limits: { turns: 3 } });
-    expect(outcome).toMatchObject({ type: 'failed', reason: expect.stringMatching(/3 turns|turns.*3/) });
+    expect(outcome).toMatchObject({
+      type: 'failed',
+      reason: expect.stringMatching(/3 turns|turns.*3/),
+      isAtTurnLimit: true,
+    });
     expect(mainCalls(world)).toHaveLength(3);
   },
   'fails when it has spent its budget': async (scene: Scene) => {

@@ -187,13 +187,16 @@ export interface TurnReport {
 export type ExecutorOutcome =
   | ({ readonly type: 'finished' } & TurnReport)
   /** `isFinal` is set if another attempt would fail in the same way. */
-  | { readonly type: 'failed'; readonly reason: string; readonly isFinal?: true }
+  | { readonly type: 'failed'; readonly reason: string; readonly isFinal?: true; readonly isAtTurnLimit?: true }
   /** The agent cannot continue without an answer from a user. `message` also has all that leads to the question. */
   | { readonly type: 'asked'; readonly question: string; readonly message?: string }
   | { readonly type: 'quota'; readonly until: WallMs | null; readonly why: Cause; readonly mayBeTaskFault?: true }
   | { readonly type: 'interrupted' };
 
 export const failedOutcome = (reason: string): ExecutorOutcome => ({ type: 'failed', reason });
+
+export const turnLimitOutcome = (turns: number) =>
+  ({ type: 'failed', reason: `the agent was not done after ${turns} turns`, isAtTurnLimit: true }) as const;
 
 /** Why an executor cannot run on this PC. */
 export interface UnusableReason {

@@ -4,6 +4,7 @@ import type { BetaMessageStream } from '@anthropic-ai/sdk/lib/BetaMessageStream'
 import type { BetaContentBlock, BetaMessage, BetaToolUseBlock } from '@anthropic-ai/sdk/resources/beta';
 import { clip } from '../../../base/lines.ts';
 import { wallMs } from '../../../protocol/values/ids.ts';
+import { turnLimitOutcome } from '../executor.ts';
 import type { Conversation } from './conversation.ts';
 import { classifyFailure } from './failures.ts';
 import { narratesInThinking, narrationParams, rejectsNarration } from './narration.ts';
@@ -72,10 +73,7 @@ export class AgentLoop {
   }
 
   #checkTurnLimit(): AgentLoopOutcome | null {
-    const { request } = this.#deps;
-    return this.#remainingTurns > 0
-      ? null
-      : toFailedOutcome(`the agent did not finish within ${request.turns} turns, its limit`);
+    return this.#remainingTurns > 0 ? null : turnLimitOutcome(this.#deps.request.turns);
   }
 
   /** Runs turns with one tool runner. Returns null if the loop should continue with a new runner. */

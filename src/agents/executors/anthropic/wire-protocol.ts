@@ -46,7 +46,12 @@ const textSchema = z.string().max(64 * 1024);
 
 const outcomeSchema = z.discriminatedUnion('type', [
   z.object({ type: z.literal('finished'), summary: textSchema.nullable() }),
-  z.object({ type: z.literal('failed'), reason: textSchema, isFinal: z.literal(true).exactOptional() }),
+  z.object({
+    type: z.literal('failed'),
+    reason: textSchema,
+    isFinal: z.literal(true).exactOptional(),
+    isAtTurnLimit: z.literal(true).exactOptional(),
+  }),
   z.object({ type: z.literal('quota'), until: wallMsSchema.nullable(), why: apiRefusalSchema }),
 ]);
 

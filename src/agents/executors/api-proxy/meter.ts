@@ -1,5 +1,5 @@
 import { formatUsd } from '../../../protocol/values/money.ts';
-import type { ExecutorEvent, ExecutorOutcome } from '../executor.ts';
+import { type ExecutorEvent, type ExecutorOutcome, turnLimitOutcome } from '../executor.ts';
 import { BudgetQueue } from './budget-queue.ts';
 import { addUsage, mergeUsageByMax, subtractUsage, type Usage, zeroUsage } from './usage.ts';
 
@@ -27,7 +27,7 @@ export class Meter {
   readonly #onEvent: (event: ExecutorEvent) => void;
   readonly #queue = new BudgetQueue(() => (this.#limitUsd === null ? Infinity : this.#limitUsd - this.#usage.costUsd));
   #usage = zeroUsage;
-  #rejectionReason: string | null = null;
+  #rejection: FailedOutcome | null = null;
   /** Multiplier for the part of the cost that is based on guessed prices. */
   #correctionFactor = 1;
   #isCorrectionFinal: boolean;
@@ -84,16 +84,17 @@ export class Meter {
     const { costUsd } = this.#usage;
     this.#callCount += 1;
     if (this.#limitUsd !== null && costUsd >= this.#limitUsd)
-      this.#rejectionReason = `the budget of ${formatUsd(this.#limitUsd)} is spent (${formatUsd(costUsd)})`;
-    else if (this.#callCount > this.#maxCalls)
-      this.#rejectionReason = `the agent was not done after ${this.#maxCalls} turns`;
-    return this.#rejectionReason;
+      this.#rejection = {
+        type: 'failed',
+        reason: `the budget of ${formatUsd(this.#limitUsd)} is spent (${formatUsd(costUsd)})`,
+      };
+    else if (this.#callCount > this.#maxCalls) this.#rejection = turnLimitOutcome(this.#maxCalls);
+    return this.#rejection?.reason ?? null;
   }
 
   /** If the meter rejected a call and the run failed, replaces the agent's failure reason with the meter's. */
   adjustOutcome<Outcome extends { readonly type: string }>(outcome: Outcome): Outcome | FailedOutcome {
-    if (outcome.type !== 'failed' || this.#rejectionReason === null) return outcome;
-    return { type: 'failed', reason: this.#rejectionReason };
+    return outcome.type === 'failed' ? (this.#rejection ?? outcome) : outcome;
   }
 
   #emitUsage(): void {

@@ -4,7 +4,7 @@ import { type WallMs, wallMs } from '../../../protocol/values/ids.ts';
 import { describeTimeout, formatLastOutput, type TimedCommandExit } from '../../../sandbox/limits/time-limits.ts';
 import { findSpendingOutcome } from '../api-proxy/refusals.ts';
 import type { LaunchOutcome } from '../cli/driver.ts';
-import { failedOutcome, type RunLimits } from '../executor.ts';
+import { failedOutcome, type RunLimits, turnLimitOutcome } from '../executor.ts';
 import { isServerError, outageOutcome, statusOfNetworkError } from '../outages.ts';
 import type { ResultEvent } from './output/events.ts';
 import type { ClaudeTranscript } from './output/transcript.ts';
@@ -78,7 +78,7 @@ function outcomeOfError(result: ResultEvent, launch: EndedClaudeLaunch): LaunchO
   const serverStatus =
     status ?? (transcript.apiError === 'server_error' ? statusOfNetworkError(transcript.connectionCode) : 0);
   if (isServerError(serverStatus) && !isBilled(launch.login)) return outageOutcome(message, serverStatus);
-  if (result.subtype === 'error_max_turns') return failedOutcome(`the agent was not done after ${limits.turns} turns`);
+  if (result.subtype === 'error_max_turns') return turnLimitOutcome(limits.turns);
   if (result.subtype === 'error_max_budget_usd') return failedOutcome(`the agent's budget is spent (${message})`);
   if (result.terminal_reason === 'prompt_too_long') return { type: 'no-session', reason: message };
   if (/No conversation found/.test(message)) return { type: 'no-session' };

@@ -23,6 +23,7 @@ import type {
   UnusableReason,
   Usability,
 } from '../executor.ts';
+import { turnLimitOutcome } from '../executor.ts';
 import { isFreeModel, type SelfHostedModel } from '../self-hosted-model.ts';
 import { codexProxyAccess, setUpUserLoginAccess } from './access.ts';
 import { type CodexVersion, codex, probeCodexVersion } from './capabilities.ts';
@@ -240,7 +241,7 @@ export class CodexExecutor implements Executor {
     if (transcript.hasAnswer) runState.onAnswer();
     if (signal.aborted) return { type: 'interrupted' };
     if (metering === null && sessionLog !== null && sessionLog.callCount > limits.turns)
-      return { type: 'failed', reason: `the agent was not done after ${limits.turns} turns` };
+      return turnLimitOutcome(limits.turns);
     const apiError = metering?.api.lastError ?? null;
     const diagnostics = { transcript, sessionLog, apiError, stderrTail: stderrTail.lines };
     return toCodexOutcome({

@@ -49,7 +49,7 @@ test.each<[string, object]>([
   ['plan-limit', { type: 'quota', until: 1_800_000_000_000, why: limited(/5-hour limit/) }],
   ['rate-limited', { type: 'quota', until: now + 600_000, why: limited(/./) }],
   ['overloaded', { type: 'failed', reason: expect.stringMatching(/529/) }],
-  ['max-turns', { type: 'failed', reason: expect.stringMatching(/2 turns/) }],
+  ['max-turns', { type: 'failed', reason: expect.stringMatching(/2 turns/), isAtTurnLimit: true }],
   ['budget', { type: 'failed', reason: expect.stringMatching(/budget.*0\.015/) }],
   ['no-conversation', { type: 'no-session' }],
 ])('the transcript "%s" of the real CLI is understood', (name, outcome) => {
@@ -104,7 +104,7 @@ test('with a plan, a run that ends because the API is overloaded does not count'
 test('a plan’s limit is no limit while extra usage pays for the calls', () => {
   const limit = { status: 'rejected', resetsAt: 1_800_000_000, rateLimitType: 'five_hour', overageStatus: 'allowed' };
   const told = JSON.stringify({ type: 'rate_limit_event', rate_limit_info: { ...limit, isUsingOverage: true } });
-  const failed = { type: 'failed', reason: expect.stringMatching(/2 turns/) };
+  const failed = { type: 'failed', reason: expect.stringMatching(/2 turns/), isAtTurnLimit: true };
   expect(outcomeIn([told, ...recorded('max-turns')], exited(1), { login: { type: 'plan' } })).toEqual(failed);
 });
 
