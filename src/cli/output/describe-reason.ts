@@ -17,8 +17,10 @@ const shownByTask: readonly Reason['type'][] = [
 /** Formats what `peer task` says about an issue or a pull request. With `hasTask`, it follows that task's description. */
 export function describeExplanation(explanation: Explanation, hasTask: boolean, columns: number | null): string {
   const { repository, number, title, labels, reason, refused } = explanation;
+  // An issue that is open after its last task, such as a reopened one, may look as if work would follow.
+  const isLeftOpen = reason.type === 'finished' && explanation.isOpen;
   const { why, next } =
-    hasTask && shownByTask.includes(reason.type)
+    hasTask && shownByTask.includes(reason.type) && !isLeftOpen
       ? { why: null, next: null }
       : describeReason(explanation, formatLocalTime);
   const rows = [

@@ -86,8 +86,11 @@ export function describeReason(explanation: Explanation, formatTime: TimeFormatt
         why: `The work continues in pull request #${reason.pull}.`,
         next: `Run \`peer task ${repository}#${reason.pull}\`.`,
       };
-    case 'finished':
-      return { why: 'The last task ended, and nobody has requested more work since then.', next: start };
+    case 'finished': {
+      const why = 'Nothing will start, because nobody has requested more work since the last task ended.';
+      const hint = ` The label \`${watchLabel}\` starts work only when someone adds it.`;
+      return { why: why + (hasLabel(explanation.labels, watchLabel) ? hint : ''), next: start };
+    }
     case 'parent':
       return reason.isStopped
         ? {
