@@ -47,6 +47,6 @@ export function createReplyService(env: Environment, service: PeerService, log: 
       if (code !== undefined) throw new ControlError(code, reason);
       return { reply: { type: 'refused', reason }, notices: [] };
     },
-    completeRestart: (draft) => replies.reader.withClosedPullsOrKeep(draft),
+    completeRestart: (draft) => replies.reader.withEarlierRoundsOrKeep(draft),
   };
 }

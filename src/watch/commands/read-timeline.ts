@@ -25,6 +25,8 @@ export interface TimelineDeps extends Pick<Grammar, 'isSpecialty'> {
 export interface ReadContext {
   /** The logins of the people whom an agent has asked. */
   readonly asked?: readonly string[];
+  /** Set if the mesh no longer knows whom an agent has asked. Anybody's comment may then be meant as the answer. */
+  readonly isAnybodyAsked?: boolean;
   /** Who has opened the issue. */
   readonly author?: string | undefined;
   /** Whether the history is that of a pull request that this mesh has opened. */
@@ -44,7 +46,9 @@ export class TimelineReader {
   }
 
   /** @throws ForgeError */
-  async read(read: History, { asked, author, isOwnPull = false }: ReadContext = {}): Promise<Timeline> {
+  async read(read: History, context: ReadContext = {}): Promise<Timeline> {
+    const { author, isAnybodyAsked, isOwnPull = false } = context;
+    const asked = isAnybodyAsked ? read.comments.flatMap(({ by }) => by?.login ?? []) : context.asked;
     const { watch, writers, isSpecialty, replyRulesSince } = this.#deps;
     const history = { ...read, comments: dropUnmeantQuotes(read.comments, read.comments, replyRulesSince) };
     const meshComments = await this.#meshComments.filter(history.comments, markerPrefix);

@@ -128,6 +128,7 @@ function needOf(round: KnownRound, known: KnownTask | null, isRetried: boolean) 
   const hasAsked = end?.type === 'question' || end?.type === 'plan';
   const askedLogin = hasAsked ? triggerOf(known)?.by : undefined;
   const facts = { hasAsked, ...(askedLogin !== undefined && { askedLogin }) };
+  if (hasAsked && known === null && !isRetried && !round.wasResolved) return { ...facts, expired: end.type };
   // A task that was pruned or retried needs no person.
   if (!end?.isResumable || end.type === 'pull-ended' || known === null || isRetried) return facts;
   return { ...facts, ...(known.resolution === null ? { needsPerson: true } : { dismissedAt: known.resolution.at }) };

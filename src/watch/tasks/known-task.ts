@@ -27,7 +27,12 @@ export interface KnownRound {
   readonly round: number;
   readonly end: TerminalPhase | null;
   readonly endedAt: WallMs | null;
+  /** Set if a person had dealt with the task before it was pruned. */
+  readonly wasResolved?: true;
 }
+
+/** Whether the round has ended with a question or a plan. */
+export const hasAsked = (end: KnownRound['end']): boolean => end?.name === 'failed' && end.question !== undefined;
 
 /** The mesh's tasks on one forge, under the present names of their repositories. */
 export interface TaskLookup<T extends KnownTask = KnownTask> {

@@ -32,6 +32,8 @@ export interface IssueRound extends AgentTask {
   readonly hadNothingToDo?: boolean;
   /** True if the task failed or asked a question, and no user has responded yet. */
   readonly needsPerson?: boolean;
+  /** Set if the task was pruned while its question or plan was still open. */
+  readonly expired?: 'question' | 'plan';
   /** When a user dismissed the failure or question. */
   readonly dismissedAt?: WallMs;
 }

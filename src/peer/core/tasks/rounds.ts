@@ -18,6 +18,8 @@ export interface Round {
   readonly end: TerminalPhase | null;
   /** Null if the task has not ended. */
   readonly endedAt: WallMs | null;
+  /** Set if a person had dealt with the task before it was pruned. */
+  readonly wasResolved?: true;
 }
 
 export const roundOf = ({ id, body }: Task, state: TaskState): Round => ({

@@ -2,15 +2,17 @@
  * The one reader of a conversation. The text of users with write access is read as it is now. The text of anybody else
  * gets in only with a request that admits it, and then stays as it was.
  */
+
 import { pluralize } from '../../../base/console-text.ts';
 import { MeshComments } from '../../../forge/comments.ts';
 import { nullIfNotFound } from '../../../forge/errors.ts';
 import type { ForgeRepository } from '../../../forge/server.ts';
-import { findingsMarkerPrefix, isMeshComment } from '../../../forge/text/marker.ts';
+import { findingsMarkerPrefix, isMeshComment, markerPrefix } from '../../../forge/text/marker.ts';
 import { isByMesh } from '../../../forge/text/replies.ts';
-import type { Issue } from '../../../forge/tracker.ts';
+import type { Comment, Issue } from '../../../forge/tracker.ts';
 import { bodyOf, deletedDigest, isPost, type Passage, PassageIds, toPassage } from '../../../protocol/task/passages.ts';
 import type { Trigger } from '../../../protocol/task/source.ts';
+import type { TaskId } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 import { isListedAt, isPassedOn, type Restriction } from '../../commands/access/restriction.ts';
 import type { Writers } from '../../commands/access/writers.ts';
@@ -20,6 +22,7 @@ import { isDeletedRequest, toDeletion, toWithdrawnRequest } from '../deleted.ts'
 import { maxComments, unadmittedId } from '../fit.ts';
 import { idOfPost, listPullPosts, type Post, passageOfPost, toPost } from '../posts.ts';
 import { withoutUnseenEdits } from './approval.ts';
+import { noticeMarker } from './edited-plan.ts';
 import { readLinks } from './linked-issues.ts';
 
 export interface ReadRequest {
@@ -35,6 +38,8 @@ export interface ReadRequest {
   readonly admits?: ((post: Post) => boolean) | undefined;
   /** Says whom `--only-from` lists. */
   readonly restriction?: Restriction | undefined;
+  /** The earlier tasks whose question or plan the agent is to read, because no answer of its own task has it. */
+  readonly askingTasks?: readonly TaskId[];
   /** What else the agent should know to be missing. */
   readonly remarks?: readonly string[];
 }
@@ -105,15 +110,15 @@ const isDescription = ({ id }: Passage): boolean => id === PassageIds.descriptio
 const isHead = ({ id }: Passage): boolean =>
   id === PassageIds.title || id === PassageIds.description || id === PassageIds.plain;
 
-async function listPosts(forge: ForgeRepository, { issue, pulls }: ReadRequest) {
+async function listPosts(forge: ForgeRepository, request: ReadRequest) {
+  const { issue, pulls } = request;
   const comments = issue?.commentCount ? await forge.tracker.listComments(issue.number, issue.commentCount) : [];
-  // Of the mesh's own comments, only an agent's findings are part of the request: "go with option B" refers to them.
-  const findings = await new MeshComments(forge).filter(
-    comments.filter(({ body }) => isMeshComment(body)),
-    findingsMarkerPrefix,
+  const byAgents = await new MeshComments(forge).filter(
+    comments.filter((comment) => hasWordsOfAgent(comment, request)),
+    markerPrefix,
   );
   const onIssue = dropUnmeantQuotes(comments, comments).filter(
-    (comment) => !isByMesh(comment.body) || findings.includes(comment),
+    (comment) => !isByMesh(comment.body) || byAgents.includes(comment),
   );
   const onPulls = await Promise.all(pulls.map((pull) => nullIfNotFound(listPullPosts(forge, pull))));
   const posts = [...onIssue.map((comment) => toPost(comment, 'issue')), ...onPulls.flatMap((some) => some ?? [])];
@@ -121,6 +126,19 @@ async function listPosts(forge: ForgeRepository, { issue, pulls }: ReadRequest) 
     posts: posts.sort((a, b) => a.at - b.at),
     unlistedCount: Math.max(0, (issue?.commentCount ?? 0) - comments.length),
   };
+}
+
+/**
+ * Of the mesh's own comments, only an agent's findings, questions and plans are part of the request: "go with option B"
+ * refers to them.
+ */
+function hasWordsOfAgent(comment: Comment, { known, askingTasks = [] }: ReadRequest): boolean {
+  const id = idOfPost(toPost(comment, 'issue'));
+  const markers = [findingsMarkerPrefix, ...askingTasks.map(noticeMarker)];
+  return (
+    isMeshComment(comment.body) &&
+    (markers.some((marker) => comment.body.startsWith(marker)) || known.some((passage) => passage.id === id))
+  );
 }
 
 /** With `--only-from`, a colleague's post on a pull request, or its edit, waits for a listed user's next `/peer`. */

@@ -11,7 +11,8 @@ import { findWatchOf } from '../../../protocol/watch.ts';
 import { withOwnAccounts } from '../../commands/access/restriction.ts';
 import { writersOf } from '../../commands/access/writers.ts';
 import type { Mesh } from '../../mesh/mesh.ts';
-import type { KnownTask } from '../../tasks/known-task.ts';
+import { lookupOf } from '../../mesh/mesh-tasks.ts';
+import { hasAsked, type KnownRound, type KnownTask } from '../../tasks/known-task.ts';
 import { withFittedPassages } from '../fit.ts';
 import { isOpinionPassage } from '../opinions.ts';
 import { readPullContext, withOpinionsAsReply } from './read-pull.ts';
@@ -86,19 +87,30 @@ export class ConversationReader {
     }
   }
 
-  /** Adds the closed pull requests of an issue that starts from nothing. @throws ForgeError */
-  async withClosedPulls(draft: Draft): Promise<Draft> {
-    return this.#listPulls(draft).length === 0 ? draft : (await this.read(draft, { known: passagesOf(draft) })).draft;
+  /** Adds the closed pull requests, the questions and the plans of an issue that starts from nothing. @throws ForgeError */
+  async withEarlierRounds(draft: Draft): Promise<Draft> {
+    const request = this.#requestForEarlierRounds(draft);
+    return request === null ? draft : (await this.read(draft, request)).draft;
   }
 
-  /** Like `withClosedPulls`, for `peer submit --again`. */
-  async withClosedPullsOrKeep(draft: Draft): Promise<Pick<NoticedReading, 'draft' | 'notices'>> {
-    const hasPulls = this.#listPulls(draft).length > 0;
-    return hasPulls ? this.readOrKeep(draft, { known: passagesOf(draft) }) : { draft, notices: [] };
+  /** Like `withEarlierRounds`, for `peer submit --again`. */
+  async withEarlierRoundsOrKeep(draft: Draft): Promise<Pick<NoticedReading, 'draft' | 'notices'>> {
+    const request = this.#requestForEarlierRounds(draft);
+    return request === null ? { draft, notices: [] } : this.readOrKeep(draft, request);
   }
 
-  #listPulls({ key, source }: Draft): readonly number[] {
-    const rounds = source.type === 'issue' ? this.#mesh.view().rounds(key) : [];
+  /** Returns null if those rounds have left nothing to read. */
+  #requestForEarlierRounds(draft: Draft): RereadRequest | null {
+    const askingTasks = this.#listRounds(draft).flatMap(({ task, end }) => (hasAsked(end) ? task : []));
+    return askingTasks.length + this.#listPulls(draft).length === 0 ? null : { known: passagesOf(draft), askingTasks };
+  }
+
+  #listRounds({ key, source }: Draft): readonly KnownRound[] {
+    return source.type === 'issue' ? lookupOf(this.#mesh).rounds(key) : [];
+  }
+
+  #listPulls(draft: Draft): readonly number[] {
+    const rounds = this.#listRounds(draft);
     const pulls = rounds.flatMap(({ end }) => (end?.name === 'done' ? (end.result.pullRequest?.number ?? []) : []));
     return [...new Set(pulls)].sort((a, b) => a - b);
   }

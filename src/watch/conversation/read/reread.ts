@@ -21,7 +21,8 @@ import { type ReadRequest, readConversation } from './read.ts';
 
 export const maxClosedPulls = 3;
 
-export interface RereadRequest extends Pick<ReadRequest, 'known' | 'trigger' | 'admits' | 'restriction'> {
+export interface RereadRequest
+  extends Pick<ReadRequest, 'known' | 'trigger' | 'admits' | 'restriction' | 'askingTasks'> {
   /** The pull requests of earlier rounds, oldest first. The agent reads why they were closed. */
   readonly earlierPulls?: readonly number[];
   /** Set for a request on a pull request that the follower has not read: when it was made. */

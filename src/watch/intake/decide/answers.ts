@@ -1,8 +1,10 @@
 /** The commands that start and stop nothing wherever they stand. Each gets an answer or a reaction. */
 
 import { type Command, isMergeLabel } from '../../commands/command.ts';
+import { isNonActionable } from '../../commands/syntax/courtesy.ts';
 import { findMisspeltCommand, hasUnknownOption, hasWorkflowsFlag } from '../../commands/syntax/grammar.ts';
-import { hasEndedBefore } from '../../tasks/rounds.ts';
+import { listOwnLines } from '../../commands/syntax/mail.ts';
+import { hasEndedBefore, latestOf } from '../../tasks/rounds.ts';
 import { type Action, answer, type Facts, isPending } from './facts.ts';
 
 export const answerUnclear = (commands: readonly Command[], facts: Facts): readonly Action[] =>
@@ -19,6 +21,23 @@ export const answerUnclear = (commands: readonly Command[], facts: Facts): reado
     const meant = findMisspeltCommand(command.text);
     return answer(command, meant === null ? { type: 'unclear' } : { type: 'misspelt', command: meant });
   });
+
+/**
+ * A question promises that an ordinary comment answers it. Once its task is pruned, the mesh no longer knows whom it has
+ * asked. So it says once, to any user with write access, how to go on.
+ */
+export function answerLateReply(facts: Facts): readonly Action[] {
+  const round = latestOf(facts.rounds);
+  if (round?.expired !== 'question') return [];
+  const later = facts.timeline.commands.filter(({ at }) => hasEndedBefore(at, round));
+  const isSettled = later.some((one) => (one.type === 'reply' ? one.answer !== undefined : isStartOrStop(one)));
+  const reply = later.find(
+    (one) => one.type === 'reply' && isPending(one, facts) && !isNonActionable(listOwnLines(one.text).join('\n')),
+  );
+  return isSettled || reply === undefined ? [] : [answer(reply, { type: 'question-expired' })];
+}
+
+const isStartOrStop = ({ type }: Command): boolean => ['start', 'plan', 'approve', 'stop'].includes(type);
 
 /** A stranger gets a reaction and no comment, so that nobody can make the mesh write. */
 export const ignoreForbidden = ({ timeline, rounds, horizon }: Facts): readonly Action[] =>

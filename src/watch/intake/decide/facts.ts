@@ -90,7 +90,7 @@ export interface PullFacts extends Facts {
 export type Answer =
   | { readonly type: 'unclear' | 'no-plan' | 'missed' | 'at-work' | 'was-closed' | 'parts-run' | 'words-for-parts' }
   | { readonly type: 'missed-correction' | 'below-mail' | 'label-removed' | 'merge-fork' | 'merge-own-checks' }
-  | { readonly type: 'merge-label-misplaced' | 'merge-label-of-other-bot' }
+  | { readonly type: 'merge-label-misplaced' | 'merge-label-of-other-bot' | 'question-expired' }
   | { readonly type: 'model-unchanged'; readonly problem: string }
   | { readonly type: 'workflows-flag' | 'unknown-option'; readonly issue: number }
   | { readonly type: 'misspelt'; readonly command: string }

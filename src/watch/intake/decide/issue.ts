@@ -17,7 +17,7 @@ import { toQueueNotice } from '../../blocked/wait-notice.ts';
 import { type Command, isMergeLabel } from '../../commands/command.ts';
 import { findWish, type Wish } from '../../commands/wish.ts';
 import { hasEndedBefore, type IssueRound, latestOf } from '../../tasks/rounds.ts';
-import { answerUnclear, ignoreForbidden } from './answers.ts';
+import { answerLateReply, answerUnclear, ignoreForbidden } from './answers.ts';
 import { planCorrections } from './corrections.ts';
 import {
   type Action,
@@ -46,6 +46,7 @@ export function decideIssue(facts: IssueFacts): Decision | Query {
   const corrections = planCorrections(facts, [...facts.rounds, ...(facts.pullRounds ?? [])]);
   const others = [
     ...answerUnclear(commands, facts),
+    ...answerLateReply(facts),
     ...answerMerges(commands, facts),
     ...ignoreForbidden(facts),
     ...corrections,

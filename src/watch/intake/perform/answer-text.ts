@@ -63,6 +63,10 @@ function wordingOf(answer: Answer, label: string): Wording {
       return {
         hint: 'The task ended before the agent received this comment. To have an agent act on it, post it again with `/peer` at its start.',
       };
+    case 'question-expired':
+      return {
+        hint: '**issue-mesh** no longer waits for an answer, because the agent’s question is too old. To continue the work, comment `/peer`. The agent then reads the question and the comments since.',
+      };
     case 'at-work':
       return {
         hint: '**issue-mesh** already has a task for this issue. To guide the agent, comment `/peer` followed by your instructions.',

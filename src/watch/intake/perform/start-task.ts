@@ -1,20 +1,27 @@
 /** Gives an issue's open request to `replies/`, and starts the work from nothing if it says so. */
 
 import { isTransient } from '../../../base/retry.ts';
+import { MeshComments } from '../../../forge/comments.ts';
 import { ForgeError } from '../../../forge/errors.ts';
+import { plainApproval } from '../../../protocol/parts/orders.ts';
+import { parseParts } from '../../../protocol/parts/sections.ts';
 import { conversationOf } from '../../../protocol/task/conversation.ts';
-import { draftSchema, withEarlierWork } from '../../../protocol/task/draft.ts';
-import type { Trigger } from '../../../protocol/task/source.ts';
-import { interruptionOf } from '../../../protocol/task-end.ts';
+import { type Draft, draftSchema, withEarlierWork } from '../../../protocol/task/draft.ts';
+import { bodyOf } from '../../../protocol/task/passages.ts';
+import { toReply, withAnswer, withReply } from '../../../protocol/task/replies.ts';
+import { type Trigger, withPlan } from '../../../protocol/task/source.ts';
+import { interruptionOf, planQuestion } from '../../../protocol/task-end.ts';
 import type { TaskId } from '../../../protocol/values/ids.ts';
 import { Priorities } from '../../../protocol/values/names.ts';
 import { issueKey } from '../../../protocol/values/task-key.ts';
 import { findLastModelChoice, toTrigger } from '../../commands/command.ts';
 import { contentFromIssue } from '../../conversation/content.ts';
 import { passagesWithNotes } from '../../conversation/history.ts';
+import { passageOfPost, toPost } from '../../conversation/posts.ts';
+import { noticeMarker } from '../../conversation/read/edited-plan.ts';
 import { fetchIssue, toLabels } from '../../conversation/read/read-issue.ts';
 import type { TaskContent } from '../../mesh/mesh.ts';
-import { lookupOf, submitTask } from '../../mesh/mesh-tasks.ts';
+import { lookupOf, roundsOf, submitTask } from '../../mesh/mesh-tasks.ts';
 import type { PreparedTask } from '../../parts/parts-tasks.ts';
 import type { ReplyRefusal } from '../../replies/refusals.ts';
 import { formatReplyRefusal } from '../../replies/refusals.ts';
@@ -24,6 +31,7 @@ import { replyFromIssue } from '../../replies/reply.ts';
 import { needsPlan } from '../../tasks/issue-rounds.ts';
 import type { KnownTask } from '../../tasks/known-task.ts';
 import { findLatestTask } from '../../tasks/known-task.ts';
+import { latestOf } from '../../tasks/rounds.ts';
 import type { StartRequest } from '../decide/facts.ts';
 import type { Sources } from '../read/sources.ts';
 
@@ -90,17 +98,34 @@ async function startAnew(
   const { label, budgetUsd, base } = watch();
   const { type, source, specialties } = request;
   const last = findLatestTask(lookupOf(mesh), issueKey(forge.name, request.issue));
+  const round = latestOf(roundsOf(mesh, issueKey(forge.name, request.issue)));
+  const expiredPlan = source === 'comment' && round?.expired === 'plan' ? round.task : undefined;
   const built = await mesh.buildDraft(content, {
     inheritedPriority: Priorities.find((priority) => priority === last?.state.priority),
-    plan: type === 'plan' || needsPlan(content.labels, label, source === 'comment', last),
+    plan: type === 'plan' || expiredPlan !== undefined || needsPlan(content.labels, label, source === 'comment', last),
     ...(specialties.length > 0 && { requires: specialties }),
     ...(budgetUsd !== null && { budgetUsd }),
     ...(model && { model }),
     ...(base !== undefined && { base }),
   });
   const triggered = draftSchema.parse({ ...built, source: { ...built.source, trigger } });
-  const draft = repeats === null ? await replies.reader.withClosedPulls(triggered) : triggered;
+  const read = repeats === null ? await replies.reader.withEarlierRounds(triggered) : triggered;
+  const isApproval = expiredPlan !== undefined && replyFromIssue([...request.earlier, request]).intent === 'approve';
+  const draft = isApproval ? await withLateApproval(sources, read, request.issue, expiredPlan) : read;
   return submitTask(mesh, { type: 'submit', draft, again: request.isAfterStop });
+}
+
+/**
+ * The plan of a pruned task stands only in its comment. The agent builds it if the prompt has that whole comment.
+ * Otherwise, or if the plan has parts, which only a stored plan can make, the agent presents a plan again.
+ */
+async function withLateApproval({ forge }: Sources, draft: Draft, issue: number, task: TaskId): Promise<Draft> {
+  const [comment] = await new MeshComments(forge).list(issue, noticeMarker(task));
+  if (comment === undefined || parseParts(comment.body).parts.length > 0) return draft;
+  if (!draft.prompt.includes(bodyOf(passageOfPost(toPost(comment, 'issue'))))) return draft;
+  const approved = { ...draft, source: withPlan(draft.source, 'approved') };
+  const reply = toReply(`approval-${comment.id}`, plainApproval, planQuestion);
+  return withAnswer(withReply(approved, reply), { question: planQuestion, answer: plainApproval });
 }
 
 /** The trigger admits the text of the issue's author as it is now. Returns null for a closed issue. */

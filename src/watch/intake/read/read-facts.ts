@@ -139,7 +139,12 @@ function findPeople({ isPull, rounds, pullRounds = [] }: ReturnType<typeof readM
   // The follower finds the answers on a pull request.
   const askedLogin = isPull ? undefined : findOpenQuestion(rounds)?.askedLogin;
   const { answerers = [] } = latestOf([...rounds, ...pullRounds]) ?? {};
-  return { asked: [askedLogin ?? [], answerers].flat(), author: rounds.find(({ author }) => author)?.author };
+  const isAnybodyAsked = !isPull && latestOf(rounds)?.expired === 'question';
+  return {
+    asked: [askedLogin ?? [], answerers].flat(),
+    isAnybodyAsked,
+    author: rounds.find(({ author }) => author)?.author,
+  };
 }
 
 /** What is older than the feeds matters only to a task that was there then, and to a label that has waited since. */
