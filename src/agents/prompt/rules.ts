@@ -13,6 +13,7 @@ import { answerPrefix, questionPrefix } from './last-message.ts';
 import { markAsMeshRules } from './mesh-rules.ts';
 import { formatRole, partsRule, proposalRule } from './parts.ts';
 import type { PullTemplate } from './pull-template.ts';
+import { gitRules } from './standing-rules.ts';
 import type { Heard, TaskText } from './task-text.ts';
 
 /** What the agent does about the text of its pull request. */
@@ -115,7 +116,10 @@ const placeRules = ({ body }: Task, { isConfined, hints }: PromptContext): Rules
   ...hints,
 ];
 
-const workRules = ({ body }: Task, { checkCommands, merge, mayHaveParts }: PromptContext): Rules => [
+const workRules = (
+  { body }: Task,
+  { checkCommands, merge, mayHaveParts, keepsStandingRules }: PromptContext,
+): Rules => [
   merge && formatMerge(merge),
   formatRole(body),
   {
@@ -124,14 +128,16 @@ const workRules = ({ body }: Task, { checkCommands, merge, mayHaveParts }: Promp
   },
   mayHaveParts && proposalRule,
   formatChecks(checkCommands, body.verify !== null),
+  !keepsStandingRules && { standing: gitRules.commit },
   existingBranchOf(body) === null
-    ? 'Commit your work, new files included, with a message in the style of the earlier ones. To correct it later, amend your own commit.'
+    ? 'To correct your work later, amend your own commit.'
     : 'The commits that are here are published: do not amend or rebase them. Add a commit, new files included, whose message says what it changes.',
   recordsGeneralRules(body) && generalRulesRule,
-  { standing: 'Do not push: your work is published for you.' },
+  !keepsStandingRules && { standing: gitRules.push },
+  !keepsStandingRules && !body.allowWorkflows && { standing: gitRules.workflows },
   !body.allowWorkflows && {
     standing:
-      'Change CI workflows (`.github/workflows` and the like) only where the task asks for it. The reviewer gets those changes as a patch, and the checks run without them.',
+      'The reviewer gets edits of `.github/workflows` and the like as a patch, and the checks run without them.',
   },
 ];
 
