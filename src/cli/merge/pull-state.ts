@@ -1,11 +1,12 @@
 /** A person waits for these reads, so each request starts as soon as its inputs are known. All throw ForgeError. */
+
 import { failedError } from '../../base/exit.ts';
 import { BaseChecks } from '../../forge/checks/base-checks.ts';
 import { MeshComments } from '../../forge/comments.ts';
 import { nullIfFailed, nullIfInaccessible, nullIfNotFound } from '../../forge/errors.ts';
 import { differsInFile } from '../../forge/pulls/pull-commits.ts';
 import { findRemovedCommit } from '../../forge/pulls/removed-commits.ts';
-import { failsAlike, type LineComment, type Pull, type PullCheck } from '../../forge/reviews.ts';
+import type { LineComment, Pull, PullCheck } from '../../forge/reviews.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
 import { onceMarkerPrefix } from '../../forge/text/marker.ts';
 import type { Comment, Issue, IssueEvent } from '../../forge/tracker.ts';
@@ -23,7 +24,7 @@ import {
   readPullChecks,
   toDiscussion,
 } from '../../watch/follow-up/open-pull.ts';
-import { isFailing } from '../../watch/follow-up/plan/merge/ci.ts';
+import { isFailing, isInherited } from '../../watch/follow-up/plan/merge/ci.ts';
 import { listBotFindings, listRecordedBases } from '../../watch/follow-up/plan/merge/forge-warnings.ts';
 import { toHeads } from '../../watch/follow-up/plan/merge/heads.ts';
 import {
@@ -161,8 +162,15 @@ async function readCommits(
     pull.isMergeable === false ? null : baseChecks.findFirstChecked(listEarlierCommits(heads)),
   ]);
   const failing = ci.checks.filter((check) => isFailing(check) && !rules.requiredChecks.has(check.name));
-  const onBase =
-    failing.length === 0 ? [] : await Promise.all([baseChecks.listOn(baseTip), baseChecks.listOn(mergeBase)]);
+  const earlierHeads = heads.slice(0, -1).map(({ commit }) => commit);
+  const [onTip = [], onMergeBase = [], brokenEarlier = []] =
+    failing.length === 0
+      ? []
+      : await Promise.all([
+          baseChecks.listOn(baseTip),
+          baseChecks.listOn(mergeBase),
+          baseChecks.listOwnFailures(earlierHeads),
+        ]);
   return {
     pull,
     ci,
@@ -174,6 +182,6 @@ async function readCommits(
     lastPush: heads.at(-1),
     bot: findBotAuthor(pull, { bots: bots.map((login) => ({ login })) }),
     requiredChecks: rules.requiredChecks,
-    inheritedFailures: failing.filter((check) => onBase.every((checks) => failsAlike(checks, check))),
+    inheritedFailures: failing.filter((check) => isInherited(check, { onTip, onMergeBase, brokenEarlier })),
   };
 }

@@ -440,3 +440,26 @@ test.each([
   expect(text).toMatch(isPushed ? /\+newer.*\| Wait/s : /\+issue 2.*\| Wait/s);
   expect(loads).toHaveBeenCalledTimes(isPushed ? 3 : 2);
 });
+
+test.each([
+  ['does not count', 'success', [4]],
+  ['counts if an earlier commit of the pull request has broken it', 'failure', []],
+] as const)('a check that fails on the base branch too %s', async (_, earlier, approved) => {
+  const report = (commit: string, conclusion: 'success' | 'failure') =>
+    setup.github.discussion().check(commit, [{ name: 'test', step: 'Run', log: 'no', conclusion }]);
+  report(git(clone, 'rev-parse', 'origin/main'), 'success');
+  const { number, branch, head, result } = publish(1);
+  report(head, earlier);
+  report(push('main', { 'b.txt': 'broken' }), 'failure');
+  git(clone, 'checkout', '--quiet', branch);
+  git(clone, '-c', 'user.name=A', '-c', 'user.email=a@example.org', 'merge', '--quiet', '--no-edit', 'main');
+  git(clone, 'push', '--quiet', 'origin', branch);
+  const merged = git(clone, 'rev-parse', 'HEAD') as CommitId;
+  report(merged, 'failure');
+  const source = { type: 'pull' as const, number, url: 'u', branch, why: 'conflict' as const, threads: [] };
+  const key = pullKey(name, number, { kind: 'conflict', id: head });
+  addResult({ key, source }, { ...result, commit: merged }, Date.now() + 5_000);
+  const { text } = await merge(['1'], ['m']);
+  expect(text.includes('failed on `main` too')).toBe(approved.length > 0);
+  expect(listApproved()).toEqual(approved);
+});

@@ -89,10 +89,24 @@ interface OwnFailure {
   readonly mayBeInherited: boolean;
 }
 
+/** The checks with which a failure is compared. `brokenEarlier` are the own failures of the pull request's earlier heads. */
+export interface ComparedChecks {
+  readonly onTip: readonly PullCheck[];
+  readonly onMergeBase: readonly PullCheck[];
+  readonly brokenEarlier: readonly PullCheck[];
+}
+
+const wasBrokenEarlier = (check: PullCheck, { brokenEarlier }: ComparedChecks): boolean =>
+  brokenEarlier.some((one) => isSameCheck(one, check));
+
 /**
- * Lists the failing checks that count against the pull request. A check is left out if it also fails on both the merge
- * base and the base branch's tip. Exception: a check that an earlier head of this pull request broke still counts.
+ * Whether a failing check is the base branch's fault, because it also fails on both the merge base and the branch's tip.
+ * Exception: a check that an earlier head of this pull request broke still counts. `peer merge` uses this rule too.
  */
+export const isInherited = (check: PullCheck, compared: ComparedChecks): boolean =>
+  failsAlike(compared.onTip, check) && failsAlike(compared.onMergeBase, check) && !wasBrokenEarlier(check, compared);
+
+/** Lists the failing checks that count against the pull request. */
 function* listOwnFailures(input: PlanInput): Rule<readonly OwnFailure[]> {
   const failing = input.pull.checks.filter(isFailing);
   if (failing.length === 0) return [];
@@ -102,13 +116,12 @@ function* listOwnFailures(input: PlanInput): Rule<readonly OwnFailure[]> {
   const earlierHeads = (yield* listHeads(input)).slice(0, -1).map(({ commit }) => commit);
   const onMergeBase = mustCompare ? yield* facts.mergeBaseChecks() : [];
   const brokenEarlier = mustCompare ? yield* facts.ownFailuresOf(earlierHeads) : [];
+  const compared = { onTip, onMergeBase, brokenEarlier };
   return failing.flatMap((check) => {
-    const failsOnBaseTip = failsAlike(onTip, check);
-    const failsOnMergeBase = failsAlike(onMergeBase, check);
-    if (brokenEarlier.some((one) => isSameCheck(one, check))) return { check, failsOnBaseTip, mayBeInherited: false };
-    if (failsOnBaseTip && failsOnMergeBase) return [];
-    const mayFailOnBoth = runsOnTip(check) && (failsOnMergeBase || isRunningIn(onMergeBase, check));
-    return { check, failsOnBaseTip, mayBeInherited: check.obstacle === undefined && mayFailOnBoth };
+    if (isInherited(check, compared)) return [];
+    const mayFailOnBoth = runsOnTip(check) && (failsAlike(onMergeBase, check) || isRunningIn(onMergeBase, check));
+    const mayBeInherited = check.obstacle === undefined && mayFailOnBoth && !wasBrokenEarlier(check, compared);
+    return { check, failsOnBaseTip: failsAlike(onTip, check), mayBeInherited };
   });
 }
 
