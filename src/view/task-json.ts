@@ -72,6 +72,8 @@ const attemptJsonSchema = z.object({
   unchanged: z.literal(true).optional(),
   /** Present if the peer has resolved a conflict by itself, and no agent has run. */
   noAgent: z.literal(true).optional(),
+  /** Present if `agent` has had no turn, as when the attempt only tests or publishes the work of another attempt. */
+  noTurn: z.literal(true).optional(),
   /** Present if the finished work changes only workflows. `peer retry --allow-workflows` publishes it. */
   onlyWorkflows: z.literal(true).optional(),
   /** The reviewing agent's share of `costUsd`. `peer` is absent if the review ran on the worker's PC. */
@@ -372,6 +374,21 @@ export const taskJsonSchema = z.object({
    * `until` is its expiry time. `finished` means that the work can be published without running an agent.
    */
   keptWork: z.object({ finished: z.boolean(), until: timestampSchema, peers: z.array(namedPeerSchema) }).nullable(),
+  /**
+   * The messages that people have sent to the task's agent, oldest first. Absent if there are none. Unlike `history`, this
+   * list loses no entry. Only `key` is known if a PC with the first release has stored the task.
+   */
+  notes: z
+    .array(
+      z.object({
+        key: z.string(),
+        /** The author's login. Null for a message from a terminal or the web page. */
+        by: z.string().nullable().exactOptional(),
+        at: timestampSchema.exactOptional(),
+        text: z.string().exactOptional(),
+      }),
+    )
+    .exactOptional(),
   history: z.array(
     z.object({
       at: timestampSchema,

@@ -25,6 +25,7 @@ import { existingBranchOf, type TaskSource } from '../../protocol/task/source.ts
 import { questionOf } from '../../protocol/task-end.ts';
 import type { Tombstone } from '../../protocol/tombstone.ts';
 import { type AttemptDetails, pickAttemptDetails } from '../../protocol/values/attempt/attempt-details.ts';
+import type { Note } from '../../protocol/values/attempt/notes.ts';
 import { compareStrings } from '../../protocol/values/compare-strings.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import { addUsd } from '../../protocol/values/money.ts';
@@ -143,9 +144,13 @@ export function taskJson(
     ...(view.isCancelUnclaimed && { isCancelUnclaimed: true }),
     // The saved work of a retried task is shown on the retry instead.
     keptWork: retriedAs === null ? savedWorkJson(view.keptWork) : null,
+    ...(view.state.notes?.length && { notes: view.state.notes.map(noteJson) }),
     history: story.filter((event) => !isAttachedText(event)).map(historyEntryJson),
   });
 }
+
+const noteJson = (note: Note | Pick<Note, 'key'>): NonNullable<TaskJson['notes']>[number] =>
+  'text' in note ? { key: note.key, by: note.by, at: toIsoTime(note.at), text: note.text } : { key: note.key };
 
 function triggerJson(source: TaskSource): TaskJson['trigger'] {
   if (source.type !== 'issue' || source.trigger === undefined) return null;

@@ -30,3 +30,12 @@ export function listUnsettledSteps(allSteps: readonly TaskJson[]): readonly Unse
 
 export const listLateNotes = ({ history }: TaskJson): readonly string[] =>
   history.flatMap(({ event, detail }) => (event === 'note-late' ? detail : []));
+
+/**
+ * Returns when people have sent notes to the task. The history may lose an event, so it only adds to the stored notes:
+ * it also has those that came too late, and those that an older PC has dropped.
+ */
+export const listNoteTimes = ({ notes = [], history, attempts, createdAt }: TaskJson): readonly string[] => [
+  ...notes.map(({ at }) => at ?? attempts.at(-1)?.endedAt ?? createdAt),
+  ...history.flatMap(({ event, at }) => (event === 'note' ? at : [])),
+];

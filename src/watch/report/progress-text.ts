@@ -4,9 +4,11 @@ import { sanitizePlan, sanitizeSummary } from '../../forge/text/summary.ts';
 import type { Cause } from '../../protocol/causes.ts';
 import { workMissingEvent } from '../../protocol/checkpoint.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
+import { defaultTiming } from '../../protocol/timing.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { type PullEvent, parsePullKey } from '../../protocol/values/task-key.ts';
 import { countTries, findPendingMove, listMovedChecks } from '../../view/attempts.ts';
+import { listNoteTimes } from '../../view/concerns/unsettled-steps.ts';
 import { endTypeOf } from '../../view/end-type.ts';
 import { removesTests } from '../../view/head.ts';
 import { isInParts } from '../../view/parts.ts';
@@ -181,6 +183,9 @@ export const listUnreadTexts = (task: ReportedTask | undefined): readonly string
 
 const restartHint = 'To try again, comment `/peer` or re-add the label.';
 
+/** The comment stays on the issue long after the work is deleted. */
+const keptFor = `${defaultTiming.savedWorkRetentionMs / (24 * 3_600_000)} days`;
+
 function formatHint(task: TaskJson): string {
   const { id, key, plan, question, keptWork, continues, trigger } = task;
   if (needsPermission(task)) return `${permissionHint(task)} A comment cannot give this permission.`;
@@ -193,9 +198,11 @@ function formatHint(task: TaskJson): string {
       : 'To answer, write a comment that starts with `/peer`.';
   const retry = `comment \`/peer retry\` or run \`peer retry ${shortId}\``;
   if (endTypeOf(task) === 'withdrawal')
-    return 'The earlier work is saved. To continue it, comment `/peer` followed by your instructions.';
-  if (endTypeOf(task) === 'pull-ended') return `To get the saved work, run \`peer checkout ${shortId}\`.`;
-  if (keptWork?.finished) return `The work is finished and saved. To publish it, fix the cause, and then ${retry}.`;
+    return `The earlier work is saved for ${keptFor}. To continue it, comment \`/peer\` followed by your instructions.`;
+  if (endTypeOf(task) === 'pull-ended')
+    return `To get the saved work, run \`peer checkout ${shortId}\` within ${keptFor}.`;
+  if (keptWork?.finished)
+    return `The work is finished, and saved for ${keptFor}. To publish it, fix the cause, and then ${retry}.`;
   if (continues === undefined && kind === undefined)
     return `To try again from any saved work, ${retry}. To start from scratch, comment \`/peer stop\`, and then \`/peer\`.`;
   const alternative = kind === 'checks' || kind === 'conflict' ? 'push your own commit' : 'write another review';
@@ -252,11 +259,9 @@ function formatMove(task: TaskJson, nameOf: WorkerNameLookup): string | null {
   return `${inlineCode(check.name)} does not pass on ${place}, even without the change.`;
 }
 
-function formatWorkingSince({ attempts, history }: TaskJson): string {
-  const start = `${formatUtc(attempts.at(-1)?.startedAt ?? '')}.`;
-  return history.some(({ event }) => event === 'note')
-    ? `${start} The agent has received the comments posted since then.`
-    : start;
+function formatWorkingSince(task: TaskJson): string {
+  const start = `${formatUtc(task.attempts.at(-1)?.startedAt ?? '')}.`;
+  return listNoteTimes(task).length > 0 ? `${start} The agent has received the comments posted since then.` : start;
 }
 
 function formatWaiting(id: string, waiting: NonNullable<TaskJson['waiting']>): string {

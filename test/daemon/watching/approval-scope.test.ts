@@ -310,3 +310,17 @@ test.each([
   expect(await mesh.reason()).toBe(outcome);
   expect(mesh.notices()).toEqual(outcome === 'merged' ? [] : [expect.stringContaining(`belongs to #${below}`)]);
 });
+
+test('a repair with typed instructions cancels the approval, also if the history has lost their event', async () => {
+  await using mesh = await startWithPull({}, false);
+  await mesh.say('/peer merge');
+  mesh.github.discussion().check(mesh.head(), [{ name: 'test', step: 'Run', log: 'no', conclusion: 'failure' }]);
+  await mesh.settle();
+  await mesh.clock.pass(2_000);
+  commitFiles(mesh.bare, branch, { 'cache.js': 'cache();\n' });
+  mesh.endStep({}, '', [{ key: 'typed', by: null, at: mesh.clock.now(), text: 'Add a cache too.' }]);
+  mesh.passCi();
+  expect(await mesh.reason()).not.toBe('merged');
+  await mesh.say('/peer merge');
+  expect(await mesh.reason()).toBe('merged');
+});

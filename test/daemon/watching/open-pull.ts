@@ -1,5 +1,6 @@
 import { expect } from 'vitest';
 import { formatSection } from '../../../src/forge/text/description.ts';
+import type { TaskState } from '../../../src/protocol/state.ts';
 import { assign, endAttempt, initialState, isTerminal, type TaskResult } from '../../../src/protocol/state.ts';
 import { splitPlan } from '../../../src/protocol/task/plan.ts';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
@@ -83,12 +84,12 @@ async function follow(mesh: Awaited<ReturnType<typeof watchedMesh>>, number: num
       return pull().state === 'merged' ? 'merged' : statuses.findLast((status) => status.number === number)?.merge;
     },
     /** Ends the open task. By default, it has checked the head with the tip of main. */
-    endStep(findings: Partial<TaskResult> = {}, summary = '') {
+    endStep(findings: Partial<TaskResult> = {}, summary = '', notes?: TaskState['notes']) {
       const pullRequest = { number, url: 'u', state: 'open' } as const;
       const result = { branch, commit: head(), pullRequest, verified: true, base: mesh.tip(), ...findings };
       const state = endAttempt(assign(initialState, alpha, clock.now()), { type: 'done', result }, clock.now());
       const story = splitPlan(summary, { at: clock.now(), by: alpha, attempt: 1 });
-      service.change({ ...(openTask() ?? expect.unreachable()), state, story });
+      service.change({ ...(openTask() ?? expect.unreachable()), state: { ...state, ...(notes && { notes }) }, story });
     },
   };
 }

@@ -3,6 +3,7 @@ import { generationOf } from '../../../protocol/coordination/generation.ts';
 import type { Task } from '../../../protocol/record.ts';
 import { isTerminal } from '../../../protocol/state.ts';
 import type { Progress, RankedAnswer, Summary, TaskHistoryEvent } from '../../../protocol/summary.ts';
+import { trimHistory } from '../../../protocol/summary.ts';
 import type { MonoMs, PeerId } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 import type { ElectorDeps } from '../electors/deps.ts';
@@ -68,7 +69,7 @@ export class Announcer {
       leader: stallReasons === null && !hasEnded ? config.self : null,
       stalled: stallReasons,
       answers: [...this.rankedAnswers],
-      story: this.#unsentEvents.slice(-Limits.historyEventsPerSummary),
+      story: trimHistory(this.#unsentEvents, Limits.historyEventsPerSummary),
     };
     this.#unsentEvents = [];
     this.rankedAnswers = [];

@@ -24,6 +24,7 @@ import {
   type Summary,
   stampOf,
   type TaskHistoryEvent,
+  trimHistory,
 } from '../../../protocol/summary.ts';
 import { fitAgainEvent } from '../../../protocol/task/findings.ts';
 import { isAttachedText } from '../../../protocol/task/plan.ts';
@@ -254,7 +255,10 @@ export class Catalogue {
       (event) => !entry.story.some((existing) => isSameHistoryEvent(existing, event)),
     );
     if (stampComparison < 0 && newEvents.length === 0) return false;
-    const story = [...entry.story, ...newEvents].sort((a, b) => a.at - b.at).slice(-maxHistoryEvents);
+    const story = trimHistory(
+      [...entry.story, ...newEvents].sort((a, b) => a.at - b.at),
+      maxHistoryEvents,
+    );
     const updatedEntry: CatalogueEntry =
       stampComparison < 0 ? { ...entry, story } : this.#withSummary(entry, summary, story);
     this.#entries.set(summary.task, updatedEntry);
@@ -317,7 +321,7 @@ export class Catalogue {
       leader,
       stalled,
       answers: [...answers],
-      story: story.slice(-Limits.historyEventsPerSummary),
+      story: trimHistory(story, Limits.historyEventsPerSummary),
     };
   }
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Note } from '../../../../src/protocol/values/attempt/notes.ts';
-import { type TaskId, wallMs } from '../../../../src/protocol/values/ids.ts';
+import { type BlobId, type CommitId, type TaskId, wallMs } from '../../../../src/protocol/values/ids.ts';
 import { Limits } from '../../../../src/protocol/values/limits.ts';
 import { ScriptedAgents } from '../../../sim/pc/agents.ts';
 import { type AgentScript, endlessAgent, neverPublishes, readyToPush } from '../../../sim/pc/script.ts';
@@ -24,6 +24,28 @@ describe('what people say about a task', () => {
     expect(world.started).toHaveLength(1);
     const story = world.task('gamma', task)?.story.filter(({ event }) => event === 'note');
     expect(story?.map(({ detail }) => detail)).toEqual(names.map((name) => `ann: ${name}`));
+  });
+
+  it('stays in the history of a PC that was off during many checkpoints', () => {
+    const world = new World(five, { agent: endlessAgent });
+    const task = firstTask(world);
+    const worker = workerOf(world, task);
+    const absent = names.find((name) => name !== worker && name !== leaderOf(world, task)) ?? '';
+    world.kill(absent);
+    world.reply(say(world, worker, task, noteOf('early')), 10_000);
+    const { run } = world.running(worker)[0] ?? expect.unreachable();
+    for (let number = 1; number <= 70; number += 1) {
+      const commit = `${number}`.padStart(40, '0') as CommitId;
+      const work = { blob: commit.padStart(64, '0') as BlobId, bytes: 1, base: commit, commit, attempt: 1, number };
+      const checkpoint = { ...work, finished: false, session: null, at: world.wallMs(worker) };
+      world.report(worker, run, { type: 'checkpoint', checkpoint });
+      world.runFor(3_000);
+    }
+    const eventsAt = (name: string) => world.task(name, task)?.story.map(({ event }) => event) ?? [];
+    expect(eventsAt(worker).length).toBeGreaterThan(Limits.historyEventsPerSummary);
+    world.start(absent);
+    world.runFor(20_000);
+    expect(eventsAt(absent)).toContain('note');
   });
 
   it('counts once, although several PCs hand it in at the same moment and again later', () => {

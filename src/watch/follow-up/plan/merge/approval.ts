@@ -2,7 +2,7 @@
 import type { Review, TimelineEvent } from '../../../../forge/reviews.ts';
 import type { CommitId, WallMs } from '../../../../protocol/values/ids.ts';
 import { isRecheck, parsePullKey } from '../../../../protocol/values/task-key.ts';
-import { listUnsettledSteps } from '../../../../view/concerns/unsettled-steps.ts';
+import { listNoteTimes, listUnsettledSteps } from '../../../../view/concerns/unsettled-steps.ts';
 import type { EndOfApproval } from '../../../../view/merge-reason.ts';
 import type { TaskJson } from '../../../../view/task-json.ts';
 import { isRequested } from '../../../../view/work.ts';
@@ -244,7 +244,7 @@ function lastRequestTimeOf(input: PlanInput): number {
     .filter(({ continues }) => continues !== undefined)
     .flatMap((one) => [
       ...(parsePullKey(one.key) === null || (one.round > 1 && !isBareRetryOfRepair(input, one)) ? [one.createdAt] : []),
-      ...one.history.flatMap(({ event, at }) => (event === 'note' ? at : [])),
+      ...listNoteTimes(one),
     ]);
   return Math.max(
     ...listUnsettledSteps(steps).map(({ step }) => endOf(step)),

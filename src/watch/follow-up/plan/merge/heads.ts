@@ -1,7 +1,9 @@
 /** The commits that have been the head of a pull request, and how each came from the one before. */
+
 import type { Push, TimelineEvent } from '../../../../forge/reviews.ts';
 import { type CommitId, wallMs } from '../../../../protocol/values/ids.ts';
 import { parsePullKey } from '../../../../protocol/values/task-key.ts';
+import { listNoteTimes } from '../../../../view/concerns/unsettled-steps.ts';
 import type { TaskJson } from '../../../../view/task-json.ts';
 import { findOpeningStep, isRequested } from '../../../../view/work.ts';
 import type { Rule } from '../../facts/fact.ts';
@@ -83,9 +85,9 @@ export function* findPusher(input: PlanInput, allowsCleanMerges: boolean): Rule<
  * on that same commit, or got instructions from a person, since it may then have changed more than the repair needed.
  */
 function repairedCommitOf(input: PlanInput, step: TaskJson): CommitId | null {
-  const { key, round, history, result } = step;
+  const { key, round, result } = step;
   const { kind, id } = parsePullKey(key)?.event ?? {};
-  const hasNote = history.some(({ event }) => event === 'note');
+  const hasNote = listNoteTimes(step).length > 0;
   const isRepair =
     (kind === 'checks' || kind === 'conflict') && (round === 1 || isBareRetryOfRepair(input, step)) && !hasNote;
   return isRepair && id !== result?.commit ? (id as CommitId) : null;
