@@ -90,7 +90,9 @@ export function buildTombstone(recordFields: TombstoneRecordFields, state: TaskS
 
 /** A PC that was off books the whole cost on this agent, so a reviewing agent counts too. */
 function findOnlyAgent({ attempts }: TaskState): string | undefined {
-  const agents = new Set(attempts.flatMap(({ agent, review }) => [agent ?? [], review?.agent ?? []].flat()));
+  const agents = new Set(
+    attempts.flatMap(({ agent, noTurn, review }) => [noTurn ? [] : (agent ?? []), review?.agent ?? []].flat()),
+  );
   return agents.size === 1 ? [...agents][0] : undefined;
 }
 

@@ -70,7 +70,7 @@ export const dayText = (atMs: number): string => new Date(atMs).toISOString().sl
  * counts as unpriced, because it may still report a cost.
  */
 function attemptRows({ repository }: TaskJson, attempt: TaskJson['attempts'][number], day: string): readonly CostRow[] {
-  const { worker, agent, costUsd: totalUsd, endedAt, review } = attempt;
+  const { worker, agent, costUsd: totalUsd, endedAt, review, noTurn } = attempt;
   const createRow = (peer: CostRow['peer'], agentName: string | null, usd: number | null): CostRow => ({
     day,
     repository,
@@ -80,9 +80,11 @@ function attemptRows({ repository }: TaskJson, attempt: TaskJson['attempts'][num
     runs: 1,
     unpriced: usd === null && endedAt !== null ? 1 : 0,
   });
-  if (review === undefined) return [createRow(worker, agent, totalUsd)];
-  const workerUsd = remainingUsd(totalUsd ?? 0, review.costUsd) || null;
-  return [createRow(worker, agent, workerUsd), createRow(review.peer ?? worker, review.agent, review.costUsd)];
+  const workerUsd = review === undefined ? totalUsd : remainingUsd(totalUsd ?? 0, review.costUsd) || null;
+  return [
+    ...(noTurn && !workerUsd ? [] : [createRow(worker, agent, workerUsd)]),
+    ...(review === undefined ? [] : [createRow(review.peer ?? worker, review.agent, review.costUsd)]),
+  ];
 }
 
 /** Returns the costs of all agents' attempts. One that still runs counts for today. A recheck runs no agent. */

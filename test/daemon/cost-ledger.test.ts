@@ -6,10 +6,11 @@ import { brotliCompressSync } from 'node:zlib';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { openCostLedger } from '../../src/daemon/costs/ledger-file.ts';
 import type { TaskView } from '../../src/peer/core/step/io.ts';
-import { assign, endAttempt, initialState } from '../../src/protocol/state.ts';
+import { assign, endAttempt, initialState, type TaskState } from '../../src/protocol/state.ts';
 import { tombstoneOf } from '../../src/protocol/tombstone.ts';
-import { type PeerId, type TaskId, type TaskKey, wallMs } from '../../src/protocol/values/ids.ts';
-import { beta, FakeService, makeView } from '../peer/control/fake-service.ts';
+import { type CommitId, type PeerId, type TaskId, type TaskKey, wallMs } from '../../src/protocol/values/ids.ts';
+import { watchKeyOf } from '../../src/protocol/watch.ts';
+import { alpha, beta, FakeService, makeView } from '../peer/control/fake-service.ts';
 
 const dayMs = 24 * 3_600_000;
 const start = Date.parse('2026-03-01T12:00:00Z');
@@ -205,6 +206,43 @@ it('a pull request counts once, for the day on which it was opened, also after i
   expect(await outcomesOn(90, new FakeService())).toMatchObject([
     { ...row, merged: 1, closed: 1, open: 0, unknown: 1 },
   ]);
+});
+
+it.each(['attempt', 'retry'])('a later %s that only tests the work gets neither the merge nor a run', async (later) => {
+  const at = wallMs(start);
+  const tested = published('a', 0, 1, 'merged');
+  const done = tested.state.attempts[0]?.outcome ?? expect.unreachable();
+  const failed = { type: 'failed', reason: 'no', final: later === 'retry' } as const;
+  const ended = endAttempt(assign(initialState, alpha, at), failed, at, null, 'claude-code');
+  const checkpoints = [{ commit: 'a'.repeat(40) as CommitId, at, number: 1, finished: true }];
+  const written = { ...ended, attempts: ended.attempts.map((attempt) => ({ ...attempt, checkpoints })) };
+  const test = (from: TaskState) => endAttempt(assign(from, beta, at), done, at, null, 'codex', { noTurn: true });
+  const first = makeView('first', { state: written }, { key: tested.task.body.key }, at);
+  const retry = { ...tested.task, body: { ...tested.task.body, round: 2 } };
+  const views =
+    later === 'retry'
+      ? [{ ...tested, task: retry, state: test(initialState) }, first]
+      : [{ ...tested, state: test(written) }];
+  await using book = await bookOf(new FakeService(...views), 1);
+  expect(book.read()).toMatchObject({
+    costs: [{ peer: alpha, agent: 'claude-code', runs: 1 }],
+    outcomes: [{ agent: 'claude-code', merged: 1 }],
+  });
+});
+
+it('a follow-up after a rename is on the mesh’s own pull request', async () => {
+  const [own, repair] = [published('own', 0, 1), published('repair', 0, 1)];
+  const repository = { type: 'github', owner: 'acme', name: 'app' } as const;
+  const key = 'github:acme/shop!1:checks:a' as TaskKey;
+  const service = new FakeService(
+    { ...own, task: { ...own.task, body: { ...own.task.body, repository } } },
+    { ...repair, task: { ...repair.task, body: { ...repair.task.body, key } } },
+  );
+  const names = { owner: 'acme', name: 'shop', formerly: watchKeyOf(repository) };
+  const watch = { ...names, label: 'peer', since: wallMs(0), bots: [], budgetUsd: null };
+  service.watched = [{ key: watchKeyOf(watch), watch, poller: null, isOurs: true }];
+  await using book = await bookOf(service, 1);
+  expect(book.read().othersOutcomes).toBeUndefined();
 });
 
 it('a PC that knows only the tombstones has the same outcomes', async () => {

@@ -71,7 +71,7 @@ export function updateLedger(stored: Ledger, view: LedgerView, nowMs: number): L
   const newTasks = tasks.filter(({ id }) => isNew(id));
   const newTombstones = tombstones.filter(({ task, endedAt }) => isNew(task) && !isImported(ledger, endedAt));
   const pulls = updatePulls(stored.pulls ?? [], view);
-  const isOnOthersPull = createOthersPullTest(pulls);
+  const isOnOthersPull = createOthersPullTest(pulls, view);
   const rows = sumRows([
     ...ledger.rows,
     ...allCosts(withoutImported(ledger, newTasks), nowMs, isOnOthersPull),
@@ -107,7 +107,7 @@ export function listCosts(ledger: Ledger, view: LedgerView, nowMs: number): Cost
   const { knownFrom, pullsFrom, pulls = [], othersPulls = [] } = ledger;
   const costs = sumRows([
     ...ledger.rows,
-    ...allCosts(withoutImported(ledger, openTasks), nowMs, createOthersPullTest(pulls)),
+    ...allCosts(withoutImported(ledger, openTasks), nowMs, createOthersPullTest(pulls, view)),
   ]);
   const outcomesFrom = findLatestDay(knownFrom, pullsFrom);
   return {

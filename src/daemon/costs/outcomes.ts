@@ -2,12 +2,15 @@
  * What became of the pull requests that the mesh has opened. A pull request counts for the day on which it was opened,
  * because most of its cost arose then. Its state may change much later, so the ledger keeps its number. Pure.
  */
+
 import { z } from 'zod';
 import type { View } from '../../peer/core/view.ts';
 import { endTimeOf, terminalPhaseOf } from '../../protocol/state.ts';
 import { formatRepository } from '../../protocol/task/repository.ts';
 import type { Tombstone } from '../../protocol/tombstone.ts';
+import type { TaskKey } from '../../protocol/values/ids.ts';
 import { parseIssueKey, parsePullKey } from '../../protocol/values/task-key.ts';
+import { formerNamesOf } from '../../protocol/watch.ts';
 import { dayText, type OutcomeRow } from '../../view/costs.ts';
 import { pullTrackingMs } from '../../view/groups.ts';
 
@@ -56,11 +59,18 @@ export function updatePulls(
 }
 
 /** Returns a test for whether a task's key is that of a follow-up on a pull request that is not among `ownRows`. */
-export function createOthersPullTest(ownRows: readonly PullRow[]): (key: string) => boolean {
+export function createOthersPullTest(
+  ownRows: readonly PullRow[],
+  view: Pick<View, 'watches'>,
+): (key: string) => boolean {
   const ownIds = new Set(ownRows.flatMap(splitRow).map(idOf));
+  // The repository may have been renamed between a pull request and its follow-up.
+  const formerNames = new Map(view.watches().map(({ key, watch }) => [key as string, formerNamesOf(watch)]));
   return (key) => {
     const pull = parsePullKey(key);
-    return pull !== null && !ownIds.has(idOf(pull));
+    if (pull === null) return false;
+    const names = [pull.repository, ...(formerNames.get(pull.repository) ?? [])];
+    return !names.some((repository) => ownIds.has(idOf({ repository, number: pull.number })));
   };
 }
 
@@ -84,20 +94,21 @@ export function countOutcomes(rows: readonly PullRow[], nowMs: number): OutcomeR
   }));
 }
 
-const listEndedTasks = (view: Pick<View, 'tasks'>): readonly EndedTask[] =>
-  view.tasks().flatMap(({ task: { body }, state, resolution }) => {
+function listEndedTasks(view: Pick<View, 'tasks'>): readonly EndedTask[] {
+  const tasks = view.tasks().toSorted((a, b) => a.task.body.round - b.task.body.round);
+  // An attempt, or a whole retry, may only have tested and published what an earlier agent had written.
+  const lastAgents = new Map<TaskKey, string | undefined>();
+  return tasks.flatMap(({ task: { body }, state, resolution }) => {
+    const lastWithTurn = state.attempts.findLast(
+      ({ noTurn, outcome, checkpoints }) => !noTurn && (outcome?.type === 'done' || checkpoints.length > 0),
+    );
+    if (lastWithTurn !== undefined) lastAgents.set(body.key, lastWithTurn.agent);
     const [end, endedAt] = [terminalPhaseOf(state), endTimeOf(body, state)];
     if (end === null || endedAt === null) return [];
     const repository = formatRepository(body.repository);
-    return {
-      key: body.key,
-      repository,
-      endedAt,
-      end,
-      resolution: resolution?.state,
-      agent: state.attempts.at(-1)?.agent,
-    };
+    return { key: body.key, repository, endedAt, end, resolution: resolution?.state, agent: lastAgents.get(body.key) };
   });
+}
 
 function findOwnPull(task: EndedTask): Pull | null {
   const { key, end } = task;

@@ -84,6 +84,7 @@ describe('the task’s branch', () => {
     agents.publish(job.run, 'open', validMs);
     expect(await reports.wait('done')).toMatchObject({ result: { commit, pullRequest: { number: 1 } } });
     expect(reports.of('progress').map(({ text }) => text)).not.toContainEqual(expect.stringContaining('the agent'));
+    expect(reports.of('details').at(-1)?.details).toEqual({ noTurn: true });
   });
 
   test('needs the agent again if the published commit is not there', async () => {

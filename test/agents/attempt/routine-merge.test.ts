@@ -39,6 +39,7 @@ async function resolve(...args: Parameters<typeof start>): Promise<'peer' | 'age
   person(pc.origin, 'merge-base', '--is-ancestor', 'main', branch);
   const hasAgentRun = person(pc.origin, 'ls-tree', '--name-only', branch).includes('agent.js');
   expect(attempt.reports.of('details').some(({ details }) => details.noAgent)).toBe(!hasAgentRun);
+  expect(attempt.reports.of('details').some(({ details }) => details.noTurn)).toBe(!hasAgentRun);
   return hasAgentRun ? 'agent' : 'peer';
 }
 

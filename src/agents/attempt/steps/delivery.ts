@@ -104,6 +104,7 @@ export class Delivery {
     const commit = context.workspace.tipAtStart;
     const verdict = await checkMerge(context, commit);
     if (verdict.type !== 'passed') return null;
+    this.#attempt.reporter.usage.reportDetails({ noTurn: true });
     this.reportTests(verdict, null);
     const findings = { verdict, summary: 'The checks pass now, so no change was needed.' };
     const checks = { verified: true, review: null };
@@ -114,6 +115,7 @@ export class Delivery {
   async adoptCommit(pushed: PublishedWork): Promise<AttemptResult> {
     const { context, job, publisher } = this.#attempt;
     const { workspace, meshSecret, signal } = context;
+    this.#attempt.reporter.usage.reportDetails({ noTurn: true });
     const saved = await restoreFindings({ job, workspace, meshSecret }, pushed.commit, signal);
     const verdict =
       pushed.checks === null ? createVerdict('not-run') : (saved.verdict ?? (await checkMerge(context, pushed.commit)));

@@ -80,6 +80,8 @@ export class Steps {
       if (disk === null) throw error;
       if (!disk.isOwnFault) throw new HostFaultError({ code: 'disk-full', said: disk.reason }, disk.reason);
       return failedResult(disk.reason, reporter.usage.costUsd);
+    } finally {
+      if (!this.hasStartedTurn) reporter.usage.reportDetails({ noTurn: true });
     }
   }
 

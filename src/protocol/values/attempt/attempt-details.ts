@@ -21,6 +21,8 @@ export const attemptDetailsShape = {
   unchanged: z.literal(true).optional(),
   /** Set if the peer has resolved a conflict by itself, and no agent has run. */
   noAgent: z.literal(true).optional(),
+  /** Set if the attempt has given its agent no turn, as when it only tests or publishes the work of another attempt. */
+  noTurn: z.literal(true).optional(),
   /** Set if the finished work changes only workflows, and so is published only with `--allow-workflows`. */
   onlyWorkflows: z.literal(true).optional(),
 };
@@ -34,6 +36,7 @@ export const pickAttemptDetails = ({
   extraUsage,
   unchanged,
   noAgent,
+  noTurn,
   onlyWorkflows,
 }: AttemptDetails): AttemptDetails => ({
   ...(model !== undefined && { model }),
@@ -42,5 +45,6 @@ export const pickAttemptDetails = ({
   ...(extraUsage !== undefined && { extraUsage }),
   ...(unchanged !== undefined && { unchanged }),
   ...(noAgent !== undefined && { noAgent }),
+  ...(noTurn !== undefined && { noTurn }),
   ...(onlyWorkflows !== undefined && { onlyWorkflows }),
 });
