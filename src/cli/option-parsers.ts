@@ -1,9 +1,11 @@
+import { InvalidArgumentError } from 'commander';
 import { invalidFolderMessage, parseSubfolder } from '../base/files/subfolder.ts';
 import { parseList } from '../base/user-input/list.ts';
 import { cleanPastedText, parseReference } from '../base/user-input/reference.ts';
 import { createParser } from '../peer/home/settings/flag-parsers.ts';
 import { Limits } from '../protocol/values/limits.ts';
 import { modelNameHint, modelPattern } from '../protocol/values/names.ts';
+import { correctModelName } from '../view/text/models/misspelt-model.ts';
 
 /**
  * Parsers for CLI option values. Each returns the parsed value, or throws an error that describes the expected format.
@@ -79,9 +81,12 @@ export const parseMonth = createParser('expected a month such as 2026-03', (text
 /** Parses the path of a folder inside the repository. */
 export const parseSubfolderOption = createParser(invalidFolderMessage, parseSubfolder);
 
-export const parseModelName = createParser(`expected ${modelNameHint}`, (text) =>
-  modelPattern.test(text) ? text : null,
-);
+export function parseModelName(text: string): string {
+  if (!modelPattern.test(text)) throw new InvalidArgumentError(`expected ${modelNameHint}`);
+  const meant = correctModelName(text);
+  if (meant !== null) throw new InvalidArgumentError(`did you mean ${meant}?`);
+  return text;
+}
 
 export const withOption = [
   '--with <repository>',

@@ -171,6 +171,11 @@ describe('the work goes on', () => {
     expect(world.stderr.join()).not.toContain('another');
   });
 
+  it('not with a misspelt model', async () => {
+    await world.run(['retry', old, '--model', 'sonet']);
+    expect([service.commands, world.stderr.join()]).toEqual([[], expect.stringContaining('did you mean sonnet?')]);
+  });
+
   it('from the saved work after `peer answer` to a failure', async () => {
     await world.run(['answer', old, 'Look in index.html.']);
     expect(service.commands).toMatchObject([

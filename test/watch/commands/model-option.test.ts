@@ -1,13 +1,20 @@
 import { expect, test } from 'vitest';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { findLastModelChoice, parseCommand, withoutText } from '../../../src/watch/commands/command.ts';
-import { findChosenModel, isMergeCommand, parseMessage } from '../../../src/watch/commands/syntax/grammar.ts';
+import {
+  findChosenModel,
+  findMisspeltCommand,
+  isMergeCommand,
+  parseMessage,
+} from '../../../src/watch/commands/syntax/grammar.ts';
 
 const typeOf = (comment: string) => parseCommand(comment, { isSpecialty: () => false })?.type;
 
 test.each([
   ['/peer retry --model opus', 'opus', 'retry'],
   ['/peer Retry —model Opus.', 'opus', 'Retry'],
+  ['/peer retry --model opus-4', 'opus-4', 'retry'],
+  ['/peer retry --model sonar', 'sonar', 'retry'],
   ['/peer retry -model=qwen3:8b', 'qwen3:8b', 'retry'],
   ['/peer –model `gpt-6.2-sol`', 'gpt-6.2-sol', ''],
   ['/peer --model opus, and mind the tax', 'opus', 'and mind the tax'],
@@ -26,6 +33,19 @@ test.each(['--budget-usd 10', '--model', '--modle opus', '-m opus', '—timeout 
   '`/peer retry %s` only gets a hint',
   (options) => expect(typeOf(`/peer retry ${options}`)).toBe('unclear-start'),
 );
+
+test.each([
+  ['retry --model sonet', 'retry --model sonnet'],
+  ['retry —model `Opsu`, and be brief', 'retry --model opus'],
+  ['--model haiko[1m]', '--model haiku[1m]'],
+])('`/peer %s` starts nothing, and gets the hint `%s`', (text, meant) => {
+  const comment = `/peer ${text}`;
+  expect([typeOf(comment), findChosenModel(comment), findMisspeltCommand(comment)]).toEqual([
+    'unclear-start',
+    undefined,
+    meant,
+  ]);
+});
 
 test('a quote, a code block and a bot choose no model, and the option approves no merge', () => {
   expect(findChosenModel('/peer go\n\n> /peer --model opus\n\n```\n/peer --model opus\n```')).toBeUndefined();

@@ -5,7 +5,7 @@ import { visibleText } from '../../../forge/text/issue-text.ts';
 import { isApproval } from '../../../protocol/task/plan.ts';
 import { asksOnlyToMerge, asksToRetry, parseBareCommand } from './bare-command.ts';
 import { findPastedMail, listOwnLines, withoutOriginalMessage } from './mail.ts';
-import { hasOptionAfterCommand, splitModelOption } from './model-option.ts';
+import { correctModelOption, hasOptionAfterCommand, splitModelOption } from './model-option.ts';
 import { findPassedQuote } from './quotes.ts';
 
 /** A parsed `/peer` line that starts or stops work. */
@@ -46,7 +46,7 @@ const markdown = new MarkdownIt('commonmark');
  *
  * - `/peer approve`
  * - a misspelt command, such as `/peer mrege`
- * - `/peer retry` with another option than `--model NAME`, such as `--allow-workflows`
+ * - `/peer retry` with another option than `--model NAME`, such as `--allow-workflows`, or a misspelt model
  * - a line in backticks, which may only show somebody what to write
  * - `/peer` alone directly below a quote or list, which the forge renders as part of the quote or list
  */
@@ -107,7 +107,10 @@ export const hasRetryLine = (comment: string): boolean =>
 /** Returns the command that a comment has probably misspelt, such as `merge` for `/peer mrege`. */
 export const findMisspeltCommand = (comment: string): string | null =>
   findCandidateLines(comment)
-    .flatMap(({ line }) => (commandPattern.test(line) && correctCommand(argumentOf(line))) || [])
+    .flatMap(
+      ({ line }) =>
+        (commandPattern.test(line) && (correctModelOption(argumentOf(line)) ?? correctCommand(argumentOf(line)))) || [],
+    )
     .at(0) ?? null;
 
 /** The flag of `peer retry`. It lets code run with the repository's secrets, so only the owner's terminal can give it. */

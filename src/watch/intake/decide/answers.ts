@@ -17,9 +17,9 @@ export const answerUnclear = (commands: readonly Command[], facts: Facts): reado
     if (type === 'below-mail') return answer(command, { type });
     if (type !== 'unclear-start' && type !== 'unclear-stop') return [];
     if (hasWorkflowsFlag(command.text)) return answer(command, { type: 'workflows-flag', issue });
-    if (hasUnknownOption(command.text)) return answer(command, { type: 'unknown-option', issue });
     const meant = findMisspeltCommand(command.text);
-    return answer(command, meant === null ? { type: 'unclear' } : { type: 'misspelt', command: meant });
+    if (meant !== null) return answer(command, { type: 'misspelt', command: meant });
+    return answer(command, hasUnknownOption(command.text) ? { type: 'unknown-option', issue } : { type: 'unclear' });
   });
 
 /**
