@@ -55,7 +55,7 @@ export const Exceptions = {
    * them beside any other version. A PC with 0.9.0 takes over no task whose model it lacks (I35), and blames a task for
    * the outage of its model (I40).
    */
-  'older-release': ['I17', 'I19', 'I27', 'I35', 'I40'],
+  'older-release': ['I17', 'I19', 'I27', 'I35', 'I40', 'I42'],
 } as const satisfies Record<string, readonly string[]>;
 export type Exception = keyof typeof Exceptions;
 

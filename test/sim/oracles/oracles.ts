@@ -126,7 +126,11 @@ export class Judge implements Observer {
     this.#oracles.push(agents, new OneFinisher(report), this.#requests, new TypedRequestsReach(report), ...oracles);
     if (facts.abilities === null) return;
     this.#oracles.push(
-      new NoNeedlessSubstitute(report, (peer, task, at) => agents.findPcWithModel(peer, task, at - settledMs)),
+      new NoNeedlessSubstitute(
+        report,
+        (peer, task, at) => agents.findPcWithModel(peer, task, at - settledMs),
+        facts.olderPcs,
+      ),
     );
   }
 

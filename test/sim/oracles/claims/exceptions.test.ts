@@ -48,6 +48,7 @@ it.each([
 describe('an end that its PC has not written', () => {
   const report = { type: 'failed', reason: 'it asks', final: true, costUsd: 1 } as const;
   const ends: readonly Observation[] = [
+    starts('alpha', 1),
     { at: 200, peer: 'alpha', type: 'agent-ended', run, how: 'failed' },
     { at: 200, peer: 'alpha', type: 'told', run, report, wallMs: 1, day: 1, dailyUsd: null },
     finishes(60_000, 'alpha'),

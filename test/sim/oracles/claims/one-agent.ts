@@ -119,7 +119,7 @@ interface UnwrittenEnd {
 
 /**
  * I43: two minutes after an agent's result or question, an end of its request is in the claim or on every member's disk,
- * if its PC stays awake and online. An agent that has a successor ends nothing, and I32 covers that case.
+ * if its PC stays awake and online. The end of an agent with a successor or a rival may not count, and I32 covers that case.
  */
 export class EndsAreWritten implements Observer {
   readonly #report: Report;
@@ -127,6 +127,7 @@ export class EndsAreWritten implements Observer {
   readonly #requests = new Map<TaskId, string>();
   /** All by request. */
   readonly #unwritten = new Map<string, UnwrittenEnd>();
+  readonly #lastAgents = new Map<string, string>();
   readonly #informedPcs = new Map<string, Set<string>>();
   readonly #published = new Set<string>();
 
@@ -147,8 +148,11 @@ export class EndsAreWritten implements Observer {
         return;
       case 'told':
         return this.#onReport(observation);
-      case 'agent-started':
-        return void this.#unwritten.delete(requestOf(observation.job.task.body));
+      case 'agent-started': {
+        const request = requestOf(observation.job.task.body);
+        this.#lastAgents.set(request, `${observation.peer} ${observation.job.run}`);
+        return void this.#unwritten.delete(request);
+      }
       case 'claim-written':
         for (const { summary } of observation.claim.ends) this.#published.add(this.#requests.get(summary.task) ?? '');
         return;
@@ -167,14 +171,15 @@ export class EndsAreWritten implements Observer {
   #onReport({ at, peer, run, report }: ObservationOf<'told'>): void {
     const task = taskOfRun(run);
     const isEnd = report.type === 'done' || (report.type === 'failed' && report.final);
-    if (isEnd && this.#agents.awakeSince(peer) <= at)
-      this.#unwritten.set(this.#requests.get(task) ?? '', { peer, task, at });
+    const request = this.#requests.get(task) ?? '';
+    const isLast = this.#lastAgents.get(request) === `${peer} ${run}`;
+    if (isEnd && isLast && this.#agents.awakeSince(peer) <= at) this.#unwritten.set(request, { peer, task, at });
   }
 
   #check(request: string, { peer, task, at }: UnwrittenEnd): void {
     this.#unwritten.delete(request);
-    const hasSuccessor = this.#agents.all.some(({ job }) => requestOf(job.task.body) === request);
-    if (this.#published.has(request) || hasSuccessor) return;
+    const hasRival = this.#agents.all.some(({ job }) => requestOf(job.task.body) === request);
+    if (this.#published.has(request) || hasRival) return;
     this.#report({
       invariant: 'I43',
       at: at + endWriteMs,

@@ -129,8 +129,11 @@ type FindPcWithModel = (peer: string, task: Task, at: number) => string | undefi
 export class NoNeedlessSubstitute implements Observer {
   readonly #report: Report;
   readonly #findPcWithModel: FindPcWithModel;
+  /** Release 0.9.0 does not wait for a PC that has declined because of a claim. */
+  readonly #olderPcs: readonly string[];
 
-  constructor(report: Report, findPcWithModel: FindPcWithModel) {
+  constructor(report: Report, findPcWithModel: FindPcWithModel, olderPcs: readonly string[] = []) {
+    this.#olderPcs = olderPcs;
     this.#report = report;
     this.#findPcWithModel = findPcWithModel;
   }
@@ -142,7 +145,8 @@ export class NoNeedlessSubstitute implements Observer {
     if (agent === undefined || hasModel(agent, task.body.model)) return;
     const able = this.#findPcWithModel(peer, task, at);
     const text = `runs on ${agent}, although ${able} has ${task.body.model}`;
-    if (able !== undefined) this.#report({ invariant: 'I42', at, task: task.id, text });
+    const exception = this.#olderPcs.includes(peer) ? 'older-release' : null;
+    if (able !== undefined) this.#report({ invariant: 'I42', at, task: task.id, text, exception });
   }
 }
 
