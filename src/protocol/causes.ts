@@ -81,8 +81,16 @@ const strictCauseSchema = z.discriminatedUnion('code', [
   ...pcCauseSchema.options,
   /** The model API of this PC is down or unreachable. */
   extensible({ code: z.literal('api-down'), said: verbatimMessageSchema }),
-  /** The usage limit of one model family, such as `opus`. The account's other models still work. */
-  extensible({ code: z.literal('model-limit'), family: modelSchema, said: verbatimMessageSchema }),
+  /**
+   * The usage limit of one model family, such as `opus`. The account's other models still work. With `needsCredits`, the
+   * subscription does not include the family, so the limit has no reset.
+   */
+  extensible({
+    code: z.literal('model-limit'),
+    family: modelSchema,
+    said: verbatimMessageSchema,
+    needsCredits: z.literal(true).optional(),
+  }),
   /** No agent that this PC would use has the model that the task asks for. */
   extensible({ code: z.literal('no-model'), model: modelSchema }),
   /** It is outside the PC's `workingHours`. */

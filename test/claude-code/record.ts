@@ -1,17 +1,21 @@
 /**
- * Records what the real CLI writes: `node test/claude-code/record.ts /path/to/claude`. The transcripts are what the ordinary
+ * Records what the real CLI writes: `node test/claude-code/record.ts /path/to/claude [SCENE…]`. The transcripts are what the ordinary
  * tests judge, so a change in them is read before it is kept.
  */
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { buildClaudeArgs, buildClaudeEnv } from '../../src/agents/executors/claude-code/command.ts';
+import { buildClaudeArgs, buildClaudeEnv, formatUserMessage } from '../../src/agents/executors/claude-code/command.ts';
 import { claudeTools } from '../support/agents/claude-tools.ts';
 import {
   badKey,
   conversation,
+  creditsRequired,
   cutStream,
   first,
   noCredit,
@@ -19,6 +23,7 @@ import {
   rateLimited,
   type Script,
   says,
+  throttled,
   turn,
   usageLimit,
   uses,
@@ -32,6 +37,9 @@ interface Scene {
   readonly turns?: number;
   readonly costUsd?: number;
   readonly resume?: boolean;
+  readonly model?: string;
+  /** Whether the CLI's calls end at a proxy that answers 502, as the sandbox's does without a network. */
+  readonly hasDeadProxy?: boolean;
 }
 
 const { bash, write } = claudeTools;
@@ -70,6 +78,20 @@ const scenes: Readonly<Record<string, Scene>> = {
   'no-credit': { script: () => always(noCredit()) },
   'rate-limited': { script: () => always(rateLimited(3_600)) },
   'plan-limit': { isPlan: true, script: () => always(usageLimit(1_800_000_000)) },
+  'credits-required': { isPlan: true, model: 'fable', script: () => always(creditsRequired(1_800_000_000)) },
+  'credits-required-in-window': {
+    isPlan: true,
+    model: 'fable',
+    script: () =>
+      always(
+        creditsRequired(1_800_000_000, {
+          'anthropic-ratelimit-unified-status': 'rejected',
+          'anthropic-ratelimit-unified-representative-claim': 'seven_day_overage_included',
+        }),
+      ),
+  },
+  throttled: { isPlan: true, script: () => always(throttled()) },
+  'dead-proxy': { isPlan: true, hasDeadProxy: true, script: () => conversation([done]) },
   overloaded: { script: () => always(overloaded()) },
   'cut-once': { script: () => first([cutStream()], conversation([done])) },
   'max-turns': { turns: 2, script: () => again },
@@ -78,10 +100,11 @@ const scenes: Readonly<Record<string, Scene>> = {
 };
 
 const recorded = fileURLToPath(new URL('../fixtures/claude-code/', import.meta.url));
-const [claude] = process.argv.slice(2);
+const [claude, ...wanted] = process.argv.slice(2);
 if (claude === undefined) throw new Error('which claude? node test/claude-code/record.ts /path/to/claude');
 mkdirSync(recorded, { recursive: true });
 for (const [name, scene] of Object.entries(scenes)) {
+  if (wanted.length > 0 && !wanted.includes(name)) continue;
   const { lines, code } = await play(claude, scene);
   writeFileSync(join(recorded, `${name}.jsonl`), `${lines.join('\n')}\n`);
   process.stdout.write(`${name}: ${lines.length} lines, exit code ${code}\n`);
@@ -95,7 +118,7 @@ async function play(file: string, scene: Scene) {
   const start = { id: '11111111-2222-4333-8444-555555555555', isResumed: scene.resume ?? false, text: '' };
   const args = buildClaudeArgs(start, {
     supports: () => true,
-    model: 'haiku',
+    model: scene.model ?? 'haiku',
     tools: scene.tools ?? null,
     disallowedTools: [],
     systemPromptFile: null,
@@ -107,8 +130,24 @@ async function play(file: string, scene: Scene) {
   const login = scene.isPlan === true ? 'CLAUDE_CODE_OAUTH_TOKEN' : 'ANTHROPIC_API_KEY';
   const access = { env: { CLAUDE_CONFIG_DIR: configDir, ANTHROPIC_BASE_URL: api.url, [login]: 'a key' } };
   const env = buildClaudeEnv({ tmp, access, retries: 1, limits: { idleMs: 60_000 } });
-  const child = spawn(file, args, { cwd, env: { ...env, HOME: root }, stdio: ['pipe', 'pipe', 'inherit'] });
-  child.stdin.end('Please add b.txt.');
+  await using proxy = createServer().on('connect', (_, socket) =>
+    socket.on('error', () => {}).end('HTTP/1.1 502 Bad Gateway\r\n\r\n'),
+  );
+  await once(proxy.listen(0, '127.0.0.1'), 'listening');
+  const { port } = proxy.address() as AddressInfo;
+  const proxyEnv = scene.hasDeadProxy && {
+    HTTPS_PROXY: `http://127.0.0.1:${port}`,
+    NO_PROXY: '',
+    no_proxy: '',
+    https_proxy: `http://127.0.0.1:${port}`,
+    ANTHROPIC_BASE_URL: 'https://api.invalid',
+  };
+  const child = spawn(file, args, {
+    cwd,
+    env: { ...env, ...proxyEnv, HOME: root },
+    stdio: ['pipe', 'pipe', 'inherit'],
+  });
+  child.stdin.end(formatUserMessage(start.id, 'Please add b.txt.'));
   const chunks: Buffer[] = [];
   child.stdout.on('data', (chunk: Buffer) => chunks.push(chunk));
   const code = await new Promise((resolve) => child.once('close', resolve));

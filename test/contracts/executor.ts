@@ -70,6 +70,8 @@ export interface Changes {
   readonly isInPlace?: boolean;
   readonly cwd?: string;
   readonly source?: TaskSource;
+  /** The model that the task itself asks for. */
+  readonly model?: string;
   readonly words?: NoteChannel;
   readonly personal?: ExecutorContext['personal'];
 }
@@ -102,6 +104,7 @@ export function useBench(): Bench {
     isInPlace = false,
     cwd,
     source,
+    model,
     words,
     personal,
     standingRules,
@@ -109,7 +112,7 @@ export function useBench(): Bench {
     ...(standingRules && { standingRules }),
     ...(words && { noteChannel: words }),
     ...(personal && { personal }),
-    task: taskFor('/r', source && { source }),
+    task: taskFor('/r', { ...(source && { source }), ...(model && { model }) }),
     attempt: 1,
     specialist: { ...defaultSpecialist, ...specialist },
     prompt: prompt ?? 'Please add b.txt.',

@@ -8,6 +8,7 @@ import { blocksOf } from '../support/messages-api/call.ts';
 import {
   type Block,
   conversation,
+  creditsRequired,
   cutStream,
   first,
   type Reply,
@@ -167,6 +168,11 @@ async function runsOutAt(scene: Scene, script: Script, options?: { readonly isPl
   return { ...outcome, world };
 }
 
+/** Codex names only the minute of a reset, so its executor waits for the next one. */
+function expectResetAt(until: number | null, atSeconds: number): void {
+  expect([atSeconds * 1_000, (Math.floor(atSeconds / 60) + 1) * 60_000]).toContain(until);
+}
+
 /** Expects the same outcome with a key and with a subscription. */
 async function runsOutWithEachLogin(scene: Scene, reply: () => Reply, expected: object): Promise<void> {
   for (const isPlan of scene.harness.makeWithPlan ? [false, true] : [false]) {
@@ -241,7 +247,7 @@ const cases = {
       always(() => scene.harness.api.refusals.usageLimit(at)),
       { isPlan: true },
     );
-    expect(until).toBe(at * 1_000);
+    expectResetAt(until, at);
   },
   'keeps its work if it reaches a usage limit in the middle': async (scene: Scene) => {
     const at = resetsAtSeconds();
@@ -250,7 +256,7 @@ const cases = {
     const { until } = await runsOutAt(scene, (call) => (call.turnsSoFar === 0 ? script(call) : limited), {
       isPlan: true,
     });
-    expect(until).toBe(at * 1_000);
+    expectResetAt(until, at);
     expect(scene.bench.read('b.txt')).toBe('b\n');
   },
   'repeats the call if the API is overloaded': async (scene: Scene) => {
@@ -266,6 +272,34 @@ const cases = {
       why,
       mayBeTaskFault: false,
     });
+  },
+  'reports an outage if the API keeps answering 429 without a limit or a reset': async (scene: Scene) => {
+    const expected = { until: null, why: { code: 'api-down' }, mayBeTaskFault: false };
+    await runsOutWithEachLogin(scene, scene.harness.api.refusals.throttled, expected);
+    expect(scene.bench.last('plan')).toBeUndefined();
+  },
+  'reports an outage if it cannot connect to the API': async ({ start, bench, harness }: Scene) => {
+    for (const isPlan of [false, true]) {
+      const { api, executor } = await start(always(harness.api.refusals.broken), { isPlan });
+      await api.close();
+      const outcome = await bench.run(executor);
+      expect(outcome).toEqual({ type: 'quota', until: null, why: { code: 'api-down', said: expect.any(String) } });
+    }
+  },
+  'holds back only a model that its plan does not include, and fails a task that chose it': async (scene: Scene) => {
+    const { executor } = await scene.start(
+      always(() => creditsRequired(resetsAtSeconds())),
+      { isPlan: true },
+    );
+    const specialist = { model: 'fable' };
+    const why = { code: 'model-limit', family: 'fable', needsCredits: true };
+    expect(await scene.bench.run(executor, { specialist })).toMatchObject({ type: 'quota', until: null, why });
+    expect(await scene.bench.run(executor, { specialist, model: 'fable' })).toEqual({
+      type: 'failed',
+      reason: expect.stringMatching(/credits.*retry --model sonnet/),
+      isFinal: true,
+    });
+    expect(scene.bench.last('plan')).toBeUndefined();
   },
   'reports an outage that the task may have caused if the API keeps answering 500': async (scene: Scene) => {
     await runsOutWithEachLogin(scene, scene.harness.api.refusals.broken, {

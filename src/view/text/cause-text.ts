@@ -91,11 +91,13 @@ function adviceOn(cause: Cause, fix: string | undefined, { until, foundAt }: Dec
     : [`as of ${formatTime(foundAt)}`, nextTry, fix];
 }
 
-function nextTryText({ code }: Cause, until: Timestamp | null, formatTime: TimeFormatter): string | undefined {
+function nextTryText(cause: Cause, until: Timestamp | null, formatTime: TimeFormatter): string | undefined {
   if (until === null || formatTime === null) return undefined;
+  const { code } = cause;
   if (code === 'work-elsewhere') return `the task starts without that work at ${formatTime(until)}`;
   // After that time, the PC publishes moved work with its own result.
-  return `${code === 'work-moved' || code === 'model-limit' || code === 'off-hours' ? 'until' : 'next try at'} ${formatTime(until)}`;
+  const isEnd = code === 'work-moved' || code === 'off-hours' || (code === 'model-limit' && !cause.needsCredits);
+  return `${isEnd ? 'until' : 'next try at'} ${formatTime(until)}`;
 }
 
 function inParentheses(...notes: readonly (string | undefined)[]): string {
@@ -177,6 +179,8 @@ function describeCause(
     case 'usage-limit':
       return { summary: `${name} ${has} reached a usage limit`, detail: cause.said };
     case 'model-limit':
+      if (cause.needsCredits)
+        return { summary: `${name} ${has} no usage credits for ${cause.family}`, detail: cause.said };
       return { summary: `${name} ${has} reached ${their} ${cause.family} limit`, detail: cause.said };
     case 'no-model':
       return { summary: `${name} ${does} not offer the model ${cause.model}` };

@@ -20,6 +20,8 @@ export interface Refusals {
   noCredit(): Refusal;
   monthlyCap(): Refusal;
   rateLimited(retryAfterSeconds: number): Refusal;
+  /** A 429 that names no usage limit and no reset. */
+  throttled(): Refusal;
   overloaded(): Refusal;
   broken(): Refusal;
   /** The vendor's safeguards have flagged the conversation. */

@@ -9,6 +9,7 @@ import {
   overloaded,
   policy,
   rateLimited,
+  throttled,
   usageLimit,
 } from './script.ts';
 import { MessagesApi } from './server.ts';
@@ -21,6 +22,7 @@ export const messagesApi: ApiKind = {
     monthlyCap,
     noCredit,
     rateLimited,
+    throttled,
     overloaded,
     broken,
     policy,

@@ -93,6 +93,8 @@ export const rateLimited = (retryAfterSeconds: number, headers: Headers = {}): R
     'retry-after': String(retryAfterSeconds),
     ...headers,
   });
+/** A short throttle. It names no usage limit and no reset. */
+export const throttled = (): Refusal => refusal(429, 'rate_limit_error', 'Rate limited');
 export const overloaded = (): Refusal => refusal(529, 'overloaded_error', 'Overloaded');
 export const broken = (): Refusal => refusal(500, 'api_error', 'Internal server error');
 export const policy = (): Turn => turn([], { stopReason: 'refusal' });
@@ -130,6 +132,25 @@ export const familyLimit = (resetsAtSeconds: number): Refusal =>
     'anthropic-ratelimit-unified-7d-utilization': '0.5',
     'anthropic-ratelimit-unified-7d-reset': String(resetsAtSeconds),
   });
+/** The plan does not include the model. The reset is the end of the billing month. */
+export function creditsRequired(resetsAtSeconds: number, headers: Headers = {}): Refusal {
+  const details = {
+    error_code: 'credits_required',
+    disabled_reason: 'org_level_disabled',
+    exhausted_included_allowance: false,
+  };
+  const error = { type: 'rate_limit_error', message: 'Usage credits are required for this model.', details };
+  const limit = {
+    'anthropic-ratelimit-unified-reset': String(resetsAtSeconds),
+    'anthropic-ratelimit-unified-overage-disabled-reason': 'org_level_disabled',
+  };
+  return {
+    type: 'refusal',
+    status: 429,
+    headers: { ...limit, 'x-should-retry': 'false', ...headers },
+    body: { type: 'error', error },
+  };
+}
 
 const someTurn = turn([says('Let me have a look at the files of this repository first.')]);
 /** The events of a message's start, its first block and some text. */

@@ -34,6 +34,8 @@ export const openAiRefusals: Refusals = {
       { message: 'Rate limit reached for requests', type: 'requests', code: 'rate_limit_exceeded' },
       { 'retry-after': String(retryAfterSeconds) },
     ),
+  throttled: () =>
+    refusal(429, { message: 'Rate limit reached for requests', type: 'requests', code: 'rate_limit_exceeded' }),
   overloaded: () =>
     refusal(503, {
       message: 'The engine is currently overloaded, please try again later',
@@ -65,6 +67,8 @@ export const openAiRefusals: Refusals = {
         resets_in_seconds: resetsAtSeconds - Math.floor(Date.now() / 1_000),
       },
       {
+        // With this header, Codex logs no windows.
+        'x-codex-active-limit': 'premium',
         'x-codex-plan-type': 'plus',
         'x-codex-primary-used-percent': '100',
         'x-codex-primary-window-minutes': '300',

@@ -4,7 +4,7 @@ import { parseJsonAs } from '../../../base/parse-json.ts';
 import { usageLimitCause } from '../../../protocol/causes.ts';
 import { type WallMs, wallMs } from '../../../protocol/values/ids.ts';
 import type { ExecutorOutcome } from '../executor.ts';
-import { isServerError, outageOutcome } from '../outages.ts';
+import { isOutageStatus, outageOutcome } from '../outages.ts';
 import { claudeWindowOf } from '../usage-windows.ts';
 import type { UpstreamResponse, UpstreamResponseListener } from './api-call.ts';
 
@@ -162,7 +162,7 @@ export class RefusalTracker {
   ): Outcome | ExecutorOutcome {
     if (this.#nonRetryableRefusal !== null && outcome.type !== 'finished') return this.#nonRetryableRefusal;
     if (isFailed(outcome))
-      return isServerError(this.#lastStatus) && !outcome.isFinal
+      return isOutageStatus(this.#lastStatus) && !outcome.isFinal
         ? outageOutcome(outcome.reason, this.#lastStatus)
         : outcome;
     // `no-executor` means that the agent's CLI is unusable. That cause does not involve the API, so it needs no
@@ -172,7 +172,7 @@ export class RefusalTracker {
     if (this.#lastRefusal === null)
       return { type: 'failed', reason: `${'said' in why ? why.said : why.code}; but the API has refused nothing` };
     const { resetsAt, family = null } = this.#lastRefusal;
-    const isUsageLimit = why.code === 'usage-limit' || why.code === 'model-limit';
+    const isUsageLimit = why.code === 'usage-limit' || (why.code === 'model-limit' && !why.needsCredits);
     const confirmed = { ...outcome, why: isUsageLimit ? usageLimitCause(why.said, family) : why };
     if (resetsAt !== null || until === null) return { ...confirmed, until: resetsAt };
     return { ...confirmed, until: wallMs(Math.min(until, wallNow() + maxUnconfirmedPauseMs)) };

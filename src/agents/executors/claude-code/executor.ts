@@ -238,6 +238,7 @@ export class ClaudeCodeExecutor implements Executor {
       transcript,
       stderrTail: stderrTail.lines,
       rateLimitResetsAt: metering?.refusals.resetsAt ?? null,
+      isModelChosen: cli.model === context.task.body.model,
       hasProxyRefused: metering?.hasRefusedCall() === true,
     };
     return toClaudeOutcome({ exit, ...diagnostics, limits, login, now: wallMs(Date.now()) });

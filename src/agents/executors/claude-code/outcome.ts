@@ -1,5 +1,6 @@
 import { oneLine } from '../../../base/lines.ts';
 import { usageLimitCause } from '../../../protocol/causes.ts';
+import { familyOf } from '../../../protocol/values/attempt/model-family.ts';
 import { type WallMs, wallMs } from '../../../protocol/values/ids.ts';
 import { describeTimeout, formatLastOutput, type TimedCommandExit } from '../../../sandbox/limits/time-limits.ts';
 import { findSpendingOutcome } from '../api-proxy/refusals.ts';
@@ -15,11 +16,13 @@ export interface EndedClaudeLaunch {
   readonly exit: TimedCommandExit;
   readonly transcript: Pick<
     ClaudeTranscript,
-    'result' | 'turn' | 'apiError' | 'connectionCode' | 'isLoginRejected' | 'planLimit'
+    'result' | 'turn' | 'apiError' | 'connectionCode' | 'isLoginRejected' | 'planLimit' | 'needsCredits' | 'model'
   >;
   readonly stderrTail: readonly string[];
   readonly limits: RunLimits;
   readonly login: ClaudeLogin;
+  /** Whether the task has asked for the model, and not this PC's settings. */
+  readonly isModelChosen: boolean;
   /** When the API's rate limit resets, according to its response headers. */
   readonly rateLimitResetsAt: WallMs | null;
   /** Whether the API proxy has refused a call itself. It uses the status 400 too. */
@@ -73,7 +76,10 @@ function outcomeOfError(result: ResultEvent, launch: EndedClaudeLaunch): LaunchO
   if (transcript.apiError === 'billing_error') {
     return { type: 'quota', until: null, why: { code: 'no-credit', said: message } };
   }
-  if (status === 429 || transcript.apiError === 'rate_limit') return usageLimitOutcome(message, launch);
+  if (status === 429 || transcript.apiError === 'rate_limit') {
+    if (launch.rateLimitResetsAt !== null) return usageLimitOutcome(message, launch);
+    return transcript.needsCredits ? missingCreditsOutcome(message, launch) : outageOutcome(message, 429);
+  }
   // With a key, only what the API proxy has seen counts as an outage.
   const serverStatus =
     status ?? (transcript.apiError === 'server_error' ? statusOfNetworkError(transcript.connectionCode) : 0);
@@ -99,6 +105,18 @@ function usageLimitOutcome(
     until: resetsAt ?? wallMs(now + defaultPauseMs),
     why: usageLimitCause(message, planLimit?.family ?? null),
   };
+}
+
+/** The plan does not include the model, so no reset helps. The user may buy credits or change the settings any time. */
+function missingCreditsOutcome(message: string, { isModelChosen, transcript }: EndedClaudeLaunch): LaunchOutcome {
+  const family = familyOf(transcript.model)?.name ?? null;
+  if (isModelChosen) {
+    const option = `--model ${family === 'sonnet' ? 'NAME' : 'sonnet'}`;
+    const advice = `For example, run \`peer retry TASK ${option}\`, or comment \`/peer retry ${option}\`.`;
+    return { type: 'failed', reason: `${message} ${advice}`, isFinal: true };
+  }
+  const why = usageLimitCause(message, family);
+  return { type: 'quota', until: null, why: why.code === 'model-limit' ? { ...why, needsCredits: true } : why };
 }
 
 /**

@@ -5,7 +5,7 @@ import { existingBranchOf } from '../../../protocol/task/source.ts';
 import { AwakeClock } from '../../../sandbox/limits/awake-clock.ts';
 import { describeTimeout } from '../../../sandbox/limits/time-limits.ts';
 import { type ExecutorContext, type ExecutorEvent, type ExecutorOutcome, failedOutcome } from '../executor.ts';
-import { isServerError, outageOutcome } from '../outages.ts';
+import { isOutageStatus, outageOutcome } from '../outages.ts';
 import { restartText } from '../restart-text.ts';
 import { Launches } from './launches.ts';
 import { maxProgressLength, meshLogEvent } from './output.ts';
@@ -120,7 +120,7 @@ export async function driveAgent(
         case 'again': {
           const delayMs = Math.max(delaysMs.shift() ?? Infinity, outcome.minDelayMs);
           if (delayMs >= limits.wallMs - clock.tick())
-            return isServerError(outcome.status)
+            return isOutageStatus(outcome.status)
               ? outageOutcome(outcome.reason, outcome.status)
               : failedOutcome(outcome.reason);
           onEvent(meshLogEvent(`${outcome.reason}; trying again`));

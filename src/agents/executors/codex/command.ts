@@ -147,6 +147,8 @@ const disabledFeatures = [
   'in_app_browser',
   'computer_use',
   'image_generation',
+  // Without a connection, the CLI would retry until the run is over its time, which fails the attempt.
+  'unbounded_connection_retries',
 ];
 
 /**

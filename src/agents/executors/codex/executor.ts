@@ -255,14 +255,12 @@ export class CodexExecutor implements Executor {
   }
 }
 
-const usageEvents = ({
-  tokens: { input, output },
-  limitWindows,
-  limitFamily,
-}: SessionLog): readonly ExecutorEvent[] => [
+const usageEvents = ({ tokens: { input, output }, limitWindows }: SessionLog): readonly ExecutorEvent[] => [
   { type: 'usage', inputTokens: input, outputTokens: output, costUsd: null },
-  ...limitWindows.map(({ used_percent, resets_at, window_minutes: minutes }) =>
-    subscriptionUsageEvent(used_percent, resets_at, { minutes, family: limitFamily }),
+  ...[...limitWindows].flatMap(([family, windows]) =>
+    windows.map(({ used_percent, resets_at, window_minutes: minutes }) =>
+      subscriptionUsageEvent(used_percent, resets_at, { minutes, family }),
+    ),
   ),
 ];
 

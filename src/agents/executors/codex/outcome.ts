@@ -4,8 +4,9 @@ import { type WallMs, wallMs } from '../../../protocol/values/ids.ts';
 import { describeTimeout, formatLastOutput, type TimedCommandExit } from '../../../sandbox/limits/time-limits.ts';
 import type { LaunchOutcome } from '../cli/driver.ts';
 import { type ExecutorOutcome, failedOutcome, type RunLimits } from '../executor.ts';
-import { isServerError, outageOutcome } from '../outages.ts';
+import { isOutageStatus, isServerError, outageOutcome } from '../outages.ts';
 import type { CodexTranscript } from './output/transcript.ts';
+import { parseResetTime } from './reset-time.ts';
 import type { OpenAiError } from './responses-api.ts';
 import type { SessionLog } from './session-log.ts';
 import type { CodexLogin } from './settings.ts';
@@ -63,7 +64,7 @@ function apiKeyErrorOutcome(codexExit: CodexExit): LaunchOutcome | null {
   const { status, code, retryAfterSeconds } = apiError;
   if (policyCodes.has(code ?? '')) return { type: 'refused', reason: failureMessage(codexExit) };
   if (status === 400 && code !== 'model_not_found') return { type: 'rejected', reason: failureMessage(codexExit) };
-  return status === 429 || status >= 500 ? retryOutcome(codexExit, status, (retryAfterSeconds ?? 0) * 1_000) : null;
+  return isOutageStatus(status) ? retryOutcome(codexExit, status, (retryAfterSeconds ?? 0) * 1_000) : null;
 }
 
 /** The API's codes for a refusal by policy. The CLI's session log has the same names. */
@@ -117,9 +118,12 @@ function storedLoginErrorOutcome(codexExit: CodexExit): LaunchOutcome | null {
   const excerpt = oneLine(failureMessage(codexExit), 300);
   const defaultResetAt = wallMs(now + defaultPauseMs);
   if (name === 'usage_limit_exceeded') {
+    const { resetsAtSeconds } = sessionLog;
     const until =
-      sessionLog.resetsAtSeconds === null ? defaultResetAt : wallMs(Math.ceil(sessionLog.resetsAtSeconds * 1_000));
-    return { type: 'quota', until, why: usageLimitCause(excerpt, sessionLog.limitFamily) };
+      resetsAtSeconds === null
+        ? parseResetTime(failureMessage(codexExit), now)
+        : wallMs(Math.ceil(resetsAtSeconds * 1_000));
+    return { type: 'quota', until: until ?? defaultResetAt, why: usageLimitCause(excerpt, sessionLog.limitFamily) };
   }
   // Retry later: the login is reread for each run, and the user may have renewed it by then.
   if (name === 'unauthorized' || status === 401 || status === 403)
@@ -132,14 +136,22 @@ function storedLoginErrorOutcome(codexExit: CodexExit): LaunchOutcome | null {
   // The CLI has no name for most answers with the status 400. Only for those, its message is the bare body.
   const isBadRequest = name === 'bad_request' || (name === 'other' && excerpt.startsWith('{'));
   if (isBadRequest || status === 400) return { type: 'rejected', reason: excerpt };
-  // The CLI has no name for a stream that was cut either.
-  const isCut = name === 'other' && excerpt.startsWith('stream disconnected before completion');
-  const isTransient = isCut || statusByTransientReason.has(name) || status === 429 || isServerError(status ?? 0);
-  return isTransient ? retryOutcome(codexExit, status ?? statusByTransientReason.get(name) ?? 500) : null;
+  const unnamed = name === 'other' ? unnamedErrors.find(({ text }) => excerpt.includes(text)) : undefined;
+  const transientStatus = unnamed?.status ?? statusByTransientReason.get(name);
+  if (transientStatus !== undefined) return retryOutcome(codexExit, status ?? transientStatus);
+  return status !== null && isOutageStatus(status) ? retryOutcome(codexExit, status) : null;
 }
+
+/** Transient errors for which the CLI has no name, with the statuses that they stand for. */
+const unnamedErrors = [
+  { text: 'stream disconnected before completion', status: 500 },
+  // The CLI asks for its account before it calls the model.
+  { text: 'workspace routing discovery failed', status: 503 },
+] as const;
 
 /** The statuses that the CLI's names for transient errors stand for, if the session log has none. */
 const statusByTransientReason: ReadonlyMap<string, number> = new Map([
+  ['rate_limit_exceeded', 429],
   ['server_overloaded', 503],
   ['http_connection_failed', 502],
   ['internal_server_error', 500],

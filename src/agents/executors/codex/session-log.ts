@@ -1,6 +1,8 @@
 import { closeSync, constants, fstatSync, openSync, readSync } from 'node:fs';
 import { z } from 'zod';
 import { parseJsonAs } from '../../../base/parse-json.ts';
+import { maxQuotaReadings } from '../../../protocol/mesh/quota.ts';
+import { setBounded } from '../../../protocol/values/set-bounded.ts';
 import { epochSecondsSchema, tokenCountSchema } from '../number-schemas.ts';
 import { codexFamilyOf } from '../usage-windows.ts';
 
@@ -9,6 +11,8 @@ const limitWindowSchema = z.object({
   window_minutes: z.int().positive().nullable().catch(null),
   resets_at: epochSecondsSchema.nullish(),
 });
+
+type LimitWindow = z.infer<typeof limitWindowSchema>;
 
 const tokenCountEventSchema = z.object({
   type: z.literal('token_count'),
@@ -66,11 +70,9 @@ export class SessionLog {
   callCount = 0;
   /** Why the last turn failed. Null if it did not fail, or if the CLI does not know. */
   failureReason: CodexFailureReason | null = null;
-  /** When all exhausted limits of the subscription plan will have reset, in seconds since the epoch. */
-  resetsAtSeconds: number | null = null;
-  /** The usage limit windows of the subscription plan, as last reported. */
-  limitWindows: readonly z.infer<typeof limitWindowSchema>[] = [];
-  /** The model family that those windows cover. Null if they cover the account. */
+  /** The last reported usage windows of the subscription, by the model family that they cover. Null is the account. */
+  readonly limitWindows = new Map<string | null, readonly LimitWindow[]>();
+  /** The model family of the last reading. Null if it covers the account, or has no windows. */
   limitFamily: string | null = null;
   model: string | null = null;
   readonly #file: string;
@@ -90,8 +92,7 @@ export class SessionLog {
     log.#tokensAtResume = log.#totalTokens;
     log.callCount = 0;
     log.failureReason = null;
-    log.resetsAtSeconds = null;
-    log.limitWindows = [];
+    log.limitWindows.clear();
     log.limitFamily = null;
     log.model = null;
     return log;
@@ -103,6 +104,13 @@ export class SessionLog {
       input: this.#totalTokens.input - this.#tokensAtResume.input,
       output: this.#totalTokens.output - this.#tokensAtResume.output,
     };
+  }
+
+  /** When all full windows of `limitFamily` will have reset, in seconds since the epoch. Null if none is full. */
+  get resetsAtSeconds(): number | null {
+    const windows = this.limitWindows.get(this.limitFamily) ?? [];
+    const resetTimes = windows.flatMap(({ used_percent, resets_at }) => (used_percent >= 100 ? (resets_at ?? []) : []));
+    return resetTimes.length === 0 ? null : Math.max(...resetTimes);
   }
 
   /** Reads newly appended data. Returns whether there was any. */
@@ -154,9 +162,8 @@ export class SessionLog {
     if (output !== this.#totalTokens.output || input !== this.#totalTokens.input) this.callCount += 1;
     this.#totalTokens = { input, output };
     const limits = [event.rate_limits?.primary, event.rate_limits?.secondary].flatMap((limit) => limit ?? []);
-    this.limitWindows = limits;
-    this.limitFamily = codexFamilyOf(event.rate_limits?.limit_name);
-    const resetTimes = limits.flatMap(({ used_percent, resets_at }) => (used_percent >= 100 ? (resets_at ?? []) : []));
-    this.resetsAtSeconds = resetTimes.length === 0 ? null : Math.max(...resetTimes);
+    // ChatGPT's answer at the account's limit gives a reading without windows.
+    this.limitFamily = limits.length === 0 ? null : codexFamilyOf(event.rate_limits?.limit_name);
+    if (limits.length > 0) setBounded(this.limitWindows, this.limitFamily, limits, maxQuotaReadings);
   }
 }

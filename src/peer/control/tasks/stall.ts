@@ -47,9 +47,12 @@ export function refreshStall({ task, state, stalled, answers }: TaskView, peers:
 const isStillValid = (why: Cause, advert: Advert): boolean =>
   why.code === 'requires' ? findMissingSpecialties(why.missing, advert) !== null : !advertisedCauses.has(why.code);
 
-/** Decline reasons that also appear in adverts. The current advert overrides an earlier decline with such a reason. */
+/**
+ * Decline reasons that also appear in adverts. The current advert overrides an earlier decline with such a reason.
+ * `api-down` may concern a single task, and then no advert has it.
+ */
 const advertisedCauses: ReadonlySet<Cause['code']> = new Set<Cause['code']>([
   ...(['busy', 'draining', 'paused', 'no-capacity', 'no-executor', 'agent-fails'] as const),
-  ...(['login-rejected', 'no-credit', 'usage-limit', 'api-down', 'daily-budget', 'mesh-budget', 'off-hours'] as const),
+  ...(['login-rejected', 'no-credit', 'usage-limit', 'daily-budget', 'mesh-budget', 'off-hours'] as const),
   ...(['no-token', 'token-rejected', 'clock-skew'] as const),
 ]);

@@ -26,6 +26,7 @@ const outcomeIn = (
     login: { type: 'api-key', key: 'a key' },
     rateLimitResetsAt: null,
     hasProxyRefused: false,
+    isModelChosen: false,
     now,
     ...more,
   });
@@ -47,7 +48,6 @@ test.each<[string, object]>([
   ],
   ['no-credit', { type: 'quota', until: null, why: { code: 'no-credit', said: expect.stringMatching(/credit/i) } }],
   ['plan-limit', { type: 'quota', until: 1_800_000_000_000, why: limited(/5-hour limit/) }],
-  ['rate-limited', { type: 'quota', until: now + 600_000, why: limited(/./) }],
   ['overloaded', { type: 'failed', reason: expect.stringMatching(/529/) }],
   ['max-turns', { type: 'failed', reason: expect.stringMatching(/2 turns/), isAtTurnLimit: true }],
   ['budget', { type: 'failed', reason: expect.stringMatching(/budget.*0\.015/) }],
@@ -56,6 +56,30 @@ test.each<[string, object]>([
   // Most of these end with the subtype `success`.
   expect(outcomeIn(recorded(name), exited(1))).toEqual(outcome);
 });
+
+const down = (said: RegExp) => ({
+  type: 'quota',
+  until: null,
+  why: { code: 'api-down', said: expect.stringMatching(said) },
+});
+const fableLimit = { code: 'model-limit', family: 'fable', said: expect.stringMatching(/Fable/) };
+
+test.each<[string, boolean, object]>([
+  ['throttled', false, down(/not your usage limit/)],
+  ['dead-proxy', false, down(/ERR_PROXY_TUNNEL/)],
+  ['credits-required', false, { type: 'quota', until: null, why: { ...fableLimit, needsCredits: true } }],
+  [
+    'credits-required',
+    true,
+    { type: 'failed', isFinal: true, reason: expect.stringMatching(/requires usage credits.*retry --model sonnet/) },
+  ],
+  ['credits-required-in-window', true, { type: 'quota', until: 1_800_000_000_000, why: fableLimit }],
+])(
+  'the transcript "%s" of a subscription is understood (the task chose the model: %s)',
+  (name, isModelChosen, outcome) => {
+    expect(outcomeIn(recorded(name), exited(1), { login: { type: 'plan' }, isModelChosen })).toEqual(outcome);
+  },
+);
 
 test('a conversation that is too long for the model cannot be resumed', () => {
   // The end of the real CLI's transcript with llama.cpp's server.

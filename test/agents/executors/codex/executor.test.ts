@@ -53,7 +53,13 @@ test('the CLI gets a pass instead of the key, the prompt, and settings of its ow
   expect(kept('prompt')).toBe('Please add b.txt.');
   expect(kept('env')).toMatch(/^ISSUE_MESH_PASS=[0-9a-f]{64}$/m);
   const config = kept('config.toml');
-  for (const text of ['You are a tester.', 'trust_level = "trusted"', 'apps = false']) expect(config).toContain(text);
+  for (const text of [
+    'You are a tester.',
+    'trust_level = "trusted"',
+    'apps = false',
+    'unbounded_connection_retries = false',
+  ])
+    expect(config).toContain(text);
   expect(config).toMatch(/^sandbox_mode = "danger-full-access"$/m);
   expect(config).not.toMatch(/^model = /m);
   expect(kept('env') + kept('args') + config).not.toContain('sk-the-key');

@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 const fixture = (name: string): string =>
   fileURLToPath(new URL(`../../../fixtures/codex/${name}.jsonl`, import.meta.url));
 
-/** What Codex 0.177.3 has printed, or recorded in its session (`…-session`), without the conversation itself. */
+/** What Codex 0.177 has printed, or recorded in its session (`…-session`), without the conversation itself. */
 export const recorded = (name: string): readonly string[] => readFileSync(fixture(name), 'utf8').trim().split('\n');
 
 export interface StandInPlan {

@@ -99,6 +99,9 @@ const limitWindowSchema = z.object({
   resetsAt: epochSecondsSchema.optional(),
 });
 
+/** The API's code for a call that only paid usage credits would cover. */
+export const creditsRequiredCode = 'credits_required';
+
 const rateLimitSchema = z.object({
   type: z.literal('rate_limit_event'),
   rate_limit_info: limitWindowSchema
@@ -106,6 +109,7 @@ const rateLimitSchema = z.object({
       status: z.string(),
       /** The window that `status` is about. */
       rateLimitType: z.string().optional().catch(undefined),
+      errorCode: z.string().optional().catch(undefined),
       /** All limit windows. Older CLI versions report only the window that is closest to its limit. */
       unifiedWindows: z.record(z.string(), limitWindowSchema).catch({}),
       /** True if the plan's limit is reached, but the user pays for overage. */
@@ -115,6 +119,10 @@ const rateLimitSchema = z.object({
     })
     .transform(({ isUsingOverage, overageInUse, ...info }) => ({
       ...info,
+      // The CLI also calls a throttle `rejected`, and a model outside the plan, whose reset ends the billing month.
+      isAtLimit:
+        info.status === 'rejected' &&
+        (info.rateLimitType !== undefined || (info.resetsAt !== undefined && info.errorCode !== creditsRequiredCode)),
       isBilled: isUsingOverage === true || overageInUse === true,
     })),
 });
@@ -130,6 +138,7 @@ const resultSchema = z.object({
   result: z.string().optional(),
   errors: z.array(z.string()).max(1_000).default([]),
   api_error_status: z.int().nullish(),
+  api_error_code: z.string().nullish().catch(null),
   terminal_reason: z.string().nullish(),
   stop_reason: z.string().nullish(),
   num_turns: z.int().nullish(),

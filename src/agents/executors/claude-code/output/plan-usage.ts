@@ -55,7 +55,7 @@ export class PlanUsageCounter {
   /** The CLI sends this event after the call whose response has changed the state. */
   #onRateLimit({ rate_limit_info: info }: EventOf<'rate_limit_event'>): readonly ExecutorEvent[] {
     // A rejection has no figure for its own window.
-    const current = { ...info, utilization: info.utilization ?? (info.status === 'rejected' ? 1 : undefined) };
+    const current = { ...info, utilization: info.utilization ?? (info.isAtLimit ? 1 : undefined) };
     const windows = [[info.rateLimitType, current] as const, ...Object.entries(info.unifiedWindows)];
     const planEvents = windows.flatMap(([name, { utilization, resetsAt }]) =>
       utilization === undefined ? [] : subscriptionUsageEvent(utilization * 100, resetsAt, claudeWindowOf(name)),

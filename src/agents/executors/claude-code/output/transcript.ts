@@ -6,7 +6,7 @@ import { JsonLineReader } from '../../cli/json-lines.ts';
 import { deniedEvent, maxProgressLength, outputEvent, progressEvents } from '../../cli/output.ts';
 import type { ExecutorEvent } from '../../executor.ts';
 import { claudeWindowOf } from '../../usage-windows.ts';
-import { type ClaudeEvent, type ContentBlock, parseEvent, type ResultEvent } from './events.ts';
+import { type ClaudeEvent, type ContentBlock, creditsRequiredCode, parseEvent, type ResultEvent } from './events.ts';
 import { formatClaudeEvent } from './log-lines.ts';
 import { PlanUsageCounter } from './plan-usage.ts';
 import { describeInput } from './tool-uses.ts';
@@ -35,6 +35,10 @@ export class ClaudeTranscript {
   isLoginRejected = false;
   /** Set when the subscription plan's usage limit is reached. `resetsAtSeconds` is a Unix time, or null if unknown. */
   planLimit: { readonly resetsAtSeconds: number | null; readonly family: string | null } | null = null;
+  /** Whether the API has asked for usage credits: at a usage limit, or for a model that the plan does not include. */
+  needsCredits = false;
+  /** The model of the main conversation, with its alias resolved. */
+  model: string | null = null;
   /**
    * Whether the last line showed real progress by the model or a tool. Retries and the heartbeats of a hanging tool do
    * not count.
@@ -120,7 +124,10 @@ export class ClaudeTranscript {
   }
 
   #onSystem(event: EventOf<'system'>): readonly ExecutorEvent[] {
-    if (event.subtype === 'init' && event.model !== undefined) return [{ type: 'model', name: event.model }];
+    if (event.subtype === 'init' && event.model !== undefined) {
+      this.model = event.model;
+      return [{ type: 'model', name: event.model }];
+    }
     if (event.subtype === 'permission_denied') {
       return this.#reportDenial(event.tool_name ?? 'a tool', event.tool_use_id, event.message ?? '');
     }
@@ -132,8 +139,10 @@ export class ClaudeTranscript {
     return statusEvents(`${problem}; try ${event.attempt ?? '?'} of ${event.max_retries ?? '?'}`);
   }
 
-  #onRateLimit({ rate_limit_info: { status, resetsAt, isBilled, rateLimitType } }: EventOf<'rate_limit_event'>): void {
-    const isExhausted = status === 'rejected' && !isBilled;
+  #onRateLimit({ rate_limit_info: info }: EventOf<'rate_limit_event'>): void {
+    const { isAtLimit, resetsAt, isBilled, rateLimitType, errorCode } = info;
+    this.needsCredits = errorCode === creditsRequiredCode;
+    const isExhausted = isAtLimit && !isBilled;
     this.planLimit = isExhausted
       ? { resetsAtSeconds: resetsAt ?? null, family: claudeWindowOf(rateLimitType).family }
       : null;
@@ -142,6 +151,7 @@ export class ClaudeTranscript {
   /** The CLI emits an extra result for a message that arrived during the last turn. */
   #onResult(event: ResultEvent): readonly ExecutorEvent[] {
     this.result = event;
+    this.needsCredits ||= event.api_error_code === creditsRequiredCode;
     return event.permission_denials.flatMap(({ tool_name, tool_use_id, tool_input }) =>
       this.#reportDenial(tool_name, tool_use_id, describeInput(tool_input, this.#cwd)),
     );
