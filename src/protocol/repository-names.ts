@@ -60,3 +60,20 @@ export function withFormerNames(watch: Watch, previous: Watch, fits: (watch: Wat
     earlier.pop();
   return withEarlier(earlier);
 }
+
+/** Lists each watch's former names, oldest first. The tasks that were created before `until` are the watch's own. */
+export function listRenames(watches: readonly { readonly key: WatchKey; readonly watch: Watch }[]) {
+  return watches.flatMap(({ key, watch }) =>
+    formerNamesOf(watch)
+      .toReversed()
+      .map((from) => {
+        // Another watched repository may have taken over the old name, and may have been renamed since.
+        const successors = watches.filter(
+          (other) =>
+            other.key === from || (other.watch.since > watch.since && formerNamesOf(other.watch).includes(from)),
+        );
+        const until = Math.min(...successors.map((other) => other.watch.since));
+        return { from, to: key, until, owner: watch.owner, name: watch.name };
+      }),
+  );
+}

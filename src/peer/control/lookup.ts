@@ -1,10 +1,12 @@
 import { sanitizeLine } from '../../base/console-text.ts';
 import { clip } from '../../base/lines.ts';
 import { parseReference } from '../../base/user-input/reference.ts';
+import { listRenames } from '../../protocol/repository-names.ts';
 import { isTerminal, type TaskState } from '../../protocol/state.ts';
 import { type ContinuedBranch, existingBranchOf } from '../../protocol/task/source.ts';
 import type { Tombstone } from '../../protocol/tombstone.ts';
 import { compareStrings } from '../../protocol/values/compare-strings.ts';
+import type { TaskKey } from '../../protocol/values/ids.ts';
 import { shortTaskId, type TaskId } from '../../protocol/values/ids.ts';
 import { formatTaskKey, isRecheck, parseIssueKey, parsePullKey } from '../../protocol/values/task-key.ts';
 import type { TaskView } from '../core/step/io.ts';
@@ -20,7 +22,7 @@ export type LookupResult =
   | { readonly type: 'none' }
   | { readonly type: 'several'; readonly candidates: readonly TaskId[] };
 
-type TaskIndex = Pick<View, 'tasks' | 'task' | 'tombstones' | 'tombstone'>;
+type TaskIndex = Pick<View, 'tasks' | 'task' | 'tombstones' | 'tombstone' | 'watches'>;
 
 const maxCandidates = 10;
 
@@ -57,7 +59,7 @@ type TaskFinder = (view: TaskIndex, reference: NumberReference) => readonly Task
  * and the first non-empty result wins.
  */
 function findTaskWith(view: TaskIndex, text: string, pullRequestFinders: readonly TaskFinder[]): LookupResult {
-  const reference = parseNumberReference(text);
+  const reference = parseNumberReference(text, listRenames(view.watches()));
   // Search both issues and pull requests: the same number can be an issue in one repository and a pull request in
   // another.
   const idsByNumber =
@@ -81,6 +83,16 @@ export function findTaskById(view: TaskIndex, id: TaskId): FoundTask | null {
   return tombstone && { type: 'pruned', tombstone };
 }
 
+/**
+ * Returns the key under which the draft's issue has its newest task. That key has a former name of the repository if the
+ * task is older than a rename. A submission with another key would do the same work again.
+ */
+export function findStoredKey(view: TaskIndex, key: TaskKey): TaskKey {
+  const name = parseIssueKey(key) === null || listRenames(view.watches()).length === 0 ? null : formatTaskKey(key);
+  const found = name === null ? null : findTaskWith(view, name, []);
+  return found?.type === 'found' ? found.view.task.body.key : found?.type === 'pruned' ? found.tombstone.key : key;
+}
+
 /** The properties by which a user can refer to a task. */
 interface TaskEntry {
   readonly id: TaskId;
@@ -91,7 +103,6 @@ interface TaskEntry {
   readonly isDuplicate: boolean;
   /** The pull request that the task opened or adds to. */
   readonly pull: ContinuedBranch['pull'];
-  /** 0 for a pruned task. */
   readonly createdAt: number;
 }
 
@@ -104,7 +115,7 @@ function listEntries(view: TaskIndex): readonly TaskEntry[] {
   });
   const prunedTasks = view.tombstones().map((tombstone) => ({
     id: tombstone.task,
-    createdAt: 0,
+    createdAt: tombstone.createdAt,
     ...pickIdentifiers(tombstone),
     ...pickOutcome(tombstone.end),
   }));
@@ -119,28 +130,46 @@ const pickOutcome = (phase: TaskState['phase'] | Tombstone['end']): Pick<TaskEnt
 });
 
 interface NumberReference {
-  /** `acme/shop` or `shop`, in lowercase. Null if only a number was given. */
-  readonly repository: string | null;
   readonly number: number;
+  /**
+   * Returns the current name of a task's repository, or null if the reference names another one. A reference may use
+   * any name that the repository has had, with or without its owner.
+   */
+  matchRepository(storedName: string, createdAt: number): string | null;
 }
 
-function parseNumberReference(text: string): NumberReference | null {
+function parseNumberReference(text: string, renames: ReturnType<typeof listRenames>): NumberReference | null {
   const { owner, name, number = null } = parseReference(text) ?? {};
-  const repository = [owner, name].filter((part) => part != null).join('/');
-  return number === null ? null : { repository: repository === '' ? null : repository.toLowerCase(), number };
+  const given = [owner, name]
+    .filter((part) => part != null)
+    .join('/')
+    .toLowerCase();
+  const matchRepository: NumberReference['matchRepository'] = (storedName, createdAt) => {
+    const current = renames.find(({ from, until }) => from === storedName && createdAt < until)?.to ?? storedName;
+    const former = renames.flatMap(({ from, to, until }) => (to === current && until === Infinity ? from : []));
+    return given === '' || [current, ...former].some((one) => `/${one}`.endsWith(`/${given}`)) ? current : null;
+  };
+  return number === null ? null : { number, matchRepository };
 }
 
-const matchesRepository = (repository: string, reference: NumberReference): boolean =>
-  reference.repository === null || `/${repository}`.endsWith(`/${reference.repository}`);
+/** `newestFirst` are matches, each with the current name of its repository. */
+const firstOfEachRepository = (newestFirst: readonly { id: TaskId; repository: string }[]): readonly TaskId[] =>
+  [...Map.groupBy(newestFirst, ({ repository }) => repository).values()].flatMap(([newest]) => newest?.id ?? []);
 
 /** Finds the newest round of each issue with the given number. */
-const findIssueTasks: TaskFinder = (view, reference) =>
-  newestRoundOfEachKey(
-    listEntries(view).filter(({ key }) => {
-      const issue = parseIssueKey(key);
-      return issue?.number === reference.number && matchesRepository(issue.repository, reference);
-    }),
+const findIssueTasks: TaskFinder = (view, reference) => {
+  const matches = listEntries(view).flatMap((entry) => {
+    const issue = parseIssueKey(entry.key);
+    const repository =
+      issue?.number === reference.number ? reference.matchRepository(issue.repository, entry.createdAt) : null;
+    return repository === null ? [] : { ...entry, repository };
+  });
+  // Round numbers start again under each name of a repository.
+  const newestIds = newestRoundOfEachKey(matches);
+  return firstOfEachRepository(
+    matches.filter(({ id }) => newestIds.includes(id)).sort((a, b) => b.createdAt - a.createdAt),
   );
+};
 
 /** For each pull request with the given number, finds the newest task that a person asked for. */
 const findRequestsOnPull: TaskFinder = (view, reference) => {
@@ -148,13 +177,13 @@ const findRequestsOnPull: TaskFinder = (view, reference) => {
     const { key, pull, isDuplicate } = entry;
     if (pull?.number !== reference.number || isDuplicate || parsePullKey(key)?.number === pull.number) return [];
     const { owner, name } = parseReference(pull.url) ?? { owner: '', name: '' };
-    const repository = `${owner}/${name}`.toLowerCase();
     // Check both repository names, which differ if the repository was renamed after the task was submitted.
-    const names = [repository, parseIssueKey(key)?.repository ?? ''];
-    return names.some((candidate) => matchesRepository(candidate, reference)) ? [{ ...entry, repository }] : [];
+    const names = [`${owner}/${name}`.toLowerCase(), parseIssueKey(key)?.repository ?? []].flat();
+    const [repository] = names.flatMap((candidate) => reference.matchRepository(candidate, entry.createdAt) ?? []);
+    return repository === undefined ? [] : [{ ...entry, repository }];
   });
   const newestFirst = matches.sort((a, b) => (a.key === b.key ? b.round - a.round : b.createdAt - a.createdAt));
-  return [...Map.groupBy(newestFirst, ({ repository }) => repository).values()].flatMap(([newest]) => newest?.id ?? []);
+  return firstOfEachRepository(newestFirst);
 };
 
 /**
@@ -166,13 +195,12 @@ function createFollowUpFinder(predicate: (state: TaskState) => boolean, findsRec
     const newestRoundIds = new Set(newestRoundOfEachKey(listEntries(view)));
     const matches = view.tasks().flatMap(({ task: { id, body }, state }) => {
       const pull = isRecheck(body) === findsRechecks ? parsePullKey(body.key) : null;
-      const isMatch = pull?.number === reference.number && matchesRepository(pull.repository, reference);
-      return isMatch && newestRoundIds.has(id) && predicate(state) ? [{ id, createdAt: body.createdAt, pull }] : [];
+      const { createdAt } = body;
+      const repository =
+        pull?.number === reference.number ? reference.matchRepository(pull.repository, createdAt) : null;
+      return repository !== null && newestRoundIds.has(id) && predicate(state) ? [{ id, createdAt, repository }] : [];
     });
-    const newestFirst = matches.sort((a, b) => b.createdAt - a.createdAt);
-    return [...Map.groupBy(newestFirst, ({ pull }) => pull.repository).values()].flatMap(
-      ([newest]) => newest?.id ?? [],
-    );
+    return firstOfEachRepository(matches.sort((a, b) => b.createdAt - a.createdAt));
   };
 }
 

@@ -1,6 +1,7 @@
+import { listRenames } from '../../protocol/repository-names.ts';
 import type { TaskKey } from '../../protocol/values/ids.ts';
 import { replaceKeyRepository } from '../../protocol/values/task-key.ts';
-import { formerNamesOf, type PullRequestStatus, watchKeyOf } from '../../protocol/watch.ts';
+import { type PullRequestStatus, watchKeyOf } from '../../protocol/watch.ts';
 import type { KnownRound, KnownTask, TaskLookup } from '../tasks/known-task.ts';
 import type { MeshView } from './mesh.ts';
 
@@ -47,23 +48,6 @@ export function underCurrentNames<T extends KnownTask>(
     },
     rounds,
   };
-}
-
-/** Lists each watch's former names, oldest first. The tasks that were created before `until` are the watch's own. */
-function listRenames(watches: ReturnType<MeshView['watches']>) {
-  return watches.flatMap(({ key, watch }) =>
-    formerNamesOf(watch)
-      .toReversed()
-      .map((from) => {
-        // Another watched repository may have taken over the old name, and may have been renamed since.
-        const successors = watches.filter(
-          (other) =>
-            other.key === from || (other.watch.since > watch.since && formerNamesOf(other.watch).includes(from)),
-        );
-        const until = Math.min(...successors.map((other) => other.watch.since));
-        return { from, to: key, until, owner: watch.owner, name: watch.name };
-      }),
-  );
 }
 
 /**

@@ -2,12 +2,15 @@ import { describe, expect, it } from 'vitest';
 import {
   describeCandidates,
   describeMissingTask,
+  findStoredKey,
   findTask,
   findTaskToCancel,
   findTaskToRetry,
 } from '../../../src/peer/control/lookup.ts';
 import type { TaskView } from '../../../src/peer/core/step/io.ts';
 import type { TaskKey } from '../../../src/protocol/values/ids.ts';
+import { wallMs } from '../../../src/protocol/values/ids.ts';
+import { type WatchKey, watchKeyOf } from '../../../src/protocol/watch.ts';
 import { endedAs, FakeService, makeView } from './fake-service.ts';
 
 const issue = (name: string, round = 1, more: Partial<TaskView> = {}): TaskView =>
@@ -144,4 +147,38 @@ it('a pull request that the mesh has only tested is found by its number', () => 
   const recheck = issue(`acme/shop!101:recheck:${'a'.repeat(40)}-${'b'.repeat(12)}`, 1, { state: done });
   expect(findTask(new FakeService(recheck).view(), '101')).toEqual({ type: 'found', view: recheck });
   expect(findTask(new FakeService(followUp, recheck).view(), '101')).toEqual({ type: 'found', view: followUp });
+});
+
+describe('after a rename', () => {
+  const at = (name: string, createdAt: number, round = 1) =>
+    makeView(name, { state: done }, { key: `github:${name}` as TaskKey, round }, wallMs(createdAt));
+  const [old, again, renamed] = [at('acme/app#7', 1), at('acme/app#8', 2, 2), at('acme/shop#8', 3)];
+  const watchOf = (name: string, since: number, formerly?: string) => {
+    const names = { owner: 'acme', name, ...(formerly && { formerly: formerly as WatchKey }) };
+    const watch = { ...names, label: 'peer', since: wallMs(since), bots: [], budgetUsd: null };
+    return { key: watchKeyOf(watch), watch, poller: null, isOurs: true };
+  };
+  const watched = [watchOf('shop', 0, 'acme/app')];
+  const view = Object.assign(new FakeService(old, again, renamed), { watched }).view();
+
+  it.each<readonly [string, TaskView]>([
+    ['acme/shop#7', old],
+    ['acme/app#7', old],
+    ['8', renamed],
+    ['app#8', renamed],
+  ])('%s finds the newest task under either name', (text, expected) => {
+    expect(findTask(view, text)).toEqual({ type: 'found', view: expected });
+  });
+
+  it('a submission gets the key of the task that has done the issue', () => {
+    const keys = ['github:acme/shop#7', 'github:acme/shop#8', 'github:acme/shop#9'] as TaskKey[];
+    expect(keys.map((key) => findStoredKey(view, key))).toEqual(['github:acme/app#7', ...keys.slice(1)]);
+  });
+
+  it('a new repository with the old name has its own tasks', () => {
+    const newer = at('acme/app#7', 20, 2);
+    const both = Object.assign(new FakeService(old, newer), { watched: [...watched, watchOf('app', 10)] }).view();
+    expect(findTask(both, 'acme/shop#7')).toEqual({ type: 'found', view: old });
+    expect(findTask(both, 'acme/app#7')).toEqual({ type: 'found', view: newer });
+  });
 });
