@@ -1,4 +1,8 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { createTempFolder } from '../../../src/base/files/temp-folder.ts';
+import { git } from '../../support/git/repository.ts';
 import { waitFor } from '../../support/wait.ts';
 import { heldIn, letGo, untilLetGo } from '../held-agents.ts';
 import { Scene, slug } from '../support.ts';
@@ -50,4 +54,41 @@ it('work is published by its first attempt if the repository is renamed while th
   letGo(alone.mesh);
   expect((await alone.done('alpha', id)).attempts).toHaveLength(1);
   expect(alone.github.pulls(renamed)).toHaveLength(1);
+});
+
+it('the settings of a repository apply after a transfer, but not to a new repository with its old name', async () => {
+  await using folder = await createTempFolder('lent-');
+  const [lent, gitConfig] = [join(folder.path, 'env'), join(folder.path, 'gitconfig')];
+  writeFileSync(lent, 'RATE=19\n');
+  writeFileSync(gitConfig, '[user]\nname = Ada\nemail = ada@example.org\n');
+  const config = {
+    lend: { [slug]: { '.env': lent } },
+    setup: { [slug]: 'touch installed' },
+    verify: { [slug]: 'test -e .env' },
+    signOff: { [slug]: true },
+    allowWorkflows: { [slug]: true },
+  };
+  const agent = 'ls -A > seen.txt; mkdir -p .github/workflows; echo "name: CI" > .github/workflows/ci.yml; echo fixed';
+  await using alone = await Scene.start([{ name: 'alpha', config, env: { GIT_CONFIG_GLOBAL: gitConfig } }], agent, {
+    others: { tools: { 'a.txt': 'a\n' } },
+  });
+  const alpha = alone.peer('alpha');
+  const work = async (issue: number) => {
+    const { id } = await alpha.json<{ id: string }>(['submit', `${issue}`, '--repo', renamed]);
+    const { result } = await alpha.done(id);
+    return { commit: result?.commit ?? '', verified: result?.verified };
+  };
+  await alpha.json(['watch', '--repo', slug]);
+  alone.github.rename(slug, renamed);
+  await waitFor('the watch follows', async () => (await alpha.cli(['watch'])).stdout.includes(`renamed from ${slug}`));
+
+  const { commit, verified } = await work(7);
+  expect(verified).toBe(true);
+  expect(alone.fileAt(commit, 'seen.txt')).toMatch(/^\.env$.*^installed$/ms);
+  expect(alone.fileAt(commit, '.github/workflows/ci.yml')).toBe('name: CI\n');
+  expect(git(alone.bare, 'log', '-1', '--format=%B', commit)).toContain('Signed-off-by: Ada');
+
+  alone.github.rename('acme/tools', slug);
+  await alpha.json(['watch', '--repo', slug]);
+  expect(alone.fileAt((await work(8)).commit, 'seen.txt')).not.toContain('.env');
 });

@@ -4,10 +4,11 @@
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import type { WatchJson } from '../../../src/peer/control/watch-schemas.ts';
 import { whyNoSandbox } from '../../sandbox/support.ts';
 import { git, makeBareRepository } from '../../support/git/repository.ts';
 import { Mesh, outcomesOf, type PeerProcess, type TaskJson } from '../../support/mesh.ts';
-import { conversation, says, turn, usageLimit, uses } from '../../support/messages-api/script.ts';
+import { conversation, familyLimit, says, turn, usageLimit, uses } from '../../support/messages-api/script.ts';
 import { MessagesApi } from '../../support/messages-api/server.ts';
 import { freePort } from '../../support/network/free-port.ts';
 import { releasedProgram, whyNotReleased } from '../../support/programs/other-programs.ts';
@@ -326,6 +327,65 @@ it("release 0.8.0's pending cancel, takeover and usage limit remain after an upd
   await scene.peer('beta').start();
   await alpha.taskWhere(cancelled, 'the cancel has applied', ({ state }) => state === 'cancelled');
   expect([scene.pullsFor(7), scene.pullsFor(8)]).toEqual([1, 0]);
+});
+
+it("release 0.9.0's renamed watch, model limit and request in a claim remain after an update", async ({ skip }) => {
+  if (whyNotReleased !== null) skip(whyNotReleased);
+  const write = (text: string) =>
+    conversation([turn([uses('bash', { command: `echo ${text} > greeting.txt` })]), turn([says('Done.')])]);
+  await using api = await new MessagesApi(write('hello')).start();
+  const env = { ANTHROPIC_BASE_URL: api.url, ANTHROPIC_API_KEY: 'sk-ant-released' };
+  const starts = ['alpha', 'beta'].map((name) => ({
+    name,
+    env,
+    program: releasedProgram('0.9.0'),
+    config: { capacity: name === 'alpha' ? 1 : 0, model: 'opus', verify: { [slug]: 'grep -q hello greeting.txt' } },
+  }));
+  await using scene = await Scene.start(starts, ['--executor', 'anthropic']);
+  const { github } = scene;
+  const [alpha, beta] = [scene.peer('alpha'), scene.peer('beta')];
+  await alpha.json(['watch', '--repo', slug]);
+  const first = await alpha.done(await scene.submit('alpha', 7));
+  const listWatches = async (peer: PeerProcess) => (await peer.json<{ watches: WatchJson[] }>(['watch'])).watches;
+  const rename = async (from: string, to: string, peer: PeerProcess) => {
+    github.rename(from, to);
+    github.label(8, to, 'mesh-bot', 'labeled', to);
+    await waitFor('the watch follows', async () => `${(await listWatches(peer)).map((one) => one.repository)}` === to);
+  };
+  await rename(slug, 'acme/gadgets', beta);
+
+  await beta.end('SIGKILL');
+  await waitFor('beta is missed', async () => (await alpha.status()).peers.length === 1);
+  api.script = () => familyLimit(Math.ceil(Date.now() / 1_000) + 3_600);
+  const answer = await alpha.cli(['answer', first.id, 'Greet everybody.']);
+  expect(answer).toMatchObject({ code: 0, stderr: expect.not.stringContaining('without your request') });
+  const request = answer.stdout.trim();
+  const isLimited = ({ waiting }: TaskJson) =>
+    waiting?.type === 'declined' && waiting.declined.some(({ why }) => why.code === 'model-limit');
+  await alpha.taskWhere(request, 'it waits for its model', isLimited);
+  await alpha.end('SIGKILL');
+
+  // Only the claim tells beta of the request.
+  await beta.update();
+  expect(await listWatches(beta)).toMatchObject([{ repository: 'acme/gadgets', formerly: slug }]);
+  const why = async () => (await beta.cli(['task', 'acme/gadgets#7'])).stdout;
+  await waitFor('beta knows who has the request', async () => /^why .*alpha/m.test(await why()), why);
+  await beta.end('SIGTERM');
+
+  const calls = api.calls.length;
+  await alpha.update();
+  await rename('acme/gadgets', 'acme/tools', alpha);
+  expect(await listWatches(alpha)).toMatchObject([{ formerly: 'acme/gadgets', earlier: [slug] }]);
+  await alpha.taskWhere(request, 'it still waits for its model', isLimited);
+  expect(api.calls).toHaveLength(calls);
+  api.script = () => {
+    api.script = () => turn([says('Done.')]);
+    return turn([uses('bash', { command: 'echo hello all > greeting.txt' })]);
+  };
+  await alpha.json(['resume']);
+  const { result } = await alpha.done(request);
+  expect(result).toMatchObject({ verified: true, pullRequest: { number: first.result?.pullRequest?.number } });
+  expect(scene.fileAt(result?.commit ?? '', 'greeting.txt')).toBe('hello all\n');
 });
 
 const dayMs = 24 * 3_600_000;
