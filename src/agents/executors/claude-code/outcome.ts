@@ -81,8 +81,9 @@ function outcomeOfError(result: ResultEvent, launch: EndedClaudeLaunch): LaunchO
     return transcript.needsCredits ? missingCreditsOutcome(message, launch) : outageOutcome(message, 429);
   }
   // With a key, only what the API proxy has seen counts as an outage.
-  const serverStatus =
-    status ?? (transcript.apiError === 'server_error' ? statusOfNetworkError(transcript.connectionCode) : 0);
+  // Version 2.1.290 has the code of a failed connection only in its message.
+  const connectionCode = transcript.connectionCode ?? /\((E[A-Z_]+)\)/.exec(message)?.[1];
+  const serverStatus = status ?? (transcript.apiError === 'server_error' ? statusOfNetworkError(connectionCode) : 0);
   if (isServerError(serverStatus) && !isBilled(launch.login)) return outageOutcome(message, serverStatus);
   if (result.subtype === 'error_max_turns') return turnLimitOutcome(limits.turns);
   if (result.subtype === 'error_max_budget_usd') return failedOutcome(`the agent's budget is spent (${message})`);

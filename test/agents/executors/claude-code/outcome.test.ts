@@ -81,6 +81,11 @@ test.each<[string, boolean, object]>([
   },
 );
 
+test('an older CLI names a failed connection only in its message', () => {
+  const lines = recorded('dead-proxy').map((line) => line.replace('"connection_code"', '"absent"'));
+  expect(outcomeIn(lines, exited(1), { login: { type: 'plan' } })).toEqual(down(/ERR_PROXY_TUNNEL/));
+});
+
 test('a conversation that is too long for the model cannot be resumed', () => {
   // The end of the real CLI's transcript with llama.cpp's server.
   const result = {
