@@ -68,9 +68,10 @@ export class TypedRequestsReach implements Observer {
     }
   }
 
-  #onCommand({ at, id, command }: ObservationOf<'asked'>): void {
+  #onCommand({ at, peer, id, command }: ObservationOf<'asked'>): void {
     if (command.type === 'note' || command.type === 'retry') this.#commands.set(id, command);
-    if (command.type === 'read-claims') this.#pollStartedAt.set(id, at);
+    // Without the internet, a poll fails.
+    if (command.type === 'read-claims' && !this.#offlinePcs.has(peer)) this.#pollStartedAt.set(id, at);
   }
 
   #onReply({ at, peer, id, reply }: ObservationOf<'replied'>): void {
@@ -82,6 +83,7 @@ export class TypedRequestsReach implements Observer {
       accept(this.#tasks.get(command.task), command.note.key);
     if (command?.type === 'retry' && command.draft.source.type === 'pull' && reply.type === 'submitted')
       accept(this.#tasks.get(reply.task), null);
+    if (this.#offlinePcs.has(peer)) return;
     for (const typed of this.#listWrittenBy(this.#pollStartedAt.get(id))) {
       const { key, round } = typed.task.body;
       if (typed.noteKey === null && (this.#knownRounds.get(`${peer} ${key}`) ?? 0) < round)
