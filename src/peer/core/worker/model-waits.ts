@@ -28,8 +28,8 @@ export class ModelWaits {
   readonly #agentNames: readonly string[];
   readonly #membership: Membership;
   readonly #absences: MissingMembers;
-  /** A new auction clears `stalled`, so this peer must remember that it has accepted the task. */
-  readonly #tasksWithSubstitute = new Set<TaskId>();
+  /** A new auction clears `stalled`, so this peer must remember that it has accepted the task, and for which attempt. */
+  readonly #substitutedAttempts = new Map<TaskId, number>();
   readonly #lastCorrections = new Map<TaskId, { readonly outlook: string; readonly at: MonoMs }>();
   #peerUpAt = -Infinity;
 
@@ -41,10 +41,10 @@ export class ModelWaits {
   }
 
   /** Whether this PC may run another model: the task has stalled, and no other PC is merely busy or limited. */
-  acceptsSubstitute({ task, stalled, answers }: CatalogueEntry, now: MonoMs): boolean {
+  acceptsSubstitute({ task, state, stalled, answers }: CatalogueEntry, now: MonoMs): boolean {
     const membership = this.#membership;
     if (task.body.model === undefined || membership.knownPeers.size === 0) return true;
-    if (stalled === null) return this.#tasksWithSubstitute.has(task.id);
+    if (stalled === null) return this.#substitutedAttempts.get(task.id) === state.attemptsStarted;
     const promising = answers.filter(({ peer, answer }) => willBid(answer) && membership.isLive(peer));
     const isAwaited =
       membership
@@ -52,8 +52,8 @@ export class ModelWaits {
         .some((advert) => promising.some(({ peer }) => peer === advert.peer) && this.#isCredible(advert)) ||
       this.#awaitsNewcomer(answers, now) ||
       this.#absences.missing.some((peer) => membership.goneForMs(peer, now) < restartGraceMs);
-    if (isAwaited) this.#tasksWithSubstitute.delete(task.id);
-    else this.#tasksWithSubstitute.add(task.id);
+    if (isAwaited) this.#substitutedAttempts.delete(task.id);
+    else this.#substitutedAttempts.set(task.id, state.attemptsStarted);
     return !isAwaited;
   }
 
@@ -75,13 +75,11 @@ export class ModelWaits {
     this.#peerUpAt = now;
   }
 
-  /** An older PC neither considers the model nor corrects its decline, so its advert must support the decline. */
+  /** An older PC may not correct its decline, or may not consider the model, so its advert must support the decline. */
   #isCredible({ version, unavailable, executor, agents }: Advert): boolean {
-    if (!predatesModels(version)) return true;
+    if (unavailable !== null && !isTemporary(unavailable.why)) return false;
     const names = agents?.map(({ name }) => name) ?? [executor ?? ''];
-    return (
-      (unavailable === null || isTemporary(unavailable.why)) && names.some((name) => !this.#agentNames.includes(name))
-    );
+    return !predatesModels(version) || names.some((name) => !this.#agentNames.includes(name));
   }
 
   #awaitsNewcomer(answers: CatalogueEntry['answers'], now: MonoMs): boolean {
@@ -91,7 +89,7 @@ export class ModelWaits {
 
   /** Called when the task no longer waits. */
   forget(task: TaskId): void {
-    this.#tasksWithSubstitute.delete(task);
+    this.#substitutedAttempts.delete(task);
     this.#lastCorrections.delete(task);
   }
 }
@@ -99,8 +97,10 @@ export class ModelWaits {
 const isModelLimit = (answer: BidAnswer | undefined): answer is Decline =>
   answer?.type === 'decline' && answer.why.code === 'model-limit';
 
-const isTemporary = ({ code }: Cause): boolean =>
-  code === 'busy' || code === 'draining' || transientAgentCauses.includes(code);
+function isTemporary(cause: Cause): boolean {
+  if (cause.code === 'work-elsewhere') return cause.isHandover !== true;
+  return ['busy', 'draining', 'claimed', ...transientAgentCauses].includes(cause.code);
+}
 
 /** Whether the PC will bid without a user's help. */
 export const willBid = (answer: BidAnswer): boolean => answer.type === 'decline' && isTemporary(answer.why);

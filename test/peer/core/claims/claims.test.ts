@@ -418,3 +418,23 @@ it("keeps a watch's tasks on the PCs with its specialty", () => {
 it.each([2, 3])("gives each request of a commuter's week one agent, with %i PCs", (peers) => {
   expect(run({ profile: 'commuter', seed: 1, peers, tasks: 8, durationMs: 10 * minuteMs }).violations).toEqual([]);
 });
+
+it('a PC without a task’s model does not overtake the PC that has it when a claim is released', () => {
+  const [claude, codex] = [
+    { name: 'claude', vendor: 'anthropic' },
+    { name: 'codex', vendor: 'openai' },
+  ] as const;
+  const pcs = [
+    { name: 'desktop', agents: [claude] },
+    { name: 'server', agents: [codex] },
+  ] as const;
+  const home = new Household(pcs.map((pc) => ({ ...pc, advertisedVersion: '0.9.0' })));
+  home.submit('desktop', 7, 'opus');
+  home.wait(0.1);
+  home.submit('desktop', 8, 'opus');
+  home.leaveHome();
+  home.wait(3);
+  home.world.leave('laptop');
+  home.wait(3);
+  expect(home.agents).toBe('laptop desktop');
+});

@@ -240,6 +240,26 @@ describe('a task for Opus beside an idle PC with Codex', () => {
     expect(world.started.map(({ peer }) => peer)).toEqual(['alpha', 'alpha']);
   });
 
+  it('waits again after Codex has been ready to stand in, and the PC with Claude has come back', () => {
+    const world = new World(
+      [
+        { name: 'beta', agents: [codex] },
+        { name: 'alpha', agents: [claude], advertisedVersion: '0.9.0' },
+      ],
+      { agent: endlessAgent },
+    );
+    world.runFor(100);
+    for (const name of world.names) world.command(name, { type: 'pause' });
+    submitted(world, world.submit('beta', { model: 'opus' }));
+    world.runFor(minute);
+    world.command('alpha', { type: 'resume' });
+    world.runFor(10_000);
+    world.command('beta', { type: 'resume' });
+    for (const { run } of world.running('alpha')) world.report('alpha', run, overloaded);
+    world.runFor(2 * minute);
+    expect(world.started.map(({ peer }) => peer)).toEqual(['alpha', 'alpha']);
+  });
+
   it.each(['paused', 'off'])('runs on Codex once that PC is %s', (how) => {
     const { world, second, running } = waiting();
     if (how === 'off') world.kill('alpha');
