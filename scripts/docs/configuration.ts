@@ -1,7 +1,7 @@
 import { basename } from 'node:path';
 import { ExitCodes } from '../../src/base/exit.ts';
 import { type Home, locateHome } from '../../src/peer/home/home.ts';
-import { flagNameOf, settingRows } from '../../src/peer/home/settings/table.ts';
+import { flagNameOf, type Reach, settingRows } from '../../src/peer/home/settings/table.ts';
 
 /** Every variable that the peer or a command reads, except those of the shell (`PATH`, `HOME`). */
 export const environmentVariables: Readonly<Record<string, string>> = {
@@ -68,6 +68,7 @@ const stateFolder: Readonly<Record<Exclude<keyof Home, 'folder'>, string>> = {
   mesh: 'The name, the key and the members of the mesh. Keep it as secret as a password. `mesh-*.json` holds the same data for a different `PEER_MESH_KEY`.',
   name: 'The last `--name` given to this PC. A name in `config.json` overrides it.',
   config: 'Your settings.',
+  sharedSettings: 'The settings that the PCs of the mesh [share](../guides/managing-pcs.md#settings-on-several-pcs).',
   lastOptions: 'The options of the last `peer start`, which the next start reuses. `config.json` overrides them.',
   log: 'The log of a peer that was started with `--background`.',
   apiToken: 'The token for the [HTTP API](api.md#authentication). Delete it to get a new one.',
@@ -119,22 +120,21 @@ This page lists all settings, environment variables and exit codes. A command-li
 Each PC has its own settings, in \`~/.issue-mesh/config.json\`. All settings are optional. For example:
 
 \`\`\`sh
-mkdir -p ~/.issue-mesh
-cat > ~/.issue-mesh/config.json <<'END'
-{
-  "specialties": ["backend", "testing"],
-  "capacity": 2,
-  "dailyBudgetUsd": 10,
-  "verify": { "acme/widgets": "make check" }
-}
-END
-peer doctor
+peer config set specialties backend,testing
+peer config set verify 'make check' --repo acme/widgets
+peer config list
+peer config get capacity
+peer config unset verify --repo acme/widgets
 \`\`\`
 
-The file may contain comments and trailing commas. \`peer doctor\` checks the file, and reports the line of any error. After
-you edit the file, run \`peer restart\` to apply the changes. To refer to a repository, use \`owner/name\`, a URL or a path.
+You can also edit the file. It may contain comments and trailing commas, and \`peer doctor\` reports the line of any error.
+To refer to a repository, use \`owner/name\`, a URL or a path.
 
-${table(['Setting and flag', 'Value', 'Meaning'], settingRows.map(describeSetting))}
+A change needs \`peer restart\`, except for ${settingRows.flatMap(([name, { isLive }]) => (isLive ? code(name) : [])).join(', ')}.
+The last column says what a setting does [on your other PCs](../guides/managing-pcs.md#settings-on-several-pcs). If it is
+empty, the setting applies only to this PC.
+
+${table(['Setting and flag', 'Value', 'Meaning', 'Other PCs'], settingRows.map(describeSetting))}
 
 ## Environment variables
 
@@ -167,11 +167,21 @@ Before you restore this folder from a backup or delete \`store\`, read
 `;
 }
 
+const reachTexts: Readonly<Record<Reach, string>> = {
+  mesh: 'applies there too',
+  tasks: 'travels with the task',
+  'all-tasks': 'covers their tasks',
+  named: 'named in their results',
+  listed: 'only listed',
+  'this-pc': '',
+};
+
 function describeSetting([name, setting]: (typeof settingRows)[number]): readonly string[] {
   const flag = flagNameOf(setting);
   const defaultText = setting.default === undefined ? setting.ifUnset : code(JSON.stringify(setting.default));
   const meaning = defaultText === undefined ? setting.description : `${setting.description} Default: ${defaultText}.`;
-  return [flag === undefined ? code(name) : `${code(name)}, ${code(flag)}`, setting.type.expected, meaning];
+  const title = flag === undefined ? code(name) : `${code(name)}, ${code(flag)}`;
+  return [title, setting.type.expected, meaning, reachTexts[setting.reach ?? 'this-pc']];
 }
 
 function stateRows(): readonly (readonly string[])[] {

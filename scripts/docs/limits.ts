@@ -31,6 +31,7 @@ import { maxUnlockedAgeMs } from '../../src/project/run/setup/record.ts';
 import { setupTimeoutMs, testTimeoutMs } from '../../src/project/run/shell/shell.ts';
 import { maxPassAgeMs } from '../../src/project/run/starting-commit.ts';
 import { maxTimeoutMs as maxTestTimeoutMs } from '../../src/project/run/time-limit.ts';
+import { documentLifetimeMs, maxDocumentBytes } from '../../src/protocol/mesh/shared-settings.ts';
 import { AttemptLimits } from '../../src/protocol/state.ts';
 import { defaultTiming } from '../../src/protocol/timing.ts';
 import { Limits } from '../../src/protocol/values/limits.ts';
@@ -137,7 +138,8 @@ limit only if its row names a setting.
 | One file in an agent's commit | ${size(maxPublishedFileBytes)} |
 | Work that you hand over with \`--here\` | ${size(Limits.checkpoint)} |
 | A checkpoint of an agent's work | ${size(Limits.checkpoint)}, or ${size(Limits.finishedCheckpoint)} for finished work |
-| Specialist files | ${count(maxSpecialists)} files of ${size(maxSpecialistFileBytes)} each. The peer sends only files of up to [${size(Limits.specialist)}](../guides/specialists.md#add-your-own-specialist) to other PCs. |
+| Specialist files | ${count(maxSpecialists)} files of ${size(maxSpecialistFileBytes)} each. A guessed specialist reaches other PCs only up to ${size(Limits.specialist)}. |
+| The settings and specialists that one PC shares | ${size(maxDocumentBytes)} |
 | Warm checkouts | [${size(maxBaseBytes)} each, and ${size(maxTotalBaseBytes)} in total](setup.md#disk-space) |
 
 ## How long data is kept
@@ -149,6 +151,7 @@ limit only if its row names a setting.
 | An agent's saved work and conversation | ${duration(defaultTiming.savedWorkRetentionMs)} |
 | Agent logs | ${duration(logRetentionMs)}, and at most ${size(maxTotalLogBytes)} |
 | Unused warm checkouts and installed tools | ${duration(maxUnusedMs)} |
+| The [settings of a PC](../guides/managing-pcs.md#settings-on-several-pcs) that is off | ${duration(documentLifetimeMs)} |
 | Costs | ${duration(costRetentionMs)} |
 
 ## Mesh, forge and API

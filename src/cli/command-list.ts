@@ -121,6 +121,10 @@ export const commandGroups: Readonly<Record<string, Readonly<Record<string, Comm
     },
   },
   'Manage this PC:': {
+    config: {
+      summary: 'show or change the settings',
+      load: async () => (await import('./config/command.ts')).addConfigCommand,
+    },
     stop: {
       summary: 'hand over running work, and stop the peer',
       load: async () => (await import('./commands/pause.ts')).addStopCommand,

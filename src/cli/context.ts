@@ -23,4 +23,5 @@ export interface Context extends ProcessContext {
   readonly setExitCode: (code: ExitCode) => void;
 }
 
-export const clientOf = (context: Context): ControlClient => new ControlClient(socketPath(locateHome(context.env)));
+export const clientOf = (context: Pick<Context, 'env'>): ControlClient =>
+  new ControlClient(socketPath(locateHome(context.env)));

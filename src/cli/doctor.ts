@@ -31,6 +31,7 @@ import { findMicromamba } from '../project/run/tools/micromamba.ts';
 import { findTools } from '../sandbox/files/tools.ts';
 import { probeWakeLock } from '../sandbox/processes/keep-awake.ts';
 import { agentsText, unavailableText } from '../view/text/peer-text.ts';
+import { checkOtherPcs } from './config/doctor-rows.ts';
 import type { Context } from './context.ts';
 import { fetchPeerLogin } from './forge/peer-queries.ts';
 import { checkForgePermissions } from './forge/permissions.ts';
@@ -89,6 +90,7 @@ export async function runDoctorChecks(
       (await isBehindWslNat(env)) ? warningFinding(wslNatWarning) : checkNetworkInterfaces(),
     ),
     runCheck('peer', () => checkPeer(client)),
+    runCheck('other PCs', () => checkOtherPcs({ env })),
   ]);
   // Without a sandbox, agents see the whole home, as the line on the sandbox says.
   const hasSandbox = (await startReport)?.hasSandbox === true;

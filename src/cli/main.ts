@@ -199,6 +199,8 @@ const suggestedCommands: Readonly<Record<string, string>> = {
   login: 'join',
   leave: 'remove',
   upgrade: 'update',
+  set: 'config',
+  settings: 'config',
   // See docs/guides/from-the-poc.md.
   setup: 'init',
   'start-node': 'start',

@@ -16,6 +16,8 @@ import { createReplyService } from './requests/replies.ts';
 import { createDraftBuilder } from './requests/tasks.ts';
 import { findWaitingWork } from './requests/waiting-work.ts';
 import type { RunningPeer } from './running-peer.ts';
+import { settingsHandlers } from './settings/routes.ts';
+import { withBorrowedSpecialist } from './settings/with-specialist.ts';
 import { updateHandlers } from './updater/routes.ts';
 import type { RunningWatcher } from './watching/start-watching.ts';
 import { diffHandlers } from './work/diff.ts';
@@ -32,7 +34,7 @@ export async function serveControlApi(
   peer: RunningPeer,
   { httpApi, watcher, readCosts, stop }: ControlApiOptions,
 ): Promise<void> {
-  const { context, home, service, meshFile, rollout, isAlone, log, resources } = peer;
+  const { context, home, service, meshFile, rollout, settings, isAlone, log, resources } = peer;
   const { agentChoice, sandboxWarning } = peer.offer;
   const control = await serveControl(service, socketPath(home), stop, {
     ...stubControlDeps,
@@ -49,10 +51,11 @@ export async function serveControlApi(
       forgeReason: ({ body }) => askForge(() => findReason(peer, body)),
       ...(!isAlone && memberHandlers(service, meshFile, rollout)),
       ...(rollout && updateHandlers(service, rollout)),
+      ...settingsHandlers(service, settings),
       ...pageHandlers(httpApi, home),
       ...diffHandlers(context, new ControlClient(socketPath(home))),
     },
-    completeDraft: (draft) => withServer(draft, context.env),
+    completeDraft: (draft) => withBorrowedSpecialist(withServer(draft, context.env), context.env, settings),
     replies: createReplyService(context.env, service, log),
     createDraft: createDraftBuilder(context, service),
     ...(watcher && { watchService: resumingLostWatches(watcher, home), persistPause: createPauseSaver(home, log) }),

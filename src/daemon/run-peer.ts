@@ -154,6 +154,9 @@ async function launchPeer(startRequest: StartRequest, options: StartOptions, off
   // A shutdown that times out leaves the store open. Its lock would survive `execve`, and keep out the watchdog's child.
   resources.defer(() => store.close());
 
+  const expectsNeighbours =
+    options.peers.length > 0 || meshFile.mesh.addresses.length > 0 || service.view().versions().length > 1;
+  if (!isAlone) resources.defer(startedService.settings.start(service, expectsNeighbours));
   if (!isAlone) await restorePause(service, home, log);
   if (!isAlone) await recordSandboxState(home, options.sandbox, offer);
   await saveOptions(home, flags);
@@ -193,7 +196,7 @@ async function startForgeJobs(peer: RunningPeer): Promise<RunningWatcher> {
   await importLegacyEndedPulls(service, home.legacyPulls);
   const knownPulls = await KnownPulls.open(home.knownPulls, () => service.view().pulls());
   resources.defer(knownPulls.keepSaving());
-  const watcher = startWatching(context, service, offer.catalogue, log, peer.updateTimes, knownPulls);
+  const watcher = startWatching(context, service, offer.catalogue, log, peer.updateTimes, knownPulls, peer.settings);
   resources.defer(() => watcher.close());
   resources.defer(startProgressReporter(context, service, watcher.hasQuota));
   return watcher;

@@ -62,6 +62,7 @@ export interface DriverDeps {
   readonly reviews: Reviews;
   /** Transfers issue-mesh releases between peers. The file name of a release starts with `program/`. */
   readonly programs: FileHandler | undefined;
+  readonly settings?: FileHandler | undefined;
   readonly claims?: ClaimAccess | undefined;
   readonly rateLimit?: MemberLimit | undefined;
   /** Problems of this PC's setup. `problems()` reports them along with network problems. */
@@ -243,9 +244,10 @@ export class Driver implements Omit<PeerService, 'checkpoints'> {
   }
 
   #fileHandlerFor(name: string): FileHandler {
-    const { copies, programs, reviews } = this.#deps;
+    const { copies, programs, settings, reviews } = this.#deps;
     if (isReviewTransfer(name)) return reviews;
     if (programs !== undefined && name.startsWith('program/')) return programs;
+    if (settings !== undefined && name.startsWith('settings/')) return settings;
     return { onPut: (...args) => copies.onPut(...args), onGet: (_from, fileName) => copies.onGet(fileName) };
   }
 

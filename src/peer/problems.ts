@@ -248,7 +248,7 @@ export function formatProblem(problem: Problem): string {
 
 function formatClaimFault({ repository, fault }: ClaimProblem): string {
   if (fault.type === 'refused')
-    return `work in ${repository} may be done twice while another PC is out of reach, because the git server refuses claims (${oneLine(fault.reason, maxReasonLength)}): allow pushes to refs/issue-mesh/, or set "claims": false in config.json`;
+    return `work in ${repository} may be done twice while another PC is out of reach, because the git server refuses claims (${oneLine(fault.reason, maxReasonLength)}): allow pushes to refs/issue-mesh/, or run \`peer config set claims false\` on this PC`;
   const cause = fault.type === 'too-large' ? 'too large' : 'damaged, or written with another mesh key';
   return `work in ${repository} may be done twice, because this PC has replaced a claim that was ${cause}`;
 }

@@ -61,6 +61,8 @@ export interface PeerOptions
    * other peers.
    */
   readonly programs?: FileHandler;
+  /** Exchanges the settings that PCs share. Absent in a client. */
+  readonly settings?: FileHandler;
   /** Limits the incoming messages from each mesh member. The default is enough for any healthy member. */
   readonly rateLimit?: MemberLimit;
   /** Returns the problems of this PC's setup, such as a lost sandbox or a lost store. */
@@ -92,6 +94,7 @@ export async function startPeer(options: PeerOptions): Promise<PeerService> {
     createAgentRunner,
     checkpointFolder,
     programs,
+    settings,
     ...remainingOptions
   } = options;
   const { log, onFatal, saveMesh, idleCores, claims, localProblems = () => [], ...coreOptions } = remainingOptions;
@@ -165,6 +168,7 @@ export async function startPeer(options: PeerOptions): Promise<PeerService> {
       copies: checkpointTransfers,
       reviews,
       programs,
+      settings,
       log,
       onFatal,
     };

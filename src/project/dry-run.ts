@@ -34,7 +34,7 @@ import { type JobListener, predict } from './run/rehearse.ts';
 import { fingerprintSetup } from './run/setup/fingerprint.ts';
 import { createSetupDeadline, createTestDeadline, type ShellEvent } from './run/shell/shell.ts';
 import { openStartingCommit, StartingCommit } from './run/starting-commit.ts';
-import type { ProjectSettings } from './settings.ts';
+import { type ProjectSettings, testCommandsOf } from './settings.ts';
 
 export interface DryRunRequest {
   readonly repository: Repository;
@@ -121,7 +121,8 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
     const deadline = createTestDeadline(limits.idleMs, signal);
     const target = { commit, files, tree, pipeline, changedPaths: [], folder: '', logPrefix: '' };
     const { tools } = await request.programs.provideTools(pipeline.tools, { signal, onProgress: request.onNotice });
-    const remembered = await openStartingCommit(target, repository, { home: stateDir, sandboxName, tools, others });
+    const pc = { home: stateDir, sandboxName, tools, others, testCommands: testCommandsOf(settings) };
+    const remembered = await openStartingCommit(target, repository, pc);
     const start = new StartingCommit(target, new CheckMemory(null), '');
     const { verdict, gap, input } = await predict(target, start, { checkouts, deadline, onJob: request.onJob }).finally(
       () => remembered.adoptPasses(start, pipeline.jobs),

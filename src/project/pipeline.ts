@@ -99,6 +99,8 @@ export interface Suite {
   readonly id: string;
   /** False for a project that only depends on a changed one. Tests that cannot run here then hold nothing back. */
   readonly isRequired: boolean;
+  /** Set for the test command of another PC. It must pass, whatever the other suites show. */
+  readonly isBorrowed?: true;
   /** Why the first way may run no tests. Unless it prints a test count, it is then an ordinary check. */
   readonly doubt?: Doubt | undefined;
   /** Empty if the project has no command of its own. */

@@ -1,3 +1,16 @@
+import { maskAssignments } from '../base/secrets/commands.ts';
+import { checkIdOf } from '../protocol/task/findings.ts';
+import type { TestCommands } from '../protocol/task/test-commands.ts';
+import type { PeerId } from '../protocol/values/ids.ts';
+
+/** The setting `verify` of another PC. */
+export interface BorrowedCommand {
+  readonly command: string;
+  /** That PC's name. */
+  readonly pc: string;
+  readonly peer: PeerId;
+}
+
 /**
  * The user's settings for one repository. `setup` is the install command, and `verify` is the test command. For both,
  * null means auto-detect and false disables the step.
@@ -5,6 +18,10 @@
 export interface ProjectSettings {
   readonly setup: string | false | null;
   readonly verify: string | false | null;
+  /** The distinct test commands of other PCs, which must pass beside the repository's checks. None beside `verify`. */
+  readonly borrowedCommands?: readonly BorrowedCommand[];
+  /** The paths in the clone at which only other PCs lend files, each with the name of such a PC. */
+  readonly unlentFiles?: readonly { readonly path: string; readonly pc: string }[];
   /** The local files that are copied ("lent") into the clone. Maps each path in the clone to a path on this PC. */
   readonly lend: Readonly<Record<string, string>>;
   /** What the setup of a trusted branch may reach: any public host, or only the sandbox's allow-list. */
@@ -27,6 +44,13 @@ export interface VerifySettings {
   readonly commands: Readonly<Record<string, string | false>>;
   /** Maximum number of times that the agent is asked to fix its work. */
   readonly maxFixes: number;
+}
+
+export function testCommandsOf({ verify, borrowedCommands = [] }: ProjectSettings): TestCommands {
+  const commands = verify === null ? borrowedCommands.map(({ command }) => command) : verify === false ? [] : [verify];
+  // Other PCs get a command without its secrets.
+  const ids = commands.map((command) => checkIdOf(maskAssignments(command)));
+  return { ids: ids.toSorted((a, b) => a - b), isOnly: verify !== null };
 }
 
 export const defaultSetup: SetupSettings = { commands: {}, lend: {}, network: 'public', installTools: true };

@@ -59,6 +59,8 @@ export interface Job {
    * of a recheck has proven.
    */
   readonly retest?: { readonly coverage?: Coverage };
+  /** Set if another PC has moved the work. Without `retest`, this PC only publishes it. */
+  readonly isMoved?: true;
   /** Set if another PC may be able to continue the saved work. If this PC cannot restore the work, it must not start afresh. */
   readonly mustRestore?: true;
   /** Set if a check of the repository fails on this PC, and passes on another one. */
@@ -96,9 +98,9 @@ export type AgentReport =
   | { readonly type: 'details'; readonly details: AttemptDetails }
   /**
    * The rest of the subscription's quota is reserved for the user's own work. The agent finishes this job but takes no
-   * new job before `until`.
+   * new job before `until`. `isBorrowed` is set if another PC has set the reserve.
    */
-  | { readonly type: 'reserve'; readonly until: WallMs | null; readonly why: Cause }
+  | { readonly type: 'reserve'; readonly until: WallMs | null; readonly why: Cause; readonly isBorrowed?: true }
   /**
    * The subscription's quota is used up, and the agent's calls are billed as extra usage before `until`. With `family`,
    * only the calls of that model family are.

@@ -46,6 +46,17 @@ const omissionsSchema = z.object({
 });
 export type OmissionKind = keyof z.infer<typeof omissionsSchema>;
 
+/** How the settings of the PC that has run the checks differ from those of other PCs, if that may matter. */
+const settingsNotesSchema = z.object({
+  /** The name of the PC that has run the checks. */
+  pc: z.string().exactOptional(),
+  /** Set if the result is not verified: the test command of the PC `from`, and whether it has passed. */
+  borrowed: z.object({ command: z.string(), from: z.string(), hasPassed: z.boolean() }).exactOptional(),
+  /** Set if tests have failed or were skipped: the files that only the PC `from` lends. */
+  unlent: z.object({ paths: z.array(z.string()), from: z.string() }).exactOptional(),
+});
+export type SettingsNotes = z.infer<typeof settingsNotesSchema>;
+
 /** From `checks` on, each field is the full form of the result's field with the same name. */
 export const resultDetailsSchema = z.object({
   notableChanges: notableChangesSchema.exactOptional(),
@@ -64,6 +75,7 @@ export const resultDetailsSchema = z.object({
   lintSettings: nameListSchema.exactOptional(),
   /** New test files with which the number of passing tests has not grown. */
   uncountedTestFiles: nameListSchema.exactOptional(),
+  settings: settingsNotesSchema.exactOptional(),
   /** The first error of the new tests on the old code. */
   proofError: z.string().exactOptional(),
   checks: z.array(checkRowSchema).exactOptional(),

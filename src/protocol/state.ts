@@ -96,7 +96,13 @@ export const resultSchema = extensible({
 export type TaskResult = z.infer<typeof resultSchema>;
 
 const knownOutcomeSchema = z.discriminatedUnion('type', [
-  extensible({ type: z.literal('done'), result: resultSchema, findings: findingsSchema.optional().catch(undefined) }),
+  extensible({
+    type: z.literal('done'),
+    result: resultSchema,
+    findings: findingsSchema.optional().catch(undefined),
+    /** The `digestOf` the test commands behind `findings`. Older peers would drop it from that object. */
+    digest: z.int().optional().catch(undefined),
+  }),
   /** The agent failed. `final` means that a retry cannot help, for example because the branch name is taken. */
   extensible({
     type: z.literal('failed'),

@@ -5,11 +5,15 @@ import { cliProfiles } from '../base/agents/profiles.ts';
 import { isFile } from '../base/files/inspect.ts';
 import type { Environment } from '../base/process-context.ts';
 import { secretsInVariable } from '../base/secrets/values.ts';
+import { configAddCommand } from '../base/user-input/config-command.ts';
 import { isWithin } from './files/visible-files.ts';
 import type { ProcessLimits } from './limits/limits.ts';
 import { certificateVariables } from './processes/environment.ts';
 import { prepareSupervisor } from './processes/supervised.ts';
 import { type SandboxFactory, withConfine } from './sandbox.ts';
+
+const allowPathText = (path: string): string =>
+  `run \`${configAddCommand('allowPaths', [path])}\` and \`peer restart\``;
 
 /** The settings in config.json for what agents may access and how much of this PC they may use. */
 export interface SharingSettings {
@@ -99,10 +103,7 @@ export async function explainUnsharedHomePath(
   visiblePaths: readonly string[],
 ): Promise<string | null> {
   const path = await findUnsharedHomePath(output, visiblePaths);
-  return (
-    path &&
-    `the sandbox hides ${path}: if the agent needs it, add it to allowPaths in config.json and run \`peer restart\``
-  );
+  return path && `the sandbox hides ${path}: if the agent needs it, ${allowPathText(path)}`;
 }
 
 /** Searches the output for paths in the user's home. Returns the first path that the sandbox hides, or null. */
@@ -140,7 +141,7 @@ export async function explainHiddenSiblings(
     const siblings = (await readdir(folder)).filter((name) => name !== basename(executable));
     const examples = siblings.slice(0, 3).join(', ');
     if (siblings.length === 0 || visiblePaths.some((candidate) => isWithin(folder, candidate))) continue;
-    return `the sandbox hides what lies beside ${executable} (${examples}): if the agent needs it, add "${folder}" to allowPaths in config.json and run \`peer restart\``;
+    return `the sandbox hides what lies beside ${executable} (${examples}): if the agent needs it, ${allowPathText(folder)}`;
   }
   return null;
 }

@@ -67,7 +67,7 @@ it.skipIf((await whyNoSandbox()) !== null)('does not advise `allowHosts` for the
     repositoryWith({ Makefile: `test:\n\t@node -e 'require("net").connect(5432, "db")'\n` }),
   );
   expect(stdout).toContain('the sandbox has blocked `db`');
-  expect(stdout).not.toContain('"allowHosts"');
+  expect(stdout).not.toContain('set allowHosts');
 });
 
 it.skipIf((await whyNoSandbox()) !== null)(
@@ -81,7 +81,7 @@ it.skipIf((await whyNoSandbox()) !== null)(
 
 it.skipIf((await whyNoSandbox()) !== null)('says how to tell whether the sandbox causes a failure', async () => {
   const repo = repositoryWith({ Makefile: 'test:\n\t@echo AssertionError: expected true; false\n' });
-  expect((await rehearse(repo)).stdout).toContain('compare with "sandbox": "off" in config.json');
+  expect((await rehearse(repo)).stdout).toContain('compare after `peer config set sandbox off`');
   writeFileSync(join(world.home, 'config.json'), '{"sandbox": "off"}');
   const [, withoutSandbox] = (await rehearse(repo)).stdout.split('switched off');
   expect(withoutSandbox).toContain('would not be verified');

@@ -7,7 +7,7 @@ import { CliWorld } from './world.ts';
 it('at a terminal, only --with-key prints the lasting key', async () => {
   using world = new CliWorld();
   await world.run(['init']);
-  expect(world.stderr).toEqual([expect.stringContaining('set "takeUpdates": false')]);
+  expect(world.stderr).toEqual([expect.stringContaining('peer config set takeUpdates false')]);
   const terminal = { ...world.context(), isTerminal: true };
   expect(await run(['invite'], terminal)).toBe(4);
   expect(world.stdout.join()).not.toContain('im1-');

@@ -24,7 +24,8 @@ it('every `peer` command in a document exists, with its flags', async () => {
     // `peer COMMAND`, or `peer` alone.
     if (program !== 'peer' || !/^[a-z]+$/.test(name)) return [];
     const below = `${name} ${rest[0]}`;
-    const own = known.get(below) ?? known.get(name);
+    // `list` is the default subcommand of `peer config`.
+    const own = known.get(below) ?? known.get(name) ?? (rest.length === 0 ? known.get(`${name} list`) : undefined);
     if (own === undefined) return [`${path}: peer ${name}`];
     const flags = below === 'service install' ? [...own, ...(known.get('start') ?? [])] : own;
     const given = rest.slice(0, indexOr(rest, '#')).flatMap((word) => /^--[a-z][\w-]*/.exec(word) ?? []);

@@ -121,7 +121,7 @@ describe.skipIf(reason !== null)("a sandbox's network", () => {
     const once = fetching('https://other.test/');
     expect(await say(`${once}; ${once}`)).toEqual(['ENOTFOUND', 'ENOTFOUND']);
     expect(denied).toEqual([
-      'not allowed: the network, other.test: it is not on the allow-list; to allow it, add "other.test" to allowHosts in config.json',
+      'not allowed: the network, other.test: it is not on the allow-list; to allow it, run `peer config set allowHosts other.test --add`',
     ]);
     expect(sandbox.blockedHosts()).toEqual(['other.test']);
     await say('true');

@@ -63,7 +63,7 @@ it('files beside the agent’s program that the sandbox hides are reported, unti
   writeFileSync(helper, '');
   const hidden = await explainHiddenSiblings([main], [main]);
   expect(hidden).toContain(
-    `(helper.py): if the agent needs it, add "${folder}" to allowPaths in config.json and run \`peer restart\``,
+    `(helper.py): if the agent needs it, run \`peer config set allowPaths ${folder} --add\` and \`peer restart\``,
   );
   expect(await explainHiddenSiblings([main], [folder])).toBeNull();
 });
@@ -74,7 +74,7 @@ it('a file at home that the agent could not open is named, unless the agent sees
   for (const name of ['.agentrc', '.config/agent/rc', '.ssh/config', '.npmrc']) writeFileSync(join(folder, name), '');
   const [rc, work] = [join(folder, '.agentrc'), join(folder, '.mesh/work/1')];
   const advice = (path: string): string =>
-    `the sandbox hides ${path}: if the agent needs it, add it to allowPaths in config.json and run \`peer restart\``;
+    `the sandbox hides ${path}: if the agent needs it, run \`peer config set allowPaths ${path} --add\` and \`peer restart\``;
   const output = [`${work}/run.sh: 2: cannot open ${rc}: No such file`];
   const binds = [work];
   expect(await explainUnsharedHomePath(output, binds)).toBe(advice(rc));

@@ -28,9 +28,10 @@ export type OtherVersion = (typeof OtherVersions)[number];
 
 /**
  * What a PC cannot run. `tests`: it lacks a library that the tests need. `job`: it lacks a program that only a second job
- * of CI needs. `some tests`: two tests skip themselves there, so nothing fails.
+ * of CI needs. `some tests`: two tests skip themselves there, so nothing fails. `all but its command`: its own `verify`
+ * runs only the tests. `borrowed command`: the `verify` of such a PC needs a program that this PC lacks.
  */
-export type Lack = 'tests' | 'job' | 'some tests';
+export type Lack = 'tests' | 'job' | 'some tests' | 'all but its command' | 'borrowed command';
 
 /** The hardware and settings of one PC. */
 export interface Pc {

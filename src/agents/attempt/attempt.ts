@@ -31,7 +31,8 @@ import { NewBranchPublisher } from '../publish/new-branch.ts';
 import { preflight } from '../publish/preflight.ts';
 import type { PublishedWork, Publisher, PublisherDeps } from '../publish/publisher.ts';
 import { runRecheck } from '../recheck/recheck.ts';
-import type { ViewContext } from '../testing/views.ts';
+import { testCommandsFor, type ViewContext } from '../testing/views.ts';
+import { type Reserve, reserveFor } from './attempt-settings.ts';
 import type { AttemptResources, RunnerDeps } from './deps.ts';
 import { Notes } from './notes.ts';
 import { type OpenedWorkspace, openWorkspace } from './open-workspace.ts';
@@ -48,7 +49,7 @@ import { Steps } from './steps/steps.ts';
  */
 export class Attempt {
   #job: Job;
-  readonly #deps: RunnerDeps;
+  #deps: RunnerDeps;
   readonly #sendReport: (report: AgentReport) => void;
   readonly #abortController = new AbortController();
   readonly #grants = new Grants();
@@ -74,7 +75,7 @@ export class Attempt {
     this.#processTagPrefix = `${deps.processTagPrefix}${randomUUID()}.`;
     this.#sendReport = report;
     this.#programs = new Programs(deps.packages);
-    this.#reporter = new AttemptReporter(deps.planReservePercent, report);
+    this.#reporter = new AttemptReporter(() => this.#reserve, report);
     this.notes = new Notes(job.task, job.notes ?? [], (keys) => report({ type: 'heard', keys }));
   }
 
@@ -115,6 +116,12 @@ export class Attempt {
     return hadEarlier || this.#workspace?.tree.hasLentFiles === true || this.#deps.sandboxes.passesSecrets === true;
   }
 
+  /** A reached reserve holds back later attempts, so it follows the settings even while this attempt runs. */
+  get #reserve(): Reserve {
+    const { executor, liveSettings } = this.#deps;
+    return reserveFor({ ...this.#deps, ...liveSettings.current }, 'reason' in executor ? '' : executor.name);
+  }
+
   get #costUsd(): number | null {
     return this.#reporter.usage.costUsd;
   }
@@ -129,10 +136,12 @@ export class Attempt {
 
   async #runAttempt(): Promise<AttemptResult> {
     const { task, attempt } = this.#job;
-    const { forgeFor, watchOf, namesOf, logs } = this.#deps;
+    const { forgeFor, watchOf, namesOf, logs, liveSettings } = this.#deps;
     this.#signal.throwIfAborted();
     this.#reporter.attachLog(logs.open(task.id, attempt));
     this.#reporter.log(`task: ${task.body.title}`);
+    await liveSettings.update();
+    this.#deps = { ...this.#deps, ...liveSettings.current };
     const { repository } = task.body;
     const forge = forgeFor(repository, existingBranchOf(task.body)?.followUp?.fork, watchOf(repository)?.base);
     if ('noAccess' in forge) return refusedResult(forge.noAccess);
@@ -214,14 +223,15 @@ export class Attempt {
 
   async #runSteps(attempt: OpenAttempt): Promise<AttemptResult> {
     const { job, executor } = attempt;
-    const { workspace, meshSecret, planReservePercent } = attempt.context;
+    const { workspace, meshSecret } = attempt.context;
     const { usage } = this.#reporter;
+    const testCommands = testCommandsFor(attempt.context);
     const routineMerge = await commitRoutineMerge(attempt);
-    const first = routineMerge ?? (await restoreProgress({ job, workspace, meshSecret }, this.#signal));
+    const first = routineMerge ?? (await restoreProgress({ job, workspace, meshSecret }, testCommands, this.#signal));
     this.#steps = new Steps(attempt, first);
     const result = await this.#steps.run();
     if (routineMerge !== null && !this.#steps.hasStartedTurn) usage.reportDetails({ noAgent: true });
-    if (this.#steps.hasStartedTurn && planReservePercent > 0 && executor.isPrepaid === true && !usage.hasPlanUsage)
+    if (this.#steps.hasStartedTurn && this.#reserve.percent > 0 && executor.isPrepaid === true && !usage.hasPlanUsage)
       this.#reporter.log(
         `${executor.name} has not said how much of its plan is left, so planReservePercent had no effect`,
       );

@@ -68,7 +68,10 @@ export function createRunnerDeps(options: AgentRunnerOptions) {
     freeBytes: freeBytesOf,
     model: null,
     effort: null,
-    planReservePercent: 0,
+    planReservePercent: null,
+    pcName: null,
+    otherPcs: [],
+    liveSettings: { current: {}, update: async () => {} },
     identityFor: readGitIdentity,
     ...options,
   };

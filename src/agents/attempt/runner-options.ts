@@ -1,6 +1,5 @@
 import type { ForgeResolver } from '../../forge/forge.ts';
 import type { FreeSpaceReader } from '../../git/disk-space.ts';
-import type { SetupSettings, VerifySettings } from '../../project/settings.ts';
 import type { RetentionStatus } from '../../protocol/agent.ts';
 import type { ForgeIdentity, RepositoryNames } from '../../protocol/repository-names.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
@@ -16,8 +15,9 @@ import type { Executor } from '../executors/executor.ts';
 import type { readGitIdentity } from '../publish/identity.ts';
 import type { AskForReview } from '../review/ports.ts';
 import type { SpecialistCatalogue } from '../specialists/catalogue.ts';
+import type { AttemptSettings } from './attempt-settings.ts';
 
-export interface AgentRunnerOptions {
+export interface AgentRunnerOptions extends Partial<AttemptSettings> {
   /** The peer's state folder, not the user's home directory. This process holds an exclusive lock on it. */
   readonly home: string;
   readonly host: HostId;
@@ -36,15 +36,11 @@ export interface AgentRunnerOptions {
   readonly model?: string | null;
   /** The reasoning effort for specialists that name none. If null, the agent chooses. */
   readonly effort?: Effort | null;
-  /** The percentage of a subscription plan's quota that agents leave unused, as a reserve for the plan's owner. */
-  readonly planReservePercent?: number;
   readonly checkpointIntervalMs: number;
   /** A secret known only to this mesh, used to distinguish its commits from those of other meshes. See `eventIdOf`. */
   readonly meshSecret?: string;
-  /** Settings for running the repository's tests. */
-  readonly verify?: VerifySettings;
-  /** Settings for installing the repository's dependencies. */
-  readonly setup?: SetupSettings;
+  /** The settings as they are now. They replace those in these options. */
+  readonly liveSettings?: { readonly current: Partial<AttemptSettings>; update(): Promise<void> };
   /** Returns a task's status, which determines how long this PC keeps the task's files. */
   readonly retentionStatusOf?: (task: TaskId) => RetentionStatus;
   /** Returns the base branch that the repository's watch names, if any. */

@@ -5,6 +5,7 @@ import { describeWorkProblem, workProblemPrompt } from '../../git/commit/work-pr
 import { readCommitField } from '../../git/git-queries.ts';
 import { readBranchTip } from '../../git/mirror.ts';
 import { copiesKeyOf } from '../../git/other-repositories.ts';
+import { areOtherDigests, digestOf, type TestCommands } from '../../protocol/task/test-commands.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import type { Files, Progress } from '../attempt/progress/progress.ts';
 import { changeOf, type Resumption, resume, withoutWork } from '../attempt/progress/resume.ts';
@@ -13,7 +14,11 @@ import { type CheckpointPlace, readOlderProgress } from './older-versions.ts';
 import { circumstancesOf, readProgress, type SavedProgress } from './saved-progress.ts';
 
 /** Returns an attempt's first progress. */
-export async function restoreProgress(place: CheckpointPlace, signal: AbortSignal): Promise<Progress> {
+export async function restoreProgress(
+  place: CheckpointPlace,
+  testCommands: TestCommands | undefined,
+  signal: AbortSignal,
+): Promise<Progress> {
   const { job, workspace } = place;
   const saved = readSaved(place);
   const isAsSaved = workspace.atStart.restoredWork !== null;
@@ -32,11 +37,18 @@ export async function restoreProgress(place: CheckpointPlace, signal: AbortSigna
     files: changeOf(saved.progress) && (await commitFiles()),
     isVerdictOutdated:
       saved.others !== copiesKeyOf(workspace.others) ||
+      (cause !== 'move' && !job.isMoved && hasPassedOtherCommands(saved.progress, testCommands)) ||
       (cause !== 'move' && (await hasPassedOnOldBase(saved.progress, place, signal))),
   });
   // A checkpoint that is too large leaves out the commit of the last checked work.
   const lacksWork = progress.work !== null && !(await workspace.commits.has(progress.work.change.commit, signal));
   return lacksWork ? withoutWork(progress) : progress;
+}
+
+/** W5: such a pass says nothing about this PC's test commands. */
+function hasPassedOtherCommands({ work }: Progress, own: TestCommands | undefined): boolean {
+  const { type, testCommands } = work?.check.verdict ?? {};
+  return type === 'passed' && areOtherDigests(testCommands && digestOf(testCommands), own && digestOf(own));
 }
 
 /** Any other verdict promises nothing, and stays: this PC may be unable to see the failure that another PC has found. */

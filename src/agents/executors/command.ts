@@ -115,7 +115,10 @@ export function detectMissingExecutable(
   const problem = code === 126 ? 'cannot be run' : 'is not installed';
   const lastLine = clip(tail.at(-1) ?? `exit code ${code}`, 100);
   const fix = `correct the agent's command; one of its programs ${problem}: ${lastLine}`;
-  const fixes = [fix, ...(isConfined ? ['add its folder to allowPaths in config.json'] : [])];
+  const fixes = [
+    fix,
+    ...(isConfined ? ['show its folder to the sandbox: `peer config set allowPaths FOLDER --add`'] : []),
+  ];
   return { type: 'quota', until: null, why: { code: 'no-executor', fixes } };
 }
 

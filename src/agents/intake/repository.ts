@@ -30,6 +30,8 @@ export function settingFor<Setting>(
   return entries[0]?.[1] ?? null;
 }
 
+export const isNameOf = (names: RepositoryNames, key: string): boolean => settingFor(names, { [key]: true }) !== null;
+
 /**
  * Normalizes a repository name from the settings to its canonical text form. Unlike `parseRepository`, this runs no
  * subprocess.

@@ -201,7 +201,7 @@ const formatUnfilteredFiles = (files: readonly FilteredFile[]): string =>
 
 const missingSignOffText = [
   '**Not signed off**, although most commits in this repository are. Only you can certify that you may contribute this change.',
-  'To sign off, run `git rebase --signoff` on this branch. To sign off future commits, set `signOff` in `config.json` on the PCs that run issue-mesh.',
+  'To sign off, run `git rebase --signoff` on this branch. To sign off future commits, run `peer config set signOff true` in your clone, on each PC that runs issue-mesh.',
 ].join(' ');
 
 const formatDeletedTests = (paths: readonly string[]): string =>

@@ -1,8 +1,9 @@
 import { readText } from '../../base/user-input/text-file.ts';
+import { indexSpecialists, type SettingsDocument } from '../../protocol/mesh/shared-settings.ts';
 import type { Task } from '../../protocol/record.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
 import { Limits } from '../../protocol/values/limits.ts';
-import { chooseModel, type ModelSelectionOptions } from './model.ts';
+import { chooseModel, isSmallModel, type ModelSelectionOptions } from './model.ts';
 import { parseSpecialist } from './parse.ts';
 import {
   maxSpecialistFileBytes,
@@ -69,12 +70,13 @@ export async function chooseSpecialist(
   catalogue: SpecialistCatalogue,
   repositoryDir: string,
   modelOptions: ModelSelectionOptions = { model: null, hasFailed: false },
+  otherPcs: readonly SettingsDocument[] = [],
 ): Promise<SpecialistChoice> {
-  const { specialties } = task.body.requires;
-  const localSpecialists = {
-    ...noSpecialists,
-    specialists: [...parseEmbeddedSpecialist(task), ...catalogue.specialists],
-  };
+  const { requires } = task.body;
+  const { specialties } = requires;
+  // Of the user's specialists with one name, the last wins.
+  const copies = [...borrowSpecialists(requires, otherPcs), ...parseCopy(requires.specialist, 'sent with the task')];
+  const localSpecialists = { ...noSpecialists, specialists: [...copies, ...catalogue.specialists] };
   const allSpecialists = mergeSpecialistResults(localSpecialists, await readRepositorySpecialists(repositoryDir));
   const specialist = findSpecialist(specialties, allSpecialists.specialists);
   const lacksRequestedSpecialist = specialties.length > 0 && !specialties.includes(specialist?.name ?? '');
@@ -101,31 +103,50 @@ export async function chooseSpecialist(
   };
 }
 
-/**
- * Parses the specialist file that the submitter embedded in the task, if any. If this PC's user has a specialist of the
- * same name, the user's file wins, because `chooseSpecialist` lists it later.
- */
-function parseEmbeddedSpecialist({ body: { requires } }: Task): readonly LoadedSpecialist[] {
-  const parsed = requires.specialist && parseSpecialist(requires.specialist.file, requires.specialist.name);
+/** `path` tells people where the copy comes from. */
+function parseCopy(copy: { name: string; file: string } | undefined, path: string): readonly LoadedSpecialist[] {
+  const parsed = copy && parseSpecialist(copy.file, copy.name);
   if (parsed === undefined || !('specialist' in parsed)) return [];
-  return [{ ...parsed.specialist, origin: 'home', path: 'sent with the task', warnings: [] }];
+  return [{ ...parsed.specialist, origin: 'home', path, warnings: [] }];
+}
+
+const listNamedSpecialties = ({ specialties, isGuess }: Draft['requires']): readonly string[] =>
+  isGuess ? [] : specialties;
+
+/** Returns other PCs' copies of the specialists that a person has named. A guess and the fallback borrow none. */
+export function borrowSpecialists(
+  requires: Draft['requires'],
+  otherPcs: readonly SettingsDocument[],
+): readonly (LoadedSpecialist & { readonly file: string })[] {
+  const copies = indexSpecialists(otherPcs);
+  return listNamedSpecialties(requires)
+    .flatMap((name) => copies.get(name) ?? [])
+    .flatMap((copy) => parseCopy(copy, `from ${copy.from.name}`).map((one) => ({ ...one, file: copy.file })));
 }
 
 /**
- * Embeds the user's matching specialist file in a task's requirements, so that every PC can use it. `home` is the
- * peer's state folder.
+ * Embeds the user's matching specialist in a task's requirements, so that every PC can use it, also one with an older
+ * release. `home` is the peer's state folder.
  */
 export async function embedUserSpecialist(
   requires: Draft['requires'],
   home: string,
+  otherPcs: readonly SettingsDocument[],
   warn: (text: string) => void,
 ): Promise<Draft['requires']> {
-  const specialist = findSpecialist(requires.specialties, (await readCatalogue(home)).specialists);
+  const borrowed = borrowSpecialists(requires, otherPcs);
+  const specialist = findSpecialist(requires.specialties, [...borrowed, ...(await readCatalogue(home)).specialists]);
   if (specialist?.origin !== 'home') return requires;
-  const { text: fileText } = await readText(specialist.path, { maxBytes: maxSpecialistFileBytes });
-  if (Buffer.byteLength(fileText) <= Limits.specialist)
-    return { ...requires, specialist: { name: specialist.name, file: fileText } };
-  warn(`${specialist.path} is larger than ${Limits.specialist / 1_024} KiB, so only PCs that have this file use it`);
+  const { name, model, path } = specialist;
+  const file =
+    borrowed.find((one) => one === specialist)?.file ??
+    (await readText(path, { maxBytes: maxSpecialistFileBytes })).text;
+  const isNamed = listNamedSpecialties(requires).includes(name);
+  const wanted = isNamed && model !== null && !isSmallModel(model) && { model };
+  if (Buffer.byteLength(file) <= Limits.specialist) return { ...requires, specialist: { name, file, ...wanted } };
+  // The other PCs have a named specialist among this PC's shared settings.
+  if (isNamed) return { ...requires, specialist: { name, file: '', ...wanted } };
+  warn(`${path} is larger than ${Limits.specialist / 1_024} KiB, so only PCs that have this file use it`);
   return requires;
 }
 

@@ -15,6 +15,8 @@ export interface ModelSelectionOptions {
 /** Matches the small models of Anthropic and OpenAI. */
 const smallModelPattern = /haiku|-(?:luna|mini|nano)\b/i;
 
+export const isSmallModel = (model: string): boolean => smallModelPattern.test(model);
+
 /**
  * Selects the model. Precedence, highest first: the task, a specialist from the user or repository, config.json, a
  * built-in specialist. The configured or default model replaces a specialist's small model after a failure, and if
@@ -30,7 +32,7 @@ export function chooseModel(
   if (specialistModel === null || (specialist?.origin === 'built-in' && configuredModel !== null))
     return { model: configuredModel };
   const own = { model: specialistModel, ...(specialist?.origin === 'built-in' && { isModelBuiltIn: true }) };
-  if (!smallModelPattern.test(specialistModel)) return own;
+  if (!isSmallModel(specialistModel)) return own;
   return hasFailed || body.requires.isGuess
     ? { model: configuredModel }
     : { ...own, modelAfterFailure: configuredModel };

@@ -9,6 +9,7 @@ import { findForeignLines } from './agent-setup/foreign-lines.ts';
 import type { CheckHistory } from './check-history.ts';
 import { createHookJob } from './commit-hook.ts';
 import type { Project } from './project.ts';
+import { describeSettings } from './settings-facts.ts';
 import type { ChangeUnderTest } from './verifier.ts';
 
 const maxListedFiles = 12;
@@ -51,6 +52,7 @@ export async function checkChange(
   const own = await checkout.withFreePorts(() => verifier.verify(change, hookJobs, failedSuiteIds, deadline), deadline);
   const annotated: Verdict = {
     ...own,
+    ...describeSettings(own, context),
     ...(isUnfit && { isFromUnfitPc: true }),
     ...(notableChanges && { notableChanges }),
     changedFiles: {

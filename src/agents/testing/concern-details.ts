@@ -1,10 +1,12 @@
 /** Gives a verdict the form in which `view/concerns/` reads a result, with the names that its texts quote. */
+
 import { clipMiddle } from '../../base/lines.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
 import { listTestNames } from '../../project/judge/old-failures.ts';
 import { toVerifiedFlag, type Verdict } from '../../project/judge/verdict.ts';
-import type { NameList, ResultDetails } from '../../protocol/result-details.ts';
+import type { NameList, ResultDetails, SettingsNotes } from '../../protocol/result-details.ts';
 import type { ResultFindings } from '../../view/concerns/concern-text.ts';
+import { hasWayOut } from '../../view/text/checks/test-problem-text.ts';
 
 const maxNames = 5;
 const maxNameLength = 120;
@@ -47,3 +49,24 @@ export const toFindings = (verdict: Verdict): ResultFindings => ({
   ...(verdict.entryInRelease && { hasEntryInRelease: true }),
   details: collectConcernDetails(verdict),
 });
+
+/** Returns what people should know about the settings, or undefined if these explain nothing. */
+export function toSettingsNotes(verdict: Verdict): SettingsNotes | undefined {
+  const { checks, problem, pcName, borrowedChecks = [], unlentFiles = [] } = verdict;
+  const hasRun = (name: string, hasPassed: boolean): boolean =>
+    checks.some((check) => check.name === name && (check.result === 'passed') === hasPassed);
+  const unjudged = borrowedChecks.find(({ name }) => hasRun(name, false));
+  const passed = borrowedChecks.find(({ name }) => hasRun(name, true));
+  const borrowed = problem !== null && hasWayOut(problem) ? (unjudged ?? passed) : undefined;
+  const from = unlentFiles[0]?.pc;
+  const paths = unlentFiles.flatMap(({ path, pc }) => (pc === from ? toDetailedName(path) : []));
+  const needsHosts = pcName !== undefined && problem !== null && verdict.blockedHosts !== undefined;
+  if (borrowed === undefined && from === undefined && !needsHosts) return undefined;
+  return {
+    ...(pcName && { pc: pcName }),
+    ...(borrowed && {
+      borrowed: { command: toDetailedName(borrowed.name), from: borrowed.pc, hasPassed: borrowed !== unjudged },
+    }),
+    ...(from && { unlent: { paths: paths.slice(0, maxNames), from } }),
+  };
+}

@@ -1,19 +1,38 @@
 import { join } from 'node:path';
 import { Packages } from '../../project/run/tools/packages.ts';
-import type { ProjectSettings, SetupSettings, VerifySettings } from '../../project/settings.ts';
+import type { ProjectSettings, SetupSettings } from '../../project/settings.ts';
 import type { RepositoryNames } from '../../protocol/repository-names.ts';
+import type { AttemptSettings } from '../attempt/attempt-settings.ts';
 import { settingFor } from '../intake/repository.ts';
 
 /** The tools and servers that this PC has installed, in its state folder. */
 export const openPackages = (home: string, { installTools }: SetupSettings): Packages =>
   new Packages({ folder: join(home, 'tools'), isEnabled: installTools });
 
-export const projectSettingsFor = (
+/** `taskCommand` is the task's own test command, which wins over every setting. */
+export function projectSettingsFor(
   names: RepositoryNames,
-  { setup, verify }: { readonly setup: SetupSettings; readonly verify: VerifySettings },
-): ProjectSettings => ({
-  setup: settingFor(names, setup.commands),
-  verify: settingFor(names, verify.commands),
-  lend: settingFor(names, setup.lend) ?? {},
-  setupNetwork: setup.network,
-});
+  { setup, verify, otherPcs }: Pick<AttemptSettings, 'setup' | 'verify' | 'otherPcs'>,
+  taskCommand: string | null = null,
+): ProjectSettings {
+  const ownCommand = taskCommand ?? settingFor(names, verify.commands);
+  const lend = settingFor(names, setup.lend) ?? {};
+  const borrowedCommands = otherPcs.flatMap(({ settings, name: pc, peer }) => {
+    const command = settingFor(names, settings.verify);
+    return ownCommand === null && typeof command === 'string' ? [{ command, pc, peer }] : [];
+  });
+  const unlentFiles = otherPcs.flatMap(({ settings, name: pc }) =>
+    (settingFor(names, settings.lend) ?? []).filter((path) => !Object.hasOwn(lend, path)).map((path) => ({ path, pc })),
+  );
+  return {
+    setup: settingFor(names, setup.commands),
+    verify: ownCommand,
+    borrowedCommands: distinctBy(borrowedCommands, ({ command }) => command),
+    lend,
+    unlentFiles: distinctBy(unlentFiles, ({ path }) => path),
+    setupNetwork: setup.network,
+  };
+}
+
+const distinctBy = <Item>(items: readonly Item[], keyOf: (item: Item) => string): readonly Item[] =>
+  [...Map.groupBy(items, keyOf).values()].flatMap((group) => group.slice(0, 1));

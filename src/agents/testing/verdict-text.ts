@@ -32,9 +32,10 @@ import {
   type ProofFacts,
   proofText,
 } from '../../view/text/checks/check-text.ts';
+import { type Audience, borrowedCommandText, onPcText, unlentFilesText } from '../../view/text/checks/settings-text.ts';
 import { allowHostsText, hasWayOut, testProblemText, wayOutText } from '../../view/text/checks/test-problem-text.ts';
 import { questionPrefix } from '../prompt/last-message.ts';
-import { toDetailedName, toFindings } from './concern-details.ts';
+import { toDetailedName, toFindings, toSettingsNotes } from './concern-details.ts';
 
 const maxShownFailures = 5;
 /** Characters of output for all failures together: enough to show them, and small enough for an agent's context. */
@@ -98,20 +99,22 @@ export function listHostsToAllow({ checks, blockedHosts = [], incidentalHosts = 
     .slice(0, maxListedHosts);
 }
 
-export function describeBlockedHosts(verdict: Verdict): string | null {
+export function describeBlockedHosts(verdict: Verdict, audience: Audience = 'owner'): string | null {
   const hosts = listHostsToAllow(verdict);
   const named = hosts.length > 0 ? hosts : (verdict.incidentalHosts ?? []);
   if (named.length === 0) return null;
-  const advice = hosts.length > 0 ? ` If the checks need that access, ${allowHostsText(hosts)}.` : '';
+  const fix = allowHostsText(hosts) + onPcText(verdict.pcName, audience);
+  const advice = hosts.length > 0 ? ` If the checks need that access, ${fix}.` : '';
   return `The sandbox blocked ${shortList(named).join(', ')} during a failed command.${advice}`;
 }
 
 /** Says what to do if the tests do not work on the starting commit. */
-function describeWayOut(verdict: Verdict, repository: Repository): readonly string[] {
+function describeWayOut(verdict: Verdict, repository: Repository, audience: Audience): readonly string[] {
   const { type, problem, checks } = verdict;
-  const hostAdvice = listHostsToAllow(verdict).length > 0 ? describeBlockedHosts(verdict) : null;
+  const hostAdvice = listHostsToAllow(verdict).length > 0 ? describeBlockedHosts(verdict, audience) : null;
   const advice = describeNeededRepositories(verdict) ?? hostAdvice;
-  if (advice !== null) return [advice];
+  const borrowed = borrowedCommandText(toSettingsNotes(verdict) ?? {}, formatRepository(repository), audience);
+  if (advice !== null || borrowed !== null) return [advice, borrowed && `${borrowed}.`].flatMap((text) => text ?? []);
   const hasOnlyCi = type === 'not-run' && checks.length > 0 && !checks.some(hasPassed);
   if (!(problem === null ? hasOnlyCi : hasWayOut(problem))) return [];
   if (verdict.isFromUnfitPc)
@@ -170,6 +173,9 @@ const listGaps = ({
   ...namePaths('The checks did not run', unrunPaths),
 ];
 
+const describeUnlentFiles = (verdict: Verdict, audience: Audience): readonly string[] =>
+  [unlentFilesText(toSettingsNotes(verdict) ?? {}, toCheckRows(verdict), audience)].flatMap((text) => text ?? []);
+
 const toProofFacts = ({ proof, whyNoProof, proofError }: Verdict): ProofFacts => ({
   proof,
   whyNoProof,
@@ -197,7 +203,8 @@ export function describeChecks(verdict: Verdict): readonly string[] {
 
 export const listLogLines = (verdict: Verdict, repository: Repository): readonly string[] => [
   ...describeChecks(verdict),
-  ...describeWayOut(verdict, repository),
+  ...describeUnlentFiles(verdict, 'owner'),
+  ...describeWayOut(verdict, repository, 'owner'),
   describeVerdict(verdict),
 ];
 
@@ -281,10 +288,11 @@ export function formatVerdictSection(
       type === 'passed',
       notes.flatMap((note) => note ?? []),
     ),
+    ...describeUnlentFiles(verdict, 'forge'),
     ...(output.length === 0 ? [] : ['<details><summary>Output</summary>', ...output, '</details>']),
     !mustPass && addsNoFailure(findings) && acceptFailuresText,
     verdict.removedTests && !hasEarlierResults && acceptRemovalText,
-    ...describeWayOut(verdict, repository),
+    ...describeWayOut(verdict, repository, 'forge'),
   ];
   return parts.filter(Boolean).join('\n\n');
 }

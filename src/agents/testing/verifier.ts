@@ -20,7 +20,7 @@ import type { StepDeps } from '../attempt/deps.ts';
 import { meshLogEvent } from '../executors/cli/output.ts';
 import { changesOnlyChecksFile, verifyChecksFile } from './checks-file.ts';
 import type { CommitReader } from './commit-reader.ts';
-import { settingsOf, type ViewContext } from './views.ts';
+import { settingsOf, testCommandsFor, type ViewContext } from './views.ts';
 
 export interface TestContext extends ViewContext, StepDeps {}
 
@@ -138,7 +138,8 @@ export class Verifier {
     const { task, home, sandboxes, others } = this.#context;
     const baseline = await this.#reader.readStart();
     if (this.#start?.commit === baseline.commit) return this.#start;
-    const pc = { home, sandboxName: sandboxes.name, tools: this.#agentCheckout.toolchain.tools, others };
+    const { tools } = this.#agentCheckout.toolchain;
+    const pc = { home, sandboxName: sandboxes.name, tools, others, testCommands: testCommandsFor(this.#context) };
     this.#start = await openStartingCommit(baseline, task.body.repository, pc);
     return this.#start;
   }

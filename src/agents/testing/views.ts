@@ -11,10 +11,11 @@ import type { LogPlace } from '../../project/run/checkouts/target.ts';
 import type { Programs } from '../../project/run/programs.ts';
 import { fingerprintSetup } from '../../project/run/setup/fingerprint.ts';
 import { withWaitNotice } from '../../project/run/wait-notice.ts';
-import type { ProjectSettings } from '../../project/settings.ts';
+import { type ProjectSettings, testCommandsOf } from '../../project/settings.ts';
 import type { Task } from '../../protocol/record.ts';
 import type { RepositoryNames } from '../../protocol/repository-names.ts';
 import { startBranchOf } from '../../protocol/task/branch-names.ts';
+import type { TestCommands } from '../../protocol/task/test-commands.ts';
 import type { RunnerDeps, StepDeps } from '../attempt/deps.ts';
 import { meshLogEvent } from '../executors/cli/output.ts';
 import { projectSettingsFor } from './project-settings.ts';
@@ -22,7 +23,10 @@ import { createShellLogger } from './setup-text.ts';
 
 export interface ViewContext
   extends Omit<StepDeps, 'workspace' | 'checkouts' | 'sandbox'>,
-    Pick<RunnerDeps, 'home' | 'setup' | 'verify' | 'sandboxes' | 'watchedBranchOf' | 'workspaces'> {
+    Pick<
+      RunnerDeps,
+      'home' | 'setup' | 'verify' | 'otherPcs' | 'pcName' | 'sandboxes' | 'watchedBranchOf' | 'workspaces'
+    > {
   readonly task: Task;
   /** The names under which the repository's settings may stand. */
   readonly names: RepositoryNames;
@@ -94,12 +98,12 @@ function toHost(context: ViewContext, { logPrefix, label, isBackground }: LogPla
   };
 }
 
-/** The task's own test command wins over that of the PC. */
-export function settingsOf(context: ViewContext): ProjectSettings {
-  const { verify } = context.task.body;
-  const settings = projectSettingsFor(context.names, context);
-  return { ...settings, verify: verify ?? settings.verify };
-}
+export const settingsOf = (context: ViewContext): ProjectSettings =>
+  projectSettingsFor(context.names, context, context.task.body.verify);
+
+/** A task's own test command is the same on every PC, so its verdicts record none. */
+export const testCommandsFor = (context: ViewContext): TestCommands | undefined =>
+  context.task.body.verify === null ? testCommandsOf(settingsOf(context)) : undefined;
 
 export const toPipelineRequest = (context: ViewContext, baseBranch: string) => ({
   repository: context.task.body.repository,

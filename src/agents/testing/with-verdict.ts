@@ -33,7 +33,7 @@ import { maxOldFailureNameLength, maxOldFailureNames, type OldFailures } from '.
 import { encodeCbor } from '../../protocol/values/cbor.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { type AttemptResult, cannotTestCause } from '../attempt-result.ts';
-import { collectConcernDetails, toDetailedName } from './concern-details.ts';
+import { collectConcernDetails, toDetailedName, toSettingsNotes } from './concern-details.ts';
 import { listHostsToAllow, nameCheck, toCheckRows } from './verdict-text.ts';
 
 /**
@@ -193,8 +193,10 @@ function collectDetails(result: TaskResult, verdict: Verdict): ResultDetails {
     kind,
     { ...paths, first: toDetailedName(paths.first) },
   ]);
+  const settings = toSettingsNotes(verdict);
   return {
     ...collectConcernDetails(verdict),
+    ...(settings && { settings }),
     ...(notableChanges && { notableChanges: Object.fromEntries(changes) }),
     ...(changedFiles && { changedFiles: { ...changedFiles, paths: changedFiles.paths.map(toDetailedName) } }),
     ...(verdict.proofError && { proofError: toDetailedName(verdict.proofError) }),

@@ -16,7 +16,7 @@ const uniqueTempPath = (path: string): string => `${path}.${randomUUID()}.tmp`;
 /** Writes a file with mode 0600. After a crash it contains either the old or the new text. */
 export async function writeFileAtomic(
   path: string,
-  text: string,
+  text: string | Uint8Array,
   { moveIntoPlace = rename, tempPath = uniqueTempPath(path) }: AtomicWriteOptions = {},
 ): Promise<void> {
   try {

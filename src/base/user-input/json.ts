@@ -18,16 +18,23 @@ const lenientSyntaxPattern = /"(?:\\.|[^"\\\n])*"|'[^'\n]*'|\/\/.*|\/\*[\s\S]*?\
 const invalidateYamlEscape = (escapeSequence: string, character: string): string =>
   '"\\/bfnrtu'.includes(character) ? escapeSequence : `\\?${character}`;
 
+/** Valid text keeps its length, so that positions in the result are positions in the text. */
+export const toYamlSyntax = (text: string): string =>
+  text.replaceAll(lenientSyntaxPattern, (match) => {
+    if (match.startsWith("'")) return match;
+    if (match.startsWith('"')) return match.replaceAll(/\\(.)/gs, invalidateYamlEscape);
+    return /^[/#\s]/.test(match) ? match.replaceAll(/[^\n]/g, ' ') : '"';
+  });
+
+export const listComments = (text: string): readonly RegExpExecArray[] =>
+  [...text.matchAll(lenientSyntaxPattern)].filter(([match]) => /^[/#]/.test(match));
+
 /**
  * Parses hand-written JSON leniently, using a YAML parser, and reports every problem. The YAML parser is slow to load,
  * so callers should try `JSON.parse` first.
  */
 export function parseLenientJson(text: string): LenientJsonResult {
-  const normalized = text.replaceAll(lenientSyntaxPattern, (match) => {
-    if (match.startsWith("'")) return match;
-    if (match.startsWith('"')) return match.replaceAll(/\\(.)/gs, invalidateYamlEscape);
-    return /^[/#\s]/.test(match) ? match.replaceAll(/[^\n]/g, ' ') : '"';
-  });
+  const normalized = toYamlSyntax(text);
   if (!/^\s*[{[]/.test(normalized)) {
     const message = text.trim() === '' ? 'the file is empty' : 'it must begin with {';
     return { value: undefined, lineOf: () => null, firstUnreliableLine: 0, problems: [{ line: null, message }] };

@@ -73,7 +73,7 @@ export function readTextOrEmpty(path: string): string {
 export const isUtf16 = (bytes: Uint8Array): boolean =>
   detectEncoding(bytes).startsWith('utf-16') && !decodeAnyText(bytes).includes('\0');
 
-function detectEncoding(bytes: Uint8Array): string {
+export function detectEncoding(bytes: Uint8Array): string {
   const [first, second] = bytes;
   // Without a byte-order mark, detect UTF-16 by the zero byte that each ASCII character has.
   if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return 'utf-16le';

@@ -72,22 +72,18 @@ async function runChecks(context: Context, { json, repo, with: others, fix }: Do
     return { checks, settings: null, advice, fixPrompt: null, checksFile: null };
   }
   const { dryRunRepository } = await import('../dry-run/dry-run-repository.ts');
-  const {
-    checks,
-    settings,
-    config: configPath,
-    isVerified,
-    lacksRepository,
-    fixPrompt,
-    checksFile,
-  } = await dryRunRepository(context, repo, flags, others, (found) =>
-    (json ? context.err : context.out)(formatChecks(context, found)),
+  const { checks, settings, isVerified, lacksRepository, fixPrompt, checksFile } = await dryRunRepository(
+    context,
+    repo,
+    flags,
+    others,
+    (found) => (json ? context.err : context.out)(formatChecks(context, found)),
   );
-  const settingsText = settings.map((line) => `\n  ${line}`).join(',');
+  const settingsText = settings.map(({ command }) => `\n  ${command}`).join('');
   const advice = [
     checksFile &&
       `To change these steps, save this as .peer/checks.yml and edit it:\n\n${checksFile.trimEnd().split('\n').map(stripControlCharacters).join('\n')}`,
-    settingsText && `To fix this, add the following to ${configPath}, then restart the peer:${settingsText}`,
+    settingsText && `To fix this, run on this PC:${settingsText}`,
     !fix &&
       fixPrompt !== null &&
       'If the tests need a service, a variable or a setup step, add --fix to let an agent write .peer/checks.yml.',
@@ -97,7 +93,7 @@ async function runChecks(context: Context, { json, repo, with: others, fix }: Do
   ];
   return {
     checks,
-    settings,
+    settings: settings.map(({ line }) => line),
     fixPrompt,
     checksFile,
     advice: advice.map((text) => (text ? `\n\n${text}` : '')).join(''),

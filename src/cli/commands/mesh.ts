@@ -12,8 +12,10 @@ import { isFromOlderPeer } from '../members/fetch-members.ts';
 import type { JsonOutput } from '../output/json-output.ts';
 import { print } from '../output/print.ts';
 
+const settingsNotice =
+  'Once the peer runs, `peer config` shows which settings of your other PCs apply here, and which this PC needs itself.';
 const remoteUpdatesNotice =
-  'Other PCs of the mesh can update issue-mesh on this PC. To prevent that, set "takeUpdates": false in config.json.';
+  'Other PCs of the mesh can update issue-mesh on this PC. To prevent that, run `peer config set takeUpdates false`.';
 
 export function addInitCommand(program: Command, context: Context): void {
   program
@@ -148,7 +150,7 @@ code from them, leave it out, and paste it when asked.`,
       const joinedText = `joined the mesh ${name}; start the peer with \`peer start\``;
       const text = wasMember ? `this PC is already in the mesh ${name}` : joinedText;
       print<'join'>(context, json, { mesh: mesh.name, already: wasMember }, text);
-      if (json !== true && !wasMember) context.err(remoteUpdatesNotice);
+      if (json !== true && !wasMember) context.err(`${settingsNotice}\n${remoteUpdatesNotice}`);
     });
 }
 

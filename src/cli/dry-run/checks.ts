@@ -7,6 +7,7 @@ import {
 import { sanitizeLine } from '../../base/console-text.ts';
 import { inlineCode } from '../../base/lines.ts';
 import { mayBeDatabase } from '../../base/service-address.ts';
+import { configAddCommand, configSetCommand } from '../../base/user-input/config-command.ts';
 import { badFinding, type Check, goodFinding, warningFinding } from '../../daemon/checks/finding.ts';
 import type { DryRunResult } from '../../project/dry-run.ts';
 import { oldFailuresOf, type Verdict } from '../../project/judge/verdict.ts';
@@ -17,18 +18,26 @@ import type { SetupStep } from '../../project/run/setup/installer.ts';
 import type { TestProblem } from '../../protocol/causes.ts';
 import { checksFile } from '../../protocol/checks.ts';
 import { describeOldFailures } from '../../view/text/checks/check-text.ts';
-import { allowHostsSetting, allowHostsText } from '../../view/text/checks/test-problem-text.ts';
+import { allowHostsText } from '../../view/text/checks/test-problem-text.ts';
 
-/** Returns the lines of config.json that open the sandbox for these. Tests delete what they find in a database. */
-function suggestSettings(causes: readonly TestProblem[]): string[] {
+/** A setting that would help, as a line of config.json and as the command that writes it. */
+export interface Suggestion {
+  readonly line: string;
+  readonly command: string;
+}
+
+const suggestItems = (setting: string, items: readonly string[]): readonly Suggestion[] =>
+  items.length === 0
+    ? []
+    : [{ line: `"${setting}": ${JSON.stringify(items)}`, command: configAddCommand(setting, items) }];
+
+/** Returns the settings that open the sandbox for these. Tests delete what they find in a database. */
+function suggestSettings(causes: readonly TestProblem[]): Suggestion[] {
   const subjectsOf = (code: string) => [
     ...new Set(causes.filter((one) => one.code === code).map(({ subject }) => subject)),
   ];
   const [hosts, paths] = [subjectsOf('blocked-host').filter((host) => !mayBeDatabase(host)), subjectsOf('hidden-path')];
-  return [
-    ...(hosts.length > 0 ? [allowHostsSetting(hosts)] : []),
-    ...(paths.length > 0 ? [`"allowPaths": ${JSON.stringify(paths)}`] : []),
-  ];
+  return [...suggestItems('allowHosts', hosts), ...suggestItems('allowPaths', paths)];
 }
 
 /** Returns a sentence that follows the cause, or an empty string. */
@@ -114,13 +123,13 @@ export function orderChecks(
 
 /**
  * Summarizes a dry run of a repository's setup and checks. Returns the overall checks for `peer doctor`, and the
- * config.json lines that would help.
+ * settings that would help.
  */
 export function summarizeDryRun(
   { setup, pipeline, environment, verdict, gap, installHosts }: DryRunResult,
   repository: string,
   isSandboxed: boolean,
-): { readonly checks: readonly Check[]; readonly settings: readonly string[] } {
+): { readonly checks: readonly Check[]; readonly settings: readonly Suggestion[] } {
   const warn = (name: string, text: string): Check => ({ name, ...warningFinding(sanitizeLine(text)) });
   const hasSetupFailed = setup.steps.some(({ type }) => type === 'failed') && verdict?.type !== 'passed';
   const checks = [
@@ -143,11 +152,14 @@ export function summarizeDryRun(
   const installCauses = verdict?.type === 'passed' ? [] : setup.steps.map((step) => failureOf(step)?.obstacle);
   const settings = suggestSettings(advice ? [] : [...installCauses, ...checkCauses].flatMap((one) => one ?? []));
   // A host that may not be the cause is named, but is not offered as the fix.
-  const hasOtherHosts = verdict?.blockedHosts?.some((host) => !settings.join().includes(`"${host}"`));
+  const hasOtherHosts = verdict?.blockedHosts?.some((host) => !settings.some(({ line }) => line.includes(`"${host}"`)));
   const otherHosts = verdict && hasOtherHosts && !advice && describeBlockedHosts(verdict);
   if (otherHosts) checks.push(warn('sandbox', otherHosts));
   if (settings.length === 0 && hasSetupFailed && !advice)
-    settings.push(`"setup": { ${JSON.stringify(repository)}: "YOUR COMMAND" }`);
+    settings.push({
+      line: `"setup": { ${JSON.stringify(repository)}: "YOUR COMMAND" }`,
+      command: configSetCommand('setup', 'YOUR COMMAND', { repository }),
+    });
   if (verdict === null)
     return { checks: [...checks, { name: 'test', ...goodFinding('switched off in config.json') }], settings };
   if (verdict.type === 'passed')
@@ -176,7 +188,7 @@ export function summarizeDryRun(
     checks.push(
       warn(
         'sandbox',
-        'if the checks pass in your own checkout, the sandbox may be the cause: compare with "sandbox": "off" in config.json',
+        'if the checks pass in your own checkout, the sandbox may be the cause: compare after `peer config set sandbox off`',
       ),
     );
   const oldFailures = oldFailuresOf(verdict);

@@ -1,4 +1,5 @@
 import { mkdir, rmdir } from 'node:fs/promises';
+import { isNameOf } from '../../agents/intake/repository.ts';
 import { readGitIdentity } from '../../agents/publish/identity.ts';
 import { openPackages, projectSettingsFor } from '../../agents/testing/project-settings.ts';
 import { sanitizeLine } from '../../base/console-text.ts';
@@ -6,6 +7,7 @@ import { usageError } from '../../base/exit.ts';
 import { oneLine } from '../../base/lines.ts';
 import { badFinding, type Check, goodFinding, warningFinding } from '../../daemon/checks/finding.ts';
 import { defaultIdleTimeoutMs, defaultTaskTimeoutMs, resolveRepository } from '../../daemon/requests/draft.ts';
+import { loadOtherPcs } from '../../daemon/settings/records.ts';
 import { loadNormalizedConfig } from '../../daemon/startup/config.ts';
 import { resolveStartOptions, type StartFlags } from '../../daemon/startup/start-options.ts';
 import { findIdentitySource } from '../../daemon/work/user-clones.ts';
@@ -26,6 +28,7 @@ import { formatElapsed } from '../../sandbox/limits/time-limits.ts';
 import { openSandboxes } from '../../sandbox/open-sandboxes.ts';
 import { noSandboxFactory } from '../../sandbox/sandbox.ts';
 import { withSharedAccess } from '../../sandbox/sharing.ts';
+import { checkOtherPcs } from '../config/doctor-rows.ts';
 import { type Context, clientOf } from '../context.ts';
 import { findWatchJson, parseOtherRepositories, requireOnForge } from '../forge/other-repositories.ts';
 import { fetchNames } from '../forge/repository-names.ts';
@@ -94,7 +97,9 @@ export async function dryRunRepository(
     await rememberCloneOrWarn(context, repository);
     err(`cloning ${sanitizeLine(formatRepository(repository))} …`);
     const names = await fetchNames(clientOf(context), repository, await forge.identify?.());
-    const settings = projectSettingsFor(names, options);
+    const isRepository = (key: string): boolean => isNameOf(names, key);
+    const otherPcRows = (await checkOtherPcs(context, isRepository)).map((row) => ({ name: 'other PCs', ...row }));
+    const settings = projectSettingsFor(names, { ...options, otherPcs: await loadOtherPcs(env) });
     const dryRunResult = await dryRun({
       repository,
       remote: await forge.remote(),
@@ -125,7 +130,7 @@ export async function dryRunRepository(
     if (broken?.tail)
       err([sanitizeLine(broken.text), ...broken.tail.split('\n').slice(-maxTailLines).map(sanitizeLine)].join('\n  '));
     const ownFaults = await compareWithMesh(clientOf(context), formatRepository(repository), dryRunResult.verdict);
-    const allChecks = [...orderChecks(checks, dryRunResult), ...summary.checks, ...ownFaults];
+    const allChecks = [...orderChecks(checks, dryRunResult), ...otherPcRows, ...summary.checks, ...ownFaults];
     const { verdict, environment, checksFile } = dryRunResult;
     // No file of the repository gives this PC a sandbox or a server, or overrides its own test command.
     const hasOwnCommand = settings.verify !== null;
@@ -144,7 +149,6 @@ export async function dryRunRepository(
     return {
       checks: allChecks,
       settings: summary.settings,
-      config: home.config,
       isVerified,
       lacksRepository,
       fixPrompt,

@@ -3,6 +3,31 @@ import { membersSchema, removalResultSchema } from '../../peer/control/mesh-sche
 
 const fileProblemSchema = z.object({ path: z.string(), line: z.int().nullable(), message: z.string() });
 
+const settingRowSchema = z.object({
+  /** A setting of config.json, or `specialist`. */
+  setting: z.string(),
+  /** The repository of a setting per repository, or the name of a specialist. */
+  subject: z.string().nullable(),
+  /** Null if that PC lacks a setting which this PC has. */
+  value: z.unknown(),
+  /** Null for this PC. `isOn` is null if that is unknown. */
+  pc: z.object({ name: z.string(), isOn: z.boolean().nullable(), signedAt: z.string().nullable() }).nullable(),
+  /** Set if the value is an option of the last `peer start`. */
+  flag: z.string().nullable(),
+});
+
+const settingChangeSchema = z.object({
+  setting: z.string(),
+  repository: z.string().nullable(),
+  /** Null if the setting is not set. */
+  value: z.unknown(),
+  isChanged: z.boolean(),
+  needsRestart: z.boolean(),
+  otherPcs: z.array(
+    z.object({ name: z.string(), effect: z.enum(['now', 'later', 'own-setting', 'other-agent', 'older-version']) }),
+  ),
+});
+
 const serviceStatusSchema = z.object({
   installed: z.boolean(),
   /** Whether the service is running and its peer responds. */
@@ -179,6 +204,17 @@ export const jsonOutputSchemas = {
     problems: z.array(fileProblemSchema).readonly(),
     warnings: z.array(fileProblemSchema).readonly(),
   }),
+  'config list': z.object({
+    path: z.string(),
+    settings: z.array(settingRowSchema),
+    different: z.array(settingRowSchema),
+    expired: z.array(z.object({ name: z.string(), signedAt: z.string() })),
+    olderPcs: z.array(z.object({ name: z.string(), version: z.string() })),
+    problem: z.string().nullable(),
+  }),
+  'config get': z.object({ values: z.array(z.unknown()) }),
+  'config set': settingChangeSchema,
+  'config unset': settingChangeSchema,
   'service install': serviceStatusSchema,
   'service status': serviceStatusSchema,
   'service restart': serviceStatusSchema,

@@ -66,7 +66,7 @@ export async function mergeWithSavedOptions(
  * Reads the previous start's options. Skips options that this version rejects, since another version may have saved
  * them.
  */
-async function readSavedOptions({ lastOptions }: Home, startCommand: Command): Promise<readonly RawOption[]> {
+export async function readSavedOptions({ lastOptions }: Home, startCommand: Command): Promise<readonly RawOption[]> {
   const json = parseJson((await tryReadFile(lastOptions)) ?? '[]');
   return (Array.isArray(json) ? json : []).filter(
     (entry): entry is RawOption => isRawOption(entry) && isValidOption(startCommand, entry),

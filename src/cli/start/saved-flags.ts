@@ -2,8 +2,12 @@ import { Command } from 'commander';
 import type { StartFlags } from '../../daemon/startup/start-options.ts';
 import { locateHome } from '../../peer/home/home.ts';
 import type { Context } from '../context.ts';
-import { mergeWithSavedOptions } from './last-options.ts';
+import { mergeWithSavedOptions, type RawOption, readSavedOptions } from './last-options.ts';
 import { addStartFlags } from './start-flags.ts';
+
+/** Returns the options that the peer was last started with, as they were typed. */
+export const readStartOptions = ({ env }: Context): Promise<readonly RawOption[]> =>
+  readSavedOptions(locateHome(env), addStartFlags(new Command('start')));
 
 /** Loads the flags that the last `peer start` saved. A `peer start` without arguments reuses them. */
 export async function loadSavedStartFlags(context: Context): Promise<StartFlags> {

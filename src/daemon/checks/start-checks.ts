@@ -22,6 +22,7 @@ import { CliError } from '../../base/exit.ts';
 import { clip } from '../../base/lines.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { findClosestWord } from '../../base/text/closest-word.ts';
+import { configSetCommand } from '../../base/user-input/config-command.ts';
 import { forgeAddress } from '../../forge/http/address.ts';
 import { tokenFromEnv } from '../../peer/control/http/token.ts';
 import type { Log } from '../../peer/driver.ts';
@@ -113,7 +114,7 @@ async function resolveOptions(checkContext: CheckContext, runCheck: RunCheck): P
   if (config === null || options === null) return null;
   const prices = new PriceList(options.modelPrices, (model) =>
     checkContext.log('warn', 'unknown-price', {
-      reason: `the cost of ${model} is an estimate: set its price with "modelPrices" in config.json`,
+      reason: `the cost of ${model} is an estimate: set its price with \`${configSetCommand(`modelPrices.${model}`, '{"input": 2, "output": 10}')}\`, in US dollars per million tokens`,
     }),
   );
   return { ...checkContext, config, options, prices };

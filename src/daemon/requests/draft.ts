@@ -1,5 +1,3 @@
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 import type { TargetCheckResult, TaskTarget } from '../../agents/intake/check-target.ts';
 import { explicitRequirements, inferRequirements } from '../../agents/intake/classify/requirements.ts';
 import { RepositoryError } from '../../agents/intake/errors.ts';
@@ -29,6 +27,7 @@ import type { IssueSnapshot } from '../../watch/conversation/read/read-issue.ts'
 import type { DraftOptions, TaskContent } from '../../watch/mesh/mesh.ts';
 import { formatLoneCommand } from '../../watch/replies/refusals.ts';
 import { priorityOfLabels } from '../../watch/tasks/priority-labels.ts';
+import { withSpecialist } from '../settings/with-specialist.ts';
 import { loadNormalizedConfig } from '../startup/config.ts';
 
 /** The options that a user can set when submitting a task. */
@@ -290,7 +289,7 @@ export async function buildDraft(
         settingFor(await namesOf(withServer(content, env).repository), config.allowWorkflows)) ??
       flags.inheritedAllowWorkflows ??
       false,
-    requires: await withSpecialist(requires, locateHome(env).folder, (text) => warn(() => text)),
+    requires: await withSpecialist(requires, env, (text) => warn(() => text)),
     priority: flags.priority ?? priorityOfLabels(labels) ?? flags.inheritedPriority ?? 'normal',
     limits: {
       wallMs: flags.timeout ?? defaultTaskTimeoutMs,
@@ -347,14 +346,4 @@ function checkPrompt(prompt: string): void {
   if (Buffer.byteLength(prompt) > Limits.prompt) {
     throw usageError(`the prompt is longer than ${Limits.prompt / 1_024} KiB: shorten it`);
   }
-}
-
-/**
- * Embeds the user's custom specialist in the task's requirements, if one applies. Imports the slow specialist parser
- * only if the user has custom specialists.
- */
-async function withSpecialist(requires: Draft['requires'], stateFolder: string, warn: (text: string) => void) {
-  if (!existsSync(join(stateFolder, 'agents'))) return requires;
-  const { embedUserSpecialist } = await import('../../agents/specialists/catalogue.ts');
-  return embedUserSpecialist(requires, stateFolder, warn);
 }

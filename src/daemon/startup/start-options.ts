@@ -1,3 +1,4 @@
+import type { OwnAttemptSettings } from '../../agents/attempt/attempt-settings.ts';
 import { runsCommand } from '../../base/agents/profiles.ts';
 import { parseDurationMs } from '../../base/duration.ts';
 import { usageError } from '../../base/exit.ts';
@@ -49,6 +50,18 @@ const gib = 1024 ** 3;
 export const acceptsCommandOption = (executors: readonly string[]): boolean =>
   executors.some((name) => name === 'auto' || runsCommand(name));
 
+/** Resolves the settings that have no flag, and that each attempt reads anew. */
+export const resolveAttemptSettings = (config: Config): OwnAttemptSettings => ({
+  planReservePercent: config.planReservePercent ?? null,
+  verify: { commands: config.verify ?? {}, maxFixes: config.maxFixes ?? settings.maxFixes.default },
+  setup: {
+    commands: config.setup ?? {},
+    lend: config.lend ?? {},
+    network: config.setupNetwork ?? settings.setupNetwork.default,
+    installTools: config.installTools ?? settings.installTools.default,
+  },
+});
+
 export type StartOptions = ReturnType<typeof resolveStartOptions>;
 
 /** Resolves the options. Flags override config.json, which overrides the defaults. */
@@ -86,19 +99,12 @@ export function resolveStartOptions(flags: StartFlags, config: Config, savedName
     effort: config.effort ?? null,
     /** The parts of the user's personal agent configuration that agents may use. */
     personal: config.personal ?? [],
-    planReservePercent: config.planReservePercent ?? settings.planReservePercent.default,
+    ...resolveAttemptSettings(config),
     modelPrices: config.modelPrices ?? {},
     checkpointEveryMs:
       flags.checkpointEvery ?? Number(parseDurationMs(config.checkpointEvery ?? settings.checkpointEvery.default)),
-    verify: { commands: config.verify ?? {}, maxFixes: config.maxFixes ?? settings.maxFixes.default },
     coAuthor: config.coAuthor,
     signOff: config.signOff ?? {},
-    setup: {
-      commands: config.setup ?? {},
-      lend: config.lend ?? {},
-      network: config.setupNetwork ?? settings.setupNetwork.default,
-      installTools: config.installTools ?? settings.installTools.default,
-    },
     sandbox: flags.sandbox ?? config.sandbox ?? settings.sandbox.default,
     allowHosts: config.allowHosts ?? [],
     allowPaths: config.allowPaths ?? [],

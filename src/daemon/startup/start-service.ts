@@ -32,6 +32,8 @@ import { readWholeNote } from '../../watch/conversation/notes.ts';
 import { findClockCause, listClockProblems } from '../checks/forge-clock.ts';
 import { ClaimClient } from '../claims/claim-client.ts';
 import type { MeshFileWriter } from '../mesh/mesh-file-writer.ts';
+import { LiveSettings } from '../settings/live-settings.ts';
+import { meshIdOf, RecordFolder } from '../settings/records.ts';
 import { cliPath } from '../updater/cli-path.ts';
 import { Rollout } from '../updater/rollout.ts';
 import { findIdentitySource } from '../work/user-clones.ts';
@@ -45,6 +47,7 @@ export interface StartedService {
   readonly isFirstStart: boolean;
   readonly updateTimes: UpdateTimes;
   readonly rollout: Rollout | null;
+  readonly settings: LiveSettings;
 }
 
 /**
@@ -75,6 +78,15 @@ export async function startService(
   // A peer that runs from TypeScript source cannot install updates.
   const acceptsUpdates = options.takeUpdates && !options.isAlone && cliPath.endsWith('.js');
   const rollout = acceptsUpdates ? new Rollout({ home, identity, network, log }) : null;
+  const meshId = meshIdOf(mesh);
+  const records = new RecordFolder(home, meshId);
+  const agents = 'reason' in agentChoice ? [] : agentChoice.agents.map(({ executor }) => executor.name);
+  const { verify, setup, planReservePercent } = options;
+  const initial = { verify, setup, planReservePercent };
+  const settings = new LiveSettings(
+    { env, home, identity, meshId, store: records, network, agents, initial, log },
+    await records.load(),
+  );
   const forge = openForge(env);
   const forgeFor = await createForgeResolver(env, home.scratch);
   const meshSecret = commitSecretOf(mesh);
@@ -116,6 +128,7 @@ export async function startService(
     idleCores: createIdleCoresMeter(),
     network,
     ...(rollout && { programs: rollout }),
+    settings,
     ...(usesClaims && { claims: { secret: meshSecret, send: claimClient.send.bind(claimClient) } }),
     store,
     restoredState,
@@ -132,16 +145,15 @@ export async function startService(
         specialists: options.catalogue,
         model: options.model,
         effort: options.effort,
-        planReservePercent: options.planReservePercent,
+        ...initial,
+        liveSettings: settings,
         checkpointIntervalMs: options.checkpointEveryMs,
         freeBytes: async (folder) => Math.max(0, (await freeBytesOf(folder)) - options.minFreeDiskBytes),
         sandboxes: options.sandboxes,
-        verify: options.verify,
         identityFor: async (names) => ({
           ...(await readGitIdentity(names, options.signOff, await findIdentitySource(names, env))),
           creditsAgent: options.coAuthor,
         }),
-        setup: options.setup,
         watchedBranchOf: (repository) =>
           (repository.type === 'github' &&
             getWatches().find(({ key }) => key === watchKeyOf(repository))?.watch.base) ||
@@ -168,7 +180,7 @@ export async function startService(
       log(isJson ? 'info' : 'debug', 'executor', { executor: agent.executor.name, why: agent.choiceReason });
     for (const { reason } of agentChoice.unavailable) log(isJson ? 'warn' : 'debug', 'no-executor', { reason });
   }
-  return { service, store, isFirstStart: incarnation === 1, updateTimes, rollout };
+  return { service, store, isFirstStart: incarnation === 1, updateTimes, rollout, settings };
 }
 
 const createNetwork = (

@@ -1,7 +1,6 @@
 import { createReadStream, existsSync } from 'node:fs';
 import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
 import { z } from 'zod';
@@ -13,6 +12,7 @@ import { UpdateStates } from '../../peer/control/mesh-schemas.ts';
 import type { Log } from '../../peer/driver.ts';
 import type { Home } from '../../peer/home/home.ts';
 import type { Identity } from '../../peer/home/identity.ts';
+import { limitBytes, toChunks } from '../../peer/network/chunks.ts';
 import { type FileHandler, type Network, RefusedError } from '../../peer/network/network.ts';
 import type { PeerService } from '../../peer/service.ts';
 import type { Verify } from '../../protocol/record.ts';
@@ -157,7 +157,7 @@ export class Rollout implements FileHandler {
     const manifest = this.#manifest;
     if (manifest === null) return null;
     if (name === resourceNames.state)
-      return toStream(JSON.stringify({ hash: manifest.hash, state: this.#localState() }));
+      return toChunks(JSON.stringify({ hash: manifest.hash, state: this.#localState() }));
     const file = tarballPathOf(this.#deps.home, manifest.hash);
     return name === `program/${manifest.hash}` && existsSync(file) ? createReadStream(file) : null;
   }
@@ -312,7 +312,7 @@ export class Rollout implements FileHandler {
 
   async #putToAll(peers: readonly PeerId[], name: string, payload: string): Promise<boolean> {
     const results = await Promise.allSettled(
-      peers.map((peer) => this.#deps.network.put(peer, name, toStream(payload))),
+      peers.map((peer) => this.#deps.network.put(peer, name, toChunks(payload))),
     );
     return results.every(({ status }) => status === 'fulfilled');
   }
@@ -344,16 +344,5 @@ export class Rollout implements FileHandler {
   #connectedPeers(): readonly PeerId[] {
     const peers = this.#service?.view().peers() ?? [];
     return peers.filter(({ self, connected }) => !self && connected).map(({ advert }) => advert.peer);
-  }
-}
-
-const toStream = (payload: string): AsyncIterable<Uint8Array> => Readable.from([Buffer.from(payload)]);
-
-async function* limitBytes(chunks: AsyncIterable<Uint8Array>, maxBytes: number): AsyncGenerator<Uint8Array> {
-  let bytes = 0;
-  for await (const chunk of chunks) {
-    bytes += chunk.length;
-    if (bytes > maxBytes) throw new Error('too large');
-    yield chunk;
   }
 }

@@ -9,17 +9,21 @@ import type { PeerService } from '../../peer/service.ts';
 import { namesOf } from '../../protocol/repository-names.ts';
 import type { CommandResult, LocalPc, Mesh } from '../../watch/mesh/mesh.ts';
 import { buildDraft, type SubmissionContext } from '../requests/draft.ts';
+import type { LiveSettings } from '../settings/live-settings.ts';
+import { withBorrowedSpecialist } from '../settings/with-specialist.ts';
 import { ClaimedWork } from './claimed-work.ts';
 import type { KnownPulls } from './known-pulls.ts';
 
 /** What only a PC that polls needs. */
 export interface PollerFacts extends Partial<Pick<LocalPc, 'specialists' | 'updatedAt' | 'replyRulesSince'>> {
   readonly knownPulls?: KnownPulls | undefined;
+  readonly settings?: LiveSettings | undefined;
 }
 
 /** Connects `src/watch` to this peer. It decides nothing. */
 export function connectMesh(env: Environment, service: PeerService, log: Log, facts: PollerFacts = {}): Mesh {
-  const { knownPulls, specialists = new Set(), updatedAt = 0, replyRulesSince = 0 } = facts;
+  const { knownPulls, settings, specialists: own = new Set(), updatedAt = 0, replyRulesSince = 0 } = facts;
+  const specialists = { has: (name: string): boolean => own.has(name) || settings?.hasSpecialist(name) === true };
   const server = forgeAddress(env).id;
   // A task that starts in the background has no terminal for its warnings.
   const context: SubmissionContext = {
@@ -41,7 +45,10 @@ export function connectMesh(env: Environment, service: PeerService, log: Log, fa
         : taskJson(view);
     },
     listPullStatuses: () => knownPulls?.list() ?? [],
-    buildDraft: (content, options) => buildDraft(context, options, content),
+    buildDraft: async (content, options) => {
+      const draft = await buildDraft(context, options, content);
+      return settings === undefined ? draft : withBorrowedSpecialist(draft, env, settings);
+    },
     send: async (command) => toResult(service, await service.sendCommand(command)),
     warn: (reason) => log('warn', 'watch', { reason }),
   };

@@ -34,6 +34,7 @@ import { prepareWatch } from '../../watch/intake/prepare-watch.ts';
 import { SkippedPlans } from '../../watch/intake/skipped-plans.ts';
 import { Watcher } from '../../watch/intake/watcher.ts';
 import { Replies } from '../../watch/replies/replies.ts';
+import type { LiveSettings } from '../settings/live-settings.ts';
 import { connectMesh } from './connect-mesh.ts';
 import { reportBranchStates } from './folder-branches.ts';
 import type { KnownPulls } from './known-pulls.ts';
@@ -85,13 +86,14 @@ export function startWatching(
   log: Log,
   updateTimes?: UpdateTimes,
   knownPulls?: KnownPulls,
+  settings?: LiveSettings,
 ): RunningWatcher {
   // Failed polls are not retried: the next one follows soon.
   const server = openForge(context.env, { isPolling: true, retryDelaysMs: [] });
   const hasLogin = (): boolean => server.loginProblem()?.code !== 'no-token';
   const clock = supervisedClock('watching repositories');
   const specialists = listSpecialistNames(catalogue);
-  const mesh = connectMesh(context.env, service, log, { specialists, ...updateTimes, knownPulls });
+  const mesh = connectMesh(context.env, service, log, { specialists, ...updateTimes, knownPulls, settings });
   const skippedPlans = new SkippedPlans(mesh);
   const createWatcher = (): Watcher =>
     new Watcher({

@@ -4,6 +4,7 @@
  */
 import { isTerminal, type TaskState } from '../../protocol/state.ts';
 import { checkIdOf, type Findings, type UnjudgedCheck } from '../../protocol/task/findings.ts';
+import { areOtherDigests, digestOf } from '../../protocol/task/test-commands.ts';
 import type { PeerId, TaskId, WallMs } from '../../protocol/values/ids.ts';
 import { type WorkMove, workMovesOf } from './work-moves.ts';
 
@@ -34,6 +35,7 @@ interface Ending extends Findings {
   readonly task: TaskId;
   readonly peer: PeerId;
   readonly at: WallMs;
+  readonly digest: number | undefined;
 }
 
 export function findCheckFaults(tasks: readonly TestedTask[], now: WallMs, lifetimeMs: number): readonly CheckFault[] {
@@ -60,7 +62,7 @@ export function findCheckFaults(tasks: readonly TestedTask[], now: WallMs, lifet
 const endingOf = ({ id, state }: TestedTask): readonly Ending[] =>
   state.attempts.flatMap(({ worker, endedAt, outcome }) =>
     outcome?.type === 'done' && outcome.findings !== undefined && endedAt !== null
-      ? [{ ...outcome.findings, task: id, peer: worker, at: endedAt }]
+      ? [{ ...outcome.findings, task: id, peer: worker, at: endedAt, digest: outcome.digest }]
       : [],
   );
 
@@ -79,14 +81,17 @@ function blameFor(
   faults: readonly Fault[],
   endings: readonly Ending[],
 ): CheckFault['blame'] {
-  const { base } = move.cause;
+  const { base, commands } = move.cause;
+  // W5: a PC with other test commands may never have run the check.
+  const passesAlike = (ending: Ending): boolean =>
+    !areOtherDigests(ending.digest, commands && digestOf(commands)) && passes(ending, check);
   // Only the same change is sure to select the same checks.
   const retest = endings.find((one) => one.task === task.id && one.peer !== move.peer && one.base === base);
-  if (retest !== undefined && passes(retest, check)) return { type: 'pc', passesOn: retest.peer };
+  if (retest !== undefined && passesAlike(retest)) return { type: 'pc', passesOn: retest.peer };
   const failsElsewhere =
     retest?.notPassed.includes(checkIdOf(check.name)) === true ||
     faults.some((one) => one.move.peer !== move.peer && one.check.name === check.name && one.move.cause.base === base);
-  const mayPassElsewhere = endings.some((one) => (one.base === base || one.at > move.at) && passes(one, check));
+  const mayPassElsewhere = endings.some((one) => (one.base === base || one.at > move.at) && passesAlike(one));
   // While the task is open, the next PC may still pass the check.
   return { type: isTerminal(task.state) && failsElsewhere && !mayPassElsewhere ? 'repository' : 'unknown' };
 }

@@ -36,11 +36,13 @@ export interface MovedWork {
   readonly moves: readonly WorkMove[];
   /** Whether the PC is known to have the fault that the work has been moved for. */
   readonly hasSameFault: (peer: PeerId, cause: WorkMoved) => boolean;
+  /** Set while the PC that has configured the unjudged command can test the work. No other PC is then a target (W5). */
+  readonly author?: PeerId;
 }
 
 /** Whether the PC should test the work if it gets the task. Otherwise it would only publish the work. */
 export function isTarget(
-  { moves, hasSameFault }: MovedWork,
+  { moves, hasSameFault, author }: MovedWork,
   { peer, sandbox }: Pick<Advert, 'peer' | 'sandbox'>,
 ): boolean {
   const lastFault = moves.findLast(({ cause }) => cause.checks.length > 0)?.cause;
@@ -48,6 +50,7 @@ export function isTarget(
   return (
     moves.length <= maxMoveTargets &&
     moves.every((move) => move.peer !== peer) &&
+    (author ?? peer) === peer &&
     !escapesSandbox &&
     (lastFault === undefined || !hasSameFault(peer, lastFault))
   );

@@ -25,7 +25,7 @@ export interface ControlAppDeps {
   readonly handlers: Handlers;
   readonly createDraft: CreateDraft;
   /** Completes a command's draft. The command's shell may not know which forge the peer uses. */
-  readonly completeDraft?: (draft: Draft) => Draft;
+  readonly completeDraft?: (draft: Draft) => Promise<Draft>;
   readonly replies: ReplyService;
   readonly watchService: WatchService;
   /**

@@ -2,6 +2,15 @@ import { z } from 'zod';
 
 export const invitationSchema = z.object({ mesh: z.string(), code: z.string(), until: z.iso.datetime() });
 
+export const settingsReloadSchema = z.object({
+  /** Why this PC's files are not in effect. */
+  problem: z.string().nullable(),
+  /** The ids of the PCs that have this PC's shared settings now. */
+  reached: z.array(z.string()),
+  /** The `meshDailyBudgetUsd` that binds this PC, if another PC has set it. */
+  meshBudget: z.object({ usd: z.number(), pc: z.string() }).nullable(),
+});
+
 export const membersSchema = z.object({
   mesh: z.string(),
   /** True if the mesh key alone is enough to join, without an invitation. */

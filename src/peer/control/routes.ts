@@ -201,6 +201,7 @@ export const routes = {
     body: { ChecksPassed: schemas.checksPassedSchema },
     response: 'application/json',
   }),
+  reloadSettings: post('/api/settings/reload', { response: { SettingsReload: mesh.settingsReloadSchema } }),
   take: post('/api/tasks/{id}/take', {
     body: { Take: work.takeOverRequestSchema },
     response: { Taken: work.takeOverReplySchema },

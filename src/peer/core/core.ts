@@ -218,6 +218,9 @@ export class Core {
         return step.reply(id, { type: 'paused' });
       case 'resume':
         return step.reply(id, bidder.resume(step));
+      case 'release-reserve':
+        this.#machines.funds.releaseReserve(command.agent, step);
+        return step.reply(id, { type: 'resumed' });
       case 'ignore-hours':
         this.#machines.funds.hours.exempt(command.task);
         bidder.scheduleBids(step);

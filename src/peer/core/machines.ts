@@ -105,7 +105,7 @@ export function createMachines(config: CoreConfig, stored: StoredState, tasks: r
   const funds = new Funds({ config, catalogue, knownPeers: membership.knownPeers, members }, stored);
   const availability = new Availability(config, membership, funds);
   const watches = new Watches(config, membership, stored);
-  const mover = new WorkMover(config, catalogue, membership, watches);
+  const mover = new WorkMover(config, catalogue, membership, members, watches);
   const salvage = new Salvage(config, catalogue, membership, requests, overruling);
   const absences = new Absences(config.timing, membership, members);
   const locator = new WorkLocator({ config, catalogue, membership, members, absences });

@@ -134,6 +134,10 @@ export class CoreView {
     return this.#machines.members.memberViews(this.#now.wallMs);
   }
 
+  isMember(peer: PeerId): boolean {
+    return this.#machines.members.statusOf(peer) === 'member';
+  }
+
   /** Whether the mesh is open: the mesh key alone is enough to join. */
   isOpen(): boolean {
     return !this.#machines.members.isClosed;

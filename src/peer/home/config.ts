@@ -64,6 +64,10 @@ const configFileSpec: JsonFileSpec<Config> = {
   fix: 'correct it, or remove the line',
 };
 
+/** @throws HomeError `bad-config`. */
+export const parseConfig = (home: Home, text: string): Promise<Config> =>
+  parseJsonFile(home.config, text, configFileSpec);
+
 /**
  * Reads config.json. Returns an empty config if the file does not exist. Calls `warn` if a setting is ignored or the
  * file's encoding had to be guessed.
@@ -73,7 +77,7 @@ export async function loadConfig(home: Home, warn: (reason: string) => void = ()
   const content = await readDecodedIfExists(home.config);
   if (content === null) return {};
   if (content.warning !== null) warn(`${home.config} is ${content.warning}`);
-  const entries = Object.entries(await parseJsonFile(home.config, content.text, configFileSpec));
+  const entries = Object.entries(await parseConfig(home, content.text));
   const ignoredNames = entries.map(([name]) => name).filter(isUnknownSetting);
   for (const warning of describeIgnoredSettings(home.config, ignoredNames)) warn(warning);
   return Object.fromEntries(entries.filter(([name]) => !isUnknownSetting(name)));

@@ -18,6 +18,8 @@ export interface Home {
   readonly name: string;
   /** The user's defaults for `peer start`. The file is optional. */
   readonly config: string;
+  /** The settings that each PC of the mesh has shared. */
+  readonly sharedSettings: string;
   /** The options of the last `peer start`, reused at the next start unless config.json overrides them. */
   readonly lastOptions: string;
   /** The agent flags of `peer run` for its unfinished tasks. They are only shown in hints. */
@@ -111,6 +113,7 @@ export function locateHome(env: Environment): Home {
     mesh: join(folder, 'mesh.json'),
     name: join(folder, 'name'),
     config: join(folder, 'config.json'),
+    sharedSettings: join(folder, 'shared-settings'),
     runFlags: join(folder, 'run-flags.json'),
     lastOptions: join(folder, 'last-options.json'),
     pauseMarker: join(folder, 'paused'),

@@ -12,6 +12,7 @@ import {
   type TestReport,
   type UnjudgedCheck,
 } from '../../protocol/task/findings.ts';
+import { includesCommands } from '../../protocol/task/test-commands.ts';
 import { formatWithFolder, type Pipeline } from '../pipeline.ts';
 import { browserFaultsOf, type Results } from '../results.ts';
 import { describeTool } from './environment.ts';
@@ -57,15 +58,27 @@ export function listUnjudged(verdict: Verdict): readonly UnjudgedCheck[] {
   return [...new Map([...rows, ...tools].map((check) => [check.name, check])).values()];
 }
 
-export const coverageOf = ({ type, checks }: Verdict): Coverage => ({
-  isPass: type === 'passed',
-  checks: checks
+function commandsUsedBy({ testCommands, checks, borrowedChecks = [] }: Verdict): Pick<Coverage, 'commands'> {
+  if (testCommands === undefined) return {};
+  const [open, ...others] = checks.filter(({ result }) => !['passed', 'ci-only', 'untouched'].includes(result));
+  const borrowed = borrowedChecks.find(({ name }) => name === open?.name && isUnjudged(open) && others.length === 0);
+  return { commands: { ...testCommands, ...(borrowed && { awaited: { id: borrowed.id, author: borrowed.peer } }) } };
+}
+
+export const coverageOf = (verdict: Verdict): Coverage => ({
+  isPass: verdict.type === 'passed',
+  checks: verdict.checks
     .filter(({ result, passedCount = 0, isInstall }) => !isInstall && (result === 'passed' || passedCount > 0))
     .map((check) => [checkIdOf(nameOf(check)), check.passedCount ?? 0, check.result === 'passed']),
+  ...commandsUsedBy(verdict),
 });
 
 /** Whether every check that has passed before passes now, with no fewer passing tests. */
 function covers(verdict: Verdict, earlier: Coverage): boolean {
+  const { testCommands } = verdict;
+  // W5: the author of a command runs nothing else. All other checks have passed on the earlier PC.
+  if (testCommands?.isOnly && testCommands.ids.some((id) => id === earlier.commands?.awaited?.id)) return true;
+  if (!includesCommands(testCommands, earlier.commands)) return false;
   const { checks } = coverageOf(verdict);
   return earlier.checks.every(([id, count, hasPassed]) => {
     // Tests that have failed in part may run under another name on a PC where they work.
@@ -96,12 +109,14 @@ export function toTestReport(own: Verdict, published: Verdict | null): TestRepor
     unjudged: listUnjudged(own),
     pending,
     ...(causes.length > 0 && causes.every((code) => code === 'no-sandbox') && { needsSandbox: true }),
+    ...commandsUsedBy(own),
+    ...(published?.testCommands?.ids.length && { isConfigured: true }),
   };
 }
 
 /** A recheck has no checkpoint, so its move carries what its verdict has proven. */
 export function toRecheckReport(own: Verdict): TestReport {
-  const coverage = coverageOf(own);
+  const { commands: _, ...coverage } = coverageOf(own);
   return coverage.checks.length > maxCoveredChecks ? toTestReport(own, null) : { ...toTestReport(own, own), coverage };
 }
 

@@ -278,6 +278,8 @@ export function judgeSuite(suite: Suite, input: SuiteInput): SuiteJudgement {
       { ...holdFor({ code: 'removed', subject }), ...(removedTests && { removedTests }) },
     );
   }
+  if (suite.isBorrowed && !passes(way, input.change))
+    return end({ result: 'no-tests' }, holdFor({ code: 'no-tests', subject }));
   if (!passes(way, input.change) || !isCounted) return end({ result: 'no-tests' }, gap && holdFor(gap));
   if (hasLostCount(way, input)) return end({ result: 'passed' }, holdFor({ code: 'no-count', subject }));
   return end({ result: 'passed' }, gap && holdFor(gap));

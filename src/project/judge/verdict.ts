@@ -12,7 +12,8 @@ import {
 import { findHoldCause, type HoldCause } from '../../protocol/merging.ts';
 import { changedFilesSchema, notableChangesSchema } from '../../protocol/result-details.ts';
 import type { OldFailures } from '../../protocol/task/old-failures.ts';
-import { commitIdSchema } from '../../protocol/values/ids.ts';
+import { testCommandsSchema } from '../../protocol/task/test-commands.ts';
+import { commitIdSchema, peerIdSchema } from '../../protocol/values/ids.ts';
 
 const texts = z.array(z.string()).readonly();
 
@@ -146,6 +147,20 @@ export const verdictSchema = z.object({
   hasEmptyDatabase: z.literal(true).optional(),
   /** Set if a check that fails on this verdict's PC is known to pass on another PC. */
   isFromUnfitPc: z.literal(true).optional(),
+  /** The name of the PC that has run the checks, for hints about its settings. */
+  pcName: z.string().optional(),
+  /** Absent with `--verify`, which is the same on every PC, and in the verdict of an older release. */
+  testCommands: testCommandsSchema.optional(),
+  /** The checks that come from the setting `verify` of another PC, each with that PC. */
+  borrowedChecks: z
+    .array(z.object({ name: z.string(), id: z.int(), pc: z.string(), peer: peerIdSchema }))
+    .readonly()
+    .optional(),
+  /** Set if tests have failed or were skipped: the files that other PCs lend to the clone, and this PC does not. */
+  unlentFiles: z
+    .array(z.object({ path: z.string(), pc: z.string() }))
+    .readonly()
+    .optional(),
 });
 export type Verdict = z.infer<typeof verdictSchema>;
 

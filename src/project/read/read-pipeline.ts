@@ -6,6 +6,7 @@ import { isInFolder, type Tree } from '../../ecosystems/tree.ts';
 import { checksFile } from '../../protocol/checks.ts';
 import { type Cause, isChecking, isProse, type Job, type Pipeline } from '../pipeline.ts';
 import type { ProjectSettings } from '../settings.ts';
+import { addBorrowedCommands } from './borrowed-commands.ts';
 import { readBrowsers } from './browsers/ci-steps.ts';
 import { findBrowserCommands, findBrowserOnlyProjects } from './browsers/only-tests.ts';
 import { isBuildCheck, listUpdateBuildIds } from './build-checks.ts';
@@ -35,7 +36,7 @@ export interface PipelineRequest
   readonly changedPaths: readonly string[] | null;
   /** The subfolder that the task is about. Empty for the repository root. */
   readonly folder: string;
-  readonly settings: Pick<ProjectSettings, 'setup' | 'verify' | 'lend'>;
+  readonly settings: Pick<ProjectSettings, 'setup' | 'verify' | 'borrowedCommands' | 'lend'>;
   readonly isConfined: boolean;
   /** Commands then share the PC's network, so a service could not have a port of its own. */
   readonly isInPlace: boolean;
@@ -63,6 +64,9 @@ export async function readPipeline(request: PipelineRequest): Promise<Pipeline> 
   const browserTests = settings.verify === null ? await findBrowserCommands(browserOnly, ways.suites, own) : [];
   if (browserTests.length > 0) ways = choose([...own.tests, ...browserTests]);
   ways = await addStandIns(ways, own.tests, ciJobs, { start, tree });
+  const hasOwnTests = ways.suites.length > 0;
+  const borrowed = (settings.borrowedCommands ?? []).map(({ command }) => createCommand({ folder }, command));
+  ways = addBorrowedCommands(ways, borrowed, ciJobs, usesCiSteps(request, ciJobs));
   const started = request.changedPaths === null || ciJobs.length === 0 ? ciJobs : await readWorkflows(source);
   const runs = ways.suites.flatMap((suite) => [...suite.firstWay, ...suite.secondWay, ...suite.serviceRuns]);
   const isWanted = ({ id, steps, leftOut }: Job): boolean =>
@@ -70,7 +74,7 @@ export async function readPipeline(request: PipelineRequest): Promise<Pipeline> 
     (steps.length + leftOut.length > 0 && started.some((one) => one.id === id));
   const runsCi = isConfined && ciJobs.some(({ steps }) => steps.some(canRun));
   // A step of CI that only builds gives no result of its own.
-  const lints = own.lints.filter((lint) => !runsCi || (ways.suites.length === 0 && isBuildCheck(lint)));
+  const lints = own.lints.filter((lint) => !runsCi || (!hasOwnTests && isBuildCheck(lint)));
   const updateBuildIds = listUpdateBuildIds(lints, projects, changedPaths);
   const withLinters = await addToxLinters(ways.jobs.filter(isWanted), start, tree);
   const startedJobs = ciJobs.filter(({ id }) => started.some((one) => one.id === id));
@@ -142,19 +146,24 @@ async function readOwnCommands(
   );
 }
 
+function usesCiSteps({ settings: { setup, lend }, isConfined }: PipelineRequest, jobs: readonly RoledJob[]): boolean {
+  // A `setup` with lent files is a whole environment, and CI's variables would override those files.
+  const isOwnEnvironment = setup === false || (setup !== null && Object.keys(lend).length > 0);
+  return isConfined && (jobs.some(isFileTestJob) || !isOwnEnvironment);
+}
+
 function chooseWays(
-  { settings: { setup, lend, verify }, isConfined }: PipelineRequest,
+  request: PipelineRequest,
   jobs: readonly RoledJob[],
   own: OwnCommands,
   { projects, browserOnly }: Readonly<Record<'projects' | 'browserOnly', readonly Project[]>>,
   changedPaths: readonly string[],
 ): Ways {
-  const hasFile = jobs.some(isFileTestJob);
+  const { verify } = request.settings;
+  const { isConfined } = request;
   if (verify === null && isConfined && jobs.some((job) => isFileTestJob(job) && job.obstacle?.code !== 'ci-service'))
     return readFileWays(jobs, own.tests, listAllTests(projects));
-  // A `setup` with lent files is a whole environment, and CI's variables would override those files.
-  const isOwnEnvironment = setup === false || (setup !== null && Object.keys(lend).length > 0);
-  const usesSteps = isConfined && (hasFile || !isOwnEnvironment);
+  const usesSteps = usesCiSteps(request, jobs);
   const tests = own.tests.filter((one) => !(usesSteps && one.command.isImplied && isTestedByCi(one, jobs)));
   const ways = readWays(jobs, tests, { usesSteps, isOnlyWay: verify !== null });
   if (!usesSteps) return ways;

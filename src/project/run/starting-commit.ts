@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { ecosystems, isManifestOf } from '../../ecosystems/table.ts';
 import { copiesKeyOf, type OtherRepository } from '../../git/other-repositories.ts';
 import { formatRepository, type Repository } from '../../protocol/task/repository.ts';
+import { digestOf, type TestCommands } from '../../protocol/task/test-commands.ts';
 import { findFailedService, findWhyUnable } from '../judge/step.ts';
 import { type Job, type Pipeline, type Suite, stepIdsOf, type TestRun } from '../pipeline.ts';
 import { tooSlow } from '../plan/allowance.ts';
@@ -65,18 +66,21 @@ export interface PcState {
   readonly sandboxName: string | null;
   readonly tools: readonly ProvidedTool[];
   readonly others: readonly OtherRepository[];
+  readonly testCommands: TestCommands | undefined;
 }
 
 /** Opens a commit with what this PC remembers of its repository. */
 export async function openStartingCommit(
   target: Pick<Target, 'commit' | 'tree'>,
   repository: Repository,
-  { home, sandboxName, tools, others }: PcState,
+  { home, sandboxName, tools, others, testCommands }: PcState,
 ): Promise<StartingCommit> {
   const name = createHash('sha256').update(formatRepository(repository)).digest('hex').slice(0, 16);
   // What fails for lack of a tool may work once its install has.
   const versions = tools.map(({ request, version }) => `${request.name} ${version}`);
-  const pc = [sandboxName, await fingerprintTools(join(home, 'config.json')), ...versions].join(' ');
+  // The commands of other PCs change without this PC's file.
+  const commands = (testCommands && digestOf(testCommands)) || [];
+  const pc = [sandboxName, await fingerprintTools(join(home, 'config.json')), commands, versions].flat().join(' ');
   return new StartingCommit(target, new CheckMemory(join(home, 'checks', `${name}.json`)), pc + copiesKeyOf(others));
 }
 

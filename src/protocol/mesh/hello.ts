@@ -35,6 +35,9 @@ export const predatesClaimedRequests = (version: string): boolean => /^0\.[0-8]\
 /** Whether this version of issue-mesh bids whatever a task's model is, and obeys only its own `meshDailyBudgetUsd`. */
 export const predatesModels = (version: string): boolean => /^0\.[0-8]\./.test(version);
 
+/** Whether this version of issue-mesh neither shares its settings nor obeys those of other PCs. */
+export const predatesSharedSettings = (version: string): boolean => /^0\.\d\./.test(version);
+
 /** Why a peer currently takes no work. */
 export const unavailableSchema = z.object({ until: wallMsSchema.nullable(), why: causeSchema });
 

@@ -80,7 +80,15 @@ export const draftShape = {
      * The definition file of the submitter's custom specialist, for PCs that lack the file. Nested under `requires`
      * because older peers would reject an unknown top-level field of this size.
      */
-    specialist: z.object({ name: specialtySchema, file: utf8StringSchema(Limits.specialist) }).optional(),
+    specialist: z
+      .object({
+        name: specialtySchema,
+        /** Empty if the file is too large. */
+        file: utf8StringSchema(Limits.specialist),
+        /** See `wantedModelOf`. Absent for a guessed specialist, and for a small model, which any agent may replace. */
+        model: modelSchema.optional(),
+      })
+      .optional(),
     /** Nested here for the same reason. Use `conversationOf` and `withConversation`. */
     conversation: conversationSchema
       .refine((value) => encodeCbor(value).length <= Limits.record)

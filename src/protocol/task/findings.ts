@@ -8,7 +8,9 @@ import { z } from 'zod';
 import { baseDigits, maxCommandLength } from '../checks.ts';
 import { extensible } from '../values/bounds.ts';
 import { encodeCbor } from '../values/cbor.ts';
+import { peerIdSchema } from '../values/ids.ts';
 import { Limits } from '../values/limits.ts';
+import { testCommandsSchema } from './test-commands.ts';
 
 export const maxErrorLength = 200;
 export const maxCoveredChecks = 64;
@@ -34,7 +36,15 @@ const coverageSchema = z.object({
 export interface Coverage {
   readonly isPass: boolean;
   readonly checks: [id: number, passedTestCount: number, hasPassed: boolean][];
+  readonly commands?: CommandsUsed;
 }
+
+/** Older peers drop unknown fields of `coverage`, so this travels beside it. */
+const commandsUsedSchema = testCommandsSchema.extend({
+  /** Set if the verdict lacks nothing but the result of this command, which the PC `author` has configured. */
+  awaited: z.object({ id: checkIdSchema, author: peerIdSchema }).exactOptional(),
+});
+export type CommandsUsed = z.infer<typeof commandsUsedSchema>;
 
 /** Older peers pass on a cause that they do not know only up to this size. */
 const fitsOlderPeers = (cause: object): boolean => encodeCbor(cause).length <= Limits.newerValue;
@@ -51,6 +61,8 @@ export const workMovedSchema = extensible({
   needsAgent: z.literal(true).optional(),
   /** Only for a recheck, which has no checkpoint that could hold its verdict. */
   coverage: coverageSchema.optional(),
+  /** The test commands that this PC has run. */
+  commands: commandsUsedSchema.optional(),
 }).refine(fitsOlderPeers, `larger than ${Limits.newerValue} bytes`);
 export type WorkMoved = z.infer<typeof workMovedSchema>;
 
@@ -75,6 +87,9 @@ export interface TestReport {
   /** Set if the pending checks did not run because this PC has no sandbox. */
   readonly needsSandbox?: true;
   readonly coverage?: Coverage;
+  readonly commands?: CommandsUsed;
+  /** Set if a configured command has judged the verdict that would be published. */
+  readonly isConfigured?: true;
 }
 
 export const toFindings = ({ base, isPass, notPassed }: TestReport): Findings => ({

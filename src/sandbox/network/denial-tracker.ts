@@ -1,4 +1,5 @@
 import { mayBeDatabase } from '../../base/service-address.ts';
+import { configAddCommand } from '../../base/user-input/config-command.ts';
 import type { OnDenied } from '../sandbox.ts';
 import type { DeniedError } from './dial.ts';
 
@@ -20,7 +21,7 @@ export class DenialTracker {
     this.#reportedTargets.add(target);
     const advice = mayBeDatabase(missingEntry)
       ? 'if it is a database, declare it in .peer/checks.yml'
-      : `to allow it, add "${missingEntry}" to allowHosts in config.json`;
+      : `to allow it, run \`${configAddCommand('allowHosts', [missingEntry])}\``;
     this.#onDenied(`not allowed: the network, ${target}: ${message}; ${advice}`);
   }
 

@@ -5,6 +5,7 @@ import type { ResultDetails } from '../../protocol/result-details.ts';
 import { explainsVerdict, findAcceptableHold, hasConcern, listConcerns } from '../concerns/concerns.ts';
 import { type Head, isBad } from '../head.ts';
 import type { TaskJson } from '../task-json.ts';
+import { borrowedCommandText, unlentFilesText } from '../text/checks/settings-text.ts';
 import { testProblemText } from '../text/checks/test-problem-text.ts';
 import { verdictText, verdictToneOf } from '../text/checks/verdict-text.ts';
 import { concernLabels, notableChangesOf, proofOf } from '../text/review-text.ts';
@@ -83,10 +84,13 @@ function listEvidence(task: TaskJson, work: Work | null): readonly ReportRow[] {
   const oldFailures = result?.oldFailures &&
     hasConcern(concerns, 'old-failures') && { ...result.oldFailures, names: [] };
   const facts = { ...result, ...(oldFailures && { oldFailures }), proof: result?.proof ?? (work && proofOf(work)) };
+  const settings = (!hasNewerCommits(checked) && result?.details?.settings) || {};
   const checks = hasNewerCommits(checked) ? foldEarlierChecks(listCheckRows(facts)) : listCheckRows(facts);
   return [
     ...(work?.head ? listHeadRows(work, work.head, checks, facts) : checks),
     ...concerns.flatMap(({ level, key, text }) => evidence(level, text, concernLabels[key]?.tone ?? 'warn')),
+    ...evidence('settings', borrowedCommandText(settings, task.repository), 'note'),
+    ...evidence('settings', unlentFilesText(settings, result?.checks), 'note'),
     ...listNotableRows(work ? notableChangesOf(work) : result?.details?.notableChanges),
     ...terminal('files', !hasNewerCommits(checked) && describeFiles(result?.details?.changedFiles)),
   ];

@@ -3,7 +3,7 @@ import type { TaskJson } from '../task-json.ts';
 import { joinWords } from './cause-text.ts';
 import type { PeerNameLookup } from './task-text.ts';
 
-const fix = 'To wait for the limit to reset instead, set planReservePercent in config.json to 1 or more.';
+const fix = 'To wait for the limit to reset instead, run `peer config set planReservePercent 1` on that PC.';
 const dayMs = 24 * 3_600_000;
 
 export const extraUsageNotice = `the Claude subscription does not cover these calls, so they are billed as extra usage. ${fix}`;

@@ -14,6 +14,7 @@ import { formatUsd } from '../../protocol/values/money.ts';
 import { type Attempt, hasMovedWork, isAboutBusyRefusal, ordinalOf, wasRefusedBeforeStart } from '../attempts.ts';
 import { isInParts } from '../parts.ts';
 import type { PullJson, TaskJson } from '../task-json.ts';
+import { borrowedCommandText, onPcText } from './checks/settings-text.ts';
 import { allowHostsText, hasWayOut, testProblemText, wayOutText } from './checks/test-problem-text.ts';
 import { mergeWaitText } from './merge/merge-text.ts';
 import { needsPermission, permissionHint, permissionReason } from './permission-text.ts';
@@ -216,10 +217,14 @@ const unverifiedText = (result: Result): string =>
 
 /** No change of the repository helps a PC on which a check fails that passes elsewhere. */
 function describeWayOut({ id, repository, result }: TaskJson, problem: TestProblem): string {
+  const notes = result?.details?.settings ?? {};
   if (result?.isFromUnfitPc)
     return `; the checks pass on another PC: when that PC is free, run \`peer retry ${id.slice(0, 8)}\``;
   const host = problem.code === 'blocked-host' ? problem.subject : result?.blockedHost;
-  if (host !== undefined && !mayBeDatabase(host)) return `; to allow the blocked host, ${allowHostsText([host])}`;
+  if (host !== undefined && !mayBeDatabase(host))
+    return `; to allow the blocked host, ${allowHostsText([host])}${onPcText(notes.pc)}`;
+  const borrowed = borrowedCommandText(notes, repository);
+  if (borrowed !== null) return `; ${borrowed}`;
   return hasWayOut(problem) ? `; to get the tests running, ${wayOutText(repository)}` : '';
 }
 

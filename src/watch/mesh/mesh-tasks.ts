@@ -19,7 +19,7 @@ export const roundsOf = (mesh: Mesh, key: TaskKey): ReturnType<typeof listRounds
 /** Whether this peer has reached its limit of open tasks. */
 export const isFull = (mesh: Mesh): boolean => mesh.view().peersAtTaskLimit().includes(mesh.pc.id);
 
-/** Whether `name` is a specialist configured on this PC, or a specialty that any PC of the mesh advertises. */
+/** Whether `name` is a specialist that this PC has or can borrow, or a specialty that any PC advertises. */
 export function isSpecialty(mesh: Mesh, name: string): boolean {
   const peers = mesh.view().peers();
   return mesh.pc.specialists.has(name) || peers.some(({ advert }) => advert.specialties.includes(name));

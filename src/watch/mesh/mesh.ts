@@ -32,7 +32,7 @@ export interface LocalPc {
   readonly id: PeerId;
   /** The id of the forge that this PC uses. Undefined means github.com. */
   readonly server: string | undefined;
-  readonly specialists: ReadonlySet<string>;
+  readonly specialists: Pick<ReadonlySet<string>, 'has'>;
   /** When this PC was updated from a version before 0.3.0, or 0. */
   readonly updatedAt: number;
   /** When this PC first ran 0.7.0 or later. An older comment keeps the meaning that it had before. */

@@ -10,6 +10,7 @@ import {
   type ExecutorOutcome,
 } from '../../../src/agents/executors/executor.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
+import { documentOf } from '../../daemon/settings/documents.ts';
 import { waitFor } from '../../support/wait.ts';
 import { type Attempt, usePc } from '../pc.ts';
 import { jobFor } from '../support.ts';
@@ -119,4 +120,20 @@ test.each([
   await published();
   expect(reports.of('reserve').map(({ until }) => until)).toEqual(untils);
   expect((await log()).includes('has not said how much of its plan is left')).toBe(isSilent);
+});
+
+test.each([
+  ['binds a PC with the same kind of agent', 'claude-code', null, 'planReservePercent of desktop keeps 20%'],
+  ['gives way to a reserve of 0', 'claude-code', 0, undefined],
+  ['binds no other kind of agent', 'codex', null, undefined],
+])('the highest reserve of the other PCs %s', async (_, agent, planReservePercent, said) => {
+  const otherPcs = [
+    documentOf('attic', { planReservePercent: 5, agents: [agent] }),
+    documentOf('desktop', { planReservePercent: 20, agents: [agent] }),
+  ];
+  const executor = { ...telling({ type: 'plan', usedPercent: 90, resetsAt: wallMs(9) }), name: 'claude-code' };
+  const { reports, published } = pc.start(executor, jobFor(pc.task()), { planReservePercent, otherPcs });
+  await published();
+  const expected = said && { isBorrowed: true, why: { said: expect.stringContaining(said) } };
+  expect(reports.of('reserve')).toMatchObject(expected ? [expected] : []);
 });

@@ -2,6 +2,8 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { chooseSpecialist, embedUserSpecialist, readCatalogue } from '../../../src/agents/specialists/catalogue.ts';
 import { defaultSpecialist, noSpecialists } from '../../../src/agents/specialists/specialist.ts';
+import type { Draft } from '../../../src/protocol/task/draft.ts';
+import { documentOf } from '../../daemon/settings/documents.ts';
 import { taskFor, useFolder } from '../support.ts';
 import { specialistFile, writeFiles } from './files.ts';
 
@@ -123,11 +125,11 @@ describe('the model', () => {
 
 describe('a specialist of one’s own', () => {
   const elsewhere = () => join(folder.path, 'server');
-  async function onServer(prompt: string) {
+  async function onServer(prompt: string, requires: Draft['requires'] = requiring('opus')) {
     own({ 'opus.md': specialistFile('opus', prompt, 'model: opus\n') });
     const said: string[] = [];
     const task = taskFor('/r', {
-      requires: await embedUserSpecialist(requiring('opus'), home(), (one) => said.push(one)),
+      requires: await embedUserSpecialist(requires, home(), [], (one) => said.push(one)),
     });
     return { said, ...(await chooseSpecialist(task, await readCatalogue(elsewhere()), repository())) };
   }
@@ -144,8 +146,8 @@ describe('a specialist of one’s own', () => {
     expect((await onServer('Mine.')).specialist.prompt).toBe('Of the server.');
   });
 
-  it('stays at home if it is too large for a task, and the person is told', async () => {
-    const { said, specialist } = await onServer('word '.repeat(8_000));
+  it('stays at home if it is only a guess and too large for a task, and the person is told', async () => {
+    const { said, specialist } = await onServer('word '.repeat(8_000), { ...requiring('opus'), isGuess: true });
     expect([specialist.name, said]).toEqual(['general', [expect.stringContaining('larger than 32 KiB')]]);
   });
 });
@@ -163,4 +165,46 @@ it.each([
     expected,
     isWarned,
   ]);
+});
+
+describe("another PC's specialist", () => {
+  const sharing = (pc: string, name: string, modifiedAt: number, model = 'opus') =>
+    documentOf(pc, {
+      specialists: [{ name, model, modifiedAt, file: specialistFile(name, `Of ${pc}.`, `model: ${model}\n`) }],
+    });
+  const otherPcs = [sharing('desktop', 'docs', 2), sharing('attic', 'docs', 1), sharing('mini', 'general', 1)];
+  const choice = { model: null, hasFailed: false };
+  const embed = (requires: Draft['requires'], documents = otherPcs) =>
+    embedUserSpecialist(requires, home(), documents, () => {});
+  const promptFor = async (requires: Draft['requires']) =>
+    (await chooseSpecialist(taskFor('/r', { requires }), await readCatalogue(home()), repository(), choice, otherPcs))
+      .specialist.prompt;
+
+  it('applies in its newest copy, unless this PC has a file of that name', async () => {
+    expect(await promptFor(requiring('docs'))).toBe('Of desktop.');
+    own({ 'docs.md': specialistFile('docs', 'Mine.') });
+    expect(await promptFor(requiring('docs'))).toBe('Mine.');
+  });
+
+  it.each([
+    ['a guess', { ...requiring('docs'), isGuess: true as const }],
+    ['the fallback', requiring('mobile')],
+  ])('is not borrowed for %s', async (_, requires) => {
+    expect([await promptFor(requires), await embed(requires)]).toEqual([expect.not.stringMatching(/^Of /), requires]);
+  });
+
+  it('travels with the task, and so does its model unless that is small', async () => {
+    expect((await embed(requiring('docs'))).specialist).toMatchObject({
+      file: expect.stringContaining('Of desktop.'),
+      model: 'opus',
+    });
+    expect((await embed(requiring('docs'), [sharing('desktop', 'docs', 1, 'haiku')])).specialist).not.toHaveProperty(
+      'model',
+    );
+  });
+
+  it('gives a task its model even if the file is too large to travel with it', async () => {
+    own({ 'docs.md': specialistFile('docs', 'word '.repeat(8_000), 'model: opus\n') });
+    expect((await embed(requiring('docs'), [])).specialist).toEqual({ name: 'docs', file: '', model: 'opus' });
+  });
 });

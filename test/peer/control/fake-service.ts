@@ -195,6 +195,10 @@ export class FakeService implements PeerService, View {
     return [];
   }
 
+  isMember(): boolean {
+    return true;
+  }
+
   isOpen(): boolean {
     return true;
   }

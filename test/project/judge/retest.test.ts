@@ -13,6 +13,7 @@ import type { JobResult, ProvidedTool } from '../../../src/project/results.ts';
 import { causeSchema } from '../../../src/protocol/causes.ts';
 import type { CheckReason, CheckResult } from '../../../src/protocol/checks.ts';
 import { createWorkMoved } from '../../../src/protocol/task/findings.ts';
+import type { PeerId } from '../../../src/protocol/values/ids.ts';
 
 const row = (name: string, result: CheckResult, fields: Partial<CheckReport> = {}): CheckReport => ({
   name,
@@ -113,4 +114,26 @@ it("a PC's partial install is no check that the next PC must pass", () => {
   const partial = row('pip install, without the project itself', 'passed', { isInstall: true });
   const own = passed(tests(3), row('lint', 'passed'));
   expect(chooseVerdict(passed(tests(3), partial, row('lint', 'fails-on-base')), own)).toBe(own);
+});
+
+describe('a verdict that was made with other test commands', () => {
+  const own = { testCommands: { ids: [7], isOnly: true } };
+  const borrowed = {
+    testCommands: { ids: [7], isOnly: false },
+    borrowedChecks: [{ name: 'make check', id: 7, pc: 'desktop', peer: 'desktop' as PeerId }],
+  };
+  const none = { testCommands: { ids: [], isOnly: false } };
+  const [works, lacks] = [row('make check', 'passed'), row('make check', 'not-run', because('missing-program'))];
+  const [lint, blocked] = [row('lint', 'fails-on-base'), row('pytest', 'not-run', because('blocked-host'))];
+
+  it.each<[string, Verdict, Verdict, boolean]>([
+    ['has not run the command', { ...excused(lacks), ...own }, { ...passed(tests(3)), ...none }, false],
+    ['has run the command, and more', { ...excused(lacks), ...own }, { ...passed(tests(3), works), ...borrowed }, true],
+    ['is that of its author', { ...excused(tests(3), lacks), ...borrowed }, { ...passed(works), ...own }, true],
+    ['leaves another check unjudged', { ...excused(lint, lacks), ...borrowed }, { ...passed(works), ...own }, false],
+    ['leaves a blocked check open', { ...excused(blocked, lacks), ...borrowed }, { ...passed(works), ...own }, false],
+    ['comes after one of an older release', excused(lacks), { ...passed(tests(3)), ...none }, true],
+  ])('replaces the saved one only if it proves enough: it %s', (_, saved, next, replaces) => {
+    expect([chooseVerdict(saved, next) === next, !isWeakerThan(next, coverageOf(saved))]).toEqual([replaces, replaces]);
+  });
 });

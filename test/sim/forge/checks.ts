@@ -5,6 +5,7 @@ import { formatRepository } from '../../../src/protocol/task/repository.ts';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import type { Random } from '../random.ts';
 import type { Pc } from '../result.ts';
+import { peerIdOf } from '../world.ts';
 
 /** The share of a task's time that its checks take. */
 export const checksShare = 0.1;
@@ -19,6 +20,7 @@ export interface CheckTraits {
 export const flawless: CheckTraits = { brokenRepositories: 0, bugs: 0 };
 
 const testCount = 20;
+const commandId = 1;
 const base = { branch: 'main', commit: '0'.repeat(40) as CommitId };
 const failure = { command: 'pytest', folder: '', exitDescription: 'ended with exit code 1', output: '' };
 
@@ -52,11 +54,33 @@ export class VirtualChecks {
     const tests: CheckReport = areTestsBroken
       ? { name: 'pytest', folder: '', result: 'fails-on-base' }
       : { name: 'pytest', folder: '', result: 'passed', passedCount: testCount - (lacks === 'some tests' ? 2 : 0) };
+    const problem = areTestsBroken ? { code: 'fails-on-base', subject: 'pytest' } : null;
+    if (lacks === 'all but its command') {
+      const testCommands = { ids: [commandId], isOnly: true };
+      return createVerdict(problem ? 'failed' : 'passed', { checks: [tests], base, problem, testCommands });
+    }
+    if (lacks === 'borrowed command') return this.#lackBorrowedCommand();
     const jobResult = lacks === 'job' ? 'fails-on-base' : hasBug ? 'failed' : 'passed';
-    const details = { checks: [tests, { name: 'pictures', folder: '', result: jobResult } as const], base };
+    const testCommands = { ids: [], isOnly: false };
+    const details = {
+      checks: [tests, { name: 'pictures', folder: '', result: jobResult } as const],
+      base,
+      testCommands,
+    };
     if (jobResult === 'failed') return createVerdict('failed', { ...details, failures: [failure] });
-    if (!areTestsBroken) return createVerdict('passed', details);
-    return createVerdict('failed', { ...details, problem: { code: 'fails-on-base', subject: 'pytest' } });
+    return createVerdict(problem ? 'failed' : 'passed', { ...details, problem });
+  }
+
+  #lackBorrowedCommand(): Verdict {
+    const author = this.#pcs.find(({ lacks }) => lacks === 'all but its command')?.name ?? 'away';
+    const cause = { code: 'missing-program', subject: 'pytest' } as const;
+    return createVerdict('not-run', {
+      base,
+      checks: [{ name: 'pytest', folder: '', result: 'not-run', cause }],
+      problem: cause,
+      testCommands: { ids: [commandId], isOnly: false },
+      borrowedChecks: [{ name: 'pytest', id: commandId, pc: author, peer: peerIdOf(author) }],
+    });
   }
 
   #isBroken({ body }: Task): boolean {

@@ -38,7 +38,7 @@ export function drawPcs(
     const capacity = isUnequal || profile === 'hostile' ? random.pick([1, 1, 2]) : 1;
     const pc = { ...equalPc(nameOf(index), index, specialties), capacity };
     if (!isUnequal) return pc;
-    const lacks = random.weighted({ nothing: 5, tests: 2, job: 2, 'some tests': 1 });
+    const lacks = random.weighted({ nothing: 5, tests: 2, job: 2, 'some tests': 0.5, 'all but its command': 0.5 });
     return {
       ...pc,
       ...(specialties === undefined && { specialties: random.pick(specialtyChoices) }),

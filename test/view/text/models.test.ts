@@ -17,8 +17,8 @@ test.each<[Cause, advice: string]>([
   [{ code: 'usage-limit', said: 'private' }, '`peer resume`'],
   [{ code: 'api-down', said: 'private' }, '`peer resume`'],
   [{ code: 'off-hours' }, '`peer resume`'],
-  [{ code: 'daily-budget', budgetUsd: 7 }, '`dailyBudgetUsd`'],
-  [{ code: 'mesh-budget', budgetUsd: 7, spentUsd: 7 }, '`meshDailyBudgetUsd`'],
+  [{ code: 'daily-budget', budgetUsd: 7 }, '`peer config set dailyBudgetUsd AMOUNT`'],
+  [{ code: 'mesh-budget', budgetUsd: 7, spentUsd: 7 }, '`peer config set meshDailyBudgetUsd AMOUNT`'],
 ])('a wait for %j has its end and advice, reveals nothing on the issue, and alerts nobody', (why, advice) => {
   const declined = [
     { why, until: wallMs(Date.parse('2026-01-02T22:00Z')), count: 1, names: ['private'] },

@@ -41,6 +41,12 @@ export const workMoveMutants: readonly Mutant[] = [
     edits: [verdicts(' && covers(own, coverageOf(saved))', '')],
   },
   {
+    id: 'other-commands-clear',
+    mistake: 'W5: the pass of a PC with its own test command replaces a verdict whose unjudged check it never ran',
+    breaks: ['I28'],
+    edits: [verdicts('  if (!includesCommands(testCommands, earlier.commands)) return false;\n', '')],
+  },
+  {
     id: 'sandbox-escaped',
     mistake: 'W2: work moves from a PC with a sandbox to a PC without one',
     breaks: ['I28'],

@@ -1,6 +1,7 @@
 import { stripControlCharacters } from '../../../base/lines.ts';
 import type { AgentReport } from '../../../protocol/agent.ts';
 import type { ExecutorEvent } from '../../executors/executor.ts';
+import type { Reserve } from '../attempt-settings.ts';
 import type { AttemptLog } from './attempt-log.ts';
 import { UsageReporter } from './attempt-usage.ts';
 import { ProgressThrottle } from './progress.ts';
@@ -13,8 +14,8 @@ export class AttemptReporter {
   readonly warnings = new Set<string>();
   #log: AttemptLog | null = null;
 
-  constructor(planReservePercent: number, report: (report: AgentReport) => void) {
-    this.usage = new UsageReporter(planReservePercent, report);
+  constructor(getReserve: () => Reserve, report: (report: AgentReport) => void) {
+    this.usage = new UsageReporter(getReserve, report);
     this.#progress = new ProgressThrottle((text) => report({ type: 'progress', text, costUsd: this.usage.costUsd }));
   }
 

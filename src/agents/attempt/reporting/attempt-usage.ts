@@ -3,6 +3,7 @@ import { usageLimitCause } from '../../../protocol/causes.ts';
 import type { AttemptDetails } from '../../../protocol/values/attempt/attempt-details.ts';
 import { modelPattern } from '../../../protocol/values/names.ts';
 import type { ExecutorEvent } from '../../executors/executor.ts';
+import type { Reserve } from '../attempt-settings.ts';
 
 /**
  * Reports an attempt's cost and models to the peer's core. Also reports when the agent's subscription quota falls below
@@ -16,11 +17,11 @@ export class UsageReporter {
   /** Whether the agent has reported how much of its subscription plan is used. */
   hasPlanUsage = false;
   #details: AttemptDetails = {};
-  readonly #reservePercent: number;
+  readonly #getReserve: () => Reserve;
   readonly #report: (report: AgentReport) => void;
 
-  constructor(reservePercent: number, report: (report: AgentReport) => void) {
-    this.#reservePercent = reservePercent;
+  constructor(getReserve: () => Reserve, report: (report: AgentReport) => void) {
+    this.#getReserve = getReserve;
     this.#report = report;
   }
 
@@ -56,9 +57,12 @@ export class UsageReporter {
   #keepReserve({ usedPercent, resetsAt, family }: Omit<Extract<ExecutorEvent, { type: 'plan' }>, 'type'>): void {
     this.hasPlanUsage = true;
     const remainingPercent = Math.max(0, 100 - usedPercent);
-    if (remainingPercent >= this.#reservePercent) return;
-    const message = `${Math.floor(remainingPercent)}% of the plan is left, and planReservePercent keeps ${this.#reservePercent}% for you`;
-    this.#report({ type: 'reserve', until: resetsAt, why: usageLimitCause(message, family ?? null) });
+    const { percent, borrowedFrom } = this.#getReserve();
+    if (remainingPercent >= percent) return;
+    const setting = borrowedFrom === undefined ? 'planReservePercent' : `planReservePercent of ${borrowedFrom}`;
+    const message = `${Math.floor(remainingPercent)}% of the plan is left, and ${setting} keeps ${percent}% for you`;
+    const why = usageLimitCause(message, family ?? null);
+    this.#report({ type: 'reserve', until: resetsAt, why, ...(borrowedFrom !== undefined && { isBorrowed: true }) });
   }
 
   reportDetails(update: AttemptDetails): void {

@@ -38,7 +38,8 @@ export async function prepareBriefing(attempt: OpenAttempt, bench: Workbench, re
   const { workspace, sandbox, model, effort, signal } = context;
   await markIfSessionIsMissing(job, workspace.sessionDir);
   const choice = { model, effort, hasFailed: hasFailedBefore(job) };
-  const { specialist, logLines } = await chooseSpecialist(job.task, context.specialists, workspace.clone, choice);
+  const { specialists, otherPcs } = context;
+  const { specialist, logLines } = await chooseSpecialist(job.task, specialists, workspace.clone, choice, otherPcs);
   for (const line of logLines) reporter.log(line);
   const { task } = job;
   const folder = join(workspace.executorDir, attachmentsFolderName);

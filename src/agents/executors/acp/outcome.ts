@@ -16,7 +16,10 @@ export const authRequiredCode = -32_000;
 export function outcomeOfError(text: string, code?: number): LaunchOutcome {
   const excerpt = oneLine(text, 300);
   if (code === authRequiredCode || /\b40[13]\b|unauthori[sz]ed|authenticat|api.key/i.test(text)) {
-    const fix = oneLine(`give the agent a login that works, with passEnv in config.json: ${excerpt}`, 199);
+    const fix = oneLine(
+      `give the agent a login that works, with \`peer config set passEnv NAME --add\`: ${excerpt}`,
+      199,
+    );
     return { type: 'quota', until: null, why: { code: 'no-executor', fixes: [fix] } };
   }
   if (/\b(?:402|429)\b|(?:rate|usage|spend).limit|quota|credit balance/i.test(text))

@@ -1,4 +1,5 @@
 import { modelNameVariableOf } from '../../../base/agents/profiles.ts';
+import { configSetCommand } from '../../../base/user-input/config-command.ts';
 import { claudeFamilies } from '../../../protocol/values/attempt/model-family.ts';
 import { unknownModelWarning } from '../../specialists/known-names.ts';
 import type { Specialist } from '../../specialists/specialist.ts';
@@ -50,5 +51,5 @@ export function findGatewayModelWarning(
   const { baseUrl, terminalModel } = settings;
   const hasOwnNames = baseUrl !== null && terminalModel !== null && unknownModelWarning(terminalModel) !== null;
   if (!hasOwnNames || !claudeFamilies.includes(resolveAlias(model, settings))) return null;
-  return `\`claude\` asks your gateway for ${terminalModel}, but tasks ask for ${model}: if the gateway has no such model, set "model" in config.json`;
+  return `\`claude\` asks your gateway for ${terminalModel}, but tasks ask for ${model}: if the gateway has no such model, run \`${configSetCommand('model', terminalModel)}\``;
 }

@@ -34,7 +34,7 @@ export async function probeLaunch(
   return {
     problem: `${name} does not work as a task starts it${isConfined ? ' in the sandbox' : ''} (${oneLine(cause, 300) || 'no answer'})`,
     fixes: isConfined
-      ? ['add the files that it lacks to allowPaths in config.json', `reinstall ${name}`]
+      ? ['show it the files that it lacks: `peer config set allowPaths PATH --add`', `reinstall ${name}`]
       : [`reinstall ${name}`],
   };
 }

@@ -56,6 +56,8 @@ export const taskFieldDescriptions: Readonly<Record<string, string>> = {
     'The changed files that declare dependencies, are database migrations, or instruct agents: the `first` path and the `count` of each kind. They are recognized by their paths, and block nothing.',
   'result.details.omissions':
     'What the commit lacks, by kind. Like the lists of test files, tests and lint settings, each has the first `names` and the `count` of all.',
+  'result.details.settings':
+    'Set if the settings of the `pc` that ran the checks may explain the result: the test command that it has `borrowed` from another PC, or the files that only another PC lends (`unlent`).',
   'result.details.proofError': 'The first error of the new tests on the old code.',
   'result.failedTests': 'How many tests of one command have failed, and the name of one.',
   'result.oldFailures':

@@ -55,7 +55,7 @@ export function taskHandlers(
   service: PeerService,
   createDraft: CreateDraft,
   replies: ReplyService,
-  completeDraft = (draft: Draft): Draft => draft,
+  completeDraft = async (draft: Draft): Promise<Draft> => draft,
 ): Handlers {
   const respond = async (c: Context, { reply, notices }: NoticedReply, requestedTask?: FoundTask) => {
     if (reply.type === 'submitted') c.status(201);
@@ -75,7 +75,9 @@ export function taskHandlers(
     submit: async ({ body }, c) => {
       const built = 'draft' in body ? { draft: body.draft, notes: [] } : await createDraft(body);
       // This is the only place where user input is validated against the task limits.
-      const draft = completeDraft(bindLocalPathToThisPc(validateRequest(built.draft, localDraftSchema), service.self));
+      const draft = await completeDraft(
+        bindLocalPathToThisPc(validateRequest(built.draft, localDraftSchema), service.self),
+      );
       if (handoverOf(draft) !== null) throw new ControlError('bad-request', 'use `peer submit --here` for a handover');
       await readClaims(service, draft.repository);
       const restart = body.again ? await replies.completeRestart(draft) : undefined;

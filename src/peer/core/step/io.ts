@@ -182,6 +182,8 @@ export type Command =
   | { readonly type: 'pause'; readonly until?: WallMs }
   /** Accept work again. Clears the usage limits, which may have been lifted, and what makes this PC unfit. */
   | { readonly type: 'resume' }
+  /** The reserve of this agent's subscription has been lowered. */
+  | { readonly type: 'release-reserve'; readonly agent: string }
   /** Work on this task also outside the working hours, because a user waits for it at this PC. */
   | { readonly type: 'ignore-hours'; readonly task: TaskId }
   /** Start work on this repository's issues automatically. Replaces an earlier watch of the same repository. */

@@ -7,6 +7,7 @@ import type { BidAnswer, Decline } from '../../../protocol/coordination/bids.ts'
 import type { Task } from '../../../protocol/record.ts';
 import { activePhase, type TaskState } from '../../../protocol/state.ts';
 import { isSupportedDraft } from '../../../protocol/task/draft.ts';
+import { wantedModelOf } from '../../../protocol/task/wanted-model.ts';
 import { type MonoMs, monoMs, type PeerId, type TaskId, type WallMs } from '../../../protocol/values/ids.ts';
 import type { Membership } from '../mesh/membership.ts';
 import type {
@@ -253,7 +254,7 @@ export class Bidder implements BidQueries {
       (this.#freeSlots > 0 &&
         catalogue
           .waitingTasks()
-          .some(({ task, state }) => isMovedWork(task.body, state) || task.body.model !== undefined));
+          .some(({ task, state }) => isMovedWork(task.body, state) || wantedModelOf(task.body) !== null));
     const isDue =
       step.monoMs - this.#refreshedAt >= (waitsForOtherPc ? config.timing.stallThresholdMs : recheckIntervalMs);
     const haveWatchesChanged = this.#seenWatches !== this.#deps.watches.entries;
@@ -310,7 +311,7 @@ export class Bidder implements BidQueries {
     for (const entry of catalogue.waitingTasks()) {
       const { task, state, stalled } = entry;
       const showsLimit = stalled?.some(({ why }) => why.code === 'model-limit');
-      if (stalled === null || !(hasLimits || showsLimit || task.body.model !== undefined)) continue;
+      if (stalled === null || !(hasLimits || showsLimit || wantedModelOf(task.body) !== null)) continue;
       const answer = this.#computeAnswer(entry, step);
       if (answer.type === 'bid' || !this.#deps.modelWaits.takeCorrection(entry, answer, step.monoMs)) continue;
       const attempt = state.attemptsStarted + 1;
@@ -362,7 +363,7 @@ export class Bidder implements BidQueries {
   /** A busy or limited PC that would only substitute the model must not make the other PCs wait for it. */
   #findMissingModel(entry: CatalogueEntry, refusal: Decline, now: WallMs): Decline | null {
     const { funds, membership } = this.#deps;
-    if (entry.task.body.model === undefined || !willBid(refusal) || !needsAgent(entry)) return null;
+    if (wantedModelOf(entry.task.body) === null || !willBid(refusal) || !needsAgent(entry)) return null;
     const why = funds.chooseFor(entry.task, false, now).obstacle?.why;
     return why?.code === 'no-model' && membership.livePeers().length > 1 ? decline(why) : null;
   }

@@ -1,6 +1,7 @@
 import type { Cause } from '../../../protocol/causes.ts';
 import type { BidAnswer, Decline } from '../../../protocol/coordination/bids.ts';
 import { type Advert, predatesModels } from '../../../protocol/mesh/hello.ts';
+import { wantedModelOf } from '../../../protocol/task/wanted-model.ts';
 import { transientAgentCauses } from '../../../protocol/values/attempt/transient-causes.ts';
 import type { MonoMs, PeerId, TaskId } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
@@ -43,7 +44,7 @@ export class ModelWaits {
   /** Whether this PC may run another model: the task has stalled, and no other PC is merely busy or limited. */
   acceptsSubstitute({ task, state, stalled, answers }: CatalogueEntry, now: MonoMs): boolean {
     const membership = this.#membership;
-    if (task.body.model === undefined || membership.knownPeers.size === 0) return true;
+    if (wantedModelOf(task.body) === null || membership.knownPeers.size === 0) return true;
     if (stalled === null) return this.#substitutedAttempts.get(task.id) === state.attemptsStarted;
     const promising = answers.filter(({ peer, answer }) => willBid(answer) && membership.isLive(peer));
     const isAwaited =
@@ -60,7 +61,7 @@ export class ModelWaits {
   /** Whether this peer must send `decline` now, because the stalled task shows a different outlook for this PC. */
   takeCorrection({ task, answers }: CatalogueEntry, decline: Decline, now: MonoMs): boolean {
     const recorded = answers.find(({ peer }) => peer === this.#self)?.answer;
-    const isAboutModel = task.body.model !== undefined || isModelLimit(decline) || isModelLimit(recorded);
+    const isAboutModel = wantedModelOf(task.body) !== null || isModelLimit(decline) || isModelLimit(recorded);
     // A full list has no room for this peer's answer.
     if (!isAboutModel || (recorded === undefined && answers.length >= Limits.bidsPerSummary)) return false;
     const outlook = outlookOf(decline);

@@ -12,7 +12,7 @@ import {
 } from '../../../election/placement/work-moves.ts';
 import type { Job } from '../../../protocol/agent.ts';
 import type { Decline } from '../../../protocol/coordination/bids.ts';
-import type { Advert } from '../../../protocol/mesh/hello.ts';
+import { type Advert, predatesSharedSettings } from '../../../protocol/mesh/hello.ts';
 import type { TaskBody } from '../../../protocol/record.ts';
 import { activePhase } from '../../../protocol/state.ts';
 import {
@@ -25,6 +25,7 @@ import {
 } from '../../../protocol/task/findings.ts';
 import { formatRepository } from '../../../protocol/task/repository.ts';
 import { type TaskId, type WallMs, wallMs } from '../../../protocol/values/ids.ts';
+import type { Members } from '../mesh/members.ts';
 import type { Membership } from '../mesh/membership.ts';
 import type { CoreConfig } from '../step/io.ts';
 import type { Step } from '../step/step.ts';
@@ -39,13 +40,15 @@ export class WorkMover {
   readonly #config: CoreConfig;
   readonly #catalogue: Catalogue;
   readonly #membership: Membership;
+  readonly #members: Members;
   readonly #watches: Watches;
   #cachedFaults: { readonly revision: number; readonly faults: readonly CheckFault[] } | null = null;
 
-  constructor(config: CoreConfig, catalogue: Catalogue, membership: Membership, watches: Watches) {
+  constructor(config: CoreConfig, catalogue: Catalogue, membership: Membership, members: Members, watches: Watches) {
     this.#config = config;
     this.#catalogue = catalogue;
     this.#membership = membership;
+    this.#members = members;
     this.#watches = watches;
   }
 
@@ -81,9 +84,15 @@ export class WorkMover {
     const mayPassElsewhere = (name: string): boolean =>
       !faults.some(({ check, blame }) => check.name === name && blame.type === 'repository');
     if (!report.pending.some(mayPassElsewhere)) return null;
-    const { base, needsSandbox, coverage, unjudged } = report;
+    if (report.isConfigured && this.#hasOlderMember(now)) return null;
+    const { base, needsSandbox, coverage, commands, unjudged } = report;
     const cause = createWorkMoved(
-      { base, ...((sandbox || needsSandbox) && { needsSandbox: true }), ...(coverage && { coverage }) },
+      {
+        base,
+        ...((sandbox || needsSandbox) && { needsSandbox: true }),
+        ...(coverage && { coverage }),
+        ...(commands && { commands }),
+      },
       unjudged.filter(({ name }) => mayPassElsewhere(name)),
     );
     const moves = [...workMovesOf(entry.state), { attempt, peer: self, at: now, cause }];
@@ -105,15 +114,17 @@ export class WorkMover {
   }
 
   /** Returns what a job must know about this PC's faults, and about its work if that has been moved. */
-  jobFieldsFor(entry: CatalogueEntry, now: WallMs): Pick<Job, 'isUnfit' | 'retest' | 'mustRestore'> {
+  jobFieldsFor(entry: CatalogueEntry, now: WallMs): Pick<Job, 'isUnfit' | 'isMoved' | 'retest' | 'mustRestore'> {
     const fitness = this.isUnfit(entry.task.body, now) ? ({ isUnfit: true } as const) : {};
     if (!isMovedWork(entry.task.body, entry.state)) return fitness;
     const moves = workMovesOf(entry.state);
-    const coverage = moves.findLast(({ cause }) => cause.coverage !== undefined)?.cause.coverage;
+    const { coverage: proven, commands } = moves.findLast(({ cause }) => cause.coverage !== undefined)?.cause ?? {};
+    const coverage = proven && { ...proven, ...(commands && { commands }) };
     const mayRunItsCode = this.#self.sandbox !== null || isCoveredByMove(moves, entry.state.checkpoint);
     const shouldTest = mayRunItsCode && isTarget(this.#toMovedWork(entry, moves, now), this.#self);
     return {
       ...fitness,
+      isMoved: true,
       ...(shouldTest && { retest: { ...(coverage && { coverage }) } }),
       ...(this.#isAuthorThere(entry) && { mustRestore: true }),
     };
@@ -159,6 +170,16 @@ export class WorkMover {
     return this.#otherPcsFor(task.body).some((advert) => advert.peer === author && seemsAble(advert, task.body, false));
   }
 
+  /**
+   * W5: an older PC would bid for the moved work, test it without the configured command, and call it verified. The
+   * work may wait, so a PC that is off counts too.
+   */
+  #hasOlderMember(now: WallMs): boolean {
+    return this.#membership.knownPeers
+      .versions(now)
+      .some(([peer, version]) => predatesSharedSettings(version) && this.#members.statusOf(peer) === 'member');
+  }
+
   #otherPcsFor({ repository }: TaskBody): readonly Advert[] {
     return this.#membership.otherAdverts().filter((advert) => this.#watches.findDecline(repository, advert) === null);
   }
@@ -180,7 +201,8 @@ export class WorkMover {
     return this.#otherPcsFor(task.body).filter(({ peer }) => !unwilling.includes(peer));
   }
 
-  #toMovedWork({ task: { body } }: CatalogueEntry, moves: readonly WorkMove[], now: WallMs): MovedWork {
+  #toMovedWork(entry: CatalogueEntry, moves: readonly WorkMove[], now: WallMs): MovedWork {
+    const { body } = entry.task;
     const faults = this.#faultsIn(body, now);
     // On another base commit, a check may have failed through no fault of the PC.
     const hasSameFault: MovedWork['hasSameFault'] = (peer, { base, checks }) =>
@@ -190,6 +212,9 @@ export class WorkMover {
             move.peer === peer && check.name === name && (blame.type === 'pc' || move.cause.base === base),
         ),
       );
-    return { body, moves, hasSameFault };
+    const work = { body, moves, hasSameFault };
+    const author = moves.at(-1)?.cause.commands?.awaited?.author;
+    const isAuthorTarget = author !== undefined && findTargets(work, this.#willingPcs(entry)).includes(author);
+    return isAuthorTarget ? { ...work, author } : work;
   }
 }

@@ -3,6 +3,7 @@ import type { Cause } from '../../../protocol/causes.ts';
 import type { MessageOf } from '../../../protocol/messages.ts';
 import { activePhase, isTerminal, type Outcome, type TaskState } from '../../../protocol/state.ts';
 import { toFindings } from '../../../protocol/task/findings.ts';
+import { digestOf } from '../../../protocol/task/test-commands.ts';
 import { formatTakeoverReason } from '../../../protocol/task-end.ts';
 import type { Note } from '../../../protocol/values/attempt/notes.ts';
 import { type PeerId, type RunId, runIdOf, type TaskId } from '../../../protocol/values/ids.ts';
@@ -368,7 +369,8 @@ export class Worker implements RunQueries {
     const move = isRecheck(task.body) ? this.#findMoveOutcome(run, step) : null;
     if (move !== null)
       return this.#apply(run, { type: 'agent-done', end: { outcome: move, costUsd: end.costUsd } }, step);
-    const findings = testReport && { findings: toFindings(testReport) };
+    const digest = testReport?.commands && { digest: digestOf(testReport.commands) };
+    const findings = testReport && { findings: toFindings(testReport), ...digest };
     this.#apply(run, { type: 'agent-done', end: { ...end, outcome: { ...end.outcome, ...findings } } }, step);
   }
 

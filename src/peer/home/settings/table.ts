@@ -13,8 +13,22 @@ interface Flag {
   parse?(text: string, previous?: unknown): unknown;
 }
 
+/**
+ * What a setting does beyond this PC.
+ * - `mesh`: it can make other PCs stricter.
+ * - `tasks`: it travels with the tasks that this PC creates.
+ * - `all-tasks`: this PC applies it to the tasks of all PCs.
+ * - `named`: other PCs name it in their results.
+ * - `listed`: other PCs only list it in `peer config`.
+ */
+export type Reach = 'mesh' | 'tasks' | 'all-tasks' | 'named' | 'listed' | 'this-pc';
+
 export interface Setting {
   readonly type: t.SettingType;
+  /** Defaults to `this-pc`. */
+  readonly reach?: Reach;
+  /** Set if a change needs no restart. */
+  readonly isLive?: true;
   readonly default?: unknown;
   /** Says what happens without the setting, if no value can say it. */
   readonly ifUnset?: string;
@@ -92,11 +106,13 @@ export const settings = {
   model: {
     type: t.model,
     ifUnset: 'that of the specialist, or of the agent',
+    reach: 'listed',
     description: 'The default [model](../guides/models.md#choose-the-default-model) for agents on this PC.',
   },
   effort: {
     type: t.oneOf(Efforts),
     ifUnset: 'that of the specialist, or of the agent',
+    reach: 'listed',
     description: 'The default [reasoning effort](../guides/models.md#choose-the-default-model) of models on this PC.',
   },
   personal: {
@@ -109,12 +125,15 @@ export const settings = {
       { max: 100 },
     ),
     ifUnset: 'nothing',
+    reach: 'listed',
     description:
       'Which of your [personal instructions, skills and MCP servers](../guides/agents.md#use-your-own-instructions-skills-and-mcp-servers) agents get.',
   },
   planReservePercent: {
-    type: { schema: (z) => z.number().min(0).max(99), expected: 'a number from 0 to 99, such as 20' },
+    type: t.percent,
     default: 0,
+    reach: 'mesh',
+    isLive: true,
     description:
       'The percentage of your subscription that is [reserved for you](../guides/models.md#reserve-part-of-your-subscription).',
   },
@@ -130,6 +149,7 @@ export const settings = {
   meshDailyBudgetUsd: {
     type: t.usd,
     ifUnset: 'no limit',
+    reach: 'mesh',
     description:
       'The daily budget of all PCs together. The lowest setting on any PC binds every PC. Running attempts can exceed this budget.',
   },
@@ -153,18 +173,23 @@ export const settings = {
   verify: {
     type: t.perRepository(t.commandOrNone, '"make check"'),
     ifUnset: "the repository's checks",
+    reach: 'mesh',
+    isLive: true,
     description:
       'The [test command](../guides/tests.md#set-the-test-command) for each repository. `false` runs no tests.',
   },
   setup: {
     type: t.perRepository(t.commandOrNone, '"npm ci"'),
     ifUnset: 'the detected install and build',
+    reach: 'listed',
+    isLive: true,
     description:
       'The [install command](../guides/tests.md#set-the-install-command) for each repository. `false` installs nothing.',
   },
   setupNetwork: {
     type: t.oneOf(['public', 'allowed']),
     default: 'public',
+    isLive: true,
     description:
       'Which hosts [the setup of the default branch](sandbox.md#network-access-during-the-setup) may reach. Even with `allowed`, the peer downloads a missing [browser](../guides/tests.md#run-browser-tests) from the hosts of Playwright. To prevent that, run `playwright install` in your own clone first, or use a mirror.',
   },
@@ -176,17 +201,22 @@ export const settings = {
   },
   lend: {
     type: t.perRepository(t.lentFiles, '{".env": "~/code/name/.env"}'),
+    reach: 'named',
+    isLive: true,
     description:
       '[Files from this PC](../guides/tests.md#give-the-tests-a-secret-or-a-env-file), such as `.env`, that are copied into the clone but never published.',
   },
   allowWorkflows: {
     type: t.perRepository(t.boolean, 'true'),
     ifUnset: 'no',
+    reach: 'tasks',
+    isLive: true,
     description: 'Whether tasks that this PC creates, also from labels, may publish changes to CI workflows.',
   },
   signOff: {
     type: t.perRepository(t.boolean, 'true'),
     ifUnset: 'no',
+    reach: 'listed',
     description:
       'Whether commits that this PC publishes are [signed off](../guides/commits.md#sign-offs-dco) in your name.',
   },
@@ -202,17 +232,22 @@ export const settings = {
       asText: 'commas',
     }),
     ifUnset: 'none',
+    reach: 'tasks',
+    isLive: true,
     description: 'Labels for the pull requests of the tasks that you submit here.',
   },
   review: {
     type: t.oneOf(AgentNames),
     ifUnset: 'none',
+    reach: 'listed',
     description:
       'Which agent [reviews each change](../guides/agents.md#have-a-second-agent-review-each-change) before it is published.',
   },
   maxFixes: {
     type: t.wholeNumber(10),
     default: 2,
+    reach: 'listed',
+    isLive: true,
     description: 'How many chances an agent gets to fix failing checks in each attempt.',
   },
   sandbox: {
@@ -230,6 +265,7 @@ export const settings = {
       asText: 'words',
       normalizeItem: t.normalizeHost,
     }),
+    reach: 'listed',
     description:
       'Hosts that agents in a sandbox may reach, besides package registries and the API of their model. `"*"` allows [every public host](sandbox.md#allow-every-public-host).',
   },
@@ -296,6 +332,7 @@ export const settings = {
     type: t.commandOrUrl,
     ifUnset: 'none',
     flag: noNotifyFlag,
+    reach: 'all-tasks',
     description: 'Where to send [notifications](../guides/monitoring.md#get-notifications) about all tasks.',
   },
   desktopNotifications: {

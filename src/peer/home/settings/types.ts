@@ -1,3 +1,4 @@
+import { basename, isAbsolute, normalize, resolve } from 'node:path';
 import type { z } from 'zod';
 import { parseDurationMs } from '../../../base/duration.ts';
 import { parseUsd } from '../../../base/user-input/amount.ts';
@@ -34,7 +35,15 @@ export interface SettingType<Value = unknown> {
   /** Converts the lenient forms that users write in config.json to the form that the schema expects. */
   readonly normalize?: (value: unknown) => unknown;
   parseFlag?(text: string, previous?: unknown): unknown;
+  /** Converts what a person has typed for `peer config set`, in the folder `cwd`. Defaults to `normalize`. */
+  readonly fromText?: (text: string, cwd: string) => unknown;
+  /** A value to type, if `expected` has none. */
+  readonly example?: string;
   readonly isPerRepository?: true;
+  /** The type of each repository's value. */
+  readonly entry?: SettingType;
+  /** Set for an object whose fields `peer config set` addresses as `name.field`. */
+  readonly hasFields?: true;
 }
 
 const ifText =
@@ -42,13 +51,32 @@ const ifText =
   (value: unknown): unknown =>
     typeof value === 'string' ? convert(value) : value;
 
-export const boolean: SettingType<boolean> = { schema: (z) => z.boolean(), expected: 'true or false' };
+const noPattern = /^(?:false|no|off|none)$/i;
+
+/** A decimal comma has at most two digits after it, because `1,000` may be a thousand. */
+const toNumber = (text: string): unknown =>
+  /^\d+(?:\.\d+|,\d{1,2})?$/.test(text) ? Number(text.replace(',', '.')) : text;
+
+export const boolean: SettingType<boolean> = {
+  schema: (z) => z.boolean(),
+  expected: 'true or false',
+  fromText: (text) =>
+    /^(?:true|yes|on|y|1)$/i.test(text) || (noPattern.test(text) || /^[n0]$/i.test(text) ? false : text),
+  example: 'true',
+};
+
+export const percent: SettingType<number> = {
+  schema: (z) => z.number().min(0).max(99),
+  expected: 'a number from 0 to 99, such as 20',
+  fromText: (text) => toNumber(text.replace(/\s*%$/, '')),
+};
 
 export const wholeNumber = (max: number): SettingType<number> => {
   const expected = `a whole number from 0 to ${max}`;
   return {
     schema: (z) => z.int().min(0).max(max),
     expected,
+    example: '2',
     normalize: ifText((text) => (/^\s*\d+(?:\.\d+)?\s*$/.test(text) ? Number(text) : text)),
     parseFlag: createParser(`expected ${expected}`, (text) =>
       /^\s*\d+\s*$/.test(text) && Number(text) <= max ? Number(text) : null,
@@ -67,6 +95,8 @@ export const oneOf = <const Word extends string>(words: readonly Word[]): Settin
   schema: (z) => z.enum(words),
   expected: `one of ${words.join(', ')}`,
   parseFlag: createChoiceParser(words),
+  fromText: (text) => text.toLowerCase(),
+  example: words[0] ?? '',
 });
 
 export const text = (what: string, maxLength: number): SettingType<string> => ({
@@ -85,6 +115,7 @@ export const displayName: SettingType<string> = {
   expected: 'a name of 1 to 100 characters without control or invisible characters',
   normalize: ifText((text) => text.trim()),
   parseFlag: parseDisplayName,
+  example: 'desktop',
 };
 
 export const specialty: SettingType<string> = {
@@ -153,6 +184,8 @@ export const commandOrUrl: SettingType<string> = {
 export const commandOrNone: SettingType<string | false> = {
   schema: (z) => z.string().min(1).max(2_000).or(z.literal(false)),
   expected: 'a command of 1 to 2000 characters, or false for none',
+  fromText: (text) => (noPattern.test(text) ? false : text),
+  example: 'make check',
 };
 
 /** A relative path inside a clone. Rejects `.`, `..` and `.git` segments. */
@@ -161,7 +194,17 @@ const clonePathPattern = /^(?!\/)(?!(?:.*\/)?(?:\.{1,2}|\.git)?(?:\/|$))\P{C}+$/
 export const lentFiles: SettingType<Record<string, string>> = {
   schema: (z) => z.record(z.string().max(500).regex(clonePathPattern), path.schema(z)),
   expected: 'where files are in a clone and on this PC, such as {".env": "~/code/name/.env"}',
+  fromText: (text, cwd) => Object.fromEntries(parseList(text).map((item) => parseLentFile(item, cwd))),
+  example: '.env=~/code/name/.env',
 };
+
+/** Parses `.env=~/code/name/.env`, or only the path of a file. A relative path is also its place in the clone. */
+function parseLentFile(text: string, cwd: string): readonly [inClone: string, onPc: string] {
+  const [, inClone, onPc = text] = /^([^=]+?)\s*=\s*(.+)$/.exec(text) ?? [];
+  const isInHome = onPc.startsWith('~/');
+  const place = inClone ?? (isInHome || isAbsolute(onPc) ? basename(onPc) : onPc);
+  return [normalize(place), isInHome ? onPc : resolve(cwd, onPc)];
+}
 
 export const modelPrices = {
   schema: (z) => {
@@ -173,6 +216,7 @@ export const modelPrices = {
   },
   expected: 'an object such as {"my-model": {"input": 2, "output": 10}}',
   expectedItem: 'US dollars per million tokens, such as {"input": 2, "output": 10, "cacheRead": 0.2}',
+  hasFields: true,
 } satisfies SettingType;
 
 export const agentLimits = {
@@ -186,6 +230,8 @@ export const agentLimits = {
       .partial(),
   expected: 'an object such as {"memoryGiB": 8, "processes": 5000, "freeDiskGiB": 20}',
   expectedItem: 'a number: memoryGiB from 0.1, processes from 100, freeDiskGiB from 0',
+  hasFields: true,
+  fromText: toNumber,
 } satisfies SettingType;
 
 interface ListOptions {
@@ -205,6 +251,7 @@ export function list<Item>(
     schema: (z) => (min === undefined ? z.array(item.schema(z)) : z.array(item.schema(z)).min(min)).max(max),
     expected,
     expectedItem: item.expected,
+    fromText: (text) => parseList(text, { spaces: asText !== 'commas' }).map(normalizeItem),
     normalize: (value) => {
       if (asText === undefined) return value;
       const items = typeof value === 'string' ? parseList(value, { spaces: asText === 'words' }) : value;
@@ -221,4 +268,5 @@ export const perRepository = <Value>(
   expected: `an object such as {"owner/name": ${example}}`,
   expectedItem: value.expected,
   isPerRepository: true,
+  entry: value,
 });

@@ -1,5 +1,6 @@
 import { quoteIfNeeded } from '../../../base/console-text.ts';
 import { inlineCode } from '../../../base/lines.ts';
+import { configAddCommand } from '../../../base/user-input/config-command.ts';
 import type { TestProblem } from '../../../protocol/causes.ts';
 
 /** The other problems lie in the change, or pass by themselves. */
@@ -15,10 +16,8 @@ export const hasWayOut = ({ code }: TestProblem): boolean =>
     'browser-libraries',
   ].includes(code);
 
-export const allowHostsSetting = (hosts: readonly string[]): string => `"allowHosts": ${JSON.stringify(hosts)}`;
-
 export const allowHostsText = (hosts: readonly string[]): string =>
-  `add ${inlineCode(allowHostsSetting(hosts), 1_000)} to config.json`;
+  `run ${inlineCode(configAddCommand('allowHosts', hosts), 1_000)}`;
 
 export const wayOutText = (repository: string): string =>
   `run ${toInlineCode(`peer doctor --repo ${quoteIfNeeded(repository)} --fix`)}`;

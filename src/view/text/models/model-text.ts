@@ -41,9 +41,9 @@ export function adviseOnAgentWait(cause: Cause, formatRetry: (model: string) => 
     case 'off-hours':
       return 'To start now, run `peer resume` on that PC.';
     case 'daily-budget':
-      return 'To continue today, raise `dailyBudgetUsd` on that PC, and restart its peer.';
+      return 'To continue today, run `peer config set dailyBudgetUsd AMOUNT` on that PC, and restart its peer.';
     case 'mesh-budget':
-      return 'To continue today, raise `meshDailyBudgetUsd` on the PC that `peer status` lists for it, and restart that peer.';
+      return 'To continue today, run `peer config set meshDailyBudgetUsd AMOUNT` on the PC that `peer status` lists for it, and restart that peer.';
     default:
       return null;
   }

@@ -380,3 +380,10 @@ describe('working hours', () => {
     expect(running()).toEqual([task]);
   });
 });
+
+it("the model of a named specialist takes a task to the PC that offers it, although another PC's bid is higher", () => {
+  const { submit, running } = start({ agents: [codex], specialties: ['docs'] }, { name: 'beta', agents: [claude] });
+  const specialist = { name: 'docs', file: '', model: 'opus' };
+  const task = submit({ requires: { specialties: ['docs'], explicit: false, reason: '', specialist } });
+  expect(running('beta')).toEqual([task]);
+});

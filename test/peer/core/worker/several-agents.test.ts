@@ -159,3 +159,35 @@ describe('a subscription that bills extra usage', () => {
     world.until('it goes on', () => world.running('beta').length === 1, 3 * minute);
   });
 });
+
+describe('a reserve that is reached', () => {
+  function reached(isBorrowed: boolean) {
+    const { world, task } = atWork({ capacity: 2 });
+    const why = { code: 'usage-limit', said: 'reserved' } as const;
+    const reserve = { type: 'reserve', until: inMs(world, 60 * minute), why } as const;
+    world.report('beta', runOf(task, 1), isBorrowed ? { ...reserve, isBorrowed } : reserve);
+    world.runFor(1_000);
+    submitted(world, world.submit('alpha'));
+    world.runFor(minute);
+    return world;
+  }
+
+  it("starts the billed fallback if it is this PC's own", () => {
+    expect(used(reached(false))).toEqual(['plan', 'key']);
+  });
+
+  it("makes the task wait if it is another PC's, also after a restart", () => {
+    const world = reached(true);
+    world.kill('beta');
+    world.start('beta');
+    world.runFor(10 * minute);
+    expect(used(world)).toEqual(['plan']);
+  });
+
+  it('ends as soon as the setting is lowered', () => {
+    const world = reached(true);
+    world.command('beta', { type: 'release-reserve', agent: 'plan' });
+    world.runFor(minute);
+    expect(used(world)).toEqual(['plan', 'plan']);
+  });
+});

@@ -388,3 +388,28 @@ it('two unfit PCs beside three good ones verify every task, and no agent runs tw
   expect(retests.length).toBeGreaterThan(0);
   expect(Math.max(...retests)).toBeLessThan(0.5);
 });
+
+describe('PCs with different test commands', () => {
+  const current = { advertisedVersion: '0.10.0' };
+  const borrower: TestPc = { name: 'studio', lacks: 'borrowed command', ...current };
+  const author: TestPc = { name: 'desktop', lacks: 'all but its command', ...current };
+
+  it('neither clear nor blame each other, so the saved verdict is published', () => {
+    const mesh = new Mesh([{ name: 'studio', lacks: 'job' }, author]);
+    expect(mesh.finish()).toEqual({ path: 'studio desktop', verified: true, testCounts: [0, 20] });
+    expect([mesh.unfit(), violations(mesh.world)]).toEqual([[], []]);
+  });
+
+  it('move work whose borrowed command cannot run to the author of that command, past a better bid', () => {
+    const mesh = new Mesh([borrower, { ...tower, ...current }, author]);
+    expect(mesh.finish()).toMatchObject({ path: 'studio desktop', verified: true });
+    expect([mesh.unfit(), violations(mesh.world)]).toEqual([[], []]);
+  });
+
+  it('keep such work away from an older version, which would verify it without the command, even if that PC is off', () => {
+    const mesh = new Mesh([borrower, author, { ...tower, advertisedVersion: '0.9.0' }]);
+    mesh.world.kill('tower');
+    mesh.world.runFor(minuteMs);
+    expect(mesh.finish()).toMatchObject({ path: 'studio', verified: null });
+  });
+});

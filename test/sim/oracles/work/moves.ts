@@ -88,6 +88,8 @@ export class NoVerdictShopping implements Observer {
         (one) => one.name === name && one.result === 'passed' && (one.passedCount ?? 0) >= passedCount,
       );
     if (saved.verdict.checks.some(isLost)) wrong('replaces a verdict with one that proves less');
+    const isDropped = ({ name }: Verdict['checks'][number]): boolean => chosen.checks.every((one) => one.name !== name);
+    if (saved.verdict.checks.some(isDropped)) wrong('replaces a verdict, although it has never run one of its checks');
   }
 }
 

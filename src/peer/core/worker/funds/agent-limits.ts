@@ -23,10 +23,12 @@ const expiredLimitRetryMs = 10_000;
 type LimitReport = Pick<Extract<AgentReport, { type: 'quota' }>, 'until' | 'why'>;
 
 /**
- * `limit`: the API refuses calls. `reserve`: the rest of the quota is for the account's owner. `outage`: the API is
- * down.
+ * `limit`: the API refuses calls. `reserve`: the rest of the quota is for the account's owner. `borrowed-reserve`: the
+ * same, by the setting of another PC. `outage`: the API is down.
  */
-type LimitKind = 'limit' | 'reserve' | 'outage';
+type LimitKind = 'limit' | 'reserve' | 'borrowed-reserve' | 'outage';
+
+const isReserve = (kind: LimitKind): boolean => kind === 'reserve' || kind === 'borrowed-reserve';
 
 interface LocalLimit extends ScopedLimit {
   readonly kind: LimitKind;
@@ -54,7 +56,7 @@ export class AgentLimits {
     this.#timing = timing;
     for (const { executor: key, quota } of quotas) {
       const family = scopeOf(quota.why);
-      const kind = (['limit', 'reserve'] as const).find((one) => this.#keyOf(one, family) === key);
+      const kind = (['limit', 'reserve', 'borrowed-reserve'] as const).find((one) => this.#keyOf(one, family) === key);
       if (kind !== undefined) this.#localLimits.set(key, { ...quota, family, kind });
     }
   }
@@ -67,14 +69,17 @@ export class AgentLimits {
 
   /** Some may have expired. */
   get limitsOnNewWork(): readonly ScopedLimit[] {
-    return [...this.#localLimits.values(), ...this.#remoteLimits.values()];
+    const local = [...this.#localLimits.values()].map((limit) =>
+      limit.kind === 'borrowed-reserve' ? { ...limit, barsBilledFallback: true } : limit,
+    );
+    return [...local, ...this.#remoteLimits.values()];
   }
 
   /** A run finds out about an outage or its family's limit by itself. A reserve stops it only if its calls are billed. */
   listLimitsOnRuns(isBilled: boolean): readonly ScopedLimit[] {
     const isOnExtraUsage = isBilled && this.agent.isPrepaid === true;
     const local = [...this.#localLimits.values()].filter(({ kind, family }) =>
-      kind === 'reserve' ? isOnExtraUsage : kind === 'limit' && family === null,
+      isReserve(kind) ? isOnExtraUsage : kind === 'limit' && family === null,
     );
     return [...local, ...this.#remoteLimits.values()];
   }
@@ -88,9 +93,18 @@ export class AgentLimits {
     this.recordMet(task, family);
   }
 
-  reserve({ until, why }: LimitReport, step: Step): void {
+  reserve({ until, why, isBorrowed }: Extract<AgentReport, { type: 'reserve' }>, step: Step): void {
     const reserve = { until: this.#endOfWindow(until, step.wallMs), why };
-    if (reserve.until > step.wallMs) this.#extend('reserve', reserve, true, step);
+    if (reserve.until > step.wallMs) this.#extend(isBorrowed ? 'borrowed-reserve' : 'reserve', reserve, true, step);
+  }
+
+  /** The agent's next reading of its quota shows whether a lower reserve is reached too. */
+  releaseReserve(step: Step): void {
+    for (const [executor, { kind }] of this.#localLimits) {
+      if (!isReserve(kind)) continue;
+      this.#localLimits.delete(executor);
+      step.persist({ kind: 'quota', executor, quota: null });
+    }
   }
 
   /**

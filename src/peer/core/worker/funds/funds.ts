@@ -11,6 +11,7 @@ import {
 import { type AgentReport, isFinalReport, type Job } from '../../../../protocol/agent.ts';
 import type { Advert } from '../../../../protocol/mesh/hello.ts';
 import type { Task } from '../../../../protocol/record.ts';
+import { wantedModelOf } from '../../../../protocol/task/wanted-model.ts';
 import { familyOf } from '../../../../protocol/values/attempt/model-family.ts';
 import type { PeerId, RunId, TaskId, WallMs } from '../../../../protocol/values/ids.ts';
 import { remainingUsd } from '../../../../protocol/values/money.ts';
@@ -75,7 +76,7 @@ export class Funds {
       ...this.#statusOf(limits, now, id),
       metFamilies: limits.metFamiliesOf(id),
     }));
-    return chooseAgent({ session: sessionOf(body), model: body.model ?? null, acceptsSubstitute }, agents, now);
+    return chooseAgent({ session: sessionOf(body), model: wantedModelOf(body), acceptsSubstitute }, agents, now);
   }
 
   /** Returns why no agent may start here, whatever the model, or null. */
@@ -139,6 +140,10 @@ export class Funds {
   clearLimits(step: Step): void {
     for (const limits of this.#agentLimits) limits.clear(step);
     for (const [id, run] of this.#runs) this.#runs.set(id, { ...run, earlierLimits: [] });
+  }
+
+  releaseReserve(agent: string, step: Step): void {
+    this.#agentLimits.find((limits) => limits.agent.name === agent)?.releaseReserve(step);
   }
 
   removeTask(task: TaskId): void {
@@ -258,7 +263,7 @@ function recordModel({ task, limits, earlierLimits }: FundedRun, model: string |
 }
 
 const familiesOf = ({ task, limits }: FundedRun): readonly string[] =>
-  listFamilies({ ...limits.agent, metFamilies: limits.metFamiliesOf(task.id) }, task.body.model ?? null);
+  listFamilies({ ...limits.agent, metFamilies: limits.metFamiliesOf(task.id) }, wantedModelOf(task.body));
 
 const isBilled = (run: FundedRun, now: WallMs): boolean =>
   run.limits.listBilledScopes(now).some((scope) => scope === null || familiesOf(run).includes(scope));

@@ -1,0 +1,47 @@
+import { sanitizeLine } from '../../base/console-text.ts';
+import { type Finding, goodFinding, warningFinding } from '../../daemon/checks/finding.ts';
+import type { Context } from '../context.ts';
+import { isSamePlace, type SettingRow } from './compare.ts';
+import { readMeshSettings } from './mesh-settings.ts';
+
+const maxNamedSettings = 5;
+
+function nameSettings(rows: readonly SettingRow[]): string {
+  const names = [...new Set(rows.map(({ setting, subject }) => [setting, subject].filter(Boolean).join(' ')))];
+  const more = names.length > maxNamedSettings ? ` and ${names.length - maxNamedSettings} more` : '';
+  return `${names.slice(0, maxNamedSettings).join(', ')}${more}`;
+}
+
+/** Tests may fail or skip themselves here for lack of these. Other differences, such as the model, are often meant. */
+const isMissing = (row: SettingRow, applying: readonly SettingRow[]): boolean =>
+  ['setup', 'lend'].includes(row.setting) && !applying.some((one) => isSamePlace(one, row));
+
+/** Returns the doctor's rows about the settings of other PCs: none if all PCs agree. `isWanted` selects repositories. */
+export async function checkOtherPcs(
+  context: Pick<Context, 'env'>,
+  isWanted?: (repository: string) => boolean,
+): Promise<readonly Finding[]> {
+  // The row of config.json reports a file that cannot be read.
+  const mesh = await readMeshSettings(context).catch(() => null);
+  if (mesh === null) return [];
+  const byPc = (rows: readonly SettingRow[]) => {
+    const wanted = rows.filter(({ from, subject }) => from !== null && (isWanted?.(subject ?? '') ?? true));
+    return [...Map.groupBy(wanted, ({ from }) => from?.name)];
+  };
+  const hasRules = mesh.applying.some(({ setting }) => ['verify', 'planReservePercent'].includes(setting));
+  const findings = [
+    ...byPc(mesh.applying).map(([pc, rows]) =>
+      goodFinding(`these settings of ${pc} apply here: ${nameSettings(rows)}`),
+    ),
+    ...byPc(mesh.different).map(([pc, rows]) =>
+      (rows.some((row) => isMissing(row, mesh.applying)) ? warningFinding : goodFinding)(
+        `these settings differ on ${pc}: ${nameSettings(rows)}; \`peer config\` lists them`,
+      ),
+    ),
+    ...(hasRules && isWanted === undefined ? mesh.olderPcs : []).map(({ name, version }) =>
+      warningFinding(`${name} runs ${version}, and ignores the settings of other PCs: run \`peer update --all\``),
+    ),
+    ...(typeof mesh.peer !== 'string' && mesh.peer.problem !== null ? [warningFinding(mesh.peer.problem)] : []),
+  ];
+  return findings.map((finding) => ({ ...finding, detail: sanitizeLine(finding.detail) }));
+}

@@ -1,0 +1,53 @@
+/** Collects the settings of this PC and of the mesh for `peer config` and `peer doctor`. The peer need not run. */
+import { readSharedSpecialists, toSharedSettings } from '../../daemon/settings/own-settings.ts';
+import { listApplying, loadRecords } from '../../daemon/settings/records.ts';
+import { loadNormalizedConfig } from '../../daemon/startup/config.ts';
+import type { RouteReply } from '../../peer/control/routes.ts';
+import type { Config } from '../../peer/home/config.ts';
+import { locateHome } from '../../peer/home/home.ts';
+import { documentLifetimeMs, type SettingsDocument, standingOf } from '../../protocol/mesh/shared-settings.ts';
+import { wallMs } from '../../protocol/values/ids.ts';
+import { type Context, clientOf } from '../context.ts';
+import { isFromOlderPeer } from '../members/fetch-members.ts';
+import { type Comparison, compareSettings } from './compare.ts';
+
+export interface MeshSettings extends Comparison {
+  readonly config: Config;
+  /** The names of this PC's agents. */
+  readonly agents: readonly string[];
+  readonly otherPcs: readonly SettingsDocument[];
+  readonly expired: readonly SettingsDocument[];
+  /** The PCs whose release neither shares settings nor obeys those of other PCs. */
+  readonly olderPcs: readonly { readonly name: string; readonly version: string }[];
+  /** What the running peer has answered. `older` if that peer still runs an older release. */
+  readonly peer: RouteReply<'reloadSettings'> | 'off' | 'older';
+}
+
+export async function readMeshSettings(context: Pick<Context, 'env'>): Promise<MeshSettings> {
+  const { env } = context;
+  const home = locateHome(env);
+  const config = await loadNormalizedConfig(env, home);
+  const peer = await reloadPeer(context);
+  const [records, now] = [await loadRecords(env), wallMs(Date.now())];
+  const otherPcs = listApplying(records, now);
+  // Only a peer knows its agents. Before its first start, it may turn out to have any.
+  const agents =
+    records.find(({ role }) => role === 'self')?.document?.settings.agents ??
+    otherPcs.flatMap(({ settings }) => settings.agents);
+  const own = toSharedSettings(config, agents, (await readSharedSpecialists(home.folder)).specialists);
+  const members = records.filter(({ role }) => role === 'member');
+  const expired = members.flatMap(({ document, olderVersion }) =>
+    document !== null && standingOf(document, olderVersion, now) === 'expired' ? [document] : [],
+  );
+  const olderPcs = members.flatMap(({ document, olderVersion: seen }) =>
+    seen !== null && seen.at >= (document?.signedAt ?? 0) && now - seen.at < documentLifetimeMs ? [seen] : [],
+  );
+  const comparison = compareSettings(config, own, otherPcs);
+  return { ...comparison, config, agents, otherPcs, expired, olderPcs, peer };
+}
+
+async function reloadPeer(context: Pick<Context, 'env'>): Promise<MeshSettings['peer']> {
+  const client = clientOf(context);
+  if (!(await client.isPeerRunning())) return 'off';
+  return client.call('reloadSettings').catch((error) => (isFromOlderPeer(error) ? 'older' : Promise.reject(error)));
+}

@@ -1,0 +1,78 @@
+/** Turns what a person has typed into edits of config.json. This file is pure. */
+import { usageError } from '../../base/exit.ts';
+import { clip } from '../../base/lines.ts';
+import { configSetCommand } from '../../base/user-input/config-command.ts';
+import { parseLenientJson } from '../../base/user-input/json.ts';
+import { type JsonPath, nestUnder } from '../../base/user-input/json-edit.ts';
+import { configSchema } from '../../peer/home/config.ts';
+import type { ConfigEdit, RawConfig } from '../../peer/home/config-edit.ts';
+import { type Setting, settings } from '../../peer/home/settings/table.ts';
+import type { SettingKey } from './arguments.ts';
+
+export interface SettingTarget extends SettingKey {
+  /** Set for a setting per repository. */
+  readonly repository: string | null;
+  /** Whether a key of the file stands for that repository, for example as a URL. */
+  readonly isRepository: (key: string) => boolean;
+}
+
+const isObject = (value: unknown): value is Readonly<Record<string, unknown>> =>
+  typeof value === 'object' && value !== null && !Array.isArray(value);
+
+/** Returns the value in the form that every release reads. @throws CliError with an example. */
+export function parseValue({ name, field, repository }: SettingTarget, text: string, cwd: string): unknown {
+  const setting: Setting = settings[name];
+  const type = setting.type.entry ?? setting.type;
+  const { fromText = type.normalize ?? ((typed: unknown) => typed) } = type;
+  const json = /^\s*[{[]/.test(text) ? parseLenientJson(text) : null;
+  const candidates = [
+    ...(json?.problems.length === 0 ? [type.normalize?.(json.value) ?? json.value] : []),
+    fromText(text.trim(), cwd),
+  ];
+  const inner = [repository ?? field ?? []].flat();
+  const value = candidates.find((one) => configSchema.safeParse(nestUnder([name, ...inner], one)).success);
+  if (value !== undefined) return value;
+  const key = field === null ? name : `${name}.${field}`;
+  // `NAME=value` may hold a secret.
+  const shown = JSON.stringify(clip(name === 'passEnv' ? text.replace(/=.*/s, '=…') : text, 60));
+  const expected = (field !== null && type.expectedItem) || type.expected;
+  const command = type.example && configSetCommand(name, type.example, repository === null ? {} : { repository });
+  throw usageError(
+    `${shown} is not valid for ${key}: expected ${expected}${command ? `. Example: \`${command}\`` : ''}`,
+  );
+}
+
+/** Returns the places in the file that hold the target's value. A repository may stand under several spellings. */
+function findPaths({ name, field, repository, isRepository }: SettingTarget, config: RawConfig): readonly JsonPath[] {
+  const stored = config[name];
+  if (repository === null && field === null) return stored === undefined ? [] : [[name]];
+  const keys = Object.keys(isObject(stored) ? stored : {});
+  return keys.filter((key) => (repository === null ? key === field : isRepository(key))).map((key) => [name, key]);
+}
+
+export function planUnset(target: SettingTarget, config: RawConfig): readonly ConfigEdit[] {
+  const paths = findPaths(target, config);
+  const isAll = paths.length > 0 && paths.length === Object.keys(Object(config[target.name])).length;
+  return (isAll ? [[target.name]] : paths).map((path) => ({ path, value: undefined }));
+}
+
+export function planSet(
+  target: SettingTarget,
+  value: unknown,
+  adds: boolean,
+  config: RawConfig,
+): readonly ConfigEdit[] {
+  const { name, field, repository } = target;
+  const [path = [name, ...[repository ?? field ?? []].flat()], ...duplicates] = findPaths(target, config);
+  const removals = duplicates.map((duplicate) => ({ path: duplicate, value: undefined }));
+  if (!adds) return [{ path, value }, ...removals];
+  if (isObject(value)) return Object.entries(value).map(([key, one]) => ({ path: [...path, key], value: one }));
+  if (!Array.isArray(value)) throw usageError(`--add extends a list, and ${name} is not one: leave out --add`);
+  const { type, default: defaultValue = [] }: Setting = settings[name];
+  const stored = config[name];
+  const items = [type.normalize?.(stored) ?? stored ?? defaultValue].flat();
+  const added = value.filter((item) => !items.includes(item));
+  // Single items leave the list's comments and lines as they are.
+  if (Array.isArray(stored)) return added.map((item, index) => ({ path: [name, stored.length + index], value: item }));
+  return added.length === 0 ? [] : [{ path, value: [...items, ...added] }];
+}

@@ -1,0 +1,62 @@
+/**
+ * Adds the test commands of other PCs to the repository's own checks. Each command runs as it does on the PC that has
+ * configured it: in a job of its own, with the services and the preparing steps of CI's test job.
+ */
+import type { TestSuite } from '../../ecosystems/ecosystem.ts';
+import type { Job, TestRun } from '../pipeline.ts';
+import type { RoledJob } from './ci-jobs.ts';
+import { commandIdOf } from './own-commands.ts';
+import { readWays, type Ways } from './ways.ts';
+
+type Suite = Ways['suites'][number];
+
+/** Like the user's own command, such a suite must pass, and no other way can replace it. */
+const asBorrowed = ({ doubt: _, standIn: __, ...suite }: Suite, testsAllProjects: boolean): Suite => ({
+  ...suite,
+  isBorrowed: true,
+  isRequired: true,
+  secondWay: [],
+  ...(testsAllProjects && { projectIds: null }),
+});
+
+export function addBorrowedCommands(
+  ways: Ways,
+  commands: readonly TestSuite[],
+  ciJobs: readonly RoledJob[],
+  usesSteps: boolean,
+): Ways {
+  const ids = commands.map(commandIdOf);
+  // A short command must not cover what the repository's own tests leave out. Without such tests, it is all there is.
+  const testsAllProjects = ways.suites.every(({ doubt }) => doubt !== undefined);
+  // A command that the repository's checks run anyway is not repeated.
+  const added = commands
+    .filter((command) => !ways.suites.some(({ id }) => id === commandIdOf(command)))
+    .map((command) => readBorrowedWays(command, ciJobs, usesSteps));
+  return {
+    suites: [...ways.suites, ...added.flatMap(({ suites }) => suites)].map((suite) =>
+      ids.includes(suite.id) ? asBorrowed(suite, testsAllProjects) : suite,
+    ),
+    jobs: [...ways.jobs, ...added.flatMap(({ jobs }) => jobs)],
+  };
+}
+
+/** The ids of jobs and steps get a prefix, because the repository's own checks may have the same ones. */
+function readBorrowedWays(command: TestSuite, ciJobs: readonly RoledJob[], usesSteps: boolean): Ways {
+  const own = { command, project: null, isRequired: true };
+  const { suites, jobs } = readWays(ciJobs, [own], { usesSteps, isOnlyWay: true });
+  const prefix = (id: string): string => `borrowed ${command.name}: ${id}`;
+  const toRun = (run: TestRun): TestRun => ({ ...run, jobId: prefix(run.jobId), stepIds: run.stepIds.map(prefix) });
+  const toJob = (job: Job): Job => ({
+    ...job,
+    id: prefix(job.id),
+    steps: job.steps.map((step) => ({ ...step, id: prefix(step.id) })),
+  });
+  return {
+    suites: suites.map((suite) => ({
+      ...suite,
+      firstWay: suite.firstWay.map(toRun),
+      serviceRuns: suite.serviceRuns.map(toRun),
+    })),
+    jobs: jobs.map(toJob),
+  };
+}

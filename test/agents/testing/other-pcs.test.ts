@@ -1,0 +1,166 @@
+// @module-tag slow
+// @module-tag promise (a change that any PC's test command rejects is not verified)
+
+import { beforeEach, describe, expect, it } from 'vitest';
+import type { AgentRunnerOptions } from '../../../src/agents/attempt/runner-options.ts';
+import type { Job } from '../../../src/protocol/agent.ts';
+import type { SharedSettings } from '../../../src/protocol/mesh/shared-settings.ts';
+import { documentOf } from '../../daemon/settings/documents.ts';
+import { jobFor, savedWork } from '../support.ts';
+import { useVerify } from './support.ts';
+
+const { pc } = useVerify();
+
+const tap = (...lines: readonly string[]): string =>
+  [`1..${lines.length}`, ...lines].map((one) => `echo '${one}'`).join('\n');
+const [explains, breaksOrder, breaksTests] = ['echo "# a remark" >> cart', 'echo 6 > cart', 'echo 5 x > cart'];
+
+beforeEach(() => {
+  pc.personPushes({
+    Makefile: '.PHONY: test\ntest:\n\t@sh test.sh\n',
+    'test.sh': `grep -q x cart && exit 1\n${tap('ok 1 - adds')}`,
+    'order.sh': 'grep -q 5 cart',
+    cart: '5\n',
+  });
+});
+
+type Options = Partial<AgentRunnerOptions>;
+
+const withOwn = (command?: string | false): Options => ({
+  pcName: 'laptop',
+  verify: { commands: command === undefined ? {} : { [pc.origin]: command }, maxFixes: 0 },
+});
+
+/** Each command is the `verify` of another PC, the first of `desktop`. */
+const borrowing = (...commands: readonly (string | false)[]): Options => ({
+  ...withOwn(),
+  otherPcs: commands.map((command, index) =>
+    documentOf(index === 0 ? 'desktop' : `pc${index}`, { verify: { [pc.origin]: command } }),
+  ),
+});
+
+async function work(agent: string, options: Options, job: Job = jobFor(pc.task())) {
+  const attempt = pc.start(agent, job, options);
+  const { verified } = await attempt.answered();
+  const log = await attempt.log();
+  const commands = [...log.matchAll(/\] verifying: (make test|sh order\.sh|true)$/gm)].map(([, command]) => command);
+  const details = attempt.reports.of('done')[0]?.resultDetails;
+  return {
+    verified,
+    commands,
+    details,
+    log,
+    report: attempt.reports.of('tested').at(-1)?.report,
+    ...pc.forge.pulls.at(-1),
+  };
+}
+
+describe("another PC's test command", () => {
+  it('must pass beside the checks of the repository, once however many PCs have it', async () => {
+    const options = borrowing('sh order.sh', 'sh order.sh', 'make test', false);
+    const { verified, commands, details } = await work(explains, options);
+    expect([verified, commands.toSorted(), details?.settings]).toEqual([true, ['make test', 'sh order.sh'], undefined]);
+  });
+
+  it('rejects a bug that the tests of the repository miss', async () => {
+    expect(await work(breaksOrder, borrowing('sh order.sh'))).toMatchObject({ verified: false, isDraft: true });
+  });
+
+  it('does not replace the tests of the repository', async () => {
+    expect(await work(breaksTests, borrowing('true'))).toMatchObject({ verified: false });
+  });
+
+  it('verifies a change of a repository in which the peer finds no tests', async () => {
+    pc.personPushes({ Makefile: '' });
+    expect(await work('echo "int x;" > cart.c', borrowing('sh order.sh'))).toMatchObject({ verified: true });
+  });
+
+  it("does not cover a project without tests beside one that the repository's checks test", async () => {
+    pc.personPushes({
+      'web/package.json': '{"name": "web"}',
+      'api/package.json': '{"scripts": {"test": "node --test"}}',
+    });
+    pc.personPushes({ 'api/a.test.js': 'require("node:test")("adds", () => {});', Makefile: '' });
+    const { body } = await work('echo "1;" | tee web/a.js > api/a.js', borrowing('true'));
+    expect(body).toContain('no tests were found for `web/a.js`');
+  });
+
+  it("gives way to this PC's own command, and to that of the task", async () => {
+    const own = await work(breaksOrder, { ...borrowing('sh order.sh'), ...withOwn('true') });
+    const job = jobFor(pc.task({ verify: 'true', title: 'Another task' }));
+    const ofTask = await work(breaksOrder, borrowing('sh order.sh'), job);
+    expect([own, ofTask]).toMatchObject(Array(2).fill({ verified: true, commands: ['true'] }));
+  });
+
+  it('that cannot run here asks for its author, and the result names that PC and the way out', async () => {
+    const { verified, report, body, log } = await work(explains, borrowing('only-on-desktop --all'));
+    expect([verified, report]).toMatchObject([
+      undefined,
+      { commands: { awaited: { author: documentOf('desktop').peer } }, isConfigured: true },
+    ]);
+    expect(log).toMatch(
+      /the test command of desktop, gives no result\. To test with another command, run `peer config set verify COMMAND --repo \S+` on laptop\./,
+    );
+    expect(body).toMatch(/the test command of another PC, gives no result\..* on the PC that ran the checks\./);
+  });
+
+  it('is offered as the way out if only the tests of the repository do not work', async () => {
+    pc.personPushes({ 'test.sh': 'echo no database; exit 1' });
+    const { verified, body } = await work(explains, borrowing('sh order.sh'));
+    expect([verified, body]).toEqual([
+      false,
+      expect.stringContaining("run `peer config set verify 'sh order.sh' --repo"),
+    ]);
+  });
+});
+
+describe('saved work that has passed', () => {
+  async function save(agent: string, options: Options): Promise<Job> {
+    const first = pc.start(agent, jobFor(pc.task()), options);
+    await first.reports.wait('ready');
+    await first.agents.close();
+    return { ...first.job, attempt: 2, saved: savedWork(first.job.task, first.reports.lastCheckpoint) };
+  }
+
+  it('is tested again by a PC with other test commands', async () => {
+    const job = await save(breaksOrder, withOwn());
+    expect(await work('exit 1', withOwn('sh order.sh'), job)).toMatchObject({ verified: false });
+  });
+
+  it('is published without another run by a PC with the same command', async () => {
+    const job = await save(explains, withOwn('sh order.sh'));
+    expect(await work('exit 1', withOwn('sh order.sh'), job)).toMatchObject({ verified: true, commands: [] });
+  });
+});
+
+describe('a file that only another PC lends', () => {
+  const lending = (): Options => {
+    const lend: SharedSettings['lend'] = { [pc.origin]: ['.env'] };
+    return { ...withOwn(), otherPcs: [documentOf('desktop', { lend })] };
+  };
+
+  it('is named in the result if a test is skipped', async () => {
+    pc.personPushes({ 'test.sh': tap('ok 1 - adds', 'ok 2 - pays # SKIP no .env') });
+    const { verified, body, details } = await work(explains, lending());
+    expect([verified, details?.settings]).toEqual([
+      true,
+      { pc: 'laptop', unlent: { paths: ['.env'], from: 'desktop' } },
+    ]);
+    expect(body).toContain('The checks ran without `.env`, which another PC lends. `make test` skipped 1 test.');
+  });
+
+  it('is not named if all tests pass', async () => {
+    expect((await work(explains, lending())).body).not.toContain('.env');
+  });
+});
+
+it('an attempt reads the settings when it starts, and keeps them', async () => {
+  const liveSettings = {
+    current: withOwn('false'),
+    async update() {
+      this.current = withOwn('true');
+      setImmediate(() => Object.assign(this, { current: withOwn('sh order.sh') }));
+    },
+  };
+  expect(await work(breaksOrder, { liveSettings })).toMatchObject({ verified: true });
+});

@@ -1,0 +1,173 @@
+import {
+  chmodSync,
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readFileSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { stubControlDeps } from '../../../src/peer/control/app.ts';
+import { FakeService, makeView } from '../../peer/control/fake-service.ts';
+import { CliWorld } from '../world.ts';
+
+let world: CliWorld;
+let file: string;
+
+beforeEach(() => {
+  world = new CliWorld();
+  mkdirSync(world.home);
+  file = join(world.home, 'config.json');
+});
+afterEach(() => world[Symbol.asyncDispose]());
+
+const config = (...args: readonly string[]): Promise<number> => world.run(['config', ...args]);
+const stored = (): unknown => JSON.parse(readFileSync(file, 'utf8'));
+const app = ['--repo', 'acme/app'];
+
+describe('`peer config set`', () => {
+  it.each<[readonly string[], object]>([
+    [['planReservePercent', '20%'], { planReservePercent: 20 }],
+    [['plan-reserve-percent', '12,5', '%'], { planReservePercent: 12.5 }],
+    [['dailyBudgetUsd', '$5'], { dailyBudgetUsd: 5 }],
+    [['DAILYBUDGETUSD', '2,50'], { dailyBudgetUsd: 2.5 }],
+    [['keepAwake', 'Yes'], { keepAwake: true }],
+    [['mdns', 'off'], { mdns: false }],
+    [['specialties', 'Backend,', 'testing'], { specialties: ['backend', 'testing'] }],
+    [['labels', 'good first issue, bot'], { labels: ['good first issue', 'bot'] }],
+    [['allowHosts', '["https://example.org/"]'], { allowHosts: ['example.org'] }],
+    [['personal', 'skills mcp:docs'], { personal: ['skills', 'mcp:docs'] }],
+    [['sandbox', 'Require'], { sandbox: 'require' }],
+    [['http', '8080'], { http: '8080' }],
+    [['name', '42'], { name: '42' }],
+    [['agentLimits.memoryGiB', '1,5'], { agentLimits: { memoryGiB: 1.5 } }],
+    [['modelPrices.gpt-5.1', '{input: 2, output: 10}'], { modelPrices: { 'gpt-5.1': { input: 2, output: 10 } } }],
+    [
+      ['verify', 'make', 'check', '--repo', 'https://github.com/acme/app.git'],
+      { verify: { 'acme/app': 'make check' } },
+    ],
+    [['verify', '[ -e dist ] && make', ...app], { verify: { 'acme/app': '[ -e dist ] && make' } }],
+    [['verify', 'true', ...app], { verify: { 'acme/app': 'true' } }],
+    [['setup', 'false', ...app], { setup: { 'acme/app': false } }],
+    [['lend', 'api/.env=~/code/.env', ...app], { lend: { 'acme/app': { 'api/.env': '~/code/.env' } } }],
+    [['lend', '/srv/app/.env', ...app], { lend: { 'acme/app': { '.env': '/srv/app/.env' } } }],
+  ])('stores %j in the form that every release reads', async (args, expected) => {
+    expect([await config('set', ...args), stored()]).toEqual([0, expected]);
+  });
+
+  it.each<[readonly string[], RegExp]>([
+    [['capacty', '2'], /"capacty" is not a setting: did you mean capacity\?/],
+    [['reserve', '20'], /did you mean planReservePercent\?/],
+    [['capacity', '20%'], /"20%" is not valid for capacity: .* Example: `peer config set capacity 2`/],
+    [['dailyBudgetUsd', '1,000'], /such as 2\.5/],
+    [['planReservePercent', '100'], /from 0 to 99, such as 20/],
+    [['passEnv', 'API_KEY=hunter2'], /"API_KEY=…" is not valid/],
+    [['verify', 'make'], /verify is set for each repository: go to your clone, or add --repo/],
+    [['capacity', '2', ...app], /capacity applies to all repositories/],
+    [['capacity', '2', '--add'], /--add extends a list/],
+    [['agentLimits.memory', '8'], /memoryGiB/],
+  ])('refuses %j, and leaves the file as it is', async (args, message) => {
+    writeFileSync(file, '{ "capacity": 1 }');
+    expect([await config('set', ...args), world.stderr.join('\n')]).toEqual([2, expect.stringMatching(message)]);
+    expect(readFileSync(file, 'utf8')).toBe('{ "capacity": 1 }');
+  });
+
+  it('extends a list with --add, also one that is written as a text or has a default', async () => {
+    writeFileSync(file, '{ "allowHosts": ["a.org"], "passEnv": "A B" }');
+    await config('set', 'allowHosts', 'a.org,b.org', '--add');
+    await config('set', 'passEnv', 'C', '--add');
+    await config('set', 'specialties', 'docs', '--add');
+    expect(stored()).toEqual({
+      allowHosts: ['a.org', 'b.org'],
+      passEnv: ['A', 'B', 'C'],
+      specialties: ['general', 'docs'],
+    });
+  });
+
+  it('changes the entry that the file has under another spelling of the repository', async () => {
+    writeFileSync(file, '{ "verify": { "git@github.com:Acme/App.git": "make", "acme/web": "x" } }');
+    await config('set', 'verify', 'make check', ...app);
+    expect(stored()).toEqual({ verify: { 'git@github.com:Acme/App.git': 'make check', 'acme/web': 'x' } });
+    await config('unset', 'verify', ...app);
+    expect(stored()).toEqual({ verify: { 'acme/web': 'x' } });
+  });
+
+  it('repairs a wrong value, and names the line of a mistake that it cannot repair', async () => {
+    writeFileSync(file, '{ "capacity": "many" }');
+    expect([await config('set', 'capacity', '2'), stored()]).toEqual([0, { capacity: 2 }]);
+    writeFileSync(file, '{\n"capacity": 1\n"mdns": true }');
+    expect([await config('set', 'capacity', '2'), world.stderr.at(-1)]).toEqual([2, expect.stringMatching(/json:2/)]);
+  });
+
+  it('says when the value applies, and notes a repository that the mesh does not know', async () => {
+    const repository = { type: 'github', owner: 'acme', name: 'app' } as const;
+    const view = makeView('A task');
+    const handlers = { reloadSettings: () => ({ problem: null, reached: [], meshBudget: null }) };
+    const service = new FakeService({ ...view, task: { ...view.task, body: { ...view.task.body, repository } } });
+    await world.serve(service, { ...stubControlDeps, handlers });
+    await config('set', 'capacity', '2');
+    await config('set', 'verify', 'make', ...app);
+    expect([world.stdout, world.stderr]).toEqual([
+      [
+        'capacity is set to: 2\nThe change applies only on this PC, after `peer restart`.',
+        'verify acme/app is set to: make\nThe change applies on this PC, from the next attempt.',
+      ],
+      [],
+    ]);
+    expect(await config('set', 'verify', 'make', '--repo', 'acme/ap')).toBe(0);
+    expect(world.stderr).toEqual([
+      expect.stringMatching(/no task or watch for acme\/ap yet: did you mean acme\/app\?/),
+    ]);
+  });
+});
+
+describe('a file as people save it', () => {
+  const text = '// Mine\n{\n  "name": "büro", // upstairs\n  /* two cores */\n  "capacity": 2\n}\n';
+
+  it.each<[string, (text: string) => Buffer]>([
+    ['plain', (one) => Buffer.from(one)],
+    ['CRLF', (one) => Buffer.from(one.replaceAll('\n', '\r\n'))],
+    ['a byte order mark', (one) => Buffer.from(`\uFEFF${one}`)],
+    ['tabs', (one) => Buffer.from(one.replaceAll('  ', '\t'))],
+    ['a trailing comma', (one) => Buffer.from(one.replace(/(?<!,)\n\}/, ',\n}'))],
+    ['UTF-16', (one) => Buffer.from(`\uFEFF${one.replaceAll('\n', '\r\n')}`, 'utf16le')],
+    ['Windows-1252', (one) => Buffer.from(one, 'latin1')],
+  ])('keeps its comments, line ends and order: %s', async (_, save) => {
+    writeFileSync(file, save(text));
+    await config('set', 'verify', 'make', ...app);
+    expect(readFileSync(file)).toEqual(save(text.replace('2\n', '2,\n  "verify": { "acme/app": "make" }\n')));
+    await config('unset', 'verify', ...app);
+    expect(readFileSync(file)).toEqual(save(text));
+  });
+
+  it('stays a link, with its mode', async () => {
+    const target = join(world.folder, 'dotfiles.json');
+    writeFileSync(target, '{}', { mode: 0o644 });
+    symlinkSync(target, file);
+    await config('set', 'capacity', '2');
+    expect([lstatSync(file).isSymbolicLink(), statSync(target).mode & 0o777, stored()]).toEqual([
+      true,
+      0o644,
+      { capacity: 2 },
+    ]);
+  });
+
+  it('is left alone if it is read-only, and the line to add is printed', async () => {
+    writeFileSync(file, '{}');
+    chmodSync(file, 0o444);
+    expect([await config('set', 'verify', 'make', ...app), stored()]).toEqual([1, {}]);
+    expect(world.stderr).toEqual([expect.stringContaining('"verify": { "acme/app": "make" }')]);
+  });
+
+  it('is not created by an `unset` that has nothing to remove', async () => {
+    expect([await config('unset', 'capacity'), existsSync(file)]).toEqual([0, false]);
+  });
+});
+
+it('completes the names of the settings', async () => {
+  await world.run(['__complete', 'config', 'set', 'plan']);
+  expect(world.stdout).toEqual(['none\nplanReservePercent\t']);
+});

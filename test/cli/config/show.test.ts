@@ -1,0 +1,125 @@
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { checkOtherPcs } from '../../../src/cli/config/doctor-rows.ts';
+import { meshIdOf, type PcRecord, RecordFolder } from '../../../src/daemon/settings/records.ts';
+import { locateHome } from '../../../src/peer/home/home.ts';
+import { createMeshCredentials, saveMesh } from '../../../src/peer/home/mesh.ts';
+import type { SettingsDocument } from '../../../src/protocol/mesh/shared-settings.ts';
+import { wallMs } from '../../../src/protocol/values/ids.ts';
+import { documentOf } from '../../daemon/settings/documents.ts';
+import { CliWorld } from '../world.ts';
+
+const hourMs = 3_600_000;
+let world: CliWorld;
+let records: RecordFolder;
+
+beforeEach(async () => {
+  world = new CliWorld();
+  mkdirSync(world.home);
+  const [home, mesh] = [locateHome(world.context().env), createMeshCredentials('home')];
+  await saveMesh(home, mesh);
+  records = new RecordFolder(home, meshIdOf(mesh));
+});
+afterEach(() => world[Symbol.asyncDispose]());
+
+const configure = (config: object): void => writeFileSync(join(world.home, 'config.json'), JSON.stringify(config));
+
+function receive(fresh: SettingsDocument, ageMs = 2 * hourMs, more: Partial<PcRecord> = {}): Promise<void> {
+  const document = { ...fresh, signedAt: wallMs(fresh.signedAt - ageMs) };
+  const signed = { body: JSON.stringify(document), signature: '' };
+  return records.save({ peer: document.peer, role: 'member', signed, document, olderVersion: null, ...more });
+}
+
+const desktop = () =>
+  documentOf('desktop', {
+    verify: { 'acme/app': 'make check', 'acme/web': false },
+    lend: { 'acme/app': ['.env'] },
+    planReservePercent: 20,
+    specialists: [{ name: 'docs', file: 'Write for gardeners.', model: 'opus', modifiedAt: 1 }],
+    listed: { setup: { 'acme/app': 'make generate' }, maxFixes: 2, fromLaterRelease: true },
+  });
+
+describe('`peer config`', () => {
+  it('lists what applies here and from which PC, what differs, and the PCs whose settings do not count', async () => {
+    configure({ capacity: 2, model: 'sonnet' });
+    await receive(desktop());
+    await receive(documentOf('attic', { verify: { 'acme/app': 'expired' } }), 31 * 24 * hourMs);
+    const olderVersion = { name: 'mini', version: '0.9.0', at: wallMs(Date.now()) };
+    await receive(documentOf('mini', { verify: { 'acme/app': 'downgraded' } }), hourMs, { olderVersion });
+    await receive(documentOf('sold', { verify: { 'acme/app': 'removed' } }), hourMs, { role: 'outsider' });
+
+    expect(await world.run(['config'])).toBe(0);
+
+    expect(world.stdout.join('\n').replace(world.home, '~')).toMatchInlineSnapshot(`
+      "SETTING             VALUE             FROM
+      capacity            2                 this PC
+      model               sonnet            this PC
+      planReservePercent  20                desktop (as of 2 h ago)
+      verify acme/app     also: make check  desktop (as of 2 h ago)
+      specialist docs     model=opus        desktop (as of 2 h ago)
+
+      Different on other PCs
+      SETTING          VALUE          FROM
+      verify acme/web  false          desktop (as of 2 h ago)
+      setup acme/app   make generate  desktop (as of 2 h ago)
+      lend acme/app    .env           desktop (as of 2 h ago)
+      model            (not set)      desktop (as of 2 h ago)
+
+      The settings of attic no longer apply: they are from 31 d ago.
+      mini runs 0.9.0, and ignores the settings of other PCs: run \`peer update --all\`.
+      Other settings have their defaults. To change ~/config.json, run \`peer config set KEY VALUE\`."
+    `);
+  });
+
+  it('masks secrets, also in JSON', async () => {
+    configure({ notify: 'https://ntfy.example/my-topic', setup: { 'acme/app': 'DB_PASSWORD=s3cr3t-Pa55 make' } });
+    await world.run(['config', '--json']);
+    const { settings } = JSON.parse(world.stdout.join(''));
+    expect(settings.map(({ value }: { value: string }) => value)).toEqual([
+      'DB_PASSWORD=*** make',
+      'https://ntfy.example/***',
+    ]);
+  });
+
+  it('prints one value with `get`: its own, a borrowed one, or the default', async () => {
+    configure({ verify: { 'acme/web': 'npm test' } });
+    await receive(desktop());
+    const get = (...args: readonly string[]) => world.run(['config', 'get', ...args]);
+    await get('verify', '--repo', 'acme/web');
+    await get('verify', '--repo', 'acme/app');
+    await get('capacity');
+    expect([await get('model'), world.stdout]).toEqual([1, ['npm test', 'make check', '1']]);
+  });
+
+  it('says which value applies after an `unset`, and which PC keeps its own after a `set`', async () => {
+    await receive(desktop());
+    await world.run(['config', 'set', 'planReservePercent', '0']);
+    await world.run(['config', 'unset', 'planReservePercent']);
+    expect(world.stdout).toEqual([
+      expect.stringContaining('It does not apply on desktop, where the setting has a value of its own.'),
+      expect.stringContaining('The value of desktop applies here: 20'),
+    ]);
+  });
+});
+
+describe('the doctor', () => {
+  it('names what this PC borrows, and warns of a `setup` or `lend` that it lacks', async () => {
+    await receive(desktop());
+    expect(await checkOtherPcs(world.context())).toEqual([
+      {
+        state: 'good',
+        detail: expect.stringMatching(/desktop apply here: planReservePercent, verify acme\/app, spec/),
+      },
+      { state: 'warning', detail: expect.stringMatching(/differ on desktop: .*setup acme\/app, lend acme\/app;/) },
+    ]);
+  });
+
+  it('says nothing to an owner who has repeated the settings on every PC', async () => {
+    const [verify, allowHosts] = [{ 'acme/app': 'make check' }, ['a.org', 'b.org']];
+    configure({ verify, allowHosts, planReservePercent: 20, lend: { 'Acme/App': { '.env': '~/app/.env' } } });
+    const listed = { allowHosts: allowHosts.toReversed() };
+    await receive(documentOf('desktop', { verify, planReservePercent: 20, lend: { 'acme/app': ['.env'] }, listed }));
+    expect(await checkOtherPcs(world.context())).toEqual([]);
+  });
+});
