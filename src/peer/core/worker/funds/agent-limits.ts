@@ -20,6 +20,9 @@ const maxLimitDurationMs = 8 * 24 * 3_600_000;
  */
 const expiredLimitRetryMs = 10_000;
 
+/** An agent's CLI is missing for a moment while it updates itself, and a model's server while it restarts. */
+const firstExecutorRetryMs = 30_000;
+
 type LimitReport = Pick<Extract<AgentReport, { type: 'quota' }>, 'until' | 'why'>;
 
 /**
@@ -49,6 +52,7 @@ export class AgentLimits {
   readonly #metFamiliesByTask = new Map<TaskId, readonly string[]>();
   /** A user has cleared all limits of other peers that end at or before this time. */
   #clearedUntil = 0;
+  #lastExecutorPause = { lengthMs: 0, until: 0 };
 
   constructor(agent: Agent, { timing }: CoreConfig, { quotas }: Pick<StoredState, 'quotas'>) {
     this.agent = agent;
@@ -117,7 +121,8 @@ export class AgentLimits {
   recordLimit(task: TaskId, { until, why }: LimitReport, step: Step): WallMs {
     const now = step.wallMs;
     const hasExpired = until !== null && until <= now;
-    const end = hasExpired ? wallMs(now + expiredLimitRetryMs) : this.#endOfWindow(until, now);
+    const retryAt = until ?? (why.code === 'no-executor' ? this.#pauseForExecutor(now) : null);
+    const end = hasExpired ? wallMs(now + expiredLimitRetryMs) : this.#endOfWindow(retryAt, now);
     this.#extend('limit', { until: end, why }, until !== null && !hasExpired, step);
     this.recordMet(task, scopeOf(why));
     return end;
@@ -185,6 +190,18 @@ export class AgentLimits {
     if (isDurable) step.persist({ kind: 'quota', executor, quota });
   }
 
+  /** Returns the end of a pause that doubles while the agent stays missing. Runs that fail during one pause count once. */
+  #pauseForExecutor(now: WallMs): WallMs {
+    const { quotaRetryMs } = this.#timing;
+    const last = this.#lastExecutorPause;
+    if (last.until <= now) {
+      const isStillMissing = now - last.until < quotaRetryMs;
+      const lengthMs = Math.min(Math.max(isStillMissing ? 2 * last.lengthMs : 0, firstExecutorRetryMs), quotaRetryMs);
+      this.#lastExecutorPause = { lengthMs, until: Math.ceil(now + lengthMs) };
+    }
+    return wallMs(this.#lastExecutorPause.until);
+  }
+
   #endOfWindow(until: WallMs | null, now: WallMs): WallMs {
     return wallMs(Math.min(Math.ceil(until ?? now + this.#timing.quotaRetryMs), now + maxLimitDurationMs));
   }
@@ -198,5 +215,6 @@ export class AgentLimits {
 
 const scopeOf = (cause: Cause): string | null => (cause.code === 'model-limit' ? cause.family : null);
 
-/** Whether the cause affects every PC that uses the account. Each PC has its own login to a subscription. */
-const isAccountWide = (cause: Cause): boolean => !(cause.code === 'login-rejected' && isStoredLogin(cause.login));
+/** Whether the cause affects every PC that uses the account. Each PC has its own CLI, and its own login to a subscription. */
+const isAccountWide = (cause: Cause): boolean =>
+  cause.code !== 'no-executor' && !(cause.code === 'login-rejected' && isStoredLogin(cause.login));
