@@ -259,9 +259,13 @@ export class CoreView {
   rounds(key: TaskKey): readonly Round[] {
     const { catalogue } = this.#machines;
     const unpruned = catalogue.findByKey(key).map(({ task, state }) => roundOf(task, state));
-    const pruned = catalogue.tombstones
-      .withKey(key)
-      .map(({ task, round, end, endedAt }) => ({ task, round, end, endedAt }));
+    const pruned = catalogue.tombstones.withKey(key).map(({ task, round, end, endedAt, resolution }) => ({
+      task,
+      round,
+      end,
+      endedAt,
+      ...(resolution && { wasResolved: true as const }),
+    }));
     return [...unpruned, ...pruned];
   }
 

@@ -44,6 +44,7 @@ test('late ordinary comments get one hint, after which `/peer` passes them on', 
 test.each([
   ['a stranger', mallory, 'The second.', null],
   ['thanks', anna, 'Thanks!', null],
+  ['a comment after a stop', anna, 'The second.', '/peer stop'],
 ])('no hint for %s', (_, author, text, earlier) =>
   inWorld(async (world) => {
     await askLongAgo(world, () => earlier && world.forge.comment(1, anna, earlier));
