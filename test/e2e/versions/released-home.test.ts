@@ -386,6 +386,8 @@ it("release 0.9.0's renamed watch, model limit and request in a claim remain aft
   const { result } = await alpha.done(request);
   expect(result).toMatchObject({ verified: true, pullRequest: { number: first.result?.pullRequest?.number } });
   expect(scene.fileAt(result?.commit ?? '', 'greeting.txt')).toBe('hello all\n');
+  expect((await alpha.cli(['submit', '7', '--repo', 'acme/tools'])).stdout.trim()).not.toBe('');
+  expect((await alpha.status()).tasks).toHaveLength(2);
 });
 
 const dayMs = 24 * 3_600_000;

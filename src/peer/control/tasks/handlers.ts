@@ -15,6 +15,7 @@ import {
   describeCandidates,
   describeMissingTask,
   type FoundTask,
+  findStoredKey,
   findTask,
   findTaskToCancel,
   findTaskToRetry,
@@ -81,7 +82,8 @@ export function taskHandlers(
       if (handoverOf(draft) !== null) throw new ControlError('bad-request', 'use `peer submit --here` for a handover');
       await readClaims(service, draft.repository);
       const restart = body.again ? await replies.completeRestart(draft) : undefined;
-      const reply = await service.sendCommand({ type: 'submit', draft: restart?.draft ?? draft, again: body.again });
+      const submitted = restart?.draft ?? { ...draft, key: findStoredKey(service.view(), draft.key) };
+      const reply = await service.sendCommand({ type: 'submit', draft: submitted, again: body.again });
       const open = reply.type === 'existing' && !reply.ended ? await waitForTask(service, reply.task) : null;
       if (open?.type !== 'found') return respond(c, { reply, notices: [...built.notes, ...(restart?.notices ?? [])] });
       const differences = listDifferingOptions(draft, open.view.task.body);
