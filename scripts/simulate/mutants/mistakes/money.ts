@@ -13,7 +13,10 @@ export const moneyMutants: readonly Mutant[] = [
     id: 'bids-without-funds',
     mistake: 'Quota: a peer without quota or daily budget keeps taking work',
     breaks: ['I11'],
-    edits: [funds('      ...agentLimits.limitsOnNewWork,\n      ...toScoped(budget, billedScopes),\n', '')],
+    edits: [
+      funds('      ...agentLimits.limitsOnNewWork,\n', ''),
+      funds('      ...toScoped(budget, billedScopes),\n', ''),
+    ],
   },
   {
     id: 'recheck-needs-funds',
