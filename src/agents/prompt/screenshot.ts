@@ -31,6 +31,8 @@ export async function findScreenshotCommand(
     return [
       shellQuote(path),
       '--headless',
+      // Chromium asks Google for the signed-in accounts. It never connects to port 1, so the sandbox has nothing to block.
+      '--gaia-url=http://localhost:1',
       // Chromium's own sandbox does not start inside ours, or as root.
       ...(isConfined || process.getuid?.() === 0 ? ['--no-sandbox'] : []),
       '--log-level=3 --hide-scrollbars --virtual-time-budget=3000 --user-data-dir="$(mktemp -d)"',

@@ -258,16 +258,20 @@ test('a fix round adds nothing to a summary', async () => {
   expect(pull().body).toContain('Adds c.\n\n<!--');
 });
 
-test('the prompt’s command takes a screenshot in the sandbox', async ({ skip }) => {
+test('the prompt’s command takes a screenshot in the sandbox, and asks only for the hosts of the page', async ({
+  skip,
+}) => {
   const problem = await whyNoSandbox();
   if (problem !== null) skip(problem);
   const sandboxes = await sandboxesFor(pc.home);
   if ((await findScreenshotCommand({ ...sandboxes, name: sandboxes.name ?? '' })) === null)
     skip('no browser runs in the sandbox');
   const takes = 'eval "$(sed -n \'s/.*address in: `\\(.*\\) http.*/\\1/p\') file://$PWD/b.html"';
-  await pc
-    .start(`echo Hello > b.html; ${takes}; ${describes('![After](after.png)')}`, jobFor(pc.task()), { sandboxes })
-    .published();
+  const page = '<link rel=stylesheet href=https://fonts.test/a.css><form><input name=email></form>';
+  const agent = `echo '${page}' > b.html; ${takes}; ${describes('![After](after.png)')}`;
+  const { published, log } = pc.start(agent, jobFor(pc.task()), { sandboxes });
+  await published();
+  expect((await log()).match(/(?<=not allowed: the network, )[\w.-]+/g)).toEqual(['fonts.test']);
   const widths = pc.forge.uploads.map(({ bytes }) => Buffer.from(bytes).readUInt32BE(16));
   expect(widths).toEqual([1_280]);
 });
