@@ -33,10 +33,10 @@ const maxCodeBlockLines = 1_000;
 export class CommandExecutor implements Executor {
   readonly name = 'command';
   readonly sessionFormat = 'command';
-  readonly #command: string;
+  readonly command: string;
 
   constructor(command: string) {
-    this.#command = command;
+    this.command = command;
   }
 
   async checkUsability(): Promise<Usability> {
@@ -55,7 +55,7 @@ export class CommandExecutor implements Executor {
     const recent = new TailBuffer(tailLineCount + maxCodeBlockLines, maxTailLineLength);
     // A plan is all of stdout. What is kept of a longer one than allowed is still too long, so nobody approves a part.
     let output = '';
-    const { command, confined, readable } = await prepareShellCommand(this.#command, context, stdin);
+    const { command, confined, readable } = await prepareShellCommand(this.command, context, stdin);
     const exit = await runWithTimeLimits(confined, limits, signal, (line, stream) => {
       onEvent({ type: 'output', line });
       if (stream === 'stdout') output += `${stripControlCharacters(line)}\n`;

@@ -28,6 +28,14 @@ export const joinShells = (shells: readonly TestShell[]): TestShell => ({
 const agentNamePattern =
   /^(?:ANTHROPIC|CLAUDE|OPENAI|CODEX|COPILOT|OPENCODE|OPENROUTER|GEMINI|GOOGLE|GOOSE|AIDER|QWEN|OLLAMA|LLM|MISTRAL|GROQ|DEEPSEEK|XAI|AWS|AZURE|GH|GIT|MCP|OTEL|LD|DYLD|XDG|SSL|BUN|BASH|DISABLE|VERTEX|CLOUD_ML|LITELLM|CURSOR)_|_CA_BUNDLE$|^NODE_(?!ENV$)|(?:^|_)MODEL$|^(?:GITHUB_TOKEN|ENV|SHELLOPTS|PYTHONHOME|MAX_THINKING_TOKENS|API_TIMEOUT_MS)$/;
 
+/** A `--command` in Python needs its own packages, which the project's virtual environment would hide. */
+const isPythonCommand = (line: string): boolean => /^\S*(?:python[\d.]*|\.py)(?:\s|$)/.test(line);
+
+/** Whether the agent's own process gets all of the shell. `agentCommand` is the user's `--command`, if that is the agent. */
+export const inheritsShell = ({ variables, pathDirs }: TestShell, agentCommand = ''): boolean =>
+  !Object.keys(variables).some((name) => agentNamePattern.test(name)) &&
+  !(isPythonCommand(agentCommand) && pathDirs.length > 0);
+
 /** The sandbox's own. */
 const isReserved = (name: string): boolean =>
   !/^[A-Za-z_]\w*$/.test(name) || /^(?:PATH|HOME|TMPDIR|E?UID|PEER_\w+|\w+_proxy)$/i.test(name);
@@ -67,7 +75,7 @@ export function toActivationScript({ variables, serviceNames, pathDirs }: TestSh
 
 /**
  * Gives an agent the shell of the tests. Its own process gets what cannot change it. `file` has everything: Claude Code
- * reads it before each command, and the prompt names it for the others.
+ * and Codex read it before each command, and the prompt names it if the process lacks something.
  */
 export async function withTestShell(sandbox: Sandbox, shell: TestShell, file: string): Promise<Sandbox> {
   await mkdir(dirname(file), { recursive: true, mode: 0o700 });
@@ -76,8 +84,7 @@ export async function withTestShell(sandbox: Sandbox, shell: TestShell, file: st
     Object.entries(shell.variables).filter(([name]) => !agentNamePattern.test(name)),
   );
   return withConfine(sandbox, (command, needs, paths) => {
-    // A `--command` in Python needs its own packages, which the project's virtual environment would hide.
-    const isPython = command.args[0] === '-c' && /^\S*(?:python[\d.]*|\.py)(?:\s|$)/.test(command.args[1] ?? '');
+    const isPython = command.args[0] === '-c' && isPythonCommand(command.args[1] ?? '');
     const script = `${toActivationScript({ ...shell, variables, pathDirs: isPython ? [] : shell.pathDirs })}exec "$@"`;
     // A CLI that can read a login must not find its own programs in the clone.
     const launch = needs.login === undefined && {

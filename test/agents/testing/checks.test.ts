@@ -41,8 +41,11 @@ async function work(first: string, { later = ':', isSandboxed = true, setup = ''
 const workWithoutSandbox = (first: string, later = ':') => work(first, { later, isSandboxed: false });
 
 describe.skipIf(reason !== null)('in a sandbox', () => {
-  test('the agent is told the names of the jobs, and people see a row for each', async () => {
-    const jobs = { style: job([lint, 'rm -rf cases']), test: job(['make test', 'npm publish']) };
+  test('the agent is told the commands of CI that are safe in its clone, and people see a row for each', async () => {
+    const jobs = {
+      style: job([lint, 'sh -n Makefile || true', 'rm -rf cases']),
+      test: job(['make test', 'npm publish']),
+    };
     pc.personPushes({ ...suite, ...workflow(jobs) });
     const { log, body, ...result } = await work('echo "int a;" > a.c');
     expect(result).toMatchObject({
@@ -50,7 +53,8 @@ describe.skipIf(reason !== null)('in a sandbox', () => {
       testCounts: [2],
       checks: ['make test passed', 'style passed', 'test: npm publish ci-only publishes'],
     });
-    expect(log).toContain("These jobs of the repository's CI also run on your commit: `style`.");
+    expect(log).toContain('  - `sh -n Makefile || true`\n  - `make test`\n');
+    expect(log).toContain('They are in `.github/workflows/ci.yml`.');
     expect(log).not.toContain('`rm -rf');
     expect(body).toContain('| `make test` | 2 tests pass |\n| `style` | passes |\n| proof |');
     expect(body).toContain('Checks left to CI: `test: npm publish`.');

@@ -57,5 +57,5 @@ test('the prompt promises no job that is known to be too slow', async () => {
   const { pipeline, tree } = await readJobs({ fuzz: ['make fuzz'], lint: ['make lint'], site: ['npm run build'] });
   const start = new StartingCommit({ commit: tree.hash() as CommitId, tree }, new CheckMemory(null), '');
   for (const job of pipeline.jobs) if (job.name !== 'lint') start.remember(job, { cutOffAtMs: Date.now() });
-  expect(selectAgentSteps(pipeline, start).otherJobs.map(({ name }) => name)).toEqual(['lint', 'site']);
+  expect(selectAgentSteps(pipeline, start).checkSteps.map(({ name }) => name)).toEqual(['make lint', 'npm run build']);
 });

@@ -10,6 +10,7 @@ import { noSandbox } from '../../../sandbox/sandbox.ts';
 import { writePresentText } from '../../description/present-text.ts';
 import { parseAgentSection } from '../../description/section.ts';
 import { markIfSessionIsMissing } from '../../executors/cli/session-files.ts';
+import { CommandExecutor } from '../../executors/command.ts';
 import { attachmentsFolderName } from '../../executors/executor.ts';
 import { findPullTemplate } from '../../prompt/pull-template.ts';
 import type { PromptContext, TextDuty } from '../../prompt/rules.ts';
@@ -60,7 +61,7 @@ export async function prepareBriefing(attempt: OpenAttempt, bench: Workbench, re
     hints: [
       ...describeOthers(context),
       ...workspace.agentHints,
-      ...setup.hints,
+      ...setup.listHints(executor instanceof CommandExecutor ? executor.command : undefined),
       ...(await describeSavedPatch(workspace.outputDir)),
       ...attachmentHints,
       ...preflight.promptNotes,

@@ -1,4 +1,5 @@
 import {
+  isBuildStep,
   isChecking,
   type Job,
   jobsOf,
@@ -15,6 +16,9 @@ import type { StartingCommit } from '../../../project/run/starting-commit.ts';
 
 /** Bounds the wait for the agent in a repository with many applications. */
 const maxPreparedJobs = 4;
+/** These bound the length of the prompt. */
+const maxCheckSteps = 10;
+const maxScriptLength = 400;
 
 export interface AgentSteps {
   readonly way: readonly TestRun[];
@@ -23,8 +27,10 @@ export interface AgentSteps {
   readonly spareTestSteps: readonly Step[];
   /** The jobs whose services and variables the agent gets. */
   readonly jobs: readonly Job[];
-  /** The jobs besides those of `way` that are expected to run on the agent's commit. */
-  readonly otherJobs: readonly Job[];
+  /** The other steps that can fail the agent's commit, such as linters and builds. */
+  readonly checkSteps: readonly Step[];
+  /** The files that declare more such steps, which the agent cannot run as they are written. */
+  readonly otherCheckFiles: readonly string[];
 }
 
 export function selectAgentSteps(pipeline: Pipeline, start: StartingCommit | null): AgentSteps {
@@ -41,9 +47,33 @@ export function selectAgentSteps(pipeline: Pipeline, start: StartingCommit | nul
     preparationOf(earlier) === preparationOf(job) ||
     earlier.services.some((a) => job.services.some((b) => collide(a, b)));
   const jobs = declared.filter((job, index) => !declared.slice(0, index).some((earlier) => excludes(earlier, job)));
-  const otherJobs = listRunningJobs(pipeline, start).filter((job) => !jobsOf(pipeline, way).includes(job));
-  return { way, testSteps, spareTestSteps: checkingStepsOf(pipeline, spareWay), jobs, otherJobs };
+  const spareTestSteps = checkingStepsOf(pipeline, spareWay);
+  const listed = [...testSteps, ...spareTestSteps, ...jobs.flatMap((job) => preparingStepsOf(job, testSteps))];
+  const checks = listRunningJobs(pipeline, start)
+    .filter(({ purpose }) => purpose !== 'outputs' && purpose !== 'dependencies')
+    .flatMap((job) =>
+      job.steps.filter((step) => canFailChange(step) && !listed.includes(step)).map((step) => ({ job, step })),
+    );
+  const typed = checks
+    .filter(({ job, step }) => (job.services.length === 0 || jobs.includes(job)) && worksAsTyped(step))
+    .slice(0, maxCheckSteps);
+  const otherFiles = checks.filter((one) => !typed.includes(one)).flatMap(({ job }) => job.declaredIn || []);
+  const checkSteps = typed.map(({ step }) => step);
+  return { way, testSteps, spareTestSteps, jobs, checkSteps, otherCheckFiles: [...new Set(otherFiles)] };
 }
+
+/** A detected test command counts only as one of the ways. */
+const canFailChange = (step: Step): boolean =>
+  step.type === 'command' ? step.role === 'check' : !step.mayFail && (isChecking(step) || isBuildStep(step));
+
+/** CI's machine is thrown away, so its steps may delete or overwrite what in the agent's clone is the work. */
+const worksAsTyped = (step: Step): boolean =>
+  step.type === 'command' ||
+  (/^(?:ba)?sh$/.test(step.shell[0] ?? '') &&
+    step.conditions.length === 0 &&
+    !step.usesGit &&
+    step.script.length <= maxScriptLength &&
+    !/\$\{\{|\$\{?(?:GITHUB|RUNNER)_|(?:^|[\s;&|(])(?:rm|mv|cp|sed|find|exit)\s/.test(step.script));
 
 function listRunningJobs(pipeline: Pipeline, start: StartingCommit | null): readonly Job[] {
   const facts = start?.factsFor(pipeline);

@@ -53,7 +53,7 @@ export async function prepareJobs({ checkout, agentSteps }: Project, deadline: D
 export interface AgentShell {
   readonly sandbox: Sandbox;
   /** The script that activates the shell of the tests. Null if the tests need none. */
-  readonly activationFile: string | null;
+  readonly activation: { readonly file: string; readonly shell: TestShell } | null;
   readonly variables: TestShell['variables'];
 }
 
@@ -73,10 +73,10 @@ export async function openAgentShell(
     { variables: needsUtc ? { TZ: 'UTC' } : {}, serviceNames: [], pathDirs: venvDirs },
   ]);
   const { variables } = joinShells(shells);
-  if (toActivationScript(shell) === '') return { sandbox: checkout.sandbox, activationFile: null, variables };
+  if (toActivationScript(shell) === '') return { sandbox: checkout.sandbox, activation: null, variables };
   const activationFile = join(context.workspace.sandboxPaths.stateDir, 'env.sh');
   const sandbox = withToolchain(await withTestShell(services.sandbox, shell, activationFile), toolchain);
-  return { sandbox, activationFile, variables };
+  return { sandbox, activation: { file: activationFile, shell }, variables };
 }
 
 /** The agent cannot see the processes of another command, so it asks for their end by creating the returned file. */

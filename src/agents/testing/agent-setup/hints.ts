@@ -5,6 +5,7 @@ import { listCommands, withoutCommands } from '../../../ecosystems/script.ts';
 import { nameBrowsers } from '../../../project/browser-kinds.ts';
 import { laterRunner, type ScriptStep, type Step } from '../../../project/pipeline.ts';
 import type { ProvidedBrowsers } from '../../../project/results.ts';
+import { inheritsShell } from '../../../project/run/variables.ts';
 import type { Project } from '../project.ts';
 import { preparingStepsOf } from './agent-steps.ts';
 import type { AgentShell } from './environment.ts';
@@ -24,7 +25,7 @@ export function listHints(
   { description, hasServices, stopFile }: EnvironmentFacts,
 ): readonly string[] {
   const { context, checkout } = project;
-  const { jobs, otherJobs, testSteps, spareTestSteps } = project.agentSteps;
+  const { jobs, checkSteps, otherCheckFiles, testSteps, spareTestSteps } = project.agentSteps;
   const advice = hasServices
     ? ' The servers are yours alone. The checks get empty ones, so put changes of the schema into a migration.'
     : '';
@@ -36,20 +37,28 @@ export function listHints(
   // The task that writes the checks file is judged by that file alone.
   const keepsChecks = !context.task.body.writesChecks;
   const spare = keepsChecks && list(spareTestSteps);
-  const names = otherJobs
-    .filter(({ declaredIn }) => keepsChecks && declaredIn !== '')
-    .slice(0, maxPromptLines)
-    .map(({ name }) => inlineCode(name, 60))
-    .join(', ');
+  const files =
+    keepsChecks &&
+    otherCheckFiles
+      .slice(0, maxPromptLines)
+      .map((path) => inlineCode(path))
+      .join(', ');
+  const hasCi = keepsChecks && [...checkSteps.filter(({ type }) => type === 'script'), ...otherCheckFiles].length > 0;
   return [
     description && description + advice,
     ...new Set(checkout.browsers.provided.map(describeBrowsers)),
     preparing &&
       `These steps have run here, and run before the checks: ${preparing}. Repeat them after a migration or a merge.${describeRestart(stopFile)}`,
     spare && `If the test command below fails without your change too, the tests of CI count: ${spare}.`,
-    names &&
-      `These jobs of the repository's CI also run on your commit: ${names}. If the repository has a formatter, run it.`,
+    files && `More steps of the repository's CI run on your commit. They are in ${files}.`,
+    hasCi && 'If the repository has a formatter, run it.',
   ].flatMap((note) => note || []);
+}
+
+/** Most agents start in the shell of the tests, and need no word about it. */
+export function describeActivation({ activation }: AgentShell, agentCommand?: string): readonly string[] {
+  if (activation === null || inheritsShell(activation.shell, agentCommand)) return [];
+  return [`For the variables and programs of the checks, begin a shell with \`. ${quoteIfNeeded(activation.file)}\`.`];
 }
 
 const describeBrowsers = ({ builds, missingBuilds }: ProvidedBrowsers): string =>
@@ -65,16 +74,14 @@ function describeRestart(file: string | null): string {
 
 /** The commands that must pass. The tests come last. */
 export function listCheckCommands(project: Project, shell: AgentShell): readonly string[] {
-  const lints = project.agentSteps.otherJobs
-    .flatMap(({ steps }) => steps)
-    .filter(({ type, role }) => type === 'command' && role === 'check');
-  return toShellLines(project, shell, [...lints, ...project.agentSteps.testSteps]);
+  const { checkSteps, testSteps } = project.agentSteps;
+  return toShellLines(project, shell, [...checkSteps, ...testSteps]);
 }
 
 /** Returns lines that work as typed in the agent's shell. */
 function toShellLines(
   { context, checkout }: Project,
-  { variables, activationFile }: AgentShell,
+  { variables }: AgentShell,
   steps: readonly Step[],
 ): readonly string[] {
   const { clone, cwd } = context.workspace;
@@ -86,7 +93,6 @@ function toShellLines(
       ([name, value]) => variables[name] !== value && !value.includes('${{'),
     );
     const first = [
-      ...(activationFile === null ? [] : [`. ${quoteIfNeeded(activationFile)}`]),
       ...exports.map(([name, value]) => `export ${name}=${quoteIfNeeded(value)}`),
       ...(path === '' ? [] : [`cd ${quoteIfNeeded(path)}`]),
     ];

@@ -10,7 +10,7 @@ import type { Project } from '../project.ts';
 import { formatSetupLogLines, formatSetupNotes } from '../setup-text.ts';
 import { logEnvironmentFaults, openAgentShell, prepareJobs, watchStopFile } from './environment.ts';
 import { type ForeignLines, readForeignLines } from './foreign-lines.ts';
-import { listCheckCommands, listHints } from './hints.ts';
+import { describeActivation, listCheckCommands, listHints } from './hints.ts';
 
 /** A clone that is ready for an agent. */
 export interface AgentSetup {
@@ -18,7 +18,8 @@ export interface AgentSetup {
   readonly sandbox: Sandbox;
   /** The checks as shell lines, for the agent's prompt. */
   readonly checkCommands: readonly string[];
-  readonly hints: readonly string[];
+  /** `agentCommand` is the user's `--command`, if that is the agent. */
+  readonly listHints: (agentCommand?: string) => readonly string[];
   readonly foreignLines: readonly ForeignLines[];
 }
 
@@ -34,14 +35,15 @@ export async function setUpForAgent(project: Project): Promise<AgentSetup> {
     job.services.some(({ type }) => type === 'running'),
   );
   const stopFile = prepared.stopServers && watchStopFile(project, prepared.stopServers);
-  const hints = [
+  const listAllHints = (agentCommand?: string) => [
     ...formatSetupNotes(workspace.clone, lendResult, [...steps, ...builds]),
+    ...describeActivation(shell, agentCommand),
     ...listHints(project, shell, { description, hasServices, stopFile }),
   ];
   const checkCommands = listCheckCommands(project, shell);
   await project.verifier.startRehearsal();
   if (checkCommands.length > 0) checkouts.warmUpBesideAgent();
-  return { sandbox: shell.sandbox, checkCommands, hints, foreignLines };
+  return { sandbox: shell.sandbox, checkCommands, listHints: listAllHints, foreignLines };
 }
 
 function runSetup(project: Project) {
