@@ -186,6 +186,8 @@ interface StepBase {
   readonly builds: readonly { readonly projectId: string; readonly folder: string }[];
   /** Set if it runs a package's `build` script as a check, or prepares that. It runs even after the allowance is used up. */
   readonly isPackageBuild?: true;
+  /** Set if it runs tests, and makes nothing that a linter or a build would need. */
+  readonly isOnlyTests?: true;
 }
 
 /** A project's own command, or the user's. It needs no sandbox. */
@@ -230,6 +232,8 @@ export interface ScriptStep extends StepBase {
   readonly seemsToBuild: boolean;
   /** Set if it only lints or prints, so that no later step depends on it. */
   readonly isOnlyLint?: true;
+  /** Set if it only lints, builds or prints. Any other check may read what the tests have written. */
+  readonly isLintOrBuild?: true;
   /** Whether it seems to run tests in a browser. */
   readonly usesBrowser?: boolean;
 }

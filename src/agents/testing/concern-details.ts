@@ -2,7 +2,7 @@
 
 import { clipMiddle } from '../../base/lines.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
-import { listTestNames } from '../../project/judge/old-failures.ts';
+import { listTestNames } from '../../project/judge/failures.ts';
 import { toVerifiedFlag, type Verdict } from '../../project/judge/verdict.ts';
 import type { NameList, ResultDetails, SettingsNotes } from '../../protocol/result-details.ts';
 import type { ResultFindings } from '../../view/concerns/concern-text.ts';

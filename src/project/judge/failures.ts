@@ -15,6 +15,25 @@ export const findTestName = (lines: readonly string[]): string | undefined =>
     .map((line) => testNamePattern.exec(line)?.[0].replaceAll(/^- | \(?[\d.]+ ?m?s\)?$/g, ''))
     .find((name) => name && !headings.includes(name));
 
+/** cargo, also with `-q`, nextest, unittest, Gradle, Maven, .NET, and the headings of pytest, whose summary may be off. */
+const otherNamePatterns = [
+  /(?<=^test ).+(?= \.\.\. FAILED$)/,
+  /^\S+(?= --- FAILED$)/,
+  /(?<=^FAIL \[ ?[\d.]+s\] (?:\S+ )+)\S+$/,
+  /(?<=^(?:FAIL|ERROR): )\w+ \(\S+\)/,
+  /^\S+ > .+(?= FAILED$)/,
+  /(?<=^\[ERROR\] (?!Tests run:))\S+(?= .*<<< )/,
+  /(?<=^Failed )\S+(?= \[)/,
+  /(?<=^_+ )(?!ERROR collecting ).+(?= _+$)/,
+];
+
+/** Returns the names of the tests that these failure lines report, each once. */
+export function listTestNames(lines: readonly string[]): readonly string[] {
+  const names = lines.flatMap((line) => findTestName([line]) ?? []);
+  const otherNames = lines.flatMap((line) => otherNamePatterns.flatMap((one) => one.exec(line) ?? []));
+  return [...new Set(names.length > 0 ? names : otherNames)];
+}
+
 export const failureLinesOf = ({ summary }: CommandFailure): readonly string[] => [
   ...new Set([...summary.failureLines.values()].flat()),
 ];

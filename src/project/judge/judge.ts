@@ -184,6 +184,10 @@ function judgeUnrunFiles({ pipeline, change, changedPaths }: JudgeInput): Verdic
   return createVerdict('not-run', { problem: { code: 'unrun-file', subject: toProblemSubject(first) } });
 }
 
+/** A step that fails on both commits has run, even if its output gives nothing to compare. */
+const toRowResult = ({ result, cause }: Judgement): Pick<CheckReport, 'result' | 'cause'> =>
+  cause?.code === 'fails-on-base' ? { result: cause.code } : { result, cause };
+
 /** A job has the result of its worst step. What prepares the tests, or sets up a view, gets its own row if it fails. */
 function listJobRows(
   job: Job,
@@ -201,10 +205,7 @@ function listJobRows(
     .map((step) => ({ step, ...judgeStep(step, input) }));
   const stepRows = judged
     .filter(({ step, result }) => !isOwn(step) && result !== 'passed')
-    .map(
-      ({ step: { name, folder }, result, cause }): CheckReport =>
-        cause?.code === 'fails-on-base' ? { name, folder, result: cause.code } : { name, folder, result, cause },
-    );
+    .map((one): CheckReport => ({ name: one.step.name, folder: one.step.folder, ...toRowResult(one) }));
   const rank = ({ result }: Judgement): number => CheckResults.indexOf(result);
   const ran = judged.filter(({ step }) => isOwn(step) && step.type !== 'skipped');
   const [worst] = ran.toSorted((a, b) => rank(a) - rank(b));
@@ -232,7 +233,7 @@ function listJobRows(
     // Beside a problem with the tests, `test: passes` would mislead if only that job's linter has passed.
     ...(verdict.problem !== null && withStep(checkNames.join(', '))),
   };
-  const failed = { cause: worst.cause, ...withStep(worst.step.name) };
+  const failed = { ...toRowResult(worst), ...withStep(worst.step.name) };
   return [...stepRows, { ...row, result: worst.result, ...(worst.result === 'passed' ? passed : failed) }];
 }
 

@@ -1,29 +1,12 @@
 /** Collects what a person needs to know about tests that fail without the change too. None of it decides anything. */
 import { findStep, listSteps, type StepResult } from '../results.ts';
 import { findNewlyBlockedHost } from './blocked-hosts.ts';
-import { failureLinesOf, findTestName, listErrors } from './failures.ts';
+import { failureLinesOf, listErrors, listTestNames } from './failures.ts';
 import { type SuiteInput, type SuiteJudgement, stepsOf, sumCounts } from './suite.ts';
 import type { FailureReport, Verdict } from './verdict.ts';
 
 /** The agent of `peer doctor --fix` gets this many. People see fewer. */
 const maxNames = 200;
-
-/** cargo, unittest, Gradle, Maven, .NET, and the headings of pytest, whose summary a project may switch off. */
-const otherNamePatterns = [
-  /(?<=^test ).+(?= \.\.\. FAILED$)/,
-  /(?<=^(?:FAIL|ERROR): )\w+ \(\S+\)/,
-  /^\S+ > .+(?= FAILED$)/,
-  /(?<=^\[ERROR\] (?!Tests run:))\S+(?= .*<<< )/,
-  /(?<=^Failed )\S+(?= \[)/,
-  /(?<=^_+ )(?!ERROR collecting ).+(?= _+$)/,
-];
-
-/** Returns the names of the tests that these failure lines report, each once. */
-export function listTestNames(lines: readonly string[]): readonly string[] {
-  const names = lines.flatMap((line) => findTestName([line]) ?? []);
-  const otherNames = lines.flatMap((line) => otherNamePatterns.flatMap((one) => one.exec(line) ?? []));
-  return [...new Set(names.length > 0 ? names : otherNames)];
-}
 
 const listFailedTests = (step: StepResult | undefined): readonly string[] =>
   step?.type === 'failed'

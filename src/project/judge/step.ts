@@ -20,9 +20,9 @@ import { findBrowserCause } from './browsers.ts';
 import {
   compareFailures,
   failureLinesOf,
-  findTestName,
   listErrors,
   listFailedTestKeys,
+  listTestNames,
   namesFailedTest,
   toFailureReport,
 } from './failures.ts';
@@ -94,7 +94,7 @@ const stageOrder: readonly CommandStage[] = ['install', 'build', 'prepare', 'che
 function judgeFailure(step: FailedStep, before: StepResult | undefined, comparison: Comparison): Judgement {
   const { failure, tests, role, name } = step;
   const failedTestsOf = (lines: readonly string[]) =>
-    tests?.failed === undefined ? undefined : { count: tests.failed, name: findTestName(lines) };
+    tests?.failed === undefined ? undefined : { count: tests.failed, name: listTestNames(lines)[0] };
   const report = { ...toFailureReport(failure, step.folder), failedTests: failedTestsOf(failureLinesOf(failure)) };
   const notRun = (cause: Cause): Judgement => ({ result: 'not-run', cause, failure: report });
   const { missingRust, failedHost } = failure.summary;

@@ -28,6 +28,15 @@ export function narrowJob(job: Job, stepIds: readonly string[]): Job {
   return { ...job, steps: steps.filter((step, index) => index <= lastCheck || !isOnlyLint(step)) };
 }
 
+export const isLintOrBuild = (step: Step): boolean => step.type === 'script' && step.isLintOrBuild === true;
+
+/** Leaves out the tests that are not needed, if only linters and builds come after them. */
+export function withoutTests(job: Job, isNeeded: (stepId: string) => boolean): Job {
+  const isSpare = (step: Step): boolean => step.isOnlyTests === true && !isNeeded(step.id);
+  const lastReader = job.steps.findLastIndex((step) => isChecking(step) && !isLintOrBuild(step) && !isSpare(step));
+  return { ...job, steps: job.steps.filter((step, index) => index < lastReader || !isSpare(step)) };
+}
+
 const isOnlyLint = (step: Step): boolean => step.type === 'script' && step.isOnlyLint === true;
 
 const maySeeEdits = (step: Step): boolean =>
@@ -51,5 +60,7 @@ export function mergeResults(earlier: JobResult | undefined, later: JobResult): 
   const isKept = ({ id }: StepResult): boolean =>
     !id.startsWith(setupIdPrefix) && !later.steps.some((step) => step.id === id);
   const toleratedHosts = [...new Set([earlier, later].flatMap((one) => one?.toleratedHosts ?? []))];
-  return { ...later, toleratedHosts, steps: [...later.steps, ...(earlier?.steps.filter(isKept) ?? [])] };
+  // A run without tests does not know their variables.
+  const variables = later.variables.length > 0 ? later.variables : (earlier?.variables ?? []);
+  return { ...later, toleratedHosts, variables, steps: [...later.steps, ...(earlier?.steps.filter(isKept) ?? [])] };
 }

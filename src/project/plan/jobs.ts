@@ -2,7 +2,7 @@
 import { listFailedDownloads } from '../judge/browsers.ts';
 import { commandNotFoundCode, findFailedService, isBlamed, isFailedDownload } from '../judge/step.ts';
 import { findNeededRuns, type SuiteInput } from '../judge/suite.ts';
-import { dependencyJobsOf, type Job, stepIdsOf, stepsThrough } from '../pipeline.ts';
+import { dependencyJobsOf, type Job, type Step, stepIdsOf, stepsThrough } from '../pipeline.ts';
 import {
   blockedHostsOf,
   findStep,
@@ -10,11 +10,12 @@ import {
   isTimeout,
   type JobResult,
   lacksInstall,
+  type Results,
   type StepResult,
 } from '../results.ts';
 import { allowanceMsOf, hangs, hasTimeFor, isKnownTooSlow, tooSlow } from './allowance.ts';
 import { type CutOffFailure, hadCutOffFailure, listCutOffFailures } from './cut-off.ts';
-import { keepCommands, mergeResults, narrowJob, toRunnableIds } from './job-parts.ts';
+import { isLintOrBuild, keepCommands, mergeResults, narrowJob, toRunnableIds, withoutTests } from './job-parts.ts';
 import { findEnded, listEnded, type PlanInput, type PlannedJob, type PlanState, toKey } from './state.ts';
 
 /** The steps that decide, as far as the results so far tell. */
@@ -38,6 +39,16 @@ const isRetryWithoutInstall = ({ failedIds = [] }: PlannedJob, { steps }: JobRes
   steps.some((step) => failedIds.includes(step.id) && lacksInstall(step));
 
 /**
+ * A linter or a build that passes without the tests may be flaky, but it may also stumble over a file that they write. Only
+ * a retry with the tests tells which, and "verified" depends on it.
+ */
+const needsTests = ({ skipsTests, failedIds = [] }: PlannedJob, results: Results): boolean =>
+  skipsTests === true && failedIds.some((id) => findStep(results, id)?.type !== 'failed');
+
+const mayDependOnTests = (job: Job, input: PlanInput): boolean =>
+  listEnded(input, job, 'retry').some(({ run, results }) => needsTests(run, results));
+
+/**
  * Adds up the runs of a job on the change. A step that the allowance has cut off has no result, unless it hangs or the
  * change fails one of its tests.
  */
@@ -45,7 +56,7 @@ export function collectResult(job: Job, input: PlanInput): JobResult | undefined
   let collected: JobResult | undefined;
   for (const { run, results, restMs } of listEnded(input, job, 'check', 'retry')) {
     const result = results[job.id];
-    if (result === undefined || isRetryWithoutInstall(run, result)) continue;
+    if (result === undefined || isRetryWithoutInstall(run, result) || needsTests(run, results)) continue;
     const isCutOff = result.cause !== null && !hangs(job, result, restMs, input);
     const steps = result.steps.filter((step) => !(isCutOff && isTimeout(step)) || run.testIds.includes(step.id));
     const lacksRest = run.restMs === 0 && stepsThrough(run.part, run.testIds).length < run.part.steps.length;
@@ -78,7 +89,9 @@ function planCheck(job: Job, testIds: readonly string[], state: PlanState): Plan
     : restMs > 0 && !knownJobs[job.id]?.whyUnable && hasTimeFor(job, state);
   if (openTestIds.length === 0 && !isDue) return null;
   const key = toKey('check', job.id, openTestIds, last === undefined);
-  return { type: 'check', key, job, part: keepCommands(job, isOpen), testIds, restMs };
+  // After failed tests CI runs nothing, so what they write cannot matter.
+  const part = withoutTests(keepCommands(job, isOpen), (id) => findStep(change, id)?.type !== 'failed');
+  return { type: 'check', key, job, part, testIds, restMs };
 }
 
 /** Whether a job that does not decide has ended early, for a reason that no longer holds. */
@@ -101,7 +114,7 @@ export function needsComparison(step: StepResult, mustPass: boolean): boolean {
 }
 
 function planComparison(changedJob: Job, testIds: readonly string[], state: PlanState): PlannedJob | null {
-  const { basePipeline, change, start, baseEndings, mustPass } = state;
+  const { basePipeline, change, start, counts, baseEndings, mustPass } = state;
   const job = basePipeline.jobs.find(({ id }) => id === changedJob.id);
   const result = change[changedJob.id];
   if (job === undefined || result === undefined) return null;
@@ -112,17 +125,26 @@ function planComparison(changedJob: Job, testIds: readonly string[], state: Plan
     return blockedHostsOf(step).length === 0 || isBlamed(step, state);
   };
   const failed = result.steps.filter((step) => needsComparison(step, mustPass));
+  // If a step fails only after the tests, the base commit must show whether it does so there too.
+  const keepsTests = mayDependOnTests(job, state);
+  const hasRetriedWithTests = keepsTests && !listEnded(state, job, 'retry').at(-1)?.run.skipsTests;
+  const isOutdated = hasRetriedWithTests && listEnded(state, job, 'compare').every(({ run }) => run.skipsTests);
   const unknownIds = [
-    ...toRunnableIds(changedJob, failed).filter((id) => !findStep(start, id) && !isKnownToPass(id)),
+    ...toRunnableIds(changedJob, failed).filter((id) => (isOutdated || !findStep(start, id)) && !isKnownToPass(id)),
     ...listCutOffSteps(changedJob, 'needs-base', result, state).map(({ id }) => id),
   ];
   // A setup that works has no result of its own.
   if (unknownIds.length === 0 || (job.id in start && !hasAnyStep(job, unknownIds))) return null;
+  // Tests that are not counted yet must run anyway, and here they share the view.
+  const lacksCount = (id: string): boolean => testIds.includes(id) && !(id in counts) && !findStep(start, id);
+  const whole = narrowJob(job, unknownIds);
+  const part = withoutTests(whole, (id) => keepsTests || unknownIds.includes(id) || lacksCount(id));
   return {
     type: 'compare',
     key: toKey('compare', job.id, listEnded(state, job, 'check', 'retry').length),
     job,
-    part: narrowJob(job, unknownIds),
+    part,
+    skipsTests: part.steps.length < whole.steps.length,
     testIds: stepsThrough(job, testIds).map(({ id }) => id),
     // The base commit must reach the failed test, even if it is slower.
     restMs: allowanceMsOf(state) * (hadCutOffFailure(changedJob, state) ? 2 : 1),
@@ -139,20 +161,37 @@ function planRetry(job: Job, testIds: readonly string[], state: PlanState): Plan
     .filter((step) => isBlamed(step, state) || wasCrowded(step));
   const cutOff = listCutOffSteps(job, 'needs-retry', change[job.id], state);
   const failedIds = toRunnableIds(job, [...failed, ...cutOff]);
-  const retriedIds = listEnded(state, job, 'retry').flatMap(({ run }) => run.failedIds ?? []);
+  const retriedIds = listEnded(state, job, 'retry').flatMap(({ run, results }) =>
+    needsTests(run, results) ? [] : (run.failedIds ?? []),
+  );
   if (failedIds.every((id) => retriedIds.includes(id))) return null;
+  const keepsTests = mayDependOnTests(job, state);
   return {
     type: 'retry',
-    key: toKey('retry', job.id, failedIds),
+    key: toKey('retry', job.id, failedIds, keepsTests),
     job,
     part: keepCommands(job, (id) => failedIds.includes(id) || !findStep(change, id)),
     testIds,
+    ...(!keepsTests && narrowRetry(job, failedIds, state)),
     restMs: allowanceMsOf(state),
     failedIds,
     awaitedFailures: Object.fromEntries(
       cutOff.map(({ id, failure }) => [id, [...failure.summary.failureLines.keys()]]),
     ),
   };
+}
+
+/** Returns a shorter run, if only linters and builds have failed, and every step of the job has a result. */
+function narrowRetry(job: Job, failedIds: readonly string[], { change }: PlanState) {
+  const isDone = (step: Step) => findStep(change, step.id) && (isLintOrBuild(step) || !failedIds.includes(step.id));
+  if (change[job.id]?.cause !== null || !job.steps.every(isDone)) return null;
+  const endIds = job.steps.filter(({ id }) => findStep(change, id)?.type === 'failed').map(({ id }) => id);
+  const whole = { ...job, steps: stepsThrough(job, [...failedIds, ...endIds]) };
+  const part = withoutTests(whole, () => false);
+  if (part.steps.length === job.steps.length) return null;
+  // The steps before the tests keep the time that they have had.
+  const testIds = part.steps.slice(-1).map(({ id }) => id);
+  return { part, testIds, skipsTests: part.steps.length < whole.steps.length };
 }
 
 /** If the change lacks a browser, a setup of the base commit must show whether that lacks the same. */

@@ -34,10 +34,28 @@ export function planOldTests(state: PlanState): readonly PlannedWay[] {
   return [{ type: 'old-tests', key: toKey('old-tests', stepIdsOf(way)), way, limitMs: Infinity }];
 }
 
+/** A flaky test would otherwise be reported as an edited one. Only the jobs that have failed run again. */
+export function planOldTestsRetry(state: PlanState): readonly PlannedWay[] {
+  return planOldTests(state).flatMap((run) => {
+    const results = findEnded(state, run)?.results ?? {};
+    const way = run.way.filter((one) => judgeOldTests([one], results, state).result === 'fail');
+    return way.length === 0 ? [] : [{ ...run, key: toKey('retry', run.key), way, isRetry: true }];
+  });
+}
+
+/** Only a retry that passes undoes a failure. One without a result does not. */
+function judgeRuns(run: PlannedWay, state: PlanState) {
+  const results = findEnded(state, run)?.results ?? {};
+  const [retry] = planOldTestsRetry(state);
+  const retried = (retry && findEnded(state, retry)?.results) ?? {};
+  const wasFlaky = retry?.way.every((one) => judgeOldTests([one], retried, state).result === 'pass');
+  return judgeOldTests(run.way, wasFlaky ? { ...results, ...retried } : results, state);
+}
+
 export function withOldTests(verdict: Verdict, state: PlanState): Verdict {
   if (!needsOldTests(state)) return verdict;
   const [run] = planOldTests(state);
-  const found = run ? judgeOldTests(run.way, findEnded(state, run)?.results ?? {}, state) : noResult;
+  const found = run ? judgeRuns(run, state) : noResult;
   const isWhole = run?.way.length === chooseOldWays(state).length;
   const outcome = found.result === 'pass' && !isWhole ? noResult : found;
   const judged = { ...verdict, oldTests: { ...outcome, paths: listEditedPaths(state.edits) } };

@@ -5,8 +5,20 @@
  * 2. The other checks.
  * 3. The count of the base commit's tests, the old tests and the proof.
  * 4. The jobs that only repeat the tests.
+ * 5. The old tests once more, if they have failed.
  *
  * What fails also runs on the base commit. If only the change fails, it runs once more, alone.
+ *
+ * So green tests run once on the change, and once on the base commit unless its count is remembered. Each further run has a
+ * verdict that needs it, and the expected file of each case in `test/project/` lists them:
+ *
+ * - `compare` tells "fails" from "fails without the change too", and also serves as the count.
+ * - `retry` keeps a flaky test from blaming the change, and the second `old-tests` keeps it from causing a warning.
+ * - `old-tests` finds tests that were edited until they pass, and `proof` shows what the new tests catch.
+ * - A second way, a job with a service and a job with only CI's packages each decide where the first way cannot.
+ * - Another job of CI with the same command has other variables, services or steps, or hides the command's exit code. The
+ *   change may fail only there, and "nothing else newly failed" covers that.
+ * - A stand-in is counted beside the own command, because only equal counts let it replace that command.
  */
 import { judge } from '../judge/judge.ts';
 import { withCheckErrors } from '../judge/retest.ts';
@@ -18,7 +30,7 @@ import { createEmptyResult, type JobResult, lacksInstall, type Results } from '.
 import { orderJobs, tooSlow } from './allowance.ts';
 import { planCounts } from './counts.ts';
 import { collectResult, hasAnyStep, listTestIds, planBrowserComparisons, planJobs } from './jobs.ts';
-import { planOldTests, withOldTests } from './old-tests.ts';
+import { planOldTests, planOldTestsRetry, withOldTests } from './old-tests.ts';
 import { planProof } from './proof.ts';
 import { listStandIns, listUnmeasuredIds, withOwnResults, withStandIns } from './stand-ins.ts';
 import { findEnded, type PlanInput, type PlanState, type Run } from './state.ts';
@@ -42,6 +54,8 @@ export function planRuns(input: PlanInput): readonly Run[] {
     ...(isChangeAtFault(verdict) ? [] : [...planOldTests(own), ...proofRuns]),
     ...planJobs(repeats, state),
     ...planBrowserComparisons(state),
+    // It runs alone, so it would stop whatever came after it.
+    ...(isChangeAtFault(verdict) ? [] : planOldTestsRetry(own)),
   ].filter((run) => !findEnded(input, run));
 }
 

@@ -22,6 +22,8 @@ export interface PlannedJob extends RunBase {
   readonly testIds: readonly string[];
   /** The time for the steps after those, without their builds and browser tests. With 0, they do not run. */
   readonly restMs: number;
+  /** Set if `part` lacks tests that CI runs before its linter or build. */
+  readonly skipsTests?: boolean;
   /** The steps that a retry is for. */
   readonly failedIds?: readonly string[];
   /** By the id of a step that was cut off, the keys of its failed tests. Its retry ends once all have failed again. */
@@ -33,6 +35,8 @@ export interface PlannedWay extends RunBase {
   readonly type: 'old-tests' | 'proof';
   readonly way: readonly TestRun[];
   readonly limitMs: number;
+  /** Set if it rules out a flaky failure. Like a `retry`, it runs while nothing else does. */
+  readonly isRetry?: true;
 }
 
 export type Run = PlannedJob | PlannedWay;

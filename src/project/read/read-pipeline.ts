@@ -12,7 +12,9 @@ import { findBrowserCommands, findBrowserOnlyProjects } from './browsers/only-te
 import { isBuildCheck, listUpdateBuildIds } from './build-checks.ts';
 import { assignRoles, canRun, isFileTestJob, type PcFacts, type RoledJob, type RoledStep } from './ci-jobs.ts';
 import { ecosystemOf } from './commands/commands.ts';
+import { markIndependentSteps } from './commands/independent-steps.ts';
 import { markLintSteps } from './commands/linters.ts';
+import { withOwnSpellings } from './commands/spellings.ts';
 import { findOwnCommands, type OwnCommand, type OwnCommands, withRemovedCommands } from './own-commands.ts';
 import { markPackageBuilds } from './package-builds.ts';
 import { findProjects, findProjectsForFolder, type Project } from './projects.ts';
@@ -49,14 +51,16 @@ export async function readPipeline(request: PipelineRequest): Promise<Pipeline> 
   const pc: PcFacts = { isConfined, servicesStartedBy };
   const projects = await findProjects(tree, folder, request.changedPaths ?? []);
   const source = { ...request, files: start.paths, readFile: (path: string) => start.read(path) };
+  const before = start === tree ? projects : await findProjects(start, folder);
+  const workflows = await readWorkflows({ ...source, changedPaths: null });
   const { browsers, jobs: written } = await readBrowsers(
-    await readWorkflows({ ...source, changedPaths: null }),
+    typeof settings.verify === 'string' ? workflows : await withOwnSpellings(workflows, before, request),
     projects,
     tree,
   );
   const ciJobs = written.map((job) => assignRoles(job, projects, pc));
   const changedPaths = request.changedPaths ?? listTaskPaths(folder, projects, ciJobs);
-  const own = await readOwnCommands(request, projects, changedPaths);
+  const own = await readOwnCommands(request, { before, after: projects }, changedPaths);
   const browserOnly = await findBrowserOnlyProjects(projects, browsers);
   const choose = (tests: OwnCommands['tests']) =>
     chooseWays(request, ciJobs, { ...own, tests }, { projects, browserOnly }, changedPaths);
@@ -80,8 +84,9 @@ export async function readPipeline(request: PipelineRequest): Promise<Pipeline> 
   const startedJobs = ciJobs.filter(({ id }) => started.some((one) => one.id === id));
   const isDetected = settings.verify === null && settings.setup === null;
   const dependencyJobs = isDetected ? await listDependencyJobs(startedJobs, projects, start, tree) : [];
-  const withDownloads = await markLintSteps(await addHookDownloads(withLinters, start), tree);
-  const jobs = markPackageBuilds([...withDownloads, ...dependencyJobs, ...lints.map(toLintJob)]);
+  const withDownloads = await addHookDownloads(withLinters, start);
+  const marked = await markIndependentSteps(await markLintSteps(withDownloads, tree), tree);
+  const jobs = markPackageBuilds([...marked, ...dependencyJobs, ...lints.map(toLintJob)]);
   const otherCheckouts = ciJobs
     .filter(({ steps }) => isConfined && steps.some(isChecking))
     .flatMap((job) => job.otherCheckouts ?? []);
@@ -129,7 +134,7 @@ function listTaskPaths(folder: string, projects: readonly Project[], jobs: reado
 
 async function readOwnCommands(
   { start, tree, folder, settings: { verify } }: PipelineRequest,
-  projects: readonly Project[],
+  projects: Readonly<Record<'before' | 'after', readonly Project[]>>,
   changedPaths: readonly string[],
 ): Promise<OwnCommands> {
   if (verify !== null) {
@@ -137,13 +142,8 @@ async function readOwnCommands(
       verify === false ? [] : [{ command: createCommand({ folder }, verify), project: null, isRequired: true }];
     return { tests, lints: [], untouched: [], sources: [] };
   }
-  const before = start === tree ? [] : await findProjects(start, folder);
-  return withRemovedCommands(
-    await findOwnCommands(projects, changedPaths),
-    { before, after: projects },
-    changedPaths,
-    tree,
-  );
+  const own = await findOwnCommands(projects.after, changedPaths);
+  return start === tree ? own : withRemovedCommands(own, projects, changedPaths, tree);
 }
 
 function usesCiSteps({ settings: { setup, lend }, isConfined }: PipelineRequest, jobs: readonly RoledJob[]): boolean {

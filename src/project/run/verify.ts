@@ -132,7 +132,7 @@ class Verification {
     return {
       // A comparison waits for a count of the same job, whose results may serve it.
       slot: 'job' in run ? `${isOnBase(run) ? 'base' : 'change'} ${run.job.id}` : run.type,
-      isExclusive: run.type === 'retry',
+      isExclusive: 'job' in run ? run.type === 'retry' : run.isRetry === true,
       run: async (signal, isBeside) => {
         const { rehearsal, onNotice } = this.#request;
         // The plan is asked again afterwards, and has the count by then, or asks for it once more.
@@ -199,7 +199,8 @@ class Verification {
   }
 
   async #runWay(run: PlannedWay, deadline: Deadline): Promise<EndedRun> {
-    const { checkouts, change, start, withOnlyPaths } = this.#request;
+    const { checkouts, change, start, withOnlyPaths, onNotice } = this.#request;
+    if (run.isRetry) onNotice('the old tests failed; running them again, to rule out a flaky failure');
     const ended = { run, results: {}, testsMs: 0, restMs: null };
     try {
       const target =

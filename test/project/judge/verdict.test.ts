@@ -7,6 +7,7 @@ import type { Results } from '../../../src/project/results.ts';
 import { commitIdSchema } from '../../../src/protocol/values/ids.ts';
 import { listCases, type RepositoryCase, readCase } from '../cases.ts';
 import { type Endings, toJobResult } from '../endings.ts';
+import { describeSuiteRuns, readPlanInput, simulate } from '../plan/simulate.ts';
 
 interface VerdictCase extends RepositoryCase {
   readonly onChange: Endings;
@@ -37,7 +38,8 @@ test.each(listCases<VerdictCase>(import.meta.dirname))('$name', async ({ name, i
   const base = { branch: 'main', commit: commitIdSchema.parse('b'.repeat(40)) };
   const repository = { type: 'github', owner: 'acme', name: 'widgets' } as const;
   const text = formatVerdictSection({ ...verdict, base }, 'c'.repeat(40), repository);
-  await expect(`${verdict.type} ${verdict.problem?.code ?? ''}`.trim().concat(`\n\n${text}\n`)).toMatchFileSnapshot(
-    `cases/${name}.txt`,
-  );
+  const planCase = { onStart: {}, ...input };
+  const runs = describeSuiteRuns(simulate(await readPlanInput(planCase), planCase));
+  const title = `${verdict.type} ${verdict.problem?.code ?? ''}`.trim();
+  await expect([title, '', text, '', ...runs, ''].join('\n')).toMatchFileSnapshot(`cases/${name}.txt`);
 });

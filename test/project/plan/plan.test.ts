@@ -5,7 +5,7 @@ import { learnDuration } from '../../../src/project/plan/allowance.ts';
 import { conclude } from '../../../src/project/plan/plan.ts';
 import { listSteps } from '../../../src/project/results.ts';
 import { listCases } from '../cases.ts';
-import { type PlanCase, readPlanInput, simulate } from './simulate.ts';
+import { describeSuiteRuns, type PlanCase, readPlanInput, simulate } from './simulate.ts';
 
 describe.each(listCases<PlanCase>(import.meta.dirname))('$name', ({ name, input: planCase }) => {
   test('has the expected runs and verdict', async () => {
@@ -18,7 +18,16 @@ describe.each(listCases<PlanCase>(import.meta.dirname))('$name', ({ name, input:
     const cutOff = input.pipeline.jobs
       .filter((job) => learnDuration(job, input)?.cutOffAtMs !== undefined)
       .map((job) => `remembered as cut off: ${job.name}`);
-    const lines = [...runs, '', ...describeChecks(verdict), ...cutOff, describeVerdict(verdict), ''];
+    const lines = [
+      ...runs,
+      '',
+      ...describeSuiteRuns(input),
+      '',
+      ...describeChecks(verdict),
+      ...cutOff,
+      describeVerdict(verdict),
+      '',
+    ];
     await expect(lines.join('\n')).toMatchFileSnapshot(`cases/${name}.txt`);
   });
 

@@ -1,12 +1,19 @@
 /** Answers the planner's runs from a case file, without a process or a clock. */
 import { mayHoldTests } from '../../../src/ecosystems/table.ts';
-import { type Job, jobsOf, stepIdsOf, stepsThrough, withDependencyJobs } from '../../../src/project/pipeline.ts';
+import {
+  formatWithFolder,
+  type Job,
+  jobsOf,
+  stepIdsOf,
+  stepsThrough,
+  withDependencyJobs,
+} from '../../../src/project/pipeline.ts';
 import { tooSlow } from '../../../src/project/plan/allowance.ts';
 import { mergeResults, narrowToTests } from '../../../src/project/plan/job-parts.ts';
 import { planRuns } from '../../../src/project/plan/plan.ts';
 import type { EndedRun, KnownJob, PlanInput, Run } from '../../../src/project/plan/state.ts';
 import { findCheckEdits } from '../../../src/project/read/test-edits.ts';
-import { type JobResult, runsTests, type StepResult } from '../../../src/project/results.ts';
+import { type JobResult, lacksInstall, listSteps, runsTests, type StepResult } from '../../../src/project/results.ts';
 import { type RepositoryCase, readCase } from '../cases.ts';
 import { type Ending, type Endings, toJobResult } from '../endings.ts';
 import { pipelineOf } from '../support.ts';
@@ -17,6 +24,10 @@ export interface PlanCase extends RepositoryCase {
   readonly onChange?: Endings;
   readonly onRetry?: Endings;
   readonly onProof?: Endings;
+  /** The first run of the old tests, and the second. */
+  readonly onOldTests?: readonly Endings[];
+  /** How steps end on either commit if no tests have run before them. */
+  readonly withoutTests?: Endings;
   /** What the baseline run has found. */
   readonly remembered?: Endings;
   /** By the name of a step. */
@@ -28,7 +39,7 @@ export interface PlanCase extends RepositoryCase {
 export async function readPlanInput(planCase: PlanCase): Promise<PlanInput> {
   const { pipeline, start, tree } = await readCase(planCase);
   const changedPaths = tree.changedSince(start);
-  const basePipeline = withDependencyJobs(await pipelineOf(start, { changedPaths }), pipeline);
+  const basePipeline = withDependencyJobs(await pipelineOf(start, { changedPaths, ...planCase.pc }), pipeline);
   const input: PlanInput = {
     pipeline,
     basePipeline,
@@ -61,17 +72,19 @@ function remember(input: PlanInput, step: StepResult): PlanInput {
 }
 
 function answer(run: Run, { basePipeline }: PlanInput, planCase: PlanCase): EndedRun {
-  const { onStart, onChange, onRetry, onProof, seconds = {} } = planCase;
+  const { onStart, onChange, onRetry, onProof, onOldTests = [], withoutTests, seconds = {} } = planCase;
   const byType: Partial<Record<Run['type'], Endings | undefined>> = {
     check: onChange,
     retry: onRetry ?? onChange,
     proof: onProof,
+    'old-tests': onOldTests[Number('way' in run && run.isRetry === true)],
   };
   const toResult = (job: Job, more: Endings = {}): JobResult =>
     toJobResult(job, {
       ...Object.fromEntries(job.steps.map(({ name }) => [name, ''])),
       ...onStart,
       ...byType[run.type],
+      ...(job.steps.every(({ role }) => role !== 'test') && withoutTests),
       ...more,
     });
   if ('way' in run) {
@@ -99,6 +112,22 @@ function answer(run: Run, { basePipeline }: PlanInput, planCase: PlanCase): Ende
   const result = { ...toResult({ ...part, steps: [...tests, ...rest] }, timeouts), cause: isCutOff ? tooSlow : null };
   const restMs = rest.length === 0 ? null : Math.min(sumMs(rest), run.restMs);
   return { run, results: { [part.id]: result }, testsMs: sumMs(tests), restMs };
+}
+
+/**
+ * Says how often each test step has run, and for what. The least is one run on the change, and one on the base commit
+ * unless its count is remembered. An edited test adds the old tests and the proof.
+ */
+export function describeSuiteRuns({ history }: PlanInput): readonly string[] {
+  const runs = history.flatMap(({ run, results }) =>
+    listSteps(results)
+      .filter((step) => step.role === 'test' && !lacksInstall(step))
+      .map(({ name, folder }) => ({ name: formatWithFolder(name, folder), type: run.type })),
+  );
+  const rows = [...Map.groupBy(runs, ({ name }) => name)].map(
+    ([name, all]) => `  ${name}: ${all.map(({ type }) => type).join(', ')}`,
+  );
+  return [`runs of the tests: ${runs.length}`, ...rows];
 }
 
 /** Each of `picks` lets a later run of the plan end first, as on a PC with idle cores. */

@@ -10,6 +10,7 @@ import {
 } from '../../../src/project/pipeline.ts';
 import { printChecksFile } from '../../../src/project/read/print-checks-file.ts';
 import { listCases, readCase } from '../cases.ts';
+import { describeSuiteRuns, readPlanInput, simulate } from '../plan/simulate.ts';
 
 const formatPairs = (values: object): string =>
   Object.entries(values)
@@ -96,7 +97,11 @@ test('the printed file has versions of the actions that exist, and keeps the tim
 
 describe.each(listCases(import.meta.dirname))('$name', ({ name, input }) => {
   test('has the expected pipeline', async () => {
-    await expect(formatPipeline((await readCase(input)).pipeline)).toMatchFileSnapshot(`cases/${name}.txt`);
+    const { pipeline } = await readCase(input);
+    const tests = pipeline.jobs.flatMap(({ steps }) => steps).filter(({ role }) => role === 'test');
+    const green = { ...input, onStart: Object.fromEntries(tests.map((step) => [step.name, '5 passed in 0.1s'])) };
+    const runs = describeSuiteRuns(simulate(await readPlanInput(green), green));
+    await expect([formatPipeline(pipeline), ...runs, ''].join('\n')).toMatchFileSnapshot(`cases/${name}.txt`);
   });
 
   test.skipIf(input.pc !== undefined)('runs the same with its printed .peer/checks.yml', async () => {

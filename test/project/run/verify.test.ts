@@ -61,7 +61,7 @@ describe('the project’s own tests', () => {
     const jobs = { package: job(['tar xf dist/w.tgz', 'rm -rf cases a.c']), other: job(['test -e cases/sum']) };
     expect(await verify({ ...suite, ...workflow(jobs) }, harmless)).toMatchObject({
       type: 'passed',
-      rows: ['make test passed 2', expect.stringMatching(/^package: .+ not-run fails-on-base$/), 'other passed'],
+      rows: ['make test passed 2', expect.stringMatching(/^package: .+ fails-on-base$/), 'other passed'],
     });
   });
 

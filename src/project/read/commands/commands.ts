@@ -93,6 +93,13 @@ export function mayRunTests(command: ScriptCommand): boolean {
   );
 }
 
+/** Whether a command of a test step may make what a later build needs, as `prisma generate` or `tsc -b` does. */
+export const mayPrepare = (command: ScriptCommand): boolean =>
+  findRole(command) === 'install' ||
+  /^(?:cp|mv|ln|tar|unzip)$/.test(command.words[0] ?? '') ||
+  (/build|compile|generate|codegen|\b(?:gen|sync|tsc)\b/.test(command.text) && !command.text.includes('--noEmit')) ||
+  command.words.some((word) => !word.startsWith('-') && preparingWordPattern.test(word));
+
 /** The programs that run the tests of only one ecosystem. A script or `make` may run those of any. */
 const runners: Readonly<Record<string, RegExp>> = {
   JavaScript: /^(?:p?np[mx]|yarn|bunx?|node|deno|jest|vitest|mocha)$/,

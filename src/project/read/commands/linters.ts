@@ -34,7 +34,7 @@ export const isNeutral = (command: ScriptCommand): boolean =>
     command.words.join(' '),
   );
 
-const isLinter = (command: ScriptCommand): boolean =>
+export const isLinter = (command: ScriptCommand): boolean =>
   !hidesProgram(command) &&
   linterPatterns.some((pattern) => pattern.test(command.words.join(' ').replace(launcherPattern, '')));
 

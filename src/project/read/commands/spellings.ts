@@ -1,0 +1,92 @@
+/**
+ * CI often spells a project's test command in another way, such as `npm test -- --run` or `npx vitest run` for `npm test`.
+ * Such a step gets the project's own spelling, so that the tests run once, and are counted once.
+ *
+ * The base commit decides, because its tests and those of the change are compared by the id of their step.
+ */
+import type { TestSuite } from '../../../ecosystems/ecosystem.ts';
+import { javascript } from '../../../ecosystems/node/javascript.ts';
+import { readPackage } from '../../../ecosystems/node/package.ts';
+import { followLine, listProgramsOf } from '../../../ecosystems/node/scripts.ts';
+import { findOptionFor, toSingleRunWords } from '../../../ecosystems/node/watch.ts';
+import { listCommands, replaceCommands, type ScriptCommand, withoutCommands } from '../../../ecosystems/script.ts';
+import type { Tree } from '../../../ecosystems/tree.ts';
+import { checksFile } from '../../../protocol/checks.ts';
+import type { Project } from '../projects.ts';
+import type { CiJob, CiStep } from '../workflows/workflow.ts';
+import { findRole, isSameCommand } from './commands.ts';
+
+interface Commits {
+  readonly start: Tree;
+  readonly tree: Tree;
+}
+
+/** `projects` are those of the base commit. The repository's checks file runs as it is written. */
+export async function withOwnSpellings(jobs: readonly CiJob[], projects: readonly Project[], commits: Commits) {
+  const suites = projects.flatMap(({ ecosystem, suites }) => (ecosystem === javascript ? suites : []));
+  const toJob = async (job: CiJob): Promise<CiJob> => {
+    const steps = job.steps.map((step) => (runsAsCi(step, job) ? respell(step, suites, commits) : [step]));
+    return { ...job, steps: (await Promise.all(steps)).flat() };
+  };
+  return Promise.all(jobs.map((job) => (job.id.startsWith(checksFile) ? job : toJob(job))));
+}
+
+/** Some projects set `CI: false`, so that warnings do not fail their build. */
+const runsAsCi = (step: CiStep, job: CiJob): boolean =>
+  (step.env.CI ?? job.env.CI ?? 'true') === 'true' && !job.steps.some(({ script }) => /\bCI=(?!true\b)/.test(script));
+
+/** Returns the command without its variables. Undefined if it has more than plain words, such as a pipe. */
+function findPlainCall({ text, words }: ScriptCommand): string | undefined {
+  const call = words.join(' ');
+  return /^[\w\s@:=.,/-]+$/.test(call) && text.endsWith(call) && !/[|&]/.test(text) ? call : undefined;
+}
+
+async function respell(step: CiStep, suites: readonly TestSuite[], { start, tree }: Commits) {
+  const [command, ...otherTests] = step.commands.filter((one) => findRole(one) === 'test');
+  const call = command && findPlainCall(command);
+  if (command === undefined || call === undefined || otherTests.length > 0 || step.leftOut) return [step];
+  // Only as a whole step does the own command get the option that ends its runner.
+  const isWholeStep = step.commands.length === 1 && step.conditions.length === 0 && !step.script.includes('$');
+  const candidates = suites.filter(
+    ({ folder, promptLine }) => folder === command.folder && (isWholeStep || !promptLine),
+  );
+  for (const own of candidates) {
+    if (isSameCommand(command, own) || !(await doTheSame(call, own, start))) continue;
+    const toOwn = (text: string): string => text.replace(call, () => own.name);
+    const script = replaceCommands(step.script, [command], ({ text }) => toOwn(text));
+    const respelled = { ...withScript(step, script), name: toOwn(step.name) };
+    return (await doTheSame(call, own, tree)) ? [respelled] : [respelled, toWrittenStep(step, command)];
+  }
+  return [step];
+}
+
+const withScript = (step: CiStep, script: string): CiStep => ({
+  ...step,
+  script,
+  commands: listCommands(script, step.folder),
+});
+
+/** The change has edited a script, so that the two commands now differ. Both must pass. */
+function toWrittenStep(step: CiStep, command: ScriptCommand): CiStep {
+  const done = step.commands.filter(
+    (one) => one !== command && !/^(?:cd|set|export|source|\.)$/.test(one.words[0] ?? ''),
+  );
+  return { ...withScript(step, withoutCommands(step.script, done)), id: `${step.id} as written`, key: null };
+}
+
+async function doTheSame(line: string, { name, folder }: TestSuite, root: Tree): Promise<boolean> {
+  const packages = { root: await readPackage(root.subtree(folder)), members: [] };
+  const listPrograms = async (text: string) => (await followLine(packages, text, folder)).flatMap(listProgramsOf);
+  const [ofCi, own] = [await listPrograms(line), await listPrograms(name)];
+  const describe = (programs: typeof own): string =>
+    JSON.stringify(
+      programs.map((one) => [
+        one.folder,
+        one.wrapper,
+        one.call.length > 0 ? toSingleRunWords(one) : one.text,
+        one.redirects,
+        one.mustPass,
+      ]),
+    );
+  return ofCi.every((one) => findOptionFor(one) === undefined) && describe(ofCi) === describe(own);
+}

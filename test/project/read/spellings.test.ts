@@ -1,0 +1,58 @@
+import { expect, test } from 'vitest';
+import { type RepositoryCase, readCase } from '../cases.ts';
+
+async function listTests(scripts: object, step: string | object, change: RepositoryCase['change'] = { 'a.js': '' }) {
+  const { pipeline } = await readCase({
+    files: { 'package.json': { scripts } },
+    ci: { ci: { steps: [step] } },
+    change,
+  });
+  return pipeline.jobs
+    .flatMap(({ steps }) => steps)
+    .map((one) => (one.type === 'script' ? one.script : one.command.line));
+}
+
+test.each([
+  ['vitest', 'npm test -- --run'],
+  ['vitest', 'CI=true npm run test -- --watch=false'],
+  ['vitest', 'npm test run'],
+  ['vitest', 'npx vitest run'],
+  ['vitest', 'npm run test:run'],
+  ['tsc && vitest', 'npm test -- --run'],
+  ['npm run test:run', 'npx vitest'],
+  ['react-scripts test', 'npm test -- --watchAll=false'],
+  ['jest', 'npx jest --ci'],
+])('`%s` runs once if CI has `%s`', async (script, step) => {
+  expect(await listTests({ test: script, 'test:run': 'vitest run' }, step)).toEqual(['npm test']);
+});
+
+test('the other commands of the step stay', async () => {
+  const steps = await listTests({ test: 'vitest' }, 'npm run lint\nTZ=UTC npm test -- --run\nnpm run build');
+  expect(steps).toEqual(['npm run lint\nTZ=UTC npm test\nnpm run build']);
+});
+
+test('the own command keeps the option that ends its runner', async () => {
+  expect(await listTests({ test: 'ng test' }, 'npm test -- --watch=false')).toEqual(['npm test -- --watch=false']);
+});
+
+test.each<[object, string | object]>([
+  [{ test: 'node run.js' }, 'npm test -- --run'],
+  [{ test: 'vitest' }, 'npm test -- --run cart'],
+  [{ test: 'vitest' }, 'npm test -- --run --update'],
+  [{ test: 'jest' }, 'npm test run'],
+  [{ test: 'vitest', pretest: 'tsc' }, 'npx vitest run'],
+  [{ test: 'TZ=UTC vitest' }, 'npx vitest run'],
+  [{ test: 'vitest', 'test:run': 'vitest run || true' }, 'npm run test:run'],
+  [{ test: 'react-scripts test' }, { run: 'npm test -- --watchAll=false', env: { CI: false } }],
+])('both commands run for %j and %j', async (scripts, step) => {
+  expect(await listTests(scripts, step)).toHaveLength(2);
+});
+
+test.each([
+  { test: 'vitest && ./more', 'test:run': 'vitest run' },
+  { test: 'vitest', 'test:run': 'vitest run && ./more' },
+])('both commands run if the change makes them differ: %j', async (scripts) => {
+  const before = { test: 'vitest', 'test:run': 'vitest run' };
+  const steps = await listTests(before, 'npm run test:run', { 'package.json': { scripts } });
+  expect(steps).toEqual(['npm test', 'npm run test:run']);
+});
