@@ -248,7 +248,7 @@ async function findSuites(
     const run = await followScript({ root, members }, pkg, script);
     const option = findSingleRunOption(run);
     const singleRun = option === undefined ? testCommand : `${testCommand}${manager === 'npm' ? ' --' : ''} ${option}`;
-    const expanded = option === undefined ? expandWatchingScript({ root, manager }, run) : null;
+    const expanded = option === undefined ? await expandWatchingScript({ root, manager }, run) : null;
     suites.push({
       ...createCommand(pkg.tree, testCommand, expanded ?? (await toTestLine(root, pkg, script, singleRun))),
       ...((expanded !== null || option !== undefined) && { promptLine: expanded ?? singleRun }),

@@ -3,7 +3,7 @@
  * program, so whoever saves work with this reader must need a script to be found, and not to be absent.
  */
 
-import { joinFolder, listSimpleCommands, type SimpleCommand } from '../script.ts';
+import type { SimpleCommand } from '../script.ts';
 import { listCalledNames, readCalls, splitCall, unquote } from './calls.ts';
 import type { Workspace } from './install.ts';
 import { listMemberRuns } from './member-runs.ts';
@@ -36,6 +36,9 @@ export interface FollowedCommand extends SimpleCommand {
 type Packages = Pick<Workspace, 'root' | 'members'>;
 type RunRequest = Pick<ScriptRun, 'pkg' | 'name' | 'args'>;
 
+/** The parser is slow to load, and every command that reads a clone loads the table of ecosystems. */
+export const loadShellParser = () => import('../script.ts');
+
 /** Bounds the work for scripts that call each other many times. */
 const maxRuns = 5_000;
 
@@ -64,6 +67,7 @@ class ScriptReader {
   }
 
   async readLine(line: string, folder: string, mustPass: boolean): Promise<readonly FollowedCommand[]> {
+    const { listSimpleCommands } = await loadShellParser();
     const commands: FollowedCommand[] = [];
     for (const one of listSimpleCommands(line, folder))
       commands.push(await this.#follow({ ...one, mustPass: mustPass && one.mustPass }));
@@ -88,6 +92,7 @@ class ScriptReader {
     const memberRuns = listMemberRuns(call.map(unquote), root, current === root ? members : []);
     const args = call.includes('--') ? call.slice(call.indexOf('--') + 1) : [];
     if (memberRuns.length > 0) return memberRuns.map(({ member, script }) => ({ pkg: member, name: script, args }));
+    const { joinFolder } = await loadShellParser();
     const requests: RunRequest[] = [];
     for (const one of readCalls(call)) {
       const pkg = await this.#findPackage(joinFolder(current.tree.folder, one.path));

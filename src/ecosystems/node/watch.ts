@@ -1,10 +1,9 @@
 /** A test script for people may wait for changes after its tests. `CI=true` stops only the runners that do so unasked. */
 import { posix } from 'node:path';
 import { shellQuote } from '../../base/console-text.ts';
-import { replaceCommands } from '../script.ts';
 import type { Workspace } from './install.ts';
 import type { NodePackage } from './package.ts';
-import { type FollowedCommand, listPrograms, type ScriptRun, withHooks } from './scripts.ts';
+import { type FollowedCommand, listPrograms, loadShellParser, type ScriptRun, withHooks } from './scripts.ts';
 
 const runners: readonly { readonly watches: RegExp; readonly option: string }[] = [
   { watches: /\bng (?:test|t)\b(?!.*--(?:no-watch|watch[= ]false))/, option: '--watch=false' },
@@ -50,7 +49,8 @@ export function findSingleRunOption(run: ScriptRun): string | undefined {
  * No option reaches a runner behind another script, as in `npm test --workspaces`. So this returns a line with the
  * script's own commands, in which each runner ends after one run. Returns null if no runner would wait.
  */
-export function expandWatchingScript(workspace: Pick<Workspace, 'root' | 'manager'>, start: ScriptRun): string | null {
+export async function expandWatchingScript(workspace: Pick<Workspace, 'root' | 'manager'>, start: ScriptRun) {
+  const { replaceCommands } = await loadShellParser();
   const waits = (run: ScriptRun): boolean => listPrograms(run).some((one) => findOptionFor(one) !== undefined);
 
   function toLine(run: ScriptRun): string {
