@@ -60,6 +60,17 @@ test.each([
   expect([type, on('change: make build', ran).length]).toEqual(['passed', count]);
 });
 
+test('a linter that the change breaks is compared and retried without the tests', async () => {
+  const Makefile = `${projectIn('').Makefile}lint:\n\t! grep -Hn broken a.c\n`;
+  const files = { ...projectIn(''), Makefile, ...workflow({ ci: job(['make test', 'make lint']) }) };
+  await rehearse(files);
+  const { type, ran } = await verify(files, { 'a.c': 'sum broken' });
+  expect([type, ran]).toEqual([
+    'failed',
+    ['change: make test', 'change: make lint', 'start: make lint', 'change: make lint'],
+  ]);
+});
+
 test('the proof ends at its first failed test, and the old tests do not', async () => {
   const { proof, ran } = await verify({ ...projectIn('a/'), ...projectIn('b/') }, { ...fixIn('a/'), ...fixIn('b/') });
   expect([proof, on('proof', ran).length, on('old tests', ran).length]).toEqual(['fails-without', 1, 2]);

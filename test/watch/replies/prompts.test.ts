@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
-import { buildResumePrompts } from '../../../src/agents/prompt/prompt.ts';
+import { buildPrompt, buildResumePrompts } from '../../../src/agents/prompt/prompt.ts';
 import type { PromptContext } from '../../../src/agents/prompt/rules.ts';
 import { listRuleSections } from '../../../src/agents/prompt/rules.ts';
+import { standingRules } from '../../../src/agents/prompt/standing-rules.ts';
 import { buildReviewPrompt } from '../../../src/agents/review/remarks.ts';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import { taskFor } from '../../agents/support.ts';
@@ -60,6 +61,15 @@ test('a resumed agent gets only the rules that have changed, if its standing rul
   expect(listHeadings({ keepsStandingRules: true, checkCommands: ['make test'] })).toEqual(['## Your work']);
   expect(listHeadings({ keepsStandingRules: false })).toHaveLength(3);
 });
+
+test.each([true, false])(
+  'an agent gets each rule for git once, if it keeps standing rules: %s',
+  (keepsStandingRules) => {
+    const prompt = buildPrompt(taskFor('/r'), { ...promptContext, keepsStandingRules });
+    const text = keepsStandingRules ? `${standingRules}\n${prompt}` : prompt;
+    expect(text.match(/Commit (?:your|what)|Do not push|CI workflows/g)).toHaveLength(3);
+  },
+);
 
 test('the second agent is asked about changes that nobody has wanted', () => {
   expect(buildReviewPrompt('a'.repeat(40) as CommitId, 'A task')).toContain('that nobody has asked for');

@@ -82,7 +82,7 @@ async function doTheSame(line: string, { name, folder }: TestSuite, root: Tree):
     JSON.stringify(
       programs.map((one) => [
         one.folder,
-        one.wrapper,
+        one.wrapper.filter((word) => word !== 'env' && word !== 'CI=true'),
         one.call.length > 0 ? toSingleRunWords(one) : one.text,
         one.redirects,
         one.mustPass,

@@ -1,0 +1,14 @@
+import { expect, test } from 'vitest';
+import { describeActivation } from '../../../src/agents/testing/agent-setup/hints.ts';
+import { noSandbox } from '../../../src/sandbox/sandbox.ts';
+
+test.each([
+  [false, { DATABASE_URL: 'postgres://localhost' }, undefined],
+  [false, {}, 'sh agent.sh'],
+  [true, {}, 'python3 agent.py'],
+  [true, { AWS_REGION: 'eu-west-1' }, undefined],
+])('it is %s that the prompt names the activation file for %j and the agent %s', (expected, variables, command) => {
+  const shell = { variables, serviceNames: [], pathDirs: ['/code/.venv/bin'] };
+  const hints = describeActivation({ sandbox: noSandbox, activation: { file: '/env.sh', shell }, variables }, command);
+  expect(hints).toEqual(expected ? [expect.stringContaining('`. /env.sh`')] : []);
+});
