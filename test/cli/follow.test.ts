@@ -3,6 +3,7 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { clientOf } from '../../src/cli/context.ts';
 import { follow } from '../../src/cli/follow/follow.ts';
+import { createTextPrinter } from '../../src/cli/follow/follow-printers.ts';
 import { describeTask } from '../../src/cli/output/describe-task.ts';
 import { printSubmission } from '../../src/cli/output/print-submission.ts';
 import type { ControlClient } from '../../src/peer/control/client.ts';
@@ -73,6 +74,18 @@ describe('following a task', () => {
       'done: branch peer/task-1, not tested; see it with `git -C /repos/greeting show peer/task-1`',
     ]);
     expect(world.code).toBe(0);
+  });
+
+  it('prints the description, and not the last message that repeats it', () => {
+    const description = '# Greet by name\n\nThe greeting now has the name.';
+    const task = taskJson(done);
+    const result = task.result && { ...task.result, details: { description } };
+    createTextPrinter(world.context())(
+      { ...task, result, summary: `${description}\n\nI added the name.` },
+      () => 'beta',
+    );
+    expect(world.stdout.join('\n')).toContain('The greeting now has the name.');
+    expect(world.stdout.join('\n')).not.toContain('I added the name.');
   });
 
   it('does not explain the choice of the only PC', async () => {

@@ -23,11 +23,9 @@ export const createShellLogger =
     const activity = `${prefix}${activities[event.stage] ?? 'verifying'}`;
     const name = formatWithFolder(event.command.name, event.command.folder);
     if (event.type === 'started') return reportProgress(`${activity}: ${name}`);
-    if (event.type === 'output') {
-      onEvent({ type: 'output', line: label === undefined ? event.line : `[${label}] ${event.line}` });
-      if (event.line.trim() !== '') onEvent({ type: 'progress', text: `${activity}: ${event.line}` });
-      return;
-    }
+    // Only the log gets the output. As progress, a line for each passing test would bury the steps of the work.
+    if (event.type === 'output')
+      return onEvent({ type: 'output', line: label === undefined ? event.line : `[${label}] ${event.line}` });
     if (event.stage !== 'install') return;
     const duration = formatElapsed(event.durationMs);
     if (event.failure !== null)

@@ -118,7 +118,7 @@ export function createTextPrinter(context: Context): TaskPrinter {
     }
     if (!isFinal(task)) return;
     // The lines above have told the task's state as it changed.
-    for (const row of reportOn({ work: null, step: task }, nameOf, Date.now())) {
+    for (const row of reportOn({ work: null, step: withOneMessage(task) }, nameOf, Date.now())) {
       if (row.topic === 'message') context.out(planLines(row.text, context.columns).join('\n'));
       if (row.topic === 'evidence') print(context, `${row.label}: ${rowText(row)}`, 2);
     }
@@ -128,6 +128,15 @@ export function createTextPrinter(context: Context): TaskPrinter {
     const nextStepHint = task.question === null ? savedWorkText(task, nameOf) : answerHint(task);
     if (nextStepHint !== null) print(context, nextStepHint, 2);
   };
+}
+
+/**
+ * Without a pull request, the summary is the agent's description and then its last message, which usually says the
+ * same. `peer task` shows both.
+ */
+function withOneMessage(task: TaskJson): TaskJson {
+  const description = task.result?.pullRequest === null ? task.result.details?.description : undefined;
+  return description === undefined ? task : { ...task, summary: description };
 }
 
 /** Says which models work on the task, and whether a subscription is billed for them. */

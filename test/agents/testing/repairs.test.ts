@@ -136,7 +136,8 @@ describe('a stop while tests run', () => {
   test('ends them, and hands over the work as it was before', async () => {
     const verify = 'echo x > artifact; echo up; exec sleep 600';
     const first = start({ executor: 'echo b > b.txt', body: { verify } });
-    await first.said('verifying: up');
+    await waitFor('the output of the tests', async () => /^up$/m.test(await first.log()));
+    expect(first.reports.of('progress').map(({ text }) => text)).not.toContain('verifying: up');
     const checkpoint = await first.handedOver();
     expect(first.reports.of('checkpoint')).toMatchObject([{ checkpoint: { finished: false, number: 1 } }]);
     const next = start({
