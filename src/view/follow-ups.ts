@@ -1,4 +1,5 @@
 import { formatTaskKey, parsePullKey } from '../protocol/values/task-key.ts';
+import { findPendingMove } from './attempts.ts';
 import type { TaskJson } from './task-json.ts';
 
 const followUpLabels = {
@@ -19,6 +20,23 @@ const followUpGoals = {
 export function followUpGoalOf({ key }: Pick<TaskJson, 'key'>): string | null {
   const followUp = parsePullKey(key);
   return followUp && followUpGoals[followUp.event.kind];
+}
+
+const followUpWaits = {
+  review: 'comments wait for an agent',
+  checks: 'failed checks wait for an agent',
+  conflict: 'conflict waits for an agent',
+  recheck: 'recheck waits for a PC',
+} as const;
+
+/** Whether no PC takes the task, and no agent has finished its work. */
+export const awaitsAgent = (task: TaskJson): boolean =>
+  task.state === 'open' && task.waiting !== null && findPendingMove(task) === undefined;
+
+/** Like `followUpGoalOf`, but does not claim that anything is being done while the follow-up waits. */
+export function followUpStateOf(task: TaskJson): string | null {
+  const followUp = parsePullKey(task.key);
+  return followUp && (awaitsAgent(task) ? followUpWaits : followUpGoals)[followUp.event.kind];
 }
 
 /**

@@ -12,8 +12,8 @@ import { rejectOnInterrupt } from './interrupt.ts';
 const reconnectTimeoutMs = 12_000;
 const retryIntervalMs = 200;
 
-/** Called on each update of the followed task. Throws to stop following. */
-export type FollowGuard = (task: TaskJson) => Promise<void>;
+/** Called on each update of the followed task. Returns the task as it is to be shown, or throws to stop following. */
+export type FollowGuard = (task: TaskJson) => Promise<TaskJson>;
 
 /**
  * Prints a task's events until it ends, and sets the exit code. If the task ends as a duplicate, follows the original
@@ -24,7 +24,7 @@ export async function follow(
   client: ControlClient,
   id: string,
   json: boolean,
-  guard: FollowGuard = async () => {},
+  guard: FollowGuard = async (task) => task,
 ): Promise<void> {
   const print = json ? createJsonPrinter(context) : createTextPrinter(context);
   let followedId = id;
@@ -52,8 +52,7 @@ async function printUntilEnded(
       for await (const { task, nameOf, peerCount } of watchTask(client, id)) {
         disconnectedAt = null;
         isOnlyPeer = peerCount === 1;
-        await guard(task);
-        print(task, nameOf);
+        print(await guard(task), nameOf);
         if (isEnded(task)) return task;
       }
     } catch (error) {

@@ -73,11 +73,15 @@ export async function run(context: Context, flags: RunFlags, loadStartFlags: () 
 /** The user waits at this PC, so the working hours of its running peer do not apply to the command's tasks. */
 function ignoreHours(client: ControlClient): FollowGuard {
   const seenIds = new Set<string>();
-  return async ({ id, waiting }) => {
-    if (seenIds.has(id) && waiting === null) return;
+  return async (task) => {
+    const { id, waiting } = task;
+    if (seenIds.has(id) && waiting === null) return task;
     seenIds.add(id);
     // An older peer has no such route, and never this cause.
-    if ((await fetchUnavailableCause(client))?.code === 'off-hours') await client.call('ignoreHours', { id });
+    if ((await fetchUnavailableCause(client))?.code !== 'off-hours') return task;
+    await client.call('ignoreHours', { id });
+    const isOver = waiting?.type === 'declined' && waiting.declined.every(({ why }) => why.code === 'off-hours');
+    return isOver ? { ...task, waiting: null, stalled: null } : task;
   };
 }
 
@@ -147,9 +151,10 @@ async function runAlone(
   try {
     await clearStaleUnavailability(client);
     preexistingIds = new Set((await client.tasks()).map(({ id }) => id));
-    const onTaskUpdate = (task: TaskJson): Promise<void> => {
+    const onTaskUpdate: FollowGuard = async (task) => {
       followedTasks.set(task.id, task);
-      return assertNotBlocked(client, task);
+      await assertNotBlocked(client, task);
+      return task;
     };
     const taskContext: Context = { ...context, setExitCode: recordExitCode, isPeerTemporary: true };
     await carryOut(taskContext, submitFlags, requests, onTaskUpdate, submittedTaskIds);

@@ -28,6 +28,7 @@ import { schedulerOf } from './plan/merge/actions.ts';
 import { toStatus } from './plan/merge/status.ts';
 import { findOpenRecheck, recheckStateOf } from './plan/recheck.ts';
 import type { ActionResult, PullAction } from './plan/steps.ts';
+import { describeWaitingRepair } from './plan/verdict.ts';
 import { PullPlanner, type PullReading } from './pull-planner.ts';
 import { type PullHandler, PullPoller } from './pull-poller.ts';
 import { PullReader, type ReaderDeps, rulesTtlMs } from './pull-reader.ts';
@@ -190,15 +191,19 @@ export class Follower {
     const prefix = pullKeyPrefix(repository, tracked.number);
     const tasks = pullTasks.listFollowUps(prefix);
     return {
-      ownState: ({ head, baseTip }) => [
-        tasks.map(({ key, hasEnded, commit }) => `${key} ${hasEnded} ${commit}`).sort(),
-        commands.versionOf(tracked),
-        this.#autoMergeOf(tracked, repository),
-        recheckStateOf(pullTasks.findWork(repository, tracked.number, head), baseTip),
-        this.#wakeUpStateOf(tracked, state),
-        ...this.#listExemptChecks(),
-        ...this.#rewrites.stateOf(tracked.number),
-      ],
+      ownState: ({ head, baseTip }) => {
+        const work = pullTasks.findWork(repository, tracked.number, head);
+        return [
+          tasks.map(({ key, hasEnded, commit }) => `${key} ${hasEnded} ${commit}`).sort(),
+          commands.versionOf(tracked),
+          this.#autoMergeOf(tracked, repository),
+          recheckStateOf(work, baseTip),
+          this.#wakeUpStateOf(tracked, state),
+          ...this.#listExemptChecks(),
+          ...this.#rewrites.stateOf(tracked.number),
+          ...[describeWaitingRepair(work) ?? []].flat(),
+        ];
+      },
       onOpen: async (read, fingerprint) => {
         const reading = await this.#read(tracked, read, tasks, fingerprint, repository);
         const { pull, bot } = reading.snapshot;

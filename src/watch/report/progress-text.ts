@@ -274,10 +274,10 @@ function formatWaiting(id: string, waiting: NonNullable<TaskJson['waiting']>): s
   if (declineReasons.some(({ code }) => code === 'work-elsewhere'))
     return `is waiting for the PC that has the saved work. ${detailsHint}`;
   const agentWait = findAgentWait(waiting);
-  if (agentWait !== undefined) {
-    const { why, until } = agentWait;
-    const advice = adviseOnAgentWait(why, (model) => `comment \`/peer retry --model ${model}\``);
-    return `is waiting${until === null ? '' : ` until ${formatUtc(until)}`}, because ${describeAgentWait(why)}. ${advice}`;
+  if (agentWait !== null) {
+    const { causes, until } = agentWait;
+    const advice = causes.map((why) => adviseOnAgentWait(why, (model) => `comment \`/peer retry --model ${model}\``));
+    return `is waiting${until === null ? '' : ` until ${formatUtc(until)}`}, because ${describeAgentWait(causes)}. ${advice.join(' ')}`;
   }
   const unmetRequirement = declineReasons.find((reason) => reason.code === 'requires');
   const requirementText = unmetRequirement === undefined ? '' : ` that offers ${unmetRequirement.missing.join(', ')}`;
@@ -291,7 +291,9 @@ function formatWaiting(id: string, waiting: NonNullable<TaskJson['waiting']>): s
 }
 
 /** The issue may be public, so the text has no PC's name, no amount and no message of the API. */
-function describeAgentWait(cause: Cause): string {
+export const describeAgentWait = (causes: readonly Cause[]): string => causes.map(describeAgentCause).join(', and ');
+
+function describeAgentCause(cause: Cause): string {
   switch (cause.code) {
     case 'model-limit':
       return `the usage limit for ${inlineCode(cause.family)} is reached`;

@@ -31,6 +31,24 @@ test('a conflict gets a task with nothing to spend if the budget is used up', as
   expect(remainingUsd(mesh.openStep()?.limits.budgetUsd ?? 1, 0)).toBe(0);
 });
 
+test('an approved pull request says that its repair waits for an agent, until one starts', async () => {
+  await using mesh = await startWithPull({}, false);
+  mesh.github.lagPull(mesh.number, { isMergeable: false });
+  await mesh.say('/peer merge');
+  for (const _ of ['start the repair', 'become idle']) await mesh.settle();
+  expect(mesh.pull().body).not.toContain('has a conflict');
+  const repair = mesh.service.tasks().at(-1) ?? expect.unreachable();
+  const declined = [{ why: { code: 'off-hours' } as const, until: null, count: 1, names: ['attic'] }];
+  mesh.service.change({ ...repair, stalled: { type: 'declined', declined } });
+  await mesh.settle();
+  expect(mesh.pull().body).toContain('Its repair waits for an agent, because a PC is outside its working hours.');
+  expect(mesh.pull().body).not.toContain('attic');
+  expect(mesh.service.pulls()).toMatchObject([{ place: 1 }]);
+  mesh.service.change(repair);
+  await mesh.settle();
+  expect(mesh.pull().body).not.toContain('has a conflict');
+});
+
 test('a repair waits an hour for a pull request in the merge queue', async () => {
   const issues = [1, 2].map((number) => ({ number, title: 'Work' }));
   await using mesh = await watchedMesh(issues, undefined, false, { hasMergeQueue: true, requiredChecks: [] });

@@ -34,6 +34,20 @@ test.each<[Cause, advice: string]>([
   expect(newsOf(work)).toBeNull();
 });
 
+test('with several causes, the advice to raise a budget comes last, even if the budget is renewed first', () => {
+  const group = (why: Cause, until: string) => ({ why, until: wallMs(Date.parse(until)), count: 1, names: ['a'] });
+  const declined = [
+    group({ code: 'daily-budget', budgetUsd: 7 }, '2026-01-03T00:00Z'),
+    group({ code: 'model-limit', family: 'opus', said: '' }, '2026-01-06T09:00Z'),
+  ];
+  const task = taskJson(makeView('x', { state: initialState, stalled: { type: 'declined', declined } }));
+  const comment = formatProgress(piecesOfWork([task])[0] ?? expect.unreachable(), null);
+  expect(comment).toContain(
+    'is waiting until 2026-01-03 00:00 UTC, because the usage limit for `opus` is reached, and',
+  );
+  for (const text of [explainWait(task), comment]) expect(text).toMatch(/--model sonnet.*dailyBudgetUsd/);
+});
+
 test.each([
   ['opus', 'gpt-6-sol', true],
   ['opus', 'claude-sonnet-5-6', true],

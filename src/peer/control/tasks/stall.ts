@@ -2,6 +2,7 @@ import { findMissingSpecialties, predictDecline } from '../../../election/placem
 import { groupDeclines } from '../../../election/placement/placement.ts';
 import type { Cause } from '../../../protocol/causes.ts';
 import type { Advert } from '../../../protocol/mesh/hello.ts';
+import { transientAgentCauses } from '../../../protocol/values/attempt/transient-causes.ts';
 import type { PeerView, Stall, TaskView } from '../../core/step/io.ts';
 import { needsAgent } from '../../core/worker/availability.ts';
 import { willBid } from '../../core/worker/model-waits.ts';
@@ -20,12 +21,21 @@ export function predictStall({ task, state, stalled }: TaskView, peers: readonly
   return declines.length < peers.length ? null : { type: 'declined', declined: groupDeclines(declines) };
 }
 
+/** Predicts only a wait for working hours, a limit or a budget. Other causes may be gone before the PCs are asked. */
+function predictAgentWait(view: TaskView, peers: readonly PeerView[]): Stall | null {
+  const stall = predictStall(view, peers);
+  const lasts = (why: Cause): boolean => transientAgentCauses.includes(why.code) && why.code !== 'api-down';
+  return stall?.type === 'declined' && stall.declined.some(({ why }) => lasts(why)) ? stall : null;
+}
+
 /**
  * Updates the reasons why the PCs declined a stalled task, using their current adverts. A PC may have become busy, free
  * or paused since it declined.
  */
-export function refreshStall({ task, state, stalled, answers }: TaskView, peers: readonly PeerView[]): Stall | null {
-  if (stalled?.type !== 'declined' || answers.length === 0) return stalled;
+export function refreshStall(view: TaskView, peers: readonly PeerView[]): Stall | null {
+  const { task, state, stalled, answers } = view;
+  if (stalled === null) return predictAgentWait(view, peers);
+  if (stalled.type !== 'declined' || answers.length === 0) return stalled;
   if (stalled.declined[0]?.why.code === 'claimed') return stalled;
   const isModelAwaited = answers.some(({ answer }) => willBid(answer));
   const answersByPeer = new Map(answers.map(({ peer, answer }) => [peer, answer]));

@@ -70,18 +70,32 @@ export function isWaitingForUser({ waiting }: Pick<TaskJson, 'waiting'>): boolea
   );
 }
 
-/** Returns the limit, outage or budget that ends first. Returns nothing if the task only waits for a busy PC. */
-export function findAgentWait({ declined }: Extract<TaskJson['waiting'], { type: 'declined' }>) {
-  if (declined.some(({ why }) => why.code === 'busy')) return undefined;
-  return declined
+const isBudget = ({ code }: Cause): boolean => code === 'daily-budget' || code === 'mesh-budget';
+
+/**
+ * Returns the limits, outages and budgets that hold a task back, one of each kind, and when the first of them ends.
+ * Budgets come last, because raising one costs money. Returns null if there is none, or if a PC is only busy.
+ */
+export function findAgentWait(waiting: TaskJson['waiting']) {
+  if (waiting?.type !== 'declined' || waiting.declined.some(({ why }) => why.code === 'busy')) return null;
+  const waits = waiting.declined
     .filter(({ why }) => transientAgentCauses.includes(why.code))
-    .sort((a, b) => compareStrings(a.until ?? '', b.until ?? ''))[0];
+    .sort((a, b) => compareStrings(a.until ?? '', b.until ?? ''));
+  const causes = waits
+    .map(({ why }) => why)
+    .filter(({ code }, index, all) => all.findIndex((other) => other.code === code) === index)
+    .sort((a, b) => Number(isBudget(a)) - Number(isBudget(b)));
+  return waits[0] === undefined ? null : { causes, until: waits[0].until };
 }
 
-/** Says what a person can do about the cause that `findAgentWait` returns. `id` stands in the commands. */
+/** Says what a person can do about the causes that `findAgentWait` returns. `id` stands in the commands. */
 export function adviseOnWait(waiting: TaskJson['waiting'], id: string): string | null {
-  const wait = waiting?.type === 'declined' ? findAgentWait(waiting) : undefined;
-  return wait ? adviseOnAgentWait(wait.why, (model) => `run \`peer retry ${id} --model ${model}\``) : null;
+  const formatRetry = (model: string): string => `run \`peer retry ${id} --model ${model}\``;
+  return (
+    findAgentWait(waiting)
+      ?.causes.map((cause) => adviseOnAgentWait(cause, formatRetry))
+      .join(' ') ?? null
+  );
 }
 
 /** Explains why a task is waiting and how to fix it. Returns null if it is not waiting. */

@@ -5,9 +5,13 @@ import { resultMarker } from '../../../forge/text/marker.ts';
 import { needsApproval } from '../../../protocol/checks.ts';
 import { isRecheck } from '../../../protocol/values/task-key.ts';
 import { isHeld } from '../../../view/concerns/holds.ts';
+import { awaitsAgent } from '../../../view/follow-ups.ts';
 import { hasRunChecks, holdCauseOf } from '../../../view/head.ts';
+import { findAgentWait } from '../../../view/text/placement/wait-reason.ts';
 import { isEnded } from '../../../view/text/task-text.ts';
+import type { Work } from '../../../view/work.ts';
 import { describeHead } from '../../report/head-text.ts';
+import { describeAgentWait } from '../../report/progress-text.ts';
 import type { Rule } from '../facts/fact.ts';
 import { hasOpenTask, type PollInput, withThreads } from './input.ts';
 import { quietBaseMs } from './line/arrange.ts';
@@ -32,15 +36,30 @@ const conflictNotes = {
   'conflict-returns': `Agents have already resolved ${maxUnattendedRepairs} conflicts here, so issue-mesh waits for your comment or review.`,
 };
 
-/** Tells the person whom the pull request needs why its conflict stays. Returns null until the line has decided that. */
+/** Says why the repair of a conflict does not start. Null unless there is one that no PC takes. */
+export function describeWaitingRepair(work: Work | null): string | null {
+  const repair = work?.steps.find((step) => isConflictRepair(step) && awaitsAgent(step));
+  if (repair === undefined) return null;
+  const wait = findAgentWait(repair.waiting);
+  const cause = wait === null ? '' : `, because ${describeAgentWait(wait.causes)}`;
+  return `Its repair waits for an agent${cause}. For details, run \`peer task ${repair.id.slice(0, 8)}\`.`;
+}
+
+const withNote = (section: VerdictSection, note: string): VerdictSection => ({
+  ...section,
+  conflictNote: `**This pull request has a conflict.** ${note}`,
+});
+
+/** Says why the pull request's conflict stays. Returns null until the line has decided that. */
 function* withConflictNote(section: VerdictSection | null, polled: PollInput): Rule<VerdictSection | null> {
+  const waitingRepair = describeWaitingRepair(polled.work);
+  if (section !== null && waitingRepair !== null) return withNote(section, waitingRepair);
   if (section === null || polled.conflictSeenAt === undefined) return section;
   const input = yield* withThreads(polled);
   const delay = yield* findRepairDelay(input);
   if (delay === null || (yield* findSufficientApproval(input))) return section;
   if (delay === 'repair-waits' && input.clearance.repair === undefined) return null;
-  const conflictNote = `**This pull request has a conflict.** ${conflictNotes[delay]} To have the conflict resolved now, comment \`/peer\`.`;
-  return { ...section, conflictNote };
+  return withNote(section, `${conflictNotes[delay]} To have the conflict resolved now, comment \`/peer\`.`);
 }
 
 /** A note can come and go on one commit, so only the last action of the type counts as performed. */
