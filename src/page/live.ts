@@ -45,7 +45,11 @@ export function useMesh(): Live {
           status = await call('status', { signal });
           for (const task of status.tasks) tasks.set(task.id, task);
         } else if (Date.now() > peersDueMs) {
-          status = Object.assign(status, { queues: [], claims: [] }, await call('peers', { signal }));
+          status = Object.assign(
+            status,
+            { queues: [], waitingIssues: [], claims: [] },
+            await call('peers', { signal }),
+          );
           peersDueMs = Date.now() + peersIntervalMs;
         }
         setLive({ status: { ...status, tasks: [...tasks.values()] }, connection: 'open' });

@@ -5,6 +5,7 @@ import { formatUsd } from '../protocol/values/money.ts';
 import { filterGroups } from '../view/filter.ts';
 import { workTitleOf } from '../view/follow-ups.ts';
 import { groupWork } from '../view/groups.ts';
+import { markBlockingAnswers } from '../view/notices/waiting-issues.ts';
 import { createNameLookup } from '../view/text/task-text.ts';
 import { piecesOfWork, workWithStep } from '../view/work.ts';
 import { canAct, signIn } from './api.ts';
@@ -39,7 +40,7 @@ function App() {
   const { status, connection } = useMesh();
   const path = usePath();
   const task = status?.tasks.find(({ id }) => path === `/tasks/${id}`);
-  const pieces = useMemo(() => status && piecesOfWork(status.tasks), [status]);
+  const pieces = useMemo(() => status && markBlockingAnswers(piecesOfWork(status.tasks), status), [status]);
   const [filter, setFilter] = useState('');
   const work = task && workWithStep(pieces ?? [], task.duplicateOf ?? task.id);
   const news = useNews(pieces, work);
@@ -70,7 +71,7 @@ function App() {
         </h1>
         <span class="quiet">
           {pluralize(peers.length, 'PC')}
-          {spend.meshUsd > 0 && ` · ${formatUsd(spend.meshUsd)} today`}
+          {spend.meshUsd > 0 && ` · ${formatUsd(spend.meshUsd, spend.meshDailyBudgetUsd)} today`}
         </span>
         {canAct() ? (
           <a href="#/new" class="button">

@@ -9,20 +9,18 @@ import { isBad } from '../view/head.ts';
 import { isInParts, totalCostOf } from '../view/parts.ts';
 import type { PeerJson } from '../view/peer-json.ts';
 import type { Status } from '../view/statuses.ts';
-import { describeClaim } from '../view/text/apart-text.ts';
-import { joinWords } from '../view/text/cause-text.ts';
 import { rowOf } from '../view/text/merge/merge-table.ts';
 import { listQuotas, type QuotaText } from '../view/text/models/quota-text.ts';
 import { findEndedPart, parentTexts } from '../view/text/parts-text.ts';
 import { lostPeerText, peerActivity, slotsText, titlesByWorker } from '../view/text/peer-text.ts';
 import { needsPermission } from '../view/text/permission-text.ts';
-import { formatWaitingCount } from '../view/text/placement/queue-text.ts';
 import { isUpForReview, listRowFacts, pullNameTexts, rowLabel, stateTexts } from '../view/text/status-label.ts';
 import { createNameLookup, failureText, type PeerNameLookup } from '../view/text/task-text.ts';
 import type { Tone } from '../view/text/tone.ts';
 import { cannotTestText } from '../view/text/unfit-text.ts';
 import { findMergeReason, isMerging, type Work } from '../view/work.ts';
 import { filterId, hrefOf } from './keys.ts';
+import { MeshNotices } from './notices.tsx';
 import { Line } from './text.tsx';
 
 /** Enough for the work of one night. */
@@ -48,12 +46,15 @@ function badgeOf(work: Work): readonly [string, Tone] {
   if (waitsFor === 'parts') return findEndedPart(work) ? ['Question', 'warn'] : ['In parts', 'plain'];
   if (current.parts?.state === 'stopped') return ['Stopped', 'quiet'];
   if (current.afterParts && current.result?.nothingToDo) return ['Done', 'good'];
+  if (work.isBlocking) return ['Blocks other issues', 'warn'];
   if (needsPermission(current)) return ['Needs permission', 'warn'];
   if (waitsFor === 'help') return ['Blocked', 'act'];
   if (isMerging(work)) return ['Merging', 'plain'];
   // The facts beside the badge say why.
   if (waitsFor === 'fix') return ['Not ready', 'act'];
   const wait = waitsFor === 'review' ? findMergeReason(work) : null;
+  // No poll has asked the forge, so the forge is not what the pull request waits for.
+  if (wait === 'forge-pending' && work.pull?.unknownSince !== undefined) return ['Not polled', 'quiet'];
   if (wait !== null) return [rowOf(wait).label, 'warn'];
   if (waitsFor === 'review' && hasConcern(concerns, 'work-left-out')) return ['Incomplete', 'warn'];
   if (waitsFor === 'review' && (head?.verdict === 'unverified' || isBad(head))) return ['Not verified', 'warn'];
@@ -202,21 +203,7 @@ export function WorkList({ status, groups, isFiltered, news, openId, children }:
   ];
   return (
     <nav aria-label="Work">
-      {troublesOf(status).map((text) => (
-        <p key={text} class="trouble warn">
-          <Line text={text} />
-        </p>
-      ))}
-      {status.queues?.map((queue) => (
-        <p key={queue.repository} class="quiet">
-          {queue.repository}: {formatWaitingCount(queue.waiting)}.
-        </p>
-      ))}
-      {status.claims?.map((claim) => (
-        <p key={claim.key} class="quiet">
-          <Line text={`${describeClaim(claim)}.`} />
-        </p>
-      ))}
+      <MeshNotices status={status} />
       {children}
       {groups.length === 0 && <p class="quiet">{isFiltered ? 'No work matches the filter.' : 'No work yet.'}</p>}
       {groups.flatMap(({ name, pieces: members }) => {
@@ -239,16 +226,6 @@ export function WorkList({ status, groups, isFiltered, news, openId, children }:
       })}
     </nav>
   );
-}
-
-/** What is wrong with the mesh itself. It stands above the work, because a phone shows the PCs only far below. */
-function troublesOf({ peers, versions, names, problems }: StatusJson): readonly string[] {
-  // `versions` has the PCs of the last 30 days, whereas `lost` forgets a PC long before the morning.
-  const missing = Object.keys(versions)
-    .filter((id) => !peers.some(({ peer, connected }) => peer === id && connected))
-    .map((id) => names[id] ?? id);
-  const missingText = `${joinWords(missing, 'and')} ${missing.length === 1 ? 'is' : 'are'} not connected.`;
-  return [...(missing.length === 0 ? [] : [missingText]), ...problems.map(({ text }) => text)];
 }
 
 function PeerCard({ peer, titles: [title, ...otherTitles] }: { peer: PeerJson; titles: readonly string[] }) {

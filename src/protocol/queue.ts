@@ -1,8 +1,11 @@
 /**
- * The poller tells every PC how many issues wait for a slot. The count travels as the status of a fake pull request,
- * which older peers cache and pass on, and which belongs to no task. No real repository has the owner `_`.
+ * The poller tells every PC which issues wait without a task. They travel as the status of a fake pull request, which
+ * older peers cache and pass on, and which belongs to no task. No real repository has the owner `_`.
  */
+import { encodeCbor } from './values/cbor.ts';
 import type { WallMs } from './values/ids.ts';
+import { Limits } from './values/limits.ts';
+import type { WaitingIssueLists, WaitingIssues } from './waiting-issues.ts';
 import { type PullRequestStatus, type WatchKey, watchKeyHashOf } from './watch.ts';
 
 export const queueRefOf = (key: WatchKey): Pick<PullRequestStatus, 'repository' | 'number'> => ({
@@ -10,12 +13,26 @@ export const queueRefOf = (key: WatchKey): Pick<PullRequestStatus, 'repository' 
   number: 1,
 });
 
-export const encodeQueueLength = (key: WatchKey, queued: number, at: WallMs): PullRequestStatus => ({
+export const encodeQueue = (key: WatchKey, lists: WaitingIssueLists, at: WallMs): PullRequestStatus => ({
   ...queueRefOf(key),
   state: 'open',
   checks: null,
   review: null,
   isStopped: false,
-  queued,
+  ...fitLists(lists),
   at,
 });
+
+const maxListed = 100;
+
+/** Shortens the longest list until the fields fit into `Limits.unknownFields`. The oldest release knows neither. */
+function fitLists(lists: WaitingIssueLists): { readonly queued: number; readonly waiting: WaitingIssues } {
+  const excerpts = Object.entries(lists)
+    .filter(([, items]) => items.length > 0)
+    .map(([name, items]) => [name, { count: items.length, first: items.slice(0, maxListed) }] as const);
+  const fields = { queued: lists.queued.length, waiting: Object.fromEntries(excerpts) };
+  const shortened = excerpts.map(([, { first }]) => first);
+  while (encodeCbor(fields).length > Limits.unknownFields)
+    shortened.reduce((longest, list) => (list.length > longest.length ? list : longest)).pop();
+  return fields;
+}

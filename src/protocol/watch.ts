@@ -11,6 +11,7 @@ import { editSchema } from './values/edits.ts';
 import { commitIdSchema, wallMsSchema } from './values/ids.ts';
 import { Limits } from './values/limits.ts';
 import { budgetSchema, lineCountsSchema, otherRepositoryIdsSchema, specialtySchema } from './values/schemas.ts';
+import { waitingIssuesSchema } from './waiting-issues.ts';
 
 declare const brand: unique symbol;
 /** Identifies a watched repository: `owner/name` in lower case. */
@@ -215,6 +216,8 @@ export const pullStatusSchema = extensible({
   parts: partsStatusSchema.optional().catch(undefined),
   /** Set if this is no pull request, but the length of a watch's queue. See `queue.ts`. */
   queued: z.int().nonnegative().optional().catch(undefined),
+  /** Comes with `queued`, unless the poller has an older version. */
+  waiting: waitingIssuesSchema.optional().catch(undefined),
   /** When the pull request was merged or closed, according to GitHub. Absent if unknown. */
   endedAt: wallMsSchema.optional(),
   /** The GitHub login of the user who merged or closed the pull request. Absent if unknown. */

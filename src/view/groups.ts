@@ -79,6 +79,7 @@ export function rowsOf(parent: Work, nowMs: number): readonly WorkRow[] {
 function groupOf(work: Work, nowMs: number): GroupName {
   const { status, waitsFor, pull, changedAt, current } = work;
   if (current.afterParts && current.result?.nothingToDo) return 'merged';
+  if (work.isBlocking) return 'person';
   if (waitsFor === null) return status === 'merged' ? 'merged' : 'ended';
   if (waitsFor === 'help') return 'person';
   if (isMerging(work)) return 'merging';

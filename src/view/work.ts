@@ -4,7 +4,7 @@
  */
 
 import { addUsd } from '../protocol/values/money.ts';
-import { isRecheck, parsePullKey } from '../protocol/values/task-key.ts';
+import { isRecheck, parseIssueKey, parsePullKey } from '../protocol/values/task-key.ts';
 import { type Concern, findAcceptableHold, listConcerns } from './concerns/concerns.ts';
 import { isHeld, mayHideFailure } from './concerns/holds.ts';
 import { endTypeOf } from './end-type.ts';
@@ -54,6 +54,8 @@ export interface Work {
   readonly changedAt: string;
   /** Set once a plan with parts is approved. Their work is among the pieces too, and `costUsd` leaves it out. */
   readonly parts?: readonly PartWith<Work>[];
+  /** Set by `markBlockingAnswers`: the agent has changed nothing, and other issues wait until this one is closed. */
+  readonly isBlocking?: true;
 }
 
 /**
@@ -141,6 +143,12 @@ export function lastMessageOf(work: Work): string | undefined {
   const rest = summary.startsWith(description) ? summary.slice(description.length) : '';
   const message = (result?.pullRequest ? summary : rest).trim();
   return description.includes(message) ? undefined : message;
+}
+
+/** Returns the step whose agent has answered an issue without a change. A parent speaks for its parts. */
+export function findIssueAnswer({ current, origin, published }: Work): TaskJson | null {
+  const isOwnIssue = parseIssueKey(current.key) !== null && origin.part === undefined && !current.afterParts;
+  return isOwnIssue && published === null && current.result?.nothingToDo && !current.dismissed ? current : null;
 }
 
 /** Gives a step the head of its work. A later step's push moves the head before any poll reports it. */

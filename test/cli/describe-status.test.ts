@@ -95,9 +95,7 @@ describe('the status of a mesh', () => {
     const view = makeView('Fix it');
     const generation = { ...view.generation, forced: true };
     const service = new FakeService({ ...view, generation });
-    expect(describeStatus(statusJson(service), 0)).toContain(
-      'a disconnected PC may also be working on 1 of these tasks',
-    );
+    expect(describeStatus(statusJson(service), 0)).toContain('a disconnected PC may also be working on 1 task');
     expect(describeStatus(statusJson(new FakeService(view)), 0)).not.toContain('disconnected');
   });
 });

@@ -262,7 +262,7 @@ describe('costs', () => {
     expect(text).toMatch(/^PC .* TODAY +SEEN$/m);
     expect(text).toMatch(/^alpha \(here\) .* command .* \$1\.50 +now$/m);
     expect(text).toMatch(new RegExp(`^beta .* unavailable until ${formatLocalTime(5_000)} +- `, 'm'));
-    expect(text).toContain('beta is unavailable: it is stopping');
+    expect(text).toContain(`beta is unavailable until ${formatLocalTime(5_000, 0)}: it is stopping`);
   });
 
   it('are not shown for a peer whose agent is not metered', () => {

@@ -1,8 +1,9 @@
 import { sanitizeLine } from '../../base/console-text.ts';
 import { shorten, widthOf } from '../../base/text/width.ts';
-import type { PeersJson } from '../../peer/control/schemas.ts';
-import { followUpGoalOf } from '../../view/follow-ups.ts';
-import { allocateLines, type GroupName, groupHeadings, groupWork, type WorkRow } from '../../view/groups.ts';
+import { followUpStateOf } from '../../view/follow-ups.ts';
+import { allocateLines, groupHeadings, groupWork, type WorkRow } from '../../view/groups.ts';
+import type { MeshStatus } from '../../view/notices/mesh-status.ts';
+import { markBlockingAnswers } from '../../view/notices/waiting-issues.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { queueTexts } from '../../view/text/placement/queue-text.ts';
 import { explainWait } from '../../view/text/placement/wait-reason.ts';
@@ -21,22 +22,24 @@ const titleWidthRatio = 0.5;
 /** A task's id, and two gaps between the columns. */
 const idAndGapsWidth = 12;
 
-/**
- * Formats the list of `peer status`: one row for each piece of work. `alerts` are mesh problems that the user must fix. They
- * appear under "Needs you" (the `person` group). `terminalWidth` is null if the output is not a terminal.
- */
+interface MeshFacts extends Pick<MeshStatus, 'waitingIssues'> {
+  /** The mesh's notices that appear under "Needs you" (the `person` group). */
+  readonly alerts?: readonly string[];
+}
+
+/** Formats the list of `peer status`: one row for each piece of work. `terminalWidth` is null without a terminal. */
 export function describeGroups(
   tasks: readonly TaskJson[],
   nameOf: PeerNameLookup,
   nowMs: number,
   terminalWidth: number | null,
-  alerts: readonly string[] = [],
+  { alerts = [], ...mesh }: MeshFacts = {},
 ): string {
   const alertLines = alerts.map((text) => `  ${text}`);
   const alertsOnlySection = alerts.length === 0 ? [] : [`${groupHeadings.person} ${alerts.length}`, ...alertLines];
   if (tasks.length === 0) return joinSections(alertsOnlySection, ['No tasks yet. To create one, run `peer submit`.']);
   const titleOf = createTitleFormatter(tasks);
-  const groups = groupWork(piecesOfWork(tasks), nowMs);
+  const groups = groupWork(markBlockingAnswers(piecesOfWork(tasks), mesh), nowMs);
   const rowsPerGroup = allocateLines(groups, maxLines);
   const visibleWork = groups.flatMap((group, index) => group.rows.slice(0, rowsPerGroup[index]));
   const sharedWidth = (terminalWidth ?? Number.POSITIVE_INFINITY) - idAndGapsWidth;
@@ -51,7 +54,7 @@ export function describeGroups(
   const titles = visibleWork.map((row) => shorten(sanitizeLine(rowTitle(row, titleOf)), maxTitleWidth));
   const stateWidth = sharedWidth - Math.max(...titles.map(widthOf));
   const stateOf = (row: WorkRow): string => {
-    const fullText = terminalWidth === null && isBlockedGroup(row.group) ? questionOrWaitReason(row.work) : null;
+    const fullText = terminalWidth === null && isBlocked(row) ? questionOrWaitReason(row.work) : null;
     return fullText ?? joinFacts(fitFacts(row.work, rowLabel(row, nameOf, nowMs).facts, stateWidth));
   };
   const rows = visibleWork.map((row, index) => [
@@ -67,7 +70,7 @@ export function describeGroups(
       : [`${groupHeadings[name]} ${pieces.length}`]),
     ...lines.splice(0, rowsPerGroup[index]),
   ]);
-  const blockedTasks = visibleWork.flatMap(({ group, work }) => (isBlockedGroup(group) ? [work.current] : []));
+  const blockedTasks = visibleWork.filter(isBlocked).map(({ work }) => work.current);
   const footnotes = terminalWidth === null ? [] : taskFootnotes(blockedTasks);
   const truncationHint = groups.some((group, index) => group.rows.length > (rowsPerGroup[index] ?? 0))
     ? [`To list all ${tasks.length} tasks, run \`peer tasks\`.`]
@@ -79,13 +82,14 @@ export function describeGroups(
   ]);
 }
 
-/** Whether the group's tasks are blocked: they need the user (`person`) or are waiting. */
-const isBlockedGroup = (group: GroupName): boolean => group === 'person' || group === 'waiting';
+/** Whether the work needs the user or waits. An approved pull request stays in line while its repair waits. */
+const isBlocked = ({ group, work }: WorkRow): boolean =>
+  group === 'person' || group === 'waiting' || (group === 'merging' && work.waitsFor === 'pc');
 
 /** Returns the task's question or wait reason without truncation, or null if it has neither. */
 function questionOrWaitReason(work: Work): string | null {
   const { current } = work;
-  const names = [...pullNameTexts(work), followUpGoalOf(current)].filter(Boolean);
+  const names = [...pullNameTexts(work), followUpStateOf(current)].filter(Boolean);
   if (current.question !== null) return [...names, `asks: ${splitQuestion(current.question).questionText}`].join(' · ');
   const reason = explainWait(current);
   return reason && [...names, ...queueTexts(current), reason].join(' · ');
@@ -101,10 +105,3 @@ function actionHints(tasks: readonly TaskJson[], terminalWidth: number | null): 
   ];
   return hints.length === 0 ? [] : [[...hints, 'For details, run `peer task TASK`.'].join(' ')];
 }
-
-/** Whether a problem blocks work until the user acts. These problems are listed under "Needs you". */
-export const isAlert = ({ type }: PeersJson['problems'][number]): boolean =>
-  type === 'watch' || type === 'sandbox-gone' || type === 'store-lost';
-
-export const alertsOf = ({ problems }: Pick<PeersJson, 'problems'>): readonly string[] =>
-  problems.filter(isAlert).map(({ text }) => sanitizeLine(text));

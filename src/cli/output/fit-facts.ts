@@ -23,7 +23,7 @@ export function reviewTitleWidthOf(facts: readonly StatusLabel[], sharedWidth: n
  * question, an error or the reason for a wait stays, because its start says more than nothing.
  */
 export function fitFacts(work: Work, facts: readonly StatusLabel[], width: number): readonly StatusLabel[] {
-  if (!isUpForReview(work) && work.waitsFor !== 'agent' && work.waitsFor !== null) return facts;
+  if (work.isBlocking || (!isUpForReview(work) && work.waitsFor !== 'agent' && work.waitsFor !== null)) return facts;
   const minCount = isUpForReview(work) ? Math.max(1, facts.findIndex(isSpecial) + 1) : 1;
   const shown = [...facts];
   while (shown.length > minCount && widthOf(joinFacts(shown)) > width) shown.pop();

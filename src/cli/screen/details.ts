@@ -101,7 +101,6 @@ export function peerDetailLines(
   maxLinesPerField: number,
 ): readonly Line[] {
   if ('peer' in row) return fieldLines(peerFields(state, row.peer), width, maxLinesPerField);
-  if ('refused' in row) return [[span(row.refused)]];
   if ('absent' in row) return fieldLines(field('now', absentPcText), width, maxLinesPerField);
   const fields = [
     ...field('now', `unexpectedly ${lostPeerText(row.lost, state.nowMs)}`),

@@ -32,6 +32,8 @@ export function applyKey(state: ScreenState, key: string): ScreenState {
       return goBack(state);
     case '?':
       return openView(state, state.view === 'help' ? 'overview' : 'help');
+    case 'n':
+      return openView(state, state.view === 'notices' ? 'overview' : 'notices');
     case 'l':
       return state.focusedPane === 'tasks' && selectedTask(state) !== null ? openView(state, 'log') : state;
     case 'd':

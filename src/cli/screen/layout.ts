@@ -1,7 +1,6 @@
-import { wrap } from '../../base/text/width.ts';
-import { groupHeadings } from '../../view/groups.ts';
-import { alertsOf } from '../output/describe-groups.ts';
+import { renderTopNotices } from './notices.ts';
 import type { ScreenState } from './state.ts';
+import type { Line } from './terminal/text.ts';
 
 /**
  * Dimensions of the overview screen. The details pane is beside the PC and task lists in a wide terminal, and below
@@ -10,8 +9,8 @@ import type { ScreenState } from './state.ts';
 export interface OverviewLayout {
   readonly isWide: boolean;
   readonly listWidth: number;
-  /** Warning lines shown above the lists. They report mesh problems that the user must fix. */
-  readonly alerts: readonly string[];
+  /** The mesh's notices, which stand above the lists. */
+  readonly noticeLines: readonly Line[];
   readonly peersHeight: number;
   readonly tasksHeight: number;
   readonly detailsWidth: number;
@@ -30,24 +29,25 @@ const fixedRows = 4;
  * task groups and one task's details.
  */
 const maxTasksHeightRatio = 2 / 3;
+/** The notices take at most this fraction of the rows. A 24-row terminal then shows five. */
+const maxNoticesHeightRatio = 1 / 4;
 /** The details pane is hidden if it would have fewer rows than this. */
 const minDetailsHeight = 4;
 
-export function layoutOf({ columns, rows, focusedPane, peerRows, taskRows, mesh }: LayoutInput): OverviewLayout {
-  const [firstAlert, ...otherAlerts] = alertsOf(mesh);
-  const alert = `${groupHeadings.person}: ${firstAlert}${otherAlerts.length === 0 ? '' : ` (and ${otherAlerts.length} more)`}`;
-  const alerts = firstAlert === undefined ? [] : wrap(alert, Math.min(columns, minListWidth) - 2);
-  const availableRows = Math.max(2, rows - fixedRows - alerts.length);
+export function layoutOf({ columns, rows, focusedPane, peerRows, taskRows, meshNotices }: LayoutInput): OverviewLayout {
+  const isWide = columns >= minColumnsForWideLayout;
+  const listWidth = isWide ? Math.max(minListWidth, Math.floor(columns * listWidthRatio)) : columns;
+  const noticeLines = renderTopNotices(meshNotices, listWidth, Math.floor(rows * maxNoticesHeightRatio));
+  const availableRows = Math.max(2, rows - fixedRows - noticeLines.length);
   const maxPeersHeight = Math.max(1, Math.floor(availableRows * (focusedPane === 'peers' ? 1 / 2 : 1 / 3)));
   const peersHeight = Math.min(Math.max(1, peerRows.length), maxPeersHeight);
   const rowsBelowPeers = Math.max(1, availableRows - peersHeight);
-  if (columns >= minColumnsForWideLayout) {
-    const listWidth = Math.max(minListWidth, Math.floor(columns * listWidthRatio));
+  if (isWide) {
     const detailsWidth = columns - listWidth - 3;
     return {
       isWide: true,
       listWidth,
-      alerts,
+      noticeLines,
       peersHeight,
       tasksHeight: rowsBelowPeers,
       detailsWidth,
@@ -59,7 +59,7 @@ export function layoutOf({ columns, rows, focusedPane, peerRows, taskRows, mesh 
   const shouldHideDetails = rowsBelowPeers - preferredTasksHeight - 1 < minDetailsHeight;
   const tasksHeight = shouldHideDetails ? rowsBelowPeers : preferredTasksHeight;
   const detailsHeight = shouldHideDetails ? 0 : rowsBelowPeers - preferredTasksHeight - 1;
-  return { isWide: false, listWidth: columns, alerts, peersHeight, tasksHeight, detailsWidth: columns, detailsHeight };
+  return { isWide: false, listWidth, noticeLines, peersHeight, tasksHeight, detailsWidth: columns, detailsHeight };
 }
 
-type LayoutInput = Pick<ScreenState, 'columns' | 'rows' | 'focusedPane' | 'peerRows' | 'taskRows' | 'mesh'>;
+type LayoutInput = Pick<ScreenState, 'columns' | 'rows' | 'focusedPane' | 'peerRows' | 'taskRows' | 'meshNotices'>;

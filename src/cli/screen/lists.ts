@@ -44,7 +44,7 @@ export function renderPeerTable(state: ScreenState, width: number, height: numbe
 
 function peerRowName(row: PeerRow): string {
   if ('peer' in row) return `${row.peer.name}${row.peer.self ? ' (here)' : ''}`;
-  return 'refused' in row ? '' : pcNameOf(row);
+  return pcNameOf(row);
 }
 
 interface PeerColumns {
@@ -90,7 +90,6 @@ function renderPeerLine(
   columns: PeerColumns,
   taskTitleByWorker: ReturnType<typeof titlesByWorker>,
 ): Line {
-  if ('refused' in row) return [span(`   ${row.refused}`, 'red')];
   const nameCells = [span('   '), fitSpan(span(peerRowName(row)), columns.nameWidth), span('  ')];
   if ('lost' in row)
     return [...nameCells, ...peerCells([], columns), span(lostPeerText(row.lost, state.nowMs), 'bold')];
@@ -180,7 +179,7 @@ function renderTaskLine(state: ScreenState, row: TaskRow, sharedWidth: number, t
     ];
   const { text, tone, facts } = rowLabel(row, state.nameOf, state.nowMs);
   const { work } = row;
-  const hasFreeText = work.current.question !== null || work.waitsFor === 'retry';
+  const hasFreeText = work.current.question !== null || work.waitsFor === 'retry' || work.isBlocking;
   const leftByFacts = isUpForReview(work)
     ? reviewTitleWidthOf(facts, sharedWidth)
     : Math.max(sharedWidth - widthOf(span(text).text), hasFreeText ? readableTitleWidth : minTitleWidth);

@@ -1,6 +1,9 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { PeersJson, StatusJson } from '../../peer/control/schemas.ts';
 import { filterGroups } from '../../view/filter.ts';
 import { groupWork } from '../../view/groups.ts';
+import { listMeshNotices } from '../../view/notices/mesh-notices.ts';
+import { markBlockingAnswers } from '../../view/notices/waiting-issues.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { createNameLookup } from '../../view/text/task-text.ts';
 import { createTitleFormatter } from '../../view/text/titles.ts';
@@ -65,6 +68,7 @@ export function initialState(status: StatusJson, { columns, rows }: Size, nowMs:
       notice: null,
       isFollowing: true,
       lastKeyPressMs: nowMs,
+      meshNotices: [],
       groups: [],
       nameOf: createNameLookup(status),
       titleOf: createTitleFormatter([]),
@@ -144,14 +148,24 @@ const hourOf = ({ nowMs }: ScreenState): number => Math.floor(nowMs / 3_600_000)
 function withDerivedRows(state: ScreenState, previous?: ScreenState): ScreenState {
   const { mesh, tasks, filters, nameOf, nowMs } = state;
   const areTasksSame =
-    tasks === previous?.tasks && filters.tasks === previous.filters.tasks && hourOf(state) === hourOf(previous);
+    tasks === previous?.tasks &&
+    filters.tasks === previous.filters.tasks &&
+    hourOf(state) === hourOf(previous) &&
+    isDeepStrictEqual(mesh.waitingIssues, previous.mesh.waitingIssues);
+  const areNoticesSame = tasks === previous?.tasks && mesh === previous.mesh && nowMs === previous.nowMs;
   const arePeersSame = mesh === previous?.mesh && filters.peers === previous.filters.peers;
   const groups = areTasksSame
     ? state.groups
-    : filterGroups(groupWork(piecesOfWork(tasks.values()), nowMs), filters.tasks, nameOf, nowMs);
+    : filterGroups(
+        groupWork(markBlockingAnswers(piecesOfWork(tasks.values()), mesh), nowMs),
+        filters.tasks,
+        nameOf,
+        nowMs,
+      );
   return {
     ...state,
     titleOf: tasks === previous?.tasks ? state.titleOf : createTitleFormatter(tasks.values()),
+    meshNotices: areNoticesSame ? state.meshNotices : listMeshNotices({ ...mesh, tasks: [...tasks.values()] }, nowMs),
     groups,
     taskRows: areTasksSame ? state.taskRows : taskRows(groups),
     peerRows: arePeersSame ? state.peerRows : peerRows(mesh, filters.peers),

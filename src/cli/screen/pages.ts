@@ -1,12 +1,14 @@
 import { wrap } from '../../base/text/width.ts';
 import { listAuctionRows } from '../../view/report/auction-rows.ts';
 import { fieldLines, historyLines, peerDetailLines, workFields } from './details.ts';
+import { renderAllNotices } from './notices.ts';
 import { type ScreenState, selectedPeer, selectedTask, selectedWork } from './state.ts';
 import { type Line, type Style, span } from './terminal/text.ts';
 
-/** Renders the full-screen views that scroll from the top: the details of a task or PC, a diff, and the help. */
+/** Renders the full-screen views that scroll from the top: the details of a task or PC, a diff, the notices and the help. */
 export function renderPageLines(state: ScreenState): readonly Line[] {
   if (state.view === 'help') return helpLines(state.columns);
+  if (state.view === 'notices') return renderAllNotices(state.meshNotices, state.columns);
   if (state.view === 'diff') return diffLines(state);
   const maxLinesPerField = Number.POSITIVE_INFINITY;
   if (state.focusedPane === 'peers') {
@@ -60,6 +62,7 @@ const keyHelp: readonly (readonly [keys: string, what: string])[] = [
   ['l', "show the agent's log (← → for other attempts)"],
   ['d', "show the agent's changes"],
   ['o', 'open the pull request or issue in the browser'],
+  ['n', 'show all notices about the mesh'],
   ['/', 'filter the list'],
   ['Esc', 'go back, clear the filter, or auto-select'],
   ['q', 'quit'],

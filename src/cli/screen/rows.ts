@@ -24,30 +24,26 @@ export function autoSelectedTaskId(groups: readonly Group[]): string | null {
 }
 
 /**
- * A row of the PC list: a mesh member, a peer that recently disconnected without notice (`lost`), a member that is off
- * (`absent`), or a message about a rejected connection (`refused`).
+ * A row of the PC list: a mesh member, a peer that recently disconnected without notice (`lost`), or a member that is
+ * off (`absent`).
  */
 export type PeerRow =
   | { readonly id: string; readonly peer: PeerJson }
   | { readonly id: string; readonly lost: LostPeer }
-  | { readonly id: string; readonly absent: { readonly name: string } }
-  | { readonly id: string; readonly refused: string };
+  | { readonly id: string; readonly absent: { readonly name: string } };
 
 type LostPeer = PeersJson['lost'][number];
 
-export function pcNameOf(row: Exclude<PeerRow, { refused: string }>): string {
+export function pcNameOf(row: PeerRow): string {
   if ('peer' in row) return row.peer.name;
   return 'lost' in row ? row.lost.name : row.absent.name;
 }
 
 export function peerRows(mesh: PeersJson, filter: string): readonly PeerRow[] {
-  const { peers, lost, refused } = mesh;
+  const { peers, lost } = mesh;
   const words = splitFilterWords(filter);
-  // List refused and lost peers first: in a large mesh, only the first rows are visible.
+  // List lost peers first: in a large mesh, only the first rows are visible.
   return [
-    ...refused
-      .filter(({ peer, reason }) => matchesAllWords(words, [peer, reason]))
-      .map(({ peer, reason }) => ({ id: `refused ${peer}`, refused: `refused ${peer.slice(-8)}: ${reason}` })),
     ...lost
       .filter(({ name }) => matchesAllWords(words, [name]))
       .map((lostPeer) => ({ id: lostPeer.peer, lost: lostPeer })),

@@ -1,6 +1,7 @@
 import type { PeersJson } from '../../peer/control/schemas.ts';
 import { latestShownNumberOf } from '../../view/attempts.ts';
 import type { Group } from '../../view/groups.ts';
+import type { MeshNotice } from '../../view/notices/mesh-notices.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { isEnded, type PeerNameLookup } from '../../view/text/task-text.ts';
 import type { TitleFormatter } from '../../view/text/titles.ts';
@@ -11,7 +12,7 @@ import type { PeerRow, TaskRow } from './rows.ts';
 
 export type Pane = 'tasks' | 'peers';
 /** The view that the screen shows. `story` shows the details of the selected task or PC. */
-export type ScreenView = 'overview' | 'story' | 'log' | 'diff' | 'help';
+export type ScreenView = 'overview' | 'story' | 'log' | 'diff' | 'notices' | 'help';
 
 export interface ScreenState {
   readonly columns: number;
@@ -56,6 +57,7 @@ export interface ScreenState {
   /** Returns a peer's display name. This field and those below it are derived from the fields above. */
   readonly nameOf: PeerNameLookup;
   readonly titleOf: TitleFormatter;
+  readonly meshNotices: readonly MeshNotice[];
   readonly groups: readonly Group[];
   readonly taskRows: readonly TaskRow[];
   readonly peerRows: readonly PeerRow[];

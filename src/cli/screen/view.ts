@@ -3,7 +3,6 @@ import { shorten, widthOf, wrap } from '../../base/text/width.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { latestShownNumberOf } from '../../view/attempts.ts';
 import { listAuctionRows } from '../../view/report/auction-rows.ts';
-import { formatWaitingCount } from '../../view/text/placement/queue-text.ts';
 import { attemptName } from '../../view/text/task-text.ts';
 import { fieldLines, peerDetailLines, workFields } from './details.ts';
 import { layoutOf } from './layout.ts';
@@ -53,6 +52,7 @@ function renderHeader(state: ScreenState): Line {
     );
   const task = selectedTask(state);
   if (view === 'help') return [span(' Keys', 'bold')];
+  if (view === 'notices') return [span(' Notices', 'bold')];
   if (view === 'log' && task !== null) {
     const attempt = state.selectedAttempt ?? latestShownNumberOf(task);
     const worker = task.attempts.find(({ number }) => number === attempt)?.worker ?? null;
@@ -67,18 +67,7 @@ function summaryText({ mesh, tasks }: ScreenState): string {
   const { meshUsd, meshDailyBudgetUsd } = mesh.spend;
   const activeCount = [...tasks.values()].filter(({ status }) => status === 'working').length;
   const cost = meshUsd === 0 && meshDailyBudgetUsd === null ? [] : [`${formatUsd(meshUsd, meshDailyBudgetUsd)} today`];
-  const isLocalPeerOff = mesh.peers.every(({ self }) => !self);
-  const fix = mesh.problems.some(({ type }) => type === 'disk-full') ? 'its disk is full' : 'run `peer start`';
-  const waitingCount = (mesh.queues ?? []).reduce((sum, { waiting }) => sum + waiting, 0);
-  const localPeerHint = isLocalPeerOff ? [`no peer on this PC: ${fix}`] : [];
-  return [
-    '',
-    pluralize(mesh.peers.length, 'PC'),
-    ...localPeerHint,
-    `${pluralize(activeCount, 'task')} running`,
-    ...(waitingCount === 0 ? [] : [formatWaitingCount(waitingCount)]),
-    ...cost,
-  ].join(' · ');
+  return ['', pluralize(mesh.peers.length, 'PC'), `${pluralize(activeCount, 'task')} running`, ...cost].join(' · ');
 }
 
 /** Key hints for each view, most useful first. Hints that do not fit are dropped. `story` is the details view. */
@@ -88,6 +77,7 @@ const keyHintsByView: Readonly<Record<Exclude<ScreenView, 'overview'> | Pane, re
   story: ['Esc back', 'q quit', '↑↓ scroll', 'l log', 'd diff', 'o browser'],
   diff: ['Esc back', 'q quit', '↑↓ scroll', 'l log'],
   log: ['Esc back', 'q quit', '↑↓ scroll', 'G follow', '←→ attempt'],
+  notices: ['Esc back', 'q quit', '↑↓ scroll'],
   help: ['Esc back', 'q quit', '↑↓ scroll'],
 };
 
@@ -135,7 +125,7 @@ function renderOverview(state: ScreenState): readonly Line[] {
   const layout = layoutOf(state);
   const { isWide, listWidth, detailsWidth, detailsHeight } = layout;
   const lists = [
-    ...layout.alerts.map((text) => [span(` ${text}`, 'bold', 'red')]),
+    ...layout.noticeLines,
     ...renderPeerTable(state, listWidth, layout.peersHeight),
     renderTaskScrollIndicator(state, listWidth, layout.tasksHeight),
     ...padToHeight(renderTaskList(state, listWidth, layout.tasksHeight), layout.tasksHeight),
@@ -163,7 +153,7 @@ function renderDivider(title: string, width: number): Line {
 
 function detailsTitle(state: ScreenState): string {
   const peerRow = state.focusedPane === 'peers' ? selectedPeer(state) : null;
-  if (peerRow !== null) return 'refused' in peerRow ? 'refused' : pcNameOf(peerRow);
+  if (peerRow !== null) return pcNameOf(peerRow);
   const task = selectedTask(state);
   return task === null ? '' : state.titleOf(task);
 }

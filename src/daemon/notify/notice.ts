@@ -13,7 +13,7 @@ import { findEndedPart } from '../../view/text/parts-text.ts';
 import { needsPermission, permissionHint } from '../../view/text/permission-text.ts';
 import { adviseOnSpecialties } from '../../view/text/placement/specialty-hint.ts';
 import { formatWaitReason } from '../../view/text/placement/wait-reason.ts';
-import { findMergeReason, isMerging, isRequested, type Work } from '../../view/work.ts';
+import { findIssueAnswer, findMergeReason, isMerging, isRequested, type Work } from '../../view/work.ts';
 
 /**
  * The events that trigger a notification. Each is sent at most once per topic, and only in this order. `failed` also
@@ -129,6 +129,10 @@ export function newsOf(work: Work): News | null {
     default:
       if (current.afterParts && current.result?.nothingToDo)
         return { ...about(current), event: 'finished', title: 'All parts are done', detail: 'nothing is left to do' };
+      if (findIssueAnswer(work) !== null) {
+        const detail = `the issue stays open. To read the answer, run \`peer task ${current.id.slice(0, 8)}\`.`;
+        return { ...about(current), event: 'finished', title: 'An agent has answered without a change', detail };
+      }
       // The parent speaks for its parts.
       if (work.origin.part !== undefined) return null;
       // Only a person merges or deletes a branch that has no pull request.

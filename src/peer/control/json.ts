@@ -48,6 +48,7 @@ import type { FoundTask } from './lookup.ts';
 import type { NodeJson, PeersJson, SpendJson, StatusJson } from './schemas.ts';
 import { partsFieldsOf, type Watches } from './tasks/parts.ts';
 import { refreshStall } from './tasks/stall.ts';
+import { waitingIssuesJson } from './waiting-issues.ts';
 import { findWatchProblems, stubWatchService, type WatchService, watchesJson } from './watches.ts';
 
 export type { StatusJson } from './schemas.ts';
@@ -311,11 +312,6 @@ export const spendJson = ({ here: localSpend, meshUsd, budgets, meshBudget }: Sp
 /** Returns the mesh status without the tasks. */
 export function peersJson(service: PeerService, watchService: WatchService = stubWatchService): PeersJson {
   const view = service.view();
-  const queues = view
-    .watches()
-    .flatMap(({ watch: { owner, name, maxOpen = 0 }, queued: waiting }) =>
-      waiting ? { repository: `${owner}/${name}`, waiting, maxOpen } : [],
-    );
   const unfitPcs = view.unfitPcs();
   const peers = view.peers().map((peer) => peerJson(peer, unfitPcs));
   const names = Object.fromEntries(view.names());
@@ -340,7 +336,7 @@ export function peersJson(service: PeerService, watchService: WatchService = stu
       ...findWatchProblems(service, watchService),
       ...peers.flatMap((peer) => describeUnfitPc(peer, nameOf)).map((text) => ({ type: 'unfit', text })),
     ],
-    ...(queues.length > 0 && { queues }),
+    ...waitingIssuesJson(view, Date.now()),
   };
 }
 

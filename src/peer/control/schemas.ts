@@ -4,6 +4,7 @@ import { peerIdSchema, taskIdSchema } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { Priorities } from '../../protocol/values/names.ts';
 import { budgetSchema, modelSchema, specialtySchema } from '../../protocol/values/schemas.ts';
+import { waitingIssuesSchema } from '../../protocol/waiting-issues.ts';
 import { peerJsonSchema } from '../../view/peer-json.ts';
 import { costUsdSchema, taskJsonSchema, timestampSchema } from '../../view/task-json.ts';
 import { ControlErrorCodes } from './errors.ts';
@@ -54,6 +55,8 @@ export const peersJsonSchema = z.object({
   problems: z.array(z.object({ type: z.string(), text: z.string() })),
   /** The watched repositories in which labelled issues wait for a slot. Absent if there are none. */
   queues: z.array(z.object({ repository: z.string(), waiting: z.int(), maxOpen: z.int() })).exactOptional(),
+  /** The polled repositories in which labelled issues wait without a task, for any reason. Absent if there are none. */
+  waitingIssues: z.array(waitingIssuesSchema.extend({ repository: z.string() })).exactOptional(),
 });
 export type PeersJson = z.infer<typeof peersJsonSchema>;
 

@@ -3,7 +3,6 @@ import type { RetentionStatus } from '../../protocol/agent.ts';
 import { type ClaimHolder, claimSubjectOf } from '../../protocol/coordination/claim.ts';
 import { generationOf } from '../../protocol/coordination/generation.ts';
 import { predatesClaimedRequests, predatesModels } from '../../protocol/mesh/hello.ts';
-import { queueRefOf } from '../../protocol/queue.ts';
 import { isTerminal } from '../../protocol/state.ts';
 import { formatRepository, type Repository } from '../../protocol/task/repository.ts';
 import { handoverOf } from '../../protocol/task/source.ts';
@@ -153,10 +152,7 @@ export class CoreView {
 
   /** The watched repositories, sorted by key, and who polls them. */
   watches(): readonly WatchView[] {
-    const { pollers, pulls } = this.#machines;
-    return pollers
-      .views()
-      .map((view) => (view.watch.maxOpen ? { ...view, queued: pulls.get(queueRefOf(view.key))?.queued ?? 0 } : view));
+    return this.#machines.pollers.views();
   }
 
   pulls(): readonly PullRequestStatus[] {

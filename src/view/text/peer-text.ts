@@ -1,5 +1,6 @@
 import { runsCommand } from '../../base/agents/profiles.ts';
 import { formatElapsed, formatLocalTime, pluralize } from '../../base/console-text.ts';
+import type { Cause } from '../../protocol/causes.ts';
 import { compareStrings } from '../../protocol/values/compare-strings.ts';
 import type { PeerJson } from '../peer-json.ts';
 import type { TaskJson } from '../task-json.ts';
@@ -95,18 +96,37 @@ export function titlesByWorker(
   return new Map([...byWorker].map(([worker, own]) => [worker, own.map((task) => titleOf(task))]));
 }
 
+/** With ` until 22:00`, each fits into a PC's row at 80 columns. The PC's notice has the details. */
+const briefCauses: Readonly<Partial<Record<Cause['code'], string>>> = {
+  'off-hours': 'off hours',
+  paused: 'paused',
+  draining: 'stopping',
+  'usage-limit': 'usage limit',
+  'daily-budget': 'budget spent',
+  'mesh-budget': 'budget spent',
+  'api-down': 'API outage',
+  'login-rejected': 'login failed',
+  'no-credit': 'no credit',
+  'agent-fails': 'agent fails',
+  'disk-full': 'disk full',
+};
+
+function briefUnavailableText({ why, until }: NonNullable<PeerJson['unavailable']>, nowMs: number): string {
+  const cause = briefCauses[why.code] ?? 'unavailable';
+  return until === null ? cause : `${cause} until ${formatLocalTime(until, nowMs)}`;
+}
+
 /** Describes a PC's current activity. `title` is the title of its task, if known. */
 export function peerActivity(peer: PeerJson, title: string | undefined, nowMs: number): StatusLabel {
   const { running, connected, lastSeenMs } = peer;
   if (!connected) return { text: `not connected, seen ${formatElapsed(lastSeenMs)} ago`, tone: 'warn' };
-  const unavailableReason = unavailableText(peer, nowMs);
-  if (unavailableReason !== null && peer.unavailable !== null) {
+  if (peer.unavailable !== null) {
     const isOffHours = peer.unavailable.why.code === 'off-hours';
-    if (!isOffHours || running === 0) return { text: unavailableReason, tone: isOffHours ? 'quiet' : 'act' };
+    if (!isOffHours || running === 0)
+      return { text: briefUnavailableText(peer.unavailable, nowMs), tone: isOffHours ? 'quiet' : 'act' };
   }
   if (title !== undefined) return { text: title, tone: 'plain' };
   // The PC can report that it is busy before this peer learns which task it runs.
   if (running > 0) return { text: 'working', tone: 'plain' };
-  // Keep the quiet style even without GitHub access, because not every user needs GitHub.
-  return { text: unavailableReason === null ? 'idle' : `idle; ${unavailableReason}`, tone: 'quiet' };
+  return { text: 'idle', tone: 'quiet' };
 }

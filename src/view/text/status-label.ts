@@ -1,6 +1,6 @@
 import { formatElapsed, formatLocalTime } from '../../base/console-text.ts';
 import { countTries, findPendingMove, hasMovedWork } from '../attempts.ts';
-import { followUpGoalOf } from '../follow-ups.ts';
+import { awaitsAgent, followUpStateOf } from '../follow-ups.ts';
 import { type GroupName, pullTrackingMs, type WorkRow } from '../groups.ts';
 import { isBad } from '../head.ts';
 import { isInParts } from '../parts.ts';
@@ -46,9 +46,11 @@ export function workLabel(work: Work, group: GroupName, nameOf: PeerNameLookup, 
   return toLabel(listRowFacts(work, nameOf, nowMs), work.waitsFor === 'fix' ? 'act' : groupTones[group]);
 }
 
-/** Names the pull request, and its place in line. */
+/** Names the pull request, and its place in line. While its repair waits, a narrow row needs the room to say so. */
 export const pullNameTexts = (work: Work): readonly string[] =>
-  [work.pull && `PR #${work.pull.number}`, placeInLineText(work)].filter((text) => text !== null);
+  [work.pull && `PR #${work.pull.number}`, awaitsAgent(work.current) ? null : placeInLineText(work)].filter(
+    (text) => text !== null,
+  );
 
 /** Whether the work is published, and the mesh has nothing left to do for it. */
 export const isUpForReview = ({ current, waitsFor }: Work): boolean =>
@@ -76,13 +78,14 @@ export function rowLabel({ work, group, part }: WorkRow, nameOf: PeerNameLookup,
 export function stateTexts(work: Work, nameOf: PeerNameLookup, nowMs: number): readonly string[] {
   const { current, waitsFor, pull, head, published } = work;
   if (isInParts(current)) return parentTexts(work);
+  if (work.isBlocking) return ['no change', 'close the issue, because others wait for it'];
   if (waitsFor === null) return [];
   // Name only the verdicts that call for a closer look.
   const verdictTexts = head && (isBad(head) || head.isOld || head.verdict === 'unchecked') ? [verdictText(head)] : [];
   if (waitsFor === 'request') return ['a request is waiting', ...verdictTexts];
   if (waitsFor !== 'review' && waitsFor !== 'fix') {
     const texts = [
-      followUpGoalOf(current) ?? (current.afterParts && 'checking the finished parts'),
+      followUpStateOf(current) ?? (current.afterParts && 'checking the finished parts'),
       ...(waitsFor === 'pc' && current.state === 'open' ? queueTexts(current) : []),
       ...(waitsFor === 'agent' ? runningTaskTexts(current, nameOf, nowMs) : [stepText(work)]),
       // Whoever must help needs the reason first.

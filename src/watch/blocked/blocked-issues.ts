@@ -32,8 +32,8 @@ export class Blockers {
   readonly #now: () => number;
   readonly #closingPulls = new Map<number, { readonly at: number; readonly pulls: readonly ClosingPull[] }>();
   readonly #described: DescribedDependencies;
-  /** By waiting issue: its blockers in this repository. */
-  readonly #waitsFor = new Map<number, readonly number[]>();
+  /** By waiting issue: its blockers. */
+  readonly #waitsFor = new Map<number, readonly IssueName[]>();
   #lastMergeAt = 0;
 
   constructor(forge: ForgeRepository, mesh: Rounds, now: () => number) {
@@ -59,24 +59,39 @@ export class Blockers {
   async read(issue: number, current?: Issue): Promise<Blockage> {
     if (current !== undefined) this.#described.update(issue, current);
     const blockers = await this.#fetch(issue);
-    const names = new Set<string>();
-    for (const blocker of blockers) {
-      const isQuotable = await canQuote(this.#forge, blocker.repository);
-      names.add(isQuotable ? referenceTo(blocker, this.#forge.name) : 'work in a private repository');
-    }
-    const local = blockers.flatMap(({ repository, number }) =>
-      isSameRepository(repository, this.#forge.name) ? number : [],
-    );
-    this.#waitsFor.set(issue, local);
+    const names = await this.#toQuotableNames(blockers);
+    this.#waitsFor.set(issue, blockers);
     const cycle = this.#findCycle(issue);
-    return { blockers: [...names], ...(cycle && { cycle }) };
+    return { blockers: names, ...(cycle && { cycle }) };
+  }
+
+  /** Returns the blockers that `read` has last found. It costs no request. */
+  listKnown(issue: number): readonly IssueName[] {
+    return this.#waitsFor.get(issue) ?? [];
+  }
+
+  /** Names the open issues that an issue depends on, whether or not it waits for them. @throws ForgeError */
+  async readDependencies(issue: number): Promise<readonly string[]> {
+    this.#described.invalidate(issue);
+    return this.#toQuotableNames(await this.#fetchDependencies(issue));
+  }
+
+  async #toQuotableNames(issues: readonly IssueName[]): Promise<readonly string[]> {
+    const names = new Set<string>();
+    for (const issue of issues) {
+      const isQuotable = await canQuote(this.#forge, issue.repository);
+      names.add(isQuotable ? referenceTo(issue, this.#forge.name) : 'work in a private repository');
+    }
+    return [...names];
   }
 
   /** Returns the shortest cycle that starts at the issue, by a breadth-first search. */
   #findCycle(issue: number): readonly number[] | null {
     const reachedFrom = new Map<number, number | undefined>([[issue, undefined]]);
     for (const waiting of reachedFrom.keys()) {
-      const blockers = this.#waitsFor.get(waiting) ?? [];
+      const blockers = this.listKnown(waiting).flatMap(({ repository, number }) =>
+        isSameRepository(repository, this.#forge.name) ? number : [],
+      );
       for (const blocker of blockers) if (!reachedFrom.has(blocker)) reachedFrom.set(blocker, waiting);
       if (!blockers.includes(issue)) continue;
       const cycle: number[] = [];
@@ -90,6 +105,13 @@ export class Blockers {
     return this.#mesh.rounds(issueKey(repository, number));
   }
 
+  async #fetchDependencies(issue: number): Promise<readonly IssueName[]> {
+    // A forge leaves an issue open if its pull request was merged into another branch than the default one.
+    const isMerged = ({ number, repository }: IssueName): boolean =>
+      latestOf(this.#roundsOf(number, repository))?.merged === 'named-base';
+    return (await listOpenBlockers(this.#forge, issue, this.#described)).filter((blocker) => !isMerged(blocker));
+  }
+
   /** Returns the open issues that block this one, and other users' pull requests that close it. */
   async #fetch(issue: number): Promise<readonly IssueName[]> {
     const { tracker, name } = this.#forge;
@@ -100,11 +122,7 @@ export class Blockers {
     }
     const isOwnPull = (pull: ClosingPull): boolean =>
       isMeshPullFor({ repository: name, number: issue }, this.#roundsOf(issue), pull);
-    // A forge leaves an issue open if its pull request was merged into another branch than the default one.
-    const isMerged = ({ number, repository }: IssueName): boolean =>
-      latestOf(this.#roundsOf(number, repository))?.merged === 'named-base';
-    const blockers = await listOpenBlockers(this.#forge, issue, this.#described);
-    return [...blockers.filter((blocker) => !isMerged(blocker)), ...cached.pulls.filter((pull) => !isOwnPull(pull))];
+    return [...(await this.#fetchDependencies(issue)), ...cached.pulls.filter((pull) => !isOwnPull(pull))];
   }
 }
 

@@ -2,12 +2,13 @@
 
 import { pluralize } from '../../base/console-text.ts';
 import type { MarkedComment } from '../../forge/comments.ts';
-import { blockedMarker, progressMarker } from '../../forge/text/marker.ts';
+import { blockedMarker, onceMarker, progressMarker } from '../../forge/text/marker.ts';
+import { joinWords } from '../../view/text/cause-text.ts';
 import type { Blockage } from './blocked-issues.ts';
 
 /** Formats blockers as `waits until #5 and #6 are closed`. */
 export const formatBlockers = (blockers: readonly string[]): string =>
-  `waits until ${blockers.join(', ').replace(/, ([^,]+)$/, ' and $1')} ${blockers.length === 1 ? 'is' : 'are'} closed`;
+  `waits until ${joinWords(blockers, 'and')} ${blockers.length === 1 ? 'is' : 'are'} closed`;
 
 const toProgressComment = (text: string): MarkedComment => ({
   marker: progressMarker,
@@ -37,3 +38,11 @@ export const toQueueNotice = (maxOpen: number): MarkedComment =>
 export const endOfWaitNotice = toProgressComment(
   '**issue-mesh** is not working on this issue. To start, comment `/peer` or re-add the label.',
 );
+
+/** An issue has one such comment, however often a person comments `/peer`. It outlasts the progress comment's edits. */
+export function toEarlyStartNotice(dependencies: readonly string[]): MarkedComment {
+  const marker = onceMarker('started early');
+  const names = `${joinWords(dependencies, 'and')} ${dependencies.length === 1 ? 'was' : 'were'}`;
+  const text = `**issue-mesh** started while ${names} still open, because a \`/peer\` comment does not wait for dependencies. To wait for them instead, comment \`/peer stop\`, and then add or re-add the label.`;
+  return { marker, body: `${marker}\n${text}` };
+}

@@ -16,6 +16,7 @@ import { type CommitId, type PeerId, wallMs } from '../../../src/protocol/values
 import { withStatus } from '../../../src/view/status.ts';
 import type { TaskJson } from '../../../src/view/task-json.ts';
 import { alpha, beta, FakeService, makeView } from '../../peer/control/fake-service.ts';
+import { healthyStatus } from '../../view/notices.ts';
 import { pushed, step } from '../../view/steps.ts';
 
 const nowMs = Date.parse('2026-03-04T05:06:07Z');
@@ -76,8 +77,8 @@ it('a PC shows its load, its specialties, its agent if there is room, its limit 
   if (own === undefined) throw new Error('no peer');
   const limited = { ...own, executor: 'claude-code', running: 1, capacity: 2, unavailable: { until, reason: '', why } };
   const mesh = { ...rest, peers: [{ ...limited, specialties: ['backend', 'testing'] }], tasks: [] };
-  expect(textOf(mesh, 80)).toMatch(/alpha \(here\) +1\/2 +backend,testing +\$1\.50 +until \d\d:\d\d: it has reached/);
-  expect(textOf(mesh, 100)).toMatch(/ 1\/2 +backend,testing +claude-code +\$1\.50 +until \d\d:\d\d: it has reached a/);
+  expect(textOf(mesh, 80)).toMatch(/alpha \(here\) +1\/2 +backend,testing +\$1\.50 +usage limit until \d\d:\d\d$/m);
+  expect(textOf(mesh, 100)).toMatch(/ 1\/2 +backend,testing +claude-code +\$1\.50 +usage limit until \d\d:\d\d$/m);
 });
 
 it('"Needs you" keeps the reason at 80×24', () => {
@@ -212,7 +213,7 @@ it('with more PCs than fit, one that was lost is in sight', () => {
     renderScreen(stateOf(status, 80, 24))
       .map(plainText)
       .join('\n'),
-  ).toMatch(/1–6 of 11\n {3}gamma +disconnected 90 s ago/);
+  ).toMatch(/1–5 of 11\n {3}gamma +disconnected 90 s ago/);
 });
 
 it('a log that cannot be shown names the whole command that helps', () => {
@@ -255,18 +256,10 @@ it('a follow-up is named by its pull request and what that needs', () => {
   expect(shown.join('\n')).toMatch(/^ task .* · ann\/recipes PR #6: merge conflict · from /m);
 });
 
-it('says that the peer of this PC is not running', () => {
-  const status = statusJson(new FakeService());
-  const peers = status.peers.filter(({ self }) => !self);
-  const head = (shown: StatusJson): string => renderScreen(stateOf(shown, 80, 24)).map(plainText)[0] ?? '';
-  expect(head({ ...status, peers })).toContain(' · no peer on this PC: run `peer start`');
-  expect(head(status)).not.toContain('peer start');
-});
-
 it('says which of the tasks are in sight, unless all are', () => {
   const tasks = Array.from({ length: 20 }, (_, index) => keyed(`${index}`, `prompt:${index}`));
   const shown = (state: ScreenState): string => renderScreen(state).map(plainText).join('\n');
-  const state = stateOf({ ...statusJson(new FakeService()), tasks }, 80, 24);
+  const state = stateOf({ ...healthyStatus(), tasks }, 80, 24);
   expect(shown(state)).toMatch(/ {9}11 of 20 tasks\n Waiting 20\n/);
   expect(shown(reduceScreen(state, { type: 'key', key: 'j' }))).toMatch(/ {9}1–11 of 20 tasks\n Waiting 20\n/);
   expect(shown(reduceScreen(state, { type: 'key', key: 'G' }))).toContain(' 9–20 of 20 tasks\n');
@@ -381,7 +374,7 @@ it('a story uses the room that there is, and ends where there is none', () => {
   const reason = 'the reason of it is long. '.repeat(9).trim();
   const failed = withStatus({ ...taskJson(makeView('a')), state: 'failed' as const, reason });
   const shown = (rows: number): string =>
-    renderScreen(stateOf({ ...crowded(), tasks: [failed] }, 80, rows))
+    renderScreen(stateOf({ ...healthyStatus(), tasks: [failed] }, 80, rows))
       .map(plainText)
       .join('\n');
   expect(shown(40).replaceAll(/\s+/g, ' ')).toContain(reason);
@@ -430,7 +423,12 @@ it('says that a person is needed while no PC watches a repository, and until whe
     'no PC watches acme/widgets: the mesh leaves the rest of GitHub’s rate limit for your own use: polling resumes at 14:05';
   const status = { ...statusJson(new FakeService(makeView('Fix it'))), problems: [{ type: 'watch', text }] };
   const lines = renderScreen(stateOf(status, 80, 24)).map(plainText);
-  expect(lines.slice(1, 3).join('').trim()).toBe(`Needs you: ${text}`);
+  expect(
+    lines
+      .slice(1, 3)
+      .map((line) => line.trim())
+      .join(' '),
+  ).toBe(`Needs you: ${text}`);
   expect(lines.join()).toContain('Fix it');
 });
 
@@ -464,7 +462,7 @@ it.each([
   const queues = [{ repository: 'acme/widgets', waiting: 5, maxOpen: 1 }];
   const status = { ...statusJson(new FakeService()), tasks: [task], queues };
   const lines = renderScreen(stateOf(status, columns, 24)).map(plainText);
-  expect(lines[0]).toContain('5 issues waiting for a free slot');
+  expect(lines.join()).toContain('5 issues wait for a free slot');
   expect(lines.join()).toContain('Rewrite the checkout as a state');
   expect(lines.find((line) => line.includes('PR #2'))).toMatch(new RegExp(`PR #2 · \\+912 −340 · .*${end} *$`));
 });

@@ -12,6 +12,7 @@ import { Mesh, type PeerProcess } from '../../support/mesh.ts';
 import { browserIn } from '../../support/system/browser.ts';
 import { waitFor } from '../../support/wait.ts';
 import { morningStatus } from '../../view/morning.ts';
+import { answer, healthyStatus, listNoticeExamples, waitsForAnswer } from '../../view/notices.ts';
 import { finishedWith, listMissingFacts, verdicts } from '../../view/results.ts';
 
 const program = browserIn(process.env.PATH);
@@ -449,7 +450,7 @@ describe.skipIf(program === null)('the page, in Chromium if it is on the PATH', 
       await route.fulfill({ json: { ...status, spend: { ...status.spend, meshUsd: 1.25 } } });
     });
     await page.goto(new URL('/', link).href);
-    await page.getByText('laptop is not connected').waitFor();
+    await page.getByText('off or out of reach: laptop').waitFor();
     expect(await page.getByRole('banner').innerText()).toContain('$1.25 today');
     expect(await rows.allInnerTexts()).toEqual([expect.stringMatching(/^New.*Ready/s)]);
     expect(await unchanged.locator('.new').count()).toBe(0);
@@ -463,6 +464,29 @@ describe.skipIf(program === null)('the page, in Chromium if it is on the PATH', 
     ]);
     expect(await page.locator('nav a', { hasText: 'overnight' }).locator('.new').count()).toBe(0);
     await page.unrouteAll({ behavior: 'ignoreErrors' });
+  });
+
+  it('shows every kind of notice, folds the less important ones, and asks to close an answered blocker', async () => {
+    await using context = await browser.newContext({ viewport: phone });
+    const examples = listNoticeExamples(Date.now());
+    let change = {};
+    await context.route(/\/api\/(?:cluster\/status|peers)\?/, (route) =>
+      route.fulfill({ json: { ...healthyStatus(), ...change } }),
+    );
+    const page = await signIn(context, await linkOf());
+    const show = async (next: object, text: string): Promise<void> => {
+      change = next;
+      await page.reload();
+      await page.getByRole('navigation').getByText(text).waitFor();
+    };
+    for (const [text, example] of Object.values(examples)) await show(example, text);
+
+    const kinds = ['no-sandbox', 'budget', 'lost', 'claim'] as const;
+    const tasks = [answer, ...morningStatus(Date.now()).tasks];
+    await show(Object.assign({ tasks }, waitsForAnswer, ...kinds.map((kind) => examples[kind][1])), '2 more notices');
+    expect(await page.locator('.notice:visible').count()).toBe(3);
+    expect(await page.getByRole('link', { name: 'Round to cents' }).innerText()).toContain('close the issue');
+    await inspect(page, 'notices');
   });
 
   it('shows the pictures of a description, and loads no other', async () => {

@@ -101,7 +101,7 @@ it('says that it is stale while the peer of this PC is away, and stays on its ro
   await run.shows(/^ the peer on this PC stopped; reconnecting · as of \d\d:\d\d$/m);
   expect(run.selected.slice(1)).toEqual(onMap);
   // Then it shows what the others know.
-  await run.shows(/^ mesh-\w+ · 3 PCs · no peer on this PC: run `peer start` · 2 tasks running$/m);
+  await run.shows(/^ mesh-\w+ · 3 PCs · 2 tasks running\n No peer is running on this PC\./m);
   await scene.peer('alpha').start();
   await run.shows(/^ mesh-\w+ · 4 PCs · 2 tasks running$/m);
   await run.shows(/^── #21 Draw the map ─/m);
@@ -111,7 +111,7 @@ it('says that it is stale while the peer of this PC is away, and stays on its ro
 it('shows the peer of this PC as soon as it has started', async () => {
   await scene.peer('alpha').end('SIGTERM');
   await using run = screenOf();
-  await run.shows(/^ .* · no peer on this PC: run `peer start` · /m);
+  await run.shows(/^ No peer is running on this PC\. To start one, run `peer start`/m);
   await scene.peer('alpha').start();
   await run.shows(/^ {3}alpha \(here\) +0\/1 +general .*idle/m);
 });

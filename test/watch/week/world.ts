@@ -31,6 +31,7 @@ import { MergeTimes } from './rules/merge-times.ts';
 import { Rechecks } from './rules/rechecks.ts';
 import { findViolations } from './rules/rules.ts';
 import { Starts } from './rules/starts.ts';
+import { listUnseenWaits, readWaitingIssues } from './rules/waits.ts';
 import { useMemoryForIo } from './seams.ts';
 import { describeSettings, type Settings } from './settings.ts';
 import { createSides, listDoubledRequests } from './sides/sides.ts';
@@ -245,6 +246,8 @@ export class WeekWorld {
     return { self: alpha, startedAt: new Date(), view, sendCommand, subscribe } as Partial<PeerService> as PeerService;
   }
 
+  readWaitingIssues = () => readWaitingIssues(this.mesh, this.#watch);
+
   /** Lets an hour pass and a new PC poll, and checks the rules. */
   async judge(): Promise<Outcome> {
     const { forge, mesh, person, consent, plans, heard, decisions } = this;
@@ -253,6 +256,8 @@ export class WeekWorld {
     await this.settle();
     const [writeCount, rows] = [forge.writes.length, piecesOfWork(tasksJson(mesh.view()))];
     await this.pass(minuteMs);
+    const meshes = this.awayMesh ? [mesh, this.awayMesh] : [mesh];
+    const unseenWaits = this.poller === null ? [] : listUnseenWaits(forge, meshes, this.#watch);
     const decisionCount = decisions.length;
     await this.handPollingTo('gamma');
     await this.pass(1.5 * minuteMs);
@@ -276,6 +281,7 @@ export class WeekWorld {
       violations: [
         ...this.#bugs,
         ...listDoubledRequests(this.awayMesh ? [mesh, this.awayMesh] : []),
+        ...new Set([...unseenWaits, ...listUnseenWaits(forge, meshes, this.#watch)]),
         ...violations.filter((one) => !gaps.includes(one)),
       ],
       gaps,

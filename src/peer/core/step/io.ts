@@ -443,8 +443,6 @@ export interface WatchView {
   readonly isOurs: boolean;
   /** Set if the poller has an incompatible protocol version. This peer leaves the polling to that poller. */
   readonly isLeft?: true;
-  /** How many issues wait for a slot, as the poller has last told. Absent if the watch has no `maxOpen`. */
-  readonly queued?: number;
 }
 
 /**

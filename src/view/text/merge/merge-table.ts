@@ -247,13 +247,13 @@ export const mergeTable: MergeTable = {
   'claims-unread': {
     ...wait,
     wire: 'forge',
-    label: 'Pending',
+    label: 'Git server unreachable',
     text: 'a missing PC may have left a request at the git server, and `git fetch` fails on the polling PC',
   },
   'forge-pending': {
     ...wait,
     wire: 'forge',
-    label: 'Pending',
+    label: 'Checking for conflicts',
     text: 'GitHub or Gitea is still checking whether the pull request can be merged',
     inRow: 'no',
   },

@@ -1,17 +1,4 @@
-import { pluralize } from '../../../base/console-text.ts';
 import type { TaskJson } from '../../task-json.ts';
-
-interface Queue {
-  readonly repository: string;
-  readonly waiting: number;
-  readonly maxOpen: number;
-}
-
-/** As in `3 issues waiting for a free slot`. */
-export const formatWaitingCount = (count: number): string => `${pluralize(count, 'issue')} waiting for a free slot`;
-
-export const describeQueue = ({ repository, waiting, maxOpen }: Queue): string =>
-  `${repository}: ${formatWaitingCount(waiting)} (--max-open ${maxOpen})`;
 
 /** Returns `high priority` or `low priority`, and null for the usual priority. */
 export const priorityText = ({ priority }: Pick<TaskJson, 'priority'>): string | null =>

@@ -4,7 +4,7 @@ import type { RepositoryName } from '../../../forge/names.ts';
 import type { WallMs } from '../../../protocol/values/ids.ts';
 import { setBounded } from '../../../protocol/values/set-bounded.ts';
 import { issueKey } from '../../../protocol/values/task-key.ts';
-import { endOfWaitNotice, toQueueNotice, toWaitNotice } from '../../blocked/wait-notice.ts';
+import { endOfWaitNotice, toEarlyStartNotice, toQueueNotice, toWaitNotice } from '../../blocked/wait-notice.ts';
 import { toAnswer, toStopRecord } from '../../commands/answers.ts';
 import { type Command, keyOf } from '../../commands/command.ts';
 import { formatStop } from '../../commands/stop-text.ts';
@@ -129,8 +129,20 @@ export class Performer {
   }
 
   async #start(request: StartRequest): Promise<boolean> {
+    const outcome = await this.start(request);
+    const isCommented = [...request.earlier, request].some(({ source }) => source === 'comment');
+    if ('task' in outcome && isCommented) await nullIfFailed(this.#nameOpenDependencies(request.issue));
     // Another task may have taken the last free slot in the meantime.
-    return !isFull(await this.start(request));
+    return !isFull(outcome);
+  }
+
+  /** It follows the start, so that neither a slow nor a failed request holds the work back. */
+  async #nameOpenDependencies(issue: number): Promise<void> {
+    const { blockers, families } = this.#sources;
+    // The sub-issues of a parent are its own parts.
+    if (families.roleOf(issue)?.type === 'parent') return;
+    const dependencies = await blockers.readDependencies(issue);
+    if (dependencies.length > 0) await this.#write(issue, toEarlyStartNotice(dependencies));
   }
 
   /** The comment's words have gone ahead as a note, which the next round inherits. */

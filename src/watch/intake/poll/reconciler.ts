@@ -25,6 +25,7 @@ import { IssuePriorities } from '../read/issue-priorities.ts';
 import { findExpiry, listPulls, type MeshPulls, readDecision, readMeshFacts, readSlots } from '../read/read-facts.ts';
 import type { Sources } from '../read/sources.ts';
 import { hasQuotaForTurns, maxTurnsPerPoll } from './turns.ts';
+import type { IssueWait } from './wait-reporter.ts';
 
 const dayMs = 24 * 3_600_000;
 
@@ -103,7 +104,6 @@ export class Reconciler {
    */
   async reconcileWaiting(): Promise<void> {
     const { forge, mesh, blockers, now } = this.#sources;
-    const needsTurn = (look: Look): boolean => look.awaitsTurn === true || look.reason?.type === 'mesh-full';
     const waiting = [...this.#looks].filter(([, look]) => needsTurn(look) || isHeld(look));
     if (waiting.length === 0 || isFull(mesh)) return;
     const pulls = listPulls(this.#sources);
@@ -130,8 +130,14 @@ export class Reconciler {
     return isHeld(this.#looks.get(issue)) || this.#withMergeLabel.has(issue);
   }
 
-  countQueued(): number {
-    return [...this.#looks.values()].filter(({ reason }) => reason?.type === 'queued').length;
+  /** Returns the issues whose request waits, and why. It costs no request. */
+  listWaits(): readonly IssueWait[] {
+    return [...this.#looks].flatMap(([issue, look]): IssueWait | [] => {
+      const blockers = look.reason?.type === 'blocked' ? this.#sources.blockers.listKnown(issue) : [];
+      if (blockers.length > 0) return { issue, type: 'blocked', blockers, isCircular: look.cycle !== undefined };
+      if (look.reason?.type === 'queued') return { issue, type: 'queued' };
+      return needsTurn(look) || isHeld(look) ? { issue, type: 'deferred' } : [];
+    });
   }
 
   /** Returns other people's pull requests that the mesh follows, including those that a person has since stopped. */
@@ -294,6 +300,8 @@ export class Reconciler {
 
 /** Whether the mesh has written that the issue waits. */
 const isHeld = (look: Look | undefined): boolean => look?.reason?.type === 'blocked' || look?.reason?.type === 'queued';
+
+const needsTurn = (look: Look): boolean => look.awaitsTurn === true || look.reason?.type === 'mesh-full';
 
 const isReaction = ({ type }: Action): boolean => type === 'accept' || type === 'ignore';
 

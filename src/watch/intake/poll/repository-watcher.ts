@@ -6,7 +6,6 @@ import type { ForgeRepository } from '../../../forge/server.ts';
 import { isBlockedComment, isMeshComment } from '../../../forge/text/marker.ts';
 import { isByMesh } from '../../../forge/text/replies.ts';
 import type { Issue } from '../../../forge/tracker.ts';
-import { encodeQueueLength } from '../../../protocol/queue.ts';
 import { withFormerNames } from '../../../protocol/repository-names.ts';
 import type { WallMs } from '../../../protocol/values/ids.ts';
 import { serverHashOf, type Watch, watchKeyOf } from '../../../protocol/watch.ts';
@@ -19,7 +18,6 @@ import { Follower } from '../../follow-up/follower.ts';
 import { watchedCommands } from '../../follow-up/pull-commands.ts';
 import type { FollowedRepository } from '../../follow-up/tracked-pull.ts';
 import type { Mesh } from '../../mesh/mesh.ts';
-import { broadcastPulls } from '../../mesh/mesh-tasks.ts';
 import { LaterChanges } from '../../replies/later-changes.ts';
 import { Performer, type RejectedTrigger, type TriggerListener } from '../perform/performer.ts';
 import { openSources, type Sources } from '../read/sources.ts';
@@ -27,9 +25,7 @@ import { ClockNotices } from './clock-notices.ts';
 import { PriorityLabelChanges } from './label-changes.ts';
 import { Reconciler } from './reconciler.ts';
 import { Rereads } from './rereads.ts';
-
-/** Gossip can get lost, and another PC may have polled in the meantime. */
-const retellQueueMs = 5 * 60_000;
+import { WaitReporter } from './wait-reporter.ts';
 
 /** Polls one repository: the commands on its issues, its pull requests, and its issues in parts. */
 export class RepositoryWatcher {
@@ -43,11 +39,11 @@ export class RepositoryWatcher {
   readonly #laterChanges: LaterChanges;
   readonly #pullRequestFollower: Follower;
   readonly #expiredPulls: ExpiredPulls;
+  readonly #waitReporter: WaitReporter;
   readonly #rereads = new Rereads();
   #listsVersion: string | undefined;
   #commentedAt = 0;
   #clockNotices: ClockNotices | null = null;
-  #toldQueue: { readonly length: number; readonly at: WallMs } | undefined;
   watch: Watch;
   lastPollAt: WallMs | null = null;
 
@@ -60,6 +56,7 @@ export class RepositoryWatcher {
     this.#sources = sources;
     this.#performer = new Performer(sources, onTrigger);
     this.#reconciler = new Reconciler(sources, this.#performer);
+    this.#waitReporter = new WaitReporter(sources);
     this.#priorityLabels = new PriorityLabelChanges(sources);
     this.#laterChanges = new LaterChanges(forge, mesh, sources.writers);
     this.#pullRequestFollower = new Follower({
@@ -180,7 +177,7 @@ export class RepositoryWatcher {
     this.lastPollAt = this.#now();
     // An unread stop must not be overtaken by an order, a follow-up or a merge. The label of another issue may start.
     if (!areAllSettled) {
-      await this.#reconciler.reconcileWaiting();
+      await this.#reconcileWaiting();
       return currentWatch;
     }
     const issuesAtWork = await this.#readIssuesAtWork();
@@ -200,17 +197,13 @@ export class RepositoryWatcher {
     await this.#pullRequestFollower.poll(this.watch);
     await this.#expiredPulls.report(this.#reconciler.listExpiredPulls());
     await families.reconcile();
-    await this.#reconciler.reconcileWaiting();
-    await this.#tellQueueLength();
+    await this.#reconcileWaiting();
     return currentWatch;
   }
 
-  async #tellQueueLength(): Promise<void> {
-    const [length, at] = [this.#reconciler.countQueued(), this.#now()];
-    const isKnown = length === this.#toldQueue?.length && Math.abs(at - this.#toldQueue.at) < retellQueueMs;
-    if (!this.watch.maxOpen || isKnown) return;
-    await broadcastPulls(this.#mesh, [encodeQueueLength(watchKeyOf(this.watch), length, at)]);
-    this.#toldQueue = { length, at };
+  async #reconcileWaiting(): Promise<void> {
+    await this.#reconciler.reconcileWaiting();
+    await this.#waitReporter.report(this.#reconciler.listWaits());
   }
 
   /** A poll may take a while. A stop may have come since it began, or another PC may poll by now. */

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { tombstoneJson } from '../../../../src/peer/control/json.ts';
-import { encodeQueueLength } from '../../../../src/protocol/queue.ts';
+import { waitingIssuesJson } from '../../../../src/peer/control/waiting-issues.ts';
+import { encodeQueue } from '../../../../src/protocol/queue.ts';
 import { type HostId, wallMs } from '../../../../src/protocol/values/ids.ts';
 import { Limits } from '../../../../src/protocol/values/limits.ts';
 import { type PullRequestStatus, type WatchKey, watchKeyOf } from '../../../../src/protocol/watch.ts';
@@ -200,16 +201,21 @@ describe('the state of a pull request', () => {
   });
 });
 
-it('every peer knows how many issues wait for a slot, while the watch has a limit', () => {
+it('every peer knows which issues wait, and how many wait for a slot while the watch has a limit', () => {
   const world = new World(five);
   world.runFor(100);
   const watch = { owner: 'acme', name: 'tools', label: 'peer', since: wallMs(0), bots: [], budgetUsd: null };
-  const queuedWith = (maxOpen: number) => {
+  const lists = { blocked: [2], blockers: [1], circular: [], queued: [3, 4, 5], deferred: [] };
+  const waitsWith = (maxOpen: number) => {
     world.command('alpha', { type: 'watch', watch: { ...watch, maxOpen } });
-    world.command('alpha', { type: 'pulls', pulls: [encodeQueueLength(watchKeyOf(watch), 3, wallMs(1_000))] });
-    world.runFor(1_000);
-    return names.map((name) => world.view(name)?.watches()[0]?.queued);
+    world.command('alpha', { type: 'polls', keys: [watchKeyOf(watch)] });
+    world.command('alpha', { type: 'pulls', pulls: [encodeQueue(watchKeyOf(watch), lists, wallMs(1_000))] });
+    world.runFor(10_000);
+    return names.map((name) => {
+      const { queues, waitingIssues } = waitingIssuesJson(world.view(name) ?? expect.unreachable(), 2_000);
+      return [queues?.[0]?.waiting, waitingIssues?.[0]?.blocked?.first];
+    });
   };
-  expect(queuedWith(2)).toEqual(names.map(() => 3));
-  expect(queuedWith(0)).toEqual(names.map(() => undefined));
+  expect(waitsWith(2)).toEqual(names.map(() => [3, [2]]));
+  expect(waitsWith(0)).toEqual(names.map(() => [undefined, [2]]));
 });
