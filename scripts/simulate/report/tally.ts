@@ -36,8 +36,11 @@ export interface SwarmSummary {
 
 const enoughSeeds = 500;
 
-/** I32 allows repeated work after a sleep, so a ceiling keeps it rare. It holds for the profile's usual PCs and tasks. */
-const maxRepeatedShares: Partial<Record<SwarmRun['profile'], number>> = { nights: 0.06 };
+/**
+ * I32 allows repeated work after a sleep, so a ceiling keeps it rare. It holds for the profile's usual PCs and tasks.
+ * Swarms of `nights` have measured about 3 %.
+ */
+const maxRepeatedShares: Partial<Record<SwarmRun['profile'], number>> = { nights: 0.05 };
 /** With fewer seeds, the share depends too much on chance. */
 const enoughSeedsForShare = 100;
 export const usualMs = 30 * 60_000;
