@@ -344,12 +344,22 @@ const outcomeWords: Readonly<Record<string, string>> = {
   stopped: 'was stopped',
 };
 
+/** The outcome `quota` covers every reason why an agent cannot work. */
+const quotaWords: Readonly<Record<string, string>> = {
+  'api-down': 'met an outage',
+  'login-rejected': 'could not log in',
+  'no-credit': 'ran out of credit',
+  'no-executor': 'had no agent',
+};
+
 /** Describes how an attempt ended, such as `failed`, `asked` or `was lost`. Returns null while it runs. */
 export function outcomeText(attempt: Attempt, task: TaskJson): string | null {
   if (wasRefusedBeforeStart(attempt)) return 'did not start';
   if (hasMovedWork(attempt)) return 'moved its work';
   if (attempt.taken) return 'was taken over';
   if (attempt.onlyWorkflows) return 'finished';
+  const quotaWord = attempt.outcome === 'quota' && quotaWords[attempt.why?.code ?? ''];
+  if (quotaWord) return quotaWord;
   const hasAsked = (task.question ?? task.answered ?? null) !== null && attempt === task.attempts.at(-1);
   return hasAsked ? 'asked' : attempt.outcome && (outcomeWords[attempt.outcome] ?? attempt.outcome);
 }

@@ -296,6 +296,7 @@ export const describeAgentWait = (causes: readonly Cause[]): string => causes.ma
 function describeAgentCause(cause: Cause): string {
   switch (cause.code) {
     case 'model-limit':
+      if (cause.needsCredits) return `the subscription on a PC does not include ${inlineCode(cause.family)}`;
       return `the usage limit for ${inlineCode(cause.family)} is reached`;
     case 'api-down':
       return 'the model’s API has failed on a PC';

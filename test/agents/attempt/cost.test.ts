@@ -115,6 +115,22 @@ test.each([
   [[{ type: 'plan', usedPercent: 81.5, resetsAt: wallMs(9) }], [9], false],
   [[{ type: 'extra-usage', resetsAt: wallMs(9) }], [9], false],
   [[], [], true],
+  ...(
+    [
+      ['gpt-6-sol', true],
+      ['gpt-5.3-codex-spark', false],
+    ] as const
+  ).map(
+    ([name, isSilent]) =>
+      [
+        [
+          { type: 'model', name },
+          { type: 'plan', usedPercent: 0, resetsAt: wallMs(9), family: 'gpt-codex-spark' },
+        ],
+        [],
+        isSilent,
+      ] as const,
+  ),
 ] as const)('with a reserve of 20 percent, %j keeps the plan until %j', async (events, untils, isSilent) => {
   const { reports, published, log } = pc.start(telling(...events), jobFor(pc.task()), { planReservePercent: 20 });
   await published();

@@ -2,18 +2,20 @@ import { expect, test } from 'vitest';
 import { newsOf } from '../../../src/daemon/notify/notice.ts';
 import { taskJson } from '../../../src/peer/control/json.ts';
 import type { Cause } from '../../../src/protocol/causes.ts';
-import { initialState } from '../../../src/protocol/state.ts';
-import { wallMs } from '../../../src/protocol/values/ids.ts';
+import { assign, endAttempt, initialState } from '../../../src/protocol/state.ts';
+import { type PeerId, wallMs } from '../../../src/protocol/values/ids.ts';
 import type { PeerJson } from '../../../src/view/peer-json.ts';
 import { isSubstitute } from '../../../src/view/text/models/model-text.ts';
 import { listQuotas, shortQuotaText } from '../../../src/view/text/models/quota-text.ts';
 import { explainWait } from '../../../src/view/text/placement/wait-reason.ts';
+import { outcomeText } from '../../../src/view/text/task-text.ts';
 import { piecesOfWork } from '../../../src/view/work.ts';
 import { formatProgress } from '../../../src/watch/report/progress-text.ts';
 import { makeView } from '../../peer/control/fake-service.ts';
 
 test.each<[Cause, advice: string]>([
   [{ code: 'model-limit', family: 'opus', said: 'private' }, '--model sonnet`'],
+  [{ code: 'model-limit', family: 'fable', said: 'private', needsCredits: true }, '--model sonnet`'],
   [{ code: 'usage-limit', said: 'private' }, '`peer resume`'],
   [{ code: 'api-down', said: 'private' }, '`peer resume`'],
   [{ code: 'off-hours' }, '`peer resume`'],
@@ -81,4 +83,16 @@ test('a quota is shown with its age until its reset, and a family’s limit is n
     },
   ]);
   expect([shortQuotaText(peer, evening), shortQuotaText(peer, night)]).toEqual(['38% left', '50% left']);
+});
+
+test.each<[Cause, string]>([
+  [{ code: 'api-down', said: '529' }, 'met an outage'],
+  [{ code: 'login-rejected', login: 'plan', said: '401' }, 'could not log in'],
+  [{ code: 'usage-limit', said: '429' }, 'reached a limit'],
+])('an attempt that has stopped for %j %s', (why, words) => {
+  const assigned = assign(initialState, 'peerdesktop' as PeerId, wallMs(1));
+  const task = taskJson(
+    makeView('x', { state: endAttempt(assigned, { type: 'quota', until: null, why }, wallMs(2), null) }),
+  );
+  expect(task.attempts.map((attempt) => outcomeText(attempt, task))).toEqual([words]);
 });

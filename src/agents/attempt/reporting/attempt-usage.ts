@@ -1,6 +1,7 @@
 import type { AgentReport } from '../../../protocol/agent.ts';
 import { usageLimitCause } from '../../../protocol/causes.ts';
 import type { AttemptDetails } from '../../../protocol/values/attempt/attempt-details.ts';
+import { familyOf } from '../../../protocol/values/attempt/model-family.ts';
 import { modelPattern } from '../../../protocol/values/names.ts';
 import type { ExecutorEvent } from '../../executors/executor.ts';
 import type { Reserve } from '../attempt-settings.ts';
@@ -14,7 +15,7 @@ export class UsageReporter {
   costUsd: number | null = null;
   /** The models used, in order of first use. */
   readonly models = new Set<string>();
-  /** Whether the agent has reported how much of its subscription plan is used. */
+  /** Whether the agent has reported how much is used of a limit that applies to its model. */
   hasPlanUsage = false;
   #details: AttemptDetails = {};
   readonly #getReserve: () => Reserve;
@@ -55,7 +56,8 @@ export class UsageReporter {
   }
 
   #keepReserve({ usedPercent, resetsAt, family }: Omit<Extract<ExecutorEvent, { type: 'plan' }>, 'type'>): void {
-    this.hasPlanUsage = true;
+    // Codex may log only the limit of a model that the attempt does not use.
+    this.hasPlanUsage ||= !family || family === familyOf(this.#details.model)?.name;
     const remainingPercent = Math.max(0, 100 - usedPercent);
     const { percent, borrowedFrom } = this.#getReserve();
     if (remainingPercent >= percent) return;

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { claudeCodeProfile } from '../../../base/agents/profiles.ts';
+import { wantedModelOf } from '../../../protocol/task/wanted-model.ts';
 import { wallMs } from '../../../protocol/values/ids.ts';
 import { formatUsd } from '../../../protocol/values/money.ts';
 import { createStderrTail, runWithTimeLimits } from '../../../sandbox/limits/time-limits.ts';
@@ -238,7 +239,7 @@ export class ClaudeCodeExecutor implements Executor {
       transcript,
       stderrTail: stderrTail.lines,
       rateLimitResetsAt: metering?.refusals.resetsAt ?? null,
-      isModelChosen: cli.model === context.task.body.model,
+      isModelChosen: cli.model === wantedModelOf(context.task.body),
       hasProxyRefused: metering?.hasRefusedCall() === true,
     };
     return toClaudeOutcome({ exit, ...diagnostics, limits, login, now: wallMs(Date.now()) });
