@@ -34,7 +34,8 @@ export async function openDemoMesh(stepMs: number): Promise<DemoMesh> {
   }
 }
 
-async function openInto(opened: DisposeStack, stepMs: number): Promise<DemoMesh> {
+/** A mesh without peers, and a fake GitHub with the sample repository. `opened` closes both. */
+export async function openSampleForge(opened: DisposeStack): Promise<Omit<DemoMesh, typeof Symbol.asyncDispose>> {
   const mesh = opened.use(Mesh.empty());
   mkdirSync(join(mesh.folder, 'server', owner), { recursive: true });
   const bare = makeBareRepository(join(mesh.folder, 'server', owner, `${repository}.git`), sampleFiles);
@@ -47,16 +48,18 @@ async function openInto(opened: DisposeStack, stepMs: number): Promise<DemoMesh>
     (started) => started.stop(),
   );
   const gitHubEnv = { GITHUB_API_URL: github.apiUrl, GITHUB_SERVER_URL: github.serverUrl, GITHUB_TOKEN: token };
+  return { mesh, github, gitHubEnv, slug: `${owner}/${repository}`, bare };
+}
+
+async function openInto(opened: DisposeStack, stepMs: number): Promise<DemoMesh> {
+  const forge = await openSampleForge(opened);
+  const { mesh, gitHubEnv } = forge;
   const command = ['--executor', 'command', '--command', `"${process.execPath}" "${agentPath}" ${stepMs}`];
   for (const specialty of specialties) {
     mesh.add({ name: `${specialty}-pc`, args: ['--specialties', specialty, ...command] }, gitHubEnv);
   }
   return {
-    mesh,
-    github,
-    gitHubEnv,
-    slug: `${owner}/${repository}`,
-    bare,
+    ...forge,
     [Symbol.asyncDispose]: async () => {
       // Otherwise, closing the mesh would fail if a person has typed the token in a command of their own.
       await mesh.end().finally(() => opened[Symbol.asyncDispose]());
