@@ -61,7 +61,7 @@ describe.skipIf(whyNoPostgres !== null)(whyNoPostgres ?? 'an application', () =>
     const steps = ['echo A=1 >> "$GITHUB_ENV"', 'touch a\necho "B=2" >> $GITHUB_ENV', 'make test'];
     pc.personPushes({ ...suite, ...workflow({ test: job(steps) }) });
     const { seen } = await work('grep -A2 "These steps" /tmp/prompt; echo $A$B');
-    expect(seen).toMatch(/before the checks: `[^`]*touch a\)`\. .*\n12$/s);
+    expect(seen).toMatch(/before the checks: `touch a`\. .*\n12$/s);
     expect(seen).not.toContain('GITHUB_ENV');
   });
 

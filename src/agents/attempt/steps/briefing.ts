@@ -49,6 +49,7 @@ export async function prepareBriefing(attempt: OpenAttempt, bench: Workbench, re
   attempt.notes.completeWith((note) => completeNote(attempt, attachments, note));
   const heardFile = await HeardFile.open(workspace.sessionDir);
   const setup = await bench.getAgentSetup();
+  const { hints, checkCommands } = setup.describe(executor instanceof CommandExecutor ? executor.command : undefined);
   const promptContext = {
     keepsStandingRules: findAgentProfile(executor.name)?.keepsStandingRules === true,
     isConfined: sandbox.name !== noSandbox.name,
@@ -57,11 +58,11 @@ export async function prepareBriefing(attempt: OpenAttempt, bench: Workbench, re
     screenshotCommand: await findScreenshotCommand(sandbox),
     merge: await workspace.target.describeMerge(signal),
     mayHaveParts: context.mayHaveParts(job.task.body),
-    checkCommands: task.body.writesChecks ? [] : setup.checkCommands,
+    checkCommands: task.body.writesChecks ? [] : checkCommands,
     hints: [
       ...describeOthers(context),
       ...workspace.agentHints,
-      ...setup.listHints(executor instanceof CommandExecutor ? executor.command : undefined),
+      ...hints,
       ...(await describeSavedPatch(workspace.outputDir)),
       ...attachmentHints,
       ...preflight.promptNotes,

@@ -19,6 +19,10 @@ export interface EnvironmentFacts {
   readonly stopFile: string | null;
 }
 
+/** Most agents start in the shell of the tests, so their commands need no activation. */
+export const toShellOfAgent = (shell: AgentShell, agentCommand?: string): AgentShell =>
+  shell.activation && inheritsShell(shell.activation.shell, agentCommand) ? { ...shell, activation: null } : shell;
+
 export function listHints(
   project: Project,
   shell: AgentShell,
@@ -55,12 +59,6 @@ export function listHints(
   ].flatMap((note) => note || []);
 }
 
-/** Most agents start in the shell of the tests, and need no word about it. */
-export function describeActivation({ activation }: AgentShell, agentCommand?: string): readonly string[] {
-  if (activation === null || inheritsShell(activation.shell, agentCommand)) return [];
-  return [`For the variables and programs of the checks, begin a shell with \`. ${quoteIfNeeded(activation.file)}\`.`];
-}
-
 const describeBrowsers = ({ builds, missingBuilds }: ProvidedBrowsers): string =>
   missingBuilds.length > 0
     ? `The download of Playwright's ${nameBrowsers(missingBuilds)} has failed, so the tests that need it cannot run here. Leave them as they are.`
@@ -81,7 +79,7 @@ export function listCheckCommands(project: Project, shell: AgentShell): readonly
 /** Returns lines that work as typed in the agent's shell. */
 function toShellLines(
   { context, checkout }: Project,
-  { variables }: AgentShell,
+  { variables, activation }: AgentShell,
   steps: readonly Step[],
 ): readonly string[] {
   const { clone, cwd } = context.workspace;
@@ -93,6 +91,7 @@ function toShellLines(
       ([name, value]) => variables[name] !== value && !value.includes('${{'),
     );
     const first = [
+      ...(activation === null ? [] : [`. ${quoteIfNeeded(activation.file)}`]),
       ...exports.map(([name, value]) => `export ${name}=${quoteIfNeeded(value)}`),
       ...(path === '' ? [] : [`cd ${quoteIfNeeded(path)}`]),
     ];

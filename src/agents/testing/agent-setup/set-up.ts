@@ -10,16 +10,14 @@ import type { Project } from '../project.ts';
 import { formatSetupLogLines, formatSetupNotes } from '../setup-text.ts';
 import { logEnvironmentFaults, openAgentShell, prepareJobs, watchStopFile } from './environment.ts';
 import { type ForeignLines, readForeignLines } from './foreign-lines.ts';
-import { describeActivation, listCheckCommands, listHints } from './hints.ts';
+import { listCheckCommands, listHints, toShellOfAgent } from './hints.ts';
 
 /** A clone that is ready for an agent. */
 export interface AgentSetup {
   /** Has the shell of the tests. */
   readonly sandbox: Sandbox;
-  /** The checks as shell lines, for the agent's prompt. */
-  readonly checkCommands: readonly string[];
-  /** `agentCommand` is the user's `--command`, if that is the agent. */
-  readonly listHints: (agentCommand?: string) => readonly string[];
+  /** Returns what the prompt says about the clone. `agentCommand` is the user's `--command`, if that is the agent. */
+  readonly describe: (agentCommand?: string) => Record<'checkCommands' | 'hints', readonly string[]>;
   readonly foreignLines: readonly ForeignLines[];
 }
 
@@ -35,15 +33,17 @@ export async function setUpForAgent(project: Project): Promise<AgentSetup> {
     job.services.some(({ type }) => type === 'running'),
   );
   const stopFile = prepared.stopServers && watchStopFile(project, prepared.stopServers);
-  const listAllHints = (agentCommand?: string) => [
-    ...formatSetupNotes(workspace.clone, lendResult, [...steps, ...builds]),
-    ...describeActivation(shell, agentCommand),
-    ...listHints(project, shell, { description, hasServices, stopFile }),
-  ];
-  const checkCommands = listCheckCommands(project, shell);
+  const describe = (agentCommand?: string) => {
+    const ownShell = toShellOfAgent(shell, agentCommand);
+    const hints = [
+      ...formatSetupNotes(workspace.clone, lendResult, [...steps, ...builds]),
+      ...listHints(project, ownShell, { description, hasServices, stopFile }),
+    ];
+    return { hints, checkCommands: listCheckCommands(project, ownShell) };
+  };
   await project.verifier.startRehearsal();
-  if (checkCommands.length > 0) checkouts.warmUpBesideAgent();
-  return { sandbox: shell.sandbox, checkCommands, listHints: listAllHints, foreignLines };
+  if (listCheckCommands(project, shell).length > 0) checkouts.warmUpBesideAgent();
+  return { sandbox: shell.sandbox, describe, foreignLines };
 }
 
 function runSetup(project: Project) {
