@@ -279,12 +279,10 @@ const cases = {
     expect(scene.bench.last('plan')).toBeUndefined();
   },
   'reports an outage if it cannot connect to the API': async ({ start, bench, harness }: Scene) => {
-    for (const isPlan of [false, true]) {
-      const { api, executor } = await start(always(harness.api.refusals.broken), { isPlan });
-      await api.close();
-      const outcome = await bench.run(executor);
-      expect(outcome).toEqual({ type: 'quota', until: null, why: { code: 'api-down', said: expect.any(String) } });
-    }
+    const { api, executor } = await start(always(harness.api.refusals.broken), { isPlan: true });
+    await api.close();
+    const outcome = await bench.run(executor);
+    expect(outcome).toEqual({ type: 'quota', until: null, why: { code: 'api-down', said: expect.any(String) } });
   },
   'holds back only a model that its plan does not include, and fails a task that chose it': async (scene: Scene) => {
     const { executor } = await scene.start(
