@@ -78,7 +78,7 @@ export function rowLabel({ work, group, part }: WorkRow, nameOf: PeerNameLookup,
 export function stateTexts(work: Work, nameOf: PeerNameLookup, nowMs: number): readonly string[] {
   const { current, waitsFor, pull, head, published } = work;
   if (isInParts(current)) return parentTexts(work);
-  if (work.isBlocking) return ['no change', 'close the issue, because others wait for it'];
+  if (work.isBlocking) return ['no change', 'close it to unblock others'];
   if (waitsFor === null) return [];
   // Name only the verdicts that call for a closer look.
   const verdictTexts = head && (isBad(head) || head.isOld || head.verdict === 'unchecked') ? [verdictText(head)] : [];

@@ -485,7 +485,9 @@ describe.skipIf(program === null)('the page, in Chromium if it is on the PATH', 
     const tasks = [answer, ...morningStatus(Date.now()).tasks];
     await show(Object.assign({ tasks }, waitsForAnswer, ...kinds.map((kind) => examples[kind][1])), '2 more notices');
     expect(await page.locator('.notice:visible').count()).toBe(3);
-    expect(await page.getByRole('link', { name: 'Round to cents' }).innerText()).toContain('close the issue');
+    expect(await page.getByRole('link', { name: 'Round to cents' }).innerText()).toContain(
+      'close it to unblock others',
+    );
     await inspect(page, 'notices');
   });
 

@@ -4,7 +4,7 @@
 import { expect, test } from 'vitest';
 import type { Command } from '../../../../src/peer/core/step/io.ts';
 import { anna } from '../forge.ts';
-import type { Tampering, WeekWorld } from '../world.ts';
+import { minuteMs, type Tampering, type WeekWorld } from '../world.ts';
 import { playScript, runScript, type Script } from './script.ts';
 
 const listOf = (...first: readonly number[]) => ({ count: first.length, first });
@@ -41,7 +41,7 @@ test('issues that wait for each other, and those that wait for a slot, are liste
       queued: listOf(2),
     });
     forge.closeIssue(forge.issues.get(4) ?? expect.unreachable(), anna);
-    await world.settle();
+    await world.pass(2 * minuteMs);
     expect(world.readWaitingIssues()).toEqual({ repository: 'acme/widgets', queued: listOf(2, 3) });
   };
   await playScript(script, { maxOpen: 1 });
