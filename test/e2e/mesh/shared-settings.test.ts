@@ -91,10 +91,11 @@ describe.skipIf(lacksGitea)(onGitea('three PCs, of which only the first has sett
   });
 });
 
+/** `beta` submits a task that only the PC `name` can take. */
 async function isVerifiedOn(scene: Scene, name: string): Promise<boolean | null | undefined> {
   const prompt = `Fix the greeting, ${(await scene.status(name)).tasks.length}`;
   const { id } = await scene
-    .peer(name)
+    .peer('beta')
     .json<TaskJson>(['submit', '--prompt', prompt, '--repo', slug, '--requires', name]);
   return (await scene.done(name, id)).result?.verified;
 }
