@@ -25,8 +25,12 @@ it('documents every environment variable that the code reads', () => {
     ...['SHELL', 'BROWSER', 'DISPLAY', 'WAYLAND_DISPLAY', 'WSL_DISTRO_NAME'],
   ];
   const known = [...ofTheSystem, ...Object.keys(environmentVariables).flatMap((names) => names.split(', '))];
-  // There, `env` is that of a repository's service, and not the peer's.
-  const exclude = ['src/project/service-kinds.ts', 'src/project/run/services/server.ts'];
+  // There, `env` is that of a repository's service or job, and not the peer's.
+  const exclude = [
+    'src/project/service-kinds.ts',
+    'src/project/run/services/server.ts',
+    'src/project/read/commands/spellings.ts',
+  ];
   const read = globSync('src/**/*.ts', { cwd: root, exclude }).flatMap((path) =>
     [...readFileSync(`${root}${path}`, 'utf8').matchAll(/\benv\.([A-Z][A-Z0-9_]+)/g)].map(([, name = '']) => name),
   );

@@ -67,7 +67,7 @@ it('the reference names every option, in the section of its command or among the
 it('every npm script in a document exists', () => {
   const { scripts } = JSON.parse(readFileSync(`${root}package.json`, 'utf8')) as { scripts: Record<string, string> };
   // These pages show the scripts of the reader's application.
-  const ofThisProject = mentions.filter(({ path }) => !/\/(?:tests|pull-requests)\.md$/.test(path));
+  const ofThisProject = mentions.filter(({ path }) => !/\/(?:tests|pull-requests|checks)\.md$/.test(path));
   const wrong = ofThisProject.flatMap(({ path, words }) => {
     const name = words[0] === 'npm' && words[1] === 'run' ? words[2] : undefined;
     return name === undefined || name in scripts ? [] : [`${path}: npm run ${name}`];
