@@ -176,6 +176,10 @@ it('every key of the help does what the help says', async () => {
       await waitFor('the browser', () => existsSync(opened) && readFileSync(opened, 'utf8') === `${url}\n`);
       await run.shows(new RegExp(`^ opening ${url}$`, 'm'));
     },
+    n: async () => {
+      await show('n', /^ Notices$/m);
+      await show('n', /^ Needs you 1/m);
+    },
     '/': async () => {
       await show('/the books\r', /^ Waiting 1\n {3}#23 Count the books [\s\S]*\n \/the books {2}Esc to clear$/m);
       expect(run.lines.join('\n')).not.toContain('Needs you');
