@@ -17,8 +17,9 @@ export async function withSpecialist(
   env: Environment,
   warn: (text: string) => void,
 ): Promise<Requirements> {
-  const { folder } = locateHome(env);
-  const otherPcs = mayBorrowSpecialist(requires) ? await (await import('./records.ts')).loadOtherPcs(env) : [];
+  const { folder, sharedSettings } = locateHome(env);
+  const mayBorrow = mayBorrowSpecialist(requires) && existsSync(sharedSettings);
+  const otherPcs = mayBorrow ? await (await import('./records.ts')).loadOtherPcs(env) : [];
   const hasCopies = otherPcs.some(({ settings }) => settings.specialists.length > 0);
   if (!hasCopies && !existsSync(join(folder, 'agents'))) return requires;
   const { embedUserSpecialist } = await import('../../agents/specialists/catalogue.ts');

@@ -134,7 +134,7 @@ test.each(['/peer Keep the column.', '/peer retry'])(
       await world.endTurn('passed');
       await sayAndDelete(world, '/peer approve');
       await world.endTurn('stopped');
-      expect(world.saidOn(1)).toContain('The earlier work is saved.');
+      expect(world.saidOn(1)).toContain('The earlier work is saved for 14 days.');
       expect(await world.ask(reply)).toContain('I have withdrawn my approval');
       expect(world.tasks.at(-1)?.task.body.source).toMatchObject({ plan: 'wanted' });
     }),
