@@ -1,9 +1,14 @@
 /** The labelled issues of one repository that have no task yet, as `queue.ts` sends them. */
 import { z } from 'zod';
+import { encodeCbor } from './values/cbor.ts';
+import { Limits } from './values/limits.ts';
+
+/** No peer sends a larger list, and the bound keeps a message of statuses within one frame. */
+const isSmall = (list: readonly unknown[]): boolean => encodeCbor(list).length <= Limits.unknownFields;
 
 /** Counts all items, and lists the first ones. */
 const excerptOf = <Item extends z.ZodType>(item: Item) =>
-  z.object({ count: z.int().nonnegative(), first: z.array(item).max(100).readonly() }).exactOptional();
+  z.object({ count: z.int().nonnegative(), first: z.array(item).max(100).refine(isSmall).readonly() }).exactOptional();
 
 const issueNumberSchema = z.int().positive();
 
