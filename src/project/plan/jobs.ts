@@ -1,5 +1,6 @@
 /** What one job still needs: its run on the change, the comparison with the base commit, and a retry. */
 import { listFailedDownloads } from '../judge/browsers.ts';
+import { compareSummaries } from '../judge/failures.ts';
 import { commandNotFoundCode, findFailedService, isBlamed, isFailedDownload } from '../judge/step.ts';
 import { findNeededRuns, type SuiteInput } from '../judge/suite.ts';
 import { dependencyJobsOf, type Job, type Step, stepIdsOf, stepsThrough } from '../pipeline.ts';
@@ -39,14 +40,25 @@ const isRetryWithoutInstall = ({ failedIds = [] }: PlannedJob, { steps }: JobRes
   steps.some((step) => failedIds.includes(step.id) && lacksInstall(step));
 
 /**
- * A linter or a build that passes without the tests may be flaky, but it may also stumble over a file that they write. Only
- * a retry with the tests tells which, and "verified" depends on it.
+ * A linter or a build that loses an error without the tests may be flaky, but it may also stumble over a file that they
+ * write. Only a retry with the tests tells which, and "verified" depends on it.
  */
-const needsTests = ({ skipsTests, failedIds = [] }: PlannedJob, results: Results): boolean =>
-  skipsTests === true && failedIds.some((id) => findStep(results, id)?.type !== 'failed');
+function needsTests({ job, skipsTests, failedIds = [] }: PlannedJob, results: Results, input: PlanInput): boolean {
+  const failsAlike = (id: string): boolean => {
+    const retried = findStep(results, id);
+    if (retried?.type !== 'failed') return false;
+    return listEnded(input, job, 'check')
+      .map((check) => findStep(check.results, id))
+      .every(
+        (first) =>
+          first?.type !== 'failed' || compareSummaries(first.failure.summary, retried.failure.summary).type === 'same',
+      );
+  };
+  return skipsTests === true && !failedIds.every(failsAlike);
+}
 
 const mayDependOnTests = (job: Job, input: PlanInput): boolean =>
-  listEnded(input, job, 'retry').some(({ run, results }) => needsTests(run, results));
+  listEnded(input, job, 'retry').some(({ run, results }) => needsTests(run, results, input));
 
 /**
  * Adds up the runs of a job on the change. A step that the allowance has cut off has no result, unless it hangs or the
@@ -56,7 +68,7 @@ export function collectResult(job: Job, input: PlanInput): JobResult | undefined
   let collected: JobResult | undefined;
   for (const { run, results, restMs } of listEnded(input, job, 'check', 'retry')) {
     const result = results[job.id];
-    if (result === undefined || isRetryWithoutInstall(run, result) || needsTests(run, results)) continue;
+    if (result === undefined || isRetryWithoutInstall(run, result) || needsTests(run, results, input)) continue;
     const isCutOff = result.cause !== null && !hangs(job, result, restMs, input);
     const steps = result.steps.filter((step) => !(isCutOff && isTimeout(step)) || run.testIds.includes(step.id));
     const lacksRest = run.restMs === 0 && stepsThrough(run.part, run.testIds).length < run.part.steps.length;
@@ -162,7 +174,7 @@ function planRetry(job: Job, testIds: readonly string[], state: PlanState): Plan
   const cutOff = listCutOffSteps(job, 'needs-retry', change[job.id], state);
   const failedIds = toRunnableIds(job, [...failed, ...cutOff]);
   const retriedIds = listEnded(state, job, 'retry').flatMap(({ run, results }) =>
-    needsTests(run, results) ? [] : (run.failedIds ?? []),
+    needsTests(run, results, state) ? [] : (run.failedIds ?? []),
   );
   if (failedIds.every((id) => retriedIds.includes(id))) return null;
   const keepsTests = mayDependOnTests(job, state);
