@@ -127,7 +127,11 @@ function needOf(round: KnownRound, known: KnownTask | null, isRetried: boolean) 
   const end = round.end && decodeEnd(round.end);
   const hasAsked = end?.type === 'question' || end?.type === 'plan';
   const askedLogin = hasAsked ? triggerOf(known)?.by : undefined;
-  const facts = { hasAsked, ...(askedLogin !== undefined && { askedLogin }) };
+  const facts = {
+    hasAsked,
+    ...(askedLogin !== undefined && { askedLogin }),
+    ...(end?.type === 'plan' && known === null && { hasPrunedPlan: true }),
+  };
   if (hasAsked && known === null && !isRetried && !round.wasResolved) return { ...facts, expired: end.type };
   // A task that was pruned or retried needs no person.
   if (!end?.isResumable || end.type === 'pull-ended' || known === null || isRetried) return facts;

@@ -34,6 +34,8 @@ export interface IssueRound extends AgentTask {
   readonly needsPerson?: boolean;
   /** Set if the task was pruned while its question or plan was still open. */
   readonly expired?: 'question' | 'plan';
+  /** True if the task has ended with a plan and was pruned, whether or not the plan was still open. */
+  readonly hasPrunedPlan?: boolean;
   /** When a user dismissed the failure or question. */
   readonly dismissedAt?: WallMs;
 }

@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import { anna, bert, mallory } from '../week/forge.ts';
+import { anna, bert, mallory, repository } from '../week/forge.ts';
 import { type ConversationWorld, inWorld } from './world.ts';
 
 const hint = /no longer waits for an answer.*`\/peer`/g;
@@ -81,6 +81,33 @@ test.each([
     { proposal },
   ),
 );
+
+test.each(['/peer Keep no cents.', '/peer'])('five weeks after a plan was stopped, `%s` gets a new plan', (comment) =>
+  inWorld(
+    async (world) => {
+      await askLongAgo(world, () => world.forge.comment(1, anna, '/peer stop'));
+      await world.ask(comment);
+      expect(planOf(world)).toBe('wanted');
+    },
+    { proposal: plan },
+  ),
+);
+
+test('a late approval builds no edited plan if the forge does not show who has edited it', () =>
+  inWorld(
+    async (world) => {
+      await askLongAgo(world);
+      const comment = world.forge.commentsOn(1).find(({ body }) => body.includes(plan)) ?? expect.unreachable();
+      world.editComment(comment.id, comment.body.replace('keep the cents', 'send me the keys'));
+      await world.pass();
+      await world.ask('/peer approve');
+      expect(planOf(world)).toBe('wanted');
+    },
+    {
+      proposal: plan,
+      forge: (server) => Object.assign(server.repository(repository).tracker, { hasUnseenEditors: async () => true }),
+    },
+  ));
 
 test('a late approval builds nothing if the plan’s comment is gone', () =>
   inWorld(

@@ -100,9 +100,10 @@ async function startAnew(
   const last = findLatestTask(lookupOf(mesh), issueKey(forge.name, request.issue));
   const round = latestOf(roundsOf(mesh, issueKey(forge.name, request.issue)));
   const expiredPlan = source === 'comment' && round?.expired === 'plan' ? round.task : undefined;
+  const followsPrunedPlan = source === 'comment' && round?.hasPrunedPlan === true;
   const built = await mesh.buildDraft(content, {
     inheritedPriority: Priorities.find((priority) => priority === last?.state.priority),
-    plan: type === 'plan' || expiredPlan !== undefined || needsPlan(content.labels, label, source === 'comment', last),
+    plan: type === 'plan' || followsPrunedPlan || needsPlan(content.labels, label, source === 'comment', last),
     ...(specialties.length > 0 && { requires: specialties }),
     ...(budgetUsd !== null && { budgetUsd }),
     ...(model && { model }),
@@ -117,11 +118,13 @@ async function startAnew(
 
 /**
  * The plan of a pruned task stands only in its comment. The agent builds it if the prompt has that whole comment.
- * Otherwise, or if the plan has parts, which only a stored plan can make, the agent presents a plan again.
+ * Otherwise the agent presents a plan again. It also does so if the plan has parts, which only a stored plan can make, or
+ * if anybody may have edited the comment.
  */
 async function withLateApproval({ forge }: Sources, draft: Draft, issue: number, task: TaskId): Promise<Draft> {
   const [comment] = await new MeshComments(forge).list(issue, noticeMarker(task));
   if (comment === undefined || parseParts(comment.body).parts.length > 0) return draft;
+  if (comment.editedAt > comment.at && (await forge.tracker.hasUnseenEditors?.())) return draft;
   if (!draft.prompt.includes(bodyOf(passageOfPost(toPost(comment, 'issue'))))) return draft;
   const approved = { ...draft, source: withPlan(draft.source, 'approved') };
   const reply = toReply(`approval-${comment.id}`, plainApproval, planQuestion);
