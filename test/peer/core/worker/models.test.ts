@@ -112,14 +112,20 @@ describe('an outage', () => {
   );
 
   it.each([
-    ['one 529', overloaded, 1, 1],
-    ['a 500 for each of two tasks', status500, 2, 1],
-    ['two 500s for the only task', status500, 1, 2],
-  ])('starts the billed fallback after %s', (_, error, taskCount, errorCount) => {
+    ['one 529', overloaded, 1],
+    ['a 500 for each of two tasks', status500, 2],
+  ])('starts the billed fallback after %s', (_, error, taskCount) => {
     const { world, submit, report } = start({ agents: [claude, billed] });
-    for (const task of Array.from({ length: taskCount }, () => submit()))
-      for (let count = 0; count < errorCount; count += 1) report(task, error);
+    for (const task of Array.from({ length: taskCount }, () => submit())) report(task, error);
     expect(world.running('alpha').map(({ agent }) => agent)).toEqual(['key']);
+  });
+
+  it('starts no billed fallback for the only task, however many 500s it gets', () => {
+    const { world, submit, report } = start({ agents: [claude, billed] });
+    const task = submit();
+    for (let count = 0; count < 20; count += 1) report(task, status500);
+    expect(stateAt(world, 'alpha', task)?.phase.name).toBe('failed');
+    expect(new Set(world.started.map(({ job }) => job.agent))).toEqual(new Set(['claude']));
   });
 
   it('hands a task to another subscription at its first 500', () => {

@@ -218,8 +218,7 @@ export class Funds {
   #applyQuotaReport({ task, limits }: FundedRun, report: QuotaReport, step: Step): AgentReport {
     const { why, costUsd, mayBeTaskFault = false } = report;
     if (why.code !== 'api-down') return { ...report, until: limits.recordLimit(task.id, report, step) };
-    const areOthersRunning = [...this.#runs.values()].some((run) => run.limits === limits);
-    const effect = limits.outages.onServerError(task.id, { why, mayBeTaskFault, areOthersRunning }, step.wallMs);
+    const effect = limits.outages.onServerError(task.id, { why, mayBeTaskFault }, step.wallMs);
     if (effect.type === 'fail')
       return {
         type: 'failed',

@@ -10,8 +10,6 @@ export const maxServerErrorsInRow = 20;
 export interface ServerError {
   readonly why: Cause;
   readonly mayBeTaskFault: boolean;
-  /** Whether the agent is at work on other tasks, which will show whether its API is down. */
-  readonly areOthersRunning: boolean;
 }
 
 /** What a server error holds back: all tasks of the agent, or only its own task for a while or for good. */
@@ -49,7 +47,7 @@ export class Outages {
     this.#pauseMs = 0;
   }
 
-  onServerError(task: TaskId, { why, mayBeTaskFault, areOthersRunning }: ServerError, now: WallMs): ErrorEffect {
+  onServerError(task: TaskId, { why, mayBeTaskFault }: ServerError, now: WallMs): ErrorEffect {
     const previous = this.#streaks.get(task);
     this.#streaks.delete(task);
     const count = mayBeTaskFault ? (previous?.count ?? 0) + 1 : 0;
@@ -58,9 +56,8 @@ export class Outages {
     const isOutage = !isAloneAffected && (!mayBeTaskFault || this.#haveOthersFailed(now));
     const backoffMs = doubled(previous?.isAloneAffected === isAloneAffected ? previous.backoffMs : 0);
     const until = wallMs(now + backoffMs);
-    // If no other task can tell, the second error counts as an outage for the fallback's sake.
-    const isSuspect = mayBeTaskFault && (isAloneAffected || count === 1 || areOthersRunning);
-    const limit = { until, why, family: null, barsBilledFallback: isSuspect };
+    // A task that provokes the error would provoke it on a billed agent too.
+    const limit = { until, why, family: null, barsBilledFallback: mayBeTaskFault };
     const backoff = mayBeTaskFault || isAloneAffected ? limit : null;
     const finishedTurns = this.#finishedTurns;
     this.#streaks.set(task, { count, finishedTurns, lastAt: now, isAloneAffected, backoffMs, backoff });
