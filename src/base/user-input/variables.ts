@@ -52,7 +52,7 @@ export function normalizeEnv(env: Environment): Environment {
   };
 }
 
-const expandTilde = (path: string): string => path.replace(/^~(?=\/)/, () => homedir());
+export const expandTilde = (path: string): string => path.replace(/^~(?=\/)/, () => homedir());
 
 /**
  * Normalizes the value of PEER_HOME, the path of the state folder. If a folder with exactly that name exists, the path

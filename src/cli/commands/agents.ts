@@ -6,7 +6,7 @@ const helpText = `
 A task goes to the specialist for the first specialty that it needs, or to
 \`general\` if there is none. If two specialists have the same name, the
 repository's file overrides yours, and yours overrides the built-in one. A peer
-reads your files when it starts.
+reads your files when it starts. \`peer config\` lists those of your other PCs.
 
 Examples:
   peer agents

@@ -1,7 +1,9 @@
+import { existsSync } from 'node:fs';
 import { readOriginRepository } from '../../agents/intake/repository.ts';
 import { sanitizeLine } from '../../base/console-text.ts';
 import { maskAssignments } from '../../base/secrets/commands.ts';
 import { findClosestWord } from '../../base/text/closest-word.ts';
+import { expandTilde } from '../../base/user-input/variables.ts';
 import { editConfig } from '../../peer/home/config-edit.ts';
 import { openHome } from '../../peer/home/home.ts';
 import { flagNameOf, type Setting, settings } from '../../peer/home/settings/table.ts';
@@ -59,11 +61,15 @@ async function listNotes(context: Context, target: SettingTarget, mesh: MeshSett
     ([key, one]) => (target.isRepository(key) && one) || [],
   );
   const hasSecret = commands.some((command) => maskAssignments(command) !== command);
+  const lentPaths = Object.entries(target.name === 'lend' ? (mesh.config.lend ?? {}) : {}).flatMap(([key, files]) =>
+    target.isRepository(key) ? Object.values(files) : [],
+  );
   const notes = [
     hasFlag && `the peer was started with ${flag}, which wins until you start or install it without that option`,
     target.name === 'executor' && mesh.config.executors && '"executors" wins: run `peer config unset executors`',
     typeof mesh.peer !== 'string' && mesh.peer.problem,
     target.name === 'verify' && hasSecret && 'other PCs get the command without its secret: use `passEnv` for that',
+    ...lentPaths.map((path) => !existsSync(expandTilde(path)) && `${path} does not exist, so the tests run without it`),
     await describeUnknownRepository(context, target, mesh),
   ];
   return notes.flatMap((note) => note || []);

@@ -12,8 +12,10 @@ Examples:
   peer config set allowHosts example.org --add
   peer config unset verify --repo acme/widgets
 
-Each PC has its own config.json. Its verify, its planReservePercent, its
-meshDailyBudgetUsd and its specialists also apply on your other PCs.`;
+Each PC has its own config.json. Its meshDailyBudgetUsd also applies on your
+other PCs. So do its verify, planReservePercent and specialists, on each PC that
+has none of its own. A verify marked "also:" runs beside the repository's checks.
+Set lend and setup on each PC.`;
 
 const setHelp = `
 Examples:

@@ -48,7 +48,9 @@ export function describeReach(target: SettingTarget, change: Change, { peer }: M
   const running = needsRestart ? 'after `peer restart`' : `from the next ${reach === 'tasks' ? 'task' : 'attempt'}`;
   const when = peer === 'off' ? 'from the next `peer start` or `peer run`' : running;
   const isLocal = ['this-pc', 'listed', 'named'].includes(reach);
-  const groups = [...Map.groupBy(otherPcs, ({ effect }) => effect)];
+  // A removal changes nothing where the value has never applied.
+  const affected = otherPcs.filter(({ effect }) => isSet || effect === 'now' || effect === 'later');
+  const groups = [...Map.groupBy(affected, ({ effect }) => effect)];
   return [
     `The change applies ${isLocal ? 'only ' : ''}on this PC, ${when}.`,
     ...(reach === 'tasks' ? ['The tasks that this PC creates take the value to whichever PC runs them.'] : []),

@@ -1,4 +1,5 @@
 import { sanitizeLine } from '../../base/console-text.ts';
+import { configSetCommand } from '../../base/user-input/config-command.ts';
 import { type Finding, goodFinding, warningFinding } from '../../daemon/checks/finding.ts';
 import type { Context } from '../context.ts';
 import { isSamePlace, type SettingRow } from './compare.ts';
@@ -15,6 +16,14 @@ function nameSettings(rows: readonly SettingRow[]): string {
 /** Tests may fail or skip themselves here for lack of these. Other differences, such as the model, are often meant. */
 const isMissing = (row: SettingRow, applying: readonly SettingRow[]): boolean =>
   ['setup', 'lend'].includes(row.setting) && !applying.some((one) => isSamePlace(one, row));
+
+/** Only the owner knows where this PC has the files. */
+function formatLendHint(missing: readonly SettingRow[]): string {
+  const { subject, value } = missing.find(({ setting }) => setting === 'lend') ?? {};
+  if (!subject || !Array.isArray(value)) return '';
+  const command = configSetCommand('lend', value.map((path) => `${path}=PATH`).join(','), { repository: subject });
+  return `; to lend files here too, run \`${command}\``;
+}
 
 /** Returns the doctor's rows about the settings of other PCs: none if all PCs agree. `isWanted` selects repositories. */
 export async function checkOtherPcs(
@@ -33,11 +42,11 @@ export async function checkOtherPcs(
     ...byPc(mesh.applying).map(([pc, rows]) =>
       goodFinding(`these settings of ${pc} apply here: ${nameSettings(rows)}`),
     ),
-    ...byPc(mesh.different).map(([pc, rows]) =>
-      (rows.some((row) => isMissing(row, mesh.applying)) ? warningFinding : goodFinding)(
-        `these settings differ on ${pc}: ${nameSettings(rows)}; \`peer config\` lists them`,
-      ),
-    ),
+    ...byPc(mesh.different).map(([pc, rows]) => {
+      const missing = rows.filter((row) => isMissing(row, mesh.applying));
+      const text = `these settings differ on ${pc}: ${nameSettings(rows)}; \`peer config\` lists them`;
+      return missing.length === 0 ? goodFinding(text) : warningFinding(text + formatLendHint(missing));
+    }),
     ...(hasRules && isWanted === undefined ? mesh.olderPcs : []).map(({ name, version }) =>
       warningFinding(`${name} runs ${version}, and ignores the settings of other PCs: run \`peer update --all\``),
     ),

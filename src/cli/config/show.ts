@@ -21,7 +21,12 @@ export async function listSettings(context: Context, key: SettingKey | undefined
   const all = await collectListing(context);
   const isWanted = ({ setting }: Row): boolean => key === undefined || setting === key.name;
   const listing = { ...all, settings: all.settings.filter(isWanted), different: all.different.filter(isWanted) };
-  print<'config list'>({ ...context, columns: null }, flags.json, listing, formatListing(listing, context.columns));
+  print<'config list'>(
+    { ...context, columns: null },
+    flags.json,
+    listing,
+    formatListing(listing, key, context.columns),
+  );
 }
 
 /** `peer config get`. Several PCs may each add a test command, so there may be several values. */
@@ -91,7 +96,7 @@ function formatSource({ pc, flag }: Row): string {
   return sanitizeName(pc.name) + age;
 }
 
-function formatListing(listing: Listing, columns: number | null): string {
+function formatListing(listing: Listing, key: SettingKey | undefined, columns: number | null): string {
   const { path, settings: applying, different, expired, olderPcs, problem } = listing;
   const toTable = (rows: readonly Row[], isApplying: boolean): string =>
     formatTable(
@@ -115,7 +120,9 @@ function formatListing(listing: Listing, columns: number | null): string {
     `Other settings have their defaults. To change ${path}, run \`peer config set KEY VALUE\`.`,
   ];
   return joinSections(
-    applying.length === 0 ? ['Nothing is set.'] : [toTable(applying, true)],
+    applying.length === 0
+      ? [key === undefined ? 'Nothing is set.' : `${key.name} is not set.`]
+      : [toTable(applying, true)],
     different.length === 0 ? [] : ['Different on other PCs', toTable(different, false)],
     notes.map((note) => wrapLines(sanitizeLine(note), columns)),
   );

@@ -35,10 +35,12 @@ import { loadMesh } from '../../peer/home/mesh.ts';
 import { readSavedName } from '../../peer/home/name.ts';
 import { isDialable } from '../../peer/network/address.ts';
 import { formatProblem as problemLine } from '../../peer/problems.ts';
+import { indexSpecialists } from '../../protocol/mesh/shared-settings.ts';
 import { anyPublicHost } from '../../sandbox/network/allow-list.ts';
 import { openSandboxes } from '../../sandbox/open-sandboxes.ts';
 import { noSandboxFactory, type SandboxFactory } from '../../sandbox/sandbox.ts';
 import { withSharedAccess } from '../../sandbox/sharing.ts';
+import { loadOtherPcs } from '../settings/records.ts';
 import { loadNormalizedConfig } from '../startup/config.ts';
 import type { Offer } from '../startup/offer.ts';
 import { resolveStartOptions, type StartFlags, type StartOptions } from '../startup/start-options.ts';
@@ -281,12 +283,14 @@ async function checkSandbox(
  * wrong prompt or too many tools.
  */
 async function checkSpecialists(
-  { home }: CheckContext,
+  { context, home }: CheckContext,
   specialties: readonly string[],
 ): Promise<CheckResult<SpecialistCatalogue>> {
   const catalogue = await readCatalogue(home.folder);
   const customCount = catalogue.specialists.filter(({ origin }) => origin === 'home').length;
-  const missingWarning = missingSpecialistWarning(specialties, catalogue);
+  const borrowed = indexSpecialists(await loadOtherPcs(context.env));
+  const unshared = specialties.filter((name) => !borrowed.has(name));
+  const missingWarning = missingSpecialistWarning(unshared, catalogue);
   const findings = [
     goodFinding(`${catalogue.specialists.length - customCount} built in, ${customCount} of your own`),
     ...catalogue.problems.map((problem) => badFinding(`${formatSpecialistProblem(problem)}: fix or remove it`)),

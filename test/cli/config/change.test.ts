@@ -102,6 +102,13 @@ describe('`peer config set`', () => {
     expect([await config('set', 'capacity', '2'), world.stderr.at(-1)]).toEqual([2, expect.stringMatching(/json:2/)]);
   });
 
+  it('notes a lent file that does not exist', async () => {
+    await config('set', 'lend', `.env=${file},key=${world.home}/nothing`, ...app);
+    expect(world.stderr.filter((line) => line.includes('does not exist'))).toEqual([
+      `peer: note: ${world.home}/nothing does not exist, so the tests run without it`,
+    ]);
+  });
+
   it('says when the value applies, and notes a repository that the mesh does not know', async () => {
     const repository = { type: 'github', owner: 'acme', name: 'app' } as const;
     const view = makeView('A task');

@@ -100,6 +100,13 @@ describe('`peer config`', () => {
       expect.stringContaining('It does not apply on desktop, where the setting has a value of its own.'),
       expect.stringContaining('The value of desktop applies here: 20'),
     ]);
+    expect(world.stdout[1]).not.toContain('It does not apply');
+  });
+
+  it('names the one setting that is not set, although others are', async () => {
+    configure({ model: 'sonnet' });
+    await world.run(['config', 'capacity']);
+    expect(world.stdout.join('\n')).toMatch(/^capacity is not set\.$/m);
   });
 });
 
@@ -113,6 +120,20 @@ describe('the doctor', () => {
       },
       { state: 'warning', detail: expect.stringMatching(/differ on desktop: .*setup acme\/app, lend acme\/app;/) },
     ]);
+  });
+
+  it('gives the command that lends a file which only another PC lends', async () => {
+    await receive(documentOf('desktop', { lend: { 'acme/app': ['.env'] } }));
+    const [finding] = await checkOtherPcs(world.context());
+    expect(finding?.detail).toContain("to lend files here too, run `peer config set lend '.env=PATH' --repo acme/app`");
+  });
+
+  it('misses no specialist that another PC shares', async () => {
+    configure({ specialties: ['docs', 'mobile'] });
+    const mobile = { name: 'mobile', file: 'Write for phones.', model: null, modifiedAt: 1 };
+    await receive(documentOf('desktop', { specialists: [mobile] }));
+    await world.run(['doctor']);
+    expect(world.stdout.join('\n')).not.toMatch(/none for .*mobile/);
   });
 
   it('says nothing to an owner who has repeated the settings on every PC', async () => {
