@@ -137,7 +137,7 @@ test('docs/guides/agents.md names the host that opencode asks for its models, an
   await using scene = await start('opencode', api, ['alpha'], { OPENCODE_DISABLE_MODELS_FETCH: 'false' });
   const id = await scene.submit('alpha');
   const log = (await scene.done('alpha', id)).attempts.map((attempt) => logOf(scene, id, attempt)).join('\n');
-  const blockedHosts = [...log.matchAll(/add "([^"]+)"/g)].map(([, host]) => host);
+  const blockedHosts = [...log.matchAll(/config set allowHosts '?([^\s']+)/g)].map(([, host]) => host);
   // Without ripgrep, opencode tries to download it from GitHub. npm's registry is blocked where it has a private address.
   const dependsOnPc = (host = ''): boolean => ['github.com', 'registry.npmjs.org:443'].includes(host);
   expect([...new Set(blockedHosts)].filter((host) => !dependsOnPc(host))).toEqual(['models.opencode.ai']);

@@ -132,8 +132,10 @@ describe.skipIf(reason !== null)("a sandbox's network", () => {
     const { say, denied } = await open(`*.canary.test:${port}`, 'public.test');
     await say(`${fetching(`http://a.canary.test:${port}/`)}; ${fetching('http://public.test/')}`);
     expect(denied).toEqual([
-      expect.stringContaining(`of this PC or its network; to allow it, add "a.canary.test:${port}"`),
-      expect.stringContaining('add "public.test:80"'),
+      expect.stringContaining(
+        `or its network; to allow it, run \`peer config set allowHosts a.canary.test:${port} --add`,
+      ),
+      expect.stringContaining('allowHosts public.test:80 --add'),
     ]);
     expect(reached).toBe(0);
   });
