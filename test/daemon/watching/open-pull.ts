@@ -49,6 +49,11 @@ async function follow(mesh: Awaited<ReturnType<typeof watchedMesh>>, number: num
   const head = () => git(bare, 'rev-parse', branch) as CommitId;
   const openTask = () => service.tasks().find(({ state }) => !isTerminal(state));
   const pull = () => github.pulls()[0] ?? expect.unreachable();
+  // The report of the waiting issues travels as a status with the number 1.
+  const lastStatus = () =>
+    service.commands
+      .flatMap((command) => (command.type === 'pulls' ? command.pulls : []))
+      .findLast((status) => status.number === number && status.waiting === undefined);
   return {
     ...mesh,
     number,
@@ -74,14 +79,12 @@ async function follow(mesh: Awaited<ReturnType<typeof watchedMesh>>, number: num
     /** Like `settle`, with the exact reason. */
     async reason() {
       if ((await this.settle()) === 'merged') return 'merged';
-      const statuses = service.commands.flatMap((command) => (command.type === 'pulls' ? command.pulls : []));
-      return statuses.findLast((status) => status.number === number)?.reason;
+      return lastStatus()?.reason;
     },
     /** Polls, and returns `merged`, or the `wire` value of the reason in `mergeTable`. */
     async settle() {
       for (const _ of ['act', 'see']) await poll();
-      const statuses = service.commands.flatMap((command) => (command.type === 'pulls' ? command.pulls : []));
-      return pull().state === 'merged' ? 'merged' : statuses.findLast((status) => status.number === number)?.merge;
+      return pull().state === 'merged' ? 'merged' : lastStatus()?.merge;
     },
     /** Ends the open task. By default, it has checked the head with the tip of main. */
     endStep(findings: Partial<TaskResult> = {}, summary = '', notes?: TaskState['notes']) {
