@@ -26,7 +26,6 @@ import type {
 } from './step/io.ts';
 import { hasPendingCancel } from './step/stored.ts';
 import type { CatalogueEntry } from './tasks/catalogue.ts';
-import { sumTodayUsd } from './tasks/day-cost.ts';
 import { type Round, retentionStatusOf, roundOf } from './tasks/rounds.ts';
 import { newestWorkOf, shouldKeepWork, workExpiryOf } from './tasks/saved-work.ts';
 import { findKeptSessions } from './tasks/sessions.ts';
@@ -91,17 +90,14 @@ export class CoreView {
     return membership.lostPeers(this.#now).filter(({ peer }) => members.statusOf(peer) !== 'removed');
   }
 
-  /**
-   * Returns the cost of agents in the current UTC day, and the budgets. The mesh total is summed from the tasks'
-   * attempts, because a PC may stop before it reports its final spending.
-   */
+  /** Returns the cost of agents in the current UTC day, and the budgets. */
   spend(): SpendView {
-    const { config, funds, catalogue } = this.#machines;
+    const { config, funds } = this.#machines;
     const meshBudget = funds.budgets.meshBudget(this.#now.wallMs);
     const ignoredBy = this.versions().flatMap(([peer, version]) => (predatesModels(version) ? peer : []));
     return {
       here: funds.spending.localSpendToday(this.#now.wallMs),
-      meshUsd: sumTodayUsd(catalogue, this.#now.wallMs, config.timing.budgetDayMs),
+      meshUsd: funds.budgets.meshSpentUsd(this.#now.wallMs),
       budgets: { ...config.budgets, meshDailyUsd: meshBudget?.usd ?? null },
       ...(meshBudget && { meshBudget: { setBy: meshBudget.peer, ignoredBy } }),
     };

@@ -358,6 +358,20 @@ describe('the daily budget of the mesh', () => {
     world.kill(worker);
     expect(world.spend('gamma').meshUsd).toBe(0.6);
   });
+
+  it('does not count yesterday’s part of an attempt against today', () => {
+    const world = meshOf();
+    world.runFor(100);
+    const task = submitted(world, world.submit('gamma'));
+    const worker = workerOf(world, task);
+    world.report(worker, runOf(task, 1), costs(0.9));
+    world.runFor(untilTomorrowMs - world.nowMs + 1_000);
+    world.report(worker, runOf(task, 1), { type: 'failed', reason: 'no', final: true, costUsd: 1.2 });
+    world.runFor(16_000);
+    expect(['alpha', 'beta', 'gamma'].map((name) => world.spend(name).meshUsd)).toEqual([0.3, 0.3, 0.3]);
+    submitted(world, world.submit('gamma'));
+    world.until('it is taken', () => world.started.length === 2, 10_000);
+  });
 });
 
 describe('what an attempt uses', () => {

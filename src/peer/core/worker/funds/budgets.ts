@@ -38,6 +38,14 @@ export class Budgets {
     return budgets.sort((a, b) => a.usd - b.usd || compareStrings(a.peer, b.peer))[0] ?? null;
   }
 
+  /**
+   * Returns today's spending of the mesh. Each source is a lower bound: adverts are late or missing if a PC is out of
+   * reach, and the tasks lack today's part of the attempts that started earlier.
+   */
+  meshSpentUsd(now: WallMs): number {
+    return Math.max(this.#spending.meshTotalUsd(now), this.#taskCostTodayUsd(now));
+  }
+
   checkDaily(now: WallMs): Unavailability | null {
     const { dailyUsd } = this.#deps.config.budgets;
     const { day, usd } = this.#spending.localSpendToday(now);
@@ -52,7 +60,7 @@ export class Budgets {
   #checkMesh(now: WallMs): Unavailability | null {
     const budget = this.meshBudget(now);
     if (budget === null) return null;
-    const spentUsd = Math.max(this.#spending.meshTotalUsd(now), this.#taskCostTodayUsd(now));
+    const spentUsd = this.meshSpentUsd(now);
     if (spentUsd < budget.usd) return null;
     const { day } = this.#spending.localSpendToday(now);
     return this.#untilTomorrow(day, { code: 'mesh-budget', budgetUsd: budget.usd, spentUsd });
@@ -67,7 +75,7 @@ export class Budgets {
     this.#cachedTaskCost = null;
   }
 
-  /** A PC that is out of reach sends no adverts. Nearly every step asks for this sum, so it is cached. */
+  /** Nearly every step asks for this sum, so it is cached. */
   #taskCostTodayUsd(now: WallMs): number {
     const { catalogue, config } = this.#deps;
     const { revision } = catalogue;
