@@ -44,8 +44,8 @@ export const Exceptions = {
   /** A claim has expired for the PC that takes the task over, but not yet for the poller (O2). */
   'expired-claim': ['I37'],
   /**
-   * The PC has taken the task over for an agent that was already running there, which needs no poll (O1). If that
-   * attempt fails before a poll succeeds, the next attempt starts.
+   * The PC has taken the task over for its own attempt, to go on with it or to record its end, which needs no poll
+   * (O1). If that attempt fails before a poll succeeds, the next attempt starts.
    */
   'running-agent': ['I37'],
   /** The PC on which the request was typed has no internet, or sleeps or goes off within 50 s. */

@@ -134,7 +134,7 @@ describe('I39: a result without a typed note', () => {
   });
 });
 
-it('I37: an agent for a closed issue is excused only after a takeover for an agent that was running', () => {
+it('I37: an agent for a closed issue is excused only after a takeover for the PC’s own attempt', () => {
   const history: readonly Observation[] = [
     { at: 20, type: 'issue-closed', key: task.body.key },
     changes(30, 'alpha', 'woke'),
@@ -143,4 +143,10 @@ it('I37: an agent for a closed issue is excused only after a takeover for an age
   ];
   expect(judge('I37', starts('alpha', 1), ...history)).toBe('I37 running-agent');
   expect(judge('I37', starts('beta', 1), ...history)).toBe('violated');
+
+  const ends: Observation = { at: 15, peer: 'alpha', type: 'agent-ended', run: runIdOf(task.id, 1), how: 'quota' };
+  const recordsEnd = { ...accepts('alpha', versionOf(1, 1), doneWith(commits[0])), at: 16 };
+  expect(judge('I37', starts('alpha', 1), ends, ...history)).toBe('I37 running-agent');
+  expect(judge('I37', starts('alpha', 1), ends, recordsEnd, ...history)).toBe('violated');
+  expect(judge('I37', starts('alpha', 1), ends, changes(16, 'alpha', 'started'), ...history)).toBe('violated');
 });

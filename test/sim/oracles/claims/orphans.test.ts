@@ -50,6 +50,13 @@ describe('I35 (no task is left)', () => {
     expect(breaks('I35', starts('beta', 1), shows(1, true), shows(4.5, true))).toBe(false);
     expect(breaks('I35', starts('beta', 1), shows(1, true), shows(5, true))).toBe(true);
   });
+
+  it('counts the time of a pending cancel from when the PC is online', () => {
+    const online = (isOnline: boolean): Observation => ({ at: 0, peer: 'alpha', type: 'internet', isOnline });
+    const history = [starts('beta', 1), online(false), shows(1, true), shows(6, true), at(7, online(true))];
+    expect(breaks('I35', ...history, shows(10.5, true))).toBe(false);
+    expect(breaks('I35', ...history, shows(11, true))).toBe(true);
+  });
 });
 
 describe('I36 (takeovers spare holders)', () => {

@@ -53,7 +53,8 @@ export class NoTaskIsLeft implements Observer {
     const pendingSince = new Map<TaskId, number>();
     for (const { task } of tasks.filter(({ cancelPending }) => cancelPending)) {
       const since = this.#pendingSince.get(peer)?.get(task.id) ?? at;
-      if (at - since < maxPendingMs) pendingSince.set(task.id, since);
+      // Without the internet, a PC cannot read the claims, and so takes nothing over.
+      if (at - Math.max(since, this.#agents.awakeSince(peer)) < maxPendingMs) pendingSince.set(task.id, since);
       else this.#report({ invariant: 'I35', at, task: task.id, text: `its cancel stays pending on ${peer}` });
     }
     this.#pendingSince.set(peer, pendingSince);
@@ -148,6 +149,8 @@ export class StalePcsAsk implements Observer {
   readonly #claimed = new Set<TaskId>();
   /** When each PC has last polled. */
   readonly #pollers = new Map<string, number>();
+  /** By peer and task: the attempt that runs there, or whose end no leader has recorded yet. */
+  readonly #openAttempts = new Map<string, Map<TaskId, number>>();
 
   constructor(report: Report, agents: RunningAgents) {
     this.#report = report;
@@ -156,6 +159,7 @@ export class StalePcsAsk implements Observer {
 
   see(observation: Observation): void {
     const { at } = observation;
+    this.#trackAttempts(observation);
     if (observation.type === 'issue-closed') this.#closedAt.set(observation.key, at);
     if (observation.type === 'asked' && observation.command.type === 'polled') this.#pollers.set(observation.peer, at);
     if (observation.type === 'claim-written') {
@@ -174,12 +178,26 @@ export class StalePcsAsk implements Observer {
       this.#report({ invariant: 'I37', at, task: job.task.id, text, exception: takeover.exception });
   }
 
+  #trackAttempts(observation: Observation): void {
+    if (observation.type === 'peer' && observation.change === 'started') this.#openAttempts.delete(observation.peer);
+    if (observation.type === 'agent-started') {
+      const { peer, job } = observation;
+      this.#openAttempts.set(peer, (this.#openAttempts.get(peer) ?? new Map()).set(job.task.id, job.attempt));
+    }
+    if (observation.type !== 'register') return;
+    const { peer, task, register } = observation;
+    const attempts = this.#openAttempts.get(peer);
+    const attempt = register.accepted?.value.attempts.find(({ number }) => number === attempts?.get(task));
+    if (attempt !== undefined && attempt.outcome !== null) attempts?.delete(task);
+  }
+
   #onTakeover({ at, peer, task }: ObservationOf<'taken-over'>): void {
     const isPolledElsewhere = [...this.#pollers].some(
       ([poller, polledAt]) => poller !== peer && polledAt >= this.#agents.awakeSince(poller),
     );
     const exception = this.#claimed.has(task) && isPolledElsewhere ? 'expired-claim' : null;
     const isRunning = this.#agents.all.some((agent) => agent.peer === peer && agent.job.task.id === task);
-    this.#takeovers.set(`${peer} ${task}`, { by: peer, at, exception: isRunning ? 'running-agent' : exception });
+    const hasAttempt = isRunning || this.#openAttempts.get(peer)?.has(task);
+    this.#takeovers.set(`${peer} ${task}`, { by: peer, at, exception: hasAttempt ? 'running-agent' : exception });
   }
 }

@@ -15,6 +15,10 @@ export interface ModelFacts {
 
 const minuteMs = 60_000;
 
+/** Two histories of a task may each have an attempt with the same number, on different PCs. */
+type LocalRunKey = `${string} ${RunId}`;
+const localRunKeyOf = (peer: string, run: RunId): LocalRunKey => `${peer} ${run}`;
+
 export interface OutageFacts {
   /** The tasks that always provoke a server error. */
   readonly badTasks: ReadonlySet<TaskKey>;
@@ -72,10 +76,10 @@ export class SurvivedOutages implements Observer {
 export class NoIdleModels implements Observer {
   readonly #report: Report;
   readonly #facts: ModelFacts;
-  readonly #running = new Map<RunId, { readonly peer: string; readonly job: Job }>();
+  readonly #running = new Map<LocalRunKey, { readonly peer: string; readonly job: Job }>();
   /** By PC and agent. */
   readonly #serverErrorAt = new Map<string, number>();
-  readonly #agentByRun = new Map<RunId, string | undefined>();
+  readonly #agentByRun = new Map<LocalRunKey, string | undefined>();
   readonly #startableSince = new Map<string, ReadonlyMap<TaskId, number>>();
 
   constructor(report: Report, facts: ModelFacts) {
@@ -85,15 +89,15 @@ export class NoIdleModels implements Observer {
 
   see(observation: Observation): void {
     if (observation.type === 'agent-started') {
-      this.#running.set(observation.job.run, observation);
-      this.#agentByRun.set(observation.job.run, observation.job.agent);
+      this.#running.set(localRunKeyOf(observation.peer, observation.job.run), observation);
+      this.#agentByRun.set(localRunKeyOf(observation.peer, observation.job.run), observation.job.agent);
     }
-    if (observation.type === 'agent-ended') this.#running.delete(observation.run);
+    if (observation.type === 'agent-ended') this.#running.delete(localRunKeyOf(observation.peer, observation.run));
     if (observation.type === 'shows-open-tasks') this.#check(observation);
     if (observation.type !== 'told') return;
     const { at, peer, run, report } = observation;
     if (report.type === 'quota' && report.why.code === 'api-down')
-      this.#serverErrorAt.set(`${peer} ${this.#agentByRun.get(run)}`, at);
+      this.#serverErrorAt.set(`${peer} ${this.#agentByRun.get(localRunKeyOf(peer, run))}`, at);
   }
 
   #check({ at, peer, tasks }: ObservationOf<'shows-open-tasks'>): void {
@@ -156,7 +160,7 @@ export const findWorkingPc = ({ workingPcs }: ModelFacts, { body }: Task): strin
 /** I11 for a family: a task that has met a family's limit on a PC does not start on that agent before the reset. */
 export class RespectedLimits implements Observer {
   readonly #report: Report;
-  readonly #placeByRun = new Map<RunId, string>();
+  readonly #placeByRun = new Map<LocalRunKey, string>();
   readonly #limitedUntil = new Map<string | undefined, number>();
 
   constructor(report: Report) {
@@ -165,14 +169,14 @@ export class RespectedLimits implements Observer {
 
   see(observation: Observation): void {
     if (observation.type === 'told') {
-      const { run, report } = observation;
+      const { peer, run, report } = observation;
       if (report.type === 'quota' && report.why.code === 'model-limit')
-        this.#limitedUntil.set(this.#placeByRun.get(run), report.until ?? 0);
+        this.#limitedUntil.set(this.#placeByRun.get(localRunKeyOf(peer, run)), report.until ?? 0);
     }
     if (observation.type !== 'agent-started') return;
     const { at, peer, job, wallMs } = observation;
     const place = `${peer} ${job.agent} ${job.task.id}`;
-    this.#placeByRun.set(job.run, place);
+    this.#placeByRun.set(localRunKeyOf(peer, job.run), place);
     if (wallMs < (this.#limitedUntil.get(place) ?? 0))
       this.#report({ invariant: 'I11', at, task: job.task.id, text: `starts on ${peer} during its family’s limit` });
   }

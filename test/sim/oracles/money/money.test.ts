@@ -7,6 +7,7 @@ import type { Observation, PeerChange } from '../../observers/observation.ts';
 import { draftOf } from '../../pc/script.ts';
 import { peerIdOf } from '../../world.ts';
 import { found as foundByAll } from '../histories.ts';
+import { RespectedLimits } from './models.ts';
 
 const day = 7;
 const peer = 'alpha';
@@ -81,6 +82,19 @@ describe('I11 (no work without quota or budget)', () => {
     const first = starts({ agent: 'one' });
     expect(found(first, told(quota(60_000)), starts({ agent: 'other', run: otherRun }))).toEqual([]);
     expect(found(first, told(quota(60_000)), starts({ agent: 'one', run: otherRun }))).toEqual(['I11']);
+  });
+
+  it('applies the limit of a family to the PC that has met it, although another PC has an attempt with that number', () => {
+    const why = { code: 'model-limit', family: 'opus', said: '' } as const;
+    const onBeta = { ...starts(), peer: 'beta' };
+    const limited = [starts(), onBeta, told({ type: 'quota', until: wallMs(60_000), why, costUsd: null })];
+    const violates = (start: Observation): boolean => {
+      const findings: unknown[] = [];
+      const oracle = new RespectedLimits((finding) => findings.push(finding));
+      for (const observation of [...limited, start]) oracle.see(observation);
+      return findings.length > 0;
+    };
+    expect([starts(), onBeta].map(violates)).toEqual([true, false]);
   });
 
   it('is also violated by such an attempt after a restart, if the limit was on the disk', () => {
