@@ -90,7 +90,7 @@ const deciders = [
   'src/watch/follow-up/plan',
   'src/watch/tasks',
   'src/watch/commands/syntax',
-  ...['answers', 'command', 'horizon', 'timeline', 'wish'].map((name) => `src/watch/commands/${name}.ts`),
+  ...['answers', 'command', 'horizon', 'timeline', 'desired-state'].map((name) => `src/watch/commands/${name}.ts`),
   ...['decide', 'deletion', 'next-round', 'refusals', 'reply', 'work-state'].map(
     (name) => `src/watch/replies/${name}.ts`,
   ),
@@ -428,7 +428,7 @@ describe('the rules', () => {
     ['runsNothing', 'src/project/judge/a.ts', 'const a = await b;'],
     ['intakeInOrder', 'src/watch/intake/read/a.ts', "import { a } from '../poll/turns.ts';"],
     ['decidesOnly', 'src/watch/intake/decide/a.ts', 'const at = Date.now();'],
-    ['decidesOnly', 'src/watch/commands/wish.ts', 'const a = await b;'],
+    ['decidesOnly', 'src/watch/commands/desired-state.ts', 'const a = await b;'],
     ['roomsInOrder', 'src/watch/commands/a.ts', "import type { B } from '../tasks/b.ts';"],
     ['roomsInOrder', 'src/watch/a.ts', "import { b } from './commands/b.ts';"],
     ['layered', 'src/protocol/a.ts', "import type { B } from '../election/b.ts';"],

@@ -14,7 +14,7 @@ export const attemptPaths = (root: string) => ({
   sandboxDir: join(root, 'sandbox'),
   home: sandboxHomeOf({ stateDir: join(root, 'sandbox') }),
   /** A copy of the clone's index from before the setup. */
-  viewIndex: join(root, 'view-index'),
+  workingCopyIndex: join(root, 'view-index'),
   /** The private folder of the executor, the program that runs the agent. */
   executorDir: join(root, 'agent'),
   /** The executor's saved conversation, which the next attempt can resume. */

@@ -1,7 +1,10 @@
 import { setBounded } from '../protocol/values/set-bounded.ts';
 import { git } from './git.ts';
 
-/** By the mirror's folder. Only this process writes to a mirror, and each of a task's views needs the same list. */
+/**
+ * By the mirror's folder. Only this process writes to a mirror, and each of a task's working copies needs the same
+ * list.
+ */
 const listings = new Map<string, Promise<string>>();
 const maxListings = 8;
 

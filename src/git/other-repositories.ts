@@ -1,6 +1,6 @@
 /**
- * The other repositories that a task may read. Each view has a writable copy of each, which commands find beside the
- * clone. The peer runs git in a copy only to create it, and never reads it afterwards.
+ * The other repositories that a task may read. Each working copy has a writable copy of each, which commands find
+ * beside the clone. The peer runs git in a copy only to create it, and never reads it afterwards.
  */
 
 import { mkdir, symlink } from 'node:fs/promises';
@@ -27,7 +27,7 @@ export interface OtherRemote {
   readonly remote: GitRemote;
 }
 
-/** Another repository, at the one commit that all views of an attempt get. */
+/** Another repository, at the one commit that all working copies of an attempt get. */
 export interface OtherRepository extends Omit<OtherRemote, 'remote'> {
   readonly url: string;
   readonly mirrorDir: string;

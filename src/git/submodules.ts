@@ -134,7 +134,8 @@ function toSkipReasonOrThrow(error: unknown): string {
 
 async function cloneInto(folder: string, mirrorDir: string, commit: CommitId, remote: GitRemote, signal: AbortSignal) {
   await git(['cat-file', '-e', `${commit}^{commit}`], { gitDir: mirrorDir, signal });
-  // A view has the base's submodules. git must not run in those, because the setup could have changed their config.
+  // A working copy has the base's submodules. git must not run in those, because the setup could have changed their
+  // config.
   if ((await readHead(folder)).commit === commit) return;
   await removeFolder(folder);
   await mkdir(folder);

@@ -11,7 +11,7 @@ import type { GitRemote } from '../git/git.ts';
 import { readCommitFile } from '../git/git-queries.ts';
 import { Mirrors } from '../git/mirror.ts';
 import { fetchOtherRepositories, type OtherRemote, type OtherRepository } from '../git/other-repositories.ts';
-import { Views } from '../git/workspace/views.ts';
+import { WorkingCopies } from '../git/workspace/working-copies.ts';
 import { Workspaces } from '../git/workspace/workspaces.ts';
 import type { Repository } from '../protocol/task/repository.ts';
 import type { TimeLimits } from '../sandbox/limits/time-limits.ts';
@@ -19,7 +19,7 @@ import { composeProjectName, removeComposeProject } from '../sandbox/processes/c
 import type { Sandbox } from '../sandbox/sandbox.ts';
 import { describeTool } from './judge/environment.ts';
 import { findWhyUnable } from './judge/step.ts';
-import { chooseWay, isOrdinaryCheck } from './judge/suite.ts';
+import { chooseStrategy, isOrdinaryCheck } from './judge/suite.ts';
 import type { EnvironmentRow, Verdict } from './judge/verdict.ts';
 import type { Pipeline } from './pipeline.ts';
 import { addOtherRepositories } from './read/needed-repositories.ts';
@@ -114,10 +114,10 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
     request.onRead(pipeline);
     const fetched = { mirror, remote, others, tipFiles: files };
     const trusted = nameBase(fetched, branch, await fingerprintSetup(settings, sandboxName, identity));
-    const views = new Views(workspaces, { ...fetched, repository, identity, trusted });
+    const workingCopies = new WorkingCopies(workspaces, { ...fetched, repository, identity, trusted });
     const { programs, openSandbox, onEvent, onNotice } = request;
     const hostFor = () => ({ openSandbox, tagPrefix, onEvent, onNotice });
-    const checkouts = new Checkouts({ views, settings, programs, signal, warmUp: null, hostFor });
+    const checkouts = new Checkouts({ workingCopies, settings, programs, signal, warmUp: null, hostFor });
     const deadline = createTestDeadline(limits.idleMs, signal);
     const target = { commit, files, tree, pipeline, changedPaths: [], folder: '', logPrefix: '' };
     const { tools } = await request.programs.provideTools(pipeline.tools, { signal, onProgress: request.onNotice });
@@ -138,8 +138,10 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
     };
     const setup = first ?? (await retryCold(setUpAlone));
     // In the job `test`, a linter would count as the tests.
-    const way = pipeline.suites.flatMap((suite) =>
-      chooseWay(suite, input).filter((run) => !(suite.firstWay.includes(run) && isOrdinaryCheck(suite, input))),
+    const strategy = pipeline.suites.flatMap((suite) =>
+      chooseStrategy(suite, input).filter(
+        (run) => !(suite.primaryStrategy.includes(run) && isOrdinaryCheck(suite, input)),
+      ),
     );
     // Without bubblewrap, installed files contain the path of this temporary clone.
     const ownMirrorDir = new Mirrors(stateDir).dirOf(remote.url);
@@ -160,7 +162,7 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
       setup,
       pipeline,
       environment: verdict.environment ?? tools.map(describeTool),
-      checksFile: printChecksFile({ pipeline, way, failingIds, unableJobIds }),
+      checksFile: printChecksFile({ pipeline, strategy, failingIds, unableJobIds }),
       verdict: settings.verify === false ? null : fullVerdict,
       gap,
       installHosts: [...request.programs.installHosts],

@@ -35,7 +35,7 @@ export interface Pipeline {
   readonly servicesStartedBy: 'peer' | 'setup' | 'nobody';
   /** The tests of the projects that the change affects. */
   readonly suites: readonly Suite[];
-  /** Those of the suites' ways, and those that can only add a failure. */
+  /** Those of the suites' strategies, and those that can only add a failure. */
   readonly jobs: readonly Job[];
   /** The test commands of the other projects. */
   readonly untouched: readonly Pick<TestSuite, 'name' | 'folder'>[];
@@ -45,7 +45,7 @@ export interface Pipeline {
   readonly deploymentFiles: readonly { readonly path: string; readonly stepIds: readonly string[] }[];
   /** The other repositories that CI's jobs check out. Only those that `--with` allows are put there. */
   readonly otherCheckouts?: readonly OtherCheckout[];
-  /** Set if the tests may read files in Git LFS, of which a view has only the pointers. */
+  /** Set if the tests may read files in Git LFS, of which a working copy has only the pointers. */
   readonly lacksLfsFiles?: true;
   /** Why no result can verify a change: the file has a mistake, or needs a sandbox. */
   readonly problem: Cause | null;
@@ -101,15 +101,15 @@ export interface Suite {
   readonly isRequired: boolean;
   /** Set for the test command of another PC. It must pass, whatever the other suites show. */
   readonly isBorrowed?: true;
-  /** Why the first way may run no tests. Unless it prints a test count, it is then an ordinary check. */
+  /** Why the primary strategy may run no tests. Unless it prints a test count, it is then an ordinary check. */
   readonly doubt?: Doubt | undefined;
   /** Empty if the project has no command of its own. */
-  readonly firstWay: readonly TestRun[];
-  /** A step of CI that is the command of the first way with coverage or reporters, and may run in its place. */
+  readonly primaryStrategy: readonly TestRun[];
+  /** A step of CI that is the command of the primary strategy with coverage or reporters, and may run in its place. */
   readonly standIn?: TestRun;
-  /** It decides only if the first way fails on both commits. */
-  readonly secondWay: readonly TestRun[];
-  /** Whose test runner must have counted the tests of the second way. Null accepts any. */
+  /** It decides only if the primary strategy fails on both commits. */
+  readonly fallbackStrategy: readonly TestRun[];
+  /** Whose test runner must have counted the tests of the fallback strategy. Null accepts any. */
   readonly ecosystem: string | null;
   /** The jobs that have a service. They must pass if tests are skipped. */
   readonly serviceRuns: readonly TestRun[];
@@ -125,7 +125,7 @@ export interface TestRun {
   readonly obstacle: Cause | null;
 }
 
-/** Steps that run in order, in a fresh view with services of their own. */
+/** Steps that run in order, in a fresh working copy with services of their own. */
 export interface Job {
   /** The same on every commit. */
   readonly id: string;
@@ -263,14 +263,15 @@ export const isBuildStep = (step: Step): boolean =>
 export const hasOwnTime = (step: Step): boolean =>
   step.isPackageBuild === true || (step.type === 'script' && step.usesBrowser === true);
 
-export const stepIdsOf = (way: readonly TestRun[]): readonly string[] => way.flatMap(({ stepIds }) => stepIds);
+export const stepIdsOf = (strategy: readonly TestRun[]): readonly string[] =>
+  strategy.flatMap(({ stepIds }) => stepIds);
 
 /** The steps of a job up to the last one of `stepIds`. */
 export const stepsThrough = ({ steps }: Job, stepIds: readonly string[]): readonly Step[] =>
   steps.slice(0, steps.findLastIndex(({ id }) => stepIds.includes(id)) + 1);
 
-export const jobsOf = ({ jobs }: Pipeline, way: readonly TestRun[]): readonly Job[] =>
-  jobs.filter(({ id }) => way.some(({ jobId }) => jobId === id));
+export const jobsOf = ({ jobs }: Pipeline, strategy: readonly TestRun[]): readonly Job[] =>
+  jobs.filter(({ id }) => strategy.some(({ jobId }) => jobId === id));
 
 export const dependencyJobsOf = ({ jobs }: Pipeline): readonly Job[] =>
   jobs.filter(({ purpose }) => purpose === 'dependencies');
@@ -281,9 +282,9 @@ export const withDependencyJobs = (base: Pipeline, change: Pipeline): Pipeline =
   jobs: [...base.jobs, ...dependencyJobsOf(change)],
 });
 
-/** The way that a suite is tested in unless it fails. */
-export const usualWayOf = ({ firstWay, secondWay }: Suite): readonly TestRun[] =>
-  firstWay.length > 0 ? firstWay : secondWay;
+/** The strategy that a suite is tested in unless it fails. */
+export const usualStrategyOf = ({ primaryStrategy, fallbackStrategy }: Suite): readonly TestRun[] =>
+  primaryStrategy.length > 0 ? primaryStrategy : fallbackStrategy;
 
 export const formatWithFolder = (name: string, folder: string): string =>
   folder === '' ? name : `${name} in ${folder}`;

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { type AttemptPaths, type OtherFolder, type Sandbox, withConfine } from './sandbox.ts';
 
-/** Wraps a sandbox so that git and package managers can fetch the other repositories of a command's view. */
+/** Wraps a sandbox so that git and package managers can fetch the other repositories of a command's working copy. */
 export function withOtherRepositories(sandbox: Sandbox, { others = [], stateDir }: AttemptPaths): Sandbox {
   if (others.length === 0) return sandbox;
   const configFile = join(stateDir, 'gitconfig');

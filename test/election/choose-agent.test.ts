@@ -4,7 +4,7 @@ import { type Cause, usageLimitCause } from '../../src/protocol/causes.ts';
 import { familyOf } from '../../src/protocol/values/attempt/model-family.ts';
 import { wallMs } from '../../src/protocol/values/ids.ts';
 
-const script: AgentStatus = { name: 'script', isPrepaid: true, limits: [], metFamilies: [] };
+const script: AgentStatus = { name: 'script', isPrepaid: true, limits: [], limitedFamilies: [] };
 const claude: AgentStatus = { ...script, name: 'claude', vendor: 'anthropic', defaultModel: 'sonnet' };
 const key: AgentStatus = { ...claude, name: 'key', isPrepaid: false };
 const codex: AgentStatus = { ...script, name: 'codex', vendor: 'openai' };
@@ -29,7 +29,12 @@ test.each<[string, Partial<AgentNeed>, readonly AgentStatus[], string]>([
   ['the default model beside a limit on Opus', {}, [limited(claude, 'opus')], 'claude'],
   ['no agent whose default model is limited', {}, [limited(claude, 'sonnet')], 'model-limit'],
   ['Opus beside a limit on the default model', opus, [limited(claude, 'sonnet')], 'claude'],
-  ['no agent whose limit the task has met', {}, [{ ...limited(claude, 'opus'), metFamilies: ['opus'] }], 'model-limit'],
+  [
+    'no agent whose limit the task has met',
+    {},
+    [{ ...limited(claude, 'opus'), limitedFamilies: ['opus'] }],
+    'model-limit',
+  ],
   ['a later subscription that has the model', opus, [codex, claude], 'claude'],
   ['no paid fallback for the sake of a model', { ...opus, acceptsSubstitute: true }, [codex, key], 'codex'],
   ['a paid fallback while the first agent is limited', opus, [limited(claude, 'opus'), key], 'key'],

@@ -12,7 +12,7 @@ import type { Workspace } from '../../src/git/workspace/workspace.ts';
 import { type Files, makeRepository, person, personPushes, taskFor, useFolder } from '../agents/support.ts';
 import { startFakeGitHub } from '../support/fake-github/server.ts';
 import { type LocalServer, startGitServer } from '../support/git/git-server.ts';
-import { committed, openView, requestFor, runAgent, runSetup, show, signal, workspacesIn } from './support.ts';
+import { committed, openWorkingCopy, requestFor, runAgent, runSetup, show, signal, workspacesIn } from './support.ts';
 
 const folder = useFolder();
 let server: LocalServer;
@@ -68,8 +68,8 @@ describe('a submodule on the repository’s own server', () => {
     const workspaces = workspacesIn(join(folder.path, 'home'), mirrors());
     const workspace = await workspaces.open(requestFor(served(main), { remote: remote(main) }), { hasBase: true });
     runAgent(workspace.clone, 'touch built lib/built');
-    await workspace.atStart.view.save?.({ setup: null, lentFiles: [], hasRunCommands: true, signal });
-    const opened = await openView(workspace, await workspace.target.getBaseline(signal));
+    await workspace.atStart.workingCopy.save?.({ setup: null, lentFiles: [], hasRunCommands: true, signal });
+    const opened = await openWorkingCopy(workspace, await workspace.target.getBaseline(signal));
     const seen = ['built', 'lib/a.txt', 'lib/built'].map((path) => existsSync(join(opened.paths.clone, path)));
     await opened[Symbol.asyncDispose]();
     await workspaces.bases.close();

@@ -7,7 +7,11 @@ import { listTreeFiles } from '../../src/git/file-entries.ts';
 import { Mirrors } from '../../src/git/mirror.ts';
 import { createWorkspace } from '../../src/git/workspace/create-workspace.ts';
 import type { OpenWorkspaceRequest } from '../../src/git/workspace/open-request.ts';
-import { type DisposableView, Views, type ViewTarget } from '../../src/git/workspace/views.ts';
+import {
+  type DisposableWorkingCopy,
+  WorkingCopies,
+  type WorkingCopyTarget,
+} from '../../src/git/workspace/working-copies.ts';
 import type { Workspace } from '../../src/git/workspace/workspace.ts';
 import { Workspaces } from '../../src/git/workspace/workspaces.ts';
 import type { TaskBody } from '../../src/protocol/record.ts';
@@ -35,7 +39,7 @@ export const requestFor = (origin: string, changes: Partial<OpenWorkspaceRequest
   ...changes,
 });
 
-const viewsOf = new WeakMap<Workspace, Views>();
+const viewsOf = new WeakMap<Workspace, WorkingCopies>();
 
 /** The workspaces of a peer whose tasks are all open, and whose disk has room. */
 export class TestWorkspaces extends Workspaces {
@@ -56,9 +60,12 @@ export class TestWorkspaces extends Workspaces {
     try {
       const tipFiles = await listTreeFiles(mirror.base.commit, { gitDir: mirror.dir, signal });
       const source = { mirror, remote, identity, tipFiles, others: [], repository: task.body.repository };
-      const views = new Views(this, { ...source, trusted: hasBase ? nameBase(source, mirror.base.branch, '') : null });
-      const workspace = await createWorkspace(views, request);
-      viewsOf.set(workspace, views);
+      const workingCopies = new WorkingCopies(this, {
+        ...source,
+        trusted: hasBase ? nameBase(source, mirror.base.branch, '') : null,
+      });
+      const workspace = await createWorkspace(workingCopies, request);
+      viewsOf.set(workspace, workingCopies);
       return workspace;
     } catch (error) {
       throw await this.abandon(mirror, remote, error);
@@ -68,11 +75,11 @@ export class TestWorkspaces extends Workspaces {
 
 export const workspacesIn = (home: string, mirrors?: Mirrors): TestWorkspaces => new TestWorkspaces(home, mirrors);
 
-/** Opens another view beside a workspace. */
-export function openView(workspace: Workspace, at: ViewTarget): Promise<DisposableView> {
-  const views = viewsOf.get(workspace);
-  if (views === undefined) throw new Error('the workspace is not one of TestWorkspaces');
-  return views.open(at, false, signal);
+/** Opens another working copy beside a workspace. */
+export function openWorkingCopy(workspace: Workspace, at: WorkingCopyTarget): Promise<DisposableWorkingCopy> {
+  const workingCopies = viewsOf.get(workspace);
+  if (workingCopies === undefined) throw new Error('the workspace is not one of TestWorkspaces');
+  return workingCopies.open(at, false, signal);
 }
 
 /** Runs a script as the setup would. */
@@ -100,11 +107,11 @@ export async function snapshotOf(workspace: Workspace): Promise<Snapshot> {
 
 export const committed = async (workspace: Workspace): Promise<CommitId> => (await snapshotOf(workspace)).commit;
 
-/** Runs a script as a check would, in a view of the commit. */
+/** Runs a script as a check would, in a working copy of the commit. */
 export async function check(workspace: Workspace, commit: CommitId, script: string): Promise<string> {
-  await using opened = await openView(
+  await using opened = await openWorkingCopy(
     workspace,
-    await workspace.target.toViewTarget(workspace.commits.find({ commit }), signal),
+    await workspace.target.toWorkingCopyTarget(workspace.commits.find({ commit }), signal),
   );
   return runAgent(opened.paths.clone, script);
 }

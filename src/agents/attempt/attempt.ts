@@ -31,7 +31,7 @@ import { NewBranchPublisher } from '../publish/new-branch.ts';
 import { preflight } from '../publish/preflight.ts';
 import type { PublishedWork, Publisher, PublisherDeps } from '../publish/publisher.ts';
 import { runRecheck } from '../recheck/recheck.ts';
-import { testCommandsFor, type ViewContext } from '../testing/views.ts';
+import { testCommandsFor, type WorkingCopyContext } from '../testing/working-copies.ts';
 import { type Reserve, reserveFor } from './attempt-settings.ts';
 import type { AttemptResources, RunnerDeps } from './deps.ts';
 import { Notes } from './notes.ts';
@@ -148,13 +148,13 @@ export class Attempt {
     await this.#openOtherRepositories(forge);
     this.#names = namesOf(repository, await forge.identify?.());
     if (!isRecheck(task.body)) return this.#runTask(forge);
-    const result = await runRecheck(this.#viewContext, this.#job, forge, this.#sendReport);
-    await confirmReadAccess(this.#viewContext, forge, this.#others);
+    const result = await runRecheck(this.#workingCopyContext, this.#job, forge, this.#sendReport);
+    await confirmReadAccess(this.#workingCopyContext, forge, this.#others);
     return result;
   }
 
   async #openOtherRepositories(forge: Forge): Promise<void> {
-    this.#others = await openReadAccess(this.#viewContext, forge);
+    this.#others = await openReadAccess(this.#workingCopyContext, forge);
     const job = withoutForbiddenWork(this.#job, this.#others);
     if (job !== this.#job)
       this.#reporter.reportProgress(
@@ -201,7 +201,7 @@ export class Attempt {
     const attempt: OpenAttempt = {
       ...resources,
       job: this.#job,
-      context: { ...this.#viewContext, workspace, checkouts, sandbox },
+      context: { ...this.#workingCopyContext, workspace, checkouts, sandbox },
       notes: this.notes,
       checkpointer: this.#checkpointer,
       reporter: this.#reporter,
@@ -267,7 +267,7 @@ export class Attempt {
     isCold: boolean,
   ): Promise<OpenedWorkspace> {
     const openedWorkspace = await openWorkspace({
-      ...this.#viewContext,
+      ...this.#workingCopyContext,
       job: this.#job,
       ...preflightResult,
       isCold,
@@ -282,7 +282,7 @@ export class Attempt {
     return openedWorkspace;
   }
 
-  get #viewContext(): RunnerDeps & ViewContext {
+  get #workingCopyContext(): RunnerDeps & WorkingCopyContext {
     return {
       ...this.#deps,
       task: this.#job.task,

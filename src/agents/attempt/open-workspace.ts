@@ -14,12 +14,12 @@ import { refusalCauseOf } from '../attempt-result.ts';
 import type { Executor } from '../executors/executor.ts';
 import type { PreflightResult } from '../publish/preflight.ts';
 import type { PublishedWork, Publisher } from '../publish/publisher.ts';
-import { openClone, type ViewContext } from '../testing/views.ts';
+import { openClone, type WorkingCopyContext } from '../testing/working-copies.ts';
 import type { RunnerDeps, StepDeps } from './deps.ts';
 
 export interface OpenWorkspaceDeps
   extends Pick<RunnerDeps, 'mirrors' | 'files' | 'backoffMs' | 'model'>,
-    ViewContext,
+    WorkingCopyContext,
     Pick<PreflightResult, 'remote' | 'identity' | 'createDefaultSubject'> {
   readonly job: Job;
   /** Whether to leave out what the warm checkout has installed and built. */

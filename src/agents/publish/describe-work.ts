@@ -55,7 +55,9 @@ export async function describeWork(workspace: Workspace, snapshot: Snapshot, tas
       : toRepositoryStyleTitle({ title: subject, labels: labelsOf(task) }, commitConventions.recentSubjects);
   // `excludedPaths` lists stray files that were excluded from the work. Ignore any that the agent committed later.
   const strayPaths = excludedPaths.filter((path) => !files.some((file) => file.startsWith(path)));
-  const hasAttributes = [...workspace.atStart.view.files, ...files.map((path) => ({ path }))].some(isAttributesFile);
+  const hasAttributes = [...workspace.atStart.workingCopy.files, ...files.map((path) => ({ path }))].some(
+    isAttributesFile,
+  );
   const scanOptions = { ...options, scratch: gitDir };
   // A merge also brings in what its other parent did to the tests.
   const isOwnChange = (path: string): boolean => forkPoint !== null || files.includes(path);

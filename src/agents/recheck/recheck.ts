@@ -18,11 +18,11 @@ import type { RunnerDeps } from '../attempt/deps.ts';
 import { type AttemptResult, refusedResult } from '../attempt-result.ts';
 import { checkMerge } from '../testing/check-merge.ts';
 import { describeVerdict, formatVerdictSection } from '../testing/verdict-text.ts';
-import { openClone, type ViewContext } from '../testing/views.ts';
 import { withVerdict } from '../testing/with-verdict.ts';
+import { openClone, type WorkingCopyContext } from '../testing/working-copies.ts';
 
 export async function runRecheck(
-  context: RunnerDeps & ViewContext,
+  context: RunnerDeps & WorkingCopyContext,
   job: Job,
   forge: Forge,
   report: (report: AgentReport) => void,
@@ -48,7 +48,7 @@ export async function runRecheck(
   }
 }
 
-async function openHead(context: RunnerDeps & ViewContext, { task, attempt }: Job, forge: Forge) {
+async function openHead(context: RunnerDeps & WorkingCopyContext, { task, attempt }: Job, forge: Forge) {
   const { others, mirrors, workspaces, signal } = context;
   const identity = await context.identityFor(context.names);
   const remote = await forge.remote();

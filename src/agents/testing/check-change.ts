@@ -19,7 +19,7 @@ export async function readChange(
   merge: Pick<Snapshot, 'commit' | 'gitDir'>,
   signal: AbortSignal,
 ): Promise<ChangeUnderTest> {
-  const target = await context.workspace.target.toViewTarget(merge, signal);
+  const target = await context.workspace.target.toWorkingCopyTarget(merge, signal);
   const tree = reader.toTree(target);
   const changedPaths = tree.changedSince((await reader.readStart()).tree);
   const pipeline = await reader.readPipeline(tree, changedPaths);

@@ -5,7 +5,7 @@ import { readRegularFile } from '../../base/files/regular-file.ts';
 import { createCommand } from '../../ecosystems/ecosystem.ts';
 import { commandNotFoundCode } from '../../project/judge/step.ts';
 import type { Job } from '../../project/pipeline.ts';
-import { toLintJob } from '../../project/read/ways.ts';
+import { toLintJob } from '../../project/read/strategies.ts';
 import type { Deadline } from '../../project/run/shell/shell.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import type { Project } from './project.ts';

@@ -3,12 +3,12 @@ import { relative } from 'node:path';
 import { type FileReader, readCloneFile, Tree } from '../../ecosystems/tree.ts';
 import { gitOutput, readCommitFile } from '../../git/git-queries.ts';
 import type { ChangeTarget } from '../../git/workspace/merging/target-branch.ts';
-import type { ViewTarget } from '../../git/workspace/views.ts';
+import type { WorkingCopyTarget } from '../../git/workspace/working-copies.ts';
 import type { Pipeline } from '../../project/pipeline.ts';
 import { readPipeline } from '../../project/read/read-pipeline.ts';
 import type { TestEdit } from '../../project/read/test-edits.ts';
 import type { StepDeps } from '../attempt/deps.ts';
-import { toPipelineRequest, type ViewContext } from './views.ts';
+import { toPipelineRequest, type WorkingCopyContext } from './working-copies.ts';
 
 const blobIdOf = (text: string): string =>
   createHash('sha1')
@@ -17,12 +17,12 @@ const blobIdOf = (text: string): string =>
 
 /** Reads the files and the pipelines of an attempt's commits, as git has them. No agent can change what it reads. */
 export class CommitReader {
-  readonly #context: ViewContext & StepDeps;
+  readonly #context: WorkingCopyContext & StepDeps;
   /** By git's id of the content. */
   readonly #texts = new Map<string, Promise<string | null>>();
   #baseBranch: Promise<string> | undefined;
 
-  constructor(context: ViewContext & StepDeps) {
+  constructor(context: WorkingCopyContext & StepDeps) {
     this.#context = context;
   }
 
@@ -30,7 +30,7 @@ export class CommitReader {
     return relative(this.#context.workspace.clone, this.#context.workspace.cwd);
   }
 
-  toTree({ commit, files, source }: ViewTarget): Tree {
+  toTree({ commit, files, source }: WorkingCopyTarget): Tree {
     const { workspace, signal } = this.#context;
     const read: FileReader = async ({ path, modeAndId }) => {
       // The agent's clone has most files, and reading it starts no process.
@@ -46,7 +46,7 @@ export class CommitReader {
   }
 
   /** The starting commit moves if the base branch does. */
-  async readStart(): Promise<ViewTarget & { readonly tree: Tree }> {
+  async readStart(): Promise<WorkingCopyTarget & { readonly tree: Tree }> {
     const baseline = await this.#context.workspace.target.getBaseline(this.#context.signal);
     return { ...baseline, tree: this.toTree(baseline) };
   }

@@ -21,14 +21,14 @@ export interface Project {
 export async function openProject(context: TestContext): Promise<Project> {
   const { workspace, checkouts, sandbox } = context;
   const reader = new CommitReader(context);
-  const tree = Tree.of(workspace.clone, workspace.atStart.view.files);
+  const tree = Tree.of(workspace.clone, workspace.atStart.workingCopy.files);
   const checkout = await checkouts.openForAgent({
     tree,
     pipeline: await reader.readPipeline(tree, null),
     folder: reader.folder,
     sandbox,
     paths: workspace.sandboxPaths,
-    view: workspace.atStart.view,
+    workingCopy: workspace.atStart.workingCopy,
     baselineFiles: (await reader.readStart()).files,
   });
   const verifier = new Verifier(context, checkout, reader);

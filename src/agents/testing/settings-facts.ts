@@ -2,9 +2,9 @@
 import { maskAssignments } from '../../base/secrets/commands.ts';
 import type { Verdict } from '../../project/judge/verdict.ts';
 import { checkIdOf } from '../../protocol/task/findings.ts';
-import { settingsOf, testCommandsFor, type ViewContext } from './views.ts';
+import { settingsOf, testCommandsFor, type WorkingCopyContext } from './working-copies.ts';
 
-export function describeSettings({ checks }: Verdict, context: ViewContext): Partial<Verdict> {
+export function describeSettings({ checks }: Verdict, context: WorkingCopyContext): Partial<Verdict> {
   const { borrowedCommands = [], unlentFiles = [] } = settingsOf(context);
   const testCommands = testCommandsFor(context);
   const borrowedChecks = borrowedCommands.map(({ command, ...author }) => ({

@@ -3,7 +3,7 @@ import { isInSideFolder } from '../../ecosystems/folders.ts';
 import { mayHoldTests } from '../../ecosystems/table.ts';
 import type { Tree } from '../../ecosystems/tree.ts';
 import type { ChangeTarget } from '../../git/workspace/merging/target-branch.ts';
-import type { ViewTarget } from '../../git/workspace/views.ts';
+import type { WorkingCopyTarget } from '../../git/workspace/working-copies.ts';
 import { noResult } from '../../project/judge/old-tests.ts';
 import { createVerdict, type Verdict } from '../../project/judge/verdict.ts';
 import type { Job, Pipeline } from '../../project/pipeline.ts';
@@ -20,9 +20,9 @@ import type { StepDeps } from '../attempt/deps.ts';
 import { meshLogEvent } from '../executors/cli/output.ts';
 import { changesOnlyChecksFile, verifyChecksFile } from './checks-file.ts';
 import type { CommitReader } from './commit-reader.ts';
-import { settingsOf, testCommandsFor, type ViewContext } from './views.ts';
+import { settingsOf, testCommandsFor, type WorkingCopyContext } from './working-copies.ts';
 
-export interface TestContext extends ViewContext, StepDeps {}
+export interface TestContext extends WorkingCopyContext, StepDeps {}
 
 /** A commit by the agent. */
 export interface ChangeUnderTest {
@@ -36,8 +36,8 @@ export interface ChangeUnderTest {
 }
 
 /**
- * Judges the commits of one attempt. What is checked is what is published: the commit, in fresh views of the warm
- * checkout, in sandboxes that the agent has never used.
+ * Judges the commits of one attempt. What is checked is what is published: the commit, in fresh working copies of the
+ * warm checkout, in sandboxes that the agent has never used.
  */
 export class Verifier {
   readonly #context: TestContext;
@@ -70,7 +70,7 @@ export class Verifier {
       hasLowPriority: true,
     };
     // A new warm checkout lacks the caches of earlier rehearsals.
-    if (workspace.atStart.view.built === null && workspace.atStart.view.save !== null)
+    if (workspace.atStart.workingCopy.built === null && workspace.atStart.workingCopy.save !== null)
       for (const job of target.pipeline.jobs) start.remember(job, { isGreen: undefined });
     const request = { checkouts, deadline: createTestDeadline(task.body.limits.idleMs, signal) };
     this.#rehearsal = new Rehearsal(target, start, request, (line) =>
@@ -101,7 +101,7 @@ export class Verifier {
       };
       return createVerdict('not-run', { ...unchecked, reason: 'it is switched off for this repository' });
     }
-    const open = async (at: ViewTarget, logPrefix: string, base?: Target, known?: Pipeline): Promise<Target> => {
+    const open = async (at: WorkingCopyTarget, logPrefix: string, base?: Target, known?: Pipeline): Promise<Target> => {
       const pipeline = known ?? (await this.#reader.readPipeline(this.#reader.toTree(at), changedPaths));
       const jobs = [...pipeline.jobs, ...extraJobs];
       return { ...this.#toTarget(at, { ...pipeline, jobs }, changedPaths, logPrefix), base };
@@ -144,7 +144,7 @@ export class Verifier {
     return this.#start;
   }
 
-  #toTarget(at: ViewTarget, pipeline: Pipeline, changedPaths: readonly string[], logPrefix: string): Target {
+  #toTarget(at: WorkingCopyTarget, pipeline: Pipeline, changedPaths: readonly string[], logPrefix: string): Target {
     return { ...at, tree: this.#reader.toTree(at), pipeline, changedPaths, folder: this.#reader.folder, logPrefix };
   }
 }

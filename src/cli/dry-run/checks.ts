@@ -57,7 +57,7 @@ const describeInstallHosts = (hosts: readonly string[]): string =>
 /** Lists each job with its steps, and says which decide. */
 export function describePipeline(pipeline: Pipeline): readonly string[] {
   const { suites, jobs } = pipeline;
-  const isIn = (id: string, key: 'firstWay' | 'secondWay' | 'serviceRuns') =>
+  const isIn = (id: string, key: 'primaryStrategy' | 'fallbackStrategy' | 'serviceRuns') =>
     jobsOf(
       pipeline,
       suites.flatMap((suite): readonly TestRun[] => suite[key]),
@@ -66,8 +66,8 @@ export function describePipeline(pipeline: Pipeline): readonly string[] {
     .filter(({ steps }) => steps.length > 0)
     .flatMap(({ id, name, declaredIn, services, steps }) => {
       const roles = [
-        isIn(id, 'firstWay') && 'tests',
-        isIn(id, 'secondWay') && !isIn(id, 'firstWay') && 'fallback tests',
+        isIn(id, 'primaryStrategy') && 'tests',
+        isIn(id, 'fallbackStrategy') && !isIn(id, 'primaryStrategy') && 'fallback tests',
         services.length > 0 && `with ${services.map((service) => service.image || service.name).join(', ')}`,
         declaredIn !== '' && `from ${declaredIn}`,
       ].filter(Boolean);
@@ -99,7 +99,7 @@ function describeFailedInstall({ steps }: DryRunResult['setup']): string | undef
   );
 }
 
-/** Puts the environment between the clone and the commands. A way that the other one has replaced is not bad. */
+/** Puts the environment between the clone and the commands. A strategy that the other one has replaced is not bad. */
 export function orderChecks(
   checks: readonly Check[],
   { others, environment, verdict }: DryRunResult,

@@ -12,7 +12,7 @@ import { findOpeningStep, hadNoAgent, isMerging, isRepair, isRequested, type Wor
 import { isNonActionable } from '../../watch/commands/syntax/courtesy.ts';
 import { hasPeerCommand, isMergeCommand } from '../../watch/commands/syntax/grammar.ts';
 import { type Post, passageOfPost } from '../../watch/conversation/posts.ts';
-import { isConflictRepair } from '../../watch/follow-up/plan/line/repairs.ts';
+import { isConflictRepair } from '../../watch/follow-up/plan/merge-line/repairs.ts';
 import { endOf } from '../../watch/follow-up/plan/recheck.ts';
 import {
   hasWords,

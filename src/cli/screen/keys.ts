@@ -45,7 +45,7 @@ export function applyKey(state: ScreenState, key: string): ScreenState {
         : state;
     case 'enter':
       return state.view === 'overview' && state.cursors[state.focusedPane].id !== null
-        ? openView(state, 'story')
+        ? openView(state, 'details')
         : state;
   }
   if (state.view === 'overview') return applyListKey(state, key);

@@ -11,8 +11,8 @@ import { endLineNumberOf, type LogBuffer } from './log-buffer.ts';
 import type { PeerRow, TaskRow } from './rows.ts';
 
 export type Pane = 'tasks' | 'peers';
-/** The view that the screen shows. `story` shows the details of the selected task or PC. */
-export type ScreenView = 'overview' | 'story' | 'log' | 'diff' | 'notices' | 'help';
+/** The view that the screen shows. `details` is about the selected task or PC. */
+export type ScreenView = 'overview' | 'details' | 'log' | 'diff' | 'notices' | 'help';
 
 export interface ScreenState {
   readonly columns: number;

@@ -59,7 +59,7 @@ function renderHeader(state: ScreenState): Line {
     const attemptLabel = attempt === 0 ? 'no attempt yet' : `${attemptName(task, attempt)} on ${state.nameOf(worker)}`;
     return [span(` ${attemptLabel} · `), span(state.titleOf(task), 'bold')];
   }
-  if (view === 'story' || view === 'diff') return [span(' '), span(detailsTitle(state), 'bold')];
+  if (view === 'details' || view === 'diff') return [span(' '), span(detailsTitle(state), 'bold')];
   return [span(` ${mesh.mesh}`, 'bold'), span(summaryText(state))];
 }
 
@@ -70,11 +70,11 @@ function summaryText({ mesh, tasks }: ScreenState): string {
   return ['', pluralize(mesh.peers.length, 'PC'), `${pluralize(activeCount, 'task')} running`, ...cost].join(' · ');
 }
 
-/** Key hints for each view, most useful first. Hints that do not fit are dropped. `story` is the details view. */
+/** Key hints for each view, most useful first. Hints that do not fit are dropped. */
 const keyHintsByView: Readonly<Record<Exclude<ScreenView, 'overview'> | Pane, readonly string[]>> = {
   tasks: ['? help', 'q quit', 'Enter details', 'l log', '/ filter', 'Tab PCs', 'd diff', 'o browser'],
   peers: ['? help', 'q quit', 'Enter details', '/ filter', 'Tab tasks'],
-  story: ['Esc back', 'q quit', '↑↓ scroll', 'l log', 'd diff', 'o browser'],
+  details: ['Esc back', 'q quit', '↑↓ scroll', 'l log', 'd diff', 'o browser'],
   diff: ['Esc back', 'q quit', '↑↓ scroll', 'l log'],
   log: ['Esc back', 'q quit', '↑↓ scroll', 'G follow', '←→ attempt'],
   notices: ['Esc back', 'q quit', '↑↓ scroll'],
@@ -110,7 +110,7 @@ function renderFooterLine({ columns, view, focusedPane, isEditingFilter, isFollo
   const filter = filters[focusedPane];
   if (isEditingFilter)
     return [span(' /', 'bold'), span(filter), span(' ', 'inverse'), span('  Enter to apply, Esc to clear', 'dim')];
-  if (view === 'story' && focusedPane === 'peers') return renderHints(peerDetailsHints, columns);
+  if (view === 'details' && focusedPane === 'peers') return renderHints(peerDetailsHints, columns);
   if (view !== 'overview') return renderHints(keyHintsByView[view], columns);
   if (filter !== '') return [span(` /${filter}`, 'bold'), span('  Esc to clear', 'dim')];
   return renderHints(

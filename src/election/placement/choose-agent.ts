@@ -34,7 +34,7 @@ export interface AgentStatus extends AgentModels {
   readonly isPrepaid: boolean;
   readonly limits: readonly ScopedLimit[];
   /** The families whose limits this task has met here. A specialist or a subagent can ask for a model of its own. */
-  readonly metFamilies: readonly string[];
+  readonly limitedFamilies: readonly string[];
 }
 
 export interface AgentChoice {
@@ -93,11 +93,11 @@ export function lacksModel({ vendor }: AgentModels, model: string | null): boole
 
 /** Returns the model families that the agent would call for a task that asks for `model`. */
 export function listFamilies(
-  agent: AgentModels & Pick<AgentStatus, 'metFamilies'>,
+  agent: AgentModels & Pick<AgentStatus, 'limitedFamilies'>,
   model: string | null,
 ): readonly string[] {
   const family = familyOf(model === null || lacksModel(agent, model) ? agent.defaultModel : model)?.name;
-  return family == null ? agent.metFamilies : [family, ...agent.metFamilies];
+  return family == null ? agent.limitedFamilies : [family, ...agent.limitedFamilies];
 }
 
 /** Returns the limit of the account or of these families that ends last, or null. */

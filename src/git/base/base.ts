@@ -43,7 +43,7 @@ const stateSchema = z.object({
   copies: z.string().default(''),
   /** False if the clone was too large or private. The base then has only the package managers' caches. */
   hasClone: z.boolean(),
-  /** The view that the base was last saved from. That view's record describes the base. */
+  /** The working copy that the base was last saved from. That working copy's record describes the base. */
   savedFrom: z.int(),
   bytes: z.number(),
   /** The tracked files that the setup has edited. */
@@ -68,7 +68,7 @@ export interface SaveRequest {
   readonly lentFiles: readonly { readonly path: string; readonly privateContent: Buffer | null }[];
   /** Files that are older cannot quote a lent file. */
   readonly lentAtMs?: number;
-  /** False if only git has changed the view. */
+  /** False if only git has changed the working copy. */
   readonly hasRunCommands: boolean;
   /**
    * Set after steps of a job have run. The base then gets only these files and folders of the clone, and the caches of
@@ -78,15 +78,15 @@ export interface SaveRequest {
   readonly signal: AbortSignal;
 }
 
-/** The folders that a view consists of. */
+/** The folders that a working copy consists of. */
 type Part = 'clone' | 'home' | 'others';
 const partsOf = ({ copies }: Pick<BaseState, 'copies'>): readonly Part[] =>
   copies === '' ? ['clone', 'home'] : ['clone', 'home', 'others'];
-/** `version` is that of the base which the view equalled. */
-type ViewRecord = Partial<Record<Part, FolderRecord>> & { readonly version: string };
+/** `version` is that of the base which the working copy equalled. */
+type WorkingCopyRecord = Partial<Record<Part, FolderRecord>> & { readonly version: string };
 
 /**
- * The files of one base, and its views:
+ * The files of one base, and its working copies:
  *
  *     base.json, index    its state, and git's index of its clone
  *     clone/, home/       the base. Nothing runs here.
@@ -94,22 +94,24 @@ type ViewRecord = Partial<Record<Part, FolderRecord>> & { readonly version: stri
  *     view-N/             a working copy, while no attempt has it
  *     view-N.json         the record of that copy: see `file-sync.ts`
  *
- * V1. The base is written only by `save`, from a view in which only the trusted branch's code has run since `take`.
- *     The setup of an agent's commit goes into another folder, which only that commit uses: see `Bases.lease`.
- * V2. `take` hands out a view only after every file in it was compared with the base since other code ran there.
+ * V1. The base is written only by `save`, from a working copy in which only the trusted branch's code has run since
+ *     `take`. The setup of an agent's commit goes into another folder, which only that commit uses: see `Bases.lease`.
+ * V2. `take` hands out a working copy only after every file in it was compared with the base since other code ran there.
  *
  * Operations run one at a time.
  */
 export class BaseFolder {
-  /** The numbers of the views that attempts have. */
-  readonly leasedViews = new Set<number>();
+  /** The numbers of the working copies that attempts have. */
+  readonly leasedCopies = new Set<number>();
   /** Whether the disk was too full for the last copy. */
   lacksRoom = false;
   readonly #dir: string;
   readonly #trashDir: string;
   readonly #readFreeBytes: FreeSpaceReader;
-  /** The version that each view was reset to since its last use. It is not stored, so a crash cannot break V2. */
-  readonly #cleanViews = new Map<number, string>();
+  /**
+   * The version that each working copy was reset to since its last use. It is not stored, so a crash cannot break V2.
+   */
+  readonly #cleanWorkingCopies = new Map<number, string>();
   #pendingSaveCount = 0;
   #lastOperation: Promise<unknown> = Promise.resolve();
 
@@ -129,23 +131,32 @@ export class BaseFolder {
     return state ?? this.#runExclusive(() => this.readState());
   }
 
-  /** Returns the disk space of one copy, the views, and the time of the last use. That is 0 without a valid base. */
-  async readUsage(): Promise<{ readonly bytes: number; readonly views: Set<number>; readonly usedAtMs: number }> {
+  /**
+   * Returns the disk space of one copy, the working copies, and the time of the last use. That is 0 without a valid
+   * base.
+   */
+  async readUsage(): Promise<{
+    readonly bytes: number;
+    readonly workingCopies: Set<number>;
+    readonly usedAtMs: number;
+  }> {
     const state = await this.readState();
-    if (state === null) return { bytes: 0, views: new Set(), usedAtMs: 0 };
-    const views = (await readdir(this.#dir)).flatMap((name) => /^view-(\d+)$/.exec(name)?.[1] ?? []).map(Number);
-    return { bytes: state.bytes, views: new Set(views), usedAtMs: (await lstat(this.#dir)).mtimeMs };
+    if (state === null) return { bytes: 0, workingCopies: new Set(), usedAtMs: 0 };
+    const workingCopies = (await readdir(this.#dir))
+      .flatMap((name) => /^view-(\d+)$/.exec(name)?.[1] ?? [])
+      .map(Number);
+    return { bytes: state.bytes, workingCopies: new Set(workingCopies), usedAtMs: (await lstat(this.#dir)).mtimeMs };
   }
 
   /**
-   * Moves a clean view into the attempt's folder `root`, and returns what it holds. Returns null and moves nothing if
-   * there is no base. Removes a base that is damaged, or that `isUsable` rejects.
+   * Moves a clean working copy into the attempt's folder `root`, and returns what it holds. Returns null and moves
+   * nothing if there is no base. Removes a base that is damaged, or that `isUsable` rejects.
    */
-  take(view: number, root: string, isUsable: (state: BaseState) => Promise<boolean>, signal: AbortSignal) {
+  take(workingCopy: number, root: string, isUsable: (state: BaseState) => Promise<boolean>, signal: AbortSignal) {
     return this.#runExclusive(async (): Promise<BaseState | null> => {
       const state = await this.readState();
-      const isReady = state !== null && (await isUsable(state)) && (await this.#reset(view, state, signal));
-      this.#cleanViews.delete(view);
+      const isReady = state !== null && (await isUsable(state)) && (await this.#reset(workingCopy, state, signal));
+      this.#cleanWorkingCopies.delete(workingCopy);
       if (!isReady) {
         signal.throwIfAborted();
         await this.#remove(this.#dir);
@@ -153,22 +164,30 @@ export class BaseFolder {
       }
       const paths = attemptPaths(root);
       await mkdir(dirname(paths.home), { recursive: true, mode: 0o700 });
-      for (const part of partsOf(state)) await rename(join(this.#viewDir(view), part), paths[part]);
-      await copyRegularFile(join(this.#dir, 'index'), paths.viewIndex, Infinity);
+      for (const part of partsOf(state)) await rename(join(this.#workingCopyDir(workingCopy), part), paths[part]);
+      await copyRegularFile(join(this.#dir, 'index'), paths.workingCopyIndex, Infinity);
       await utimes(this.#dir, new Date(), new Date());
       return state;
     });
   }
 
-  /** Makes the view in `root` the base, unless another view was saved since `taken`. Returns the new state. */
-  save(view: number, root: string, taken: BaseState | null, request: SaveRequest): Promise<BaseState | undefined> {
+  /**
+   * Makes the working copy in `root` the base, unless another working copy was saved since `taken`. Returns the new
+   * state.
+   */
+  save(
+    workingCopy: number,
+    root: string,
+    taken: BaseState | null,
+    request: SaveRequest,
+  ): Promise<BaseState | undefined> {
     this.#pendingSaveCount += 1;
     return this.#runExclusive(async () => {
       if ((await this.readState())?.version !== taken?.version) return;
       const { fingerprint, copies = '', lentFiles, hasRunCommands, onlyPaths, signal } = request;
       const paths = attemptPaths(root);
       const walk = new Walk(signal, !hasRunCommands);
-      const previous = taken === null ? undefined : await this.#readRecord(view);
+      const previous = taken === null ? undefined : await this.#readRecord(workingCopy);
       if (onlyPaths && !(previous && taken?.hasClone && taken.copies === copies)) return;
       const lentPaths = new Set(lentFiles.map(({ path }) => join(paths.clone, path)));
       const isLentCopy = createCopyCheck(request);
@@ -193,12 +212,12 @@ export class BaseFolder {
       if (onlyPaths && !hasClone) return;
       const version = randomUUID();
       const keep = (folder: FolderRecord) => (hasClone ? folder : { ...folder, ctimeMs: 0, files: [], folders: [] });
-      const record: ViewRecord = { version, home, clone: keep(clone), ...(others && { others: keep(others) }) };
+      const record: WorkingCopyRecord = { version, home, clone: keep(clone), ...(others && { others: keep(others) }) };
       const setup = onlyPaths ? (request.setup ?? taken?.setup) : request.setup;
       const { commit, editedPaths = [], expiresAtMs } = (onlyPaths && taken) ?? request;
       const isPristine = !hasRunCommands && lentFiles.length === 0 && (taken?.isPristine ?? true);
       const facts = { fingerprint, commit, copies, hasClone, editedPaths, isPristine, expiresAtMs, setup };
-      // With a new version, every other view would be compared with the base once more.
+      // With a new version, every other working copy would be compared with the base once more.
       if (taken !== null && previous?.version === taken.version && addsNothing(record, previous, facts, taken))
         return taken;
       const bytes = totalBytesOf([record.home, record.clone, record.others]);
@@ -208,12 +227,12 @@ export class BaseFolder {
       if (previous === undefined) await this.#remove(this.#dir);
       await rm(join(this.#dir, 'base.json'), { force: true });
       for (const part of partsOf({ copies })) {
-        const pair = { view: paths[part], base: join(this.#dir, part) };
+        const pair = { workingCopy: paths[part], base: join(this.#dir, part) };
         await storeFolder(pair, requirePart(record, part), previous?.[part], walk);
       }
-      if (!onlyPaths) await copyRegularFile(paths.viewIndex, join(this.#dir, 'index'), Infinity);
-      await this.#writeRecord(view, record);
-      const state: BaseState = { ...facts, version, savedFrom: view, bytes };
+      if (!onlyPaths) await copyRegularFile(paths.workingCopyIndex, join(this.#dir, 'index'), Infinity);
+      await this.#writeRecord(workingCopy, record);
+      const state: BaseState = { ...facts, version, savedFrom: workingCopy, bytes };
       await writeFileAtomic(join(this.#dir, 'base.json'), JSON.stringify(state));
       return state;
     }).finally(() => {
@@ -221,21 +240,22 @@ export class BaseFolder {
     });
   }
 
-  /** Moves a view back from `root`, where no process may be left. Does nothing if there is no base. */
-  async giveBack(view: number, root: string): Promise<void> {
-    this.#cleanViews.delete(view);
+  /** Moves a working copy back from `root`, where no process may be left. Does nothing if there is no base. */
+  async giveBack(workingCopy: number, root: string): Promise<void> {
+    this.#cleanWorkingCopies.delete(workingCopy);
     const state = await this.readState();
     if (state === null) return;
-    await mkdir(this.#viewDir(view), { recursive: true, mode: 0o700 });
-    for (const part of partsOf(state)) await rename(attemptPaths(root)[part], join(this.#viewDir(view), part));
+    await mkdir(this.#workingCopyDir(workingCopy), { recursive: true, mode: 0o700 });
+    for (const part of partsOf(state))
+      await rename(attemptPaths(root)[part], join(this.#workingCopyDir(workingCopy), part));
   }
 
-  /** Resets a view ahead of its next use. */
-  prepare(view: number, signal: AbortSignal): Promise<void> {
+  /** Resets a working copy ahead of its next use. */
+  prepare(workingCopy: number, signal: AbortSignal): Promise<void> {
     return this.#runExclusive(async () => {
       const state = await this.readState();
-      if (state === null || this.#cleanViews.get(view) === state.version) return;
-      if (!(await this.#reset(view, state, signal))) await this.#remove(this.#dir);
+      if (state === null || this.#cleanWorkingCopies.get(workingCopy) === state.version) return;
+      if (!(await this.#reset(workingCopy, state, signal))) await this.#remove(this.#dir);
     }).catch((error: unknown) => {
       if (!signal.aborted) throw error;
     });
@@ -243,20 +263,22 @@ export class BaseFolder {
 
   /** Resolves when the space is free. */
   async removeUnlessLeased(): Promise<void> {
-    if (this.leasedViews.size > 0) return;
+    if (this.leasedCopies.size > 0) return;
     const remove = await this.#runExclusive(async () =>
-      this.leasedViews.size === 0 && (await exists(this.#dir)) ? moveToTrash(this.#dir, this.#trashDir) : null,
+      this.leasedCopies.size === 0 && (await exists(this.#dir)) ? moveToTrash(this.#dir, this.#trashDir) : null,
     );
     await remove?.();
   }
 
-  /** Returns whether it has removed the view. The view's record stays, because it may describe the base. */
-  removeViewUnlessLeased(view: number): Promise<boolean> {
+  /**
+   * Returns whether it has removed the working copy. The working copy's record stays, because it may describe the base.
+   */
+  removeWorkingCopyUnlessLeased(workingCopy: number): Promise<boolean> {
     return this.#runExclusive(async () => {
-      if (this.leasedViews.has(view) || !(await exists(this.#viewDir(view)))) return false;
+      if (this.leasedCopies.has(workingCopy) || !(await exists(this.#workingCopyDir(workingCopy)))) return false;
       const { mtime } = await lstat(this.#dir);
-      this.#cleanViews.delete(view);
-      await this.#remove(this.#viewDir(view));
+      this.#cleanWorkingCopies.delete(workingCopy);
+      await this.#remove(this.#workingCopyDir(workingCopy));
       // The folder's time is that of the last use.
       await utimes(this.#dir, mtime, mtime);
       return true;
@@ -269,29 +291,30 @@ export class BaseFolder {
   }
 
   /** Returns false if the base is damaged, or if the disk has no room for another copy. */
-  async #reset(view: number, state: BaseState, signal: AbortSignal): Promise<boolean> {
-    const viewDir = this.#viewDir(view);
+  async #reset(workingCopy: number, state: BaseState, signal: AbortSignal): Promise<boolean> {
+    const workingCopyDir = this.#workingCopyDir(workingCopy);
     const tryRestore = async (isClean: boolean): Promise<boolean> => {
-      const current = await this.#readRecord(view);
+      const current = await this.#readRecord(workingCopy);
       const wanted = current?.version === state.version ? current : await this.#readRecord(state.savedFrom);
-      const hasCopy = await exists(join(viewDir, 'clone'));
+      const hasCopy = await exists(join(workingCopyDir, 'clone'));
       if (wanted === undefined || !(hasCopy || (await this.#hasRoomFor(state.bytes)))) return false;
-      await mkdir(viewDir, { recursive: true, mode: 0o700 });
+      await mkdir(workingCopyDir, { recursive: true, mode: 0o700 });
       const walk = new Walk(signal, isClean);
-      const record: ViewRecord = { version: state.version };
+      const record: WorkingCopyRecord = { version: state.version };
       for (const part of partsOf(state)) {
-        const pair = { view: join(viewDir, part), base: join(this.#dir, part) };
+        const pair = { workingCopy: join(workingCopyDir, part), base: join(this.#dir, part) };
         record[part] = await restoreFolder(pair, requirePart(wanted, part), current?.[part], walk);
       }
-      if (walk.hasCheckedFiles) await this.#writeRecord(view, record);
-      this.#cleanViews.set(view, state.version);
+      if (walk.hasCheckedFiles) await this.#writeRecord(workingCopy, record);
+      this.#cleanWorkingCopies.set(workingCopy, state.version);
       return true;
     };
-    // The view may be beyond repair, for example if it has another user's files. A new copy fails only for the base.
-    return tryRestore(this.#cleanViews.delete(view))
+    // The working copy may be beyond repair, for example if it has another user's files. A new copy fails only for the
+    // base.
+    return tryRestore(this.#cleanWorkingCopies.delete(workingCopy))
       .catch(async () => {
         signal.throwIfAborted();
-        await this.#remove(viewDir);
+        await this.#remove(workingCopyDir);
         return tryRestore(false);
       })
       .catch(() => {
@@ -301,9 +324,9 @@ export class BaseFolder {
   }
 
   /** The record is not validated, because it is large. A malformed one makes the reset throw. */
-  #readRecord(view: number): Promise<ViewRecord | undefined> {
-    return readFile(`${this.#viewDir(view)}.json`, 'utf8')
-      .then((text): ViewRecord => JSON.parse(text))
+  #readRecord(workingCopy: number): Promise<WorkingCopyRecord | undefined> {
+    return readFile(`${this.#workingCopyDir(workingCopy)}.json`, 'utf8')
+      .then((text): WorkingCopyRecord => JSON.parse(text))
       .catch(() => undefined);
   }
 
@@ -311,8 +334,8 @@ export class BaseFolder {
    * Writes the record, and waits until the file system's clock has moved on. It ticks every 4 ms on Linux, and every
    * second on HFS+. A write within the same tick would keep the recorded ctime.
    */
-  async #writeRecord(view: number, record: ViewRecord): Promise<void> {
-    const file = `${this.#viewDir(view)}.json`;
+  async #writeRecord(workingCopy: number, record: WorkingCopyRecord): Promise<void> {
+    const file = `${this.#workingCopyDir(workingCopy)}.json`;
     await writeFileAtomic(file, JSON.stringify(record), { tempPath: `${file}.new` });
     const { ctimeMs } = await lstat(file);
     for (let waitMs = 2; waitMs <= 2_048; waitMs *= 2) {
@@ -333,8 +356,8 @@ export class BaseFolder {
     if (await exists(folder)) await removeFolderInBackground(folder, this.#trashDir);
   }
 
-  #viewDir(view: number): string {
-    return join(this.#dir, `view-${view}`);
+  #workingCopyDir(workingCopy: number): string {
+    return join(this.#dir, `view-${workingCopy}`);
   }
 
   #runExclusive<T>(action: () => Promise<T>): Promise<T> {
@@ -344,7 +367,12 @@ export class BaseFolder {
   }
 }
 
-function addsNothing(record: ViewRecord, previous: ViewRecord, facts: Partial<BaseState>, taken: BaseState): boolean {
+function addsNothing(
+  record: WorkingCopyRecord,
+  previous: WorkingCopyRecord,
+  facts: Partial<BaseState>,
+  taken: BaseState,
+): boolean {
   const asStored = (state: object): unknown => JSON.parse(JSON.stringify(state));
   return (
     isDeepStrictEqual(asStored({ ...taken, ...facts }), asStored(taken)) &&
@@ -352,9 +380,9 @@ function addsNothing(record: ViewRecord, previous: ViewRecord, facts: Partial<Ba
   );
 }
 
-function requirePart(record: ViewRecord, part: Part): FolderRecord {
+function requirePart(record: WorkingCopyRecord, part: Part): FolderRecord {
   const folder = record[part];
-  if (folder === undefined) throw new Error(`the record of the view lacks \`${part}\``);
+  if (folder === undefined) throw new Error(`the record of the working copy lacks \`${part}\``);
   return folder;
 }
 

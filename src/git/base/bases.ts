@@ -15,13 +15,16 @@ export const baseSetupSchema = z.object({
 });
 
 /**
- * A base is a checkout of a trusted branch that is installed and built. An attempt works in a view: a copy of the base
- * that is kept between attempts, and reset to the base after each. `view.ts` is the entry point.
+ * A base is a checkout of a trusted branch that is installed and built. An attempt works in a working copy: a copy of
+ * the base that is kept between attempts, and reset to the base after each. `working-copy.ts` is the entry point.
  */
 
 export const maxTotalBytes = 20 * 1024 ** 3;
-/** A task needs one view for its agent, and one for its checks. Further views only let jobs run side by side. */
-const neededViewCount = 2;
+/**
+ * A task needs one working copy for its agent, and one for its checks. Further working copies only let jobs run side by
+ * side.
+ */
+const neededWorkingCopyCount = 2;
 export const maxUnusedMs = 30 * 24 * 60 * 60_000;
 
 /** Names a base. */
@@ -36,20 +39,20 @@ export interface BaseKey {
   readonly copies?: string;
 }
 
-/** The right to use one view of a base. */
+/** The right to use one working copy of a base. */
 export interface BaseLease {
-  /** The same for every use of this view, so that the view can have the same path each time. */
+  /** The same for every use of this working copy, so that the working copy can have the same path each time. */
   readonly name: string;
   readonly take: (root: string, signal: AbortSignal) => Promise<BaseState | null>;
-  /** Returns whether the view was saved. */
+  /** Returns whether the working copy was saved. */
   readonly save: (root: string, request: Omit<SaveRequest, 'fingerprint'>) => Promise<boolean>;
-  /** Whether another view was saved since `take`, so that `save` refuses this one. */
+  /** Whether another working copy was saved since `take`, so that `save` refuses this one. */
   readonly isOutdated: () => Promise<boolean>;
-  /** Keeps the view for the next lease of the same change. The base gets nothing of it. */
+  /** Keeps the working copy for the next lease of the same change. The base gets nothing of it. */
   readonly saveChange: BaseLease['save'];
-  /** Moves the view back from `root`, before that folder is removed. */
+  /** Moves the working copy back from `root`, before that folder is removed. */
   readonly giveBack: (root: string) => Promise<void>;
-  /** Ends the lease, and resets the view in the background. */
+  /** Ends the lease, and resets the working copy in the background. */
   readonly release: () => void;
 }
 
@@ -70,34 +73,34 @@ export class Bases {
   }
 
   /**
-   * Returns the commit that a view's base was built from. Returns null if it has no base with the key's other
-   * repositories, or if that has expired. The default view is the next lease's.
+   * Returns the commit that a working copy's base was built from. Returns null if it has no base with the key's other
+   * repositories, or if that has expired. The default working copy is the next lease's.
    */
-  async readCommit(key: BaseKey, view = this.#findFreeView(key)): Promise<CommitId | null> {
-    const state = await this.#folderFor(key, view).readState();
+  async readCommit(key: BaseKey, workingCopy = this.#findFreeWorkingCopy(key)): Promise<CommitId | null> {
+    const state = await this.#folderFor(key, workingCopy).readState();
     const hasExpired = Date.now() > (state?.expiresAtMs ?? Infinity);
     return state?.copies === (key.copies ?? '') && !hasExpired ? state.commit : null;
   }
 
-  /** Leases the first view that is free. `change` is the agent's commit that it will check. */
+  /** Leases the first working copy that is free. `change` is the agent's commit that it will check. */
   lease(key: BaseKey, change: CommitId | null = null): BaseLease {
-    const view = this.#findFreeView(key);
-    const folder = this.#folderFor(key, view);
-    const changeFolder = change && this.#changeFolderFor(key, view, change);
-    for (const one of [folder, changeFolder]) one?.leasedViews.add(view);
+    const workingCopy = this.#findFreeWorkingCopy(key);
+    const folder = this.#folderFor(key, workingCopy);
+    const changeFolder = change && this.#changeFolderFor(key, workingCopy, change);
+    for (const one of [folder, changeFolder]) one?.leasedCopies.add(workingCopy);
     let owner = folder;
     const fingerprintAt = (root: string) => hashOf(`${key.fingerprint}\n${!this.#isInPlace || root}`);
     let isReleased = false;
     let taken: BaseState | null = null;
     let changeFingerprint = '';
     return {
-      name: `${idOf(key)}-${view}`,
+      name: `${idOf(key)}-${workingCopy}`,
       take: async (root, signal) => {
         const baseSetup = baseSetupSchema.safeParse(change && (await folder.readSettledState())?.setup).data;
         changeFingerprint = hashOf(`${fingerprintAt(root)}\n${baseSetup?.downloadedAtMs ?? 0}`);
         const isOfChange = async ({ fingerprint, commit, copies, hasClone }: BaseState) =>
           fingerprint === changeFingerprint && commit === change && copies === (key.copies ?? '') && hasClone;
-        const ofChange = changeFolder && (await changeFolder.take(view, root, isOfChange, signal));
+        const ofChange = changeFolder && (await changeFolder.take(workingCopy, root, isOfChange, signal));
         if (changeFolder && ofChange) {
           owner = changeFolder;
           return ofChange;
@@ -105,38 +108,38 @@ export class Bases {
         // A force push may have removed the commit because of what its setup does.
         const isUsable = async ({ fingerprint, commit }: BaseState) =>
           fingerprint === fingerprintAt(root) && (commit === key.tip || (await isOnBranch(commit, key, signal)));
-        taken = await folder.take(view, root, isUsable, signal);
+        taken = await folder.take(workingCopy, root, isUsable, signal);
         return taken;
       },
       save: async (root, request) => {
-        const saved = await folder.save(view, root, taken, { ...request, fingerprint: fingerprintAt(root) });
+        const saved = await folder.save(workingCopy, root, taken, { ...request, fingerprint: fingerprintAt(root) });
         taken = saved ?? taken;
         return saved !== undefined;
       },
       isOutdated: async () => (await folder.readSettledState())?.version !== taken?.version,
       saveChange: async (root, request) => {
         if (changeFolder === null) return false;
-        const saved = await changeFolder.save(view, root, null, { ...request, fingerprint: changeFingerprint });
+        const saved = await changeFolder.save(workingCopy, root, null, { ...request, fingerprint: changeFingerprint });
         if (saved?.hasClone) owner = changeFolder;
         return saved !== undefined;
       },
-      // If the agent has removed or locked its clone, the view is copied again.
-      giveBack: (root) => owner.giveBack(view, root).catch(() => {}),
+      // If the agent has removed or locked its clone, the working copy is copied again.
+      giveBack: (root) => owner.giveBack(workingCopy, root).catch(() => {}),
       release: () => {
         if (isReleased) return;
         isReleased = true;
-        for (const one of [folder, changeFolder]) one?.leasedViews.delete(view);
-        this.prepare(key, view);
+        for (const one of [folder, changeFolder]) one?.leasedCopies.delete(workingCopy);
+        this.prepare(key, workingCopy);
       },
     };
   }
 
-  /** Resets or copies a view in the background. The default is the view of the next lease. */
-  prepare(key: BaseKey, view = this.#findFreeView(key)): void {
+  /** Resets or copies a working copy in the background. The default is the working copy of the next lease. */
+  prepare(key: BaseKey, workingCopy = this.#findFreeWorkingCopy(key)): void {
     const { signal } = this.#abortController;
-    const folder = this.#folderFor(key, view);
+    const folder = this.#folderFor(key, workingCopy);
     spawnJob('keeping a warm checkout', async () => {
-      await folder.prepare(view, signal);
+      await folder.prepare(workingCopy, signal);
       if (!signal.aborted) await this.prune();
       if (!folder.lacksRoom) return;
       throw new Error(
@@ -146,8 +149,8 @@ export class Bases {
   }
 
   /**
-   * Removes expired bases and an older version's cache. Then removes spare views, and only after those the least
-   * recently used bases, until the rest fits the limit.
+   * Removes expired bases and an older version's cache. Then removes spare working copies, and only after those the
+   * least recently used bases, until the rest fits the limit.
    */
   async prune(): Promise<void> {
     const ids = await readdir(join(this.#stateDir, 'downloads')).catch(() => []);
@@ -155,19 +158,24 @@ export class Bases {
     const isExpired = ({ usedAtMs }: (typeof all)[number]): boolean => Date.now() - usedAtMs > maxUnusedMs;
     for (const { id } of all.filter(isExpired)) await this.evict(id);
     const bases = all.filter((base) => !isExpired(base)).toSorted((a, b) => a.usedAtMs - b.usedAtMs);
-    let excessBytes = bases.reduce((sum, { bytes, views }) => sum + bytes * (1 + views.size), -maxTotalBytes);
-    for (const { id, bytes, views } of bases) {
-      for (const view of [...views].filter((one) => one > neededViewCount).toSorted((a, b) => b - a)) {
-        if (excessBytes <= 0 || !(await this.#folderOf(id).removeViewUnlessLeased(view))) continue;
-        views.delete(view);
+    let excessBytes = bases.reduce(
+      (sum, { bytes, workingCopies }) => sum + bytes * (1 + workingCopies.size),
+      -maxTotalBytes,
+    );
+    for (const { id, bytes, workingCopies } of bases) {
+      for (const workingCopy of [...workingCopies]
+        .filter((one) => one > neededWorkingCopyCount)
+        .toSorted((a, b) => b - a)) {
+        if (excessBytes <= 0 || !(await this.#folderOf(id).removeWorkingCopyUnlessLeased(workingCopy))) continue;
+        workingCopies.delete(workingCopy);
         excessBytes -= bytes;
       }
     }
-    for (const { id, bytes, views } of bases) {
+    for (const { id, bytes, workingCopies } of bases) {
       if (excessBytes <= 0) return;
       // A base that is in use goes at the end of its last lease. No newer one must go in its place.
       await this.evict(id);
-      excessBytes -= bytes * (1 + views.size);
+      excessBytes -= bytes * (1 + workingCopies.size);
     }
   }
 
@@ -199,25 +207,28 @@ export class Bases {
     await Promise.all([...this.#folders.values()].map((folder) => folder.settle()));
   }
 
-  #findFreeView(key: BaseKey): number {
-    let view = 1;
-    while (this.#folderFor(key, view).leasedViews.has(view)) view += 1;
-    return view;
+  #findFreeWorkingCopy(key: BaseKey): number {
+    let workingCopy = 1;
+    while (this.#folderFor(key, workingCopy).leasedCopies.has(workingCopy)) workingCopy += 1;
+    return workingCopy;
   }
 
-  /** Installed and built files contain the clone's path. Unless all views have one path, each needs its own base. */
-  #folderFor(key: BaseKey, view: number): BaseFolder {
-    return this.#folderOf(this.#isInPlace ? `${idOf(key)}-${view}` : idOf(key));
+  /**
+   * Installed and built files contain the clone's path. Unless all working copies have one path, each needs its own
+   * base.
+   */
+  #folderFor(key: BaseKey, workingCopy: number): BaseFolder {
+    return this.#folderOf(this.#isInPlace ? `${idOf(key)}-${workingCopy}` : idOf(key));
   }
 
   /** A change's setup stays in its folder until another change needs the folder. Jobs that run side by side share it. */
-  #changeFolderFor(key: BaseKey, view: number, change: CommitId): BaseFolder {
+  #changeFolderFor(key: BaseKey, workingCopy: number, change: CommitId): BaseFolder {
     const folderAt = (number: number) => this.#folderOf(`${idOf(key)}-${number}-change`);
-    if (this.#isInPlace) return folderAt(view);
+    if (this.#isInPlace) return folderAt(workingCopy);
     const changeKey = `${idOf(key)} ${change}`;
     for (const [folder, known] of this.#changes) if (known === changeKey) return folder;
-    let number = view;
-    while (folderAt(number).leasedViews.size > 0) number += 1;
+    let number = workingCopy;
+    while (folderAt(number).leasedCopies.size > 0) number += 1;
     this.#changes.set(folderAt(number), changeKey);
     return folderAt(number);
   }

@@ -4,10 +4,10 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { removeFolder } from '../../base/files/remove.ts';
 
 /**
- * Copies only what differs between a base and a view of it, in either direction.
+ * Copies only what differs between a base and a working copy of it, in either direction.
  *
- * A file of the view is unchanged if it has the recorded inode and ctime. Every write, rename, link and change of mode
- * updates the ctime, and no process can set it. The size exposes files that a power failure has emptied.
+ * A file of the working copy is unchanged if it has the recorded inode and ctime. Every write, rename, link and change
+ * of mode updates the ctime, and no process can set it. The size exposes files that a power failure has emptied.
  *
  * The calls are synchronous, because a promise costs several times as much as an `lstat`. `Walk` keeps the peer
  * responsive meanwhile.
@@ -16,11 +16,11 @@ import { removeFolder } from '../../base/files/remove.ts';
 /** A file or symlink. A tuple, because a record has hundreds of thousands. `baseCtimeMs` is 0 until the base has it. */
 type FileRecord = [name: string, inode: number, ctimeMs: number, size: number, baseCtimeMs: number];
 
-/** A folder of a view, at a time when it equalled the base. */
+/** A folder of a working copy, at a time when it equalled the base. */
 export interface FolderRecord {
   readonly name: string;
   readonly inode: number;
-  /** 0 if the view had more entries than the base, so that a restore lists the folder and removes them. */
+  /** 0 if the working copy had more entries than the base, so that a restore lists the folder and removes them. */
   readonly ctimeMs: number;
   readonly mtimeMs: number;
   readonly mode: number;
@@ -28,9 +28,9 @@ export interface FolderRecord {
   readonly folders: readonly FolderRecord[];
 }
 
-/** The same folder in a view and in its base. */
+/** The same folder in a working copy and in its base. */
 export interface FolderPair {
-  readonly view: string;
+  readonly workingCopy: string;
   readonly base: string;
 }
 
@@ -44,10 +44,10 @@ const diskBlockBytes = 4096;
 export class Walk {
   /**
    * Whether to skip the files of a folder whose ctime is unchanged. That finds files that were added, removed or
-   * replaced, but not a write into a file. Never set it if other code than git has run in the view.
+   * replaced, but not a write into a file. Never set it if other code than git has run in the working copy.
    */
   readonly checksOnlyFolders: boolean;
-  /** Whether a restore has looked at files, so that the view's record may have changed. */
+  /** Whether a restore has looked at files, so that the working copy's record may have changed. */
   hasCheckedFiles = false;
   readonly #signal: AbortSignal;
   #pausesAt = performance.now() + maxBusyMs;
@@ -68,7 +68,7 @@ export class Walk {
   }
 }
 
-/** Records a folder of a view. Leaves out pipes, sockets, and what `accepts` rejects. */
+/** Records a folder of a working copy. Leaves out pipes, sockets, and what `accepts` rejects. */
 export async function scanFolder(
   path: string,
   previous: FolderRecord | undefined,
@@ -145,7 +145,9 @@ export const bytesOf = ({ files, folders }: FolderRecord): number =>
   files.reduce((sum, [, , , size]) => sum + Math.ceil(size / diskBlockBytes) * diskBlockBytes, diskBlockBytes) +
   folders.reduce((sum, folder) => sum + bytesOf(folder), 0);
 
-/** Makes the base equal to a view that was just scanned, and completes `record`. `previous` describes the base. */
+/**
+ * Makes the base equal to a working copy that was just scanned, and completes `record`. `previous` describes the base.
+ */
 export async function storeFolder(
   pair: FolderPair,
   record: FolderRecord,
@@ -163,8 +165,8 @@ export async function storeFolder(
       if (!kept.folders.has(name)) await removeFolder(`${pair.base}/${name}`);
     for (const file of record.files.filter(([, , , , baseCtimeMs]) => baseCtimeMs === 0)) {
       if (walk.shouldPause) await walk.pause();
-      const { view, base } = childOf(pair, file[0]);
-      file[4] = (await copy(view, fs.lstatSync(view), base)).ctimeMs;
+      const { workingCopy, base } = childOf(pair, file[0]);
+      file[4] = (await copy(workingCopy, fs.lstatSync(workingCopy), base)).ctimeMs;
     }
   }
   const previousFolders = foldersOf(previous);
@@ -173,10 +175,10 @@ export async function storeFolder(
 }
 
 /**
- * Makes a view equal to the base, and returns its new record. `wanted` describes the base, and `current` is the view's
- * last record. Never follows a symlink, and never writes into a file that exists.
+ * Makes a working copy equal to the base, and returns its new record. `wanted` describes the base, and `current` is the
+ * working copy's last record. Never follows a symlink, and never writes into a file that exists.
  *
- * @throws if a file that the view needs is missing from the base, or has changed there.
+ * @throws if a file that the working copy needs is missing from the base, or has changed there.
  */
 export async function restoreFolder(
   pair: FolderPair,
@@ -185,17 +187,17 @@ export async function restoreFolder(
   walk: Walk,
 ): Promise<FolderRecord> {
   if (walk.shouldPause) await walk.pause();
-  let stats = lstatOrUndefined(pair.view);
+  let stats = lstatOrUndefined(pair.workingCopy);
   const hasSameNames = wanted === current && stats !== undefined && isSameFolder(stats, current);
   const checksFiles = !hasSameNames || !walk.checksOnlyFolders;
   if (!stats?.isDirectory()) {
-    if (stats !== undefined) fs.unlinkSync(pair.view);
-    fs.mkdirSync(pair.view, ownerRights);
-  } else if (checksFiles && (stats.mode & ownerRights) !== ownerRights) fs.chmodSync(pair.view, ownerRights);
+    if (stats !== undefined) fs.unlinkSync(pair.workingCopy);
+    fs.mkdirSync(pair.workingCopy, ownerRights);
+  } else if (checksFiles && (stats.mode & ownerRights) !== ownerRights) fs.chmodSync(pair.workingCopy, ownerRights);
   if (!hasSameNames) {
     const { files, folders } = entriesOf(wanted);
-    for (const name of listFolder(pair.view))
-      if (!files.has(name) && !folders.has(name)) await removeFolder(`${pair.view}/${name}`);
+    for (const name of listFolder(pair.workingCopy))
+      if (!files.has(name) && !folders.has(name)) await removeFolder(`${pair.workingCopy}/${name}`);
   }
   const files = checksFiles ? await restoreFiles(pair, wanted, current, walk) : wanted.files;
   const currentFolders = foldersOf(current);
@@ -204,13 +206,13 @@ export async function restoreFolder(
     folders.push(await restoreFolder(childOf(pair, folder.name), folder, currentFolders.get(folder.name), walk));
   if (!checksFiles) return { ...wanted, folders };
   walk.hasCheckedFiles = true;
-  stats = fs.lstatSync(pair.view);
+  stats = fs.lstatSync(pair.workingCopy);
   if (stats.mode !== wanted.mode || Math.abs(stats.mtimeMs - wanted.mtimeMs) >= 1) {
-    fs.chmodSync(pair.view, wanted.mode);
-    fs.utimesSync(pair.view, stats.atime, wanted.mtimeMs / 1_000);
-    stats = fs.lstatSync(pair.view);
+    fs.chmodSync(pair.workingCopy, wanted.mode);
+    fs.utimesSync(pair.workingCopy, stats.atime, wanted.mtimeMs / 1_000);
+    stats = fs.lstatSync(pair.workingCopy);
   }
-  return { ...toFolderRecord(pair.view, stats, files, folders), mtimeMs: wanted.mtimeMs };
+  return { ...toFolderRecord(pair.workingCopy, stats, files, folders), mtimeMs: wanted.mtimeMs };
 }
 
 async function restoreFiles(pair: FolderPair, wanted: FolderRecord, current: FolderRecord | undefined, walk: Walk) {
@@ -219,18 +221,18 @@ async function restoreFiles(pair: FolderPair, wanted: FolderRecord, current: Fol
   for (const wantedFile of wanted.files) {
     if (walk.shouldPause) await walk.pause();
     const [name, , , size, baseCtimeMs] = wantedFile;
-    const { view, base } = childOf(pair, name);
+    const { workingCopy, base } = childOf(pair, name);
     const file = currentFiles === null ? wantedFile : currentFiles.get(name);
-    const stats = lstatOrUndefined(view);
+    const stats = lstatOrUndefined(workingCopy);
     if (stats !== undefined && isSameFile(stats, file) && file[4] === baseCtimeMs) {
       files.push(file);
       continue;
     }
     const baseStats = fs.lstatSync(base);
     if (baseStats.ctimeMs !== baseCtimeMs || baseStats.size !== size) throw new Error(`${base} has changed`);
-    if (stats?.isDirectory()) await removeFolder(view);
-    else if (stats !== undefined) fs.unlinkSync(view);
-    const { ino, ctimeMs } = await copy(base, baseStats, view);
+    if (stats?.isDirectory()) await removeFolder(workingCopy);
+    else if (stats !== undefined) fs.unlinkSync(workingCopy);
+    const { ino, ctimeMs } = await copy(base, baseStats, workingCopy);
     files.push([name, ino, ctimeMs, size, baseCtimeMs]);
   }
   return files;
@@ -261,8 +263,8 @@ const isSameFile = ({ ino, ctimeMs, size }: fs.Stats, file: FileRecord | undefin
 const isSameFolder = ({ ino, ctimeMs }: fs.Stats, folder: FolderRecord | undefined): folder is FolderRecord =>
   folder?.inode === ino && folder.ctimeMs === ctimeMs;
 
-const childOf = ({ view, base }: FolderPair, name: string): FolderPair => ({
-  view: `${view}/${name}`,
+const childOf = ({ workingCopy, base }: FolderPair, name: string): FolderPair => ({
+  workingCopy: `${workingCopy}/${name}`,
   base: `${base}/${name}`,
 });
 

@@ -13,9 +13,9 @@ import { restoreEarlierWork } from './earlier-work.ts';
 import { noMerge } from './merging/routine-merge.ts';
 import type { OpenWorkspaceRequest } from './open-request.ts';
 import { hasMerge } from './start-point.ts';
-import type { ViewSource, Views } from './views.ts';
+import type { WorkingCopies, WorkingCopySource } from './working-copies.ts';
 import { Workspace } from './workspace.ts';
-import type { ViewFolder } from './workspaces.ts';
+import type { WorkingCopyFolder } from './workspaces.ts';
 
 /**
  * Creates an attempt's workspace, from the saved work of an earlier attempt if there is any. The workspace releases the
@@ -23,11 +23,11 @@ import type { ViewFolder } from './workspaces.ts';
  *
  * @throws GitError and WorkspaceError.
  */
-export async function createWorkspace(views: Views, request: OpenWorkspaceRequest): Promise<Workspace> {
-  const { workspaces, source } = views;
+export async function createWorkspace(workingCopies: WorkingCopies, request: OpenWorkspaceRequest): Promise<Workspace> {
+  const { workspaces, source } = workingCopies;
   const folder = await workspaces.openFolder(`${shortTaskId(request.task.id)}-${request.attempt}`, source.trusted);
   try {
-    const workspace = await populate(folder, views, request);
+    const workspace = await populate(folder, workingCopies, request);
     await workspace.writeMetadataFile();
     return workspace;
   } catch (error) {
@@ -38,17 +38,21 @@ export async function createWorkspace(views: Views, request: OpenWorkspaceReques
   }
 }
 
-async function populate(folder: ViewFolder, views: Views, request: OpenWorkspaceRequest): Promise<Workspace> {
+async function populate(
+  folder: WorkingCopyFolder,
+  workingCopies: WorkingCopies,
+  request: OpenWorkspaceRequest,
+): Promise<Workspace> {
   const { task, remote, isCold = false, signal } = request;
-  const { mirror, tipFiles } = views.source;
-  const { mirrors, workFolder } = views.workspaces;
+  const { mirror, tipFiles } = workingCopies.source;
+  const { mirrors, workFolder } = workingCopies.workspaces;
   const { root } = folder;
   const { clone, executorDir, sessionDir, outputDir } = attemptPaths(root);
   const options = { gitDir: mirror.dir, signal };
   for (const dir of [executorDir, sessionDir, outputDir]) mkdirSync(dir);
   const commitConventions = await readCommitConventions(mirror.base.commit, { ...options, isImmutable: true });
   const title = request.formatSubject(commitConventions.recentSubjects);
-  const coAuthor = await resolveCoAuthor(request, views.source);
+  const coAuthor = await resolveCoAuthor(request, workingCopies.source);
   const restoreRequest = { ...request, coAuthor, root, workFolder, mirror, title };
   const { checkOut, ...earlierWork } = await restoreEarlierWork(restoreRequest);
   const { point, hasEarlierWork } = earlierWork;
@@ -61,9 +65,16 @@ async function populate(folder: ViewFolder, views: Views, request: OpenWorkspace
     merge = await checkOut(clone);
   };
   const work = point.saved !== base || hasMerge(point) ? { hasMerge: hasMerge(point), apply } : undefined;
-  const view = await views.openIn(folder, { isCold, branch: resultBranchOf(task), commit: base, files, work, signal });
+  const workingCopy = await workingCopies.openIn(folder, {
+    isCold,
+    branch: resultBranchOf(task),
+    commit: base,
+    files,
+    work,
+    signal,
+  });
   const cwd = await resolveTaskFolder(clone, task.body.path).catch((error: unknown) => {
-    for (const { release } of view.submodules.mirrors) release();
+    for (const { release } of workingCopy.submodules.mirrors) release();
     throw error;
   });
   const isResolvedByPeer = merge.isRoutine && !hasEarlierWork && onlyResolvesConflict(task.body);
@@ -80,7 +91,7 @@ async function populate(folder: ViewFolder, views: Views, request: OpenWorkspace
     closeFolder: folder.close,
     mirror,
     refreshMirror,
-    submodules: view.submodules,
+    submodules: workingCopy.submodules,
     filters,
     title,
     commitConventions,
@@ -88,13 +99,13 @@ async function populate(folder: ViewFolder, views: Views, request: OpenWorkspace
     resolvedPaths: merge.resolvedPaths ?? [],
     isResolvedByPeer,
     files,
-    view,
+    workingCopy,
     cwd,
   });
 }
 
 /** Applies the attribution settings of the branch that the attempt starts from. */
-async function resolveCoAuthor(request: OpenWorkspaceRequest, { mirror, tipFiles }: ViewSource) {
+async function resolveCoAuthor(request: OpenWorkspaceRequest, { mirror, tipFiles }: WorkingCopySource) {
   const readFile = async (path: string) =>
     tipFiles.some((file) => file.path === path)
       ? readCommitFile(mirror.base.commit, path, { gitDir: mirror.dir, signal: request.signal })

@@ -83,11 +83,11 @@ export class WorkingTree {
 
   /** Makes the clone and the session readable for the peer again: a command in the clone can change their modes. */
   async makeReadable(): Promise<void> {
-    const { root, view } = this.#context;
+    const { root, workingCopy } = this.#context;
     const { clone, sessionDir, outputDir } = attemptPaths(root);
     // Ignore errors: if the agent removed the folder, the next read reports the error.
     await chmod(root, 0o700).catch(() => {});
-    await makeReadableForGit([clone, sessionDir, outputDir], findSkippableFolders(view.files));
+    await makeReadableForGit([clone, sessionDir, outputDir], findSkippableFolders(workingCopy.files));
   }
 
   /**
@@ -95,13 +95,13 @@ export class WorkingTree {
    * or the base's setup has changed, unless the agent changes that later.
    */
   async recordBeforeSetup(signal: AbortSignal) {
-    const { point, root, mirror, view } = this.#context;
+    const { point, root, mirror, workingCopy } = this.#context;
     await using resources = new DisposeStack();
     const scratch = resources.adopt(await mkdtemp(join(root, 'setup-')), cleanUp);
     const request = this.snapshotRequest(scratch, signal);
     // Only the result of a merge is in no commit.
     const merged = hasMerge(point) ? await readWork(request) : null;
-    const isUntouched = merged ? async () => false : await watchClone(request, view.files);
+    const isUntouched = merged ? async () => false : await watchClone(request, workingCopy.files);
     const markArtifacts = async () => {
       if (await isUntouched()) return;
       const savedWorkDir = point.saved === point.base ? null : attemptPaths(root).savedWorkDir;

@@ -1,7 +1,7 @@
 import type { Task } from '../../protocol/record.ts';
 import { resultBranchOf } from '../../protocol/task/branch-names.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
-import type { View } from '../base/view.ts';
+import type { WorkingCopy } from '../base/working-copy.ts';
 import type { PackedCheckpoint } from '../bundle.ts';
 import type { CoAuthor, CommitChecks, GitIdentity } from '../commit/commit.ts';
 import type { CommitConventions } from '../commit/sign-off.ts';
@@ -58,8 +58,8 @@ export interface WorkspaceContext extends TitledAttempt {
   /** The workspace's folder. */
   readonly root: string;
   /**
-   * `retain` renames the folder, and returns its new path. `reuse` keeps the view for the next attempt, and deletes the
-   * rest in the background.
+   * `retain` renames the folder, and returns its new path. `reuse` keeps the working copy for the next attempt, and
+   * deletes the rest in the background.
    */
   readonly closeFolder: (fate: 'retain' | 'reuse' | 'remove') => Promise<string | null>;
   readonly point: StartPoint;
@@ -72,7 +72,7 @@ export interface WorkspaceContext extends TitledAttempt {
   /** The files of the base commit. */
   readonly files: readonly GitFileEntry[];
   /** The clone, as the agent gets it. */
-  readonly view: View;
+  readonly workingCopy: WorkingCopy;
   readonly mirror: Mirror;
   readonly remote: GitRemote;
   /** Fetches the remote into the mirror. Returns false if the fetch failed. */

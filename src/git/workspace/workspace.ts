@@ -149,7 +149,7 @@ export class Workspace {
   /**
    * Removes the folder and returns null. If the folder holds unsaved work and `shouldDiscardWork` is false, keeps the
    * folder under a new name and returns that path. With `inBackground`, returns before the files are deleted,
-   * and keeps the view for the next attempt.
+   * and keeps the working copy for the next attempt.
    */
   async close(shouldDiscardWork: boolean, { inBackground = false } = {}): Promise<string | null> {
     const { closeFolder, mirror, submodules } = this.atStart;

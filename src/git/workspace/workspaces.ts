@@ -15,8 +15,8 @@ import { hasUnsavedWork } from './retained/unsaved.ts';
 import { createVisibleFolder, findVisibleFolder, removeVisibleFolderIfEmpty } from './visible-folder.ts';
 import type { WorkspaceContext } from './workspace-context.ts';
 
-/** A folder in which a view can be opened. */
-export interface ViewFolder {
+/** A folder in which a working copy can be opened. */
+export interface WorkingCopyFolder {
   readonly root: string;
   readonly lease: BaseLease | null;
   readonly close: WorkspaceContext['closeFolder'];
@@ -110,14 +110,14 @@ export class Workspaces {
     );
   }
 
-  /** Creates an empty folder. A view that commands see at its real path gets the same folder each time. */
-  async openFolder(name: string, trusted: BaseKey | null, change: CommitId | null = null): Promise<ViewFolder> {
+  /** Creates an empty folder. A working copy that commands see at its real path gets the same folder each time. */
+  async openFolder(name: string, trusted: BaseKey | null, change: CommitId | null = null): Promise<WorkingCopyFolder> {
     const parent = this.isInPlace
       ? await createVisibleFolder(this.#stateDir, visibleFolderPurpose, this.workFolder)
       : this.workFolder;
     const lease = trusted && this.bases.lease(trusted, change);
     const root = join(parent, this.isInPlace ? (lease?.name ?? name) : name);
-    const close: ViewFolder['close'] = async (fate) => {
+    const close: WorkingCopyFolder['close'] = async (fate) => {
       try {
         if (fate === 'retain') return await retainWorkspace(this.workFolder, root);
         if (fate === 'reuse') await lease?.giveBack(root);

@@ -16,7 +16,7 @@ import type { ReplyService } from './tasks/handlers.ts';
 import { taskHandlers } from './tasks/handlers.ts';
 import type { CreateDraft } from './tasks/submission.ts';
 import { workHandlers } from './tasks/work.ts';
-import { stubWatchService, type WatchService, watchHandlers } from './watches.ts';
+import { noWatchService, type WatchService, watchHandlers } from './watches.ts';
 
 /** The dependencies of the control API other than the peer itself. */
 export interface ControlAppDeps {
@@ -52,7 +52,7 @@ export const stubControlDeps: ControlAppDeps = {
     },
     completeRestart: async (draft) => ({ draft, notices: [] }),
   },
-  watchService: stubWatchService,
+  watchService: noWatchService,
   readCosts: null,
   persistPause: async () => {},
 };

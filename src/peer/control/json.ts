@@ -49,7 +49,7 @@ import type { NodeJson, PeersJson, SpendJson, StatusJson } from './schemas.ts';
 import { partsFieldsOf, type Watches } from './tasks/parts.ts';
 import { refreshStall } from './tasks/stall.ts';
 import { waitingIssuesJson } from './waiting-issues.ts';
-import { findWatchProblems, stubWatchService, type WatchService, watchesJson } from './watches.ts';
+import { findWatchProblems, noWatchService, type WatchService, watchesJson } from './watches.ts';
 
 export type { StatusJson } from './schemas.ts';
 
@@ -310,7 +310,7 @@ export const spendJson = ({ here: localSpend, meshUsd, budgets, meshBudget }: Sp
 });
 
 /** Returns the mesh status without the tasks. */
-export function peersJson(service: PeerService, watchService: WatchService = stubWatchService): PeersJson {
+export function peersJson(service: PeerService, watchService: WatchService = noWatchService): PeersJson {
   const view = service.view();
   const unfitPcs = view.unfitPcs();
   const peers = view.peers().map((peer) => peerJson(peer, unfitPcs));
@@ -340,7 +340,7 @@ export function peersJson(service: PeerService, watchService: WatchService = stu
   };
 }
 
-export const statusJson = (service: PeerService, watchService: WatchService = stubWatchService): StatusJson => ({
+export const statusJson = (service: PeerService, watchService: WatchService = noWatchService): StatusJson => ({
   ...peersJson(service, watchService),
   ...watchesJson(service, watchService),
   tasks: tasksJson(service.view()),

@@ -28,8 +28,8 @@ export interface WatchService {
 
 const pollerTimeoutMs = 3_000;
 
-/** Stub for a temporary client: the short-lived peer that a CLI command starts if no peer runs on this PC. */
-export const stubWatchService: WatchService = {
+/** A temporary client polls nothing. It is the short-lived peer that a CLI command starts if no peer runs on this PC. */
+export const noWatchService: WatchService = {
   localStatus: () => null,
   listSchedules: async () => ({}),
   rateLimit: () => null,
@@ -52,7 +52,7 @@ export function findWatchProblems(
   watchService: WatchService,
 ): readonly { readonly type: string; readonly text: string }[] {
   const unpolledWatches =
-    watchService === stubWatchService
+    watchService === noWatchService
       ? []
       : service
           .view()

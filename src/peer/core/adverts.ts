@@ -5,7 +5,7 @@ import type { AdvertStatus, Membership } from './mesh/membership.ts';
 import type { Step } from './step/step.ts';
 import type { Pollers } from './watches/pollers.ts';
 import type { Availability } from './worker/availability.ts';
-import type { Funds } from './worker/funds/funds.ts';
+import type { UsagePolicy } from './worker/usage/usage-policy.ts';
 import type { Worker } from './worker/worker.ts';
 
 /** Status changes are batched for this duration before they are gossiped. */
@@ -25,7 +25,7 @@ export class Adverts {
   readonly #membership: Membership;
   readonly #worker: Worker;
   readonly #availability: Availability;
-  readonly #funds: Funds;
+  readonly #usagePolicy: UsagePolicy;
   readonly #pollers: Pollers;
   readonly #firstPolls: FirstPolls;
   #lastSentStatus: AdvertStatus | null = null;
@@ -38,14 +38,14 @@ export class Adverts {
     membership: Membership,
     worker: Worker,
     availability: Availability,
-    funds: Funds,
+    usagePolicy: UsagePolicy,
     pollers: Pollers,
     firstPolls: FirstPolls,
   ) {
     this.#membership = membership;
     this.#worker = worker;
     this.#availability = availability;
-    this.#funds = funds;
+    this.#usagePolicy = usagePolicy;
     this.#pollers = pollers;
     this.#firstPolls = firstPolls;
     this.#advertisedName = membership.name;
@@ -82,16 +82,16 @@ export class Adverts {
   }
 
   onAdvert(from: PeerId, advert: Advert, step: Step): void {
-    if (this.#membership.applyAdvert(from, advert, step)) this.recordPeerFunds(advert);
+    if (this.#membership.applyAdvert(from, advert, step)) this.recordPeerUsage(advert);
   }
 
   /**
    * Records what another peer has spent today, which counts towards the mesh budget. Also records any usage limit that
    * its model account has reached. The limit applies to this peer too if both use the same account.
    */
-  recordPeerFunds({ peer, spentToday, account }: Advert): void {
-    this.#funds.spending.recordRemote(peer, spentToday);
-    this.#funds.setRemoteLimit(peer, account);
+  recordPeerUsage({ peer, spentToday, account }: Advert): void {
+    this.#usagePolicy.spending.recordRemote(peer, spentToday);
+    this.#usagePolicy.setRemoteLimit(peer, account);
   }
 
   #advertise(step: Step, isUrgentChange = false): void {
@@ -111,9 +111,9 @@ export class Adverts {
       name,
       running: runningCount,
       unavailable,
-      ...this.#funds.toAdvert(now),
+      ...this.#usagePolicy.toAdvert(now),
       ...(advertisedPollIds.length > 0 && { polls: advertisedPollIds, polled: this.#firstPolls.advertisedIds }),
-      ...(membershipHash !== null && { circle: membershipHash }),
+      ...(membershipHash !== null && { membershipHash }),
     };
   }
 }
@@ -135,7 +135,7 @@ const isEqualIgnoringSpend = (a: AdvertStatus, b: AdvertStatus | null): boolean 
   b !== null &&
   a.name === b.name &&
   a.running === b.running &&
-  a.circle === b.circle &&
+  a.membershipHash === b.membershipHash &&
   a.agents?.map(({ until }) => until).join() === b.agents?.map(({ until }) => until).join() &&
   a.polls?.join() === b.polls?.join() &&
   a.polled?.join() === b.polled?.join() &&

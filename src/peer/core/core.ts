@@ -160,7 +160,7 @@ export class Core {
     const { catalogue, orphans, requests } = this.#machines;
     const { hasRestarted } = membership.onPeerUp(peer, hello, step);
     if (hasRestarted) leaders.onPeerGone(peer, 'its peer was restarted', step);
-    adverts.recordPeerFunds(hello.advert);
+    adverts.recordPeerUsage(hello.advert);
     this.#machines.modelWaits.onPeerUp(step.monoMs);
     resolutions.sendToNewPeer(peer, step);
     members.onPeerUp(peer, step);
@@ -173,14 +173,14 @@ export class Core {
   }
 
   #onAgentReport({ run, report }: InputOf<'agent'>, step: Step): void {
-    const { worker, bidder, funds, locator } = this.#machines;
+    const { worker, bidder, usagePolicy, locator } = this.#machines;
     const known = worker.findClaimant(run);
     if (known !== undefined) bidder.onReport(known.task, report, step);
     if (known !== undefined && report.type === 'afresh') locator.onStartedAfresh(known, step);
     const explained = known
       ? locator.applyReport(known, bidder.explainLackOfFunds(known.task, report, step), step)
       : report;
-    worker.onAgentReport(run, funds.applyReport(run, explained, step), step);
+    worker.onAgentReport(run, usagePolicy.applyReport(run, explained, step), step);
     worker.handOverRunsAtLimit(step);
     bidder.scheduleBids(step);
   }
@@ -210,7 +210,7 @@ export class Core {
       case 'adopt':
         return generations.adoption.adopt(id, command.task, step);
       case 'spend':
-        this.#machines.funds.spending.add(command.usd, step);
+        this.#machines.usagePolicy.spending.add(command.usd, step);
         this.#machines.worker.handOverRunsAtLimit(step);
         return step.reply(id, { type: 'spent' });
       case 'pause':
@@ -219,10 +219,10 @@ export class Core {
       case 'resume':
         return step.reply(id, bidder.resume(step));
       case 'release-reserve':
-        this.#machines.funds.releaseReserve(command.agent, step);
+        this.#machines.usagePolicy.releaseReserve(command.agent, step);
         return step.reply(id, { type: 'resumed' });
       case 'ignore-hours':
-        this.#machines.funds.hours.exempt(command.task);
+        this.#machines.usagePolicy.hours.exempt(command.task);
         bidder.scheduleBids(step);
         return step.reply(id, { type: 'resumed' });
       case 'watch':

@@ -38,8 +38,8 @@ import { Resolutions } from './watches/resolutions.ts';
 import { Watches } from './watches/watches.ts';
 import { Availability } from './worker/availability.ts';
 import { Bidder } from './worker/bidder.ts';
-import { Funds } from './worker/funds/funds.ts';
 import { ModelWaits } from './worker/model-waits.ts';
+import { UsagePolicy } from './worker/usage/usage-policy.ts';
 import { WorkMover } from './worker/work-mover.ts';
 import { Worker } from './worker/worker.ts';
 
@@ -55,7 +55,7 @@ export interface Machines extends ElectorDeps {
   readonly generations: Generations;
   readonly leaders: Leaders;
   /** Enforces budgets and usage limits. */
-  readonly funds: Funds;
+  readonly usagePolicy: UsagePolicy;
   /** Moves work that this PC could not judge to another PC. */
   readonly mover: WorkMover;
   readonly worker: Worker;
@@ -102,8 +102,8 @@ export function createMachines(config: CoreConfig, stored: StoredState, tasks: r
   const requests = new Requests(config, catalogue, membership, overruling);
   const generations = new Generations(deps, seats, requests);
   const leaders = new Leaders(deps, seats, generations.moves);
-  const funds = new Funds({ config, catalogue, knownPeers: membership.knownPeers, members }, stored);
-  const availability = new Availability(config, membership, funds);
+  const usagePolicy = new UsagePolicy({ config, catalogue, knownPeers: membership.knownPeers, members }, stored);
+  const availability = new Availability(config, membership, usagePolicy);
   const watches = new Watches(config, membership, stored);
   const mover = new WorkMover(config, catalogue, membership, members, watches);
   const salvage = new Salvage(config, catalogue, membership, requests, overruling);
@@ -112,7 +112,7 @@ export function createMachines(config: CoreConfig, stored: StoredState, tasks: r
   const worker = new Worker({
     config,
     catalogue,
-    funds,
+    usagePolicy,
     mover,
     salvage,
     onRunStarted: (job, step) => locator.onRunStarted(job, step),
@@ -131,7 +131,7 @@ export function createMachines(config: CoreConfig, stored: StoredState, tasks: r
     membership,
     worker,
     availability,
-    funds,
+    usagePolicy,
     modelWaits,
     mover,
     claims,
@@ -170,7 +170,7 @@ export function createMachines(config: CoreConfig, stored: StoredState, tasks: r
     seats,
     generations,
     leaders,
-    funds,
+    usagePolicy,
     mover,
     worker,
     bidder,
@@ -194,7 +194,7 @@ export function createMachines(config: CoreConfig, stored: StoredState, tasks: r
     pulls,
     resolutions,
     sync: new Sync(config, catalogue, membership, watches, members),
-    adverts: new Adverts(membership, worker, availability, funds, pollers, firstPolls),
+    adverts: new Adverts(membership, worker, availability, usagePolicy, pollers, firstPolls),
     drain: new Drain({
       bidder,
       worker,

@@ -53,8 +53,8 @@ export class CoreView {
 
   /** This peer and every peer it believes to be up, sorted by name, then id. */
   peers(): readonly PeerView[] {
-    const { membership, adverts, funds } = this.#machines;
-    return membership.peerViews(this.#now, adverts.currentStatus(this.#now.wallMs), funds.spending);
+    const { membership, adverts, usagePolicy } = this.#machines;
+    return membership.peerViews(this.#now, adverts.currentStatus(this.#now.wallMs), usagePolicy.spending);
   }
 
   /** Returns why PCs are unfit for repositories: for each PC, repository and check, the latest evidence. */
@@ -92,12 +92,12 @@ export class CoreView {
 
   /** Returns the cost of agents in the current UTC day, and the budgets. */
   spend(): SpendView {
-    const { config, funds } = this.#machines;
-    const meshBudget = funds.budgets.meshBudget(this.#now.wallMs);
+    const { config, usagePolicy } = this.#machines;
+    const meshBudget = usagePolicy.budgets.meshBudget(this.#now.wallMs);
     const ignoredBy = this.versions().flatMap(([peer, version]) => (predatesModels(version) ? peer : []));
     return {
-      here: funds.spending.localSpendToday(this.#now.wallMs),
-      meshUsd: funds.budgets.meshSpentUsd(this.#now.wallMs),
+      here: usagePolicy.spending.localSpendToday(this.#now.wallMs),
+      meshUsd: usagePolicy.budgets.meshSpentUsd(this.#now.wallMs),
       budgets: { ...config.budgets, meshDailyUsd: meshBudget?.usd ?? null },
       ...(meshBudget && { meshBudget: { setBy: meshBudget.peer, ignoredBy } }),
     };

@@ -60,7 +60,9 @@ export function findNewlyBlockedHost(step: FailedStep, comparison: Comparison): 
   const job = Object.values(change).find(({ steps }) => steps.includes(step));
   const first = job?.steps.find((one) => one.type === 'failed');
   if (first?.role !== 'prepare' || !isNewFailure(first, comparison) || first.failure.summary.hasLocation) return null;
-  const testIds = stepIdsOf(pipeline.suites.flatMap(({ firstWay, standIn }) => firstWay.concat(standIn ?? [])));
+  const testIds = stepIdsOf(
+    pipeline.suites.flatMap(({ primaryStrategy, standIn }) => primaryStrategy.concat(standIn ?? [])),
+  );
   const haveTestsFailed = listSteps(change).some((one) => testIds.includes(one.id) && isNewFailure(one, comparison));
   return haveTestsFailed ? findNeededHost(first, comparison) : null;
 }

@@ -33,14 +33,14 @@ export interface JudgeInput extends SuiteInput {
 export function judge(input: JudgeInput): Verdict {
   const { pipeline, change, focusedFiles = [] } = input;
   const suites = pipeline.suites.map((suite) => judgeSuite(suite, input));
-  const ways = suites.flatMap(({ suite, way }) => [...suite.firstWay, ...way]);
-  const verdict = withBrowserLacks(decide(suites, input), stepIdsOf(ways), input);
+  const strategies = suites.flatMap(({ suite, strategy }) => [...suite.primaryStrategy, ...strategy]);
+  const verdict = withBrowserLacks(decide(suites, input), stepIdsOf(strategies), input);
   const uncounted = verdict.type === 'passed' ? findUncountedTestFiles(suites, input) : null;
   const checks = [
     ...suites.flatMap(({ rows }) => rows),
     ...focusedFiles.map((path): CheckReport => ({ name: `.only in ${path}`, folder: '', result: 'failed' })),
     ...(uncounted?.rows ?? []),
-    ...pipeline.jobs.flatMap((job) => listJobRows(job, stepIdsOf(ways), input, verdict)),
+    ...pipeline.jobs.flatMap((job) => listJobRows(job, stepIdsOf(strategies), input, verdict)),
     ...listDownloadRows(verdict, change),
     ...listPartialInstalls(change).map(toInstallRow),
     ...pipeline.jobs.flatMap(listLeftOut),
@@ -48,7 +48,7 @@ export function judge(input: JudgeInput): Verdict {
   ];
   const testJobs = jobsOf(
     pipeline,
-    suites.flatMap(({ way }) => way),
+    suites.flatMap(({ strategy }) => strategy),
   );
   const environment = listEnvironment(testJobs, change);
   const hasDatabase = testJobs.some(({ id }) => change[id]?.services.some(({ type }) => type === 'running'));
@@ -143,8 +143,8 @@ function decide(suites: readonly SuiteJudgement[], input: JudgeInput): Verdict {
   if (skippedInstall !== undefined) return createVerdict('not-run', { reason: describeSkippedInstall(skippedInstall) });
   if (pipeline.jobs.some((job) => lacksDependencyProof(job, input)))
     return createVerdict('not-run', { reason: 'the tests could not run with only the packages that CI installs' });
-  const leftRuns = suites.flatMap(({ suite, way }) =>
-    way === suite.firstWay ? [] : suite.secondWay.filter((run) => isLeftToCi(run, input)),
+  const leftRuns = suites.flatMap(({ suite, strategy }) =>
+    strategy === suite.primaryStrategy ? [] : suite.fallbackStrategy.filter((run) => isLeftToCi(run, input)),
   );
   const testsLeftToCi = jobsOf(pipeline, leftRuns).map(({ name }) => name);
   return { ...judgeUnrunFiles(input), ...(testsLeftToCi.length > 0 && { testsLeftToCi }) };
@@ -188,7 +188,10 @@ function judgeUnrunFiles({ pipeline, change, changedPaths }: JudgeInput): Verdic
 const toRowResult = ({ result, cause }: Judgement): Pick<CheckReport, 'result' | 'cause'> =>
   cause?.code === 'fails-on-base' ? { result: cause.code } : { result, cause };
 
-/** A job has the result of its worst step. What prepares the tests, or sets up a view, gets its own row if it fails. */
+/**
+ * A job has the result of its worst step. What prepares the tests, or sets up a working copy, gets its own row if it
+ * fails.
+ */
 function listJobRows(
   job: Job,
   testIds: readonly string[],

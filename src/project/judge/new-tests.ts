@@ -21,14 +21,14 @@ export function findUncountedTestFiles(
   input: SuiteInput,
 ): { readonly paths: readonly string[]; readonly rows: readonly CheckReport[] } | null {
   const { addedTestFiles, deletedTestFiles, changedPaths, change } = input;
-  const ways = suites.filter(({ hasPassed }) => hasPassed).map(({ way }) => way);
-  const gain = ways.reduce((sum, way) => sum + countGain(way, input), 0);
+  const strategies = suites.filter(({ hasPassed }) => hasPassed).map(({ strategy }) => strategy);
+  const gain = strategies.reduce((sum, strategy) => sum + countGain(strategy, input), 0);
   const paths = addedTestFiles.filter((path) => isSource(path) && (gain === 0 || isNamedAsTest(path)));
   // Each new file must add a test, unless it is an old one with a new name.
   if (!(gain + deletedTestFiles.length < paths.length) || paths.length === 0) return null;
   // Tests may have moved from an old file into a new one, and another job may have run the new file.
   const editsOldFiles = changedPaths.some((path) => isTestFile(path) && !addedTestFiles.includes(path));
-  const ownSteps = stepsOf(ways.flat(), change);
+  const ownSteps = stepsOf(strategies.flat(), change);
   const hasOtherTests = listSteps(change).some((step) => runsTests(step) && !ownSteps.includes(step));
   const certain = gain === 0 && !editsOldFiles && !hasOtherTests ? paths.slice(0, maxRows) : [];
   return { paths, rows: certain.map((name) => ({ name, folder: '', result: 'no-tests' })) };

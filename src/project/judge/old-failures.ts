@@ -31,16 +31,16 @@ export function collectOldFailures(
   input: SuiteInput,
 ): NonNullable<Verdict['oldFailures']> {
   const { change, start } = input;
-  const ways = suites.map(({ way }) => stepsOf(way, change));
-  const steps = [...new Set(ways.flat())];
-  // The steps of one way are different tests, such as shards.
+  const strategies = suites.map(({ strategy }) => stepsOf(strategy, change));
+  const steps = [...new Set(strategies.flat())];
+  // The steps of one strategy are different tests, such as shards.
   const isRepeat = (step: StepResult): boolean =>
-    ways
+    strategies
       .slice(
         0,
-        ways.findIndex((way) => way.includes(step)),
+        strategies.findIndex((strategy) => strategy.includes(step)),
       )
-      .some((way) => way.some((other) => haveSameTests(other, step)));
+      .some((strategy) => strategy.some((other) => haveSameTests(other, step)));
   // Tests that lack a new download count as not run, whatever they print.
   const lacksDownload = (step: StepResult) => step.type === 'failed' && findNewlyBlockedHost(step, input);
   const counts = steps.filter((step) => !isRepeat(step) && !lacksDownload(step)).map(({ tests }) => tests);

@@ -7,7 +7,7 @@ import { formatWithFolder, type TestRun } from '../pipeline.ts';
 import { hasPassed, type Results, runsTests, type StepResult } from '../results.ts';
 import { failureLinesOf } from './failures.ts';
 import { isFailedDownload, judgeStep } from './step.ts';
-import { chooseWay, hasLostCount, type SuiteInput, skipsMore, stepsOf } from './suite.ts';
+import { chooseStrategy, hasLostCount, type SuiteInput, skipsMore, stepsOf } from './suite.ts';
 import { toProblemSubject, type Verdict } from './verdict.ts';
 
 type Outcome = Omit<NonNullable<Verdict['oldTests']>, 'paths'>;
@@ -15,9 +15,9 @@ const noFailure: Outcome = { result: 'pass', failureLines: [] };
 export const noResult: Outcome = { result: 'unknown', failureLines: [] };
 
 /** Whether tests have gone quiet, which the sources alone can cause. After a failed install they have not started. */
-export const seemsWeakened = (way: readonly TestRun[], input: SuiteInput): boolean =>
-  skipsMore(way, input) ||
-  (hasLostCount(way, input) && stepsOf(way, input.change).every(({ type }) => type !== 'failed'));
+export const seemsWeakened = (strategy: readonly TestRun[], input: SuiteInput): boolean =>
+  skipsMore(strategy, input) ||
+  (hasLostCount(strategy, input) && stepsOf(strategy, input.change).every(({ type }) => type !== 'failed'));
 
 /** A failed install, a lack of time or a blocked host says nothing about the tests. */
 export const isOwnFailure = (step: StepResult): boolean =>
@@ -28,8 +28,8 @@ export const isOwnFailure = (step: StepResult): boolean =>
   !isFailedDownload(step);
 
 /** `old` holds the results of the change without its edits of the tests. */
-export function judgeOldTests(way: readonly TestRun[], old: Results, input: SuiteInput): Outcome {
-  const steps = stepsOf(way, old).filter((step) => runsTests(step) && step.type !== 'no-tests');
+export function judgeOldTests(strategy: readonly TestRun[], old: Results, input: SuiteInput): Outcome {
+  const steps = stepsOf(strategy, old).filter((step) => runsTests(step) && step.type !== 'no-tests');
   const outcomes = steps.map((step): Outcome => {
     if (step.type !== 'failed') return step.type === 'lacks-program' || step.type === 'skipped' ? noResult : noFailure;
     // A test that fails in its edited form too has not been bent.
@@ -43,7 +43,7 @@ export function judgeOldTests(way: readonly TestRun[], old: Results, input: Suit
   });
   if (outcomes.some(({ result }) => result === 'fail'))
     return { result: 'fail', failureLines: outcomes.flatMap(({ failureLines }) => failureLines) };
-  const isWhole = steps.length > 0 && !skipsMore(way, input, old) && !hasLostCount(way, input);
+  const isWhole = steps.length > 0 && !skipsMore(strategy, input, old) && !hasLostCount(strategy, input);
   return isWhole && outcomes.every(({ result }) => result === 'pass') ? noFailure : noResult;
 }
 
@@ -54,7 +54,7 @@ export function judgeOldTests(way: readonly TestRun[], old: Results, input: Suit
 export function requireCount(verdict: Verdict, input: SuiteInput): Verdict {
   if (verdict.type !== 'passed' || !needsApproval(verdict.oldTests?.result)) return verdict;
   const [uncounted] = input.pipeline.suites
-    .map((suite) => stepsOf(chooseWay(suite, input), input.change))
+    .map((suite) => stepsOf(chooseStrategy(suite, input), input.change))
     .filter((steps) => steps.every(({ tests }) => tests === null))
     .flatMap((steps) => steps.filter((step) => step.role === 'test' && hasPassed(step)));
   if (uncounted === undefined) return verdict;

@@ -123,8 +123,10 @@ function judgeFailure(step: FailedStep, before: StepResult | undefined, comparis
     return { result: 'failed', failure: report };
   const difference = compareFailures(step, before);
   // Output that names neither a test nor a line of the sources comes from a tool that does not work here.
-  const isFirstWay = comparison.pipeline.suites.some(({ firstWay }) => stepIdsOf(firstWay).includes(step.id));
-  const namesNothing = !isFirstWay && !hasRunTests(step) && !failure.summary.hasLocation;
+  const isPrimary = comparison.pipeline.suites.some(({ primaryStrategy }) =>
+    stepIdsOf(primaryStrategy).includes(step.id),
+  );
+  const namesNothing = !isPrimary && !hasRunTests(step) && !failure.summary.hasLocation;
   const isProgramMissing = [failure, before.failure].every(lacksProgram);
   // `gofmt -l` only lists files. But `make` also prints the file that it has tried to give to a missing compiler.
   const isNewlyNamed = (path: string) => failure.tail.includes(path) && !before.failure.tail.includes(path);
@@ -137,7 +139,7 @@ function judgeFailure(step: FailedStep, before: StepResult | undefined, comparis
   const obstacle: Cause | null =
     failure.obstacle ?? before.failure.obstacle ?? (isProgramMissing ? toMissingProgram(step) : null);
   // A test command without a count may have run its tests all the same, and one of them may need the blocked host.
-  const mayHaveRunTests = hasRunTests(step) || (isFirstWay && failure.stage === 'test' && !isProgramMissing);
+  const mayHaveRunTests = hasRunTests(step) || (isPrimary && failure.stage === 'test' && !isProgramMissing);
   if (!mayHaveRunTests && (obstacle !== null || namesNothing))
     return notRun(obstacle ?? { code: 'fails-on-base', subject: name });
   return {

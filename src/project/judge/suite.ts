@@ -1,4 +1,6 @@
-/** Judges the tests of one project: which way decides, and whether it has passed with no fewer tests than before. */
+/**
+ * Judges the tests of one project: which strategy decides, and whether it has passed with no fewer tests than before.
+ */
 
 import { posix } from 'node:path';
 import { mayHoldTests } from '../../ecosystems/table.ts';
@@ -33,8 +35,8 @@ export interface SuiteInput extends Comparison {
 
 export interface SuiteJudgement {
   readonly suite: Suite;
-  /** The way that decides. */
-  readonly way: readonly TestRun[];
+  /** The strategy that decides. */
+  readonly strategy: readonly TestRun[];
   readonly rows: readonly CheckReport[];
   readonly hasPassed: boolean;
   /** Set if it keeps the change from being verified, although the change breaks nothing. */
@@ -44,8 +46,8 @@ export interface SuiteJudgement {
   };
 }
 
-export const stepsOf = (way: readonly TestRun[], results: Results): readonly StepResult[] =>
-  stepIdsOf(way).flatMap((id) => findStep(results, id) ?? []);
+export const stepsOf = (strategy: readonly TestRun[], results: Results): readonly StepResult[] =>
+  stepIdsOf(strategy).flatMap((id) => findStep(results, id) ?? []);
 
 /** A missing count is not zero, so the sum is null unless some step has one. */
 export function sumCounts(
@@ -75,34 +77,38 @@ export function toRowCounts(
   };
 }
 
-export const listCountsBefore = (way: readonly TestRun[], { start, counts }: SuiteInput) =>
-  stepIdsOf(way).map((id) => {
+export const listCountsBefore = (strategy: readonly TestRun[], { start, counts }: SuiteInput) =>
+  stepIdsOf(strategy).map((id) => {
     const step = findStep(start, id);
     return step === undefined ? counts[id] : step.tests;
   });
 
 /** Returns the count of the starting commit. */
-export const countBefore = (way: readonly TestRun[], input: SuiteInput, key: 'passed' | 'skipped'): number | null =>
-  sumCounts(listCountsBefore(way, input), key);
+export const countBefore = (
+  strategy: readonly TestRun[],
+  input: SuiteInput,
+  key: 'passed' | 'skipped',
+): number | null => sumCounts(listCountsBefore(strategy, input), key);
 
 /** A file that has reported no test is no passed test. An unknown count gives NaN, which shows nothing. */
 const countReported = (counts: readonly (TestCount | null | undefined)[]): number =>
   (sumCounts(counts, 'passed') ?? Number.NaN) - counts.flatMap((count) => count?.silentFiles ?? []).length;
 
 /** How many more tests pass than on the base commit. */
-export const countGain = (way: readonly TestRun[], input: SuiteInput): number =>
-  countReported(stepsOf(way, input.change).map(({ tests }) => tests)) - countReported(listCountsBefore(way, input));
+export const countGain = (strategy: readonly TestRun[], input: SuiteInput): number =>
+  countReported(stepsOf(strategy, input.change).map(({ tests }) => tests)) -
+  countReported(listCountsBefore(strategy, input));
 
 /** Whether tests are lost, even if files that report no test hide that in the total. */
-export const hidesLostTests = (way: readonly TestRun[], input: SuiteInput): boolean =>
-  countGain(way, input) < 0 || endsBeforeTests(way, input);
+export const hidesLostTests = (strategy: readonly TestRun[], input: SuiteInput): boolean =>
+  countGain(strategy, input) < 0 || endsBeforeTests(strategy, input);
 
 /**
  * A file that reports no test may be a plain script of assertions. But if it had tests before the change, it now ends
  * before they run.
  */
-function endsBeforeTests(way: readonly TestRun[], input: SuiteInput): boolean {
-  const [now, before] = [stepsOf(way, input.change).map(({ tests }) => tests), listCountsBefore(way, input)];
+function endsBeforeTests(strategy: readonly TestRun[], input: SuiteInput): boolean {
+  const [now, before] = [stepsOf(strategy, input.change).map(({ tests }) => tests), listCountsBefore(strategy, input)];
   if (sumCounts(now, 'passed') === null || !sumCounts(before, 'passed')) return false;
   const filesOf = (counts: typeof before) => counts.flatMap((count) => count?.silentFiles ?? []);
   const [filesNow, filesBefore] = [filesOf(now), filesOf(before)];
@@ -110,7 +116,7 @@ function endsBeforeTests(way: readonly TestRun[], input: SuiteInput): boolean {
   const addedNames = new Set(input.addedTestFiles.map((path) => posix.parse(path).name));
   const oldFiles = new Set(filesBefore);
   // A script that fails is reported under its path too.
-  const oldFailures = stepsOf(way, input.start).flatMap((step) =>
+  const oldFailures = stepsOf(strategy, input.start).flatMap((step) =>
     step.type === 'failed' ? failureLinesOf(step.failure) : [],
   );
   const hadTests = (path: string): boolean =>
@@ -123,40 +129,41 @@ function endsBeforeTests(way: readonly TestRun[], input: SuiteInput): boolean {
 const hasEnded = (step: StepResult | undefined): boolean =>
   hasPassed(step) || step?.type === 'no-tests' || step?.type === 'skipped';
 
-function passes(way: readonly TestRun[], results: Results): boolean {
-  const steps = stepsOf(way, results);
-  const hasRunAll = way.every(({ obstacle }) => obstacle === null) && steps.length === stepIdsOf(way).length;
+function passes(strategy: readonly TestRun[], results: Results): boolean {
+  const steps = stepsOf(strategy, results);
+  const hasRunAll = strategy.every(({ obstacle }) => obstacle === null) && steps.length === stepIdsOf(strategy).length;
   return hasRunAll && steps.every(hasEnded) && steps.some((step) => step.role === 'test' && hasPassed(step));
 }
 
-/** Whether the first way has run to its end, and has turned out to be an ordinary check and not the tests. */
-export function isOrdinaryCheck({ firstWay, doubt }: Suite, input: SuiteInput): boolean {
+/** Whether the primary strategy has run to its end, and has turned out to be an ordinary check and not the tests. */
+export function isOrdinaryCheck({ primaryStrategy, doubt }: Suite, input: SuiteInput): boolean {
   // Tests that crash print no count either. A linter's failure points to a line of the sources.
   const isFinding = (step: FailedStep): boolean =>
     step.failure.stage === 'test' &&
     (doubt === 'only-linters' || step.failure.summary.hasLocation) &&
     judgeStep(step, input).cause === undefined;
-  const steps = stepsOf(firstWay, input.change);
+  const steps = stepsOf(primaryStrategy, input.change);
   return (
     doubt !== undefined &&
     steps.length > 0 &&
     steps.every((step) => step.tests === null && (step.type === 'failed' ? isFinding(step) : hasPassed(step))) &&
-    listCountsBefore(firstWay, input).every((count) => !count)
+    listCountsBefore(primaryStrategy, input).every((count) => !count)
   );
 }
 
-/** Whether the first way cannot decide: it runs no tests, or fails on both commits. */
-const needsSecondWay = (suite: Suite, input: SuiteInput): boolean =>
-  failsOnBoth(suite, input) || (isOrdinaryCheck(suite, input) && passes(suite.firstWay, input.change));
+/** Whether the primary strategy cannot decide: it runs no tests, or fails on both commits. */
+const needsFallback = (suite: Suite, input: SuiteInput): boolean =>
+  failsOnBoth(suite, input) || (isOrdinaryCheck(suite, input) && passes(suite.primaryStrategy, input.change));
 
-/** A failed download or service says nothing about the way itself. */
-function failsOnBoth({ firstWay }: Suite, input: SuiteInput): boolean {
-  const fails = (results: Results): boolean => stepsOf(firstWay, results).length > 0 && !passes(firstWay, results);
+/** A failed download or service says nothing about the strategy itself. */
+function failsOnBoth({ primaryStrategy }: Suite, input: SuiteInput): boolean {
+  const fails = (results: Results): boolean =>
+    stepsOf(primaryStrategy, results).length > 0 && !passes(primaryStrategy, results);
   const isExcused = (step: StepResult): boolean =>
     isBlamed(step, input) || ['download', 'ci-service'].includes(judgeStep(step, input).cause?.code ?? '');
   return (
-    firstWay.length === 0 ||
-    (fails(input.change) && fails(input.start) && !stepsOf(firstWay, input.change).some(isExcused))
+    primaryStrategy.length === 0 ||
+    (fails(input.change) && fails(input.start) && !stepsOf(primaryStrategy, input.change).some(isExcused))
   );
 }
 
@@ -171,56 +178,58 @@ export function isLeftToCi(run: TestRun, { start }: Pick<SuiteInput, 'start'>): 
   return run.obstacle !== null || (steps.length > 0 && steps.every(hasRunNone));
 }
 
-/** A script's name does not prove that it runs tests of this project, and a way that leaves some out is no better. */
+/**
+ * A script's name does not prove that it runs tests of this project, and a strategy that leaves some out is no better.
+ */
 function hasEnoughTests(
-  way: readonly TestRun[],
-  { firstWay, ecosystem }: Suite,
+  strategy: readonly TestRun[],
+  { primaryStrategy, ecosystem }: Suite,
   { change, start }: SuiteInput,
 ): boolean {
-  const counts = stepsOf(way, change)
+  const counts = stepsOf(strategy, change)
     .flatMap(({ tests }) => tests ?? [])
     .filter(({ ecosystems }) => ecosystem === null || ecosystems.length === 0 || ecosystems.includes(ecosystem));
-  const others = [change, start].map((results) => countOf(stepsOf(firstWay, results), 'passed') ?? 0);
+  const others = [change, start].map((results) => countOf(stepsOf(primaryStrategy, results), 'passed') ?? 0);
   return counts.length > 0 && (sumCounts(counts, 'passed') ?? 1) >= Math.max(1, ...others);
 }
 
-/** If neither way passes, the first is judged. */
-export function chooseWay(suite: Suite, input: SuiteInput): readonly TestRun[] {
-  const { firstWay, secondWay } = suite;
-  if (!needsSecondWay(suite, input)) return firstWay;
-  const way = secondWay.filter((run) => !isLeftToCi(run, input));
-  if (passes(way, input.change) && hasEnoughTests(way, suite, input)) return way;
-  if (firstWay.length > 0) return firstWay;
-  return way.length > 0 ? way : secondWay.filter(({ obstacle }) => obstacle === null);
+/** If neither strategy passes, the first is judged. */
+export function chooseStrategy(suite: Suite, input: SuiteInput): readonly TestRun[] {
+  const { primaryStrategy, fallbackStrategy } = suite;
+  if (!needsFallback(suite, input)) return primaryStrategy;
+  const strategy = fallbackStrategy.filter((run) => !isLeftToCi(run, input));
+  if (passes(strategy, input.change) && hasEnoughTests(strategy, suite, input)) return strategy;
+  if (primaryStrategy.length > 0) return primaryStrategy;
+  return strategy.length > 0 ? strategy : fallbackStrategy.filter(({ obstacle }) => obstacle === null);
 }
 
-export const chooseWays = (input: SuiteInput): readonly TestRun[] =>
-  input.pipeline.suites.flatMap((suite) => chooseWay(suite, input));
+export const chooseStrategies = (input: SuiteInput): readonly TestRun[] =>
+  input.pipeline.suites.flatMap((suite) => chooseStrategy(suite, input));
 
 /** An unknown number of skipped tests is not zero if a service has failed. */
-function maySkip(way: readonly TestRun[], { change }: SuiteInput): boolean {
-  const skipped = countOf(stepsOf(way, change), 'skipped');
-  return skipped === null ? way.some(({ jobId }) => findFailedService(change[jobId])) : skipped > 0;
+function maySkip(strategy: readonly TestRun[], { change }: SuiteInput): boolean {
+  const skipped = countOf(stepsOf(strategy, change), 'skipped');
+  return skipped === null ? strategy.some(({ jobId }) => findFailedService(change[jobId])) : skipped > 0;
 }
 
 /** Returns what must run to its end before the suite can be judged, as far as the results so far tell. */
 export function findNeededRuns(suite: Suite, input: SuiteInput): readonly TestRun[] {
-  const way = chooseWay(suite, input);
-  const needsServices = stepsOf(way, input.change).every(hasEnded) && maySkip(way, input);
+  const strategy = chooseStrategy(suite, input);
+  const needsServices = stepsOf(strategy, input.change).every(hasEnded) && maySkip(strategy, input);
   const runs = [
-    suite.firstWay,
-    needsSecondWay(suite, input) ? suite.secondWay : [],
+    suite.primaryStrategy,
+    needsFallback(suite, input) ? suite.fallbackStrategy : [],
     needsServices ? suite.serviceRuns : [],
   ];
   return runs.flat().filter(({ stepIds }) => stepIds.length > 0);
 }
 
 function toRow(
-  way: readonly TestRun[],
+  strategy: readonly TestRun[],
   input: SuiteInput,
   { result, cause, step }: Judgement & { step?: StepResult },
 ): readonly CheckReport[] {
-  const steps = stepsOf(way, input.change);
+  const steps = stepsOf(strategy, input.change);
   const tests = step && step.role !== 'test' ? [step] : steps.filter(runsTests);
   const { folder } = tests[0] ?? {};
   if (folder === undefined) return [];
@@ -230,36 +239,36 @@ function toRow(
   return [{ name, folder, result, cause, ...toRowCounts(steps), ...setup }];
 }
 
-function findFailure(way: readonly TestRun[], input: SuiteInput) {
-  const judged = stepsOf(way, input.change).map((step) => ({ step, ...judgeStep(step, input) }));
+function findFailure(strategy: readonly TestRun[], input: SuiteInput) {
+  const judged = stepsOf(strategy, input.change).map((step) => ({ step, ...judgeStep(step, input) }));
   return judged.find(({ result }) => result === 'failed') ?? judged.find(({ step }) => !hasEnded(step));
 }
 
 export function judgeSuite(suite: Suite, input: SuiteInput): SuiteJudgement {
-  const way = chooseWay(suite, input);
-  const replaced = way === suite.firstWay ? [] : suite.firstWay;
+  const strategy = chooseStrategy(suite, input);
+  const replaced = strategy === suite.primaryStrategy ? [] : suite.primaryStrategy;
   const isCheck = isOrdinaryCheck(suite, input);
   const why = findFailure(replaced, input) ?? ({ result: isCheck ? 'passed' : 'no-tests' } as const);
   const end = (judgement: Judgement, hold?: SuiteJudgement['hold']): SuiteJudgement => ({
     suite,
-    way,
+    strategy,
     rows: [
-      ...toRow(way, input, judgement),
+      ...toRow(strategy, input, judgement),
       ...toRow(replaced, input, why.result === 'not-comparable' ? { result: 'fails-on-base' } : why),
     ],
     hasPassed: judgement.result === 'passed',
     ...(hold && { hold }),
   });
   const holdFor = (problem: TestProblem) => ({ type: 'not-run', problem, failures: [] }) as const;
-  const obstacle = way.find((run) => run.obstacle)?.obstacle;
-  let failure = findFailure(way, input);
-  if (isCheck && way === suite.firstWay && !input.deletesTestFiles) {
+  const obstacle = strategy.find((run) => run.obstacle)?.obstacle;
+  let failure = findFailure(strategy, input);
+  if (isCheck && strategy === suite.primaryStrategy && !input.deletesTestFiles) {
     const judgement =
       failure?.result === 'not-comparable' ? ({ ...failure, result: 'fails-on-base' } as const) : failure;
     return { ...end(judgement ?? { result: 'passed' }), hasPassed: false };
   }
   // Equal failures say nothing if other tests have stopped running.
-  if (failure?.result === 'fails-on-base' && hidesLostTests(way, input))
+  if (failure?.result === 'fails-on-base' && hidesLostTests(strategy, input))
     failure = { ...failure, result: 'not-comparable' };
   const isOld = failure?.result === 'fails-on-base' || failure?.result === 'not-comparable';
   if (failure && isOld && input.pipeline.lacksLfsFiles && !lacksInstall(failure.step))
@@ -267,21 +276,21 @@ export function judgeSuite(suite: Suite, input: SuiteInput): SuiteJudgement {
   if (failure !== undefined)
     return end(failure, failure.result === 'failed' ? undefined : explain(failure, suite, input));
   if (obstacle) return end({ result: 'not-run', cause: obstacle }, holdFor({ code: 'test-job', subject: 'test' }));
-  const [row] = toRow(way, input, { result: 'passed' });
+  const [row] = toRow(strategy, input, { result: 'passed' });
   const subject = toProblemSubject(formatWithFolder(row?.name ?? '', row?.folder ?? ''));
-  const isCounted = way === suite.firstWay || hasEnoughTests(way, suite, input);
-  const gap = maySkip(way, input) ? findSkipGap(suite, input) : undefined;
-  if (row && hasLostTests(way, suite, input)) {
-    const removedTests = gap === undefined && isOrdinaryRemoval(way, input) && countRemovedTests(way, input);
+  const isCounted = strategy === suite.primaryStrategy || hasEnoughTests(strategy, suite, input);
+  const gap = maySkip(strategy, input) ? findSkipGap(suite, input) : undefined;
+  if (row && hasLostTests(strategy, suite, input)) {
+    const removedTests = gap === undefined && isOrdinaryRemoval(strategy, input) && countRemovedTests(strategy, input);
     return end(
       { result: 'removed' },
       { ...holdFor({ code: 'removed', subject }), ...(removedTests && { removedTests }) },
     );
   }
-  if (suite.isBorrowed && !passes(way, input.change))
+  if (suite.isBorrowed && !passes(strategy, input.change))
     return end({ result: 'no-tests' }, holdFor({ code: 'no-tests', subject }));
-  if (!passes(way, input.change) || !isCounted) return end({ result: 'no-tests' }, gap && holdFor(gap));
-  if (hasLostCount(way, input)) return end({ result: 'passed' }, holdFor({ code: 'no-count', subject }));
+  if (!passes(strategy, input.change) || !isCounted) return end({ result: 'no-tests' }, gap && holdFor(gap));
+  if (hasLostCount(strategy, input)) return end({ result: 'passed' }, holdFor({ code: 'no-count', subject }));
   return end({ result: 'passed' }, gap && holdFor(gap));
 }
 
@@ -316,60 +325,62 @@ function explain(
   return { ...hold, problem: cause ?? { code: result, subject } };
 }
 
-function hasLostTests(way: readonly TestRun[], { serviceRuns }: Suite, input: SuiteInput): boolean {
-  const steps = stepsOf(way, input.change);
-  const before = countBefore(way, input, 'passed');
+function hasLostTests(strategy: readonly TestRun[], { serviceRuns }: Suite, input: SuiteInput): boolean {
+  const steps = stepsOf(strategy, input.change);
+  const before = countBefore(strategy, input, 'passed');
   const after = steps.some((step) => step.role === 'test' && hasPassed(step)) ? countOf(steps, 'passed') : 0;
   if (before === null || after === null) return !after && input.deletesTestFiles;
   const isUncounted = (step: StepResult) => step.role === 'test' && hasPassed(step) && !step.tests?.passed;
-  if ((input.deletesTestFiles && steps.some(isUncounted)) || hidesLostTests(way, input)) return true;
+  if ((input.deletesTestFiles && steps.some(isUncounted)) || hidesLostTests(strategy, input)) return true;
   // A test that skips itself here is one that a job with a service runs.
-  if (serviceRuns.length > 0 && after + countSkipGain(way, input) < before) return true;
+  if (serviceRuns.length > 0 && after + countSkipGain(strategy, input) < before) return true;
   // A failing test that was fixed adds to the count. One that was deleted or skipped does not.
-  const wasRed = stepsOf(way, input.start).some(({ type }) => type === 'failed');
-  return after < before || (after === before && wasRed && (input.deletesTestFiles || skipsMore(way, input)));
+  const wasRed = stepsOf(strategy, input.start).some(({ type }) => type === 'failed');
+  return after < before || (after === before && wasRed && (input.deletesTestFiles || skipsMore(strategy, input)));
 }
 
 /** Whether a person can see which tests are lost: the diff removes them, or the runner reports them as skipped. */
-function isOrdinaryRemoval(way: readonly TestRun[], input: SuiteInput): boolean {
+function isOrdinaryRemoval(strategy: readonly TestRun[], input: SuiteInput): boolean {
   const { change, changedPaths, addedTestFiles } = input;
   const editsTests = changedPaths.some((path) => mayHoldTests(path) && !addedTestFiles.includes(path));
-  const isVisible = editsTests || (skipsMore(way, input) && countGain(way, input) + countSkipGain(way, input) >= 0);
-  return isVisible && passes(way, change) && !endsBeforeTests(way, input) && !hasLostCount(way, input);
+  const isVisible =
+    editsTests || (skipsMore(strategy, input) && countGain(strategy, input) + countSkipGain(strategy, input) >= 0);
+  return isVisible && passes(strategy, change) && !endsBeforeTests(strategy, input) && !hasLostCount(strategy, input);
 }
 
 /** Without counts, each deleted file stands for one test. */
-const countRemovedTests = (way: readonly TestRun[], input: SuiteInput): number =>
-  Math.max(1, -countGain(way, input) || input.deletedTestFiles.length);
+const countRemovedTests = (strategy: readonly TestRun[], input: SuiteInput): number =>
+  Math.max(1, -countGain(strategy, input) || input.deletedTestFiles.length);
 
-const countSkipGain = (way: readonly TestRun[], input: SuiteInput, results = input.change): number =>
-  (countOf(stepsOf(way, results), 'skipped') ?? Number.NaN) - (countBefore(way, input, 'skipped') ?? Number.NaN);
+const countSkipGain = (strategy: readonly TestRun[], input: SuiteInput, results = input.change): number =>
+  (countOf(stepsOf(strategy, results), 'skipped') ?? Number.NaN) -
+  (countBefore(strategy, input, 'skipped') ?? Number.NaN);
 
-export const skipsMore = (way: readonly TestRun[], input: SuiteInput, results = input.change): boolean =>
-  countSkipGain(way, input, results) > 0;
+export const skipsMore = (strategy: readonly TestRun[], input: SuiteInput, results = input.change): boolean =>
+  countSkipGain(strategy, input, results) > 0;
 
 /** Adds up the suites that lose tests, or else those that pass with more skipped tests. */
 export function compareCounts(suites: readonly SuiteJudgement[], input: SuiteInput): Verdict['testCounts'] {
   const losing = suites.filter(({ hold }) => hold?.problem.code === 'removed');
-  const skipping = suites.filter((one) => one.hasPassed && skipsMore(one.way, input));
-  const way = (losing.length > 0 ? losing : skipping).flatMap((one) => one.way);
-  const steps = stepsOf(way, input.change);
-  const [passedBefore, passed] = [countBefore(way, input, 'passed'), countOf(steps, 'passed')];
+  const skipping = suites.filter((one) => one.hasPassed && skipsMore(one.strategy, input));
+  const strategy = (losing.length > 0 ? losing : skipping).flatMap((one) => one.strategy);
+  const steps = stepsOf(strategy, input.change);
+  const [passedBefore, passed] = [countBefore(strategy, input, 'passed'), countOf(steps, 'passed')];
   if (passedBefore === null || passed === null) return undefined;
-  const before = { passed: passedBefore, skipped: countBefore(way, input, 'skipped') ?? 0 };
+  const before = { passed: passedBefore, skipped: countBefore(strategy, input, 'skipped') ?? 0 };
   const after = { passed, skipped: countOf(steps, 'skipped') ?? 0 };
   // The loss may lie with a runner that counts nothing.
   return after.passed < before.passed || after.skipped !== before.skipped ? { before, after } : undefined;
 }
 
 /**
- * Whether a way that prints its count when it passes has stopped doing so. It may have another reporter now, or run
- * nothing. A failed run on the starting commit shows nothing: some tools print only what fails.
+ * Whether a strategy that prints its count when it passes has stopped doing so. It may have another reporter now, or
+ * run nothing. A failed run on the starting commit shows nothing: some tools print only what fails.
  */
-export const hasLostCount = (way: readonly TestRun[], input: SuiteInput): boolean =>
-  stepsOf(way, input.change).every(({ tests }) => tests === null) &&
-  stepsOf(way, input.start).every(hasPassed) &&
-  Boolean(countBefore(way, input, 'passed'));
+export const hasLostCount = (strategy: readonly TestRun[], input: SuiteInput): boolean =>
+  stepsOf(strategy, input.change).every(({ tests }) => tests === null) &&
+  stepsOf(strategy, input.start).every(hasPassed) &&
+  Boolean(countBefore(strategy, input, 'passed'));
 
 /** Skipped is not passed: every job of the project that has a service must have passed here, with all that CI gives it. */
 function findSkipGap({ serviceRuns }: Suite, { pipeline, change }: SuiteInput): TestProblem | undefined {

@@ -2,7 +2,7 @@
  * The time for steps that do not decide, such as linters. Each job gets one allowance, and no further job starts once all
  * together have used one.
  */
-import { type Cause, hasOwnTime, type Job, jobsOf, type Pipeline, usualWayOf } from '../pipeline.ts';
+import { type Cause, hasOwnTime, type Job, jobsOf, type Pipeline, usualStrategyOf } from '../pipeline.ts';
 import { isTimeout, type JobResult } from '../results.ts';
 import { listCutOffFailures } from './cut-off.ts';
 import { type BaseFacts, type KnownJob, listEnded, type PlanInput } from './state.ts';
@@ -36,7 +36,7 @@ export function hangs({ id }: Job, { steps }: JobResult, restMs: number | null, 
 
 /** The tests, then the other checks, then the jobs that only repeat the tests. In each group the quickest comes first. */
 export function orderJobs(pipeline: Pipeline, { knownJobs }: BaseFacts): readonly Job[] {
-  const testJobs = jobsOf(pipeline, pipeline.suites.flatMap(usualWayOf));
+  const testJobs = jobsOf(pipeline, pipeline.suites.flatMap(usualStrategyOf));
   const durationOf = ({ id }: Job): number =>
     knownJobs[id]?.cutOffAtMs === undefined ? (knownJobs[id]?.durationMs ?? assumedDurationMs) : Number.MAX_VALUE;
   const groupOf = ({ purpose }: Job): number => Number(purpose === 'tests');

@@ -1,10 +1,13 @@
-import { chooseWay, countBefore, countOf, hidesLostTests, skipsMore, stepsOf } from '../judge/suite.ts';
-import { jobsOf, type Pipeline, type Suite, stepIdsOf, usualWayOf } from '../pipeline.ts';
+import { chooseStrategy, countBefore, countOf, hidesLostTests, skipsMore, stepsOf } from '../judge/suite.ts';
+import { jobsOf, type Pipeline, type Suite, stepIdsOf, usualStrategyOf } from '../pipeline.ts';
 import { findStep } from '../results.ts';
 import { hasAnyStep, toCount } from './jobs.ts';
 import type { PlannedJob, PlanState } from './state.ts';
 
-/** Counts the tests of the base commit, unless memory has a count that the change reaches. Suites share a job's view. */
+/**
+ * Counts the tests of the base commit, unless memory has a count that the change reaches. Suites share a job's working
+ * copy.
+ */
 export function planCounts(state: PlanState, moreIds: readonly string[]): readonly PlannedJob[] {
   const ids = [...state.pipeline.suites.flatMap((suite) => listUncountedIds(suite, state)), ...moreIds];
   return state.basePipeline.jobs.filter((job) => hasAnyStep(job, ids)).map((job) => toCount(job, ids));
@@ -12,21 +15,22 @@ export function planCounts(state: PlanState, moreIds: readonly string[]): readon
 
 /** The steps whose count on the base commit a change's verdict needs, unless its tests fail. */
 export const listCountedIds = ({ suites }: Pipeline): readonly string[] =>
-  stepIdsOf(suites.flatMap((suite) => [...usualWayOf(suite), ...(suite.standIn ? [suite.standIn] : [])]));
+  stepIdsOf(suites.flatMap((suite) => [...usualStrategyOf(suite), ...(suite.standIn ? [suite.standIn] : [])]));
 
 function listUncountedIds(suite: Suite, state: PlanState): readonly string[] {
   const { basePipeline, change, start, counts, edits, mustPass } = state;
-  const way = chooseWay(suite, state);
-  const steps = stepsOf(way, change);
+  const strategy = chooseStrategy(suite, state);
+  const steps = stepsOf(strategy, change);
   if (steps.some(({ type }) => type === 'failed' || type === 'lacks-program')) return [];
-  const testIds = jobsOf(basePipeline, way)
+  const testIds = jobsOf(basePipeline, strategy)
     .flatMap((job) => job.steps)
-    .filter(({ id, role }) => stepIdsOf(way).includes(id) && (role === 'test' || findStep(change, id)?.tests))
+    .filter(({ id, role }) => stepIdsOf(strategy).includes(id) && (role === 'test' || findStep(change, id)?.tests))
     .map(({ id }) => id);
-  const hasFewer = (countOf(steps, 'passed') ?? 0) < (countBefore(way, state, 'passed') ?? 0);
-  const mayHaveLostTests = steps.length > 0 && (hasFewer || skipsMore(way, state) || hidesLostTests(way, state));
+  const hasFewer = (countOf(steps, 'passed') ?? 0) < (countBefore(strategy, state, 'passed') ?? 0);
+  const mayHaveLostTests =
+    steps.length > 0 && (hasFewer || skipsMore(strategy, state) || hidesLostTests(strategy, state));
   const isNeeded =
     mayHaveLostTests ||
     (mustPass ? edits.tests.some(({ editsOldTests }) => editsOldTests) : testIds.some((id) => !(id in counts)));
-  return isNeeded && testIds.some((id) => !findStep(start, id)) ? stepIdsOf(way) : [];
+  return isNeeded && testIds.some((id) => !findStep(start, id)) ? stepIdsOf(strategy) : [];
 }

@@ -49,8 +49,8 @@ export const narrowToTests = (job: Job, stepIds: readonly string[]): Job => ({
 });
 
 /** Leaves out the jobs whose tests could not start on the change, because their install has failed. */
-export const withoutFailedInstalls = (way: readonly TestRun[], change: Results): readonly TestRun[] =>
-  way.filter(({ jobId, stepIds }) => {
+export const withoutFailedInstalls = (strategy: readonly TestRun[], change: Results): readonly TestRun[] =>
+  strategy.filter(({ jobId, stepIds }) => {
     const steps = change[jobId]?.steps.filter(({ id }) => stepIds.includes(id)) ?? [];
     return steps.length === 0 || !steps.every(lacksInstall);
   });

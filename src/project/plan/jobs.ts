@@ -147,7 +147,7 @@ function planComparison(changedJob: Job, testIds: readonly string[], state: Plan
   ];
   // A setup that works has no result of its own.
   if (unknownIds.length === 0 || (job.id in start && !hasAnyStep(job, unknownIds))) return null;
-  // Tests that are not counted yet must run anyway, and here they share the view.
+  // Tests that are not counted yet must run anyway, and here they share the working copy.
   const lacksCount = (id: string): boolean => testIds.includes(id) && !(id in counts) && !findStep(start, id);
   const whole = narrowJob(job, unknownIds);
   const part = withoutTests(whole, (id) => keepsTests || unknownIds.includes(id) || lacksCount(id));

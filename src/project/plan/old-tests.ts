@@ -1,62 +1,62 @@
 /** When the base commit's tests run on the change. `judge/old-tests.ts` says why. */
 import { judgeOldTests, noResult, requireCount, seemsWeakened } from '../judge/old-tests.ts';
-import { chooseWay, chooseWays, findNeededRuns } from '../judge/suite.ts';
+import { chooseStrategies, chooseStrategy, findNeededRuns } from '../judge/suite.ts';
 import type { Verdict } from '../judge/verdict.ts';
-import { type Suite, stepIdsOf, type TestRun, usualWayOf } from '../pipeline.ts';
+import { type Suite, stepIdsOf, type TestRun, usualStrategyOf } from '../pipeline.ts';
 import { listEditedPaths } from '../read/test-edits.ts';
 import { withoutFailedInstalls } from './job-parts.ts';
-import { findEnded, type PlannedWay, type PlanState, toKey } from './state.ts';
+import { findEnded, type PlannedStrategy, type PlanState, toKey } from './state.ts';
 
 function needsOldTests(state: PlanState): boolean {
   const { hadTestFiles, counts, edits, change } = state;
-  const way = chooseWays(state);
-  const hadTests = hadTestFiles || stepIdsOf(way).some((id) => id in counts);
-  const hasResults = way.some(({ jobId }) => change[jobId]?.steps.length);
-  return hadTests && (listEditedPaths(edits).length > 0 || (hasResults && seemsWeakened(way, state)));
+  const strategy = chooseStrategies(state);
+  const hadTests = hadTestFiles || stepIdsOf(strategy).some((id) => id in counts);
+  const hasResults = strategy.some(({ jobId }) => change[jobId]?.steps.length);
+  return hadTests && (listEditedPaths(edits).length > 0 || (hasResults && seemsWeakened(strategy, state)));
 }
 
 /** The change may have renamed a test command, or added a project. */
-function chooseOldWay(suite: Suite, state: PlanState): readonly TestRun[] {
+function chooseOldStrategy(suite: Suite, state: PlanState): readonly TestRun[] {
   const isSame = ({ id }: Suite): boolean => id === suite.id;
   if (!state.basePipeline.suites.some(isSame)) return [];
-  if (!state.pipeline.suites.some(isSame)) return usualWayOf(suite);
-  const chosen = chooseWay(suite, state);
+  if (!state.pipeline.suites.some(isSame)) return usualStrategyOf(suite);
+  const chosen = chooseStrategy(suite, state);
   const withServices = findNeededRuns(suite, state).filter((run) => suite.serviceRuns.includes(run));
   return [...chosen, ...withServices.filter((run) => chosen.every(({ jobId }) => jobId !== run.jobId))];
 }
 
-const chooseOldWays = (state: PlanState): readonly TestRun[] =>
-  state.oldTestsPipeline?.suites.flatMap((suite) => chooseOldWay(suite, state)) ?? [];
+const chooseOldStrategies = (state: PlanState): readonly TestRun[] =>
+  state.oldTestsPipeline?.suites.flatMap((suite) => chooseOldStrategy(suite, state)) ?? [];
 
-export function planOldTests(state: PlanState): readonly PlannedWay[] {
-  if (state.oldTestsPipeline === null || chooseWays(state).length === 0 || !needsOldTests(state)) return [];
-  const way = withoutFailedInstalls(chooseOldWays(state), state.change);
-  return [{ type: 'old-tests', key: toKey('old-tests', stepIdsOf(way)), way, limitMs: Infinity }];
+export function planOldTests(state: PlanState): readonly PlannedStrategy[] {
+  if (state.oldTestsPipeline === null || chooseStrategies(state).length === 0 || !needsOldTests(state)) return [];
+  const strategy = withoutFailedInstalls(chooseOldStrategies(state), state.change);
+  return [{ type: 'old-tests', key: toKey('old-tests', stepIdsOf(strategy)), strategy, limitMs: Infinity }];
 }
 
 /** A flaky test would otherwise be reported as an edited one. Only the jobs that have failed run again. */
-export function planOldTestsRetry(state: PlanState): readonly PlannedWay[] {
+export function planOldTestsRetry(state: PlanState): readonly PlannedStrategy[] {
   return planOldTests(state).flatMap((run) => {
     const results = findEnded(state, run)?.results ?? {};
-    const way = run.way.filter((one) => judgeOldTests([one], results, state).result === 'fail');
-    return way.length === 0 ? [] : [{ ...run, key: toKey('retry', run.key), way, isRetry: true }];
+    const strategy = run.strategy.filter((one) => judgeOldTests([one], results, state).result === 'fail');
+    return strategy.length === 0 ? [] : [{ ...run, key: toKey('retry', run.key), strategy, isRetry: true }];
   });
 }
 
 /** Only a retry that passes undoes a failure. One without a result does not. */
-function judgeRuns(run: PlannedWay, state: PlanState) {
+function judgeRuns(run: PlannedStrategy, state: PlanState) {
   const results = findEnded(state, run)?.results ?? {};
   const [retry] = planOldTestsRetry(state);
   const retried = (retry && findEnded(state, retry)?.results) ?? {};
-  const wasFlaky = retry?.way.every((one) => judgeOldTests([one], retried, state).result === 'pass');
-  return judgeOldTests(run.way, wasFlaky ? { ...results, ...retried } : results, state);
+  const wasFlaky = retry?.strategy.every((one) => judgeOldTests([one], retried, state).result === 'pass');
+  return judgeOldTests(run.strategy, wasFlaky ? { ...results, ...retried } : results, state);
 }
 
 export function withOldTests(verdict: Verdict, state: PlanState): Verdict {
   if (!needsOldTests(state)) return verdict;
   const [run] = planOldTests(state);
   const found = run ? judgeRuns(run, state) : noResult;
-  const isWhole = run?.way.length === chooseOldWays(state).length;
+  const isWhole = run?.strategy.length === chooseOldStrategies(state).length;
   const outcome = found.result === 'pass' && !isWhole ? noResult : found;
   const judged = { ...verdict, oldTests: { ...outcome, paths: listEditedPaths(state.edits) } };
   return state.edits.editsTestSettings ? requireCount(judged, state) : judged;

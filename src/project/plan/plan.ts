@@ -15,7 +15,8 @@
  * - `compare` tells "fails" from "fails without the change too", and also serves as the count.
  * - `retry` keeps a flaky test from blaming the change, and the second `old-tests` keeps it from causing a warning.
  * - `old-tests` finds tests that were edited until they pass, and `proof` shows what the new tests catch.
- * - A second way, a job with a service and a job with only CI's packages each decide where the first way cannot.
+ * - A fallback strategy, a job with a service and a job with only CI's packages each decide where the primary strategy
+ *   cannot.
  * - Another job of CI with the same command has other variables, services or steps, or hides the command's exit code. The
  *   change may fail only there, and "nothing else newly failed" covers that.
  * - A stand-in is counted beside the own command, because only equal counts let it replace that command.
@@ -23,7 +24,7 @@
 import { judge } from '../judge/judge.ts';
 import { withCheckErrors } from '../judge/retest.ts';
 import { isBlamed } from '../judge/step.ts';
-import { chooseWay, stepsOf } from '../judge/suite.ts';
+import { chooseStrategy, stepsOf } from '../judge/suite.ts';
 import { isChangeAtFault, type Verdict } from '../judge/verdict.ts';
 import type { Job, Suite } from '../pipeline.ts';
 import { createEmptyResult, type JobResult, lacksInstall, type Results } from '../results.ts';
@@ -121,6 +122,6 @@ function withFinalResults(state: PlanState): PlanState {
 
 /** Tests that crash or hang report no failure, so any failure of the test command counts. */
 const hasFailedTest = (suite: Suite, state: PlanState): boolean =>
-  stepsOf(chooseWay(suite, state), state.change).some(
+  stepsOf(chooseStrategy(suite, state), state.change).some(
     (step) => step.type === 'failed' && step.failure.stage === 'test' && isBlamed(step, state),
   );

@@ -5,16 +5,16 @@ import { isDocument } from '../../git/review-order.ts';
 import { isChangeLog } from '../../git/workspace/merging/change-log.ts';
 import { listErrors } from '../judge/failures.ts';
 import { isOwnFailure } from '../judge/old-tests.ts';
-import { chooseWays, countBefore, countOf, stepsOf } from '../judge/suite.ts';
+import { chooseStrategies, countBefore, countOf, stepsOf } from '../judge/suite.ts';
 import type { Verdict } from '../judge/verdict.ts';
 import { jobsOf, stepIdsOf } from '../pipeline.ts';
 import { findStep, isTimeout, type Results, type StepResult } from '../results.ts';
 import { allowanceMsOf } from './allowance.ts';
 import { withoutFailedInstalls } from './job-parts.ts';
 import { hasAnyStep, toCount } from './jobs.ts';
-import { findEnded, type PlannedWay, type PlanState, type Run, toKey } from './state.ts';
+import { findEnded, type PlannedStrategy, type PlanState, type Run, toKey } from './state.ts';
 
-/** The proof sets up a view and runs the tests, and failing tests often wait for a timeout. */
+/** The proof sets up a working copy and runs the tests, and failing tests often wait for a timeout. */
 const proofAllowances = 3;
 
 type Finding = Pick<Verdict, 'proof' | 'whyNoProof' | 'proofError' | 'addsTests'>;
@@ -23,12 +23,12 @@ const listKeptTestPaths = ({ changedPaths, deletedTestFiles }: PlanState): reado
   changedPaths.filter((path) => isTestFile(path) && !deletedTestFiles.includes(path));
 
 const listPassedTests = (state: PlanState): readonly StepResult[] =>
-  stepsOf(chooseWays(state), state.change).filter(({ role, type }) => role === 'test' && type === 'passed');
+  stepsOf(chooseStrategies(state), state.change).filter(({ role, type }) => role === 'test' && type === 'passed');
 
 /** An unknown count gives NaN, which is neither a gain nor the lack of one. */
 const countNewTests = (state: PlanState): number =>
   (countOf(listPassedTests(state), 'passed') ?? Number.NaN) -
-  (countBefore(chooseWays(state), state, 'passed') ?? Number.NaN);
+  (countBefore(chooseStrategies(state), state, 'passed') ?? Number.NaN);
 
 /** One such step is enough, so the proof ends there. */
 export const provesChange = (step: StepResult): boolean => step.role === 'test' && isOwnFailure(step);
@@ -49,12 +49,12 @@ export function planProof(state: PlanState, mayPass: boolean): Finding & { reado
     return { whyNoProof: 'only-tests' };
   if (failsOnBase) return { whyNoProof: 'fails-on-base' };
 
-  const way = withoutFailedInstalls(chooseWays(state), state.change);
+  const strategy = withoutFailedInstalls(chooseStrategies(state), state.change);
   const limitMs = proofAllowances * allowanceMsOf(state);
-  const run: PlannedWay = { type: 'proof', key: toKey('proof', stepIdsOf(way)), way, limitMs };
+  const run: PlannedStrategy = { type: 'proof', key: toKey('proof', stepIdsOf(strategy)), strategy, limitMs };
   const results = findEnded(state, run)?.results;
   if (results === undefined) return { whyNoProof: 'not-run', runs: [run] };
-  const steps = stepsOf(way, results);
+  const steps = stepsOf(strategy, results);
   const failed = steps.find(provesChange);
   if (failed?.type !== 'failed') return steps.some(isTimeout) ? { whyNoProof: 'too-slow' } : judgePass(results, state);
 
@@ -62,7 +62,7 @@ export function planProof(state: PlanState, mayPass: boolean): Finding & { reado
   const unknownIds = testIds.filter((id) => baseEndings[id] === undefined);
   const [proofError] = listErrors(failed.failure);
   if (unknownIds.length === 0) return { proof: 'fails-without', ...(proofError && { proofError }) };
-  const jobs = jobsOf(basePipeline, way).filter((job) => hasAnyStep(job, unknownIds));
+  const jobs = jobsOf(basePipeline, strategy).filter((job) => hasAnyStep(job, unknownIds));
   return { whyNoProof: 'not-run', runs: jobs.map((job) => toCount(job, unknownIds)) };
 }
 

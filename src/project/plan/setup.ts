@@ -1,6 +1,6 @@
 /**
- * Says how a view of the warm checkout is set up, and what the warm checkout keeps of that. `run/setup/setup.ts` performs
- * the steps.
+ * Says how a working copy of the warm checkout is set up, and what the warm checkout keeps of that.
+ * `run/setup/setup.ts` performs the steps.
  *
  * - The agent's clone keeps what the warm checkout has built, and brings it up to date.
  * - A check's clone keeps only third-party code. The steps of its job build what they need.
@@ -20,7 +20,7 @@ export interface ProjectState {
   readonly hasOwnScripts: boolean;
 }
 
-export interface ViewFacts {
+export interface WorkingCopyFacts {
   readonly purpose: 'agent' | 'checks';
   readonly isTrusted: boolean;
   /** False in a fresh clone, and in one with an agent's unpublished work. */
@@ -35,7 +35,7 @@ export interface ViewFacts {
 }
 
 /** An install is reused whole, or made from nothing: package managers leave packages that no manifest names. */
-export function planCleaning({ purpose, isTrusted, canClean, hasLostFiles, installs }: ViewFacts) {
+export function planCleaning({ purpose, isTrusted, canClean, hasLostFiles, installs }: WorkingCopyFacts) {
   // The agent keeps the build, unless that would leave it with the output of a deleted file or of an old package.
   const isBuildStale = hasLostFiles || Object.values(installs).includes('outdated');
   const cleans = canClean && (purpose === 'checks' || (isTrusted && isBuildStale));
@@ -46,16 +46,19 @@ export function planCleaning({ purpose, isTrusted, canClean, hasLostFiles, insta
 export type WarmUpMoment = 'before-clone' | 'beside-agent' | 'before-check';
 
 export interface WarmUpFacts {
-  /** Such work sets up a view of the trusted branch anyway, which becomes the warm checkout. */
+  /** Such work sets up a working copy of the trusted branch anyway, which becomes the warm checkout. */
   readonly isNewWorkOnTip: boolean;
-  /** Installed files then contain the clone's real path, so each view has a warm checkout of its own. */
+  /** Installed files then contain the clone's real path, so each working copy has a warm checkout of its own. */
   readonly isInPlace: boolean;
   /** The user's own setup command may need the ports or the database that the agent uses. */
   readonly hasUserSetup: boolean;
 }
 
-/** Says for whom the warm checkout must be advanced. A view that checks only the agent's commits never advances its own. */
-export function planWarmUp(moment: WarmUpMoment, facts: WarmUpFacts): ViewFacts['purpose'] | null {
+/**
+ * Says for whom the warm checkout must be advanced. A working copy that checks only the agent's commits never advances
+ * its own.
+ */
+export function planWarmUp(moment: WarmUpMoment, facts: WarmUpFacts): WorkingCopyFacts['purpose'] | null {
   if (moment === 'before-clone') return facts.isNewWorkOnTip ? null : 'agent';
   return facts.isInPlace && !(moment === 'beside-agent' && facts.hasUserSetup) ? 'checks' : null;
 }
@@ -71,7 +74,7 @@ export interface PlannedStep {
 export function planSetup(
   projects: readonly ProjectState[],
   goal: Stage,
-  purpose: ViewFacts['purpose'],
+  purpose: WorkingCopyFacts['purpose'],
 ): readonly PlannedStep[] {
   const toSteps = (type: PlannedStep['type'], reaches: Stage, isNeeded: (project: ProjectState) => boolean) =>
     projects
@@ -90,16 +93,19 @@ export function planSetup(
 
 const isBefore = (stage: Stage, other: Stage): boolean => stages.indexOf(stage) < stages.indexOf(other);
 
-export interface SaveFacts extends Pick<ViewFacts, 'purpose'> {
+export interface SaveFacts extends Pick<WorkingCopyFacts, 'purpose'> {
   /** The failed commands. `killed` is any that did not end by itself, and `other` a custom setup or a renewed install. */
   readonly failures: readonly ('build' | 'own-scripts' | 'first-install' | 'killed' | 'other')[];
-  /** What the view has. `same` are those of the warm checkout, installed once more. */
+  /** What the working copy has. `same` are those of the warm checkout, installed once more. */
   readonly packages: 'none' | 'restored' | 'same' | 'new';
   readonly hasRunCommands: boolean;
   readonly hasNewBrowsers: boolean;
   /** Whether the warm checkout has more than packages. */
   readonly isBaseBuilt: boolean;
-  /** How many files the warm checkout is behind the view, and may stay behind an agent's if no command had to run. */
+  /**
+   * How many files the warm checkout is behind the working copy, and may stay behind an agent's if no command had to
+   * run.
+   */
   readonly behindCount: number;
   readonly maxBehindCount: number;
   /** How long the install has taken, if no other job is planned that could reuse it. */
@@ -110,9 +116,9 @@ export interface SaveFacts extends Pick<ViewFacts, 'purpose'> {
 const maxRepeatedInstallMs = 30_000;
 
 export interface Saves {
-  /** What the warm checkout gets, if the view is trusted. */
-  readonly base: 'view' | 'downloads' | 'nothing';
-  /** Whether the other jobs of the same change get this view's packages. */
+  /** What the warm checkout gets, if the working copy is trusted. */
+  readonly base: 'working-copy' | 'downloads' | 'nothing';
+  /** Whether the other jobs of the same change get this working copy's packages. */
   readonly change: boolean;
 }
 
@@ -124,12 +130,15 @@ export function planSaves(facts: SaveFacts): Saves {
   );
   if (purpose === 'agent') {
     const isOutdated = hasRunCommands || behindCount > facts.maxBehindCount;
-    return { base: isSound && isOutdated ? 'view' : 'nothing', change: false };
+    return { base: isSound && isOutdated ? 'working-copy' : 'nothing', change: false };
   }
   const hasInstalled = packages === 'same' || packages === 'new';
   // A warm checkout that is built is worth more to the next agent than a clean one with the same packages.
   const isBetter = packages === 'new' || (!isBaseBuilt && (hasInstalled || behindCount > 0));
   const otherwise = hasNewBrowsers ? 'downloads' : 'nothing';
   const isWorthCopying = hasInstalled && (facts.lastJobInstallMs ?? Infinity) > maxRepeatedInstallMs;
-  return { base: isSound && isBetter ? 'view' : otherwise, change: isSound && (isWorthCopying || hasNewBrowsers) };
+  return {
+    base: isSound && isBetter ? 'working-copy' : otherwise,
+    change: isSound && (isWorthCopying || hasNewBrowsers),
+  };
 }

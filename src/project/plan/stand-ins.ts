@@ -13,14 +13,14 @@ import type { PlanState } from './state.ts';
 type Standing = 'holds' | 'open' | 'refuted';
 type SuiteWithStandIn = Suite & { readonly standIn: TestRun };
 
-function judgeStandIn({ firstWay, standIn }: SuiteWithStandIn, state: PlanState): Standing {
+function judgeStandIn({ primaryStrategy, standIn }: SuiteWithStandIn, state: PlanState): Standing {
   const { basePipeline, change, start, baseEndings, knownJobs, edits } = state;
-  const both = [...firstWay, standIn];
+  const both = [...primaryStrategy, standIn];
   const canPassOnBase = (id: string): boolean =>
     basePipeline.jobs.some((job) => hasAnyStep(job, [id])) &&
     baseEndings[id] !== 'failed' &&
     (findStep(start, id)?.type ?? 'passed') === 'passed';
-  if (edits.editsTestSettings || stepsOf(firstWay, change).length > 0) return 'refuted';
+  if (edits.editsTestSettings || stepsOf(primaryStrategy, change).length > 0) return 'refuted';
   if (knownJobs[standIn.jobId]?.whyUnable || !stepIdsOf(both).every(canPassOnBase)) return 'refuted';
 
   const [own, ofCi] = listCountsBefore(both, state);
@@ -46,16 +46,16 @@ export const listStandIns = (state: PlanState, ...standings: readonly Standing[]
 /** The own commands whose count on the base commit is still missing. */
 export const listUnmeasuredIds = (state: PlanState): readonly string[] =>
   listStandIns(state, 'open')
-    .filter(({ firstWay }) => listCountsBefore(firstWay, state).includes(undefined))
-    .flatMap(({ firstWay }) => stepIdsOf(firstWay));
+    .filter(({ primaryStrategy }) => listCountsBefore(primaryStrategy, state).includes(undefined))
+    .flatMap(({ primaryStrategy }) => stepIdsOf(primaryStrategy));
 
-/** Makes the stand-ins the first ways of their suites, and takes the own commands out of the pipeline. */
+/** Makes the stand-ins the primary strategies of their suites, and takes the own commands out of the pipeline. */
 export function withStandIns(state: PlanState, replaced: readonly SuiteWithStandIn[]): PlanState {
   const { pipeline } = state;
-  const ownIds = stepIdsOf(replaced.flatMap(({ firstWay }) => firstWay));
+  const ownIds = stepIdsOf(replaced.flatMap(({ primaryStrategy }) => primaryStrategy));
   const suites = pipeline.suites.map((suite) => {
     const standIn = replaced.find(({ id }) => id === suite.id)?.standIn;
-    return standIn ? { ...suite, firstWay: [standIn] } : suite;
+    return standIn ? { ...suite, primaryStrategy: [standIn] } : suite;
   });
   const jobs = pipeline.jobs.flatMap((job) => {
     if (!hasAnyStep(job, ownIds)) return [job];
@@ -71,8 +71,8 @@ export function withStandIns(state: PlanState, replaced: readonly SuiteWithStand
  */
 export function withOwnResults(state: PlanState, replaced: readonly SuiteWithStandIn[]): PlanState {
   const change = { ...state.change };
-  for (const { firstWay, standIn } of replaced) {
-    for (const { jobId, stepIds } of firstWay) {
+  for (const { primaryStrategy, standIn } of replaced) {
+    for (const { jobId, stepIds } of primaryStrategy) {
       const result = change[jobId] ?? createEmptyResult(null);
       const copies = stepsOf([standIn], state.change).flatMap((step) => stepIds.map((id) => ({ ...step, id })));
       change[jobId] = { ...result, steps: [...result.steps, ...copies] };

@@ -31,15 +31,15 @@ export interface PlannedJob extends RunBase {
 }
 
 /** Tests on a mix of both commits: the old tests on the new code, or for the proof the new tests on the old code. */
-export interface PlannedWay extends RunBase {
+export interface PlannedStrategy extends RunBase {
   readonly type: 'old-tests' | 'proof';
-  readonly way: readonly TestRun[];
+  readonly strategy: readonly TestRun[];
   readonly limitMs: number;
   /** Set if it rules out a flaky failure. Like a `retry`, it runs while nothing else does. */
   readonly isRetry?: true;
 }
 
-export type Run = PlannedJob | PlannedWay;
+export type Run = PlannedJob | PlannedStrategy;
 
 export interface EndedRun {
   readonly run: Run;

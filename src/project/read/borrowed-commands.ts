@@ -6,44 +6,44 @@ import type { TestSuite } from '../../ecosystems/ecosystem.ts';
 import type { Job, TestRun } from '../pipeline.ts';
 import type { RoledJob } from './ci-jobs.ts';
 import { commandIdOf } from './own-commands.ts';
-import { readWays, type Ways } from './ways.ts';
+import { readStrategies, type Strategies } from './strategies.ts';
 
-type Suite = Ways['suites'][number];
+type Suite = Strategies['suites'][number];
 
-/** Like the user's own command, such a suite must pass, and no other way can replace it. */
+/** Like the user's own command, such a suite must pass, and no other strategy can replace it. */
 const asBorrowed = ({ doubt: _, standIn: __, ...suite }: Suite, testsAllProjects: boolean): Suite => ({
   ...suite,
   isBorrowed: true,
   isRequired: true,
-  secondWay: [],
+  fallbackStrategy: [],
   ...(testsAllProjects && { projectIds: null }),
 });
 
 export function addBorrowedCommands(
-  ways: Ways,
+  strategies: Strategies,
   commands: readonly TestSuite[],
   ciJobs: readonly RoledJob[],
   usesSteps: boolean,
-): Ways {
+): Strategies {
   const ids = commands.map(commandIdOf);
   // A short command must not cover what the repository's own tests leave out. Without such tests, it is all there is.
-  const testsAllProjects = ways.suites.every(({ doubt }) => doubt !== undefined);
+  const testsAllProjects = strategies.suites.every(({ doubt }) => doubt !== undefined);
   // A command that the repository's checks run anyway is not repeated.
   const added = commands
-    .filter((command) => !ways.suites.some(({ id }) => id === commandIdOf(command)))
-    .map((command) => readBorrowedWays(command, ciJobs, usesSteps));
+    .filter((command) => !strategies.suites.some(({ id }) => id === commandIdOf(command)))
+    .map((command) => readBorrowedStrategies(command, ciJobs, usesSteps));
   return {
-    suites: [...ways.suites, ...added.flatMap(({ suites }) => suites)].map((suite) =>
+    suites: [...strategies.suites, ...added.flatMap(({ suites }) => suites)].map((suite) =>
       ids.includes(suite.id) ? asBorrowed(suite, testsAllProjects) : suite,
     ),
-    jobs: [...ways.jobs, ...added.flatMap(({ jobs }) => jobs)],
+    jobs: [...strategies.jobs, ...added.flatMap(({ jobs }) => jobs)],
   };
 }
 
 /** The ids of jobs and steps get a prefix, because the repository's own checks may have the same ones. */
-function readBorrowedWays(command: TestSuite, ciJobs: readonly RoledJob[], usesSteps: boolean): Ways {
+function readBorrowedStrategies(command: TestSuite, ciJobs: readonly RoledJob[], usesSteps: boolean): Strategies {
   const own = { command, project: null, isRequired: true };
-  const { suites, jobs } = readWays(ciJobs, [own], { usesSteps, isOnlyWay: true });
+  const { suites, jobs } = readStrategies(ciJobs, [own], { usesSteps, isOnlyStrategy: true });
   const prefix = (id: string): string => `borrowed ${command.name}: ${id}`;
   const toRun = (run: TestRun): TestRun => ({ ...run, jobId: prefix(run.jobId), stepIds: run.stepIds.map(prefix) });
   const toJob = (job: Job): Job => ({
@@ -54,7 +54,7 @@ function readBorrowedWays(command: TestSuite, ciJobs: readonly RoledJob[], usesS
   return {
     suites: suites.map((suite) => ({
       ...suite,
-      firstWay: suite.firstWay.map(toRun),
+      primaryStrategy: suite.primaryStrategy.map(toRun),
       serviceRuns: suite.serviceRuns.map(toRun),
     })),
     jobs: jobs.map(toJob),

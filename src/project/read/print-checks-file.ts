@@ -15,13 +15,13 @@ import {
   type TestRun,
   type Variables,
 } from '../pipeline.ts';
+import { signsOfCi } from './strategies.ts';
 import { findSetupStep, tools } from './tools/table.ts';
-import { signsOfCi } from './ways.ts';
 
 export interface PrintRequest {
   readonly pipeline: Pipeline;
-  /** The ways that decide. They become the job `test`. */
-  readonly way: readonly TestRun[];
+  /** The strategies that decide. They become the job `test`. */
+  readonly strategy: readonly TestRun[];
   /** The steps that fail without any change. In the job `test`, they would have to pass. */
   readonly failingIds: readonly string[];
   /** The jobs that cannot work on this PC, for example for lack of a program. */
@@ -111,11 +111,11 @@ const envOf = ({ env, missingEnv }: Job): Variables => ({
 });
 
 /** Returns null if the pipeline has no tests. */
-export function printChecksFile({ pipeline, way, failingIds, unableJobIds = [] }: PrintRequest): string | null {
-  const testJobs = jobsOf(pipeline, way).filter(({ steps }) => steps.length > 0);
+export function printChecksFile({ pipeline, strategy, failingIds, unableJobIds = [] }: PrintRequest): string | null {
+  const testJobs = jobsOf(pipeline, strategy).filter(({ steps }) => steps.length > 0);
   const [first, second] = testJobs;
   if (first === undefined) return null;
-  const isRed = ({ id }: Step): boolean => failingIds.includes(id) && !stepIdsOf(way).includes(id);
+  const isRed = ({ id }: Step): boolean => failingIds.includes(id) && !stepIdsOf(strategy).includes(id);
   const isRedCheck = (step: Step): boolean => isRed(step) && isChecking(step);
   const testSteps = testJobs.flatMap((job) =>
     job.steps.flatMap((step) => (isRedCheck(step) ? [] : printStep(job, step, second ? envOf(job) : {}, isRed(step)))),
@@ -129,7 +129,7 @@ export function printChecksFile({ pipeline, way, failingIds, unableJobIds = [] }
   };
   const replacedJobs = jobsOf(
     pipeline,
-    pipeline.suites.flatMap(({ firstWay }) => firstWay),
+    pipeline.suites.flatMap(({ primaryStrategy }) => primaryStrategy),
   );
   const serviceJobs = jobsOf(
     pipeline,

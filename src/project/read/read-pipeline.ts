@@ -22,9 +22,16 @@ import { listDependencyJobs } from './python/dependency-jobs.ts';
 import { addHookDownloads } from './python/pre-commit.ts';
 import { addToxLinters } from './python/tox.ts';
 import { addStandIns } from './stand-ins.ts';
+import {
+  readCiOnlyStrategies,
+  readFileStrategies,
+  readStrategies,
+  type Strategies,
+  toLintJob,
+  toSubject,
+} from './strategies.ts';
 import { findTestStep, listTestSteps, toTestRuns } from './test-job.ts';
 import { findToolRequests } from './tools/requests.ts';
-import { readCiOnlyWays, readFileWays, readWays, toLintJob, toSubject, type Ways } from './ways.ts';
 import { readWorkflows } from './workflows/read-workflows.ts';
 import type { WorkflowSource } from './workflows/workflow.ts';
 
@@ -63,16 +70,20 @@ export async function readPipeline(request: PipelineRequest): Promise<Pipeline> 
   const own = await readOwnCommands(request, { before, after: projects }, changedPaths);
   const browserOnly = await findBrowserOnlyProjects(projects, browsers);
   const choose = (tests: OwnCommands['tests']) =>
-    chooseWays(request, ciJobs, { ...own, tests }, { projects, browserOnly }, changedPaths);
-  let ways = settings.verify === false ? { suites: [], jobs: [] } : choose(own.tests);
-  const browserTests = settings.verify === null ? await findBrowserCommands(browserOnly, ways.suites, own) : [];
-  if (browserTests.length > 0) ways = choose([...own.tests, ...browserTests]);
-  ways = await addStandIns(ways, own.tests, ciJobs, { start, tree });
-  const hasOwnTests = ways.suites.length > 0;
+    chooseStrategies(request, ciJobs, { ...own, tests }, { projects, browserOnly }, changedPaths);
+  let strategies = settings.verify === false ? { suites: [], jobs: [] } : choose(own.tests);
+  const browserTests = settings.verify === null ? await findBrowserCommands(browserOnly, strategies.suites, own) : [];
+  if (browserTests.length > 0) strategies = choose([...own.tests, ...browserTests]);
+  strategies = await addStandIns(strategies, own.tests, ciJobs, { start, tree });
+  const hasOwnTests = strategies.suites.length > 0;
   const borrowed = (settings.borrowedCommands ?? []).map(({ command }) => createCommand({ folder }, command));
-  ways = addBorrowedCommands(ways, borrowed, ciJobs, usesCiSteps(request, ciJobs));
+  strategies = addBorrowedCommands(strategies, borrowed, ciJobs, usesCiSteps(request, ciJobs));
   const started = request.changedPaths === null || ciJobs.length === 0 ? ciJobs : await readWorkflows(source);
-  const runs = ways.suites.flatMap((suite) => [...suite.firstWay, ...suite.secondWay, ...suite.serviceRuns]);
+  const runs = strategies.suites.flatMap((suite) => [
+    ...suite.primaryStrategy,
+    ...suite.fallbackStrategy,
+    ...suite.serviceRuns,
+  ]);
   const isWanted = ({ id, steps, leftOut }: Job): boolean =>
     runs.some(({ jobId }) => jobId === id) ||
     (steps.length + leftOut.length > 0 && started.some((one) => one.id === id));
@@ -80,7 +91,7 @@ export async function readPipeline(request: PipelineRequest): Promise<Pipeline> 
   // A step of CI that only builds gives no result of its own.
   const lints = own.lints.filter((lint) => !runsCi || (!hasOwnTests && isBuildCheck(lint)));
   const updateBuildIds = listUpdateBuildIds(lints, projects, changedPaths);
-  const withLinters = await addToxLinters(ways.jobs.filter(isWanted), start, tree);
+  const withLinters = await addToxLinters(strategies.jobs.filter(isWanted), start, tree);
   const startedJobs = ciJobs.filter(({ id }) => started.some((one) => one.id === id));
   const isDetected = settings.verify === null && settings.setup === null;
   const dependencyJobs = isDetected ? await listDependencyJobs(startedJobs, projects, start, tree) : [];
@@ -97,14 +108,14 @@ export async function readPipeline(request: PipelineRequest): Promise<Pipeline> 
     tools: await readTools(request, projects, ciJobs),
     ...(browsers.length > 0 && { browsers }),
     servicesStartedBy,
-    suites: ways.suites.map(({ projectIds: _, ...suite }) => suite),
+    suites: strategies.suites.map(({ projectIds: _, ...suite }) => suite),
     jobs,
-    untouched: ways.suites.some(({ projectIds }) => projectIds === null)
+    untouched: strategies.suites.some(({ projectIds }) => projectIds === null)
       ? []
       : own.untouched.map(({ name, folder }) => ({ name, folder })),
     sources: own.sources.map(({ path, testedBy }) => ({
       path,
-      suiteIds: ways.suites
+      suiteIds: strategies.suites
         .filter((one) => one.projectIds?.some((id) => testedBy.includes(id)) ?? true)
         .map(({ id }) => id),
     })),
@@ -152,29 +163,31 @@ function usesCiSteps({ settings: { setup, lend }, isConfined }: PipelineRequest,
   return isConfined && (jobs.some(isFileTestJob) || !isOwnEnvironment);
 }
 
-function chooseWays(
+function chooseStrategies(
   request: PipelineRequest,
   jobs: readonly RoledJob[],
   own: OwnCommands,
   { projects, browserOnly }: Readonly<Record<'projects' | 'browserOnly', readonly Project[]>>,
   changedPaths: readonly string[],
-): Ways {
+): Strategies {
   const { verify } = request.settings;
   const { isConfined } = request;
   if (verify === null && isConfined && jobs.some((job) => isFileTestJob(job) && job.obstacle?.code !== 'ci-service'))
-    return readFileWays(jobs, own.tests, listAllTests(projects));
+    return readFileStrategies(jobs, own.tests, listAllTests(projects));
   const usesSteps = usesCiSteps(request, jobs);
   const tests = own.tests.filter((one) => !(usesSteps && one.command.isImplied && isTestedByCi(one, jobs)));
-  const ways = readWays(jobs, tests, { usesSteps, isOnlyWay: verify !== null });
-  if (!usesSteps) return ways;
+  const strategies = readStrategies(jobs, tests, { usesSteps, isOnlyStrategy: verify !== null });
+  if (!usesSteps) return strategies;
   const touched = projects.filter((one) => changedPaths.some((path) => isInFolder(path, one.tree.folder)));
   const untested = own.sources.filter(
     ({ testedBy }) => !tests.some(({ project }) => testedBy.includes(project?.id ?? '')),
   );
   const owners = touched.filter(({ id }) => untested.some(({ testedBy }) => testedBy.includes(id)));
   const leftToCi = tests.length > 0 ? owners : touched.length > 0 ? touched : [null];
-  const ciSuites = leftToCi.flatMap((one) => readCiOnlyWays(jobs, one, one !== null && browserOnly.includes(one)));
-  return { ...ways, suites: [...ways.suites, ...ciSuites] };
+  const ciSuites = leftToCi.flatMap((one) =>
+    readCiOnlyStrategies(jobs, one, one !== null && browserOnly.includes(one)),
+  );
+  return { ...strategies, suites: [...strategies.suites, ...ciSuites] };
 }
 
 /** Whether a job that can run here starts a test runner of the command's ecosystem, in the folder of its project. */
@@ -199,7 +212,7 @@ function findFileProblem(jobs: readonly RoledJob[], { tests }: OwnCommands, isCo
   return cannotRun.find(({ services, steps }) => services.length > 0 || !steps.every(isOwn))?.obstacle ?? null;
 }
 
-/** The same for every change, so that all views can share the warm checkout. */
+/** The same for every change, so that all working copies can share the warm checkout. */
 async function readTools({ tree, folder }: PipelineRequest, projects: readonly Project[], jobs: readonly RoledJob[]) {
   const subjects = [
     ...listAllTests(projects).map(toSubject),

@@ -7,8 +7,8 @@ import { stepIdsOf, type TestRun } from '../pipeline.ts';
 import type { RoledJob } from './ci-jobs.ts';
 import { findRole, normalizeCommand } from './commands/commands.ts';
 import { commandIdOf, type OwnCommand } from './own-commands.ts';
+import { describeRun, failsWithCommand, type Strategies, toSubject } from './strategies.ts';
 import { findDifferences, findTestStep, listTestSteps, type TestStep } from './test-job.ts';
-import { describeRun, failsWithCommand, toSubject, type Ways } from './ways.ts';
 
 type Words = readonly string[];
 
@@ -133,17 +133,19 @@ async function findStandIn(own: OwnCommand, jobs: readonly RoledJob[], commits: 
 }
 
 export async function addStandIns(
-  ways: Ways,
+  strategies: Strategies,
   tests: readonly OwnCommand[],
   jobs: readonly RoledJob[],
   commits: Commits,
 ) {
-  const runnableIds = ways.jobs.flatMap(({ steps }) => steps.map(({ id }) => id));
-  const suites = ways.suites.map(async (suite) => {
-    const own = tests.find(({ command }) => stepIdsOf(suite.firstWay).includes(commandIdOf(command)));
+  const runnableIds = strategies.jobs.flatMap(({ steps }) => steps.map(({ id }) => id));
+  const suites = strategies.suites.map(async (suite) => {
+    const own = tests.find(({ command }) => stepIdsOf(suite.primaryStrategy).includes(commandIdOf(command)));
     const standIn = own && (await findStandIn(own, jobs, commits));
-    const canRun = standIn?.stepIds.every((id) => runnableIds.includes(id) && stepIdsOf(suite.secondWay).includes(id));
+    const canRun = standIn?.stepIds.every(
+      (id) => runnableIds.includes(id) && stepIdsOf(suite.fallbackStrategy).includes(id),
+    );
     return standIn && canRun ? { ...suite, standIn } : suite;
   });
-  return { ...ways, suites: await Promise.all(suites) };
+  return { ...strategies, suites: await Promise.all(suites) };
 }

@@ -43,7 +43,7 @@ export function createDownloader(base: Target, { settings }: Checkouts): Downloa
     answeredKeys.add(`${commit} ${jobId}`);
     return downloadedIds.has(jobId);
   };
-  // Of two views that save at the same time, the warm checkout takes only one.
+  // Of two working copies that save at the same time, the warm checkout takes only one.
   return (...args) => {
     const result = latest.then(() => download(...args));
     latest = result.catch(() => {});

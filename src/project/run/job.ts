@@ -155,7 +155,7 @@ async function runInCheckout(target: Target, job: Job, request: JobRequest, isCo
     if (!steps.some((step) => 'failure' in step && step.failure === failure))
       steps.push({ ...toSetup(command), type: 'failed', failure });
   const result = { ...(await describeJob(checkout, runner, job, testIds)), steps, cause };
-  // A save would conflict with the view that downloads for this job, which would then start again.
+  // A save would conflict with the working copy that downloads for this job, which would then start again.
   if (request.keepsCaches && !deadline.signal.aborted && !lacksDownload(job, result)) await checkout.keepCaches();
   return { result, testsMs, restMs, durationsMs };
 }
@@ -188,14 +188,14 @@ export async function describeJob(checkout: Checkout, runner: StepRunner, job: J
 }
 
 /** Runs only these tests, and what comes before them. */
-export async function runWay(
+export async function runStrategy(
   target: Target,
-  way: readonly TestRun[],
+  strategy: readonly TestRun[],
   options: Pick<JobRequest, 'checkouts' | 'base' | 'deadline' | 'label' | 'endsAfter'>,
 ): Promise<Results> {
   const results: Record<string, JobResult> = {};
-  const request = { ...options, testIds: stepIdsOf(way), restMs: 0 };
-  for (const job of jobsOf(target.pipeline, way)) {
+  const request = { ...options, testIds: stepIdsOf(strategy), restMs: 0 };
+  for (const job of jobsOf(target.pipeline, strategy)) {
     const { result } = await runJob(target, narrowToTests(job, request.testIds), request);
     results[job.id] = result;
     if (result.steps.some((step) => request.testIds.includes(step.id) && options.endsAfter?.(step))) break;

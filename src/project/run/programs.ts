@@ -9,7 +9,7 @@ import { InstallError, type InstallOptions } from './tools/micromamba.ts';
 import type { Packages } from './tools/packages.ts';
 import { provideTools, type Toolchain } from './tools/toolchain.ts';
 
-/** The tools and servers of one attempt. All its views get the same, and a failed install is tried once. */
+/** The tools and servers of one attempt. All its working copies get the same, and a failed install is tried once. */
 export class Programs {
   readonly startedAtMs = Date.now();
   /** By the hash of the files and the project. */

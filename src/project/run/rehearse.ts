@@ -4,7 +4,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { messageOf } from '../../base/exit.ts';
 import { type JudgeInput, judge } from '../judge/judge.ts';
 import type { Verdict } from '../judge/verdict.ts';
-import { hasOwnTime, type Job, type Pipeline, stepIdsOf, usualWayOf } from '../pipeline.ts';
+import { hasOwnTime, type Job, type Pipeline, stepIdsOf, usualStrategyOf } from '../pipeline.ts';
 import { allowanceMsFor, orderJobs, tooSlow } from '../plan/allowance.ts';
 import { hasAnyStep, listTestIds } from '../plan/jobs.ts';
 import { createEmptyResult, isTimeout } from '../results.ts';
@@ -32,12 +32,14 @@ const listStandInIds = ({ suites }: Pipeline): readonly string[] =>
 
 /** Includes the jobs that have failed before, because a verdict will compare them. */
 export function listUnknownJobs(pipeline: Pipeline, start: StartingCommit): readonly Job[] {
-  const ways = pipeline.suites.flatMap((suite) => start.recallWay(pipeline, suite) ?? usualWayOf(suite));
+  const strategies = pipeline.suites.flatMap(
+    (suite) => start.recallStrategy(pipeline, suite) ?? usualStrategyOf(suite),
+  );
   const facts = start.factsFor(pipeline);
-  const uncountedIds = [...stepIdsOf(ways), ...listStandInIds(pipeline)].filter((id) => !(id in facts.counts));
+  const uncountedIds = [...stepIdsOf(strategies), ...listStandInIds(pipeline)].filter((id) => !(id in facts.counts));
   return orderJobs(pipeline, facts).filter((job) => {
     const { isGreen, whyUnable } = start.recall(job);
-    const decides = pipeline.suites.some((suite) => usualWayOf(suite).some(({ jobId }) => jobId === job.id));
+    const decides = pipeline.suites.some((suite) => usualStrategyOf(suite).some(({ jobId }) => jobId === job.id));
     if (job.id in start.results || (whyUnable && !decides)) return false;
     return !isGreen || job.steps.some(({ id, role }) => role === 'test' && uncountedIds.includes(id));
   });
@@ -100,7 +102,7 @@ export class Rehearsal {
     const jobs = listUnknownJobs(target.pipeline, start);
     const run = async (): Promise<void> => {
       if (jobs.length === 0) return;
-      // The attempt first prepares the view that the checks will use. The rehearsal uses the same one.
+      // The attempt first prepares the working copy that the checks will use. The rehearsal uses the same one.
       await nextTurn();
       log('has started');
       await rehearse(target, start, jobs, { ...request, deadline, lastCall });

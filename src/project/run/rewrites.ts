@@ -23,7 +23,9 @@ export async function watchFiles(clone: string, paths: readonly string[]): Promi
   };
 }
 
-/** Runs git with an index of the files as they were before the step. A copied view has other inodes and ctimes. */
+/**
+ * Runs git with an index of the files as they were before the step. A copied working copy has other inodes and ctimes.
+ */
 const gitIn = (stepDir: string): string =>
   `GIT_INDEX_FILE=${shellQuote(`${stepDir}/index`)} git -c core.checkStat=minimal -c core.trustCtime=false`;
 

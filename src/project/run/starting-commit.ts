@@ -192,16 +192,16 @@ export class StartingCommit {
     return Object.fromEntries(passed.map(([id, { durationMs }]) => [id, durationMs]));
   }
 
-  /** Returns the way that has worked on an earlier starting commit. It only shortens the agent's prompt. */
-  recallWay(pipeline: Pipeline, { firstWay, secondWay }: Suite): readonly TestRun[] | undefined {
+  /** Returns the strategy that has worked on an earlier starting commit. It only shortens the agent's prompt. */
+  recallStrategy(pipeline: Pipeline, { primaryStrategy, fallbackStrategy }: Suite): readonly TestRun[] | undefined {
     const passedIds = this.#recallRuns(pipeline).flatMap(([id, run]) => (run.hasPassed ? [id] : []));
-    const hasFailed = stepIdsOf(firstWay).some(
+    const hasFailed = stepIdsOf(primaryStrategy).some(
       (id) => !passedIds.includes(id) && this.#recallRuns(pipeline).some(([other]) => other === id),
     );
-    const way = (hasFailed ? secondWay : firstWay).filter(({ stepIds }) =>
+    const strategy = (hasFailed ? fallbackStrategy : primaryStrategy).filter(({ stepIds }) =>
       stepIds.some((id) => passedIds.includes(id)),
     );
-    return way.length === 0 ? undefined : way;
+    return strategy.length === 0 ? undefined : strategy;
   }
 
   /** `job` is one of `target`, which is this commit. `part` is as much of it as must run. */

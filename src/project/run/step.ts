@@ -1,4 +1,4 @@
-/** Runs the steps of one job in a view, as GitHub's runner does. */
+/** Runs the steps of one job in a working copy, as GitHub's runner does. */
 
 import { randomUUID } from 'node:crypto';
 import { join, posix } from 'node:path';

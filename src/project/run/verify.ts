@@ -12,13 +12,13 @@ import { listCountedIds } from '../plan/counts.ts';
 import { collectResult, hasAnyStep, needsComparison } from '../plan/jobs.ts';
 import { conclude, planRuns } from '../plan/plan.ts';
 import { provesChange } from '../plan/proof.ts';
-import type { EndedRun, PlanInput, PlannedJob, PlannedWay, Run } from '../plan/state.ts';
+import type { EndedRun, PlanInput, PlannedJob, PlannedStrategy, Run } from '../plan/state.ts';
 import type { CheckEdits, TestEdit } from '../read/test-edits.ts';
 import { hasPassed, isTimeout, type JobResult, lacksInstall, listSteps } from '../results.ts';
 import type { Checkouts } from './checkouts/checkouts.ts';
 import type { Target } from './checkouts/target.ts';
 import { createDownloader } from './downloads.ts';
-import { type JobRequest, runJob, runWay } from './job.ts';
+import { type JobRequest, runJob, runStrategy } from './job.ts';
 import type { Rehearsal } from './rehearse.ts';
 import { type ScheduledTask, schedule } from './scheduler.ts';
 import { type Deadline, limitDeadline } from './shell/shell.ts';
@@ -143,7 +143,7 @@ class Verification {
         }
         this.#hasOverlapped ||= isBeside || rehearsal?.isRunning === true;
         const deadline = { ...this.#request.deadline, signal };
-        this.#history.push(await ('job' in run ? this.#runJob(run, deadline) : this.#runWay(run, deadline)));
+        this.#history.push(await ('job' in run ? this.#runJob(run, deadline) : this.#runStrategy(run, deadline)));
       },
     };
   }
@@ -152,7 +152,8 @@ class Verification {
     const { before, start, idleMeter, mustPass } = this.#request;
     const { job, part, testIds } = run;
     const label = run.type === 'count' ? this.#toLabel('without the change') : undefined;
-    // After a baseline run that was cut short, each view would compile the dependencies again, as for `go test -race`.
+    // After a baseline run that was cut short, each working copy would compile the dependencies again, as for
+    // `go test -race`.
     const keepsCaches = idleMeter !== null && !mustPass && start.recall(job).isGreen === undefined;
     const { result, testsMs, restMs } = isOnBase(run)
       ? await start.run(
@@ -198,7 +199,7 @@ class Verification {
     return run;
   }
 
-  async #runWay(run: PlannedWay, deadline: Deadline): Promise<EndedRun> {
+  async #runStrategy(run: PlannedStrategy, deadline: Deadline): Promise<EndedRun> {
     const { checkouts, change, start, withOnlyPaths, onNotice } = this.#request;
     if (run.isRetry) onNotice('the old tests failed; running them again, to rule out a flaky failure');
     const ended = { run, results: {}, testsMs: 0, restMs: null };
@@ -215,13 +216,13 @@ class Verification {
       };
       if (target === null) return ended;
       // A repair that leaves the tests alone has the same proof.
-      const key = JSON.stringify([run.type, target.tree.hash(), run.way, jobsOf(target.pipeline, run.way)]);
-      const results = start.proofs.get(key) ?? (await runWay(target, run.way, request));
+      const key = JSON.stringify([run.type, target.tree.hash(), run.strategy, jobsOf(target.pipeline, run.strategy)]);
+      const results = start.proofs.get(key) ?? (await runStrategy(target, run.strategy, request));
       const isWhole = !listSteps(results).some((step) => isTimeout(step) || lacksInstall(step));
       if (run.type === 'proof' && isWhole) start.proofs.set(key, results);
       return { ...ended, results };
     } catch {
-      // An error in such a view must not cost the verdict, which says that the run has no result.
+      // An error in such a working copy must not cost the verdict, which says that the run has no result.
       deadline.signal.throwIfAborted();
       return ended;
     }

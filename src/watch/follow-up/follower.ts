@@ -19,13 +19,13 @@ import { toStopRecord } from '../commands/answers.ts';
 import { formatStop } from '../commands/stop-text.ts';
 import { isMergeCommand } from '../commands/syntax/grammar.ts';
 import { BaseRewrites } from './base-rewrites.ts';
-import { Lines } from './lines.ts';
+import { MergeLines } from './merge-lines.ts';
 import type { OpenPull } from './open-pull.ts';
 import { describeDroppedRequests } from './plan/dropped-requests.ts';
 import type { PullSnapshot } from './plan/input.ts';
-import { isConflictRepair } from './plan/line/repairs.ts';
 import { schedulerOf } from './plan/merge/actions.ts';
 import { toStatus } from './plan/merge/status.ts';
+import { isConflictRepair } from './plan/merge-line/repairs.ts';
 import { findOpenRecheck, recheckStateOf } from './plan/recheck.ts';
 import type { ActionResult, PullAction } from './plan/steps.ts';
 import { describeWaitingRepair } from './plan/verdict.ts';
@@ -67,7 +67,7 @@ export class Follower {
   readonly #comments: MeshComments;
   readonly #states = new Map<number, FollowState>();
   readonly #reader: PullReader;
-  readonly #lines = new Lines();
+  readonly #mergeLines = new MergeLines();
   readonly #rewrites: BaseRewrites;
   #ignoredChecks = '';
   /** Whether the current poll has failed on a pull request that the poll before had no problem with. */
@@ -108,16 +108,16 @@ export class Follower {
       ({ number, issue }) => pullTasks.otherSide.findWorker(repository, [number, issue?.number]) === null,
     );
     const numbers = new Set(unclaimed.map(({ number }) => number));
-    this.#lines.keepOnly(numbers);
+    this.#mergeLines.keepOnly(numbers);
     this.#rewrites.keepOnly(numbers);
     this.#hasNewError = false;
     await this.#poller.poll(unclaimed, (tracked) => this.#handlerOf(repository, tracked), repository.autoMerge, {
       onFingerprint: (number, { state, baseTip }) => {
-        this.#lines.noteBaseTip(number, baseTip, this.#deps.now());
+        this.#mergeLines.noteBaseTip(number, baseTip, this.#deps.now());
         if (state === 'open') this.#rewrites.noteTip(number, baseTip);
       },
       listNextReads: () => this.#advanceLines(repository, unclaimed),
-      completeStatus: (status) => this.#lines.completeStatus(status),
+      completeStatus: (status) => this.#mergeLines.completeStatus(status),
     });
     await this.#rewrites.compareTips();
   }
@@ -132,8 +132,8 @@ export class Follower {
       lastStatus?.state === 'open' &&
       !this.#states.get(number)?.wasRead &&
       pullTasks.listFollowUps(pullKeyPrefix(repository, number)).some(isConflictRepair);
-    const unread = this.#lines.hasUnapprovedConflict ? pulls.filter(mayBeFirst) : [];
-    return unread.length > 0 ? unread.map(({ number }) => number) : this.#lines.arrange(now());
+    const unread = this.#mergeLines.hasUnapprovedConflict ? pulls.filter(mayBeFirst) : [];
+    return unread.length > 0 ? unread.map(({ number }) => number) : this.#mergeLines.arrange(now());
   }
 
   #listExemptChecks(): readonly string[] {
@@ -215,9 +215,9 @@ export class Follower {
         const { isIdle, input, decision, entry } = await state.planner.run(reading, now(), perform);
         state.reason = decision.reason?.type;
         state.wasRead = true;
-        if (entry === null) this.#lines.leave(pull.number);
-        else this.#lines.enter(pull.base, entry, tracked.lastStatus);
-        this.#lines.noteBaseTip(pull.number, fingerprint?.baseTip ?? input.baseTip, now());
+        if (entry === null) this.#mergeLines.leave(pull.number);
+        else this.#mergeLines.enter(pull.base, entry, tracked.lastStatus);
+        this.#mergeLines.noteBaseTip(pull.number, fingerprint?.baseTip ?? input.baseTip, now());
         // A merge counts as activity, so that the next pull request in line is polled soon.
         if (decision.reason === null) this.activeAt = Math.max(this.activeAt, now());
         const { hasTurn, repair } = input.clearance;
@@ -225,7 +225,7 @@ export class Follower {
       },
       onEnded: async (end, read) => {
         state.wasRead = true;
-        this.#lines.leave(tracked.number);
+        this.#mergeLines.leave(tracked.number);
         // Clear the cached facts that can change. This pull request may be reopened. And if another pull request
         // targets this one's branch, its rules must notice that this one has ended.
         const stacked = [...this.#states.values()].filter(({ base }) => read !== undefined && base === read.branch);
@@ -246,7 +246,7 @@ export class Follower {
           throw error;
         state.wasRead = true;
         if (lastError === null) this.#hasNewError = true;
-        else this.#lines.leave(tracked.number);
+        else this.#mergeLines.leave(tracked.number);
         state.lastError = messageOf(error);
         if (state.lastError !== lastError) pullTasks.warnFollowUpProblem(repository, tracked.number, state.lastError);
         return true;
@@ -265,7 +265,7 @@ export class Follower {
    * pull request is now the next one to merge.
    */
   #wakeUpStateOf({ number, lastStatus }: TrackedPull, { reason }: FollowState): unknown {
-    const inLine = this.#lines.wakeUpStateOf(number);
+    const inLine = this.#mergeLines.wakeUpStateOf(number);
     if (inLine) return inLine;
     if ((reason ?? lastStatus?.reason) === 'unknown-task') return this.#deps.pullTasks.otherSide.exists();
     const waits = [reason && rowOf(reason).wire, lastStatus?.merge];
@@ -311,7 +311,7 @@ export class Follower {
       replyRulesSince: pullTasks.pc.replyRulesSince,
       mayMerge: repository !== undefined && !trackedPull.needsPerson && read.fork === null,
       autoMerge: this.#autoMergeOf(trackedPull, repository),
-      clearance: this.#lines.clearanceOf(pull.number, pull.base),
+      clearance: this.#mergeLines.clearanceOf(pull.number, pull.base),
     };
     return { snapshot, loaders: this.#reader.loadersFor(snapshot, repository?.base) };
   }

@@ -11,20 +11,20 @@ import { findBotAuthor } from '../commands/access/bots.ts';
 import { isListedAt, type Restriction } from '../commands/access/restriction.ts';
 import type { Writers } from '../commands/access/writers.ts';
 import { type Command, parseCommand, withoutText } from '../commands/command.ts';
+import { type DesiredState, findDesiredState, joinWithParent } from '../commands/desired-state.ts';
 import type { Histories } from '../commands/histories.ts';
 import { afterExpiry, type Horizon } from '../commands/horizon.ts';
 import { findMergeLabel, mayCarryMergeLabel, type UpdateDecision } from '../commands/merge-label.ts';
 import type { TimelineReader } from '../commands/read-timeline.ts';
 import { byTime, type Timeline } from '../commands/timeline.ts';
 import { readUpdateDecisions } from '../commands/update-decisions.ts';
-import { findWish, joinWithParent, type Wish } from '../commands/wish.ts';
 import type { Mesh } from '../mesh/mesh.ts';
 import { isSpecialty, roundsOf } from '../mesh/mesh-tasks.ts';
 import { listAllEntries } from '../parts/read-family.ts';
 import { findReplanTime, toCommands } from '../parts/role.ts';
 import { clarify, findPullFor, isClosedByKnownMerge } from '../tasks/rounds.ts';
 import type { OpenPull } from './open-pull.ts';
-import { type PullWish, runningWish, toPullWish } from './plan/wish.ts';
+import { type DesiredPullState, runningState, toDesiredPullState } from './plan/desired-state.ts';
 import type { FollowUpTask, TrackedPull } from './tracked-pull.ts';
 
 /** The async methods throw ForgeError. */
@@ -32,7 +32,7 @@ export interface CommandSource {
   canRequestWork(login: string): Promise<boolean>;
   /** Whether a top-level comment on the pull request, or on its issue, asks for a change to it. */
   isWorkRequest(comment: Comment, pull: number): boolean;
-  readWish(tracked: TrackedPull, pull: OpenPull, tasks: readonly FollowUpTask[]): Promise<PullWish>;
+  readDesiredState(tracked: TrackedPull, pull: OpenPull, tasks: readonly FollowUpTask[]): Promise<DesiredPullState>;
   listUpdateDecisions(pulls: readonly RelatedUpdate[]): Promise<readonly UpdateDecision[]>;
   /**
    * Returns a value that changes with each comment or label on the pull request or its issue. The poller needs this
@@ -62,7 +62,7 @@ export const requestsOnly = ({ forge, writers, mesh }: RequestDeps): CommandSour
     !isByMesh(body) &&
     parseCommand(body, { isSpecialty: (name) => isSpecialty(mesh, name) })?.hasInstructions === true &&
     (issue === pull || findPullFor({ at, text: body }, roundsOf(mesh, issueKey(forge.name, issue))) === pull),
-  readWish: async () => runningWish,
+  readDesiredState: async () => runningState,
   listUpdateDecisions: async () => [],
   versionOf: () => null,
 });
@@ -71,7 +71,7 @@ export function watchedCommands(deps: WatchDeps): CommandSource {
   const requests = requestsOnly(deps);
   return {
     ...requests,
-    readWish: async (tracked, pull, tasks) => {
+    readDesiredState: async (tracked, pull, tasks) => {
       const restriction = deps.watch();
       const isOwnPull = tracked.task !== null || tracked.expiredAt !== undefined;
       const reading = { deps, pull, isOwnPull, from: startOf(tracked, pull, tasks) };
@@ -80,9 +80,10 @@ export function watchedCommands(deps: WatchDeps): CommandSource {
       const { issue } = tracked;
       const onIssue = issue === null ? [] : await readIssueCommands(reading, issue.number, issue.askedAt);
       const commands = withoutRepeatedRecords([...onIssue, ...onPull].sort(byTime));
-      const own = findWish(commands);
-      const parent = issue?.parent === undefined ? null : await readParentWish(reading, issue.parent, issue.askedAt);
-      const wish = parent === null ? own : joinWithParent(own, parent);
+      const own = findDesiredState(commands);
+      const parent =
+        issue?.parent === undefined ? null : await readDesiredParentState(reading, issue.parent, issue.askedAt);
+      const desired = parent === null ? own : joinWithParent(own, parent);
       const refusedIds = pull.relatedComments.map(({ id }) => id).filter((id) => deps.timelines.refusals.has(id));
       const horizon = afterExpiry(deps.horizon(), tracked.expiredAt);
       const unlisted = timeline.forbidden.filter(({ isSilent }) => isSilent);
@@ -90,7 +91,18 @@ export function watchedCommands(deps: WatchDeps): CommandSource {
       // Also check the current labels, because deleting a label from the repository leaves no event in the timeline.
       const label = hasLabel(pull.labels, mergeLabelOf(restriction.label)) ? findMergeLabel(timeline) : null;
       const mergeLabel = label !== null && pull.fork === null && mayCarryMergeLabel(label, bot) ? label : null;
-      return toPullWish({ bot, mergeLabel, tracked, commands, own, wish, refusedIds, horizon, restriction, unlisted });
+      return toDesiredPullState({
+        bot,
+        mergeLabel,
+        tracked,
+        commands,
+        own,
+        desired,
+        refusedIds,
+        horizon,
+        restriction,
+        unlisted,
+      });
     },
     listUpdateDecisions: (pulls) => readUpdateDecisions(deps, pulls),
     versionOf: ({ number, issue }) => {
@@ -132,7 +144,7 @@ async function readIssueCommands(reading: Reading, issue: number, askedAt: WallM
       (command) => command.at > askedAt && !(command.source === 'closed' && isClosedByKnownMerge(command, rounds)),
     )
     .map((command) => clarify(command, rounds));
-  const { lastStop } = findWish(commands);
+  const { lastStop } = findDesiredState(commands);
   const isNewClosing = lastStop?.source === 'closed' && lastStop.answer === undefined;
   return isNewClosing && (await isClosedByOwnMerge(forge, issue, rounds))
     ? commands.filter((command) => command !== lastStop)
@@ -166,7 +178,7 @@ const withoutRepeatedRecords = (commands: readonly Command[]): readonly Command[
       !commands.some((other) => other.source === 'review' && other.comment === command.comment && other !== command),
   );
 
-async function readParentWish(reading: Reading, parent: number, askedAt: WallMs): Promise<Wish> {
+async function readDesiredParentState(reading: Reading, parent: number, askedAt: WallMs): Promise<DesiredState> {
   const { deps, pull } = reading;
   const comments = pull.relatedComments.filter(({ issue }) => issue === parent);
   const commands = [
@@ -176,5 +188,5 @@ async function readParentWish(reading: Reading, parent: number, askedAt: WallMs)
     .filter(({ at }) => at > askedAt)
     .sort((a, b) => a.at - b.at);
   const replannedAt = findReplanTime(askedAt, commands, roundsOf(deps.mesh, issueKey(deps.forge.name, parent)));
-  return findWish(commands.filter(({ at }) => at <= (replannedAt ?? at)));
+  return findDesiredState(commands.filter(({ at }) => at <= (replannedAt ?? at)));
 }

@@ -2,8 +2,8 @@ import type { WallMs } from '../../protocol/values/ids.ts';
 import { FactDriver, type Poll } from './facts/driver.ts';
 import type { FactLoaders } from './facts/fact.ts';
 import { emptyMemory, type PlanInput, type PullSnapshot, type Refusal, recordPoll, withThreads } from './plan/input.ts';
-import { findLineEntry } from './plan/line/entry.ts';
 import { decideMerge, type MergeDecision } from './plan/merge/decide.ts';
+import { findLineEntry } from './plan/merge-line/entry.ts';
 import { planPullStep } from './plan/plan.ts';
 import type { ActionResult, PullAction } from './plan/steps.ts';
 

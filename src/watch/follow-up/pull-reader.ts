@@ -19,11 +19,11 @@ import {
 } from '../commands/syntax/grammar.ts';
 import type { FactLoaders } from './facts/fact.ts';
 import { type OpenPull, readOpenPull, toFeedback } from './open-pull.ts';
+import type { DesiredPullState } from './plan/desired-state.ts';
 import type { Notice, PullSnapshot } from './plan/input.ts';
-import { isConflictRepair } from './plan/line/repairs.ts';
+import { isConflictRepair } from './plan/merge-line/repairs.ts';
 import { endOf, hasFoundConflict, isVerdictCurrent } from './plan/recheck.ts';
 import { listAnswers } from './plan/requests/answers.ts';
-import type { PullWish } from './plan/wish.ts';
 import type { CommandSource } from './pull-commands.ts';
 import type { PullTasks } from './pull-tasks.ts';
 import type { FollowUpTask, TrackedPull } from './tracked-pull.ts';
@@ -71,8 +71,8 @@ export class PullReader {
       this.#checkSelectionOf(await this.#mergeRulesOf(read.base)),
       pullTasks.pc.replyRulesSince,
     );
-    const wish = await commands.readWish(tracked, withCommands, tasks);
-    const said = withoutBareCommands(withCommands, wish);
+    const desired = await commands.readDesiredState(tracked, withCommands, tasks);
+    const said = withoutBareCommands(withCommands, desired);
     const work = pullTasks.findWork(forge.name, read.number, read.head);
     const answers = listAnswers(said, tasks, tracked.issue, pullTasks.pc.replyRulesSince).map((post) =>
       toFeedback(post, read.number),
@@ -90,7 +90,7 @@ export class PullReader {
     for (const login of new Set(pull.fork === null ? logins : [...logins, pull.author]))
       if (await commands.canRequestWork(login)) writers.add(login);
     return {
-      ...wish,
+      ...desired,
       pull,
       work,
       writers,
@@ -154,7 +154,7 @@ export class PullReader {
  * Removes the commands that give an agent nothing to do. Keeps a bare `/peer` that is a reply in a thread, because it
  * asks the agent to answer that thread.
  */
-function withoutBareCommands(pull: OpenPull, { answeredIds, expiredIds }: PullWish): OpenPull {
+function withoutBareCommands(pull: OpenPull, { answeredIds, expiredIds }: DesiredPullState): OpenPull {
   const isBareCommand = ({ body }: Pick<LineComment, 'body'>, isReply: boolean): boolean => {
     const command = parsePeerCommand(body, () => false);
     if (command === null || command.isVague) return isOnlyAboutMerging(body) || isOnlyMistakenCommand(body);

@@ -3,7 +3,7 @@ import { formatLocalTime } from '../../../src/base/console-text.ts';
 import { describeStatus } from '../../../src/cli/output/describe-status.ts';
 import { stubControlDeps } from '../../../src/peer/control/app.ts';
 import { statusJson } from '../../../src/peer/control/json.ts';
-import { stubWatchService } from '../../../src/peer/control/watches.ts';
+import { noWatchService } from '../../../src/peer/control/watches.ts';
 import { type Watch, watchKeyOf } from '../../../src/protocol/watch.ts';
 import { CliWorld } from '../../cli/world.ts';
 import { beta, FakeService } from '../../peer/control/fake-service.ts';
@@ -20,7 +20,7 @@ test('a pause for the quota stands under "Needs you" and in `peer doctor`, with 
   await watched.clock.pass(30_000);
   const here = { lastLookAt: null, refused: [], problem: watcher.status(key)?.problem ?? null };
   watcher.close();
-  const watching = { ...stubWatchService, localStatus: () => here };
+  const watching = { ...noWatchService, localStatus: () => here };
   const text = `no PC watches acme/widgets: the mesh leaves the rest of GitHub’s rate limit for your own use: polling resumes at ${end}`;
 
   const service = new FakeService();

@@ -60,14 +60,14 @@ async function take(changes: Partial<BaseKey> = {}, change: CommitId | null = nu
 
 /** Makes a base, and returns its description. */
 async function build(changes: Partial<BaseKey> = {}): Promise<string> {
-  const view = await take(changes);
-  const clean = view.run(`${installs}\n${describes}`);
-  await view.save();
-  await view.close();
+  const workingCopy = await take(changes);
+  const clean = workingCopy.run(`${installs}\n${describes}`);
+  await workingCopy.save();
+  await workingCopy.close();
   return clean;
 }
 
-describe('a view', () => {
+describe('a working copy', () => {
   test.each([
     ['is damaged in every way', damages],
     ['gets a name that is not UTF-8', 'touch "node_modules/$(printf "\\377")" || true'],
@@ -99,7 +99,7 @@ describe('a view', () => {
     expect(first.run(describes)).toBe(clean);
     first.run('echo outdated > build/out.o');
     await first.save();
-    for (const view of [first, second]) await view.close();
+    for (const workingCopy of [first, second]) await workingCopy.close();
     expect([(await take()).run(describes), (await take()).run(describes)]).toEqual([newer, newer]);
   });
 
@@ -152,7 +152,9 @@ describe('a view', () => {
       .finally(() => {
         isSettled = true;
       });
-    await waitFor('the second view opens during the copy', () => isSettled).finally(() => answer.resolve(100 * gib));
+    await waitFor('the second working copy opens during the copy', () => isSettled).finally(() =>
+      answer.resolve(100 * gib),
+    );
     expect((await second).state?.setup).toBe('of the change');
   });
 
@@ -167,22 +169,22 @@ describe('a view', () => {
 
   test('is saved only if a file or a fact would change', async () => {
     await build();
-    const view = await take();
+    const workingCopy = await take();
     const request = { commit: key.tip, setup: null, lentFiles: [], hasRunCommands: true, signal, onlyPaths: ['made'] };
     const writes = async (changes: Partial<SaveRequest> = {}): Promise<boolean> => {
       const readState = () => readFileSync(join(downloads(), readdirSync(downloads())[0] ?? '', 'base.json'), 'utf8');
       const before = readState();
-      expect(await view.lease.save(view.root, { ...request, ...changes })).toBe(true);
+      expect(await workingCopy.lease.save(workingCopy.root, { ...request, ...changes })).toBe(true);
       return readState() !== before;
     };
     expect(await writes()).toBe(false);
     for (const script of ['mkdir made', 'echo 1 > made/a', 'echo 2 > made/a', 'chmod 700 made', 'rm made/a']) {
-      view.run(script);
+      workingCopy.run(script);
       expect([script, await writes(), await writes()]).toEqual([script, true, false]);
     }
     expect([await writes({ setup: 'second' }), await writes({ setup: 'second' })]).toEqual([true, false]);
-    view.run('echo left > made/behind');
-    await view.close();
+    workingCopy.run('echo left > made/behind');
+    await workingCopy.close();
     expect((await take()).run('ls made')).toBe('');
   });
 
@@ -191,7 +193,7 @@ describe('a view', () => {
     const [first, second] = [await take(), await take()];
     await second.save();
     await first.close();
-    // Operations on a base run in turn, so this outdated save waits for the reset of the first view.
+    // Operations on a base run in turn, so this outdated save waits for the reset of the first working copy.
     await second.save();
     runAgent(downloads(), 'rm */view-1/clone/node_modules/gone');
     expect((await take()).run(describes)).toBe(clean);
@@ -301,13 +303,13 @@ describe('a base', () => {
 });
 
 describe('above the limit of all bases', () => {
-  /** Makes a base with this many views, and lets it count as that large. Returns its folder. */
+  /** Makes a base with this many working copies, and lets it count as that large. Returns its folder. */
   async function buildLarge(mirrorDir: string, viewCount: number, sizeGib: number): Promise<string> {
     const others = existsSync(downloads()) ? readdirSync(downloads()) : [];
     await build({ mirrorDir });
-    const views = [];
-    while (views.length < viewCount) views.push(await take({ mirrorDir }));
-    for (const view of views) await view.close();
+    const workingCopies = [];
+    while (workingCopies.length < viewCount) workingCopies.push(await take({ mirrorDir }));
+    for (const workingCopy of workingCopies) await workingCopy.close();
     await restart();
     const dir = join(downloads(), readdirSync(downloads()).find((id) => !others.includes(id)) ?? '');
     sizes.set(dir, sizeGib * gib);
@@ -327,13 +329,13 @@ describe('above the limit of all bases', () => {
   }
   const listViews = (dir: string) => readdirSync(dir).filter((name) => /^view-\d$/.test(name));
 
-  test('spare views go first, and only as many as needed', async () => {
+  test('spare working copies go first, and only as many as needed', async () => {
     const [small, large] = [await buildLarge('gears', 2, 0.1), await buildLarge('widgets', 6, 3)];
     await prune();
     expect([listViews(small).length, listViews(large).length]).toEqual([2, 5]);
-    const views = [];
-    while (views.length < 6) views.push(await take());
-    expect(views.map(({ state }) => state?.hasClone)).toEqual(Array(6).fill(true));
+    const workingCopies = [];
+    while (workingCopies.length < 6) workingCopies.push(await take());
+    expect(workingCopies.map(({ state }) => state?.hasClone)).toEqual(Array(6).fill(true));
   });
 
   test('the least recently used base goes next, and no other', async () => {

@@ -34,15 +34,15 @@ const files = {
 
 /** `at` matches the rename or copy before which the peer dies. `isSaved` is set if the base has the new install by then. */
 const steps = [
-  // The last task may have reset the agent's view before it exited. The checks' view must get the new install in any case.
-  { step: 'while it resets a view', at: '^copy .*/view-2/clone/node_modules/to-pipe', isSaved: true },
-  { step: 'while it takes a view', at: '^rename .*/view-1/home ' },
+  // The last task may have reset the agent's working copy before it exited. The checks' working copy must get the new install in any case.
+  { step: 'while it resets a working copy', at: '^copy .*/view-2/clone/node_modules/to-pipe', isSaved: true },
+  { step: 'while it takes a working copy', at: '^rename .*/view-1/home ' },
   { step: 'while it checks out', at: '^rename .*/view/new/.git ' },
   { step: 'during the setup' },
   { step: 'while it saves the base', at: '^copy .* .*/downloads/[^/]+/clone/node_modules/lock' },
   { step: 'while the agent works', isSaved: true },
   { step: 'during the checks', isSaved: true },
-  { step: 'while it gives a view back', at: '^rename .* .*/view-1/home$', isSaved: true },
+  { step: 'while it gives a working copy back', at: '^rename .* .*/view-1/home$', isSaved: true },
 ];
 
 test.for([

@@ -1,4 +1,4 @@
-/** Advances a base, lets an agent damage the view, and resets it. Kills itself before its nth change to the disk. */
+/** Advances a base, lets an agent damage the working copy, and resets it. Kills itself before its nth change to the disk. */
 import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';

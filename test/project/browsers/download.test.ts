@@ -180,7 +180,7 @@ describe.skipIf(reason !== null)("Playwright's browser", { timeout: 600_000 }, (
   });
 });
 
-describe("a view's browsers", () => {
+describe("a working copy's browsers", () => {
   let root = '';
   beforeEach(() => {
     root = mkdtempSync(join(tmpdir(), 'browsers-'));

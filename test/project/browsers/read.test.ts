@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { toInstallName } from '../../../src/project/browser-kinds.ts';
-import { hasOwnTime, jobsOf, type Pipeline, type TestRun, usualWayOf } from '../../../src/project/pipeline.ts';
+import { hasOwnTime, jobsOf, type Pipeline, type TestRun, usualStrategyOf } from '../../../src/project/pipeline.ts';
 import { printChecksFile } from '../../../src/project/read/print-checks-file.ts';
 import { type RepositoryCase, readCase } from '../cases.ts';
 
@@ -22,11 +22,11 @@ const downloadsOf = ({ browsers = [] }: Pipeline) =>
   browsers.map((one) => `${one.folder} ${toInstallName(one)}`.trim());
 const stepsOf = ({ jobs }: Pipeline) => jobs.flatMap(({ steps }) => steps);
 const scriptsOf = (pipeline: Pipeline) => stepsOf(pipeline).map((step) => ('script' in step ? step.script : step.name));
-const namesOf = (pipeline: Pipeline, way: readonly TestRun[]) =>
-  jobsOf(pipeline, way).flatMap(({ steps }) =>
-    steps.filter(({ id }) => way.some(({ stepIds }) => stepIds.includes(id))).map(({ name }) => name),
+const namesOf = (pipeline: Pipeline, strategy: readonly TestRun[]) =>
+  jobsOf(pipeline, strategy).flatMap(({ steps }) =>
+    steps.filter(({ id }) => strategy.some(({ stepIds }) => stepIds.includes(id))).map(({ name }) => name),
   );
-const testsOf = (pipeline: Pipeline) => namesOf(pipeline, pipeline.suites.flatMap(usualWayOf));
+const testsOf = (pipeline: Pipeline) => namesOf(pipeline, pipeline.suites.flatMap(usualStrategyOf));
 
 describe('the install step of CI', () => {
   test.each([
@@ -72,7 +72,7 @@ describe('the install step of CI', () => {
 
   test('stays in a printed checks file', async () => {
     const pipeline = await read(shop, ['npx playwright install webkit', 'npx playwright test']);
-    const file = printChecksFile({ pipeline, way: pipeline.suites.flatMap(usualWayOf), failingIds: [] });
+    const file = printChecksFile({ pipeline, strategy: pipeline.suites.flatMap(usualStrategyOf), failingIds: [] });
     expect(downloadsOf(await read(shop, undefined, { '.peer/checks.yml': file }))).toEqual(downloadsOf(pipeline));
   });
 });
@@ -117,7 +117,7 @@ describe('browser tests', () => {
     async (step) => {
       const pipeline = await read(shop, ['npx playwright install', step]);
       expect(testsOf(pipeline)).toEqual(['npm test']);
-      expect(pipeline.suites[0]?.secondWay).toEqual([]);
+      expect(pipeline.suites[0]?.fallbackStrategy).toEqual([]);
       expect(stepsOf(pipeline).filter(hasOwnTime)).toMatchObject([{ name: step }]);
     },
   );

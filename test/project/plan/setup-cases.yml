@@ -46,13 +46,13 @@ saves:
     expected: { base: nothing, change: false }
   a failed build is resumed later:
     given: { purpose: agent, hasRunCommands: true, failures: [build] }
-    expected: { base: view, change: false }
+    expected: { base: working-copy, change: false }
   a killed command may have left half a file:
     given: { packages: new, failures: [killed] }
     expected: { base: nothing, change: false }
   a failed first install does not cost the packages of another project:
     given: { packages: new, failures: [first-install] }
-    expected: { base: view, change: true }
+    expected: { base: working-copy, change: true }
   the only install has failed:
     given: { purpose: agent, hasRunCommands: true, packages: none, failures: [first-install] }
     expected: { base: nothing, change: false }
@@ -61,7 +61,7 @@ saves:
     expected: { base: nothing, change: true }
   a check advances a checkout that has only packages:
     given: { isBaseBuilt: false, behindCount: 3 }
-    expected: { base: view, change: false }
+    expected: { base: working-copy, change: false }
   a new browser is added to a built checkout:
     given: { hasNewBrowsers: true }
     expected: { base: downloads, change: true }

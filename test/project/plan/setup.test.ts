@@ -9,18 +9,24 @@ import {
   planWarmUp,
   type SaveFacts,
   type Stage,
-  type ViewFacts,
+  type WorkingCopyFacts,
 } from '../../../src/project/plan/setup.ts';
 
 const cases = parse(readFileSync(new URL('setup-cases.yml', import.meta.url), 'utf8'));
 const casesOf = <Facts>(name: string) => Object.entries<{ given: Partial<Facts>; expected: unknown }>(cases[name]);
 
-test.each(casesOf<ViewFacts>('cleaning'))('%s', (_, { given, expected }) => {
-  const defaults: ViewFacts = { purpose: 'checks', isTrusted: true, canClean: true, hasLostFiles: false, installs: {} };
+test.each(casesOf<WorkingCopyFacts>('cleaning'))('%s', (_, { given, expected }) => {
+  const defaults: WorkingCopyFacts = {
+    purpose: 'checks',
+    isTrusted: true,
+    canClean: true,
+    hasLostFiles: false,
+    installs: {},
+  };
   expect(planCleaning({ ...defaults, ...given })).toEqual(expected);
 });
 
-interface StepFacts extends Pick<ViewFacts, 'purpose'> {
+interface StepFacts extends Pick<WorkingCopyFacts, 'purpose'> {
   readonly goal: Stage;
   readonly projects: Readonly<Record<string, Partial<ProjectState>>>;
 }

@@ -77,7 +77,7 @@ function answer(run: Run, { basePipeline }: PlanInput, planCase: PlanCase): Ende
     check: onChange,
     retry: onRetry ?? onChange,
     proof: onProof,
-    'old-tests': onOldTests[Number('way' in run && run.isRetry === true)],
+    'old-tests': onOldTests[Number('strategy' in run && run.isRetry === true)],
   };
   const toResult = (job: Job, more: Endings = {}): JobResult =>
     toJobResult(job, {
@@ -87,10 +87,10 @@ function answer(run: Run, { basePipeline }: PlanInput, planCase: PlanCase): Ende
       ...(job.steps.every(({ role }) => role !== 'test') && withoutTests),
       ...more,
     });
-  if ('way' in run) {
-    const results = jobsOf(basePipeline, run.way).map((job) => [
+  if ('strategy' in run) {
+    const results = jobsOf(basePipeline, run.strategy).map((job) => [
       job.id,
-      toResult(narrowToTests(job, stepIdsOf(run.way))),
+      toResult(narrowToTests(job, stepIdsOf(run.strategy))),
     ]);
     return { run, results: Object.fromEntries(results), testsMs: 0, restMs: null };
   }

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { jobsOf, usualWayOf } from '../../../src/project/pipeline.ts';
+import { jobsOf, usualStrategyOf } from '../../../src/project/pipeline.ts';
 import { findProjects } from '../../../src/project/read/projects.ts';
 import { job, pipelineOf, type Texts, treeOf, workflow } from '../support.ts';
 
@@ -51,7 +51,7 @@ test.each<[string, Texts, object]>([
   const pipeline = await pipelineOf(
     treeOf({ ...files, ...workflow({ ...jobs, audit: job(['./audit.sh'], services) }) }),
   );
-  const testJobs = jobsOf(pipeline, pipeline.suites.flatMap(usualWayOf));
+  const testJobs = jobsOf(pipeline, pipeline.suites.flatMap(usualStrategyOf));
   expect(testJobs.map((one) => one.services)).toEqual([[]]);
 });
 
@@ -76,10 +76,10 @@ describe('a test script that waits for changes', () => {
     expect((await findProjects(treeOf({ 'package.json': withScript(script) })))[0]?.suites[0]?.line).toBe(line);
   });
 
-  test("has CI's command as its second way, although that names a browser", async () => {
+  test("has CI's command as its fallback strategy, although that names a browser", async () => {
     const jobs = { unit: job(['npx ng test --browsers=ChromeHeadless --no-watch']) };
     const { suites } = await pipelineOf(treeOf({ 'package.json': withScript('ng test --watch'), ...workflow(jobs) }));
-    expect(suites[0]?.secondWay).toMatchObject([{ jobId: '.github/workflows/ci.yml:unit' }]);
+    expect(suites[0]?.fallbackStrategy).toMatchObject([{ jobId: '.github/workflows/ci.yml:unit' }]);
   });
 });
 

@@ -6,7 +6,7 @@ import {
   jobsOf,
   type Pipeline,
   type TestRun,
-  usualWayOf,
+  usualStrategyOf,
 } from '../../../src/project/pipeline.ts';
 import { printChecksFile } from '../../../src/project/read/print-checks-file.ts';
 import { listCases, readCase } from '../cases.ts';
@@ -37,8 +37,8 @@ function formatJob({ name, services, env, missingEnv, steps, leftOut }: Job): re
 
 function formatPipeline(pipeline: Pipeline): string {
   const { tools, suites, jobs, problem } = pipeline;
-  const formatWay = (label: string, way: readonly TestRun[]) =>
-    way.map((run) => {
+  const formatStrategy = (label: string, strategy: readonly TestRun[]) =>
+    strategy.map((run) => {
       const [job] = jobsOf(pipeline, [run]);
       const names = job?.steps.filter(({ id }) => run.stepIds.includes(id)).map(({ name }) => name);
       return `  ${label} job ${job?.name}: ${run.obstacle ? `cannot run (${run.obstacle.code})` : names?.join(', ')}`;
@@ -46,11 +46,11 @@ function formatPipeline(pipeline: Pipeline): string {
   return [
     ...(problem === null ? [] : [`problem ${problem.code}: ${problem.subject}`]),
     ...tools.map(({ name, version }) => `tool ${name} ${version ?? 'any'}`),
-    ...suites.flatMap(({ id, firstWay, secondWay, serviceRuns }) => [
+    ...suites.flatMap(({ id, primaryStrategy, fallbackStrategy, serviceRuns }) => [
       `suite ${id.trim()}`,
-      ...formatWay('first way,', firstWay),
-      ...formatWay('second way,', secondWay),
-      ...formatWay('if it skips,', serviceRuns),
+      ...formatStrategy('primary strategy,', primaryStrategy),
+      ...formatStrategy('fallback strategy,', fallbackStrategy),
+      ...formatStrategy('if it skips,', serviceRuns),
     ]),
     ...jobs.flatMap(formatJob),
     '',
@@ -76,7 +76,7 @@ test('a check of the test job that is red already is printed as a job of its own
   const ci = { ci: { steps: ['make lint', 'make test'] } };
   const { pipeline } = await readCase({ files: { Makefile: 'test:' }, ci, change: { 'a.c': '' } });
   const failingIds = pipeline.jobs.flatMap(({ steps }) => steps[0]?.id ?? []);
-  const file = printChecksFile({ pipeline, way: pipeline.suites.flatMap(usualWayOf), failingIds });
+  const file = printChecksFile({ pipeline, strategy: pipeline.suites.flatMap(usualStrategyOf), failingIds });
   expect(parse(file ?? '').jobs).toEqual({
     test: { steps: [{ run: 'make test' }] },
     ci: { steps: [{ run: 'make lint' }] },
@@ -87,7 +87,7 @@ test('the printed file has versions of the actions that exist, and keeps the tim
   const steps = [{ uses: 'oven-sh/setup-bun@v2' }, { uses: 'ruby/setup-ruby@v1' }, 'make test'];
   const ci = { ci: { steps, 'timeout-minutes': 30 } };
   const { pipeline } = await readCase({ files: { Makefile: 'test:' }, ci, change: { 'a.c': '' } });
-  const file = printChecksFile({ pipeline, way: pipeline.suites.flatMap(usualWayOf), failingIds: [] });
+  const file = printChecksFile({ pipeline, strategy: pipeline.suites.flatMap(usualStrategyOf), failingIds: [] });
   expect(parse(file ?? '').jobs.test.steps).toEqual([
     { uses: 'ruby/setup-ruby@v1' },
     { uses: 'oven-sh/setup-bun@v2' },
@@ -106,7 +106,7 @@ describe.each(listCases(import.meta.dirname))('$name', ({ name, input }) => {
 
   test.skipIf(input.pc !== undefined)('runs the same with its printed .peer/checks.yml', async () => {
     const { pipeline } = await readCase(input);
-    const file = printChecksFile({ pipeline, way: pipeline.suites.flatMap(usualWayOf), failingIds: [] });
+    const file = printChecksFile({ pipeline, strategy: pipeline.suites.flatMap(usualStrategyOf), failingIds: [] });
     const withFile = (await readCase(input, file === null ? {} : { '.peer/checks.yml': file })).pipeline;
     expect(file ?? '').not.toContain('GITHUB_ACTIONS');
     expect(listWork(withFile), file ?? '').toEqual(listWork(pipeline));

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { jobsOf, usualWayOf } from '../../../src/project/pipeline.ts';
+import { jobsOf, usualStrategyOf } from '../../../src/project/pipeline.ts';
 import { type RepositoryCase, readCase } from '../cases.ts';
 import { $ } from '../support.ts';
 
@@ -97,7 +97,7 @@ describe('the time limit of the tests', () => {
     [{ steps: [step($('vars.MINUTES'))] }, undefined],
   ])('is that of CI: %j', async (job, minutes) => {
     const pipeline = await read({ Makefile: 'test:' }, 'a.c', { test: { steps: [], ...job } });
-    const [first] = jobsOf(pipeline, pipeline.suites.flatMap(usualWayOf));
+    const [first] = jobsOf(pipeline, pipeline.suites.flatMap(usualStrategyOf));
     expect(first?.steps.map(({ timeoutMs }) => timeoutMs)).toEqual([minutes && minutes * 60_000]);
   });
 });
@@ -122,7 +122,7 @@ describe('test files without a script', () => {
   const importing = (name: string): string => `import { test } from '${name}';`;
   const linesOf = async (...args: Parameters<typeof read>) => {
     const pipeline = await read(...args);
-    return jobsOf(pipeline, pipeline.suites.flatMap(usualWayOf))
+    return jobsOf(pipeline, pipeline.suites.flatMap(usualStrategyOf))
       .flatMap(({ steps }) => steps)
       .map((step) => `${step.folder}: ${step.type === 'command' ? step.command.line : step.script}`);
   };

@@ -7,11 +7,11 @@ import { delimiter, join } from 'node:path';
 import { beforeEach, expect, test, vi } from 'vitest';
 import { Tree } from '../../../src/ecosystems/tree.ts';
 import { removePaths } from '../../../src/git/base/clean.ts';
-import type { View } from '../../../src/git/base/view.ts';
+import type { WorkingCopy } from '../../../src/git/base/working-copy.ts';
 import { parentFoldersOf } from '../../../src/git/commit/staging/artifacts.ts';
 import type { StepResult } from '../../../src/project/results.ts';
 import { AgentCheckout } from '../../../src/project/run/checkouts/agent-checkout.ts';
-import { inspectView } from '../../../src/project/run/checkouts/checkout.ts';
+import { inspectWorkingCopy } from '../../../src/project/run/checkouts/checkout.ts';
 import { JobCheckout } from '../../../src/project/run/checkouts/job-checkout.ts';
 import { openJob } from '../../../src/project/run/job.ts';
 import { findExecutable } from '../../../src/sandbox/processes/search-path.ts';
@@ -42,8 +42,8 @@ function prepare(files: Files) {
   const entries = writeTree(clone, files);
   const { signal } = new AbortController();
   const deadline = { remainingLimits: () => ({ wallMs: patientMs, idleMs: patientMs }), signal };
-  let built: View['built'] = null;
-  const save: View['save'] = async ({ setup }) => {
+  let built: WorkingCopy['built'] = null;
+  const save: WorkingCopy['save'] = async ({ setup }) => {
     built = { files: entries, setup, isPristine: false };
     return true;
   };
@@ -60,12 +60,12 @@ function prepare(files: Files) {
     const edited = edit?.text === undefined ? [] : writeTree(clone, { [edit.path]: edit.text });
     const tracked = [...entries.filter(({ path }) => path !== edit?.path), ...edited];
     const tree = Tree.of(clone, tracked);
-    const view = await inspectView({
+    const workingCopy = await inspectWorkingCopy({
       programs: pcPrograms(),
       changedPaths: [],
       tree,
       pipeline: await pipelineOf(tree, { changedPaths: [edit?.path ?? '/'] }),
-      view: {
+      workingCopy: {
         files: tracked,
         built,
         clean: isWarm ? (keptPaths) => removePaths(clone, listUntracked(), keptPaths) : undefined,
@@ -82,7 +82,7 @@ function prepare(files: Files) {
       onEvent: (event) => event.type === 'output' && output.push(event.line),
     });
     const runs: StepResult[] = [];
-    await using checkout = edit ? new JobCheckout(view) : new AgentCheckout(view);
+    await using checkout = edit ? new JobCheckout(workingCopy) : new AgentCheckout(workingCopy);
     await checkout.setUp(deadline, {});
     for (const job of checkout.pipeline.jobs.filter(({ id }) => id === 'tests')) {
       const runner = await openJob(checkout, job, [], { head: '', base: '' }, deadline);

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { beforeEach, vi } from 'vitest';
 import { formatVerdictSection, toCheckRows } from '../../../src/agents/testing/verdict-text.ts';
 import type { IdleCoresMeter } from '../../../src/base/systems/idle-cores.ts';
-import type { Views } from '../../../src/git/workspace/views.ts';
+import type { WorkingCopies } from '../../../src/git/workspace/working-copies.ts';
 import { findCheckEdits, type TestEdit } from '../../../src/project/read/test-edits.ts';
 import { Checkouts } from '../../../src/project/run/checkouts/checkouts.ts';
 import type { Target } from '../../../src/project/run/checkouts/target.ts';
@@ -53,7 +53,7 @@ export function useRepository({ hasGit = false } = {}) {
 
   function open(before: Texts, changedPaths: readonly string[] | null, tools = '') {
     const ran: string[] = [];
-    const views: CommitId[] = [];
+    const workingCopies: CommitId[] = [];
     const { signal } = new AbortController();
     const filesByCommit = new Map<string, Texts>();
     const toTarget = async (label: string, files: Texts, paths = changedPaths): Promise<Target> => {
@@ -63,19 +63,19 @@ export function useRepository({ hasGit = false } = {}) {
       filesByCommit.set(commit, files);
       return { commit, files: [], tree, pipeline, changedPaths: changedPaths ?? [], folder: '', logPrefix: label };
     };
-    const openView: Views['open'] = async ({ commit }) => {
-      views.push(commit);
+    const openWorkingCopy: WorkingCopies['open'] = async ({ commit }) => {
+      workingCopies.push(commit);
       const clone = join(mkdtempSync(join(folder.path, 'view-')), 'clone');
       const files = writeTree(clone, filesByCommit.get(commit) ?? {});
       if (hasGit) execSync('git init -q && git add --all', { cwd: clone });
       return {
-        view: { files, built: null, isTrusted: false, save: null },
+        workingCopy: { files, built: null, isTrusted: false, save: null },
         paths: { clone, repositoryName: 'widgets', writableDirs: [], readableDirs: [], stateDir: folder.path },
         [Symbol.asyncDispose]: async () => {},
       };
     };
     const checkouts = new Checkouts({
-      views: { open: openView },
+      workingCopies: { open: openWorkingCopy },
       programs: pcPrograms(),
       settings: { setup: null, verify: null, lend: {}, setupNetwork: 'allowed' },
       warmUp: null,
@@ -95,7 +95,7 @@ export function useRepository({ hasGit = false } = {}) {
       if (timeoutMs !== undefined) timeoutsMs.push(timeoutMs);
       return { wallMs: patientMs, idleMs: patientMs };
     };
-    return { checkouts, ran, views, timeoutsMs, start, deadline: { remainingLimits, signal }, toTarget };
+    return { checkouts, ran, workingCopies, timeoutsMs, start, deadline: { remainingLimits, signal }, toTarget };
   }
 
   return {
@@ -104,7 +104,7 @@ export function useRepository({ hasGit = false } = {}) {
       const { tools, failedSuiteIds = new Set(), idleMeter = null, mustPass = false } = options;
       const [after, changedPaths] = [applyEdits(files, edits), Object.keys(edits)];
       const opened = open(files, changedPaths, tools);
-      const { checkouts, ran, views, timeoutsMs, deadline, toTarget } = opened;
+      const { checkouts, ran, workingCopies, timeoutsMs, deadline, toTarget } = opened;
       const { start = opened.start, rehearses } = options;
       const rehearsed = rehearses === undefined || rehearses === files ? start : open(rehearses, null).start;
       const baseline = rehearses && {
@@ -143,7 +143,7 @@ export function useRepository({ hasGit = false } = {}) {
         start,
         rows,
         ran,
-        views,
+        workingCopies,
         timeoutsMs,
         text: formatVerdictSection(verdict, '', { type: 'git', url: 'https://forge.test/widgets' }),
       };

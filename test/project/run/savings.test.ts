@@ -1,7 +1,7 @@
 // @module-tag slow
 // @module-tag ci
 
-/** Guards what the checks leave out, by counting commands and views. */
+/** Guards what the checks leave out, by counting commands and working copies. */
 import { readFileSync } from 'node:fs';
 import { getPriority } from 'node:os';
 import { join } from 'node:path';
@@ -26,18 +26,30 @@ test.each([
   { change: 'code', edits: { 'a.c': 'sum sort new' }, isCounted: true, count: 1 },
   { change: 'code', edits: { 'a.c': 'sum sort new' }, isCounted: false, count: 2 },
   { change: 'code and a test', edits: fixIn(''), isCounted: true, count: 3 },
-])('a change of $change needs $count views, builds and test runs if the base is counted: $isCounted', async (row) => {
-  const files = { ...projectIn(''), 'build.sh': 'touch built', ...workflow({ ci: job(['sh build.sh', 'make test']) }) };
-  if (row.isCounted) await rehearse(files);
-  const { type, ran, views } = await verify(files, row.edits);
-  const countOf = (command: string): number => ran.filter((line) => line.endsWith(command)).length;
-  expect({ type, views: views.length, builds: countOf('sh build.sh'), tests: countOf('make test') }).toEqual({
-    type: 'passed',
-    views: row.count,
-    builds: row.count,
-    tests: row.count,
-  });
-});
+])(
+  'a change of $change needs $count working copies, builds and test runs if the base is counted: $isCounted',
+  async (row) => {
+    const files = {
+      ...projectIn(''),
+      'build.sh': 'touch built',
+      ...workflow({ ci: job(['sh build.sh', 'make test']) }),
+    };
+    if (row.isCounted) await rehearse(files);
+    const { type, ran, workingCopies } = await verify(files, row.edits);
+    const countOf = (command: string): number => ran.filter((line) => line.endsWith(command)).length;
+    expect({
+      type,
+      workingCopies: workingCopies.length,
+      builds: countOf('sh build.sh'),
+      tests: countOf('make test'),
+    }).toEqual({
+      type: 'passed',
+      workingCopies: row.count,
+      builds: row.count,
+      tests: row.count,
+    });
+  },
+);
 
 test('the old tests and the proof run without the steps that only lint or print', async () => {
   const steps = ['sh -n run.sh', 'echo Testing', { id: 'read', run: 'sh -n Makefile' }, 'touch made', 'make test'];

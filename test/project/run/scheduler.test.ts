@@ -42,6 +42,6 @@ test('an exclusive task stops the others, which start again in their turn', asyn
 });
 
 test('the error of a task reaches the one who waits', async () => {
-  const view = () => Promise.reject(new Error('the disk is full'));
-  await expect(runAll({ view }, false)).rejects.toThrow('the disk is full');
+  const workingCopy = () => Promise.reject(new Error('the disk is full'));
+  await expect(runAll({ workingCopy }, false)).rejects.toThrow('the disk is full');
 });

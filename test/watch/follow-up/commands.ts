@@ -1,11 +1,14 @@
-import { type PullWish, runningWish } from '../../../src/watch/follow-up/plan/wish.ts';
+import { type DesiredPullState, runningState } from '../../../src/watch/follow-up/plan/desired-state.ts';
 import type { CommandSource } from '../../../src/watch/follow-up/pull-commands.ts';
 
-/** The commands of a repository in which these logins may write, and in which people want what `wish` returns. */
-export const commandsOf = (writers: readonly string[], wish: () => Partial<PullWish> = () => ({})): CommandSource => ({
+/** The commands of a repository in which these logins may write, and in which people want what `desired` returns. */
+export const commandsOf = (
+  writers: readonly string[],
+  desired: () => Partial<DesiredPullState> = () => ({}),
+): CommandSource => ({
   canRequestWork: async (login) => writers.includes(login),
   isWorkRequest: ({ body }) => body.startsWith('/peer '),
-  readWish: async () => ({ ...runningWish, ...wish() }),
+  readDesiredState: async () => ({ ...runningState, ...desired() }),
   listUpdateDecisions: async () => [],
-  versionOf: wish,
+  versionOf: desired,
 });

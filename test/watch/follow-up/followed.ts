@@ -6,7 +6,7 @@ import { type CommitId, type TaskId, type WallMs, wallMs } from '../../../src/pr
 import type { PullRequestStatus } from '../../../src/protocol/watch.ts';
 import { piecesOfWork } from '../../../src/view/work.ts';
 import { Follower } from '../../../src/watch/follow-up/follower.ts';
-import type { PullWish } from '../../../src/watch/follow-up/plan/wish.ts';
+import type { DesiredPullState } from '../../../src/watch/follow-up/plan/desired-state.ts';
 import type { FollowedRepository, FollowUpDraft, FollowUpTask } from '../../../src/watch/follow-up/tracked-pull.ts';
 import { pollingForge } from '../../forge/polling.ts';
 import type { FakeRepository } from '../../support/fake-github/given.ts';
@@ -27,7 +27,7 @@ export class Followed implements AsyncDisposable {
   readonly pull: number;
   readonly tasks: (FollowUpTask & FollowUpDraft)[] = [];
   isBudgetSpent = false;
-  wish: Partial<PullWish> = {};
+  desired: Partial<DesiredPullState> = {};
   told: PullRequestStatus | undefined;
   readonly warnings: string[] = [];
   #pushedAt = 0;
@@ -57,7 +57,7 @@ export class Followed implements AsyncDisposable {
     this.#deps = {
       forge: pollingForge(env, now).repository(name),
       now,
-      commands: commandsOf(['anna', 'mesh-bot'], () => this.wish),
+      commands: commandsOf(['anna', 'mesh-bot'], () => this.desired),
       mayStillMerge: async () => true,
       listAdoptedPulls: () => [],
       pullTasks: {

@@ -66,7 +66,7 @@ test.each([
   for (const minutes of [1, 3, 20]) await followed.look(minutes * minute);
   expect([followed.head(), followed.tasks]).toEqual([followed.firstHead, []]);
   expect(followed.said().filter((text) => text.includes('tried to update the branch'))).toHaveLength(1);
-  followed.wish = { lastPeerComment: { at: wallMs(followed.now()), comment: 999 } };
+  followed.desired = { lastPeerComment: { at: wallMs(followed.now()), comment: 999 } };
   await followed.look(minute);
   expect(followed.tasks).toMatchObject([{ source: { why: 'checks' } }]);
 });

@@ -13,7 +13,7 @@ const mistakes: readonly Mutant[] = [
     breaks: ['I40'],
     edits: [
       inWorker(
-        'funds/outages.ts',
+        'usage/outages.ts',
         'count >= maxServerErrorsInRow',
         'count >= maxServerErrorsInRow || (count > 1 && previous?.finishedTurns !== this.#finishedTurns)',
       ),
@@ -23,19 +23,19 @@ const mistakes: readonly Mutant[] = [
     id: 'bad-task-never-ends',
     mistake: 'Outages: a task that provokes errors is tried for ever once it is the last one',
     breaks: ['I5'],
-    edits: [inWorker('funds/outages.ts', 'count >= maxServerErrorsInRow', 'false')],
+    edits: [inWorker('usage/outages.ts', 'count >= maxServerErrorsInRow', 'false')],
   },
   {
     id: 'family-limit-stops-all',
     mistake: 'Limits: the limit of one model family holds back all models of the agent',
     breaks: ['I41'],
-    edits: [inWorker('funds/agent-limits.ts', "(cause.code === 'model-limit' ? cause.family : null)", 'null')],
+    edits: [inWorker('usage/agent-limits.ts', "(cause.code === 'model-limit' ? cause.family : null)", 'null')],
   },
   {
     id: 'met-family-forgotten',
     mistake: 'Limits: a task whose specialist has met a family’s limit is started again at once',
     breaks: ['I11'],
-    edits: [inWorker('funds/agent-limits.ts', 'this.recordMet(task, scopeOf(why));', '')],
+    edits: [inWorker('usage/agent-limits.ts', 'this.recordMet(task, scopeOf(why));', '')],
   },
   {
     id: 'substitute-while-busy',

@@ -1,8 +1,12 @@
 import type { Edit, Mutant } from '../mutant.ts';
 
-const funds = (find: string, replace: string): Edit => ({ file: 'src/peer/core/worker/funds/funds.ts', find, replace });
+const usagePolicy = (find: string, replace: string): Edit => ({
+  file: 'src/peer/core/worker/usage/usage-policy.ts',
+  find,
+  replace,
+});
 const spending = (find: string, replace: string): Edit => ({
-  file: 'src/peer/core/worker/funds/spending.ts',
+  file: 'src/peer/core/worker/usage/spending.ts',
   find,
   replace,
 });
@@ -14,8 +18,8 @@ export const moneyMutants: readonly Mutant[] = [
     mistake: 'Quota: a peer without quota or daily budget keeps taking work',
     breaks: ['I11'],
     edits: [
-      funds('      ...agentLimits.limitsOnNewWork,\n', ''),
-      funds('      ...toScoped(budget, billedScopes),\n', ''),
+      usagePolicy('      ...agentLimits.limitsOnNewWork,\n', ''),
+      usagePolicy('      ...toScoped(budget, billedScopes),\n', ''),
     ],
   },
   {
@@ -36,13 +40,13 @@ export const moneyMutants: readonly Mutant[] = [
     mistake: "Rechecks: a recheck gets an agent and the day's budget, like any other attempt",
     breaks: ['I24'],
     profile: 'rechecks',
-    edits: [funds('    if (isRecheck(task.body)) return { spendableUsd: null };\n', '')],
+    edits: [usagePolicy('    if (isRecheck(task.body)) return { spendableUsd: null };\n', '')],
   },
   {
     id: 'first-agent-only',
     mistake: 'Quota: the first agent of a PC keeps taking work after its limit, while another one is free',
     breaks: ['I11'],
-    edits: [funds('(one) => one.agent.name === agent', '() => agent !== null')],
+    edits: [usagePolicy('(one) => one.agent.name === agent', '() => agent !== null')],
   },
   {
     id: 'others-not-handed-over',

@@ -8,7 +8,7 @@ import {
   stepIdsOf,
   stepsThrough,
   type TestRun,
-  usualWayOf,
+  usualStrategyOf,
 } from '../../../project/pipeline.ts';
 import { isKnownTooSlow } from '../../../project/plan/allowance.ts';
 import { collide } from '../../../project/run/services/services.ts';
@@ -21,9 +21,9 @@ const maxCheckSteps = 10;
 const maxScriptLength = 400;
 
 export interface AgentSteps {
-  readonly way: readonly TestRun[];
+  readonly strategy: readonly TestRun[];
   readonly testSteps: readonly Step[];
-  /** The tests of the second ways, until one way is known to work. */
+  /** The tests of the fallback strategies, until one strategy is known to work. */
   readonly spareTestSteps: readonly Step[];
   /** The jobs whose services and variables the agent gets. */
   readonly jobs: readonly Job[];
@@ -34,11 +34,13 @@ export interface AgentSteps {
 }
 
 export function selectAgentSteps(pipeline: Pipeline, start: StartingCommit | null): AgentSteps {
-  const chosen = pipeline.suites.map((suite) => ({ suite, way: start?.recallWay(pipeline, suite) }));
-  const way = chosen.flatMap(({ suite, way }) => way ?? usualWayOf(suite));
-  const spareWay = chosen.flatMap(({ suite, way }) => (way || suite.firstWay.length === 0 ? [] : suite.secondWay));
-  const testSteps = checkingStepsOf(pipeline, way);
-  const declared = jobsOf(pipeline, way)
+  const chosen = pipeline.suites.map((suite) => ({ suite, strategy: start?.recallStrategy(pipeline, suite) }));
+  const strategy = chosen.flatMap(({ suite, strategy }) => strategy ?? usualStrategyOf(suite));
+  const spareStrategy = chosen.flatMap(({ suite, strategy }) =>
+    strategy || suite.primaryStrategy.length === 0 ? [] : suite.fallbackStrategy,
+  );
+  const testSteps = checkingStepsOf(pipeline, strategy);
+  const declared = jobsOf(pipeline, strategy)
     .filter(({ declaredIn }) => declaredIn !== '')
     .slice(0, maxPreparedJobs);
   const preparationOf = (job: Job): string =>
@@ -47,7 +49,7 @@ export function selectAgentSteps(pipeline: Pipeline, start: StartingCommit | nul
     preparationOf(earlier) === preparationOf(job) ||
     earlier.services.some((a) => job.services.some((b) => collide(a, b)));
   const jobs = declared.filter((job, index) => !declared.slice(0, index).some((earlier) => excludes(earlier, job)));
-  const spareTestSteps = checkingStepsOf(pipeline, spareWay);
+  const spareTestSteps = checkingStepsOf(pipeline, spareStrategy);
   const listed = [...testSteps, ...spareTestSteps, ...jobs.flatMap((job) => preparingStepsOf(job, testSteps))];
   const checks = listRunningJobs(pipeline, start)
     .filter(({ purpose }) => purpose !== 'outputs' && purpose !== 'dependencies')
@@ -59,10 +61,10 @@ export function selectAgentSteps(pipeline: Pipeline, start: StartingCommit | nul
     .slice(0, maxCheckSteps);
   const otherFiles = checks.filter((one) => !typed.includes(one)).flatMap(({ job }) => job.declaredIn || []);
   const checkSteps = typed.map(({ step }) => step);
-  return { way, testSteps, spareTestSteps, jobs, checkSteps, otherCheckFiles: [...new Set(otherFiles)] };
+  return { strategy, testSteps, spareTestSteps, jobs, checkSteps, otherCheckFiles: [...new Set(otherFiles)] };
 }
 
-/** A detected test command counts only as one of the ways. */
+/** A detected test command counts only as one of the strategies. */
 const canFailChange = (step: Step): boolean =>
   step.type === 'command' ? step.role === 'check' : !step.mayFail && (isChecking(step) || isBuildStep(step));
 
@@ -81,8 +83,8 @@ function listRunningJobs(pipeline: Pipeline, start: StartingCommit | null): read
   return pipeline.jobs.filter((job) => job.steps.length > 0 && !isLeftToCi(job));
 }
 
-const checkingStepsOf = ({ jobs }: Pipeline, way: readonly TestRun[]): readonly Step[] =>
-  jobs.flatMap(({ steps }) => steps).filter((step) => stepIdsOf(way).includes(step.id) && isChecking(step));
+const checkingStepsOf = ({ jobs }: Pipeline, strategy: readonly TestRun[]): readonly Step[] =>
+  jobs.flatMap(({ steps }) => steps).filter((step) => stepIdsOf(strategy).includes(step.id) && isChecking(step));
 
 export function preparingStepsOf(job: Job, testSteps: readonly Step[]): readonly Step[] {
   const testIds = testSteps.filter(({ role }) => role === 'test').map(({ id }) => id);

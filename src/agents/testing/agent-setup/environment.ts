@@ -24,7 +24,7 @@ export interface PreparedJobs {
 }
 
 export async function prepareJobs({ checkout, agentSteps }: Project, deadline: Deadline): Promise<PreparedJobs> {
-  const { jobs, testSteps, way } = agentSteps;
+  const { jobs, testSteps, strategy } = agentSteps;
   const results: Record<string, JobResult> = {};
   const shells: TestShell[] = [];
   const stopServers = checkout.shell.markServers();
@@ -36,7 +36,7 @@ export async function prepareJobs({ checkout, agentSteps }: Project, deadline: D
       steps.push(await checkout.prepare(step, () => runner.run(step, deadline, true)));
     await runner.restoreSources(deadline);
     results[job.id] = {
-      ...(await describeJob(checkout, runner, job, stepIdsOf(way))),
+      ...(await describeJob(checkout, runner, job, stepIdsOf(strategy))),
       steps,
       cause: null,
     };

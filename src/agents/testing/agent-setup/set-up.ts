@@ -68,7 +68,7 @@ function runSetup(project: Project) {
 export async function requireExecutables(project: Project): Promise<void> {
   const { pipeline, services } = project.checkout;
   const { testSteps, jobs } = project.agentSteps;
-  const requiredIds = stepIdsOf(pipeline.suites.flatMap((suite) => (suite.isRequired ? suite.firstWay : [])));
+  const requiredIds = stepIdsOf(pipeline.suites.flatMap((suite) => (suite.isRequired ? suite.primaryStrategy : [])));
   for (const step of testSteps.filter(({ id }) => requiredIds.includes(id))) {
     if (step.type === 'command' && !(await project.checkout.canRun(step.command)))
       throw new HostFaultError(cannotTestCause(step.name), `this PC lacks a program that \`${step.name}\` needs`);

@@ -5,8 +5,8 @@ import { type GitFileEntry, isGitlink, listTreeFiles } from '../../file-entries.
 import { findMergeBase, hasCommit, isAncestor } from '../../git-queries.ts';
 import { readBranchTip } from '../../mirror.ts';
 import { type Base, readDefaultBase } from '../../remote/branches.ts';
-import type { ViewTarget } from '../views.ts';
 import { withMergeContext } from '../work-commits.ts';
+import type { WorkingCopyTarget } from '../working-copies.ts';
 import type { WorkingTree } from '../working-tree.ts';
 import type { FetchResult, WorkspaceContext } from '../workspace-context.ts';
 import { planRoutineMerge, storeResolvedFile } from './routine-merge.ts';
@@ -18,8 +18,8 @@ export interface PendingMerge extends Base {
   readonly newCommits: readonly string[];
 }
 
-/** A commit that only a snapshot's repository has. Its view never becomes the base. */
-export type ChangeTarget = Required<Omit<ViewTarget, 'installFrom'>>;
+/** A commit that only a snapshot's repository has. Its working copy never becomes the base. */
+export type ChangeTarget = Required<Omit<WorkingCopyTarget, 'installFrom'>>;
 
 /**
  * The branch that the work aims at. Keeps the baseline, which is the commit that the work is compared with, and merges
@@ -30,7 +30,7 @@ export class TargetBranch {
   readonly #tree: WorkingTree;
   /** Records that the clone holds a new merge, which must be known after a restart. */
   readonly #onMerged: () => Promise<void>;
-  #baseline: ViewTarget | null = null;
+  #baseline: WorkingCopyTarget | null = null;
 
   constructor(context: WorkspaceContext, tree: WorkingTree, onMerged: () => Promise<void>) {
     this.#context = context;
@@ -73,7 +73,7 @@ export class TargetBranch {
    * Returns the commit at which the work left the branch that it aims at. Tests that a pull request or a person's commits
    * broke then count as new failures, which the task must fix.
    */
-  async getBaseline(signal: AbortSignal): Promise<ViewTarget> {
+  async getBaseline(signal: AbortSignal): Promise<WorkingCopyTarget> {
     if (this.#baseline !== null) return this.#baseline;
     const { point, files, mirror } = this.#context;
     const options = { gitDir: mirror.dir, signal };
@@ -158,15 +158,15 @@ export class TargetBranch {
     const commit = await withMergeContext(this.#context, gitDir, signal, (context) =>
       commitOnlyPaths(context, start, change, paths),
     );
-    return this.toViewTarget({ commit, gitDir }, signal);
+    return this.toWorkingCopyTarget({ commit, gitDir }, signal);
   }
 
-  async toViewTarget(
+  async toWorkingCopyTarget(
     { commit, gitDir }: Pick<Snapshot, 'commit' | 'gitDir'>,
     signal: AbortSignal,
   ): Promise<ChangeTarget> {
     const [files, baseline] = await awaitAll([listTreeFiles(commit, { gitDir, signal }), this.getBaseline(signal)]);
-    // A view gets the submodules of this commit.
+    // A working copy gets the submodules of this commit.
     const base =
       describeSubmodules(files) === describeSubmodules(baseline.files) ? baseline.commit : this.#tree.base.commit;
     return { commit, files, source: { gitDir, base } };

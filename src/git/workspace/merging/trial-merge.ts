@@ -8,7 +8,7 @@ import { type MergeContext, mergeMessageOf, tryMerge } from '../../commit/merge.
 import { addToIndex, type GitFileEntry, removeFromIndex, withWorkTree } from '../../file-entries.ts';
 import { git } from '../../git.ts';
 import { findMergeBases, gitList, gitOutput } from '../../git-queries.ts';
-import type { ViewTarget } from '../views.ts';
+import type { WorkingCopyTarget } from '../working-copies.ts';
 
 export type TrialMerge =
   /** The work contains the base branch's tip already. */
@@ -29,7 +29,7 @@ export async function createTrialMerge(context: MergeContext, commit: CommitId, 
 export async function commitOnlyPaths(
   context: MergeContext,
   start: CommitId,
-  change: ViewTarget,
+  change: WorkingCopyTarget,
   paths: readonly string[],
 ): Promise<CommitId> {
   const options = withWorkTree(optionsOf(context), context.scratch, join(context.scratch, 'index'));

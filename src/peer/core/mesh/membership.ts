@@ -20,7 +20,7 @@ import {
 import type { CoreConfig, LostPeerView, PeerClock, PeerView } from '../step/io.ts';
 import type { Step } from '../step/step.ts';
 import type { StoredState } from '../step/stored.ts';
-import type { Spending } from '../worker/funds/spending.ts';
+import type { Spending } from '../worker/usage/spending.ts';
 import { findFreeName, KnownPeers } from './known-peers.ts';
 import { LostPeers } from './lost-peers.ts';
 import { buildRoster, directSendSizeLimit, type PollerCandidate, type Roster } from './roster.ts';
@@ -55,8 +55,8 @@ export interface AdvertStatus {
   /** Ids of the watched repositories that the peer can poll. */
   readonly polls?: Advert['polls'];
   readonly polled?: Advert['polled'];
-  /** A hash of the live peers (`Membership.membershipHash`). */
-  readonly circle?: Advert['circle'];
+  /** A hash of the live peers. Its name in the advert is `circle`. */
+  readonly membershipHash?: Advert['circle'];
 }
 
 /**
@@ -478,7 +478,7 @@ export class Membership {
       ...(status.agents && { agents: status.agents }),
       ...(status.polls && { polls: status.polls }),
       ...(status.polled && { polled: status.polled }),
-      ...(status.circle && { circle: status.circle }),
+      ...(status.membershipHash && { circle: status.membershipHash }),
       notes: true,
       parts: true,
       with: true,

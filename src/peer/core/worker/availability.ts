@@ -16,7 +16,7 @@ import type { Step } from '../step/step.ts';
 import type { CatalogueEntry } from '../tasks/catalogue.ts';
 import { findClockSkew } from '../tasks/task-time.ts';
 import { AgentHealth } from './agent-health.ts';
-import type { Funds } from './funds/funds.ts';
+import type { UsagePolicy } from './usage/usage-policy.ts';
 
 /** How long this peer declines a repository that it could not work on. Transient causes use `transientBackoffMs`. */
 const repositoryBackoffMs = 10 * 60_000;
@@ -36,7 +36,7 @@ interface Backoff {
 export class Availability {
   readonly #config: CoreConfig;
   readonly #membership: Membership;
-  readonly #funds: Funds;
+  readonly #usagePolicy: UsagePolicy;
   readonly #health = new AgentHealth();
   readonly #backoffByRepository = new Map<string, Backoff>();
   /** The length of the last backoff for a refusal before the agent. It outlasts that backoff. */
@@ -47,15 +47,15 @@ export class Availability {
   #pause: { readonly until: WallMs | null } | null = null;
   #isClockSkewed = false;
 
-  constructor(config: CoreConfig, membership: Membership, funds: Funds) {
+  constructor(config: CoreConfig, membership: Membership, usagePolicy: UsagePolicy) {
     this.#config = config;
     this.#membership = membership;
-    this.#funds = funds;
+    this.#usagePolicy = usagePolicy;
   }
 
   /** Returns why this peer starts no agent and until when, whatever the task. Returns null if it is available. */
   unavailability(now: WallMs): Advert['unavailable'] {
-    return this.pcObstacle ?? this.#healthObstacle ?? this.#funds.unavailability(now);
+    return this.pcObstacle ?? this.#healthObstacle ?? this.#usagePolicy.unavailability(now);
   }
 
   /** Why this peer takes no attempt, not even one that needs no agent. */
@@ -74,7 +74,7 @@ export class Availability {
 
   /** Returns the agent that would run the task now, or why none would. */
   chooseAgent(task: Task, acceptsSubstitute: boolean, now: WallMs): AgentChoice {
-    const { agent, obstacle } = this.#funds.chooseFor(task, acceptsSubstitute, now);
+    const { agent, obstacle } = this.#usagePolicy.chooseFor(task, acceptsSubstitute, now);
     return { agent, obstacle: this.pcObstacle ?? this.#healthObstacle ?? obstacle };
   }
 
@@ -132,7 +132,7 @@ export class Availability {
   refresh(step: Step): boolean {
     const isPauseOver = (this.#pause?.until ?? Number.POSITIVE_INFINITY) <= step.wallMs;
     if (isPauseOver) this.#pause = null;
-    const areFundsRestored = this.#funds.refresh(step);
+    const areFundsRestored = this.#usagePolicy.refresh(step);
     const expiredBackoffs = [...this.#backoffByRepository].filter(
       ([, { until, awaitsLogin }]) => until <= step.wallMs || (awaitsLogin && this.#config.noGitHub?.() === null),
     );
@@ -153,14 +153,14 @@ export class Availability {
     const wasBlocked =
       (this.pcObstacle ?? this.#healthObstacle) !== null ||
       this.#backoffByRepository.size > 0 ||
-      this.#funds.hasLimits(now);
+      this.#usagePolicy.hasLimits(now);
     this.#pause = null;
     this.#backoffByRepository.clear();
     this.#lastBackoffMsByRepository.clear();
     this.#health.reset();
-    this.#funds.clearLimits(step);
-    const { hours } = this.#funds;
-    const worksUntil = wasBlocked || this.#funds.isOverBudget(now) ? null : hours.lift(now);
+    this.#usagePolicy.clearLimits(step);
+    const { hours } = this.#usagePolicy;
+    const worksUntil = wasBlocked || this.#usagePolicy.isOverBudget(now) ? null : hours.lift(now);
     const offHoursUntil = hours.findLimit(now)?.until;
     return { type: 'resumed', ...(worksUntil && { worksUntil }), ...(offHoursUntil && { offHoursUntil }) };
   }

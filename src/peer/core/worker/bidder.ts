@@ -26,9 +26,9 @@ import type { WatchEntries } from '../watches/entries.ts';
 import type { Watches } from '../watches/watches.ts';
 import { type Availability, needsAgent } from './availability.ts';
 import { adjustBidForEarlierWork } from './earlier-work.ts';
-import type { Funds } from './funds/funds.ts';
 import type { AssignmentTerms } from './jobs.ts';
 import { type ModelWaits, willBid } from './model-waits.ts';
+import type { UsagePolicy } from './usage/usage-policy.ts';
 import { toWaitingTask, type WaitingTask, WaitingTasks } from './waiting-tasks.ts';
 import type { WorkMover } from './work-mover.ts';
 import type { Worker } from './worker.ts';
@@ -49,7 +49,7 @@ interface BidderDeps {
   readonly membership: Membership;
   readonly worker: Worker;
   readonly availability: Availability;
-  readonly funds: Funds;
+  readonly usagePolicy: UsagePolicy;
   readonly modelWaits: ModelWaits;
   readonly mover: WorkMover;
   readonly claims: ClaimQueries;
@@ -221,7 +221,7 @@ export class Bidder implements BidQueries {
     this.#answeredTasks.delete(task);
     this.#waiting.remove(task);
     this.#deps.modelWaits.forget(task);
-    this.#deps.funds.removeTask(task);
+    this.#deps.usagePolicy.removeTask(task);
     this.#deps.availability.forget(task);
   }
 
@@ -291,10 +291,10 @@ export class Bidder implements BidQueries {
   }
 
   #canBid({ wallMs }: Step): boolean {
-    const { config, catalogue, availability, funds } = this.#deps;
+    const { config, catalogue, availability, usagePolicy } = this.#deps;
     if (config.role !== 'peer' || availability.pcObstacle !== null) return false;
     if (availability.unavailability(wallMs) === null) return true;
-    return catalogue.waitingTasks().some((entry) => !needsAgent(entry) || funds.hours.isExempt(entry.task.id));
+    return catalogue.waitingTasks().some((entry) => !needsAgent(entry) || usagePolicy.hours.isExempt(entry.task.id));
   }
 
   /** A PC that has bid only for the checks or for a routine merge leaves an agent's work to a PC with the task's model. */
@@ -305,9 +305,9 @@ export class Bidder implements BidQueries {
   }
 
   #correctDeclines(step: Step): void {
-    const { config, catalogue, funds } = this.#deps;
+    const { config, catalogue, usagePolicy } = this.#deps;
     if (config.role !== 'peer') return;
-    const hasLimits = funds.hasLimits(step.wallMs);
+    const hasLimits = usagePolicy.hasLimits(step.wallMs);
     for (const entry of catalogue.waitingTasks()) {
       const { task, state, stalled } = entry;
       const showsLimit = stalled?.some(({ why }) => why.code === 'model-limit');
@@ -362,9 +362,9 @@ export class Bidder implements BidQueries {
 
   /** A busy or limited PC that would only substitute the model must not make the other PCs wait for it. */
   #findMissingModel(entry: CatalogueEntry, refusal: Decline, now: WallMs): Decline | null {
-    const { funds, membership } = this.#deps;
+    const { usagePolicy, membership } = this.#deps;
     if (wantedModelOf(entry.task.body) === null || !willBid(refusal) || !needsAgent(entry)) return null;
-    const why = funds.chooseFor(entry.task, false, now).obstacle?.why;
+    const why = usagePolicy.chooseFor(entry.task, false, now).obstacle?.why;
     return why?.code === 'no-model' && membership.livePeers().length > 1 ? decline(why) : null;
   }
 
@@ -373,12 +373,12 @@ export class Bidder implements BidQueries {
       .otherAdverts()
       .filter(({ running, capacity }) => running < capacity)
       .map((advert) => ({ advert, specialties: advert.specialties, freeSlots: advert.capacity - advert.running }));
-    const { salvage, locator, funds } = this.#deps;
+    const { salvage, locator, usagePolicy } = this.#deps;
     // Like moved work, salvaged work has had its turn in the queue. And another side waits only so long (C9).
     const goesFirst = ({ entry }: WaitingTask): boolean =>
       salvage.isHere(entry) || locator.goesFirst(entry, step.monoMs);
     const toQueued = (task: WaitingTask): WaitingTask => {
-      const deferredAt = funds.deferredAt(task.entry.task, step.wallMs);
+      const deferredAt = usagePolicy.deferredAt(task.entry.task, step.wallMs);
       if (deferredAt !== null) return { ...task, deferredAt };
       return goesFirst(task) ? { ...task, isMoved: true } : task;
     };

@@ -7,7 +7,7 @@ import type { SalvageQueries } from '../step/claim-events.ts';
 import type { Step } from '../step/step.ts';
 import type { CatalogueEntry } from '../tasks/catalogue.ts';
 import { savedWorkOf } from '../tasks/saved-work.ts';
-import type { Funds } from './funds/funds.ts';
+import type { UsagePolicy } from './usage/usage-policy.ts';
 import type { WorkMover } from './work-mover.ts';
 
 /** Whether a newly assigned attempt may start, which agent it may run, and whether it must be able to run the tests. */
@@ -22,12 +22,12 @@ export interface AssignmentTerms extends Pick<Job, 'mustRestore'> {
 
 /** Turns an assignment into the job that the agent runner gets. */
 export class Jobs {
-  readonly #funds: Funds;
+  readonly #usagePolicy: UsagePolicy;
   readonly #mover: WorkMover;
   readonly #salvage: SalvageQueries;
 
-  constructor(funds: Funds, mover: WorkMover, salvage: SalvageQueries) {
-    this.#funds = funds;
+  constructor(usagePolicy: UsagePolicy, mover: WorkMover, salvage: SalvageQueries) {
+    this.#usagePolicy = usagePolicy;
     this.#mover = mover;
     this.#salvage = salvage;
   }
@@ -49,7 +49,7 @@ export class Jobs {
       attempt,
       publication,
       saved: salvaged?.saved ?? savedWorkOf(assignedEntry),
-      ...this.#funds.allocate(run, task, earlierCostUsd, terms.agent, step),
+      ...this.#usagePolicy.allocate(run, task, earlierCostUsd, terms.agent, step),
       earlierCostUsd,
       mustTest: terms.mustTest,
       ...(terms.mustRestore && { mustRestore: true }),

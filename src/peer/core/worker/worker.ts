@@ -14,17 +14,17 @@ import type { CoreConfig, InputOf } from '../step/io.ts';
 import type { Step } from '../step/step.ts';
 import type { Catalogue, CatalogueEntry } from '../tasks/catalogue.ts';
 import type { Replication } from './checkpoint-replicator.ts';
-import type { Funds } from './funds/funds.ts';
 import { type AssignmentTerms, Jobs } from './jobs.ts';
 import { Reporter } from './reporter.ts';
 import { checkRunStatus, createRun, finalCostOf, lastCostOf, type Run, toClaimant, toRunEnd } from './run.ts';
 import { hasAgent, nextPhase, type RunEnd, type RunEvent, type RunPhase, stopReasonOf } from './run-phase.ts';
+import type { UsagePolicy } from './usage/usage-policy.ts';
 import type { WorkMover } from './work-mover.ts';
 
 interface WorkerDeps {
   readonly config: CoreConfig;
   readonly catalogue: Catalogue;
-  readonly funds: Funds;
+  readonly usagePolicy: UsagePolicy;
   readonly mover: WorkMover;
   readonly salvage: SalvageQueries;
   readonly onRunStarted: (job: Job, step: Step) => void;
@@ -35,7 +35,7 @@ interface WorkerDeps {
 export class Worker implements RunQueries {
   readonly #config: CoreConfig;
   readonly #catalogue: Catalogue;
-  readonly #funds: Funds;
+  readonly #usagePolicy: UsagePolicy;
   readonly #mover: WorkMover;
   readonly #onRunStarted: WorkerDeps['onRunStarted'];
   readonly #onRunClosed: WorkerDeps['onRunClosed'];
@@ -46,14 +46,14 @@ export class Worker implements RunQueries {
   readonly #lastAcceptedAttempt = new Map<TaskId, number>();
   #isDraining = false;
 
-  constructor({ config, catalogue, funds, mover, salvage, onRunStarted, onRunClosed }: WorkerDeps) {
+  constructor({ config, catalogue, usagePolicy, mover, salvage, onRunStarted, onRunClosed }: WorkerDeps) {
     this.#config = config;
     this.#catalogue = catalogue;
-    this.#funds = funds;
+    this.#usagePolicy = usagePolicy;
     this.#mover = mover;
     this.#onRunStarted = onRunStarted;
     this.#onRunClosed = onRunClosed;
-    this.#jobs = new Jobs(funds, mover, salvage);
+    this.#jobs = new Jobs(usagePolicy, mover, salvage);
     this.#reporter = new Reporter(config, catalogue);
     // Another history may assign a number that this PC has used before its restart. Costs are kept by that number.
     for (const { task, state, progress } of catalogue.unendedTasks()) {
@@ -300,7 +300,7 @@ export class Worker implements RunQueries {
    */
   handOverRunsAtLimit(step: Step): void {
     for (const run of this.#runs.values()) {
-      const limit = this.#funds.stopReason(run.id, step.wallMs);
+      const limit = this.#usagePolicy.stopReason(run.id, step.wallMs);
       if (limit !== null)
         this.#apply(run, { type: 'interrupted', reason: 'quota', outcome: { type: 'quota', ...limit } }, step);
     }

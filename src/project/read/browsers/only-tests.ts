@@ -8,7 +8,7 @@ import { folderOf, isInFolder, type Tree } from '../../../ecosystems/tree.ts';
 import type { BrowserRequest } from '../../pipeline.ts';
 import type { OwnCommand, OwnCommands } from '../own-commands.ts';
 import type { Project } from '../projects.ts';
-import type { Ways } from '../ways.ts';
+import type { Strategies } from '../strategies.ts';
 import { readTestArguments } from './ci-steps.ts';
 
 const configPattern = /(?:^|\/)playwright[\w.-]*\.config\.[cm]?[jt]s$/;
@@ -50,7 +50,7 @@ async function hasOtherTestFiles(tree: Tree): Promise<boolean> {
  */
 export async function findBrowserCommands(
   browserOnly: readonly Project[],
-  suites: Ways['suites'],
+  suites: Strategies['suites'],
   { sources, untouched }: OwnCommands,
 ): Promise<readonly OwnCommand[]> {
   const isRequired = suites.length + untouched.length === 0;

@@ -13,7 +13,7 @@ interface Source {
   readFile(path: string): Promise<string | null>;
 }
 
-type Wish = Omit<ToolRequest, 'name'>;
+type VersionRequest = Omit<ToolRequest, 'name'>;
 type ReadFile = (path: string, read: DeclaringFile[1]) => Promise<Declaration | null>;
 
 const maxVersionLength = 100;
@@ -35,12 +35,17 @@ export async function findToolRequests(
   for (const name of toolNames) {
     const tool = tools[name];
     const ofActions = (await Promise.all(setupActions.map((action) => readAction(name, action, readFile)))).flat();
-    const wishes = ofActions.length === 0 ? [] : [ofActions.reduce(eitherOf)];
-    for (const folder of folders) wishes.push(...(await readFiles(tool, folder, tool.files, readFile)));
-    if (wishes.length === 0) continue;
-    const wish = wishes.reduce(narrow);
-    const copies = await readFiles(tool, posix.dirname(wish.declaredIn), tool.ownCopy ? [tool.ownCopy] : [], readFile);
-    requests.push({ name, ...wish, range: copies.length === 0 ? wish.range : null });
+    const versionRequests = ofActions.length === 0 ? [] : [ofActions.reduce(eitherOf)];
+    for (const folder of folders) versionRequests.push(...(await readFiles(tool, folder, tool.files, readFile)));
+    if (versionRequests.length === 0) continue;
+    const request = versionRequests.reduce(narrow);
+    const copies = await readFiles(
+      tool,
+      posix.dirname(request.declaredIn),
+      tool.ownCopy ? [tool.ownCopy] : [],
+      readFile,
+    );
+    requests.push({ name, ...request, range: copies.length === 0 ? request.range : null });
   }
   return requests;
 }
@@ -60,20 +65,20 @@ function createFileReader(source: Source): ReadFile {
 }
 
 async function readFiles(tool: Tool, folder: string, files: readonly DeclaringFile[], readFile: ReadFile) {
-  const wishes: Wish[] = [];
+  const versionRequests: VersionRequest[] = [];
   for (const [name, read, exactIf] of files) {
     const path = posix.join(folder, name);
     const declaration = await readFile(path, read);
     if (declaration === null) continue;
-    const wish = toWish(tool, declaration, path);
+    const request = toVersionRequest(tool, declaration, path);
     const isExact =
       exactIf && (await readFile(posix.join(folder, exactIf[0]), (text) => (exactIf[1].test(text) ? {} : null)));
-    wishes.push(isExact && wish.pin !== null ? { ...wish, range: toRange(wish.pin) } : wish);
+    versionRequests.push(isExact && request.pin !== null ? { ...request, range: toRange(request.pin) } : request);
   }
-  return wishes;
+  return versionRequests;
 }
 
-async function readAction(name: ToolName, setup: SetupAction, readFile: ReadFile): Promise<readonly Wish[]> {
+async function readAction(name: ToolName, setup: SetupAction, readFile: ReadFile): Promise<readonly VersionRequest[]> {
   const { action, inputs, declaredIn } = setup;
   const tool = tools[name];
   const ownInput = inputOf(tool.actions, action);
@@ -82,19 +87,28 @@ async function readAction(name: ToolName, setup: SetupAction, readFile: ReadFile
   // This input also names the tool, as in `node@24`.
   if (input === 'runtime') {
     const [runtime, version = ''] = inputs.runtime?.trim().split('@') ?? [];
-    return runtime === name ? [toWish(tool, { version }, declaredIn)] : [];
+    return runtime === name ? [toVersionRequest(tool, { version }, declaredIn)] : [];
   }
   // Of several versions in one input, the last becomes the default.
   const version = inputs[input]?.trim().split('\n').at(-1);
-  if (version) return [toWish(tool, { version }, declaredIn)];
+  if (version) return [toVersionRequest(tool, { version }, declaredIn)];
   if (ownInput === undefined) return [];
   const { dir, base } = posix.parse(inputs[`${input}-file`] ?? '');
   const knownFiles = tool.files.filter(([file]) => file === base);
-  const wishes = await readFiles(tool, dir, knownFiles.length > 0 ? knownFiles : [[base, versionFile]], readFile);
-  return [wishes.reduce(narrow, toWish(tool, {}, declaredIn))];
+  const versionRequests = await readFiles(
+    tool,
+    dir,
+    knownFiles.length > 0 ? knownFiles : [[base, versionFile]],
+    readFile,
+  );
+  return [versionRequests.reduce(narrow, toVersionRequest(tool, {}, declaredIn))];
 }
 
-function toWish({ normalize, lineLength }: Tool, declaration: Declaration, declaredIn: string): Wish {
+function toVersionRequest(
+  { normalize, lineLength }: Tool,
+  declaration: Declaration,
+  declaredIn: string,
+): VersionRequest {
   const version = oneLine(declaration.version ?? '', maxVersionLength);
   const text = normalize?.(version) ?? version;
   const isPlain = declaration.constraint === undefined && !/[\s|,]/.test(text);
@@ -104,13 +118,13 @@ function toWish({ normalize, lineLength }: Tool, declaration: Declaration, decla
 }
 
 /** Joins the entries of a matrix. An alias such as `latest` names no range, and does not make every version fit. */
-function eitherOf(a: Wish, b: Wish): Wish {
+function eitherOf(a: VersionRequest, b: VersionRequest): VersionRequest {
   if (a.range === null) return b.version === null ? a : b;
   if (b.range === null || semver.subset(b.range, a.range)) return a;
   return { ...a, version: `${a.version} or ${b.version}`, range: `${a.range}||${b.range}`, pin: null };
 }
 
-function narrow(earlier: Wish, later: Wish): Wish {
+function narrow(earlier: VersionRequest, later: VersionRequest): VersionRequest {
   if (later.range === null) return earlier;
   if (earlier.range === null) return later;
   const range = intersect(earlier.range, later.range);

@@ -9,13 +9,15 @@ import { Checkout, type SetupResult, type StateBeforeChange } from './checkout.t
 export class AgentCheckout extends Checkout {
   /** Whether the clone has, or will get, files that git does not track. */
   get needsSetup(): boolean {
-    const { settings, view } = this.options;
+    const { settings, workingCopy } = this.options;
     const hasCommands =
       this.options.customSetup === null
         ? this.setup.projects.some(({ install, suites }) => install || suites.some((one) => one.prebuild ?? one.build))
         : this.options.customSetup !== false;
     const hasCheckouts = this.checkoutCommands.length > 0;
-    return hasCommands || hasCheckouts || view.built?.isPristine === false || Object.keys(settings.lend).length > 0;
+    return (
+      hasCommands || hasCheckouts || workingCopy.built?.isPristine === false || Object.keys(settings.lend).length > 0
+    );
   }
 
   get initialState(): StateBeforeChange {
@@ -24,23 +26,23 @@ export class AgentCheckout extends Checkout {
 
   /** Whether it has started with just these files of the trusted branch. */
   isTrustedCopyOf(tree: Checkout['tree']): boolean {
-    return this.options.view.isTrusted && this.tree.changedSince(tree).length === 0;
+    return this.options.workingCopy.isTrusted && this.tree.changedSince(tree).length === 0;
   }
 
   /**
-   * Installs and builds what the agent's view lacks, and saves the result as the base if the view is trusted. If no
-   * command had to run, the base may stay `maxUnsavedFiles` behind.
+   * Installs and builds what the agent's working copy lacks, and saves the result as the base if the working copy is
+   * trusted. If no command had to run, the base may stay `maxUnsavedFiles` behind.
    * @throws WarmSetupError
    */
   async setUp(deadline: Deadline, { maxUnsavedFiles = 0 } = {}): Promise<SetupResult> {
-    const { settings, view } = this.options;
+    const { settings, workingCopy } = this.options;
     await this.clean('agent');
     const lendResult = await this.provideFiles(deadline);
     const builds = await this.withPublicAccess(async () => {
       await this.install(deadline);
       // Other work may have outdated a tracked output. If the setup built it, it would count as an artifact, and stay
       // unpublished.
-      return this.setup.finishForAgent(deadline, settings.verify === null && view.isTrusted);
+      return this.setup.finishForAgent(deadline, settings.verify === null && workingCopy.isTrusted);
     });
     // The outputs of a preparing step can only be added to a base of the same commit.
     const maxBehind = this.testJobs.some((job) => job.steps.some(isBuildStep)) ? 0 : maxUnsavedFiles;

@@ -6,7 +6,7 @@ import { Tree } from '../../../ecosystems/tree.ts';
 import { type GitFileEntry, isGitlink } from '../../../git/file-entries.ts';
 import { withOtherRepositories } from '../../../sandbox/other-repositories.ts';
 import { noSandbox, type Sandbox, sandboxHomeOf } from '../../../sandbox/sandbox.ts';
-import { jobsOf, type Pipeline, type Step, usualWayOf } from '../../pipeline.ts';
+import { jobsOf, type Pipeline, type Step, usualStrategyOf } from '../../pipeline.ts';
 import { findProjects } from '../../read/projects.ts';
 import type { CommandFailure } from '../../results.ts';
 import type { ProjectSettings } from '../../settings.ts';
@@ -31,18 +31,18 @@ const toBuildKey = ({ folder, line }: BuildLine): string => `${folder} ${line}`;
 export interface CheckoutOptions extends ShellOptions, WarmCheckoutOptions {
   /** The tracked files before the agent's changes. Set this if the clone already contains some of those changes. */
   readonly baselineFiles?: readonly GitFileEntry[];
-  /** Set if the view has the agent's commit. */
+  /** Set if the working copy has the agent's commit. */
   readonly beforeChange?: StateBeforeChange | undefined;
   /** The subfolder of the clone that the task is about. Empty for the repository root. */
   readonly folder: string;
   readonly settings: ProjectSettings;
   /** A project among the examples or documents counts only if one of these is in it. */
   readonly changedPaths: readonly string[];
-  /** Has the files of the view. */
+  /** Has the files of the working copy. */
   readonly tree: Tree;
   readonly pipeline: Pipeline;
   readonly programs: Programs;
-  /** The view and the sandbox, if they end with the checkout. */
+  /** The working copy and the sandbox, if they end with the checkout. */
   readonly resources?: AsyncDisposable;
 }
 
@@ -60,10 +60,10 @@ export interface SetupResult {
   readonly builds: readonly SetupStep[];
 }
 
-export type InspectedView = Awaited<ReturnType<typeof inspectView>>;
+export type InspectedWorkingCopy = Awaited<ReturnType<typeof inspectWorkingCopy>>;
 
-/** Detects the view's projects and setup command, and provides its tools. Does not modify the clone. */
-export async function inspectView(options: CheckoutOptions) {
+/** Detects the working copy's projects and setup command, and provides its tools. Does not modify the clone. */
+export async function inspectWorkingCopy(options: CheckoutOptions) {
   const { tree, pipeline, programs } = options;
   const [projects, customSetup] = await Promise.all([
     findProjects(tree, options.folder, options.changedPaths),
@@ -81,7 +81,10 @@ export async function inspectView(options: CheckoutOptions) {
   return { ...options, projects, customSetup, toolchain: { ...toolchain, variables } };
 }
 
-/** A view in which the repository's commands run. The checkouts of a job, a download and an agent set it up differently. */
+/**
+ * A working copy in which the repository's commands run. The checkouts of a job, a download and an agent set it up
+ * differently.
+ */
 export abstract class Checkout implements AsyncDisposable {
   /** The sandbox, with the repository's tools and services. */
   readonly sandbox: Sandbox;
@@ -96,13 +99,13 @@ export abstract class Checkout implements AsyncDisposable {
   /** How long the detected builds of the checks have taken. */
   buildMs = 0;
   readonly setup: Setup;
-  protected readonly options: InspectedView;
+  protected readonly options: InspectedWorkingCopy;
   protected readonly warm: WarmCheckout;
   readonly #builds = new Map<string, CommandFailure | null>();
   #lastStepKey: string | null = null;
   readonly #baseTree: Tree | null;
 
-  constructor(options: InspectedView) {
+  constructor(options: InspectedWorkingCopy) {
     const { tree, pipeline, toolchain, customSetup } = options;
     this.options = options;
     this.tree = tree;
@@ -119,10 +122,10 @@ export abstract class Checkout implements AsyncDisposable {
       sandbox: this.sandbox,
       requests: pipeline.browsers ?? [],
       failedDownloads: options.programs.failedDownloads,
-      isTrusted: options.view.isTrusted,
+      isTrusted: options.workingCopy.isTrusted,
       listLentPaths: () => this.lentPaths,
     });
-    const { files, built } = options.view;
+    const { files, built } = options.workingCopy;
     const { beforeChange: before } = options;
     const treeOf = (otherFiles = files) => (otherFiles === files ? tree : Tree.of(tree.clone, otherFiles));
     this.#baseTree = built && treeOf(built.files);
@@ -185,12 +188,12 @@ export abstract class Checkout implements AsyncDisposable {
       this.setup.projects.map(({ id }) => id),
       deadline,
     );
-    if (this.options.view.isTrusted) await this.browsers.prune();
+    if (this.options.workingCopy.isTrusted) await this.browsers.prune();
     this.shell.hasRunCommands ||= this.browsers.hasDownloaded;
   }
 
   protected get testJobs() {
-    return jobsOf(this.pipeline, this.pipeline.suites.flatMap(usualWayOf));
+    return jobsOf(this.pipeline, this.pipeline.suites.flatMap(usualStrategyOf));
   }
 
   /** Copies the user's files from the `lend` setting, such as `.env`, into the clone, and links other repositories. */
@@ -206,8 +209,8 @@ export abstract class Checkout implements AsyncDisposable {
   }
 
   protected withPublicAccess<T>(action: () => Promise<T>, hosts?: Set<string>): Promise<T> {
-    const { settings, sandbox, view, onNotice } = this.options;
-    const access = view.isTrusted && settings.setupNetwork === 'public' ? sandbox.publicAccess : undefined;
+    const { settings, sandbox, workingCopy, onNotice } = this.options;
+    const access = workingCopy.isTrusted && settings.setupNetwork === 'public' ? sandbox.publicAccess : undefined;
     const onHost = (host: string): void => {
       hosts?.add(host);
       onNotice(`the setup downloads from ${host}`);

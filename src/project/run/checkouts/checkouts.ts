@@ -4,9 +4,10 @@
  * 1. `runJob` asks `openForJob` for a checkout.
  * 2. The job waits for a warm-up that runs beside the agent. Without bubblewrap, installed files contain their real path,
  *    so a job cannot copy the agent's warm checkout. Its own then gets the trusted branch's packages first.
- * 3. `Views` opens a view: a copy of the warm checkout at the target's commit, or else a fresh clone.
- * 4. The view gets a sandbox of its own, and the tools that the repository asks for. With these, it is a checkout.
- * 5. `JobCheckout` sets the view up:
+ * 3. `WorkingCopies` opens a working copy of the warm checkout at the target's commit, or else a fresh clone.
+ * 4. The working copy gets a sandbox of its own, and the tools that the repository asks for. With these, it is a
+ *    checkout.
+ * 5. `JobCheckout` sets the working copy up:
  *    - It removes all that was built from the repository's own code.
  *    - It lends the user's files, gets the programs of the services, and links the other repositories.
  *    - It runs the user's setup command, or installs the missing packages. It installs browsers, and saves all that.
@@ -18,7 +19,7 @@
 import { DisposeStack } from '../../../base/files/dispose-stack.ts';
 import { Tree } from '../../../ecosystems/tree.ts';
 import type { OpenWorkspaceRequest } from '../../../git/workspace/open-request.ts';
-import type { Views } from '../../../git/workspace/views.ts';
+import type { WorkingCopies } from '../../../git/workspace/working-copies.ts';
 import type { Sandbox } from '../../../sandbox/sandbox.ts';
 import { planWarmUp, type WarmUpMoment } from '../../plan/setup.ts';
 import { type PipelineRequest, readPipeline } from '../../read/read-pipeline.ts';
@@ -27,18 +28,18 @@ import type { InstallNeeds } from '../setup/setup.ts';
 import type { Deadline } from '../shell/shell.ts';
 import { withWaitNotice } from '../wait-notice.ts';
 import { AgentCheckout } from './agent-checkout.ts';
-import { type CheckoutOptions, type InspectedView, inspectView } from './checkout.ts';
+import { type CheckoutOptions, type InspectedWorkingCopy, inspectWorkingCopy } from './checkout.ts';
 import { DownloadCheckout } from './download-checkout.ts';
 import { JobCheckout, type JobSetup } from './job-checkout.ts';
 import { type SetupLimits, withSetupDeadline } from './setup-deadline.ts';
 import type { LogPlace, Target } from './target.ts';
 
 interface WarmUpOptions extends SetupLimits, Omit<PipelineRequest, 'start' | 'tree' | 'changedPaths' | 'folder'> {
-  readonly views: Views;
+  readonly workingCopies: WorkingCopies;
 }
 
 export interface CheckoutsOptions extends Pick<CheckoutOptions, 'settings' | 'programs' | 'signal'> {
-  readonly views: Pick<Views, 'open'>;
+  readonly workingCopies: Pick<WorkingCopies, 'open'>;
   /** Null if the attempt never advances the warm checkout. */
   readonly warmUp: WarmUpOptions | null;
   /** Says where the commands of a checkout run, and who hears of them. */
@@ -53,9 +54,12 @@ export interface CheckoutRequest extends Pick<LogPlace, 'label'> {
   readonly deadline: Deadline;
 }
 
-type AgentView = Pick<CheckoutOptions, 'sandbox' | 'paths' | 'view' | 'tree' | 'pipeline' | 'folder' | 'baselineFiles'>;
+type AgentWorkingCopy = Pick<
+  CheckoutOptions,
+  'sandbox' | 'paths' | 'workingCopy' | 'tree' | 'pipeline' | 'folder' | 'baselineFiles'
+>;
 type EarlierWork = Pick<OpenWorkspaceRequest, 'savedWork' | 'retainedTaskId'>;
-/** Without a pipeline, the view gets that of its own files. */
+/** Without a pipeline, the working copy gets that of its own files. */
 type LooseTarget = Omit<Target, 'tree' | 'pipeline'> & Partial<Target>;
 
 /** Runs `action`, and once more with `isCold` if one of its setups needs a fresh clone. */
@@ -82,7 +86,7 @@ export class Checkouts {
     await withWaitNotice('waiting for the warm checkout', this.#options.hostFor(target).onNotice, this.#besideAgent);
     if (target.source) await this.#warmUp('before-check');
     await using resources = new DisposeStack();
-    const checkout = resources.use(new JobCheckout(await this.#openView(target, request)));
+    const checkout = resources.use(new JobCheckout(await this.#openWorkingCopy(target, request)));
     const setup = await checkout.setUp(request.deadline, needs);
     this.jobSetups.push(setup);
     return { checkout, setup, ...resources.move() };
@@ -90,32 +94,37 @@ export class Checkouts {
 
   async openForDownload(base: Target, request: CheckoutRequest): Promise<DownloadCheckout> {
     await this.#besideAgent;
-    return new DownloadCheckout(await this.#openView(base, request));
+    return new DownloadCheckout(await this.#openWorkingCopy(base, request));
   }
 
   /** Returns the checkout of the attempt's own clone. */
-  async openForAgent(view: AgentView): Promise<AgentCheckout> {
-    const options = { ...this.#options, ...this.#options.hostFor({ logPrefix: '' }), ...view, changedPaths: [] };
-    this.#agent = new AgentCheckout(await inspectView(options));
+  async openForAgent(workingCopy: AgentWorkingCopy): Promise<AgentCheckout> {
+    const options = { ...this.#options, ...this.#options.hostFor({ logPrefix: '' }), ...workingCopy, changedPaths: [] };
+    this.#agent = new AgentCheckout(await inspectWorkingCopy(options));
     return this.#agent;
   }
 
-  async #openView(target: LooseTarget, { isCold, deadline, label }: CheckoutRequest): Promise<InspectedView> {
-    const { views, hostFor } = this.#options;
+  async #openWorkingCopy(
+    target: LooseTarget,
+    { isCold, deadline, label }: CheckoutRequest,
+  ): Promise<InspectedWorkingCopy> {
+    const { workingCopies, hostFor } = this.#options;
     const { source, base, folder, changedPaths, hasLowPriority } = target;
     const host = hostFor({ ...target, label });
     await using resources = new DisposeStack();
-    const opening = views.open(target, isCold, deadline.signal);
-    const { view, paths } = resources.use(await withWaitNotice('making a fresh checkout', host.onNotice, opening));
+    const opening = workingCopies.open(target, isCold, deadline.signal);
+    const { workingCopy, paths } = resources.use(
+      await withWaitNotice('making a fresh checkout', host.onNotice, opening),
+    );
     const sandbox = resources.adopt(host.openSandbox(), (one) => one.close());
-    const tree = Tree.of(paths.clone, view.files);
+    const tree = Tree.of(paths.clone, workingCopy.files);
     const before = source && this.#agent?.initialState;
-    const inspected = await inspectView({
+    const inspected = await inspectWorkingCopy({
       ...this.#options,
       ...host,
       sandbox,
       paths,
-      view,
+      workingCopy,
       tree,
       folder,
       changedPaths,
@@ -162,7 +171,7 @@ export class Checkouts {
 
   /** Starts to copy or build what the first job needs. After a failure, that job tries again. */
   warmUpBesideAgent(): void {
-    this.#options.warmUp?.views.copyAhead();
+    this.#options.warmUp?.workingCopies.copyAhead();
     this.#besideAgent = this.#warmUp('beside-agent').catch(() => {});
   }
 
@@ -174,16 +183,19 @@ export class Checkouts {
   async #warmUp(moment: WarmUpMoment, work?: EarlierWork): Promise<void> {
     const { warmUp, signal } = this.#options;
     if (warmUp === null) return;
-    const { views } = warmUp;
-    const { mirror, trusted } = views.source;
+    const { workingCopies } = warmUp;
+    const { mirror, trusted } = workingCopies.source;
     const purpose = planWarmUp(moment, {
       isNewWorkOnTip: mirror.base.commit === trusted?.tip && !work?.savedWork && !work?.retainedTaskId,
       isInPlace: warmUp.isInPlace,
       hasUserSetup: typeof this.settings.setup === 'string',
     });
     if (purpose === null) return;
-    const commit = purpose === 'agent' ? views.findForkPoint(work?.savedWork ?? null, signal) : views.readFirstCommit();
-    const at = await views.findUnbuilt(await commit, signal);
+    const commit =
+      purpose === 'agent'
+        ? workingCopies.findForkPoint(work?.savedWork ?? null, signal)
+        : workingCopies.readFirstCommit();
+    const at = await workingCopies.findUnbuilt(await commit, signal);
     if (at === null) return;
     const target = { ...at, folder: '', changedPaths: [], logPrefix: 'the warm checkout, ' };
     await withSetupDeadline(warmUp, (deadline) => this.buildWarmCheckout(target, purpose, deadline));
@@ -192,8 +204,8 @@ export class Checkouts {
   /** An agent needs a warm checkout that is built. The checks need only its packages. */
   buildWarmCheckout(target: LooseTarget, purpose: 'agent' | 'checks', deadline: Deadline): Promise<void> {
     return retryCold(async (isCold) => {
-      const view = await this.#openView(target, { isCold, deadline });
-      await using checkout = purpose === 'agent' ? new AgentCheckout(view) : new DownloadCheckout(view);
+      const workingCopy = await this.#openWorkingCopy(target, { isCold, deadline });
+      await using checkout = purpose === 'agent' ? new AgentCheckout(workingCopy) : new DownloadCheckout(workingCopy);
       await (checkout instanceof AgentCheckout ? checkout.setUp(deadline) : checkout.installPackages(deadline));
     });
   }

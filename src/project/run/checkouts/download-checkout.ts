@@ -5,7 +5,7 @@ import { Checkout } from './checkout.ts';
 /** A clone of the base branch that installs and downloads for other checkouts. No check runs in it. */
 export class DownloadCheckout extends Checkout {
   get canSave(): boolean {
-    return this.options.view.save !== null;
+    return this.options.workingCopy.save !== null;
   }
 
   get hasSaveConflict(): boolean {

@@ -1,5 +1,5 @@
 import type { Tree } from '../../../ecosystems/tree.ts';
-import type { ViewTarget } from '../../../git/workspace/views.ts';
+import type { WorkingCopyTarget } from '../../../git/workspace/working-copies.ts';
 import type { Pipeline } from '../../pipeline.ts';
 
 /** How the commands of a checkout appear in the log. */
@@ -13,7 +13,7 @@ export interface LogPlace {
 }
 
 /** A commit that jobs can run on, with its pipeline for a change of `changedPaths`. */
-export interface Target extends ViewTarget, Omit<LogPlace, 'label'> {
+export interface Target extends WorkingCopyTarget, Omit<LogPlace, 'label'> {
   readonly tree: Tree;
   readonly pipeline: Pipeline;
   readonly changedPaths: readonly string[];

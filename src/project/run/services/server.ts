@@ -30,8 +30,8 @@ export interface Server {
 }
 
 /**
- * Starts a server in the network of a view's sandbox. It sees none of the view's files, so unlike a setup's server it may
- * go on while the peer reads the clone. Its supervisor kills it if the peer dies.
+ * Starts a server in the network of a working copy's sandbox. It sees none of the working copy's files, so unlike a
+ * setup's server it may go on while the peer reads the clone. Its supervisor kills it if the peer dies.
  */
 export async function startServer(
   service: Service,

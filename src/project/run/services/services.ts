@@ -32,9 +32,9 @@ export function collide(a: Service, b: Service): boolean {
   );
 }
 
-/** The services of one view: empty at the start, and gone at the end. */
+/** The services of one working copy: empty at the start, and gone at the end. */
 export class Services {
-  /** The view's sandbox. Its commands find the services' names and their clients, such as `psql`. */
+  /** The working copy's sandbox. Its commands find the services' names and their clients, such as `psql`. */
   readonly sandbox: Sandbox;
   readonly #options: ServicesOptions;
   readonly #programs = new Set<ServerProgram>();

@@ -1,8 +1,9 @@
 /**
  * Provides the browsers that a project's Playwright asks for.
  *
- * They are in a cache folder of the view's home. So the warm checkout keeps those of a trusted branch, and nothing else:
- * Playwright's downloader is the project's own code, and checks no checksum. The user's own builds are only linked.
+ * They are in a cache folder of the working copy's home. So the warm checkout keeps those of a trusted branch, and
+ * nothing else: Playwright's downloader is the project's own code, and checks no checksum. The user's own builds are
+ * only linked.
  */
 import { homedir } from 'node:os';
 import { isAbsolute, join } from 'node:path';
@@ -17,7 +18,7 @@ import type { CommandFailure, ProvidedBrowsers } from '../../results.ts';
 import { type Deadline, limitDeadline, Shell, type ShellOptions, setupTimeoutMs } from '../shell/shell.ts';
 import { withoutLentFiles } from './lend.ts';
 
-/** Relative to the view's home. */
+/** Relative to the working copy's home. */
 export const browsersFolder = '.cache/peer-browsers';
 
 /** A download that hangs leaves the other half of the setup's time to the builds. */
@@ -83,16 +84,16 @@ const withoutRevision = (build: string): string => build.replace(/-\d+$/, '');
 
 export interface BrowsersOptions extends ShellOptions {
   readonly requests: readonly BrowserRequest[];
-  /** The downloads that have failed in the other views of this attempt, by their missing builds. */
+  /** The downloads that have failed in the other working copies of this attempt, by their missing builds. */
   readonly failedDownloads: Map<string, CommandFailure>;
-  /** Whether the view holds only code of the trusted branch. */
+  /** Whether the working copy holds only code of the trusted branch. */
   readonly isTrusted: boolean;
   readonly listLentPaths: () => readonly string[];
   readonly onNotice: (text: string) => void;
 }
 
 export class Browsers {
-  /** Whether the view has a build that the warm checkout lacks. */
+  /** Whether the working copy has a build that the warm checkout lacks. */
   hasDownloaded = false;
   readonly #options: BrowsersOptions;
   readonly #provided = new Map<BrowserRequest, ProvidedBrowsers>();

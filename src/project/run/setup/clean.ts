@@ -8,15 +8,15 @@ import { listEntries } from '../../../base/files/inspect.ts';
 import { ecosystems, sharedCacheFolders } from '../../../ecosystems/table.ts';
 import type { Tree } from '../../../ecosystems/tree.ts';
 import { type Discard, removePaths } from '../../../git/base/clean.ts';
-import type { View } from '../../../git/base/view.ts';
+import type { WorkingCopy } from '../../../git/base/working-copy.ts';
 import type { Project } from '../../read/projects.ts';
 import { browsersFolder } from './browsers.ts';
 import { listPackagePaths, toUntracked } from './outputs.ts';
 import type { Install, SetupRecord } from './record.ts';
 
 /** Returns what the warm checkout remembers afterwards. `alsoKept` is for the agent, who may keep more than a check. */
-export async function cleanView(
-  view: Pick<View, 'clean'>,
+export async function cleanWorkingCopy(
+  workingCopy: Pick<WorkingCopy, 'clean'>,
   tree: Tree,
   projects: readonly Project[],
   record: SetupRecord,
@@ -25,7 +25,7 @@ export async function cleanView(
   const installs = Object.entries(record.installs);
   const compiled = await Promise.all(projects.map(listCompiledPackages));
   const packagePaths = installs.flatMap(([, one]) => [...one.packagePaths, ...(one.generated?.paths ?? [])]);
-  await view.clean?.([...packagePaths, ...compiled.flat(), ...record.customPaths, ...alsoKept]);
+  await workingCopy.clean?.([...packagePaths, ...compiled.flat(), ...record.customPaths, ...alsoKept]);
   await removePaths(
     tree.clone,
     installs.flatMap(([, { ownPaths }]) => ownPaths),

@@ -45,11 +45,11 @@ export interface InstallerOptions {
   readonly baselineTree: Tree;
   /** What the projects needed before the agent's changes, if no base says so. */
   readonly baselineInstalls?: Installs | undefined;
-  /** Set in the view of a check on the agent's commit. */
+  /** Set in the working copy of a check on the agent's commit. */
   readonly findBaselineCommand?: FindInstallCommand | undefined;
   /** The folders of the tool versions that the repository asks for. */
   readonly toolFolders: readonly string[];
-  /** No install expires during an attempt, so that its views have the same packages. */
+  /** No install expires during an attempt, so that its working copies have the same packages. */
   readonly attemptStartedAtMs: number;
   readonly canRun: (command: ProjectCommand) => Promise<boolean>;
 }
@@ -71,7 +71,7 @@ export function withLikelyObstacle(failure: CommandFailure): CommandFailure {
 export const hasInstallOutput = ({ tree, install }: Project): boolean =>
   install?.outputPath !== undefined && existsSync(join(tree.clone, tree.folder, install.outputPath));
 
-/** Runs the detected install commands of a view's projects. */
+/** Runs the detected install commands of a working copy's projects. */
 export class Installer {
   readonly #options: InstallerOptions;
   readonly #inputs = new Map<Ecosystem, ReturnType<typeof findInstallInputs>>();

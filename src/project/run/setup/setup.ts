@@ -1,11 +1,11 @@
-/** Performs the steps of `plan/setup.ts` in one view, and keeps the record of what the view has. */
+/** Performs the steps of `plan/setup.ts` in one working copy, and keeps the record of what the working copy has. */
 
 import { join } from 'node:path';
 import { removeFolder } from '../../../base/files/remove.ts';
 import { createCommand, type InstallCommand, type ProjectCommand } from '../../../ecosystems/ecosystem.ts';
 import { ecosystems } from '../../../ecosystems/table.ts';
 import type { Tree } from '../../../ecosystems/tree.ts';
-import type { View } from '../../../git/base/view.ts';
+import type { WorkingCopy } from '../../../git/base/working-copy.ts';
 import { moveToTrash } from '../../../git/folders.ts';
 import type { Job } from '../../pipeline.ts';
 import {
@@ -15,14 +15,14 @@ import {
   planSetup,
   type SaveFacts,
   type Stage,
-  type ViewFacts,
+  type WorkingCopyFacts,
 } from '../../plan/setup.ts';
 import { findProjectsForFolder, type Project } from '../../read/projects.ts';
 import { type InstallTimes, isOutage, type PartialInstall } from '../../results.ts';
 import type { Deadline } from '../shell/shell.ts';
 import { withWaitNotice } from '../wait-notice.ts';
 import { buildForAgent, isWrapper } from './builder.ts';
-import { cleanHome, cleanView, removeInstalls, survivesCleaning } from './clean.ts';
+import { cleanHome, cleanWorkingCopy, removeInstalls, survivesCleaning } from './clean.ts';
 import {
   type FailedSetupStep,
   hasInstallOutput,
@@ -37,7 +37,7 @@ import { watchPackages } from './package-watch.ts';
 import type { Install, SetupRecord } from './record.ts';
 
 export interface SetupOptions extends InstallerOptions {
-  readonly view: View;
+  readonly workingCopy: WorkingCopy;
   readonly tree: Tree;
   /** The files that the warm checkout was made from. Null in a fresh clone. */
   readonly baseTree: Tree | null;
@@ -53,7 +53,7 @@ export interface SetupOptions extends InstallerOptions {
   readonly customCommand: ProjectCommand | false | null;
   /** Only the user's own command runs on top of its previous result, and not one that the repository has declared. */
   readonly isCustomByUser: boolean;
-  /** The installs that have failed in the other views of this attempt, by the files and the project. */
+  /** The installs that have failed in the other working copies of this attempt, by the files and the project. */
   readonly failedInstalls: Map<string, FailedSetupStep>;
   readonly onNotice: (text: string) => void;
 }
@@ -72,7 +72,7 @@ interface Progress extends Pick<ProjectState, 'stage' | 'origin'> {
 }
 
 export class Setup {
-  /** What the view has now. */
+  /** What the working copy has now. */
   record: SetupRecord;
   /** When the installs without a lock file have run, or failed. */
   readonly unlockedInstalls: Record<string, number> = {};
@@ -80,13 +80,13 @@ export class Setup {
   readonly #installer: Installer;
   /** By project id. */
   readonly #progress = new Map<string, Progress>();
-  readonly #baseInstalls: Record<string, ViewFacts['installs'][string]> = {};
+  readonly #baseInstalls: Record<string, WorkingCopyFacts['installs'][string]> = {};
   /** The members of a workspace share their packages, and so the command that refreshes those. */
   readonly #refreshCommands = new Set<string>();
-  #purpose: ViewFacts['purpose'] = 'checks';
+  #purpose: WorkingCopyFacts['purpose'] = 'checks';
   #needs: InstallNeeds = {};
   #customStep: SetupStep | null = null;
-  /** Whether the view has nothing that was made from another commit. Only then would a failure come back. */
+  /** Whether the working copy has nothing that was made from another commit. Only then would a failure come back. */
   #isClean: boolean;
 
   constructor(options: SetupOptions) {
@@ -128,17 +128,17 @@ export class Setup {
     return projects.filter((project) => ofFolder.includes(project) || ids.includes(project.id));
   }
 
-  /** Removes what the view must not keep of the warm checkout. */
-  async clean(purpose: ViewFacts['purpose'], needs: InstallNeeds = {}): Promise<void> {
-    const { view, tree, baseTree, projects, home, isCustomByUser } = this.#options;
+  /** Removes what the working copy must not keep of the warm checkout. */
+  async clean(purpose: WorkingCopyFacts['purpose'], needs: InstallNeeds = {}): Promise<void> {
+    const { workingCopy, tree, baseTree, projects, home, isCustomByUser } = this.#options;
     this.#purpose = purpose;
     this.#needs = needs;
     for (const [id, install] of Object.entries(this.record.installs))
       this.#baseInstalls[id] = await this.#inspect(id, install);
     const { cleans, droppedIds } = planCleaning({
       purpose,
-      isTrusted: view.isTrusted,
-      canClean: view.clean !== undefined,
+      isTrusted: workingCopy.isTrusted,
+      canClean: workingCopy.clean !== undefined,
       hasLostFiles: baseTree?.paths.some((path) => !tree.has(path)) ?? false,
       installs: this.#baseInstalls,
     });
@@ -149,7 +149,7 @@ export class Setup {
     if (!cleans) return;
     const customPaths = isCustomByUser ? this.record.customPaths : [];
     const caches = purpose === 'agent' ? listBuildCaches(this.projects) : [];
-    this.record = await cleanView(view, tree, projects, { ...this.record, customPaths }, caches);
+    this.record = await cleanWorkingCopy(workingCopy, tree, projects, { ...this.record, customPaths }, caches);
     this.#isClean = true;
   }
 
@@ -167,14 +167,14 @@ export class Setup {
     return survivesCleaning(install, this.#options.tree) ? 'current' : 'edited';
   }
 
-  /** Runs the user's setup command, or installs the third-party packages that the view lacks. */
+  /** Runs the user's setup command, or installs the third-party packages that the working copy lacks. */
   async installPackages(deadline: Deadline): Promise<void> {
     const { customCommand } = this.#options;
     if (customCommand) this.#customStep = await this.#runCustom(customCommand, deadline);
     if (customCommand === null) await this.#advance(this.projects, 'installed', deadline);
   }
 
-  /** It runs in every view, because it may have side effects such as starting a server. */
+  /** It runs in every working copy, because it may have side effects such as starting a server. */
   async #runCustom(command: ProjectCommand, deadline: Deadline): Promise<SetupStep> {
     const { shell, canRun, tree, baseTree } = this.#options;
     if (!(await canRun(command))) return { type: 'lacks-program', command };
@@ -291,18 +291,19 @@ export class Setup {
 
   /** Brings the rest of the installs up to date, and with `builds` also the builds. Returns the steps of the builds. */
   async finishForAgent(deadline: Deadline, builds: boolean): Promise<readonly SetupStep[]> {
-    const { tree, baseTree, view, shell, canRun, customCommand, onNotice } = this.#options;
+    const { tree, baseTree, workingCopy, shell, canRun, customCommand, onNotice } = this.#options;
     const isCurrent = baseTree !== null && tree.changedSince(baseTree).length === 0;
     for (const [id, progress] of this.#progress)
       if (isCurrent && progress.stage === 'installed' && this.record.installs[id]?.isRefreshed)
         this.#progress.set(id, { ...progress, stage: 'ready' });
     const installed = this.#listInstalled(this.projects);
     await this.#advance(installed, 'refreshed', deadline);
-    // Only a view that becomes the warm checkout must know what the repository's own code does among the packages.
+    // Only a working copy that becomes the warm checkout must know what the repository's own code does among the
+    // packages.
     let finishWatch: (() => Promise<void>) | undefined;
     const withNotice = <T>(work: Promise<T>) => withWaitNotice('listing the installed files', onNotice, work);
     const startWatch = async (): Promise<void> => {
-      if (view.save !== null) finishWatch ??= await withNotice(this.#watchPackages(deadline.signal));
+      if (workingCopy.save !== null) finishWatch ??= await withNotice(this.#watchPackages(deadline.signal));
     };
     if (this.#plan(installed, 'ready').length > 0) await startWatch();
     await this.#advance(installed, 'ready', deadline);
@@ -352,7 +353,7 @@ export class Setup {
       this.record = { ...this.record, installs: { ...this.record.installs, [id]: { ...install, ...changes } } };
   }
 
-  /** Whether the project's packages were installed in this view. */
+  /** Whether the project's packages were installed in this working copy. */
   #isFresh(id: string): boolean {
     return id in this.record.installs && (this.#progress.get(id)?.origin ?? 'restored') !== 'restored';
   }

@@ -10,8 +10,8 @@ import type { Rule } from '../facts/fact.ts';
 import { facts } from '../facts/table.ts';
 import type { OpenPull } from '../open-pull.ts';
 import type { FollowUpTask, TrackedPull } from '../tracked-pull.ts';
-import type { Clearance } from './line/arrange.ts';
-import type { PullWish } from './wish.ts';
+import type { DesiredPullState } from './desired-state.ts';
+import type { Clearance } from './merge-line/arrange.ts';
 
 /** A comment that the mesh has posted with `commentOnce`. */
 export interface Notice extends Pick<Comment, 'id' | 'at'> {
@@ -19,7 +19,7 @@ export interface Notice extends Pick<Comment, 'id' | 'at'> {
 }
 
 /** The state of an open pull request on the forge and in the mesh, at one poll. */
-export interface PullSnapshot extends PullWish {
+export interface PullSnapshot extends DesiredPullState {
   readonly pull: OpenPull;
   readonly trackedPull: TrackedPull;
   /**

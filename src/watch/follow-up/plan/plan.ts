@@ -15,11 +15,11 @@ import { findQueueNeed, planQueueRemovalComment, triageFailedChecks } from './ch
 import { planColleagueComment } from './colleagues.ts';
 import { buildFollowUpContext, findWaitingRequest, isHeadTrusted, withoutHandledComments } from './context.ts';
 import { hasOpenTask, type PlanInput, type PollInput, withThreads } from './input.ts';
-import { hasReachedFollowUpLimit, maxFollowUps } from './line/repairs.ts';
 import { planMerge, planUnschedule } from './merge/actions.ts';
 import { planNoAgentComment, planReasonComment, planRequirementComment } from './merge/comments.ts';
 import { decideMerge, findLongLivedHead, findRepairDelay, type MergeDecision } from './merge/decide.ts';
 import { mustKeepReading, takesTurn } from './merge/pacing.ts';
+import { hasReachedFollowUpLimit, maxFollowUps } from './merge-line/repairs.ts';
 import { findOpenRecheck, findRecheckNeed, planRecheck } from './recheck.ts';
 import { toFollowUpDraft } from './requests/draft.ts';
 import { findFailedWork, planRetry } from './requests/failed-work.ts';

@@ -14,11 +14,11 @@ import { describeHead } from '../../report/head-text.ts';
 import { describeAgentWait } from '../../report/progress-text.ts';
 import type { Rule } from '../facts/fact.ts';
 import { hasOpenTask, type PollInput, withThreads } from './input.ts';
-import { quietBaseMs } from './line/arrange.ts';
-import { isConflictRepair, maxUnattendedRepairs } from './line/repairs.ts';
 import { findRepairDelay, findSufficientApproval } from './merge/decide.ts';
 import { findMissingChecks } from './merge/requirements.ts';
 import { isHoldAccepted, mayAcceptHold } from './merge/result-warnings.ts';
+import { quietBaseMs } from './merge-line/arrange.ts';
+import { isConflictRepair, maxUnattendedRepairs } from './merge-line/repairs.ts';
 import { hasRecheckLostTests } from './recheck.ts';
 import { formatCodeSpans, type PullAction, unlessPerformed } from './steps.ts';
 

@@ -15,7 +15,7 @@ import { hasLabel, hasPlanLabel } from '../../../protocol/watch.ts';
 import type { Reason } from '../../../view/reason.ts';
 import { toQueueNotice } from '../../blocked/wait-notice.ts';
 import { type Command, isMergeLabel } from '../../commands/command.ts';
-import { findWish, type Wish } from '../../commands/wish.ts';
+import { type DesiredState, findDesiredState } from '../../commands/desired-state.ts';
 import { hasEndedBefore, type IssueRound, latestOf } from '../../tasks/rounds.ts';
 import { answerLateReply, answerUnclear, ignoreForbidden } from './answers.ts';
 import { planCorrections } from './corrections.ts';
@@ -41,7 +41,8 @@ export function decideIssue(facts: IssueFacts): Decision | Query {
   if (isQuery(commands)) return commands;
   const { role } = facts;
   const decision =
-    (role?.type === 'parent' ? decideParent(commands, role, facts) : null) ?? decideWork(findWish(commands), facts);
+    (role?.type === 'parent' ? decideParent(commands, role, facts) : null) ??
+    decideWork(findDesiredState(commands), facts);
   if (isQuery(decision)) return decision;
   const corrections = planCorrections(facts, [...facts.rounds, ...(facts.pullRounds ?? [])]);
   const others = [
@@ -54,20 +55,20 @@ export function decideIssue(facts: IssueFacts): Decision | Query {
   return { ...decision, actions: [...decision.actions, ...others] };
 }
 
-function decideWork(wish: Wish, given: IssueFacts): Decision | Query {
-  const stop = findStopInEffect(wish);
-  const stopActions = stop === null ? [] : planStop(stop, wish, given);
+function decideWork(desired: DesiredState, given: IssueFacts): Decision | Query {
+  const stop = findStopInEffect(desired);
+  const stopActions = stop === null ? [] : planStop(stop, desired, given);
   // A request after the stop waits until the stopped task has ended.
   if (stop !== null && stopActions.some(({ type }) => type === 'stop'))
     return { actions: stopActions, reason: { type: 'stopped', ...factsOf(stop) } };
   const facts = { ...given, rounds: given.rounds.map((round) => endedAtStop(round, stop)) };
-  const routed = routeRequests(wish.standing, facts);
+  const routed = routeRequests(desired.standing, facts);
   if (isQuery(routed)) return routed;
   const actions = [...stopActions, ...routed.actions];
   const last = routed.open.at(-1);
   if (last === undefined) {
     if (isWaiting(facts)) actions.push({ type: 'stop-waiting' });
-    return { actions, reason: explainRest(wish, facts) };
+    return { actions, reason: explainRest(desired, facts) };
   }
   if (facts.isMeshFull) return { actions, reason: { type: 'mesh-full', ...factsOf(last) } };
   // Only a label waits. A `/peer` comment starts the work at once.
@@ -84,19 +85,19 @@ function decideWork(wish: Wish, given: IssueFacts): Decision | Query {
   if (isDeleted) {
     actions.push(...routed.open.map((request) => answer(request, { type: 'label-removed' })));
     if (isWaiting(facts)) actions.push({ type: 'stop-waiting' });
-    return { actions, reason: explainRest(wish, facts) };
+    return { actions, reason: explainRest(desired, facts) };
   }
   const command = {
     ...last,
     earlier: routed.open.slice(0, -1),
     isAfterStop: given.rounds.some((round) => !hasEndedBefore(last.at, round)),
-    ...(hasStoppedLastRound(wish, facts) && { startsAnew: true as const }),
+    ...(hasStoppedLastRound(desired, facts) && { startsAnew: true as const }),
   };
   return { actions: [...actions, { type: 'start', command }], reason: due };
 }
 
 /** Nobody can add a label again without removing it first, so a removal that no poll has seen does not count. */
-const hasStoppedLastRound = ({ lastStop }: Wish, { rounds }: IssueFacts): boolean =>
+const hasStoppedLastRound = ({ lastStop }: DesiredState, { rounds }: IssueFacts): boolean =>
   lastStop !== null && lastStop.source !== 'label' && lastStop.at > (latestOf(rounds)?.requestedAt ?? Infinity);
 
 /** A label this new is taken to be there, which saves a request for most issues. */
@@ -127,10 +128,10 @@ function findWait(command: Command, facts: IssueFacts): Decision | Query | null 
 }
 
 /** A stop that a start has followed before any poll cancels nothing. One that the mesh has recorded is carried out. */
-const findStopInEffect = ({ lastStop, isStopped }: Wish): Command | null =>
+const findStopInEffect = ({ lastStop, isStopped }: DesiredState): Command | null =>
   isStopped || lastStop?.answer !== undefined ? lastStop : null;
 
-function planStop(stop: Command, { standing }: Wish, facts: IssueFacts): readonly Action[] {
+function planStop(stop: Command, { standing }: DesiredState, facts: IssueFacts): readonly Action[] {
   // A request may follow the stop within the same second.
   const isForLaterRequest = ({ requestedAt }: IssueRound) =>
     standing.some((one) => isRequest(one) && one.at === requestedAt);
@@ -174,7 +175,7 @@ const answerMerges = (commands: readonly Command[], facts: IssueFacts): readonly
     );
 
 /** Says why nothing starts. */
-function explainRest({ lastStop, isStopped, standing }: Wish, facts: IssueFacts): Reason {
+function explainRest({ lastStop, isStopped, standing }: DesiredState, facts: IssueFacts): Reason {
   const { rounds, timeline, horizon, role, followedPulls } = facts;
   const round = latestOf(rounds);
   if (rounds.some(({ endedAt }) => endedAt === null)) return { type: 'working' };

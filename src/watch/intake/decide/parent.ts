@@ -1,6 +1,6 @@
 import type { Command } from '../../commands/command.ts';
+import { findDesiredState, isStart } from '../../commands/desired-state.ts';
 import { byTime } from '../../commands/timeline.ts';
-import { findWish, isStart } from '../../commands/wish.ts';
 import { entryKeyOf, findReplanTime, type PartsRole, toCommands } from '../../parts/role.ts';
 import { type Action, answer, type Decision, type IssueFacts, isPending, isRecent } from './facts.ts';
 
@@ -15,7 +15,7 @@ export function decideParent(commands: readonly Command[], role: Parent, facts: 
   // An entry comes before its own command, so that the command is the one that stands.
   const all = [...toCommands(facts.number, role.entries), ...own].sort((a, b) => a.at - b.at);
   if (findReplanTime(role.approvedAt, all, facts.rounds) !== null) return null;
-  const { isStopped, lastStop, standing } = findWish(all);
+  const { isStopped, lastStop, standing } = findDesiredState(all);
   const isRecorded = (command: Command): boolean =>
     role.entries.some(({ key, at }) => key === entryKeyOf(command) || at > command.at);
   const reason = { type: 'parent', isStopped } as const;

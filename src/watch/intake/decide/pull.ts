@@ -5,9 +5,9 @@
 import { wallMs } from '../../../protocol/values/ids.ts';
 import type { Reason } from '../../../view/reason.ts';
 import { type Command, isMergeLabel } from '../../commands/command.ts';
+import { type DesiredState, findDesiredState } from '../../commands/desired-state.ts';
 import { findMergeLabel, mayCarryMergeLabel } from '../../commands/merge-label.ts';
 import { isMergeCommand } from '../../commands/syntax/grammar.ts';
-import { findWish, type Wish } from '../../commands/wish.ts';
 import { answerUnclear, ignoreForbidden } from './answers.ts';
 import { planCorrections } from './corrections.ts';
 import {
@@ -43,7 +43,7 @@ export function decidePull(facts: PullFacts): Decision | Query {
 
 function decideCommands(facts: PullFacts): Decision | Query {
   const { commands } = facts.timeline;
-  const wish = findWish(commands);
+  const desired = findDesiredState(commands);
   const others = [
     ...answerUnclear(commands, facts),
     ...ignoreForbidden(facts),
@@ -51,10 +51,11 @@ function decideCommands(facts: PullFacts): Decision | Query {
   ];
   const requests = commands.filter((command) => isRequest(command) && isPending(command, facts));
   const pull = facts.pulls?.[facts.number];
-  const stop = wish.lastStop !== null && wish.isStopped && isPending(wish.lastStop, facts) ? wish.lastStop : null;
+  const stop =
+    desired.lastStop !== null && desired.isStopped && isPending(desired.lastStop, facts) ? desired.lastStop : null;
   if (pull === undefined) {
     if (requests.length > 0 || stop?.source === 'comment') return { topic: 'pull', pull: facts.number };
-    return { actions: others, reason: explain(wish, [], facts) };
+    return { actions: others, reason: explain(desired, [], facts) };
   }
   const label = findMergeLabel(facts.timeline);
   const accepted = requests.filter(
@@ -65,7 +66,7 @@ function decideCommands(facts: PullFacts): Decision | Query {
   );
   const isFollowed = pull.state === 'open' && (facts.own !== null || accepted.length > 0);
   const actions = [
-    ...requests.filter((request) => wish.standing.includes(request)).flatMap((one) => planRequest(one, pull, facts)),
+    ...requests.filter((request) => desired.standing.includes(request)).flatMap((one) => planRequest(one, pull, facts)),
     ...(stop === null ? [] : planStop(stop, isFollowed, facts)),
     ...others,
   ];
@@ -77,7 +78,7 @@ function decideCommands(facts: PullFacts): Decision | Query {
   // A merge label may be older than the horizon by the time the pull request ends.
   const adoptedAt = hasMergeLabel && pull.endedAt !== null ? wallMs(pull.endedAt) : adopting.at(-1)?.at;
   const reason: Reason =
-    pull.state === 'open' ? explain(wish, accepted, facts) : { type: 'pull-ended', state: pull.state };
+    pull.state === 'open' ? explain(desired, accepted, facts) : { type: 'pull-ended', state: pull.state };
   if (facts.own !== null || adoptedAt === undefined) return { actions, reason };
   return { actions, reason, adoptedAt, ...(hasMergeLabel && pull.state === 'open' && { hasMergeLabel }) };
 }
@@ -110,7 +111,11 @@ function planRequest(request: Command, pull: PullState, facts: PullFacts): reado
   return forTask.length > 0 ? forTask : [{ type: 'accept', command: request }];
 }
 
-function explain({ lastStop, isStopped, standing }: Wish, accepted: readonly Command[], facts: PullFacts): Reason {
+function explain(
+  { lastStop, isStopped, standing }: DesiredState,
+  accepted: readonly Command[],
+  facts: PullFacts,
+): Reason {
   const { own, timeline, horizon } = facts;
   const types = accepted.filter((request) => standing.includes(request)).map(({ type }) => type);
   const isByHand = own?.needsPerson || facts.pulls?.[facts.number]?.isInFork;

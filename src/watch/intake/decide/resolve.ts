@@ -1,9 +1,9 @@
 /** Some commands mean a start or a stop only in some situations. This file settles which. */
 import { hasLabel } from '../../../protocol/watch.ts';
 import type { Command } from '../../commands/command.ts';
+import { findDesiredState } from '../../commands/desired-state.ts';
 import { hasApprovalLine } from '../../commands/syntax/grammar.ts';
 import { byTime } from '../../commands/timeline.ts';
-import { findWish } from '../../commands/wish.ts';
 import { clarify, findOpenQuestion, hasEndedBefore, isClosedByKnownMerge, roundBefore } from '../../tasks/rounds.ts';
 import type { IssueFacts, Query } from './facts.ts';
 
@@ -28,7 +28,7 @@ export function resolveCommands(facts: IssueFacts): readonly Command[] | Query {
 function answersQuestion({ at, by }: Command, earlier: readonly Command[], { rounds }: IssueFacts): boolean {
   const round = findOpenQuestion(rounds);
   if (round === undefined || round.askedLogin !== by?.login || !hasEndedBefore(at, round)) return false;
-  const { isStopped, lastStop } = findWish(earlier);
+  const { isStopped, lastStop } = findDesiredState(earlier);
   return !isStopped || (lastStop?.at ?? 0) < round.requestedAt;
 }
 
@@ -47,7 +47,7 @@ function withoutOwnMerge(commands: readonly Command[], facts: IssueFacts): reado
   const { rounds, role, isClosedByOwnMerge } = facts;
   if (role?.type === 'parent') return commands;
   const others = commands.filter((command) => command.source !== 'closed' || !isClosedByKnownMerge(command, rounds));
-  const { lastStop } = findWish(others);
+  const { lastStop } = findDesiredState(others);
   if (lastStop?.source !== 'closed' || lastStop.answer !== undefined) return others;
   if (rounds.every(({ endedAt, needsPerson }) => endedAt !== null && !needsPerson)) return others;
   if (isClosedByOwnMerge === undefined) return { topic: 'closer' };

@@ -9,7 +9,7 @@ import { stubControlDeps } from '../../../../src/peer/control/app.ts';
 import { buildOpenApiDocument } from '../../../../src/peer/control/http/openapi.ts';
 import { taskFieldDescriptions } from '../../../../src/peer/control/http/task-fields.ts';
 import { httpRoutes } from '../../../../src/peer/control/routes.ts';
-import { stubWatchService } from '../../../../src/peer/control/watches.ts';
+import { noWatchService } from '../../../../src/peer/control/watches.ts';
 import { assign, initialState } from '../../../../src/protocol/state.ts';
 import { wallMs } from '../../../../src/protocol/values/ids.ts';
 import { watchKeyOf } from '../../../../src/protocol/watch.ts';
@@ -34,7 +34,7 @@ beforeAll(async () => {
       ...stubControlDeps,
       handlers: { diff: () => ({ diff: '', truncated: false }) },
       createDraft: async ({ prompt = 'an issue' }) => ({ draft: { ...draft, prompt }, notes: ['a note'] }),
-      watchService: { ...stubWatchService, prepare: async () => ({ watch: someWatch, notes: ['a note'] }) },
+      watchService: { ...noWatchService, prepare: async () => ({ watch: someWatch, notes: ['a note'] }) },
     },
   });
 });

@@ -1,4 +1,4 @@
-# The comparison also counts the tests, which saves a view.
+# The comparison also counts the tests, which saves a working copy.
 files:
   package.json: { scripts: { test: vitest, build: vite build, lint: eslint . } }
   a.test.js: ''

@@ -2,10 +2,14 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { arrangeLine, type LineEntry, type Position } from '../../../../src/watch/follow-up/plan/line/arrange.ts';
+import {
+  arrangeMergeLine,
+  type MergeLineEntry,
+  type Position,
+} from '../../../../src/watch/follow-up/plan/merge-line/arrange.ts';
 
 interface Case {
-  readonly entries: readonly LineEntry[];
+  readonly entries: readonly MergeLineEntry[];
   readonly baseMovedAt?: number;
   readonly expected: { readonly places?: readonly number[]; readonly turn?: number; readonly repair?: number };
 }
@@ -17,12 +21,12 @@ describe.each(readdirSync(folder))('%s', (file) => {
   const cases: Record<string, Case> = parse(readFileSync(new URL(file, folder), 'utf8'), toMs);
 
   test.each(Object.entries(cases))('%s', (_, { entries, baseMovedAt = 0, expected }) => {
-    const positions = arrangeLine({ entries, baseMovedAt, now: 0 });
+    const positions = arrangeMergeLine({ entries, baseMovedAt, now: 0 });
     const having = (is: (position: Position) => unknown) =>
       [...positions].flatMap(([number, one]) => (is(one) ? number : []));
     expect(having(({ hasTurn }) => hasTurn)).toEqual([expected.turn ?? []].flat());
     expect(having(({ repair }) => repair === 'now')).toEqual([expected.repair ?? []].flat());
     expect(entries.flatMap((_, index) => having(({ place }) => place === index + 1))).toEqual(expected.places ?? []);
-    expect(arrangeLine({ entries: entries.toReversed(), baseMovedAt, now: 0 })).toEqual(positions);
+    expect(arrangeMergeLine({ entries: entries.toReversed(), baseMovedAt, now: 0 })).toEqual(positions);
   });
 });

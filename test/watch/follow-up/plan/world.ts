@@ -5,8 +5,8 @@ import type { ForgeRepository } from '../../../../src/forge/server.ts';
 import { UpdateHistory } from '../../../../src/forge/updates/history.ts';
 import { type CommitId, type TaskId, wallMs } from '../../../../src/protocol/values/ids.ts';
 import type { OpenPull, PullFeedback } from '../../../../src/watch/follow-up/open-pull.ts';
+import { runningState } from '../../../../src/watch/follow-up/plan/desired-state.ts';
 import type { ActionResult, PullAction } from '../../../../src/watch/follow-up/plan/steps.ts';
-import { runningWish } from '../../../../src/watch/follow-up/plan/wish.ts';
 import { PullPlanner } from '../../../../src/watch/follow-up/pull-planner.ts';
 import type { FollowUpDraft, FollowUpTask } from '../../../../src/watch/follow-up/tracked-pull.ts';
 import { commandsOf } from '../commands.ts';
@@ -132,7 +132,7 @@ export class PullWorld {
     const lines = this.pull.comments.map((one) => ({ ...one, place: 'line' as const }));
     const reviews = this.pull.reviews.map((one) => ({ ...one, editedAt: one.at, place: 'review' as const }));
     const snapshot = {
-      ...runningWish,
+      ...runningState,
       pull: { ...this.pull, posts: [...lines, ...reviews].filter(({ by }) => by !== 'mesh') },
       trackedPull: { number: 12, task: 'first' as TaskId, issue: null },
       tasks: this.tasks,

@@ -8,9 +8,9 @@ import type { Command } from '../../../../src/peer/core/step/io.ts';
 import * as merging from '../../../../src/protocol/merging.ts';
 import { draftOf } from '../../../../src/protocol/record.ts';
 import * as droppedRequests from '../../../../src/watch/follow-up/plan/dropped-requests.ts';
-import * as line from '../../../../src/watch/follow-up/plan/line/arrange.ts';
 import * as ci from '../../../../src/watch/follow-up/plan/merge/ci.ts';
 import * as mergeComments from '../../../../src/watch/follow-up/plan/merge/comments.ts';
+import * as line from '../../../../src/watch/follow-up/plan/merge-line/arrange.ts';
 import * as posts from '../../../../src/watch/follow-up/plan/posts.ts';
 import * as recheck from '../../../../src/watch/follow-up/plan/recheck.ts';
 import { anna, mallory, type StoredPull } from '../forge.ts';
@@ -138,7 +138,7 @@ test.each<readonly [rule: number, fault: string, plant: Plant, script: Script]>(
   [
     7,
     'a pull request never gives up its turn',
-    () => vi.spyOn(line, 'arrangeLine').mockReturnValue(new Map([[2, { hasTurn: true }]])),
+    () => vi.spyOn(line, 'arrangeMergeLine').mockReturnValue(new Map([[2, { hasTurn: true }]])),
     afterPull(
       ({ person }) => person.file(),
       ({ person, forge }) => [person.pushToMain(false), person.review(forge.pulls.get(4) as StoredPull, 'approved')],

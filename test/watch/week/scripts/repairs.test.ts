@@ -2,7 +2,7 @@
 // @module-tag promise (a merge needs an approval that still holds, and passing checks)
 
 import { expect, test } from 'vitest';
-import { quietBaseMs } from '../../../../src/watch/follow-up/plan/line/arrange.ts';
+import { quietBaseMs } from '../../../../src/watch/follow-up/plan/merge-line/arrange.ts';
 import type { Fate } from '../agents.ts';
 import type { StoredPull } from '../forge.ts';
 import { playScript, type Script, until } from './script.ts';

@@ -34,7 +34,7 @@ import type { BaseState, SaveRequest } from './base.ts';
 import type { BaseLease } from './bases.ts';
 import { cleanClone } from './clean.ts';
 
-export interface ViewRequest {
+export interface WorkingCopyRequest {
   /** An attempt's folder that has no clone yet. */
   readonly root: string;
   /** Null gives a fresh clone. */
@@ -59,7 +59,10 @@ export interface ViewRequest {
   readonly commit: CommitId;
   /** Set for a commit of the agent: the repository that has it, and the mirror's commit that it builds on. */
   readonly source?: { readonly gitDir: string; readonly base: CommitId };
-  /** Another commit of `source`. The view starts from that commit's saved install, if there is one, and saves none. */
+  /**
+   * Another commit of `source`. The working copy starts from that commit's saved install, if there is one, and saves
+   * none.
+   */
   readonly installFrom?: CommitId | undefined;
   readonly files: readonly GitFileEntry[];
   /** Work that goes on top of `commit`. `apply` may run git in the clone. */
@@ -67,10 +70,10 @@ export interface ViewRequest {
   readonly signal: AbortSignal;
 }
 
-type ViewSaveRequest = Omit<SaveRequest, 'fingerprint' | 'commit' | 'copies' | 'editedPaths'>;
+type WorkingCopySaveRequest = Omit<SaveRequest, 'fingerprint' | 'commit' | 'copies' | 'editedPaths'>;
 
 /** A clone, with what the base has installed and built. */
-export interface View {
+export interface WorkingCopy {
   /** The tracked files. */
   readonly files: readonly GitFileEntry[];
   /** The tracked files that the base was built from, and the result of its setup. Null in a fresh clone. */
@@ -84,25 +87,31 @@ export interface View {
    * unpublished work.
    */
   readonly clean?: ((keptPaths: readonly string[]) => Promise<void>) | undefined;
-  /** Whether the view holds only code of the trusted branch. */
+  /** Whether the working copy holds only code of the trusted branch. */
   readonly isTrusted: boolean;
   /**
-   * Makes this view the base, or adds `onlyPaths` to the base. Null unless the view is trusted and at least as new as
-   * the base.
+   * Makes this working copy the base, or adds `onlyPaths` to the base. Null unless the working copy is trusted and at
+   * least as new as the base.
    */
-  readonly save: ((request: ViewSaveRequest) => Promise<boolean>) | null;
+  readonly save: ((request: WorkingCopySaveRequest) => Promise<boolean>) | null;
   readonly isOutdated?: BaseLease['isOutdated'] | undefined;
-  /** Keeps the setup for the next view of this commit, and no other. Set in the views that check an agent's commit. */
-  readonly saveChange?: View['save'];
+  /**
+   * Keeps the setup for the next working copy of this commit, and no other. Set in the working copies that check an
+   * agent's commit.
+   */
+  readonly saveChange?: WorkingCopy['save'];
 }
 
 /**
- * Gets a view of the base at a commit, in `root`. Only the files that differ from the base are written, so the others
- * keep their times. Falls back to a fresh clone if the base's files are in the way. The caller releases the submodules.
+ * Gets a working copy of the base at a commit, in `root`. Only the files that differ from the base are written, so the
+ * others keep their times. Falls back to a fresh clone if the base's files are in the way. The caller releases the
+ * submodules.
  */
-export async function openView(request: ViewRequest): Promise<View & { readonly submodules: ClonedSubmodules }> {
+export async function openWorkingCopy(
+  request: WorkingCopyRequest,
+): Promise<WorkingCopy & { readonly submodules: ClonedSubmodules }> {
   const { root, lease, trustedTip, mirrorDir, commit, source, work, others = [], signal } = request;
-  const { clone, viewIndex } = attemptPaths(root);
+  const { clone, workingCopyIndex } = attemptPaths(root);
   const options = { gitDir: mirrorDir, signal };
   const base = (await lease?.take(root, signal)) ?? null;
   // Nothing tells which installs and builds depend on another repository, so all are repeated if one has moved.
@@ -119,10 +128,10 @@ export async function openView(request: ViewRequest): Promise<View & { readonly 
   const files = warm?.files ?? (await checkOut(request));
   const isTrusted = !work && !source && trustedTip !== null && (await isAncestor(commit, trustedTip, options));
   const canSave = lease !== null && isTrusted && (base === null || (await isAncestor(base.commit, commit, options)));
-  const indexOptions = withWorkTree({ gitDir: source?.gitDir ?? mirrorDir, signal }, clone, viewIndex);
-  const saveWith = (store: BaseLease['save']) => async (saveRequest: ViewSaveRequest) => {
+  const indexOptions = withWorkTree({ gitDir: source?.gitDir ?? mirrorDir, signal }, clone, workingCopyIndex);
+  const saveWith = (store: BaseLease['save']) => async (saveRequest: WorkingCopySaveRequest) => {
     if (saveRequest.onlyPaths) return store(root, { ...saveRequest, commit, copies });
-    // Otherwise git would read, in every later view, each file that it wrote in the same second as the index.
+    // Otherwise git would read, in every later working copy, each file that it wrote in the same second as the index.
     await refreshIndex(indexOptions);
     // A package manager makes the programs of its packages executable, which belongs to the install.
     const editedPaths = await listModifiedFiles({ ...indexOptions, settings: [['core.fileMode', 'false']] });
@@ -130,7 +139,7 @@ export async function openView(request: ViewRequest): Promise<View & { readonly 
   };
   // The agent's `.gitmodules` could name any repository that the peer's token can read.
   const submodules = await cloneSubmodules({ ...request, clone, gitDir: mirrorDir, commit: source?.base ?? commit });
-  const clean: View['clean'] = (keptPaths) => {
+  const clean: WorkingCopy['clean'] = (keptPaths) => {
     const trackedPaths = new Set(files.map(({ path }) => path));
     const editedPaths = (base?.editedPaths ?? []).filter((path) => trackedPaths.has(path));
     const missingSubmodules = submodules.missing.map(({ path }) => path);
@@ -151,17 +160,18 @@ export async function openView(request: ViewRequest): Promise<View & { readonly 
 const ignoreInodes = Object.entries({ 'core.checkStat': 'minimal', 'core.trustCtime': 'false' });
 
 /** Returns the tracked files. */
-async function checkOut(request: ViewRequest, isWarm = false): Promise<readonly GitFileEntry[]> {
+async function checkOut(request: WorkingCopyRequest, isWarm = false): Promise<readonly GitFileEntry[]> {
   const { root, lease, branch, commit, files, source, work, remote, signal } = request;
-  const { clone, viewIndex } = attemptPaths(root);
+  const { clone, workingCopyIndex } = attemptPaths(root);
   const options = cloneGitOptions(clone, signal);
   if (source) await fetchById(source.gitDir, commit, options);
-  // The index has the inodes of the view that was saved. Reading all files again pays off only for an agent's view.
+  // The index has the inodes of the working copy that was saved. Reading all files again pays off only for an agent's
+  // working copy.
   await checkOutBranch(branch, commit, remote, source ? { ...options, settings: ignoreInodes } : options);
   await markUnmodified(clone, options, files);
   await writeDefaultExcludes(options.gitDir, files);
   // The base gets this index, and not the one that the setup can change.
-  if (lease !== null) await copyRegularFile(join(options.gitDir, 'index'), viewIndex, Infinity);
+  if (lease !== null) await copyRegularFile(join(options.gitDir, 'index'), workingCopyIndex, Infinity);
   if (work === undefined) return files;
   // In a merge, nothing tells the setup's changes from the work. git would also run in submodules, with their config.
   if (isWarm && work.hasMerge) {
@@ -182,9 +192,9 @@ const gitSettings = ['config', 'hooks'];
  *
  * @throws if the base's files are in the way.
  */
-async function checkOutOverBase(request: ViewRequest, base: BaseState) {
+async function checkOutOverBase(request: WorkingCopyRequest, base: BaseState) {
   const { root, mirrorDir, identity, branch, commit, signal } = request;
-  const { clone, viewIndex } = attemptPaths(root);
+  const { clone, workingCopyIndex } = attemptPaths(root);
   const options = cloneGitOptions(clone, signal);
   const scratch = join(root, 'view');
   const baseGitDir = join(scratch, 'base.git');
@@ -194,7 +204,7 @@ async function checkOutOverBase(request: ViewRequest, base: BaseState) {
     await cloneMirror(join(scratch, 'new'), mirrorDir, signal, identity);
     await rename(options.gitDir, baseGitDir);
     await rename(join(scratch, 'new', '.git'), options.gitDir);
-    await rename(viewIndex, join(options.gitDir, 'index'));
+    await rename(workingCopyIndex, join(options.gitDir, 'index'));
     const sourceDir = base.commit === (request.installFrom ?? commit) ? request.source?.gitDir : undefined;
     if (sourceDir) await fetchById(sourceDir, base.commit, options);
     await git(['update-ref', `refs/heads/${branch}`, base.commit], options);

@@ -2,7 +2,7 @@
 import type { WallMs } from '../../protocol/values/ids.ts';
 import type { Command } from './command.ts';
 
-export interface Wish {
+export interface DesiredState {
   /** The last stop. It has ended all that was requested before it, including an approval to merge. */
   readonly lastStop: Command | null;
   /** Whether no start has followed `lastStop`. */
@@ -21,7 +21,7 @@ export const isStart = ({ type, source, answer }: Command): boolean =>
   type === 'start' && (source !== 'label' || answer === undefined);
 
 /** `commands` are oldest first. Only a `start` ends a stop: neither `/peer merge` nor the plan label does. */
-export function findWish(commands: readonly Command[]): Wish {
+export function findDesiredState(commands: readonly Command[]): DesiredState {
   const stopIndex = commands.findLastIndex(({ type }) => type === 'stop');
   const standing = commands.slice(stopIndex + 1);
   const switches = commands.filter((command) => command.type === 'stop' || isStart(command));
@@ -38,7 +38,7 @@ export function findWish(commands: readonly Command[]): Wish {
 }
 
 /** A part also stops with its parent, and each of the two ends only its own stop. */
-export function joinWithParent(own: Wish, parent: Wish): Wish {
+export function joinWithParent(own: DesiredState, parent: DesiredState): DesiredState {
   const isParentsStopLater = (parent.lastStop?.at ?? 0) > (own.lastStop?.at ?? 0);
   const lastStop = isParentsStopLater ? parent.lastStop : own.lastStop;
   const latest = (a: WallMs | null, b: WallMs | null): WallMs | null => ((a ?? 0) > (b ?? 0) ? a : b);

@@ -1,11 +1,11 @@
 /**
  * The pull requests into one base branch form a line, because each merge outdates the test results and the conflict
- * repairs of all others. `arrangeLine` says which one is merged next, and which conflict is repaired now.
+ * repairs of all others. `arrangeMergeLine` says which one is merged next, and which conflict is repaired now.
  * See docs/internals/modules/merging.md#the-order-of-merges.
  */
 
 /** No wait in the line is longer, except for the wait behind an approved pull request that makes progress. */
-export const maxLineWaitMs = 3_600_000;
+export const maxMergeLineWaitMs = 3_600_000;
 /** A base branch that has moved more recently is likely to move again, because somebody is merging by hand. */
 export const quietBaseMs = 10 * 60_000;
 
@@ -34,7 +34,7 @@ export type RepairProgress =
   /** The conflict is repaired, or the forge is still looking for one. The pull request only keeps its place. */
   | { readonly stage: 'none' };
 
-export interface LineEntry {
+export interface MergeLineEntry {
   readonly number: number;
   readonly approval?: { readonly by: 'person' | 'automation'; readonly at: number } | undefined;
   /** Absent if the merge needs a person. */
@@ -55,21 +55,21 @@ export interface Position extends Clearance {
   readonly place?: number;
 }
 
-interface Line {
-  readonly entries: readonly LineEntry[];
+interface MergeLine {
+  readonly entries: readonly MergeLineEntry[];
   readonly baseMovedAt: number;
   readonly now: number;
 }
 
 /** Returns the position of each entry, by its number. The order of `entries` does not matter. */
-export function arrangeLine(unordered: Line): ReadonlyMap<number, Position> {
+export function arrangeMergeLine(unordered: MergeLine): ReadonlyMap<number, Position> {
   const line = { ...unordered, entries: unordered.entries.toSorted(inLineOrder) };
   const holder = findTurnHolder(line);
   const repaired = holder?.repair?.stage === 'needed' ? holder : findUnapprovedRepair(line, holder);
-  const rankOf = (entry: LineEntry): number =>
+  const rankOf = (entry: MergeLineEntry): number =>
     [entry.merge?.stage === 'in-queue', entry === holder, !hasStalled(entry, line), true].indexOf(true);
   const merging = line.entries.filter(({ merge }) => merge).sort((a, b) => rankOf(a) - rankOf(b));
-  const positionOf = (entry: LineEntry): Position => ({
+  const positionOf = (entry: MergeLineEntry): Position => ({
     hasTurn: entry === holder,
     ...(entry.repair?.stage === 'needed' && !entry.merge && { repair: 'later' }),
     ...(entry === repaired && { repair: 'now' }),
@@ -78,16 +78,17 @@ export function arrangeLine(unordered: Line): ReadonlyMap<number, Position> {
   return new Map(line.entries.map((entry) => [entry.number, positionOf(entry)]));
 }
 
-const approvalRankOf = ({ approval }: LineEntry): number => (approval ? { person: 0, automation: 1 }[approval.by] : 2);
+const approvalRankOf = ({ approval }: MergeLineEntry): number =>
+  approval ? { person: 0, automation: 1 }[approval.by] : 2;
 
 /** A forge numbers its pull requests by age. */
-const inLineOrder = (a: LineEntry, b: LineEntry): number =>
+const inLineOrder = (a: MergeLineEntry, b: MergeLineEntry): number =>
   approvalRankOf(a) - approvalRankOf(b) || (a.approval?.at ?? 0) - (b.approval?.at ?? 0) || a.number - b.number;
 
-const hasStalled = ({ merge }: LineEntry, { now }: Line): boolean =>
+const hasStalled = ({ merge }: MergeLineEntry, { now }: MergeLine): boolean =>
   merge !== undefined && 'stallsAt' in merge && now >= (merge.stallsAt ?? Infinity);
 
-function findTurnHolder(line: Line): LineEntry | undefined {
+function findTurnHolder(line: MergeLine): MergeLineEntry | undefined {
   const candidates = turnStages
     .flatMap((stage) => line.entries.filter(({ merge }) => merge?.stage === stage))
     .filter((entry) => entry.repair?.stage !== 'needed' || !isRepairBlocked(entry, entry.repair, line));
@@ -95,8 +96,8 @@ function findTurnHolder(line: Line): LineEntry | undefined {
 }
 
 /** Whether another repair or a pull request in the merge queue could make this repair useless. */
-function isRepairBlocked(entry: LineEntry, { since }: NeededRepair, { entries, now }: Line): boolean {
-  const isRecent = (at: number): boolean => now - at < maxLineWaitMs;
+function isRepairBlocked(entry: MergeLineEntry, { since }: NeededRepair, { entries, now }: MergeLine): boolean {
+  const isRecent = (at: number): boolean => now - at < maxMergeLineWaitMs;
   return entries.some((other) => {
     if (other.repair?.stage === 'started') return !entry.merge || isRecent(other.repair.since);
     if (other.merge?.stage !== 'in-queue' || !isRecent(other.merge.since)) return false;
@@ -106,17 +107,17 @@ function isRepairBlocked(entry: LineEntry, { since }: NeededRepair, { entries, n
 }
 
 /** Chooses among the conflicts of the pull requests that need a person. */
-function findUnapprovedRepair(line: Line, holder: LineEntry | undefined): LineEntry | undefined {
+function findUnapprovedRepair(line: MergeLine, holder: MergeLineEntry | undefined): MergeLineEntry | undefined {
   const { entries, baseMovedAt, now } = line;
   const isMergeComing = holder !== undefined && !hasStalled(holder, line);
-  const find = (isDue: (repair: NeededRepair, entry: LineEntry) => boolean | undefined) =>
+  const find = (isDue: (repair: NeededRepair, entry: MergeLineEntry) => boolean | undefined) =>
     entries.find((entry) => {
       const { merge, repair } = entry;
       return !merge && repair?.stage === 'needed' && isDue(repair, entry) && !isRepairBlocked(entry, repair, line);
     });
   return (
     find(({ isAwaited }) => isAwaited) ??
-    find(({ since }) => now - since >= maxLineWaitMs) ??
+    find(({ since }) => now - since >= maxMergeLineWaitMs) ??
     (isMergeComing
       ? undefined
       : find(

@@ -47,7 +47,7 @@ interface FundedRun {
  *
  * All times are on the wall clock, which keeps running while the machine sleeps.
  */
-export class Funds {
+export class UsagePolicy {
   readonly spending: Spending;
   readonly budgets: Budgets;
   readonly hours: WorkingHours;
@@ -74,7 +74,7 @@ export class Funds {
     const agents = this.#agentLimits.map((limits) => ({
       ...limits.agent,
       ...this.#statusOf(limits, now, id),
-      metFamilies: limits.metFamiliesOf(id),
+      limitedFamilies: limits.limitedFamiliesOf(id),
     }));
     return chooseAgent({ session: sessionOf(body), model: wantedModelOf(body), acceptsSubstitute }, agents, now);
   }
@@ -244,7 +244,7 @@ export class Funds {
       ...toScoped(budget, billedScopes),
       ...toScoped(this.hours.findLimit(now, task), [null]),
     ];
-    return { name: agentLimits.agent.name, isPrepaid: billedScopes.length === 0, limits, metFamilies: [] };
+    return { name: agentLimits.agent.name, isPrepaid: billedScopes.length === 0, limits, limitedFamilies: [] };
   }
 
   /** Returns the limit that stops even this running attempt, or null. If several apply, the one that ends last. */
@@ -262,7 +262,7 @@ function recordModel({ task, limits, earlierLimits }: FundedRun, model: string |
 }
 
 const familiesOf = ({ task, limits }: FundedRun): readonly string[] =>
-  listFamilies({ ...limits.agent, metFamilies: limits.metFamiliesOf(task.id) }, wantedModelOf(task.body));
+  listFamilies({ ...limits.agent, limitedFamilies: limits.limitedFamiliesOf(task.id) }, wantedModelOf(task.body));
 
 const isBilled = (run: FundedRun, now: WallMs): boolean =>
   run.limits.listBilledScopes(now).some((scope) => scope === null || familiesOf(run).includes(scope));

@@ -3,12 +3,12 @@
 import type { WallMs } from '../../../protocol/values/ids.ts';
 import { type Restriction, restrictedUntil } from '../../commands/access/restriction.ts';
 import { type Command, findLastModelChoice, isMergeLabel, type ModelChoice } from '../../commands/command.ts';
+import { type DesiredState, isStart } from '../../commands/desired-state.ts';
 import type { Horizon } from '../../commands/horizon.ts';
 import type { ForbiddenCommand } from '../../commands/timeline.ts';
-import { isStart, type Wish } from '../../commands/wish.ts';
 import type { TrackedPull } from '../tracked-pull.ts';
 
-export interface PullWish {
+export interface DesiredPullState {
   /** If set, the mesh starts nothing and merges nothing. */
   readonly isStopped: boolean;
   /**
@@ -40,7 +40,7 @@ export interface PullWish {
   readonly expiredIds: readonly number[];
 }
 
-export const runningWish: PullWish = {
+export const runningState: DesiredPullState = {
   isStopped: false,
   isMergeOnly: false,
   lastStop: null,
@@ -56,14 +56,14 @@ export const runningWish: PullWish = {
   expiredIds: [],
 };
 
-interface WishFacts extends Pick<PullWish, 'bot'> {
+interface DesiredStateFacts extends Pick<DesiredPullState, 'bot'> {
   readonly mergeLabel: Command | null;
   readonly tracked: TrackedPull;
   /** The commands on the pull request and on its issue. `own`, below, is their combined result, such as "stopped". */
   readonly commands: readonly Command[];
-  readonly own: Wish;
+  readonly own: DesiredState;
   /** What the commands on the pull request, on its issue and on any parent issue ask for, taken together. */
-  readonly wish: Wish;
+  readonly desired: DesiredState;
   /** The comments that were refused because their author had no write access. */
   readonly refusedIds: readonly number[];
   readonly horizon: Horizon;
@@ -72,13 +72,13 @@ interface WishFacts extends Pick<PullWish, 'bot'> {
   readonly unlisted: readonly ForbiddenCommand[];
 }
 
-export function toPullWish(facts: WishFacts): PullWish {
-  const { tracked, commands, own, wish, refusedIds, horizon, restriction, unlisted, bot, mergeLabel } = facts;
-  const pending = wish.standing.filter(({ at, answer }) => at >= horizon.at && answer === undefined);
-  const runsAgents = tracked.task === null ? pending.some(isStart) : !wish.isStopped;
+export function toDesiredPullState(facts: DesiredStateFacts): DesiredPullState {
+  const { tracked, commands, own, desired, refusedIds, horizon, restriction, unlisted, bot, mergeLabel } = facts;
+  const pending = desired.standing.filter(({ at, answer }) => at >= horizon.at && answer === undefined);
+  const runsAgents = tracked.task === null ? pending.some(isStart) : !desired.isStopped;
   const wantsMerge =
     pending.some((one) => one.type === 'merge' && !isMergeLabel(one) && one.issue === tracked.number) ||
-    (mergeLabel !== null && wish.standing.includes(mergeLabel));
+    (mergeLabel !== null && desired.standing.includes(mergeLabel));
   const stop = own.isStopped && own.lastStop?.answer === undefined ? own.lastStop : null;
   const idsOf = (some: readonly Command[]): readonly number[] =>
     some.flatMap(({ source, comment }) => (source === 'comment' ? (comment ?? []) : []));
@@ -90,13 +90,13 @@ export function toPullWish(facts: WishFacts): PullWish {
   return {
     isStopped: !runsAgents && !wantsMerge,
     isMergeOnly: !runsAgents && wantsMerge,
-    lastStop: wish.lastStop,
+    lastStop: desired.lastStop,
     unrecordedStop: isSilentStop ? null : stop,
-    resumedAt: wish.resumedAt,
-    askedAt: (wish.startedAt ?? 0) >= horizon.at ? wish.startedAt : null,
+    resumedAt: desired.resumedAt,
+    askedAt: (desired.startedAt ?? 0) >= horizon.at ? desired.startedAt : null,
     restriction,
     lastPeerComment: commands.findLast(isPeerComment) ?? null,
-    modelChoice: findLastModelChoice(wish.standing.filter(isPeerComment)),
+    modelChoice: findLastModelChoice(desired.standing.filter(isPeerComment)),
     bot,
     mergeLabel,
     hadMergeLabel: bot !== null && commands.some(isMergeLabel),

@@ -1,11 +1,11 @@
 import { baseDigits } from '../../protocol/checks.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import type { PullRequestStatus } from '../../protocol/watch.ts';
-import { arrangeLine, type Clearance, type LineEntry, type Position } from './plan/line/arrange.ts';
+import { arrangeMergeLine, type Clearance, type MergeLineEntry, type Position } from './plan/merge-line/arrange.ts';
 
 interface Member {
   readonly base: string;
-  readonly entry: LineEntry;
+  readonly entry: MergeLineEntry;
   readonly position: Position;
   /** The first digits of the base branch's tip, and when the branch was seen to move there. */
   readonly tip: { readonly id: string; readonly since: WallMs } | undefined;
@@ -17,11 +17,11 @@ const noClearance: Clearance = { hasTurn: false };
  * The lines of one repository, as a cache of each pull request's last entry. A new poller fills the cache by reading
  * the pull requests that wait in line, because their digests do not match without it.
  */
-export class Lines {
+export class MergeLines {
   readonly #members = new Map<number, Member>();
 
   /** `lastStatus` may be that of an earlier poller. */
-  enter(base: string, entry: LineEntry, lastStatus: PullRequestStatus | null | undefined): void {
+  enter(base: string, entry: MergeLineEntry, lastStatus: PullRequestStatus | null | undefined): void {
     const known = this.#members.get(entry.number);
     const tip = lastStatus?.wait && lastStatus.base ? { id: lastStatus.base, since: lastStatus.wait[1] } : undefined;
     this.#members.set(entry.number, { base, position: noClearance, tip, ...(known?.base === base && known), entry });
@@ -63,7 +63,7 @@ export class Lines {
     const cleared: number[] = [];
     for (const members of Map.groupBy(this.#members.values(), ({ base }) => base).values()) {
       const baseMovedAt = Math.max(...members.map(({ tip }) => tip?.since ?? 0));
-      const positions = arrangeLine({ entries: members.map(({ entry }) => entry), baseMovedAt, now });
+      const positions = arrangeMergeLine({ entries: members.map(({ entry }) => entry), baseMovedAt, now });
       for (const member of members) {
         const { entry, position: before } = member;
         const position = positions.get(entry.number) ?? noClearance;

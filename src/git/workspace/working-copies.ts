@@ -5,7 +5,7 @@ import type { CommitId } from '../../protocol/values/ids.ts';
 import type { AttemptPaths } from '../../sandbox/sandbox.ts';
 import type { BaseKey } from '../base/bases.ts';
 import type { FetchedRepository } from '../base/trusted-branch.ts';
-import { openView, type View, type ViewRequest } from '../base/view.ts';
+import { openWorkingCopy, type WorkingCopy, type WorkingCopyRequest } from '../base/working-copy.ts';
 import type { SavedCheckpoint } from '../bundle.ts';
 import { cloneFolderName } from '../clone.ts';
 import type { GitIdentity } from '../commit/commit.ts';
@@ -13,39 +13,44 @@ import { listTreeFiles } from '../file-entries.ts';
 import { attemptPaths } from '../folders.ts';
 import { findMergeBase, isAncestor } from '../git-queries.ts';
 import { otherFoldersOf } from '../other-repositories.ts';
-import type { ViewFolder, Workspaces } from './workspaces.ts';
+import type { WorkingCopyFolder, Workspaces } from './workspaces.ts';
 
-/** A commit that a view can be opened at. */
-export type ViewTarget = Pick<ViewRequest, 'commit' | 'files' | 'source' | 'installFrom'>;
+/** A commit that a working copy can be opened at. */
+export type WorkingCopyTarget = Pick<WorkingCopyRequest, 'commit' | 'files' | 'source' | 'installFrom'>;
 
-export interface DisposableView extends AsyncDisposable {
-  readonly view: View;
+export interface DisposableWorkingCopy extends AsyncDisposable {
+  readonly workingCopy: WorkingCopy;
   readonly paths: AttemptPaths;
 }
 
-export interface ViewSource extends FetchedRepository {
+export interface WorkingCopySource extends FetchedRepository {
   readonly repository: Repository;
   readonly identity: GitIdentity;
-  /** The base that the views are copied from. Null gives fresh clones. */
+  /** The base that the working copies are copied from. Null gives fresh clones. */
   readonly trusted: BaseKey | null;
 }
 
-/** Opens the views of one attempt, and says how far their base has come. It runs no command of the repository. */
-export class Views {
+/**
+ * Opens the working copies of one attempt, and says how far their base has come. It runs no command of the repository.
+ */
+export class WorkingCopies {
   readonly workspaces: Workspaces;
-  readonly source: ViewSource;
+  readonly source: WorkingCopySource;
 
-  constructor(workspaces: Workspaces, source: ViewSource) {
+  constructor(workspaces: Workspaces, source: WorkingCopySource) {
     this.workspaces = workspaces;
     this.source = source;
   }
 
-  /** Returns a view, with its submodules, that no agent has touched. `isCold` leaves out what the base has built. */
+  /**
+   * Returns a working copy, with its submodules, that no agent has touched. `isCold` leaves out what the base has
+   * built.
+   */
   async open(
-    { commit, files, source, installFrom }: ViewTarget,
+    { commit, files, source, installFrom }: WorkingCopyTarget,
     isCold: boolean,
     signal: AbortSignal,
-  ): Promise<DisposableView> {
+  ): Promise<DisposableWorkingCopy> {
     const { mirror, repository, others, trusted } = this.source;
     await using resources = new DisposeStack();
     const folder = await this.workspaces.openFolder(
@@ -55,31 +60,32 @@ export class Views {
     );
     resources.defer(() => folder.close('reuse'));
     const request = { commit, files, ...(source && { source }), installFrom, isCold, signal };
-    const view = await this.openIn(folder, { ...request, branch: 'peer/base', hasFreshSubmodules: true });
-    for (const { release } of view.submodules.mirrors) resources.defer(release);
+    const workingCopy = await this.openIn(folder, { ...request, branch: 'peer/base', hasFreshSubmodules: true });
+    for (const { release } of workingCopy.submodules.mirrors) resources.defer(release);
     const { clone, sandboxDir: stateDir } = attemptPaths(folder.root);
     const paths = {
       clone,
       repositoryName: cloneFolderName(repository),
       writableDirs: [],
-      readableDirs: [mirror, ...view.submodules.mirrors].map(({ dir }) => dir),
+      readableDirs: [mirror, ...workingCopy.submodules.mirrors].map(({ dir }) => dir),
       others: otherFoldersOf(folder.root, others),
       stateDir,
     };
-    return { view, paths, ...resources.move() };
+    return { workingCopy, paths, ...resources.move() };
   }
 
   openIn(
-    { root, lease }: ViewFolder,
-    request: ViewTarget & Pick<ViewRequest, 'isCold' | 'branch' | 'work' | 'hasFreshSubmodules' | 'signal'>,
+    { root, lease }: WorkingCopyFolder,
+    request: WorkingCopyTarget &
+      Pick<WorkingCopyRequest, 'isCold' | 'branch' | 'work' | 'hasFreshSubmodules' | 'signal'>,
   ) {
     const { mirrors, isInPlace } = this.workspaces;
     const { mirror, remote, identity, others, trusted } = this.source;
     const origin = { mirrorDir: mirror.dir, mirrors, remote, identity, others, trustedTip: trusted?.tip ?? null };
-    return openView({ ...request, ...origin, root, lease, isInPlace });
+    return openWorkingCopy({ ...request, ...origin, root, lease, isInPlace });
   }
 
-  /** Starts to copy the base for the next view, in the background. */
+  /** Starts to copy the base for the next working copy, in the background. */
   copyAhead(): void {
     if (this.source.trusted) this.workspaces.bases.prepare(this.source.trusted);
   }
@@ -91,13 +97,15 @@ export class Views {
     return trusted && findMergeBase(start, trusted.tip, { gitDir: mirror.dir, signal }).catch(() => null);
   }
 
-  /** Returns the commit that the base of the first view, usually the agent's, was built from. */
+  /** Returns the commit that the base of the first working copy, usually the agent's, was built from. */
   async readFirstCommit(): Promise<CommitId | null> {
     return this.source.trusted && this.workspaces.bases.readCommit(this.source.trusted, 1);
   }
 
-  /** Returns a commit of the trusted branch as a target, unless the base of the next view contains that commit. */
-  async findUnbuilt(commit: CommitId | null, signal: AbortSignal): Promise<ViewTarget | null> {
+  /**
+   * Returns a commit of the trusted branch as a target, unless the base of the next working copy contains that commit.
+   */
+  async findUnbuilt(commit: CommitId | null, signal: AbortSignal): Promise<WorkingCopyTarget | null> {
     const { mirror, trusted } = this.source;
     if (commit === null || trusted === null) return null;
     const options = { gitDir: mirror.dir, signal };

@@ -49,7 +49,7 @@ export class AgentLimits {
   readonly #remoteLimits = new Map<PeerId, ScopedLimit>();
   /** By scope: until when the subscription bills calls as extra usage. A restart forgets it, until the next call. */
   readonly #extraUsageUntil = new Map<string | null, WallMs>();
-  readonly #metFamiliesByTask = new Map<TaskId, readonly string[]>();
+  readonly #limitedFamiliesByTask = new Map<TaskId, readonly string[]>();
   /** A user has cleared all limits of other peers that end at or before this time. */
   #clearedUntil = 0;
   #lastExecutorPause = { lengthMs: 0, until: 0 };
@@ -88,8 +88,8 @@ export class AgentLimits {
     return [...local, ...this.#remoteLimits.values()];
   }
 
-  metFamiliesOf(task: TaskId): readonly string[] {
-    return this.#metFamiliesByTask.get(task) ?? [];
+  limitedFamiliesOf(task: TaskId): readonly string[] {
+    return this.#limitedFamiliesByTask.get(task) ?? [];
   }
 
   recordExtraUsage(task: TaskId, family: string | null, until: WallMs | null, now: WallMs): void {
@@ -174,12 +174,12 @@ export class AgentLimits {
   }
 
   removeTask(task: TaskId): void {
-    this.#metFamiliesByTask.delete(task);
+    this.#limitedFamiliesByTask.delete(task);
     this.outages.removeTask(task);
   }
 
   recordMet(task: TaskId, family: string | null): void {
-    if (family !== null) this.#metFamiliesByTask.set(task, [...new Set([...this.metFamiliesOf(task), family])]);
+    if (family !== null) this.#limitedFamiliesByTask.set(task, [...new Set([...this.limitedFamiliesOf(task), family])]);
   }
 
   #extend(kind: LimitKind, quota: Unavailability, isDurable: boolean, step: Step): void {

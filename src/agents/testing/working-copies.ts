@@ -4,7 +4,7 @@ import type { Mirror } from '../../git/mirror.ts';
 import type { OtherRepository } from '../../git/other-repositories.ts';
 import { createWorkspace } from '../../git/workspace/create-workspace.ts';
 import type { OpenWorkspaceRequest } from '../../git/workspace/open-request.ts';
-import { Views } from '../../git/workspace/views.ts';
+import { WorkingCopies } from '../../git/workspace/working-copies.ts';
 import { hasProjectFiles } from '../../project/read/projects.ts';
 import { Checkouts } from '../../project/run/checkouts/checkouts.ts';
 import type { LogPlace } from '../../project/run/checkouts/target.ts';
@@ -21,7 +21,7 @@ import { meshLogEvent } from '../executors/cli/output.ts';
 import { projectSettingsFor } from './project-settings.ts';
 import { createShellLogger } from './setup-text.ts';
 
-export interface ViewContext
+export interface WorkingCopyContext
   extends Omit<StepDeps, 'workspace' | 'checkouts' | 'sandbox'>,
     Pick<
       RunnerDeps,
@@ -44,30 +44,34 @@ const manyFiles = 1_000;
 
 /** Opens an attempt's clone and its checkouts. An attempt that only publishes leaves the warm checkout as it is. */
 export async function openClone(
-  context: ViewContext,
+  context: WorkingCopyContext,
   mirror: Mirror,
   request: OpenWorkspaceRequest,
   { onlyPublishes = false } = {},
 ): Promise<Pick<StepDeps, 'workspace' | 'checkouts'>> {
   const { task, home, freeBytes, programs, signal } = context;
-  const views = await createViews(context, mirror, request);
-  const branch = onlyPublishes ? undefined : views.source.trusted?.branch;
+  const workingCopies = await createWorkingCopies(context, mirror, request);
+  const branch = onlyPublishes ? undefined : workingCopies.source.trusted?.branch;
   const limits = { limits: task.body.limits, home, freeBytes, signal };
   const checkouts = new Checkouts({
-    views,
+    workingCopies,
     programs,
     signal,
     settings: settingsOf(context),
-    warmUp: branch === undefined ? null : { ...toPipelineRequest(context, branch), ...limits, views },
+    warmUp: branch === undefined ? null : { ...toPipelineRequest(context, branch), ...limits, workingCopies },
     hostFor: (place) => toHost(context, place),
   });
   await checkouts.warmUpForClone(request);
-  const creating = createWorkspace(views, request);
+  const creating = createWorkspace(workingCopies, request);
   return { checkouts, workspace: await withWaitNotice('making a fresh checkout', context.reportProgress, creating) };
 }
 
 /** Decides which warm checkout the task uses. A few files without a setup are quicker to check out again. */
-async function createViews(context: ViewContext, mirror: Mirror, { remote, identity }: OpenWorkspaceRequest) {
+async function createWorkingCopies(
+  context: WorkingCopyContext,
+  mirror: Mirror,
+  { remote, identity }: OpenWorkspaceRequest,
+) {
   const { task, others, workspaces, sandboxes, signal } = context;
   const { repository, base } = task.body;
   const settings = settingsOf(context);
@@ -78,15 +82,15 @@ async function createViews(context: ViewContext, mirror: Mirror, { remote, ident
     typeof settings.setup === 'string' ||
     tipFiles.length >= manyFiles ||
     hasProjectFiles(tipFiles);
-  if (!isNeeded) return new Views(workspaces, { ...source, trusted: null });
+  if (!isNeeded) return new WorkingCopies(workspaces, { ...source, trusted: null });
   // A watch's base branch is trusted in place of the default branch.
   const isWatched = base !== null && context.watchedBranchOf(repository) === base;
   const branch = isWatched ? base : await findDefaultBranch(source, startBranchOf(task.body), signal);
   const fingerprint = await fingerprintSetup(settings, sandboxes.name, identity);
-  return new Views(workspaces, { ...source, trusted: nameBase(source, branch ?? '', fingerprint) });
+  return new WorkingCopies(workspaces, { ...source, trusted: nameBase(source, branch ?? '', fingerprint) });
 }
 
-function toHost(context: ViewContext, { logPrefix, label, isBackground }: LogPlace) {
+function toHost(context: WorkingCopyContext, { logPrefix, label, isBackground }: LogPlace) {
   // People watch the agent meanwhile, and its output fills the log. So the baseline run only logs its commands.
   const log = (line: string): void => context.onEvent(meshLogEvent(line));
   const reporter = isBackground ? { onEvent: () => {}, reportProgress: log } : context;
@@ -98,14 +102,14 @@ function toHost(context: ViewContext, { logPrefix, label, isBackground }: LogPla
   };
 }
 
-export const settingsOf = (context: ViewContext): ProjectSettings =>
+export const settingsOf = (context: WorkingCopyContext): ProjectSettings =>
   projectSettingsFor(context.names, context, context.task.body.verify);
 
 /** A task's own test command is the same on every PC, so its verdicts record none. */
-export const testCommandsFor = (context: ViewContext): TestCommands | undefined =>
+export const testCommandsFor = (context: WorkingCopyContext): TestCommands | undefined =>
   context.task.body.verify === null ? testCommandsOf(settingsOf(context)) : undefined;
 
-export const toPipelineRequest = (context: ViewContext, baseBranch: string) => ({
+export const toPipelineRequest = (context: WorkingCopyContext, baseBranch: string) => ({
   repository: context.task.body.repository,
   otherSlugs: context.others.map(({ slug }) => slug),
   baseBranch,

@@ -21,14 +21,14 @@ import {
 import { findLastPushTime, listHeads } from '../merge/heads.ts';
 import { takesTurn } from '../merge/pacing.ts';
 import { endOf, isVerdictCurrent } from '../recheck.ts';
-import { type LineEntry, type MergeProgress, maxLineWaitMs, type RepairProgress } from './arrange.ts';
+import { type MergeLineEntry, type MergeProgress, maxMergeLineWaitMs, type RepairProgress } from './arrange.ts';
 import { isConflictRepair } from './repairs.ts';
 
 /** A PC with a free slot starts a repair within seconds. If none has after this time, others may be merged first. */
 const repairStartMs = 60_000;
 
 /** Returns null if the mesh may neither repair nor merge the pull request now. */
-export function* findLineEntry(input: PlanInput, decision: MergeDecision): Rule<LineEntry | null> {
+export function* findLineEntry(input: PlanInput, decision: MergeDecision): Rule<MergeLineEntry | null> {
   const { pull, isStopped, queueState } = input;
   if (isStopped) return null;
   const repair = yield* findRepairProgress(input);
@@ -59,7 +59,7 @@ function beforeOpenRepair(input: PlanInput): PlanInput {
 }
 
 /** An approving review counts for the order, even if it does not let the mesh merge. */
-function toLineApproval(input: PlanInput, approval: Approval | undefined): LineEntry['approval'] {
+function toLineApproval(input: PlanInput, approval: Approval | undefined): MergeLineEntry['approval'] {
   const byPeople = [...listDecisions(input, 'approved'), ...(approval && !isAutomatic(approval) ? [approval] : [])];
   if (byPeople.length > 0) return { by: 'person', at: Math.min(...byPeople.map(({ at }) => at)) };
   return approval && { by: 'automation', at: approval.at };
@@ -117,14 +117,14 @@ function* findMergeProgress(
 function* findStallTime(input: PlanInput, hasBegun: boolean, isActive: boolean): Rule<number | undefined> {
   const open = input.work?.steps.findLast((step) => !isEnded(step));
   if (open !== undefined) {
-    const patienceMs = isConflictRepair(open) ? repairStartMs : maxLineWaitMs;
+    const patienceMs = isConflictRepair(open) ? repairStartMs : maxMergeLineWaitMs;
     return open.state === 'open' ? endOf(open) + patienceMs : undefined;
   }
   if (input.pendingSince !== undefined) return input.pendingSince + (hasBegun ? retryDelayMs.max : forgePatienceMs);
   if (isActive) return undefined;
   const checkTimes = input.pull.checks.map(({ heardAt = 0 }) => heardAt);
   const busyUntil = Math.max(endOf(input.work?.steps.at(-1)), yield* findLastPushTime(input), ...checkTimes);
-  return busyUntil + maxLineWaitMs;
+  return busyUntil + maxMergeLineWaitMs;
 }
 
 /** Says what the mesh has already done for this merge, and would have to repeat after another merge. */

@@ -1,10 +1,10 @@
 /**
  * Says how each project is tested.
  *
- * - With `.peer/checks.yml`, its job `test` is the only way, for all projects.
- * - Otherwise the first way is the project's own whole command, after the earlier steps of CI's test job. If a step of
- *   that job contains the command, it is the job as written.
- * - The second way is all of CI's test jobs for the project, as written.
+ * - With `.peer/checks.yml`, its job `test` is the only strategy, for all projects.
+ * - Otherwise the primary strategy is the project's own whole command, after the earlier steps of CI's test job. If a
+ *   step of that job contains the command, it is the job as written.
+ * - The fallback strategy is all of CI's test jobs for the project, as written.
  */
 import { make } from '../../ecosystems/table.ts';
 import { checksFile } from '../../protocol/checks.ts';
@@ -34,18 +34,18 @@ import {
   variablesOf,
 } from './test-job.ts';
 
-export interface Ways {
+export interface Strategies {
   /** Each suite, with the projects that it tests. Null stands for all. */
   readonly suites: readonly (Suite & { readonly projectIds: readonly string[] | null })[];
   /** The jobs of CI, and those that run the projects' own commands. */
   readonly jobs: readonly Job[];
 }
 
-export interface WayRules {
+export interface StrategyRules {
   /** Whether the variables and steps of a test job apply. */
   readonly usesSteps: boolean;
   /** Set for the user's own command, which replaces all other tests. */
-  readonly isOnlyWay: boolean;
+  readonly isOnlyStrategy: boolean;
 }
 
 export const toSubject = ({ command, project }: OwnCommand): Subject => ({
@@ -106,11 +106,11 @@ const isOnly = ({ step, command }: Pick<TestStep, 'step' | 'command'>, own: OwnC
   isSameCommand(command, own.command);
 
 /** The job `test` vouches for all projects, and each of its steps must pass. */
-export function readFileWays(
+export function readFileStrategies(
   jobs: readonly RoledJob[],
   affected: readonly OwnCommand[],
   all: readonly OwnCommand[],
-): Ways {
+): Strategies {
   const buildsBefore = (step: RoledStep) => {
     // A plain `make all` would compile the changed files before `make test CFLAGS=-Werror` could.
     const callsMake = step.commands.some(({ words }) => words[0] === 'make');
@@ -137,11 +137,18 @@ export function readFileWays(
   const testSteps = listTestSteps(jobs, { ecosystem: make.name, folder: '' });
   const testRuns = toTestRuns(testSteps.filter(({ job }) => isFileTestJob(job)));
   const fileJobs = jobs.map((job) => (isFileTestJob(job) ? toTestJob(job) : toJob(job)));
-  const firstWay = testRuns.map((run) => {
+  const primaryStrategy = testRuns.map((run) => {
     const steps = fileJobs.find(({ id }) => id === run.jobId)?.steps ?? [];
     return { ...run, stepIds: steps.filter(({ mayFail }) => !mayFail).map(({ id }) => id) };
   });
-  const suite = { id: checksFile, isRequired: true, firstWay, secondWay: [], ecosystem: null, projectIds: null };
+  const suite = {
+    id: checksFile,
+    isRequired: true,
+    primaryStrategy,
+    fallbackStrategy: [],
+    ecosystem: null,
+    projectIds: null,
+  };
   return { suites: [{ ...suite, serviceRuns: toServiceRuns(testSteps) }], jobs: fileJobs };
 }
 
@@ -161,11 +168,15 @@ export const failsWithCommand = ({ step, command }: TestStep): boolean =>
   !command.text.includes('|') &&
   !/\bset \+e/.test(step.script);
 
-export function readWays(jobs: readonly RoledJob[], tests: readonly OwnCommand[], rules: WayRules): Ways {
+export function readStrategies(
+  jobs: readonly RoledJob[],
+  tests: readonly OwnCommand[],
+  rules: StrategyRules,
+): Strategies {
   const choices = tests.map((own): Choice => {
     const testSteps = listTestSteps(jobs, toSubject(own));
     const chosen = findTestStep(jobs, toSubject(own));
-    if (!chosen?.isOwn || rules.isOnlyWay) return { own, testSteps, chosen, isAsWritten: false };
+    if (!chosen?.isOwn || rules.isOnlyStrategy) return { own, testSteps, chosen, isAsWritten: false };
     const { names, steps } = findDifferences(chosen, testSteps);
     const works = usesStepsOf(chosen, rules) && failsWithCommand(chosen) && !changesScheduling(chosen.command);
     return { own, testSteps, chosen, isAsWritten: works && names.length + steps.length === 0 };
@@ -178,58 +189,66 @@ export function readWays(jobs: readonly RoledJob[], tests: readonly OwnCommand[]
     suites: choices.map((choice) => toSuite(choice, rules)),
     jobs: [
       ...[...ownJobs].map(([id, group]) => toOwnJob(id, group, rules)),
-      ...(rules.isOnlyWay ? [] : jobs.map((job) => toCiJob(job, choices))),
+      ...(rules.isOnlyStrategy ? [] : jobs.map((job) => toCiJob(job, choices))),
     ],
   };
 }
 
 /** For projects without a command of their own. `folder` is that of the project, or of the repository. */
-export function readCiOnlyWays(
+export function readCiOnlyStrategies(
   jobs: readonly RoledJob[],
   project: Project | null,
   isBrowserOnly: boolean,
-): Ways['suites'] {
+): Strategies['suites'] {
   const subject = { ecosystem: (project?.ecosystem ?? make).name, folder: project?.tree.folder ?? '' };
   const plainSteps = listTestSteps(jobs, subject);
   const allowsBrowser = plainSteps.length === 0 && isBrowserOnly;
   const testSteps = allowsBrowser ? listTestSteps(jobs, { ...subject, allowsBrowser }) : plainSteps;
-  const ways = { firstWay: [], ...toCiWays(testSteps, subject), projectIds: project ? [project.id] : [] };
-  return ways.secondWay.length === 0 ? [] : [{ id: project?.id ?? 'CI', isRequired: false, ...ways }];
+  const strategies = {
+    primaryStrategy: [],
+    ...toCiStrategies(testSteps, subject),
+    projectIds: project ? [project.id] : [],
+  };
+  return strategies.fallbackStrategy.length === 0
+    ? []
+    : [{ id: project?.id ?? 'CI', isRequired: false, ...strategies }];
 }
 
-const toCiWays = (testSteps: readonly TestStep[], { ecosystem, folder }: Subject) => ({
-  secondWay: toTestRuns(testSteps.filter(({ command }) => command.folder === folder)),
+const toCiStrategies = (testSteps: readonly TestStep[], { ecosystem, folder }: Subject) => ({
+  fallbackStrategy: toTestRuns(testSteps.filter(({ command }) => command.folder === folder)),
   ecosystem: ecosystem === make.name ? null : ecosystem,
   serviceRuns: toServiceRuns(testSteps),
 });
 
-const usesStepsOf = ({ job }: TestStep, { usesSteps }: WayRules): boolean => usesSteps && job.obstacle === null;
+const usesStepsOf = ({ job }: TestStep, { usesSteps }: StrategyRules): boolean => usesSteps && job.obstacle === null;
 
-/** Commands with the same environment share a job, and so a view. */
-const ownJobIdOf = ({ chosen }: Choice, rules: WayRules): string =>
+/** Commands with the same environment share a job, and so a working copy. */
+const ownJobIdOf = ({ chosen }: Choice, rules: StrategyRules): string =>
   chosen && (chosen.job.services.length > 0 || usesStepsOf(chosen, rules)) ? `tests ${chosen.job.id}` : 'tests';
 
-function toSuite(choice: Choice, rules: WayRules): Ways['suites'][number] {
+function toSuite(choice: Choice, rules: StrategyRules): Strategies['suites'][number] {
   const { own, testSteps, chosen, isAsWritten } = choice;
   const id = commandIdOf(own.command);
   const [jobId, stepId] = chosen && isAsWritten ? [chosen.job.id, chosen.step.id] : [ownJobIdOf(choice, rules), id];
-  const firstWay = [{ jobId, stepIds: [stepId], obstacle: null }];
-  const ciWays = toCiWays(testSteps, toSubject(own));
-  const hasSecondWay =
-    rules.usesSteps && !rules.isOnlyWay && ciWays.secondWay.some((run) => run.stepIds.join() !== stepId);
-  const ownServiceRuns = chosen?.job.services.length ? firstWay : [];
-  const otherRuns = ciWays.serviceRuns.filter(({ jobId }) => jobId !== chosen?.job.id);
+  const primaryStrategy = [{ jobId, stepIds: [stepId], obstacle: null }];
+  const ciStrategies = toCiStrategies(testSteps, toSubject(own));
+  const hasFallback =
+    rules.usesSteps &&
+    !rules.isOnlyStrategy &&
+    ciStrategies.fallbackStrategy.some((run) => run.stepIds.join() !== stepId);
+  const ownServiceRuns = chosen?.job.services.length ? primaryStrategy : [];
+  const otherRuns = ciStrategies.serviceRuns.filter(({ jobId }) => jobId !== chosen?.job.id);
   return {
     id,
     isRequired: own.isRequired,
     doubt: own.doubt,
-    firstWay,
-    secondWay: hasSecondWay ? ciWays.secondWay : [],
-    ecosystem: ciWays.ecosystem,
-    serviceRuns: rules.isOnlyWay
+    primaryStrategy,
+    fallbackStrategy: hasFallback ? ciStrategies.fallbackStrategy : [],
+    ecosystem: ciStrategies.ecosystem,
+    serviceRuns: rules.isOnlyStrategy
       ? ownServiceRuns
       : rules.usesSteps
-        ? ciWays.serviceRuns
+        ? ciStrategies.serviceRuns
         : [...ownServiceRuns, ...otherRuns],
     projectIds: projectIdsOf([own]),
   };
@@ -248,7 +267,7 @@ export const signsOfCi = (job: Pick<Job, 'services' | 'declaredIn'>): Variables 
       };
 
 /** Runs the projects' own commands in the places of a job's tests, after only the steps that prepare those. */
-function toOwnJob(id: string, choices: readonly Choice[], rules: WayRules): Job {
+function toOwnJob(id: string, choices: readonly Choice[], rules: StrategyRules): Job {
   const commands = choices.map(({ own }) => own);
   const bare = createJob(
     id,
@@ -296,13 +315,13 @@ export const describeRun = (one: TestStep): string =>
 function toCiJob(ciJob: RoledJob, choices: readonly Choice[]): Job {
   const written = choices.filter(({ chosen, isAsWritten }) => isAsWritten && chosen?.job === ciJob);
   const lastStep = ciJob.steps.findLast((step) => canRun(step) && isChecking(step));
-  const repeatsFirstWay = ({ own, testSteps, chosen }: Choice): boolean =>
+  const repeatsPrimary = ({ own, testSteps, chosen }: Choice): boolean =>
     testSteps.some(
       (one) => one.step === lastStep && isOnly(one, own) && chosen && describeRun(one) === describeRun(chosen),
     );
   const isPlain =
     written.length === 0 && ciJob.services.length === 0 && !ciJob.steps.some(({ role }) => role === 'prepare');
-  if (isPlain && choices.some(repeatsFirstWay))
+  if (isPlain && choices.some(repeatsPrimary))
     return toJob({ ...ciJob, steps: ciJob.steps.filter((step) => step !== lastStep) });
   const job = toJob(ciJob);
   const steps = job.steps.map((step): Step => {

@@ -1,0 +1,73 @@
+// @module-tag slow
+
+import { existsSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import type { WorkingCopy } from '../../../src/git/base/working-copy.ts';
+import {
+  agent,
+  check,
+  committed,
+  openWorkingCopy,
+  requestFor,
+  runAgent,
+  signal,
+  snapshotOf,
+  TestWorkspaces,
+  useWorkspaces,
+} from '../support.ts';
+
+const peer = useWorkspaces();
+
+async function setUp(clone: string, workingCopy: WorkingCopy): Promise<void> {
+  writeFileSync(join(clone, 'built.pyc'), 'by the setup');
+  await workingCopy.save?.({ setup: null, lentFiles: [], hasRunCommands: true, signal });
+}
+
+test.each([false, true])(
+  'a working copy of the agent’s commit has the base’s outputs (in place: %s)',
+  async (isInPlace) => {
+    const workspaces = new TestWorkspaces(peer.home, undefined, isInPlace);
+    const workspace = await workspaces.open(requestFor(peer.origin), { hasBase: true });
+    await setUp(workspace.clone, workspace.atStart.workingCopy);
+    if (isInPlace) {
+      await using second = await openWorkingCopy(workspace, await workspace.target.getBaseline(signal));
+      await setUp(second.paths.clone, second.workingCopy);
+    }
+    agent(workspace, 'echo new > a.txt; echo by the agent > built.pyc; mkdir junk; touch junk/x');
+    const at = await workspace.target.toWorkingCopyTarget(await snapshotOf(workspace), signal);
+    for (const _ of ['first', 'again']) {
+      await using opened = await openWorkingCopy(workspace, at);
+      const { workingCopy, paths } = opened;
+      expect(runAgent(paths.clone, 'git status --porcelain; cat a.txt built.pyc')).toBe('new\nby the setup');
+      expect([existsSync(join(paths.clone, 'junk')), workingCopy.isTrusted, workingCopy.save]).toEqual([
+        false,
+        false,
+        null,
+      ]);
+      writeFileSync(join(paths.clone, 'built.pyc'), 'by a check');
+    }
+    await workspace.close(true);
+    await workspaces.bases.close();
+  },
+);
+
+test('a repository without a base gets a fresh clone of the agent’s commit', async () => {
+  const workspace = await peer.open();
+  agent(workspace, 'echo new > a.txt');
+  expect(await check(workspace, await committed(workspace), 'cat a.txt')).toBe('new\n');
+  await workspace.close(true);
+});
+
+test('a base equals a fresh clone until the first command has run in it', async () => {
+  const workspaces = new TestWorkspaces(peer.home);
+  const seen: (boolean | undefined)[] = [];
+  for (const hasRunCommands of [false, true, false, false]) {
+    const workspace = await workspaces.open(requestFor(peer.origin), { hasBase: true });
+    seen.push(workspace.atStart.workingCopy.built?.isPristine);
+    await workspace.atStart.workingCopy.save?.({ setup: null, lentFiles: [], hasRunCommands, signal });
+    await workspace.close(true);
+  }
+  await workspaces.bases.close();
+  expect(seen).toEqual([undefined, true, false, false]);
+});
