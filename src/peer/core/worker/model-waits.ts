@@ -1,6 +1,7 @@
 import type { Cause } from '../../../protocol/causes.ts';
 import type { BidAnswer, Decline } from '../../../protocol/coordination/bids.ts';
 import { type Advert, predatesModels } from '../../../protocol/mesh/hello.ts';
+import type { TaskState } from '../../../protocol/state.ts';
 import { wantedModelOf } from '../../../protocol/task/wanted-model.ts';
 import { transientAgentCauses } from '../../../protocol/values/attempt/transient-causes.ts';
 import type { MonoMs, PeerId, TaskId } from '../../../protocol/values/ids.ts';
@@ -16,6 +17,13 @@ const firstAnswerMs = 30_000;
 /** A correction can get lost, and an older elector ignores it. */
 const correctionIntervalMs = 60_000;
 
+/**
+ * Names the next attempt within a generation. A task without electors takes no corrections, so the declines from before
+ * a takeover say nothing about the PCs that have come on since.
+ */
+type AttemptKey = `${string} ${number}`;
+const attemptKeyOf = ({ generation, attemptsStarted }: TaskState): AttemptKey => `${generation?.id} ${attemptsStarted}`;
+
 export interface MissingMembers {
   readonly missing: readonly PeerId[];
 }
@@ -30,7 +38,7 @@ export class ModelWaits {
   readonly #membership: Membership;
   readonly #absences: MissingMembers;
   /** A new auction clears `stalled`, so this peer must remember that it has accepted the task, and for which attempt. */
-  readonly #substitutedAttempts = new Map<TaskId, number>();
+  readonly #substitutedAttempts = new Map<TaskId, AttemptKey>();
   readonly #lastCorrections = new Map<TaskId, { readonly outlook: string; readonly at: MonoMs }>();
   #peerUpAt = -Infinity;
 
@@ -45,7 +53,7 @@ export class ModelWaits {
   acceptsSubstitute({ task, state, stalled, answers }: CatalogueEntry, now: MonoMs): boolean {
     const membership = this.#membership;
     if (wantedModelOf(task.body) === null || membership.knownPeers.size === 0) return true;
-    if (stalled === null) return this.#substitutedAttempts.get(task.id) === state.attemptsStarted;
+    if (stalled === null) return this.#substitutedAttempts.get(task.id) === attemptKeyOf(state);
     const promising = answers.filter(({ peer, answer }) => willBid(answer) && membership.isLive(peer));
     const isAwaited =
       membership
@@ -54,7 +62,7 @@ export class ModelWaits {
       this.#awaitsNewcomer(answers, now) ||
       this.#absences.missing.some((peer) => membership.goneForMs(peer, now) < restartGraceMs);
     if (isAwaited) this.#substitutedAttempts.delete(task.id);
-    else this.#substitutedAttempts.set(task.id, state.attemptsStarted);
+    else this.#substitutedAttempts.set(task.id, attemptKeyOf(state));
     return !isAwaited;
   }
 

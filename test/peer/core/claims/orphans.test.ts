@@ -4,7 +4,7 @@ import { savedWorkOf } from '../../../../src/peer/core/tasks/saved-work.ts';
 import { workMissingEvent } from '../../../../src/protocol/checkpoint.ts';
 import { assign, initialState, ProgressRank } from '../../../../src/protocol/state.ts';
 import { discardedUsdOf } from '../../../../src/protocol/task/discarded-costs.ts';
-import type { TaskId } from '../../../../src/protocol/values/ids.ts';
+import { type TaskId, wallMs } from '../../../../src/protocol/values/ids.ts';
 import { watchKeyOf } from '../../../../src/protocol/watch.ts';
 import { explainWait, isWaitingForUser } from '../../../../src/view/text/placement/wait-reason.ts';
 import { peerIdOf } from '../../../sim/world.ts';
@@ -52,6 +52,24 @@ describe('O1: a task whose majority is away', () => {
     if (early.includes('attic')) home.world.start('attic', { advertisedVersion: '0.9.0' });
     home.wait(4);
     expect([new Set(home.takeovers), home.agents]).toEqual([new Set([task]), worker]);
+  });
+
+  it('waits for a PC with its model that has come on since the task has stalled', () => {
+    const home = new Mornings(1, ['attic', 'desktop', 'server', 'cellar']);
+    home.shutDown('attic', 'laptop');
+    home.world.start('laptop', { agents: [{ name: 'codex', vendor: 'openai' }] });
+    home.world.command('laptop', { type: 'pause' });
+    home.wait(1);
+    const task = home.submit('desktop', 1, 'opus');
+    home.wait(1);
+    for (const name of ['desktop', 'server', 'cellar']) home.world.kill(name);
+    const start = wallMs(home.world.wallMs('laptop') + 5 * minuteMs);
+    const workingPeriodAt = () => ({ start, end: wallMs(start + dayMs) });
+    home.world.start('attic', { advertisedVersion: '0.9.0', workingPeriodAt });
+    home.wait(2);
+    home.resume('laptop');
+    home.wait(5);
+    expect([new Set(home.takeovers), home.agents]).toEqual([new Set([task]), 'attic']);
   });
 
   it('is taken over after a minute, one task for each free slot, in the order of the queue', () => {
