@@ -32,6 +32,15 @@ case $step in
   *) echo $step >> $tag.txt; echo "Done on the ${pc}." ;;
 esac`;
 
+const listComments = async (repository: GiteaRepository, issue: number): Promise<readonly string[]> =>
+  (await repository.comments(issue)).map(({ body }) => `#${issue} ${body.slice(0, 200)}`);
+
+const listNewestTasks = async (peer: PeerProcess): Promise<readonly string[]> =>
+  (await peer.status()).tasks
+    .toSorted((a, b) => a.createdAt.localeCompare(b.createdAt))
+    .slice(-6)
+    .map(({ createdAt, key, round, status }) => `${peer.name}: ${createdAt} ${key}, round ${round}, ${status}`);
+
 describe.skipIf(lacksGitea)(onGitea('a laptop and a desktop that reach only the forge'), () => {
   const gitea = useGitea();
 
@@ -51,12 +60,15 @@ describe.skipIf(lacksGitea)(onGitea('a laptop and a desktop that reach only the 
       ];
       return mesh.add({ name, args, config: {} }, gitea.envOf());
     }) as [PeerProcess, PeerProcess];
+    /** The issues on which a person has commented. A wrong answer of the mesh stands there, and in no log. */
+    const discussedIssues: number[] = [];
+    const describeState = async () => ({
+      comments: await Promise.all(discussedIssues.map((issue) => listComments(repository, issue))),
+      tasks: await Promise.all(mesh.peers.map(listNewestTasks)),
+      logs: mesh.peers.map(({ log }) => log.slice(-3_000)),
+    });
     const until = <T>(what: string, condition: () => Promise<T | false | undefined>): Promise<T> =>
-      waitFor(
-        what,
-        () => delay(500).then(condition),
-        () => mesh.peers.map(({ log }) => log.slice(-3_000)),
-      );
+      waitFor(what, () => delay(500).then(condition), describeState);
     const restartWith = async (config: () => Promise<object>): Promise<void> => {
       for (const peer of mesh.peers) await peer.end('SIGTERM');
       for (const peer of mesh.peers) writeFileSync(join(peer.home, 'config.json'), JSON.stringify(await config()));
@@ -93,6 +105,7 @@ describe.skipIf(lacksGitea)(onGitea('a laptop and a desktop that reach only the 
     await until('the plan', async () => (await countComments(planning, 'The plan of the')) > 0);
     // The forge's times are whole seconds, and an answer must be later than its question.
     await delay(1_000);
+    discussedIssues.push(asking, planning);
     await repository.comment(asking, '/peer Euros.');
     await repository.comment(planning, '/peer approve');
     await untilPulls(12);

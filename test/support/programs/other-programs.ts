@@ -102,6 +102,8 @@ const shorterPauses: readonly Edit[] = [
   ['src/protocol/timing.ts', /(?<=stallThresholdMs: )5_000/, '2_000'],
   ['src/protocol/timing.ts', /(?<=progressIntervalMs: )5_000/, '1_000'],
   ['src/watch/intake/watcher.ts', /(?<=const pollIntervalMs = )30_000/, '4_000'],
+  ['src/watch/intake/watcher.ts', /(?<=const activePollIntervalMs = )5_000/, '2_000'],
+  ['src/watch/report/progress-comments.ts', /(?<=const minWriteIntervalMs = )5_000/, '1_000'],
   ['src/daemon/watching/start-watching.ts', /(?<=const branchPollIntervalMs = )30_000/, '4_000'],
   ['src/daemon/progress-reporter.ts', /(?<=const checkIntervalMs = )30_000/, '4_000'],
   ['src/base/retry.ts', /\[500, 2_000, 5_000, 15_000\]/, '[100, 200, 500, 1_000]'],
