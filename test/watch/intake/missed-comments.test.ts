@@ -54,3 +54,18 @@ test('a stop that the forge cannot confirm waits, and delays no other command', 
   expect(isStopped()).toBe(true);
   watcher.close();
 });
+
+test('an approval that comes during a slow poll is left to the PC out of reach that has made the plan', async () => {
+  await using world = await WatchedWorld.start();
+  world.github.label(1, 'peer:plan', 'anna');
+  world.onPollConfirmed = () => {
+    if (world.remoteWorker !== null) return;
+    world.remoteWorker = 'desktop';
+    world.github.comment(1, 'anna', '/peer approve');
+  };
+  const watcher = world.watcher('laptop');
+  await world.clock.pass(60_000);
+  watcher.close();
+  expect(world.github.comments(1).map(({ body }) => body)).toEqual(['/peer approve']);
+  expect(world.started).toEqual({});
+});

@@ -40,6 +40,8 @@ export class WatchedWorld implements AsyncDisposable {
   poller: { readonly name: string } | null = null;
   onStart: (key: TaskKey) => void = () => {};
   onPollConfirmed: () => void = () => {};
+  /** The PC out of reach that has claimed every issue. A watcher learns of it when it reads the claims. */
+  remoteWorker: string | null = null;
   /** Whether too many tasks are open. */
   isFull = false;
   /** The time of the newest task that the mesh has forgotten. */
@@ -102,10 +104,15 @@ export class WatchedWorld implements AsyncDisposable {
         return { type: 'pulls-noted' };
       },
     });
+    let knownWorker: string | null = null;
     this.mesh = {
       ...connectMesh({ ...env, PEER_HOME: this.#folder }, service, () => {}),
       otherSide: {
         ...noOtherSide,
+        readClaims: async () => {
+          knownWorker = this.remoteWorker;
+        },
+        findWorker: () => knownWorker,
         listIssueKeys: () => [...this.takenSlots],
         confirmPoll: async () => this.onPollConfirmed(),
       },

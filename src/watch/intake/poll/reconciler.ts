@@ -238,7 +238,8 @@ export class Reconciler {
   }
 
   async #look(number: number, pulls: MeshPulls, hasTurn: boolean): Promise<void> {
-    const { histories, families } = this.#sources;
+    const { histories, families, mesh, watch } = this.#sources;
+    const polledVersion = histories.versionOf(number);
     if (histories.hasUnconfirmed(number)) await histories.rereadComments(number);
     const { isPull } = histories.get(number);
     const isNew = (action: Action): boolean => this.#performer.isNew(action);
@@ -249,6 +250,8 @@ export class Reconciler {
     if (reading.decision.actions.some((action) => isNew(action) && !isReaction(action))) {
       if (await this.#hasMovedWhileWaiting(number, reading.decision.reason)) return void this.#looks.delete(number);
       await histories.rereadComments(number);
+      // A comment that is newer than the claims may answer another side's work, for example approve its plan (C6).
+      if (histories.versionOf(number) !== polledVersion) await mesh.otherSide.readClaims(watch());
       await families.lookForRecord(histories.get(number).comments);
       reading = await readDecision(this.#sources, number, {
         ...options,
