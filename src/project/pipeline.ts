@@ -282,7 +282,7 @@ export const withDependencyJobs = (base: Pipeline, change: Pipeline): Pipeline =
   jobs: [...base.jobs, ...dependencyJobsOf(change)],
 });
 
-/** The strategy that a suite is tested in unless it fails. */
+/** The strategy that a suite is tested with unless it fails. */
 export const usualStrategyOf = ({ primaryStrategy, fallbackStrategy }: Suite): readonly TestRun[] =>
   primaryStrategy.length > 0 ? primaryStrategy : fallbackStrategy;
 

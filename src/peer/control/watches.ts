@@ -28,7 +28,7 @@ export interface WatchService {
 
 const pollerTimeoutMs = 3_000;
 
-/** A temporary client polls nothing. It is the short-lived peer that a CLI command starts if no peer runs on this PC. */
+/** Polls nothing. For a temporary client: the short-lived peer that a CLI command starts if no peer runs on this PC. */
 export const noWatchService: WatchService = {
   localStatus: () => null,
   listSchedules: async () => ({}),

@@ -3,7 +3,7 @@ import { FactDriver, type Poll } from './facts/driver.ts';
 import type { FactLoaders } from './facts/fact.ts';
 import { emptyMemory, type PlanInput, type PullSnapshot, type Refusal, recordPoll, withThreads } from './plan/input.ts';
 import { decideMerge, type MergeDecision } from './plan/merge/decide.ts';
-import { findLineEntry } from './plan/merge-line/entry.ts';
+import { findMergeLineEntry } from './plan/merge-line/entry.ts';
 import { planPullStep } from './plan/plan.ts';
 import type { ActionResult, PullAction } from './plan/steps.ts';
 
@@ -45,7 +45,7 @@ export class PullPlanner {
     const decision = this.facts.runFromCache(decideMerge(input), poll) ?? pending;
     const pendingSince = decision.reason?.type === 'forge-pending' ? (this.memory.pendingSince ?? now) : undefined;
     this.memory = { ...this.memory, pendingSince };
-    const entry = await this.facts.run(findLineEntry({ ...input, pendingSince }, decision), poll);
+    const entry = await this.facts.run(findMergeLineEntry({ ...input, pendingSince }, decision), poll);
     return { isIdle, input, decision, entry };
   }
 

@@ -28,7 +28,7 @@ import { isConflictRepair } from './repairs.ts';
 const repairStartMs = 60_000;
 
 /** Returns null if the mesh may neither repair nor merge the pull request now. */
-export function* findLineEntry(input: PlanInput, decision: MergeDecision): Rule<MergeLineEntry | null> {
+export function* findMergeLineEntry(input: PlanInput, decision: MergeDecision): Rule<MergeLineEntry | null> {
   const { pull, isStopped, queueState } = input;
   if (isStopped) return null;
   const repair = yield* findRepairProgress(input);
