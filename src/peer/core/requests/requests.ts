@@ -141,7 +141,11 @@ export class Requests {
     if (request?.command.type !== 'note') return;
     const { command, isPending } = request;
     const entry = this.#catalogue.get(command.task);
-    if (entry !== undefined && isPending && message.result !== 'noted') this.#overruling.record(entry, command, step);
+    if (entry !== undefined && isPending && message.result !== 'noted') {
+      // A refusal can overtake the state that drops the note. The next resend gets the refusal again.
+      if (hasNote(entry.state, command.note.key)) return;
+      this.#overruling.record(entry, command, step);
+    }
     // The answer can overtake the state with the note. Until that arrives, only the request keeps a typed note here.
     if (entry && message.result === 'noted' && command.note.by === null && !hasNote(entry.state, command.note.key)) {
       if (isPending) return;

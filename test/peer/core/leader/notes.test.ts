@@ -1,10 +1,11 @@
 import { describe, expect, it } from 'vitest';
+import { noteOverruledEvent } from '../../../../src/protocol/task/overruled.ts';
 import type { Note } from '../../../../src/protocol/values/attempt/notes.ts';
 import { type BlobId, type CommitId, type TaskId, wallMs } from '../../../../src/protocol/values/ids.ts';
 import { Limits } from '../../../../src/protocol/values/limits.ts';
 import { ScriptedAgents } from '../../../sim/pc/agents.ts';
 import { type AgentScript, endlessAgent, neverPublishes, readyToPush } from '../../../sim/pc/script.ts';
-import { World } from '../../../sim/world.ts';
+import { peerIdOf, World } from '../../../sim/world.ts';
 import { firstTask, five, leaderOf, names, others, stateAt, submitted, untilPhase, workerOf } from '../support.ts';
 
 const noteOf = (text: string, key = text): Note => ({ key, by: 'ann', at: wallMs(1), text });
@@ -12,6 +13,10 @@ const say = (world: World, name: string, task: TaskId, note: Note): string =>
   world.command(name, { type: 'note', task, note });
 const told = (world: World): readonly string[] =>
   world.observed.flatMap((one) => (one.type === 'agent-told' ? [`${one.peer} ${one.note.text}`] : []));
+const createDeafAgents = (): ScriptedAgents =>
+  new (class extends ScriptedAgents {
+    override tell(): void {}
+  })(endlessAgent, neverPublishes);
 
 describe('what people say about a task', () => {
   it('reaches the agent within seconds, on whatever PC they say it', () => {
@@ -102,10 +107,7 @@ describe('what people say about a task', () => {
   });
 
   it('that the agent could not hear before it finished is dropped, so that it can start other work', () => {
-    const deaf = new (class extends ScriptedAgents {
-      override tell(): void {}
-    })(endlessAgent, neverPublishes);
-    const world = new World(five, { agents: deaf });
+    const world = new World(five, { agents: createDeafAgents() });
     const task = firstTask(world);
     const worker = workerOf(world, task);
     const key = say(world, 'alpha', task, noteOf('late'));
@@ -116,6 +118,21 @@ describe('what people say about a task', () => {
     untilPhase(world, task, 'publishing');
     expect(stateAt(world, worker, task)?.notes).toEqual([]);
     expect(world.task('beta', task)?.story.map(({ event }) => event)).toContain('note-late');
+  });
+
+  it('that was pending leaves a warning, even if its refusal overtakes the state that drops it', () => {
+    const world = new World(five, { agents: createDeafAgents() });
+    const task = firstTask(world);
+    const worker = workerOf(world, task);
+    expect(world.reply(say(world, worker, task, { ...noteOf('late'), by: null }))).toEqual({ type: 'note-pending' });
+    const [request = ''] = world.sent.flatMap(({ message }) => (message.type === 'note' ? message.request : []));
+    const message = { type: 'note-answer', task, request, result: 'publishing' } as const;
+    world.input(worker, { type: 'message', from: peerIdOf(leaderOf(world, task) ?? expect.unreachable()), message });
+    for (const { run } of world.running(worker)) world.report(worker, run, readyToPush);
+    world.runFor(3_000);
+    expect(world.task(worker, task)?.story).toContainEqual(
+      expect.objectContaining({ event: noteOverruledEvent, detail: 'late' }),
+    );
   });
 
   it(`is refused after ${Limits.notes} notes`, () => {
