@@ -142,6 +142,6 @@ test('docs/guides/agents.md names the host that opencode asks for its models, an
   const dependsOnPc = (host = ''): boolean => ['github.com', 'registry.npmjs.org:443'].includes(host);
   expect([...new Set(blockedHosts)].filter((host) => !dependsOnPc(host))).toEqual(['models.opencode.ai']);
   expect(page).toContain('"models.opencode.ai"');
-  expect(page).toContain('Install ripgrep');
+  expect(page).toContain('install ripgrep');
   expect(talk(api)).toHaveLength(2);
 });
