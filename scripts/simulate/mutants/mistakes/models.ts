@@ -47,7 +47,11 @@ const mistakes: readonly Mutant[] = [
     id: 'decline-not-corrected',
     mistake: 'Models: a PC that is paused keeps its decline `busy`, so the others wait for it',
     breaks: ['I5'],
-    edits: [inWorker('bidder.ts', '    this.#correctDeclines(step);\n', '')],
+    edits: [
+      inWorker('bidder.ts', '    this.#correctDeclines(step);\n', ''),
+      // The paused PC's advert would contradict the decline.
+      inWorker('model-waits.ts', 'unavailable !== null && !isTemporary(unavailable.why)', 'false'),
+    ],
   },
 ];
 
