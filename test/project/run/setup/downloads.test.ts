@@ -61,7 +61,7 @@ describe.skipIf(reason !== null)('downloads from public hosts', () => {
     return scene.work(agent, { sandboxes, setup: { ...defaultSetup, ...setup } });
   }
 
-  const advice = '"allowHosts": ["engines.example.test"]';
+  const advice = 'peer config set allowHosts engines.example.test --add';
   const binaryScript = { postinstall: 'curl -sf -o binary "http://$(echo engines).example.test/binary"' };
 
   test('by a preparation step serve a change, which gets neither their network nor their output', async () => {
