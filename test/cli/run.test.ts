@@ -145,11 +145,10 @@ describe('peer run', () => {
     }
   });
 
-  it('prints the description of a branch, and so does `peer task`', async () => {
+  it('prints the description of a branch, and `peer task` adds the last message', async () => {
     const describes = String.raw`printf '# Greet\n\nIt is polite.' > "$PEER_OUTPUT_DIR/pull-request.md"`;
     const { stdout } = await runCli(work(`echo hello > greeting; ${describes}; echo Done.`), env);
-    const text = '| # Greet\n|\n| It is polite.\n';
-    expect(stdout).toContain(`${text}|\n| Done.\n`);
+    expect(stdout).toContain('| # Greet\n|\n| It is polite.\ndone: branch');
     expect((await runCli(['task', idIn(stdout)], env)).stdout).toMatch(
       /\| It is polite\.\n\nThe agent’s last message:\n\| Done\.\n\nhead .*\nfiles +greeting\nnext +Review the branch/s,
     );

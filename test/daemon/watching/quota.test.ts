@@ -24,8 +24,10 @@ test('more than a hundred pull requests are followed, and a new poller needs a f
   await using mesh = await withPulls(105);
   const { github, service, pulls, requestsOf } = mesh;
   await mesh.start('alpha')();
-  const messages = service.commands.flatMap((command) => (command.type === 'pulls' ? command.pulls.length : []));
-  expect(messages).toEqual([Limits.pullsPerMessage, 5]);
+  const messages = service.commands.flatMap((command) => (command.type === 'pulls' ? [command.pulls] : []));
+  // The last message is the report of the waiting issues.
+  expect(messages.map(({ length }) => length)).toEqual([Limits.pullsPerMessage, 5, 1]);
+  expect(messages.at(-1)?.[0]?.waiting).toBeDefined();
 
   // Another PC has heard the state of the pull requests.
   const poll = mesh.start('beta');
