@@ -24,8 +24,8 @@ export function withVersions<Spec extends PeerSpec>(
   const count = beside === undefined ? 0 : random.whole(1, Math.max(1, specs.length - 1));
   const others = random.shuffled(specs).slice(0, count);
   return specs.map((spec) => {
-    if (beside === undefined || !others.includes(spec)) return { ...spec, advertisedVersion: '0.10.0' };
-    return { ...spec, program: programOf(beside), advertisedVersion: beside === 'later' ? '0.11.0' : beside };
+    if (beside === undefined || !others.includes(spec)) return { ...spec, advertisedVersion: '0.11.0' };
+    return { ...spec, program: programOf(beside), advertisedVersion: beside === 'later' ? '0.12.0' : beside };
   });
 }
 
