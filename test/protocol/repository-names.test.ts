@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { settingFor } from '../../src/agents/intake/repository.ts';
+import { settingFor } from '../../src/agents/settings/lookup.ts';
 import { type ForgeIdentity, namesOf, withFormerNames } from '../../src/protocol/repository-names.ts';
 import { formatRepository } from '../../src/protocol/task/repository.ts';
 import { encodeCbor } from '../../src/protocol/values/cbor.ts';

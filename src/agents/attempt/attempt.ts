@@ -31,8 +31,8 @@ import { NewBranchPublisher } from '../publish/new-branch.ts';
 import { preflight } from '../publish/preflight.ts';
 import type { PublishedWork, Publisher, PublisherDeps } from '../publish/publisher.ts';
 import { runRecheck } from '../recheck/recheck.ts';
+import { type Reserve, reserveFor } from '../settings/attempt-settings.ts';
 import { testCommandsFor, type WorkingCopyContext } from '../testing/working-copies.ts';
-import { type Reserve, reserveFor } from './attempt-settings.ts';
 import type { AttemptResources, RunnerDeps } from './deps.ts';
 import { Notes } from './notes.ts';
 import { type OpenedWorkspace, openWorkspace } from './open-workspace.ts';
@@ -146,7 +146,7 @@ export class Attempt {
     const forge = forgeFor(repository, existingBranchOf(task.body)?.followUp?.fork, watchOf(repository)?.base);
     if ('noAccess' in forge) return refusedResult(forge.noAccess);
     await this.#openOtherRepositories(forge);
-    this.#names = namesOf(repository, await forge.identify?.());
+    this.#names = await namesOf(repository, await forge.identify?.());
     if (!isRecheck(task.body)) return this.#runTask(forge);
     const result = await runRecheck(this.#workingCopyContext, this.#job, forge, this.#sendReport);
     await confirmReadAccess(this.#workingCopyContext, forge, this.#others);

@@ -14,8 +14,8 @@ import type { NoExecutor, Reviewer } from '../executors/choose.ts';
 import type { Executor } from '../executors/executor.ts';
 import type { readGitIdentity } from '../publish/identity.ts';
 import type { AskForReview } from '../review/ports.ts';
+import type { AttemptSettings } from '../settings/attempt-settings.ts';
 import type { SpecialistCatalogue } from '../specialists/catalogue.ts';
-import type { AttemptSettings } from './attempt-settings.ts';
 
 export interface AgentRunnerOptions extends Partial<AttemptSettings> {
   /** The peer's state folder, not the user's home directory. This process holds an exclusive lock on it. */
@@ -47,8 +47,8 @@ export interface AgentRunnerOptions extends Partial<AttemptSettings> {
   readonly watchedBranchOf?: (repository: Repository) => string | null;
   /** Returns the repository's watch, or null if it is not watched. */
   readonly watchOf?: (repository: Repository) => Pick<Watch, 'owner' | 'name' | 'with' | 'base'> | null;
-  /** Returns the repository's current and former names. */
-  readonly namesOf?: (repository: Repository, identity?: ForgeIdentity) => RepositoryNames;
+  /** Returns the repository's current and former names, and for a folder those of its origin. */
+  readonly namesOf?: (repository: Repository, identity?: ForgeIdentity) => RepositoryNames | Promise<RepositoryNames>;
   /** Whether a poller would build the parts of this task's plan. */
   readonly mayHaveParts?: (draft: Draft) => boolean;
   /** Reads the rest of a note from the forge. @throws ForgeError */

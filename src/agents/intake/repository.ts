@@ -7,30 +7,10 @@ import { run } from '../../base/processes/run.ts';
 import { cleanPastedText, parseReference, type Reference } from '../../base/user-input/reference.ts';
 import { forgeAddress } from '../../forge/http/address.ts';
 import { folderId } from '../../git/folder-id.ts';
-import type { RepositoryNames } from '../../protocol/repository-names.ts';
 import { formatRepository, type Repository } from '../../protocol/task/repository.ts';
 import type { HostId } from '../../protocol/values/ids.ts';
 import { RepositoryError } from './errors.ts';
 import { expandGitUrl, gitRootOf, originUrlOf } from './local-repository.ts';
-
-/**
- * Looks up a repository in a map of per-repository settings, under the first of its names that has an entry. Returns
- * null if none has. A key is a case-insensitive `owner/name`, a URL or a path.
- */
-export function settingFor<Setting>(
-  names: RepositoryNames,
-  settings: Readonly<Record<string, Setting>>,
-): Setting | null {
-  const entries = names.flatMap((repository) => {
-    const name = formatRepository(repository);
-    return Object.entries(settings).filter(
-      ([key]) => key === name || (repository.type === 'github' && key.toLowerCase() === name.toLowerCase()),
-    );
-  });
-  return entries[0]?.[1] ?? null;
-}
-
-export const isNameOf = (names: RepositoryNames, key: string): boolean => settingFor(names, { [key]: true }) !== null;
 
 /**
  * Normalizes a repository name from the settings to its canonical text form. Unlike `parseRepository`, this runs no

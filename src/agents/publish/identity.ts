@@ -3,7 +3,7 @@ import { oneLine } from '../../base/lines.ts';
 import { commitTree, type GitIdentity, meshIdentity } from '../../git/commit/commit.ts';
 import { GitError, git } from '../../git/git.ts';
 import type { RepositoryNames } from '../../protocol/repository-names.ts';
-import { settingFor } from '../intake/repository.ts';
+import { settingFor } from '../settings/lookup.ts';
 
 /** What git's conditional settings (`includeIf`) depend on. */
 export interface IdentitySource {

@@ -18,7 +18,7 @@ import { startBranchOf } from '../../protocol/task/branch-names.ts';
 import type { TestCommands } from '../../protocol/task/test-commands.ts';
 import type { RunnerDeps, StepDeps } from '../attempt/deps.ts';
 import { meshLogEvent } from '../executors/cli/output.ts';
-import { projectSettingsFor } from './project-settings.ts';
+import { resolveRepositorySettings } from '../settings/repository-settings.ts';
 import { createShellLogger } from './setup-text.ts';
 
 export interface WorkingCopyContext
@@ -103,7 +103,7 @@ function toHost(context: WorkingCopyContext, { logPrefix, label, isBackground }:
 }
 
 export const settingsOf = (context: WorkingCopyContext): ProjectSettings =>
-  projectSettingsFor(context.names, context, context.task.body.verify);
+  resolveRepositorySettings(context.names, context, context.task.body.verify);
 
 /** A task's own test command is the same on every PC, so its verdicts record none. */
 export const testCommandsFor = (context: WorkingCopyContext): TestCommands | undefined =>

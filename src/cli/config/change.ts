@@ -13,6 +13,7 @@ import { type Context, clientOf } from '../context.ts';
 import { print } from '../output/print.ts';
 import { readStartOptions } from '../start/saved-flags.ts';
 import type { ConfigFlags, SettingKey } from './arguments.ts';
+import { listRepositoryRows } from './compare.ts';
 import { describeReach, listOtherPcs } from './describe-reach.ts';
 import { formatValue, toShownValue } from './format-value.ts';
 import { type MeshSettings, readMeshSettings } from './mesh-settings.ts';
@@ -32,9 +33,10 @@ export async function changeSetting(
     typed === null ? planUnset(target, config) : planSet(target, typed, flags.add === true, config),
   );
   const mesh = await readMeshSettings(context);
-  const { name, repository, isRepository } = target;
-  const rows = mesh.applying.filter(({ setting, subject }) => setting === name && (!subject || isRepository(subject)));
-  const own = rows.find(({ from }) => from === null);
+  const { name, repository, names, isRepository } = target;
+  const rows =
+    names === null ? mesh.applying.filter(({ setting }) => setting === name) : listRepositoryRows(name, names, mesh);
+  const own = rows.find(({ from, subject }) => from === null && (subject === null || isRepository(subject)));
   const value = own ? toShownValue(own) : null;
   const label = [name, repository].filter(Boolean).join(' ');
   const { isLive }: Setting = settings[name];
@@ -45,7 +47,9 @@ export async function changeSetting(
     ...(isChanged
       ? describeReach(target, { needsRestart, otherPcs, isSet: value !== null }, mesh)
       : ['Nothing has changed.']),
-    ...rows.flatMap((row) => (row.from ? `The value of ${row.from.name} applies here: ${formatValue(row.value)}` : [])),
+    ...rows
+      .filter((row) => row !== own)
+      .map((row) => `The value of ${row.from?.name ?? row.subject} applies here: ${formatValue(toShownValue(row))}`),
   ];
   const json = { setting: name, repository, value, isChanged, needsRestart, otherPcs };
   print<'config set'>(context, flags.json, json, lines.map(sanitizeLine).join('\n'));

@@ -1,9 +1,15 @@
 /** Compares this PC's settings with those that the other PCs have shared. This file is pure. */
+
 import { isDeepStrictEqual } from 'node:util';
-import { reserveFor } from '../../agents/attempt/attempt-settings.ts';
+import { reserveFor } from '../../agents/settings/attempt-settings.ts';
+import { entryFor, isNameOf } from '../../agents/settings/lookup.ts';
+import { resolveRepositorySettings } from '../../agents/settings/repository-settings.ts';
+import { resolveAttemptSettings } from '../../daemon/startup/start-options.ts';
 import type { Config } from '../../peer/home/config.ts';
-import { findSetting, settingRows } from '../../peer/home/settings/table.ts';
+import { findSetting, type SettingName, settingRows } from '../../peer/home/settings/table.ts';
 import { indexSpecialists, type SettingsDocument, type SharedSettings } from '../../protocol/mesh/shared-settings.ts';
+import type { RepositoryNames } from '../../protocol/repository-names.ts';
+import { formatRepository } from '../../protocol/task/repository.ts';
 
 /** One value. `subject` is the repository of a setting per repository, or the name of a specialist. */
 export interface SettingValue {
@@ -23,16 +29,24 @@ export interface Comparison {
   readonly different: readonly SettingRow[];
 }
 
-/** `own` is what this PC would share. */
+/** `own` is what this PC would share. `watched` has the current and former names of the watched repositories. */
 export function compareSettings(
   config: Config,
   own: SharedSettings,
   otherPcs: readonly SettingsDocument[],
+  watched: readonly RepositoryNames[],
 ): Comparison {
-  const ownValues = listSharedValues(own);
-  const borrowed = listBorrowed(own, otherPcs);
+  const ownValues = listSharedValues(own, watched);
+  const commands = [...new Set(otherPcs.flatMap(({ settings }) => Object.keys(settings.verify)))].flatMap((key) =>
+    listBorrowedCommands(namesOfKey(key, watched), { config, otherPcs }),
+  );
+  const borrowed = withoutRepeats([
+    ...listBorrowedReserves(own, otherPcs),
+    ...commands,
+    ...listBorrowedSpecialists(own, otherPcs),
+  ]);
   const different = otherPcs.flatMap((from) => {
-    const values = listSharedValues(from.settings);
+    const values = listSharedValues(from.settings, watched);
     const isUsedHere = (one: SettingValue): boolean =>
       [...ownValues, ...borrowed].some((used) => isSamePlace(used, one) && isDeepStrictEqual(used.value, one.value));
     // That PC borrows the other settings from this one.
@@ -51,23 +65,54 @@ export function compareSettings(
   return { applying: [...ownRows, ...borrowed], different };
 }
 
-function listBorrowed(own: SharedSettings, otherPcs: readonly SettingsDocument[]): readonly SettingRow[] {
-  const ownValues = listSharedValues(own);
-  const reserves = own.agents.flatMap((agent) => {
+interface Sources {
+  readonly config: Config;
+  readonly otherPcs: readonly SettingsDocument[];
+}
+
+/** Returns the values of a per-repository setting that an attempt on this PC would use. */
+export function listRepositoryRows(
+  setting: SettingName,
+  names: RepositoryNames,
+  sources: Sources,
+): readonly SettingRow[] {
+  const own = entryFor<unknown>(names, Object(sources.config[setting]));
+  const ownRows = own === null ? [] : [{ setting, subject: own[0], value: own[1], from: null }];
+  return [...ownRows, ...(setting === 'verify' ? listBorrowedCommands(names, sources) : [])];
+}
+
+function listBorrowedCommands(names: RepositoryNames, { config, otherPcs }: Sources): readonly SettingRow[] {
+  const { borrowedCommands = [] } = resolveRepositorySettings(names, { ...resolveAttemptSettings(config), otherPcs });
+  const subject = formatRepository(names[0]);
+  return borrowedCommands.flatMap(({ command, peer }) =>
+    otherPcs.filter((from) => from.peer === peer).map((from) => ({ setting: 'verify', subject, value: command, from })),
+  );
+}
+
+const listBorrowedReserves = (own: SharedSettings, otherPcs: readonly SettingsDocument[]): readonly SettingRow[] =>
+  own.agents.flatMap((agent) => {
     const { percent, borrowedFrom } = reserveFor({ planReservePercent: own.planReservePercent, otherPcs }, agent);
     const from = otherPcs.find(({ name }) => name === borrowedFrom);
     return from ? [{ setting: 'planReservePercent', subject: null, value: percent, from }] : [];
   });
-  const commands = otherPcs.flatMap((from) =>
-    listValues({ verify: from.settings.verify }).flatMap((one) => (one.value === false ? [] : { ...one, from })),
+
+const listBorrowedSpecialists = (own: SharedSettings, otherPcs: readonly SettingsDocument[]): readonly SettingRow[] =>
+  [...indexSpecialists(otherPcs).values()]
+    .filter((copy) => own.specialists.every(({ name }) => name !== copy.name))
+    .flatMap((copy) => listSpecialists({ specialists: [copy] }).map((one) => ({ ...one, from: copy.from })));
+
+const withoutRepeats = (rows: readonly SettingRow[]): readonly SettingRow[] =>
+  rows.filter(
+    (row, index) => index === rows.findIndex((one) => isSamePlace(one, row) && isDeepStrictEqual(one.value, row.value)),
   );
-  const specialists = [...indexSpecialists(otherPcs).values()].flatMap((copy) =>
-    listSpecialists({ specialists: [copy] }).map((one) => ({ ...one, from: copy.from })),
-  );
-  return [...reserves, ...commands, ...specialists].filter(
-    (row, index, all) =>
-      !ownValues.some((one) => isSamePlace(one, row)) &&
-      index === all.findIndex((one) => isSamePlace(one, row) && isDeepStrictEqual(one.value, row.value)),
+
+/** Returns the names of the repository that a key of a per-repository setting stands for. */
+function namesOfKey(key: string, watched: readonly RepositoryNames[]): RepositoryNames {
+  const [, owner, name] = /^([\w-]+)\/([\w.-]+)$/.exec(key) ?? [];
+  return (
+    watched.find((names) => isNameOf(names, key)) ?? [
+      owner && name ? { type: 'github', owner, name } : { type: 'git', url: key },
+    ]
   );
 }
 
@@ -83,9 +128,12 @@ const listValues = (config: Readonly<Record<string, unknown>>): readonly Setting
 const listSpecialists = ({ specialists }: Pick<SharedSettings, 'specialists'>): readonly SettingValue[] =>
   specialists.map(({ name, model, file }) => ({ setting: 'specialist', subject: name, value: { model, file } }));
 
-function listSharedValues(shared: SharedSettings): readonly SettingValue[] {
+/** PCs may have stored the settings of a renamed repository under different names, so each gets the current one. */
+function listSharedValues(shared: SharedSettings, watched: readonly RepositoryNames[]): readonly SettingValue[] {
   const { listed, verify, lend, planReservePercent } = shared;
-  const values = listValues({ ...listed, verify, lend, planReservePercent });
+  const values = listValues({ ...listed, verify, lend, planReservePercent }).map((one) =>
+    one.subject === null ? one : { ...one, subject: formatRepository(namesOfKey(one.subject, watched)[0]) },
+  );
   const inAnyOrder = values.map((one) => (Array.isArray(one.value) ? { ...one, value: one.value.toSorted() } : one));
   return [...inAnyOrder, ...listSpecialists(shared)];
 }

@@ -1,4 +1,5 @@
 /** Collects the settings of this PC and of the mesh for `peer config` and `peer doctor`. The peer need not run. */
+
 import { readSharedSpecialists, toSharedSettings } from '../../daemon/settings/own-settings.ts';
 import { listApplying, loadRecords } from '../../daemon/settings/records.ts';
 import { loadNormalizedConfig } from '../../daemon/startup/config.ts';
@@ -8,6 +9,7 @@ import { locateHome } from '../../peer/home/home.ts';
 import { documentLifetimeMs, type SettingsDocument, standingOf } from '../../protocol/mesh/shared-settings.ts';
 import { wallMs } from '../../protocol/values/ids.ts';
 import { type Context, clientOf } from '../context.ts';
+import { fetchWatchedNames } from '../forge/repository-names.ts';
 import { isFromOlderPeer } from '../members/fetch-members.ts';
 import { type Comparison, compareSettings } from './compare.ts';
 
@@ -42,7 +44,8 @@ export async function readMeshSettings(context: Pick<Context, 'env'>): Promise<M
   const olderPcs = members.flatMap(({ document, olderVersion: seen }) =>
     seen !== null && seen.at >= (document?.signedAt ?? 0) && now - seen.at < documentLifetimeMs ? [seen] : [],
   );
-  const comparison = compareSettings(config, own, otherPcs);
+  const watched = peer === 'off' ? [] : await fetchWatchedNames(clientOf(context));
+  const comparison = compareSettings(config, own, otherPcs, watched);
   return { ...comparison, config, agents, otherPcs, expired, olderPcs, peer };
 }
 

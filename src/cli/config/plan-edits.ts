@@ -1,4 +1,5 @@
 /** Turns what a person has typed into edits of config.json. This file is pure. */
+
 import { usageError } from '../../base/exit.ts';
 import { clip } from '../../base/lines.ts';
 import { configSetCommand } from '../../base/user-input/config-command.ts';
@@ -7,11 +8,14 @@ import { type JsonPath, nestUnder } from '../../base/user-input/json-edit.ts';
 import { configSchema } from '../../peer/home/config.ts';
 import type { ConfigEdit, RawConfig } from '../../peer/home/config-edit.ts';
 import { type Setting, settings } from '../../peer/home/settings/table.ts';
+import type { RepositoryNames } from '../../protocol/repository-names.ts';
 import type { SettingKey } from './arguments.ts';
 
 export interface SettingTarget extends SettingKey {
   /** Set for a setting per repository. */
   readonly repository: string | null;
+  /** The names under which a value for that repository applies. Those of a folder include its origin's. */
+  readonly names: RepositoryNames | null;
   /** Whether a key of the file stands for that repository, for example as a URL. */
   readonly isRepository: (key: string) => boolean;
 }

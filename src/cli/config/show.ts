@@ -8,7 +8,7 @@ import { print } from '../output/print.ts';
 import { formatTable, joinSections, wrapLines } from '../output/table.ts';
 import { readStartOptions } from '../start/saved-flags.ts';
 import type { ConfigFlags, SettingKey } from './arguments.ts';
-import type { SettingRow } from './compare.ts';
+import { listRepositoryRows, type SettingRow } from './compare.ts';
 import { formatValue, toShownValue } from './format-value.ts';
 import { type MeshSettings, readMeshSettings } from './mesh-settings.ts';
 import { resolveTarget } from './target.ts';
@@ -31,11 +31,15 @@ export async function listSettings(context: Context, key: SettingKey | undefined
 
 /** `peer config get`. Several PCs may each add a test command, so there may be several values. */
 export async function getSetting(context: Context, key: SettingKey, flags: ConfigFlags): Promise<void> {
-  const { name, field, isRepository } = await resolveTarget(context, key, flags);
+  const { name, field, names } = await resolveTarget(context, key, flags);
   const { default: defaultValue }: Setting = settings[name];
-  const rows = (await collectListing(context)).settings.filter(
-    ({ setting, subject }) => setting === name && (subject === null || isRepository(subject)),
-  );
+  const rows =
+    names === null
+      ? (await collectListing(context)).settings.filter(({ setting }) => setting === name)
+      : listRepositoryRows(name, names, await readMeshSettings(context)).map((row) => ({
+          value: toShownValue(row),
+          flag: null,
+        }));
   const fromFlag = rows.filter(({ flag }) => flag !== null);
   const values = (
     rows.length === 0 ? [defaultValue] : (fromFlag.length > 0 ? fromFlag : rows).map(({ value }) => value)

@@ -1,4 +1,6 @@
-import { isNameOf, normalizeRepositoryName } from '../../agents/intake/repository.ts';
+import { normalizeRepositoryName } from '../../agents/intake/repository.ts';
+import { isNameOf } from '../../agents/settings/lookup.ts';
+import { readNamesWithOrigin } from '../../agents/settings/origin-names.ts';
 import { usageError } from '../../base/exit.ts';
 import { resolveRepository } from '../../daemon/requests/draft.ts';
 import { type Setting, settingRows, settings } from '../../peer/home/settings/table.ts';
@@ -19,13 +21,15 @@ export async function resolveTarget(context: Context, key: SettingKey, { repo }:
   if (!type.isPerRepository) {
     const names = settingRows.flatMap(([known, row]) => (row.type.isPerRepository ? known : [])).join(', ');
     if (repo !== undefined) throw usageError(`${name} applies to all repositories: --repo is only for ${names}`);
-    return { ...key, repository: null, isRepository: () => false };
+    return { ...key, repository: null, names: null, isRepository: () => false };
   }
   const needsRepository = () => `${name} is set for each repository: go to your clone, or add --repo OWNER/NAME`;
   const texts = { 'not-a-repository': needsRepository, 'no-origin': needsRepository };
   const resolved = await resolveRepository(context, { repo }, texts);
   const repository = formatRepository(resolved);
-  const names = await fetchNames(clientOf(context), resolved);
-  const isRepository = (text: string): boolean => isNameOf(names, normalizeRepositoryName(text, context.env));
-  return { ...key, repository, isRepository };
+  const names = await readNamesWithOrigin(resolved, context.env, (one) => fetchNames(clientOf(context), one));
+  // A change for a folder leaves the entry of its origin as it is.
+  const ownNames = resolved.type === 'path' ? ([resolved] as const) : names;
+  const isRepository = (text: string): boolean => isNameOf(ownNames, normalizeRepositoryName(text, context.env));
+  return { ...key, repository, names, isRepository };
 }

@@ -1,7 +1,8 @@
 import { mkdir, rmdir } from 'node:fs/promises';
-import { isNameOf } from '../../agents/intake/repository.ts';
 import { readGitIdentity } from '../../agents/publish/identity.ts';
-import { openPackages, projectSettingsFor } from '../../agents/testing/project-settings.ts';
+import { isNameOf } from '../../agents/settings/lookup.ts';
+import { readNamesWithOrigin } from '../../agents/settings/origin-names.ts';
+import { resolveRepositorySettings } from '../../agents/settings/repository-settings.ts';
 import { sanitizeLine } from '../../base/console-text.ts';
 import { usageError } from '../../base/exit.ts';
 import { oneLine } from '../../base/lines.ts';
@@ -23,6 +24,7 @@ import { formatWithFolder } from '../../project/pipeline.ts';
 import { Programs } from '../../project/run/programs.ts';
 import type { ShellEvent } from '../../project/run/shell/shell.ts';
 import { noTestsExitCode } from '../../project/run/step.ts';
+import { openPackages } from '../../project/run/tools/packages.ts';
 import { formatRepository, type Repository } from '../../protocol/task/repository.ts';
 import { formatElapsed } from '../../sandbox/limits/time-limits.ts';
 import { openSandboxes } from '../../sandbox/open-sandboxes.ts';
@@ -96,10 +98,11 @@ export async function dryRunRepository(
     // The warm checkout has the git identity, so it is of use only to a task with the same one.
     await rememberCloneOrWarn(context, repository);
     err(`cloning ${sanitizeLine(formatRepository(repository))} …`);
-    const names = await fetchNames(clientOf(context), repository, await forge.identify?.());
+    const identity = await forge.identify?.();
+    const names = await readNamesWithOrigin(repository, env, (one) => fetchNames(clientOf(context), one, identity));
     const isRepository = (key: string): boolean => isNameOf(names, key);
     const otherPcRows = (await checkOtherPcs(context, isRepository)).map((row) => ({ name: 'other PCs', ...row }));
-    const settings = projectSettingsFor(names, { ...options, otherPcs: await loadOtherPcs(env) });
+    const settings = resolveRepositorySettings(names, { ...options, otherPcs: await loadOtherPcs(env) });
     const dryRunResult = await dryRun({
       repository,
       remote: await forge.remote(),

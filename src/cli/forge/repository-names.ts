@@ -10,10 +10,19 @@ export async function fetchNames(
   identity?: ForgeIdentity,
 ): Promise<RepositoryNames> {
   if (repository.type !== 'github' || !(await client.isPeerRunning())) return namesOf(repository, [], identity);
-  const watches = (await client.call('watches')).watches.map(({ repository: slug, formerly, earlier }) => {
+  return namesOf(repository, await fetchNamedWatches(client, repository.server), identity);
+}
+
+/** Returns the current and former names of each repository that the running peer watches. */
+export async function fetchWatchedNames(client: ControlClient): Promise<readonly RepositoryNames[]> {
+  const watches = await fetchNamedWatches(client, undefined);
+  return watches.map(({ watch: { owner, name } }) => namesOf({ type: 'github', owner, name }, watches));
+}
+
+async function fetchNamedWatches(client: ControlClient, server: string | undefined) {
+  return (await client.call('watches')).watches.map(({ repository: slug, formerly, earlier }) => {
     const [owner = '', name = ''] = slug.split('/');
     const formerNames = { formerly: formerly as WatchKey | undefined, earlier: earlier as WatchKey[] | undefined };
-    return { watch: { owner, name, server: serverHashOf(repository.server), ...formerNames } };
+    return { watch: { owner, name, server: serverHashOf(server), ...formerNames } };
   });
-  return namesOf(repository, watches, identity);
 }

@@ -1,7 +1,9 @@
 import type { TargetCheckResult, TaskTarget } from '../../agents/intake/check-target.ts';
 import { explicitRequirements, inferRequirements } from '../../agents/intake/classify/requirements.ts';
 import { RepositoryError } from '../../agents/intake/errors.ts';
-import { parseIssue, parseRepository, readOriginRepository, settingFor } from '../../agents/intake/repository.ts';
+import { parseIssue, parseRepository, readOriginRepository } from '../../agents/intake/repository.ts';
+import { settingFor } from '../../agents/settings/lookup.ts';
+import { readNamesWithOrigin } from '../../agents/settings/origin-names.ts';
 import { sanitizeLine } from '../../base/console-text.ts';
 import { usageError } from '../../base/exit.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
@@ -286,7 +288,10 @@ export async function buildDraft(
     allowWorkflows:
       flags.allowWorkflows ??
       (config.allowWorkflows &&
-        settingFor(await namesOf(withServer(content, env).repository), config.allowWorkflows)) ??
+        settingFor(
+          await readNamesWithOrigin(withServer(content, env).repository, env, namesOf),
+          config.allowWorkflows,
+        )) ??
       flags.inheritedAllowWorkflows ??
       false,
     requires: await withSpecialist(requires, env, (text) => warn(() => text)),

@@ -2,7 +2,7 @@ import { stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { type AttemptSettings, type OwnAttemptSettings, reserveFor } from '../../agents/attempt/attempt-settings.ts';
+import { type AttemptSettings, type OwnAttemptSettings, reserveFor } from '../../agents/settings/attempt-settings.ts';
 import { messageOf } from '../../base/exit.ts';
 import type { Environment } from '../../base/process-context.ts';
 import { every, spawnJob } from '../../base/supervisor.ts';

@@ -1,4 +1,4 @@
-import type { OwnAttemptSettings } from '../../agents/attempt/attempt-settings.ts';
+import type { OwnAttemptSettings } from '../../agents/settings/attempt-settings.ts';
 import { runsCommand } from '../../base/agents/profiles.ts';
 import { parseDurationMs } from '../../base/duration.ts';
 import { usageError } from '../../base/exit.ts';

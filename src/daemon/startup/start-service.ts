@@ -1,5 +1,6 @@
 import { Runner } from '../../agents/attempt/runner.ts';
 import { readGitIdentity } from '../../agents/publish/identity.ts';
+import { readNamesWithOrigin } from '../../agents/settings/origin-names.ts';
 import { cleanUp, setUndeletableFolder } from '../../base/files/remove.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
@@ -159,7 +160,8 @@ export async function startService(
             getWatches().find(({ key }) => key === watchKeyOf(repository))?.watch.base) ||
           null,
         watchOf: (repository) => findWatchOf(repository, getWatches()),
-        namesOf: (repository, identity) => namesOf(repository, getWatches(), identity),
+        namesOf: (repository, identity) =>
+          readNamesWithOrigin(repository, env, (one) => namesOf(one, getWatches(), identity)),
         mayHaveParts: (draft) => mayHaveParts(draft, getWatches()),
         readWholeNote: async (repository, note) =>
           repository.type === 'github' ? readWholeNote(forge.repository(repository), note) : note,

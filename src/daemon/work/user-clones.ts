@@ -31,12 +31,13 @@ export async function rememberClone(
  * clone is remembered under a former name, and its remote may have any of the names.
  */
 export async function findIdentitySource(names: RepositoryNames, env: Environment): Promise<IdentitySource> {
-  for (const remembered of names) {
+  const [repository] = names;
+  // A folder has a configuration of its own, even if the user has another clone of its origin.
+  for (const remembered of repository.type === 'path' ? [repository] : names) {
     const folder = await tryReadFile(pointerPath(remembered, env));
     const clone = folder === null ? null : await findCloneOf(names, folder, env);
     if (clone !== null) return { clone };
   }
-  const [repository] = names;
   const name = formatRepository(repository);
   if (repository.type !== 'github') return { remoteUrls: [name] };
   const { url } = forgeAddress(env);

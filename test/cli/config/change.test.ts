@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import {
   chmodSync,
   existsSync,
@@ -93,6 +94,22 @@ describe('`peer config set`', () => {
     expect(stored()).toEqual({ verify: { 'git@github.com:Acme/App.git': 'make check', 'acme/web': 'x' } });
     await config('unset', 'verify', ...app);
     expect(stored()).toEqual({ verify: { 'acme/web': 'x' } });
+  });
+
+  it('keeps the entry of a clone apart from that of its origin, which applies without one', async () => {
+    const git = (...args: readonly string[]) => execFileSync('git', args, { cwd: world.folder });
+    git('init', '--quiet');
+    git('remote', 'add', 'origin', 'https://github.com/acme/app.git');
+    await config('set', 'verify', 'make check');
+    await config('set', 'verify', 'make quick', '--repo', '.');
+    await config('get', 'verify', '--repo', '.');
+    await config('unset', 'verify', '--repo', '.');
+    await config('get', 'verify', '--repo', '.');
+    expect(world.stdout.slice(2)).toEqual([
+      'make quick',
+      expect.stringContaining('The value of acme/app applies here: make check'),
+      'make check',
+    ]);
   });
 
   it('repairs a wrong value, and names the line of a mistake that it cannot repair', async () => {

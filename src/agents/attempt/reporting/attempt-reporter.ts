@@ -1,7 +1,7 @@
 import { stripControlCharacters } from '../../../base/lines.ts';
 import type { AgentReport } from '../../../protocol/agent.ts';
 import type { ExecutorEvent } from '../../executors/executor.ts';
-import type { Reserve } from '../attempt-settings.ts';
+import type { Reserve } from '../../settings/attempt-settings.ts';
 import type { AttemptLog } from './attempt-log.ts';
 import { UsageReporter } from './attempt-usage.ts';
 import { ProgressThrottle } from './progress.ts';

@@ -4,7 +4,7 @@ import type { AttemptDetails } from '../../../protocol/values/attempt/attempt-de
 import { familyOf } from '../../../protocol/values/attempt/model-family.ts';
 import { modelPattern } from '../../../protocol/values/names.ts';
 import type { ExecutorEvent } from '../../executors/executor.ts';
-import type { Reserve } from '../attempt-settings.ts';
+import type { Reserve } from '../../settings/attempt-settings.ts';
 
 /**
  * Reports an attempt's cost and models to the peer's core. Also reports when the agent's subscription quota falls below

@@ -9,6 +9,7 @@ import { cleanUp } from '../../../base/files/remove.ts';
 import { parseJsonAs } from '../../../base/parse-json.ts';
 import { maxUnusedMs } from '../../../git/base/bases.ts';
 import { groupByDistance, satisfies } from '../../read/tools/versions.ts';
+import type { SetupSettings } from '../../settings.ts';
 import { findMicromamba, InstallError, type InstallOptions, installTimeoutMs, Micromamba } from './micromamba.ts';
 
 export { InstallError } from './micromamba.ts';
@@ -188,3 +189,7 @@ async function remove(dir: string): Promise<void> {
   await rm(join(dir, recordFile), { force: true });
   await cleanUp(dir);
 }
+
+/** The tools and servers that this PC has installed, in its state folder. */
+export const openPackages = (home: string, { installTools }: Pick<SetupSettings, 'installTools'>): Packages =>
+  new Packages({ folder: join(home, 'tools'), isEnabled: installTools });

@@ -1,16 +1,14 @@
-import { join } from 'node:path';
-import { Packages } from '../../project/run/tools/packages.ts';
-import type { ProjectSettings, SetupSettings } from '../../project/settings.ts';
+import type { ProjectSettings } from '../../project/settings.ts';
 import type { RepositoryNames } from '../../protocol/repository-names.ts';
-import type { AttemptSettings } from '../attempt/attempt-settings.ts';
-import { settingFor } from '../intake/repository.ts';
+import type { AttemptSettings } from './attempt-settings.ts';
+import { settingFor } from './lookup.ts';
 
-/** The tools and servers that this PC has installed, in its state folder. */
-export const openPackages = (home: string, { installTools }: SetupSettings): Packages =>
-  new Packages({ folder: join(home, 'tools'), isEnabled: installTools });
-
-/** `taskCommand` is the task's own test command, which wins over every setting. */
-export function projectSettingsFor(
+/**
+ * Decides which of this PC's settings apply to a repository, and what this PC borrows from the others. Attempts,
+ * `peer config` and `peer doctor` all ask this pure function. `taskCommand` is the task's own test command, which wins
+ * over every setting.
+ */
+export function resolveRepositorySettings(
   names: RepositoryNames,
   { setup, verify, otherPcs }: Pick<AttemptSettings, 'setup' | 'verify' | 'otherPcs'>,
   taskCommand: string | null = null,
