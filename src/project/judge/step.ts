@@ -91,57 +91,91 @@ export const isBlamed = (step: StepResult, comparison: Comparison): boolean =>
 
 const stageOrder: readonly CommandStage[] = ['install', 'build', 'prepare', 'check', 'test'];
 
+/** Counts the failed tests, and names the first that `lines` report. */
+const failedTestsOf = ({ tests }: FailedStep, lines: readonly string[]): FailureReport['failedTests'] =>
+  tests?.failed === undefined ? undefined : { count: tests.failed, name: listTestNames(lines)[0] };
+
+const reportOf = (step: FailedStep): FailureReport => ({
+  ...toFailureReport(step.failure, step.folder),
+  failedTests: failedTestsOf(step, failureLinesOf(step.failure)),
+});
+
 function judgeFailure(step: FailedStep, before: StepResult | undefined, comparison: Comparison): Judgement {
-  const { failure, tests, role, name } = step;
-  const failedTestsOf = (lines: readonly string[]) =>
-    tests?.failed === undefined ? undefined : { count: tests.failed, name: listTestNames(lines)[0] };
-  const report = { ...toFailureReport(failure, step.folder), failedTests: failedTestsOf(failureLinesOf(failure)) };
-  const notRun = (cause: Cause): Judgement => ({ result: 'not-run', cause, failure: report });
-  const { missingRust, failedHost } = failure.summary;
-  if (missingRust && !hasRunTests(step) && !failure.summary.hasLocation)
-    return notRun({ code: 'missing-version', subject: `rust ${missingRust}` });
+  const missingResource = findMissingResource(step, comparison);
+  if (missingResource) return { result: 'not-run', cause: missingResource, failure: reportOf(step) };
+  const withoutService = judgeFailedService(step, before, comparison);
+  if (withoutService) return withoutService;
+  if (before?.type !== 'failed' || failsEarlier(step, before)) return { result: 'failed', failure: reportOf(step) };
+  return judgeFailureOnBoth(step, before, comparison);
+}
+
+const failsEarlier = (step: FailedStep, before: FailedStep): boolean =>
+  stageOrder.indexOf(step.failure.stage) < stageOrder.indexOf(before.failure.stage);
+
+/** Returns the toolchain, host, browser or download that this PC could not give to the step. */
+function findMissingResource(step: FailedStep, comparison: Comparison): Cause | undefined {
+  const { failure } = step;
+  const { missingRust, failedHost, hasLocation } = failure.summary;
+  if (missingRust && !hasRunTests(step) && !hasLocation)
+    return { code: 'missing-version', subject: `rust ${missingRust}` };
   const neededHost = findNeededHost(step, comparison);
   // The change may rightly need a dependency from a blocked host.
-  if (lacksInstall(step) && neededHost) return notRun(neededHost);
+  if (lacksInstall(step) && neededHost) return neededHost;
   const newHost = findNewlyBlockedHost(step, comparison);
-  if (newHost) return notRun(newHost);
+  if (newHost) return newHost;
   const browserCause = findBrowserCause(step, comparison);
-  if (browserCause) return notRun(browserCause);
-  if (isFailedDownload(step) && !isIncidentalDownload(step, comparison)) {
-    const subject = lacksInstall(step) && failedHost ? `${failure.command}, from ${failedHost}` : name;
-    return notRun(neededHost ?? failure.obstacle ?? { code: 'download', subject: toProblemSubject(subject) });
-  }
-  // Unless the step is known to do without the service, nobody can tell whether the change has a fault.
-  const service = role === 'check' ? undefined : findFailedService(jobOf(comparison.change, step));
-  if (service && !(before?.type === 'passed' && findFailedService(jobOf(comparison.start, before)))) {
-    const { message, tail } = service.problem;
-    const output = [report.output, `${nameService(service)}: ${message}`, tail].filter(Boolean).join('\n\n');
-    const cause = { code: 'ci-service', subject: toProblemSubject(nameService(service)) } as const;
-    return { ...notRun(cause), failure: { ...report, output } };
-  }
-  if (before?.type !== 'failed' || stageOrder.indexOf(failure.stage) < stageOrder.indexOf(before.failure.stage))
-    return { result: 'failed', failure: report };
+  if (browserCause) return browserCause;
+  if (!isFailedDownload(step) || isIncidentalDownload(step, comparison)) return undefined;
+  const subject = lacksInstall(step) && failedHost ? `${failure.command}, from ${failedHost}` : step.name;
+  return neededHost ?? failure.obstacle ?? { code: 'download', subject: toProblemSubject(subject) };
+}
+
+/** If a service of the job has failed, nobody can tell whether the change has a fault. */
+function judgeFailedService(
+  step: FailedStep,
+  before: StepResult | undefined,
+  { change, start }: Comparison,
+): Judgement | undefined {
+  const service = step.role === 'check' ? undefined : findFailedService(jobOf(change, step));
+  if (!service) return undefined;
+  const hasPassedWithoutService = before?.type === 'passed' && findFailedService(jobOf(start, before));
+  if (hasPassedWithoutService) return undefined;
+  const report = reportOf(step);
+  const { message, tail } = service.problem;
+  const output = [report.output, `${nameService(service)}: ${message}`, tail].filter(Boolean).join('\n\n');
+  const cause = { code: 'ci-service', subject: toProblemSubject(nameService(service)) } as const;
+  return { result: 'not-run', cause, failure: { ...report, output } };
+}
+
+/** Judges a step that also fails on the base commit, in the same stage or an earlier one. */
+function judgeFailureOnBoth(step: FailedStep, before: FailedStep, { pipeline }: Comparison): Judgement {
+  const { failure } = step;
+  const report = reportOf(step);
   const difference = compareFailures(step, before);
+  const isPrimary = pipeline.suites.some(({ primaryStrategy }) => stepIdsOf(primaryStrategy).includes(step.id));
   // Output that names neither a test nor a line of the sources comes from a tool that does not work here.
-  const isPrimary = comparison.pipeline.suites.some(({ primaryStrategy }) =>
-    stepIdsOf(primaryStrategy).includes(step.id),
-  );
   const namesNothing = !isPrimary && !hasRunTests(step) && !failure.summary.hasLocation;
   const isProgramMissing = [failure, before.failure].every(lacksProgram);
+
   // `gofmt -l` only lists files. But `make` also prints the file that it has tried to give to a missing compiler.
   const isNewlyNamed = (path: string) => failure.tail.includes(path) && !before.failure.tail.includes(path);
-  if (namesNothing && !isProgramMissing && comparison.pipeline.sources.some(({ path }) => isNewlyNamed(path)))
-    return { result: 'failed', failure: report };
-  if (difference.type === 'worse' && !(namesNothing && before.tests === null)) {
+  const listsNewFile = namesNothing && !isProgramMissing && pipeline.sources.some(({ path }) => isNewlyNamed(path));
+  if (listsNewFile) return { result: 'failed', failure: report };
+
+  const isBrokenOnBoth = namesNothing && before.tests === null;
+  if (difference.type === 'worse' && !isBrokenOnBoth) {
     const { added } = difference;
-    return { result: 'failed', failure: { ...report, newFailures: added, failedTests: failedTestsOf(added) } };
+    return { result: 'failed', failure: { ...report, newFailures: added, failedTests: failedTestsOf(step, added) } };
   }
-  const obstacle: Cause | null =
-    failure.obstacle ?? before.failure.obstacle ?? (isProgramMissing ? toMissingProgram(step) : null);
+
+  const obstacle = failure.obstacle ?? before.failure.obstacle ?? (isProgramMissing ? toMissingProgram(step) : null);
   // A test command without a count may have run its tests all the same, and one of them may need the blocked host.
-  const mayHaveRunTests = hasRunTests(step) || (isPrimary && failure.stage === 'test' && !isProgramMissing);
-  if (!mayHaveRunTests && (obstacle !== null || namesNothing))
-    return notRun(obstacle ?? { code: 'fails-on-base', subject: name });
+  const isTestCommand = isPrimary && failure.stage === 'test' && !isProgramMissing;
+  const mayHaveRunTests = hasRunTests(step) || isTestCommand;
+  if (!mayHaveRunTests && obstacle !== null) return { result: 'not-run', cause: obstacle, failure: report };
+  if (!mayHaveRunTests && namesNothing)
+    return { result: 'not-run', cause: { code: 'fails-on-base', subject: step.name }, failure: report };
+
   return {
     result: difference.type === 'same' ? 'fails-on-base' : 'not-comparable',
     cause: obstacle ?? before.failure.missingRoute ?? undefined,
