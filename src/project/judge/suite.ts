@@ -239,64 +239,97 @@ function toRow(
   return [{ name, folder, result, cause, ...toRowCounts(steps), ...setup }];
 }
 
-function findFailure(strategy: readonly TestRun[], input: SuiteInput) {
+interface JudgedStep extends Judgement {
+  readonly step: StepResult;
+}
+
+function findFailure(strategy: readonly TestRun[], input: SuiteInput): JudgedStep | undefined {
   const judged = stepsOf(strategy, input.change).map((step) => ({ step, ...judgeStep(step, input) }));
   return judged.find(({ result }) => result === 'failed') ?? judged.find(({ step }) => !hasEnded(step));
 }
 
+/** The result of the strategy that decides. */
+interface StrategyJudgement {
+  readonly judgement: Judgement;
+  readonly hold?: SuiteJudgement['hold'] | undefined;
+}
+
 export function judgeSuite(suite: Suite, input: SuiteInput): SuiteJudgement {
   const strategy = chooseStrategy(suite, input);
-  const replaced = strategy === suite.primaryStrategy ? [] : suite.primaryStrategy;
-  const isCheck = isOrdinaryCheck(suite, input);
-  const why = findFailure(replaced, input) ?? ({ result: isCheck ? 'passed' : 'no-tests' } as const);
-  const end = (judgement: Judgement, hold?: SuiteJudgement['hold']): SuiteJudgement => ({
+  const isPrimary = strategy === suite.primaryStrategy;
+  const isOnlyCheck = isPrimary && isOrdinaryCheck(suite, input) && !input.deletesTestFiles;
+  const { judgement, hold } = isOnlyCheck ? judgeCheck(strategy, input) : judgeTests(strategy, suite, input);
+  return {
     suite,
     strategy,
-    rows: [
-      ...toRow(strategy, input, judgement),
-      ...toRow(replaced, input, why.result === 'not-comparable' ? { result: 'fails-on-base' } : why),
-    ],
-    hasPassed: judgement.result === 'passed',
+    rows: [...toRow(strategy, input, judgement), ...(isPrimary ? [] : toReplacedRow(suite, input))],
+    hasPassed: !isOnlyCheck && judgement.result === 'passed',
     ...(hold && { hold }),
-  });
-  const holdFor = (problem: TestProblem) => ({ type: 'not-run', problem, failures: [] }) as const;
+  };
+}
+
+/** Shows why the fallback strategy has replaced the primary one. */
+function toReplacedRow(suite: Suite, input: SuiteInput): readonly CheckReport[] {
+  const { primaryStrategy } = suite;
+  const failure = findFailure(primaryStrategy, input);
+  if (failure === undefined)
+    return toRow(primaryStrategy, input, { result: isOrdinaryCheck(suite, input) ? 'passed' : 'no-tests' });
+  return toRow(primaryStrategy, input, failure.result === 'not-comparable' ? { result: 'fails-on-base' } : failure);
+}
+
+/** Judges a test command that is only a check, such as a linter. */
+function judgeCheck(strategy: readonly TestRun[], input: SuiteInput): StrategyJudgement {
+  const failure = findFailure(strategy, input);
+  if (failure === undefined) return { judgement: { result: 'passed' } };
+  return { judgement: failure.result === 'not-comparable' ? { ...failure, result: 'fails-on-base' } : failure };
+}
+
+const holdFor = (problem: TestProblem) => ({ type: 'not-run', problem, failures: [] }) as const;
+
+function judgeTests(strategy: readonly TestRun[], suite: Suite, input: SuiteInput): StrategyJudgement {
+  const failure = findTestFailure(strategy, input);
+  if (failure?.result === 'failed') return { judgement: failure };
+  if (failure !== undefined) return { judgement: failure, hold: explain(failure, suite, input) };
   const obstacle = strategy.find((run) => run.obstacle)?.obstacle;
-  let failure = findFailure(strategy, input);
-  if (isCheck && strategy === suite.primaryStrategy && !input.deletesTestFiles) {
-    const judgement =
-      failure?.result === 'not-comparable' ? ({ ...failure, result: 'fails-on-base' } as const) : failure;
-    return { ...end(judgement ?? { result: 'passed' }), hasPassed: false };
-  }
+  if (obstacle)
+    return { judgement: { result: 'not-run', cause: obstacle }, hold: holdFor({ code: 'test-job', subject: 'test' }) };
+  return judgeCounts(strategy, suite, input);
+}
+
+/** Like `findFailure`, but qualifies a failure that the base commit has too. */
+function findTestFailure(strategy: readonly TestRun[], input: SuiteInput): JudgedStep | undefined {
+  const failure = findFailure(strategy, input);
+  if (failure?.result !== 'fails-on-base' && failure?.result !== 'not-comparable') return failure;
   // Equal failures say nothing if other tests have stopped running.
-  if (failure?.result === 'fails-on-base' && hidesLostTests(strategy, input))
-    failure = { ...failure, result: 'not-comparable' };
-  const isOld = failure?.result === 'fails-on-base' || failure?.result === 'not-comparable';
-  if (failure && isOld && input.pipeline.lacksLfsFiles && !lacksInstall(failure.step))
-    failure = { ...failure, cause: failure.cause ?? { code: 'ci-step', subject: 'git lfs pull' } };
-  if (failure !== undefined)
-    return end(failure, failure.result === 'failed' ? undefined : explain(failure, suite, input));
-  if (obstacle) return end({ result: 'not-run', cause: obstacle }, holdFor({ code: 'test-job', subject: 'test' }));
+  const result = hidesLostTests(strategy, input) ? 'not-comparable' : failure.result;
+  const mayNeedLfsFiles = input.pipeline.lacksLfsFiles && !lacksInstall(failure.step);
+  if (!mayNeedLfsFiles) return { ...failure, result };
+  return { ...failure, result, cause: failure.cause ?? { code: 'ci-step', subject: 'git lfs pull' } };
+}
+
+/** Judges a strategy in which no step has failed: its tests must have run, and none may be lost. */
+function judgeCounts(strategy: readonly TestRun[], suite: Suite, input: SuiteInput): StrategyJudgement {
   const [row] = toRow(strategy, input, { result: 'passed' });
   const subject = toProblemSubject(formatWithFolder(row?.name ?? '', row?.folder ?? ''));
-  const isCounted = strategy === suite.primaryStrategy || hasEnoughTests(strategy, suite, input);
   const gap = maySkip(strategy, input) ? findSkipGap(suite, input) : undefined;
   if (row && hasLostTests(strategy, suite, input)) {
     const removedTests = gap === undefined && isOrdinaryRemoval(strategy, input) && countRemovedTests(strategy, input);
-    return end(
-      { result: 'removed' },
-      { ...holdFor({ code: 'removed', subject }), ...(removedTests && { removedTests }) },
-    );
+    const hold = { ...holdFor({ code: 'removed', subject }), ...(removedTests && { removedTests }) };
+    return { judgement: { result: 'removed' }, hold };
   }
-  if (suite.isBorrowed && !passes(strategy, input.change))
-    return end({ result: 'no-tests' }, holdFor({ code: 'no-tests', subject }));
-  if (!passes(strategy, input.change) || !isCounted) return end({ result: 'no-tests' }, gap && holdFor(gap));
-  if (hasLostCount(strategy, input)) return end({ result: 'passed' }, holdFor({ code: 'no-count', subject }));
-  return end({ result: 'passed' }, gap && holdFor(gap));
+  const hasRun = passes(strategy, input.change);
+  if (suite.isBorrowed && !hasRun)
+    return { judgement: { result: 'no-tests' }, hold: holdFor({ code: 'no-tests', subject }) };
+  const isCounted = strategy === suite.primaryStrategy || hasEnoughTests(strategy, suite, input);
+  if (!hasRun || !isCounted) return { judgement: { result: 'no-tests' }, hold: gap && holdFor(gap) };
+  if (hasLostCount(strategy, input))
+    return { judgement: { result: 'passed' }, hold: holdFor({ code: 'no-count', subject }) };
+  return { judgement: { result: 'passed' }, hold: gap && holdFor(gap) };
 }
 
 /** The tests do not work on the starting commit. This names the step that failed first, and calls nothing the cause. */
 function explain(
-  { step, result, cause, failure }: Judgement & { readonly step: StepResult },
+  { step, result, cause, failure }: JudgedStep,
   { isRequired }: Suite,
   input: SuiteInput,
 ): SuiteJudgement['hold'] {
