@@ -66,6 +66,22 @@ export type StartOptions = ReturnType<typeof resolveStartOptions>;
 
 /** Resolves the options. Flags override config.json, which overrides the defaults. */
 export function resolveStartOptions(flags: StartFlags, config: Config, savedName: string | null = null) {
+  return {
+    name: flags.name ?? config.name ?? savedName ?? defaultPeerName(),
+    ...resolveExecutors(flags, config),
+    ...resolveWorkload(flags, config),
+    ...resolveAgentOptions(flags, config),
+    ...resolveAttemptSettings(config),
+    ...resolveSandboxOptions(flags, config),
+    ...resolveMeshOptions(flags, config),
+    ...resolveListeners(flags, config),
+    ...resolveDesktopOptions(flags, config),
+    logFormat: flags.logFormat,
+  };
+}
+
+/** @throws A usage error if the executors and the command do not fit together. */
+function resolveExecutors(flags: StartFlags, config: Config) {
   const executors = [...new Set(flags.executor ?? config.executors ?? [config.executor ?? settings.executor.default])];
   const command = flags.command ?? config.command ?? null;
   const [commandExecutor, secondCommandExecutor] = executors.filter(runsCommand);
@@ -80,55 +96,73 @@ export function resolveStartOptions(flags: StartFlags, config: Config, savedName
       `--command needs the command executor, but ${subject} for ${executors.join(', ')}: omit one of the two`,
     );
   }
-  const { memoryGiB = null, processes = defaultMaxThreads, freeDiskGiB = 0 } = config.agentLimits ?? {};
   return {
-    name: flags.name ?? config.name ?? savedName ?? defaultPeerName(),
-    specialties: flags.specialties ?? config.specialties ?? settings.specialties.default,
-    capacity: flags.capacity ?? config.capacity ?? settings.capacity.default,
     /** The executors to use, in order of preference. */
     executors,
     command,
     /** The executor that reviews the other executors' work. */
     reviewer: config.review ?? null,
-    budgets: {
-      dailyUsd: flags.dailyBudgetUsd ?? config.dailyBudgetUsd ?? null,
-      meshDailyUsd: config.meshDailyBudgetUsd ?? null,
-    },
-    workingHours: config.workingHours === undefined ? null : parseWorkingHours(config.workingHours),
-    model: config.model ?? null,
-    effort: config.effort ?? null,
-    /** The parts of the user's personal agent configuration that agents may use. */
-    personal: config.personal ?? [],
-    ...resolveAttemptSettings(config),
-    modelPrices: config.modelPrices ?? {},
-    checkpointEveryMs:
-      flags.checkpointEvery ?? Number(parseDurationMs(config.checkpointEvery ?? settings.checkpointEvery.default)),
-    coAuthor: config.coAuthor,
-    signOff: config.signOff ?? {},
+  };
+}
+
+/** Which tasks this PC takes, how many, and when. */
+const resolveWorkload = (flags: StartFlags, config: Config) => ({
+  specialties: flags.specialties ?? config.specialties ?? settings.specialties.default,
+  capacity: flags.capacity ?? config.capacity ?? settings.capacity.default,
+  budgets: {
+    dailyUsd: flags.dailyBudgetUsd ?? config.dailyBudgetUsd ?? null,
+    meshDailyUsd: config.meshDailyBudgetUsd ?? null,
+  },
+  workingHours: config.workingHours === undefined ? null : parseWorkingHours(config.workingHours),
+});
+
+const resolveAgentOptions = (flags: StartFlags, config: Config) => ({
+  model: config.model ?? null,
+  effort: config.effort ?? null,
+  /** The parts of the user's personal agent configuration that agents may use. */
+  personal: config.personal ?? [],
+  modelPrices: config.modelPrices ?? {},
+  checkpointEveryMs:
+    flags.checkpointEvery ?? Number(parseDurationMs(config.checkpointEvery ?? settings.checkpointEvery.default)),
+  coAuthor: config.coAuthor,
+  signOff: config.signOff ?? {},
+});
+
+function resolveSandboxOptions(flags: StartFlags, config: Config) {
+  const { memoryGiB = null, processes = defaultMaxThreads, freeDiskGiB = 0 } = config.agentLimits ?? {};
+  return {
     sandbox: flags.sandbox ?? config.sandbox ?? settings.sandbox.default,
     allowHosts: config.allowHosts ?? [],
     allowPaths: config.allowPaths ?? [],
     passEnv: config.passEnv ?? [],
     limits: { tasks: processes, memoryBytes: memoryGiB === null ? null : Math.round(memoryGiB * gib) },
     minFreeDiskBytes: freeDiskGiB * gib,
-    /** Listen addresses. Null means every interface, on port 4001 or the next free port. */
-    listen: (flags.listen ?? config.listen)?.map(toMultiaddr) ?? null,
-    peers: (flags.peer ?? config.peers ?? []).map(toMultiaddr),
-    mdns: flags.mdns && (config.mdns ?? settings.mdns.default),
-    claims: config.claims ?? settings.claims.default,
-    /** Whether other PCs may roll out updates to this PC. */
-    takeUpdates: config.takeUpdates ?? settings.takeUpdates.default,
-    keepAwake: flags.keepAwake && (config.keepAwake ?? settings.keepAwake.default),
-    notify: {
-      desktop: flags.notify && (config.desktopNotifications ?? settings.desktopNotifications.default),
-      /** The user's notification command or webhook URL. */
-      customTarget: flags.notify ? (config.notify ?? null) : null,
-    },
-    /** The HTTP API's listen address. Null disables the API. */
-    http: flags.http === undefined ? parseHttpAddress(config.http ?? '') : flags.http,
-    pageUrl: URL.parse(config.pageUrl ?? ''),
-    /** The GitHub webhook listener's address. Null disables the listener. */
-    webhook: flags.webhook === undefined ? parseHttpAddress(config.webhook ?? '') : flags.webhook,
-    logFormat: flags.logFormat,
   };
 }
+
+const resolveMeshOptions = (flags: StartFlags, config: Config) => ({
+  /** Listen addresses. Null means every interface, on port 4001 or the next free port. */
+  listen: (flags.listen ?? config.listen)?.map(toMultiaddr) ?? null,
+  peers: (flags.peer ?? config.peers ?? []).map(toMultiaddr),
+  mdns: flags.mdns && (config.mdns ?? settings.mdns.default),
+  claims: config.claims ?? settings.claims.default,
+  /** Whether other PCs may roll out updates to this PC. */
+  takeUpdates: config.takeUpdates ?? settings.takeUpdates.default,
+});
+
+const resolveListeners = (flags: StartFlags, config: Config) => ({
+  /** The HTTP API's listen address. Null disables the API. */
+  http: flags.http === undefined ? parseHttpAddress(config.http ?? '') : flags.http,
+  pageUrl: URL.parse(config.pageUrl ?? ''),
+  /** The GitHub webhook listener's address. Null disables the listener. */
+  webhook: flags.webhook === undefined ? parseHttpAddress(config.webhook ?? '') : flags.webhook,
+});
+
+const resolveDesktopOptions = (flags: StartFlags, config: Config) => ({
+  keepAwake: flags.keepAwake && (config.keepAwake ?? settings.keepAwake.default),
+  notify: {
+    desktop: flags.notify && (config.desktopNotifications ?? settings.desktopNotifications.default),
+    /** The user's notification command or webhook URL. */
+    customTarget: flags.notify ? (config.notify ?? null) : null,
+  },
+});
