@@ -334,96 +334,117 @@ export class Follower {
 
   async #perform(
     repository: FollowedRepository,
+    snapshot: PullSnapshot,
+    state: FollowState,
+    action: PullAction,
+  ): Promise<ActionResult> {
+    try {
+      return await this.#dispatch(repository, snapshot, state, action);
+    } catch (error) {
+      return this.#handleActionError(repository, snapshot.pull, state, action, error);
+    }
+  }
+
+  async #dispatch(
+    repository: FollowedRepository,
     { pull, trackedPull, holds }: PullSnapshot,
     state: FollowState,
     action: PullAction,
   ): Promise<ActionResult> {
     const { forge, pullTasks } = this.#deps;
-    const { number, head } = pull;
-    try {
-      switch (action.type) {
-        case 'submit':
-        case 'retry': {
-          const outcome = await (action.type === 'submit'
-            ? pullTasks.submitFollowUp(trackedPull.task, action.draft, repository)
-            : pullTasks.retryFollowUp(trackedPull.task, action.key, action.post, repository, action.modelChoice));
-          if (outcome === 'budget-spent') await this.#commentOnce(pull, { type: 'budget-spent' }, budgetSpentText);
-          return outcome === 'later' ? 'later' : 'changed';
-        }
-        case 'cancel':
-        case 'withdraw':
-          await (action.type === 'cancel'
-            ? pullTasks.cancelFollowUps(action.key ?? pullKeyPrefix(repository, number), action.reason)
-            : pullTasks.withdrawFollowUp(action.key, action.reason));
-          // A task cannot be cancelled while it is publishing. Return `later`, so that the next poll cancels it if
-          // needed.
-          return 'later';
-        case 'tell':
-          if (!action.isEdit || !(await forge.tracker.hasUnseenEditors?.()))
-            await pullTasks.tellAgent(action.key, action.note);
-          return 'done';
-        case 'warn':
-          pullTasks.warnFollowUpProblem(repository, number, action.problem);
-          return 'done';
-        case 'comment':
-          await this.#commentOnce(pull, action.marker, action.text);
-          return 'done';
-        case 'record-stop':
-          await this.#comments.ensure(
-            action.stop.issue,
-            toStopRecord(action.stop, formatStop(action.stop, `its work on #${number}`)),
-          );
-          return 'done';
-        case 'rerun':
-          return (await forge.reviews.rerunChecks?.(action.checks)) ? 'changed' : 'done';
-        case 'retitle':
-          await forge.reviews.retitle(number, action.title);
-          return 'changed';
-        case 'merge':
-          await this.#merge(repository, trackedPull, state);
-          return 'later';
-        case 'dequeue':
-        case 'disable-auto-merge':
-          await (action.type === 'dequeue'
-            ? forge.reviews.mergeQueue?.dequeue(number)
-            : forge.reviews.disableAutoMerge(number));
-          await this.#commentOnce(pull, action.marker, action.text);
-          return 'changed';
-        case 'hold':
-          await holdPull(forge.reviews, this.#comments, pull, action.hold);
-          return 'changed';
-        case 'ready':
-          await forge.reviews.markReady(number, holds.draftedAt);
-          return 'changed';
-        case 'describe':
-          await ensureSection(forge.reviews, number, action.section);
-          return 'done';
-        case 'show-result': {
-          const comment = { marker: resultMarker, body: formatResultComment(action.section) };
-          await this.#comments.ensure(number, comment, pull.conversation);
-          return 'done';
-        }
-        case 'update-branch':
-          await updateHeadBranch(forge, pull, repository.base);
-          return 'changed';
+    const { number } = pull;
+    switch (action.type) {
+      case 'submit':
+      case 'retry': {
+        const outcome = await (action.type === 'submit'
+          ? pullTasks.submitFollowUp(trackedPull.task, action.draft, repository)
+          : pullTasks.retryFollowUp(trackedPull.task, action.key, action.post, repository, action.modelChoice));
+        if (outcome === 'budget-spent') await this.#commentOnce(pull, { type: 'budget-spent' }, budgetSpentText);
+        return outcome === 'later' ? 'later' : 'changed';
       }
-    } catch (error) {
-      if (!(error instanceof ForgeError) || error.code === 'unauthorized') throw error;
-      const { type } = action;
-      const isMerging = type === 'merge' || type === 'update-branch';
-      // Rethrow temporary errors. But HTTP 500 on a merge or branch update may be permanent, so treat it as a refusal.
-      if (isTransient(error) && !(isMerging && error.status === 500)) throw error;
-      if (isMerging) {
-        const cause = toMergeRefusal(error);
-        if (state.planner.memory.refusal?.cause?.reason !== cause.reason)
-          pullTasks.warnAutoMergeProblem(repository, `#${number}: ${error.message}`);
-        state.planner.recordRefusal({ action: type, head, cause, at: this.#deps.now() });
+      case 'cancel':
+      case 'withdraw':
+        await (action.type === 'cancel'
+          ? pullTasks.cancelFollowUps(action.key ?? pullKeyPrefix(repository, number), action.reason)
+          : pullTasks.withdrawFollowUp(action.key, action.reason));
+        // A task cannot be cancelled while it is publishing. Return `later`, so that the next poll cancels it if
+        // needed.
         return 'later';
+      case 'tell':
+        if (!action.isEdit || !(await forge.tracker.hasUnseenEditors?.()))
+          await pullTasks.tellAgent(action.key, action.note);
+        return 'done';
+      case 'warn':
+        pullTasks.warnFollowUpProblem(repository, number, action.problem);
+        return 'done';
+      case 'comment':
+        await this.#commentOnce(pull, action.marker, action.text);
+        return 'done';
+      case 'record-stop':
+        await this.#comments.ensure(
+          action.stop.issue,
+          toStopRecord(action.stop, formatStop(action.stop, `its work on #${number}`)),
+        );
+        return 'done';
+      case 'rerun':
+        return (await forge.reviews.rerunChecks?.(action.checks)) ? 'changed' : 'done';
+      case 'retitle':
+        await forge.reviews.retitle(number, action.title);
+        return 'changed';
+      case 'merge':
+        await this.#merge(repository, trackedPull, state);
+        return 'later';
+      case 'dequeue':
+      case 'disable-auto-merge':
+        await (action.type === 'dequeue'
+          ? forge.reviews.mergeQueue?.dequeue(number)
+          : forge.reviews.disableAutoMerge(number));
+        await this.#commentOnce(pull, action.marker, action.text);
+        return 'changed';
+      case 'hold':
+        await holdPull(forge.reviews, this.#comments, pull, action.hold);
+        return 'changed';
+      case 'ready':
+        await forge.reviews.markReady(number, holds.draftedAt);
+        return 'changed';
+      case 'describe':
+        await ensureSection(forge.reviews, number, action.section);
+        return 'done';
+      case 'show-result': {
+        const comment = { marker: resultMarker, body: formatResultComment(action.section) };
+        await this.#comments.ensure(number, comment, pull.conversation);
+        return 'done';
       }
-      // If the forge refuses an action, such as a comment in a locked conversation, warn and continue.
+      case 'update-branch':
+        await updateHeadBranch(forge, pull, repository.base);
+        return 'changed';
+    }
+  }
+
+  /** Reports an action that the forge has refused. Rethrows every other error. */
+  #handleActionError(
+    repository: FollowedRepository,
+    { number, head }: OpenPull,
+    { planner }: FollowState,
+    { type }: PullAction,
+    error: unknown,
+  ): ActionResult {
+    const { pullTasks, now } = this.#deps;
+    if (!(error instanceof ForgeError) || error.code === 'unauthorized') throw error;
+    const isMerging = type === 'merge' || type === 'update-branch';
+    // HTTP 500 on a merge or a branch update may be permanent, so it counts as a refusal.
+    const mayBePermanent = isMerging && error.status === 500;
+    if (isTransient(error) && !mayBePermanent) throw error;
+    if (!isMerging) {
+      // For example, the conversation is locked. The other actions can still succeed.
       pullTasks.warnFollowUpProblem(repository, number, error.message);
       return 'done';
     }
+    const cause = toMergeRefusal(error);
+    if (planner.memory.refusal?.cause?.reason !== cause.reason)
+      pullTasks.warnAutoMergeProblem(repository, `#${number}: ${error.message}`);
+    planner.recordRefusal({ action: type, head, cause, at: now() });
+    return 'later';
   }
 
   /** Reads the pull request once more, and merges it only if the rules still allow that. */
