@@ -62,83 +62,105 @@ export interface News {
 
 /** Returns what needs the person, or that the work is ready or has ended. Null while the mesh is at work. */
 export function newsOf(work: Work): News | null {
-  const { current, status, waitsFor, pull, head, published } = work;
-  const about = (step: TaskJson) => ({ step, topic: step.id, detail: pull?.url ?? published?.result?.branch ?? '' });
-  const reason = clip(sanitizeLine(current.question ?? current.reason ?? ''), maxReasonLength);
-  const failure = (title: string, hint: string): News => {
-    const text = [followUpGoalOf(current) ?? [], reason].flat().join(': ');
-    const detail = `${text}${/[.?!]$/.test(text) ? '' : '.'} ${hint}`;
-    return { ...about(current), event: 'failed', title, detail };
-  };
-  switch (waitsFor) {
+  switch (work.waitsFor) {
     case 'answer':
     case 'approval':
-      return failure('An agent asks a question', formatAnswerHint(current));
-    case 'parts': {
-      const part = findEndedPart(work);
-      if (part === undefined) return null;
-      const topic = `${work.id} part ${part.number} ${part.work?.origin.id ?? ''}`;
-      const task = part.work === null ? '' : ` (task ${part.work.current.id.slice(0, 8)})`;
-      const detail = `part ${part.number}${task} ended without being merged. See the issue to retry part ${part.number}, or to continue without it.`;
-      return { step: current, topic, detail, event: 'failed', title: 'A part needs you', mayPass: true };
-    }
+      return failureNews(work, 'An agent asks a question', formatAnswerHint(work.current));
+    case 'parts':
+      return newsOfParts(work);
     case 'retry':
-      if (needsPermission(current))
-        return {
-          ...about(current),
-          event: 'failed',
-          title: 'A change of workflows needs your permission',
-          detail: permissionHint(current),
-        };
-      return {
-        ...failure('A task has failed', `For details, run \`peer task ${current.id.slice(0, 8)}\`.`),
-        ...(endTypeOf(current) === 'model-changed' && { mayPass: true }),
-      };
-    case 'help': {
-      const { waiting } = current;
-      // A user has paused a PC on purpose, or has switched PCs off.
-      if (waiting?.type !== 'declined' || waiting.declined.some(({ why }) => why.code === 'paused')) return null;
-      const detail = clip(
-        formatWaitReason(waiting) + formatSpecialtyHint(current, waiting.declined[0]?.why.code),
-        maxReasonLength,
-      );
-      return { ...about(current), event: 'waiting', title: 'No PC can take a task', detail, mayPass: true };
-    }
+      return newsOfFailedTask(work);
+    case 'help':
+      return newsOfWaitingTask(work);
     case 'fix':
-    case 'review': {
-      if (isMerging(work) && !hasBaseTurnedRed(work)) return null;
-      const subject = pull === null ? 'A branch' : 'A pull request';
-      if (head?.checkedBy && hasBaseTurnedRed(work)) {
-        const shared = { topic: `base ${lastResultOfNote(work, true).id}`, sharedCause: current.repository };
-        return { ...about(head.checkedBy), ...shared, event: 'failed', title: 'The checks of a base branch fail' };
-      }
-      const step = lastResultOfNote(work);
-      const topic = isRecheck(step) ? `${step.result?.commit} ${holdCauseOf(step)}` : step.id;
-      const news = { ...about(step), topic, event: 'finished' } as const;
-      if (head && isBad(head))
-        return {
-          ...news,
-          title: `${subject} needs you: ${verdictText(head)}`,
-          ...(isRecheck(step) && { mayPass: true }),
-        };
-      if (waitsFor === 'review')
-        return { ...news, title: `${subject} ${readinessOf(work)}`, ...(awaitsPoll(work, step) && { mayPass: true }) };
-      const title = `${subject} needs you: CI fails`;
-      return { ...about(current), topic: `ci ${head?.commit}`, event: 'failed', title, mayPass: true };
-    }
+    case 'review':
+      return newsOfResult(work);
     default:
-      if (current.afterParts && current.result?.nothingToDo)
-        return { ...about(current), event: 'finished', title: 'All parts are done', detail: 'nothing is left to do' };
-      if (findIssueAnswer(work) !== null) {
-        const detail = `the issue stays open. To read the answer, run \`peer task ${current.id.slice(0, 8)}\`.`;
-        return { ...about(current), event: 'finished', title: 'An agent has answered without a change', detail };
-      }
-      // The parent speaks for its parts.
-      if (work.origin.part !== undefined) return null;
-      // Only a person merges or deletes a branch that has no pull request.
-      if ((status !== 'merged' && status !== 'closed') || pull === null) return null;
-      return { ...about(current), event: status, title: `A pull request was ${status}` };
+      return newsOfEnd(work);
   }
+}
+
+/** By default, news is reported once for each step, and links to the pull request or names the branch. */
+const about = ({ pull, published }: Work, step: TaskJson): Pick<News, 'step' | 'topic' | 'detail'> => ({
+  step,
+  topic: step.id,
+  detail: pull?.url ?? published?.result?.branch ?? '',
+});
+
+function failureNews(work: Work, title: string, hint: string): News {
+  const { current } = work;
+  const reason = clip(sanitizeLine(current.question ?? current.reason ?? ''), maxReasonLength);
+  const text = [followUpGoalOf(current) ?? [], reason].flat().join(': ');
+  const detail = `${text}${/[.?!]$/.test(text) ? '' : '.'} ${hint}`;
+  return { ...about(work, current), event: 'failed', title, detail };
+}
+
+function newsOfParts(work: Work): News | null {
+  const part = findEndedPart(work);
+  if (part === undefined) return null;
+  const topic = `${work.id} part ${part.number} ${part.work?.origin.id ?? ''}`;
+  const task = part.work === null ? '' : ` (task ${part.work.current.id.slice(0, 8)})`;
+  const detail = `part ${part.number}${task} ended without being merged. See the issue to retry part ${part.number}, or to continue without it.`;
+  return { step: work.current, topic, detail, event: 'failed', title: 'A part needs you', mayPass: true };
+}
+
+function newsOfFailedTask(work: Work): News {
+  const { current } = work;
+  if (needsPermission(current)) {
+    const title = 'A change of workflows needs your permission';
+    return { ...about(work, current), event: 'failed', title, detail: permissionHint(current) };
+  }
+  return {
+    ...failureNews(work, 'A task has failed', `For details, run \`peer task ${current.id.slice(0, 8)}\`.`),
+    ...(endTypeOf(current) === 'model-changed' && { mayPass: true }),
+  };
+}
+
+function newsOfWaitingTask(work: Work): News | null {
+  const { current } = work;
+  const { waiting } = current;
+  // A user has paused a PC on purpose, or has switched PCs off.
+  if (waiting?.type !== 'declined' || waiting.declined.some(({ why }) => why.code === 'paused')) return null;
+  const hint = formatSpecialtyHint(current, waiting.declined[0]?.why.code);
+  const detail = clip(formatWaitReason(waiting) + hint, maxReasonLength);
+  return { ...about(work, current), event: 'waiting', title: 'No PC can take a task', detail, mayPass: true };
+}
+
+/** The work is published, and waits for a review or a fix. */
+function newsOfResult(work: Work): News | null {
+  const { current, pull, head } = work;
+  if (head?.checkedBy && hasBaseTurnedRed(work)) {
+    const shared = { topic: `base ${lastResultOfNote(work, true).id}`, sharedCause: current.repository };
+    return { ...about(work, head.checkedBy), ...shared, event: 'failed', title: 'The checks of a base branch fail' };
+  }
+  if (isMerging(work) && !hasBaseTurnedRed(work)) return null;
+  const subject = pull === null ? 'A branch' : 'A pull request';
+  const step = lastResultOfNote(work);
+  const topic = isRecheck(step) ? `${step.result?.commit} ${holdCauseOf(step)}` : step.id;
+  const news = { ...about(work, step), topic, event: 'finished' } as const;
+  if (head && isBad(head))
+    return { ...news, title: `${subject} needs you: ${verdictText(head)}`, ...(isRecheck(step) && { mayPass: true }) };
+  if (work.waitsFor === 'review')
+    return { ...news, title: `${subject} ${readinessOf(work)}`, ...(awaitsPoll(work, step) && { mayPass: true }) };
+  const title = `${subject} needs you: CI fails`;
+  return { ...about(work, current), topic: `ci ${head?.commit}`, event: 'failed', title, mayPass: true };
+}
+
+function newsOfEnd(work: Work): News | null {
+  const { current, status, pull } = work;
+  const news = about(work, current);
+  if (current.afterParts && current.result?.nothingToDo)
+    return { ...news, event: 'finished', title: 'All parts are done', detail: 'nothing is left to do' };
+  if (findIssueAnswer(work) !== null) {
+    const detail = `the issue stays open. To read the answer, run \`peer task ${current.id.slice(0, 8)}\`.`;
+    return { ...news, event: 'finished', title: 'An agent has answered without a change', detail };
+  }
+  // The parent issue gets the notifications about its parts.
+  if (work.origin.part !== undefined) return null;
+  // Only a person merges or deletes a branch that has no pull request.
+  if (pull === null) return null;
+  if (status !== 'merged' && status !== 'closed') return null;
+  return { ...news, event: status, title: `A pull request was ${status}` };
 }
 
 function formatAnswerHint({ id, plan }: TaskJson): string {
