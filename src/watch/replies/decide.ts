@@ -66,60 +66,74 @@ const refuse = (type: PlainRefusal): ReplyDecision => ({ type: 'refusal', refusa
  * `Replies` asks once more when the forge has been read, and `work.issue` is known.
  */
 export function decideReply(work: WorkState | null, reply: PersonReply): ReplyDecision {
-  const { channel, loneCommand } = reply;
   if (work === null)
-    return channel === 'pull' ? { type: 'follow-up', resumes: null } : { type: 'new-start', repeats: null };
+    return reply.channel === 'pull' ? { type: 'follow-up', resumes: null } : { type: 'new-start', repeats: null };
+  // A command is never a prompt: `peer answer 7 '/peer merge'` is refused, and names the right command.
+  if (reply.loneCommand)
+    return { type: 'refusal', refusal: { type: 'lone-command', command: reply.loneCommand, task: work.named.task.id } };
+  return reply.channel === 'terminal' ? decideInTerminal(work, reply) : decideForComment(work, reply);
+}
 
-  // 1. A command is never a prompt: `peer answer 7 '/peer merge'` is refused, and names the right command.
-  if (loneCommand)
-    return { type: 'refusal', refusal: { type: 'lone-command', command: loneCommand, task: work.named.task.id } };
+function decideInTerminal(work: WorkState, reply: PersonReply): ReplyDecision {
+  // A note for a duplicate would be lost. Comments need no such rule, because a poller comes back to them by itself.
+  if ([work.named, ...work.tasks].some(({ isPendingDuplicate }) => isPendingDuplicate)) return refuse('just-ended');
 
-  // A note for a duplicate would be lost. A poller comes back to a comment by itself.
-  if (channel === 'terminal' && [work.named, ...work.tasks].some(({ isPendingDuplicate }) => isPendingDuplicate))
-    return refuse('just-ended');
-
-  // 2. An issue that is built in parts has no agent of its own.
-  const forParts = channel === 'terminal' ? decideForParts(work, reply) : null;
+  // An issue that is built in parts has no agent of its own.
+  const forParts = decideForParts(work, reply);
   if (forParts !== null) return forParts;
 
-  // 3. A plan that waits is carried out after an approval. Without a plan, a terminal's approval is refused.
+  // A plan that waits is carried out after an approval. Without a plan, the approval is refused.
+  if (approves(work, reply)) return approvePlan(work, reply);
+
+  // A task that waits can get another model.
   const task = findTarget(work, reply);
-  if (channel === 'terminal' && approves(work, reply)) return approvePlan(work, reply);
+  const newest = isRecheck(work.newest.task.body) ? task : work.newest;
+  if (!isTerminal(newest.state) && reply.options?.model !== undefined) return changeModel(work, newest, reply);
 
-  // 4. A working agent gets the words as a note. A comment is for the task that was open when it was written.
-  //    A task that waits can get another model.
-  const hasEnded = isTerminal(task.state);
-  const open = channel === 'terminal' && !isRecheck(work.newest.task.body) ? work.newest : task;
-  const isForOpenTask = !isTerminal(open.state) && (channel === 'terminal' || reply.isDuringTask);
-  if (isForOpenTask && reply.options?.model !== undefined) return changeModel(work, open, reply);
-  if (reply.isDuringTask) return hasEnded ? refuse('just-ended') : { type: 'note', task };
+  // A working agent gets the words as a note.
+  if (reply.isDuringTask) return noteIfOpen(task);
   // No agent has worked on a person's pull request that the mesh has only tested.
-  if (channel === 'terminal' && addsToBranch(work, reply) && work.tasks.length === 0) return refuse('only-tested');
-  if (channel === 'terminal' && !hasEnded) return hasOnlyWords(reply) ? { type: 'note', task } : refuse('not-ended');
+  if (addsToBranch(work, reply) && work.tasks.length === 0) return refuse('only-tested');
+  if (!isTerminal(task.state)) return hasOnlyWords(reply) ? { type: 'note', task } : refuse('not-ended');
 
-  // 5. On an issue, the work starts from nothing if there is nothing to continue. Otherwise rule 3 holds there too.
-  if (channel === 'issue') {
+  // Published work gets more commits on its branch. Otherwise the task's next round gets the words.
+  return decideForBranch(work, task, reply) ?? nextRound(work, task, reply);
+}
+
+/** A comment follows on one task, which is `named`. */
+function decideForComment(work: WorkState, reply: PersonReply): ReplyDecision {
+  const task = work.named;
+
+  // A comment is for the task that was open when the comment was written. A task that waits can get another model.
+  if (reply.isDuringTask) {
+    const changesModel = !isTerminal(task.state) && reply.options?.model !== undefined;
+    return changesModel ? changeModel(work, task, reply) : noteIfOpen(task);
+  }
+
+  // On an issue, the work starts from nothing if there is nothing to continue.
+  if (reply.channel === 'issue') {
     if (work.issue?.isClosed) return refuse('issue-closed');
     if (startsFromNothing(work, reply)) return { type: 'new-start', repeats: reply.intent === 'retry' ? task : null };
     if (approves(work, reply) && isAsking(work, task) && isAboutPlan(task)) return approvePlan(work, reply);
   }
 
-  // 6. Published work gets more commits on its branch, from an agent that has its earlier session.
-  if (channel === 'pull' && !reply.isBare) return { type: 'follow-up', resumes: canBeResumed(task) ? task : null };
-  const forBranch = channel === 'terminal' ? decideForBranch(work, task, reply) : null;
-  if (forBranch !== null) return forBranch;
+  // Published work gets more commits on its branch, from an agent that has its earlier session.
+  if (reply.channel === 'pull' && !reply.isBare)
+    return { type: 'follow-up', resumes: canBeResumed(task) ? task : null };
 
-  // 7. Otherwise the task has failed or asked, or a terminal repeats it. Its next round gets the words.
+  // Otherwise the task has failed or asked. Its next round gets the words.
   return nextRound(work, task, reply);
 }
 
+const noteIfOpen = (task: KnownTask): ReplyDecision =>
+  isTerminal(task.state) ? refuse('just-ended') : { type: 'note', task };
+
 /**
- * A comment follows on one task, which is `named`. In a terminal, any task stands for its whole work: new words go to the
- * `newest` task, such as a follow-up, and a retry repeats the `last` ended round of the named one.
+ * In a terminal, any task stands for its whole work: new words go to the `newest` task, such as a follow-up, and a retry
+ * repeats the `last` ended round of the named one.
  */
 function findTarget(work: WorkState, reply: PersonReply): KnownTask {
-  const { named, last, newest } = work;
-  if (reply.channel !== 'terminal') return named;
+  const { last, newest } = work;
   return addsToBranch(work, reply) || (reply.text !== '' && !isTerminal(newest.state)) ? newest : last;
 }
 
