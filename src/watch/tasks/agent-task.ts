@@ -1,10 +1,11 @@
 /** What the rules for issues and those for pull requests both know about a task. This file is pure. */
 
+import type { TaskBody } from '../../protocol/record.ts';
 import { isTerminal, notesWithText } from '../../protocol/state.ts';
 import { conversationOf } from '../../protocol/task/conversation.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
 import { bodyOf, deletedDigest, isPost, passagesOf } from '../../protocol/task/passages.ts';
-import { commentKey, versionOfNote } from '../../protocol/values/attempt/notes.ts';
+import { commentKey, type Note, versionOfNote } from '../../protocol/values/attempt/notes.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { parsePullKey } from '../../protocol/values/task-key.ts';
@@ -50,35 +51,61 @@ export const roleOf = ({ heard = [] }: AgentTask, comment: number | null): Heard
 /** A task is made a moment after its issue was read. */
 export const readingMs = 10_000;
 
-/** A retry inherits the trigger of the first round. So the trigger is a request only if it `isTriggered`. */
-export function listHeardPosts({ task: { body }, state }: KnownTask, isTriggered = false): readonly HeardPost[] {
-  const { source, createdAt } = body;
-  const readAt = source.type === 'pull' ? (source.readUntil ?? createdAt) : createdAt - readingMs;
-  const { outline = [] } = conversationOf(body);
+/** One fact about a post. Later facts about the same post override earlier ones. */
+type PostFacts = Pick<HeardPost, 'id'> & Partial<HeardPost>;
+
+/**
+ * Lists the comments, reviews and threads that the task's agent has received, in its prompt or as notes. A retry inherits
+ * the trigger of the first round, so the trigger counts as a request only if `isTriggered` is set.
+ */
+export function listHeardPosts(task: KnownTask, isTriggered = false): readonly HeardPost[] {
+  const { body } = task.task;
+  const readAt = readTimeOf(body);
   const posts = new Map<string, HeardPost>();
-  const add = (id: string, facts?: Partial<HeardPost>) =>
-    posts.set(id, { id, role: 'context', text: '', readAt, ...posts.get(id), ...facts });
-  for (const { id, digest } of outline.filter(isPost)) add(id, { digest, readAt: 0 });
-  const passages = isTerminal(state) ? [] : passagesOf(body);
-  for (const [id, quoteId] of listRequests(body)) {
-    const quote = passages.find((passage) => passage.id === quoteId);
-    const text = (quote && (isPost(quote) ? bodyOf(quote) : quote.text)) ?? '';
-    const isQuoted = outline.some((entry) => entry.id === quoteId && entry.digest !== deletedDigest);
-    if (source.type !== 'pull') add(id, isTriggered ? { role: 'request', text } : {});
-    // A person who retries a follow-up whose request is gone wants it to go on.
-    else add(id, body.round === 1 || isQuoted ? { role: 'request', text, quoteId, readAt } : {});
-  }
-  for (const id of noteCommentIds(state)) add(commentKey(id));
-  for (const note of notesWithText(state)) {
+  const add = (facts: PostFacts) =>
+    posts.set(facts.id, { role: 'context', text: '', readAt, ...posts.get(facts.id), ...facts });
+  const { outline = [] } = conversationOf(body);
+  for (const { id, digest } of outline.filter(isPost)) add({ id, digest, readAt: 0 });
+  for (const facts of describeRequests(task, isTriggered)) add(facts);
+  for (const id of noteCommentIds(task.state)) add({ id: commentKey(id) });
+  for (const note of notesWithText(task.state)) {
     const { id, digest } = versionOfNote(note);
-    const { role, text } = posts.get(id) ?? {};
-    if (!isPost({ id }) || digest === deletedDigest) continue;
-    // An older version has no digest of a long comment, but only its start.
-    const isComparable = note.about !== undefined || note.text.length < Limits.answer / 2;
-    add(id, { digest, readAt: isComparable ? note.at : Infinity, text: text ? `${text}\n\n${note.text}` : note.text });
-    if (note.key === id && role !== 'request') add(id, { role: 'note', issue: note.about?.issue });
+    if (isPost({ id }) && digest !== deletedDigest) add(describeNote(note, posts.get(id)));
   }
   return [...posts.values()];
+}
+
+/** Returns when the comments in the task's prompt were read. */
+const readTimeOf = ({ source, createdAt }: TaskBody): number =>
+  source.type === 'pull' ? (source.readUntil ?? createdAt) : createdAt - readingMs;
+
+function describeRequests({ task: { body }, state }: KnownTask, isTriggered: boolean): readonly PostFacts[] {
+  const { outline = [] } = conversationOf(body);
+  const passages = isTerminal(state) ? [] : passagesOf(body);
+  return listRequests(body).map(([id, quoteId]): PostFacts => {
+    const quote = passages.find((passage) => passage.id === quoteId);
+    const text = (quote && (isPost(quote) ? bodyOf(quote) : quote.text)) ?? '';
+    if (body.source.type !== 'pull') return isTriggered ? { id, role: 'request', text } : { id };
+    const isQuoted = outline.some((entry) => entry.id === quoteId && entry.digest !== deletedDigest);
+    // A person who retries a follow-up whose request is gone wants the follow-up to go on.
+    if (body.round !== 1 && !isQuoted) return { id };
+    return { id, role: 'request', text, quoteId, readAt: readTimeOf(body) };
+  });
+}
+
+/** A note is a new comment, or an edit of the `earlier` post. */
+function describeNote(note: Note, earlier: HeardPost | undefined): PostFacts {
+  const { id, digest } = versionOfNote(note);
+  // An older version has no digest of a long comment, but only its start.
+  const isComparable = note.about !== undefined || note.text.length < Limits.answer / 2;
+  const isNewRequest = note.key === id && earlier?.role !== 'request';
+  return {
+    id,
+    digest,
+    readAt: isComparable ? note.at : Infinity,
+    text: earlier?.text ? `${earlier.text}\n\n${note.text}` : note.text,
+    ...(isNewRequest && { role: 'note', issue: note.about?.issue }),
+  };
 }
 
 /** Lists the posts that have started a task, each with the id of the passage that has its text. */
