@@ -1,4 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
+import type { RepositoryInfo } from '../../forge/code-host.ts';
 import { ForgeError, nullIfRefused } from '../../forge/errors.ts';
 import { type RepositoryName, slugOf } from '../../forge/names.ts';
 import { resolveOtherRepositories } from '../../forge/other-repositories.ts';
@@ -53,85 +54,116 @@ export interface WatchOptions extends RepositoryName {
  */
 export async function prepareWatch(
   server: ForgeServer,
-  {
-    owner,
-    name,
-    label = '',
-    bots,
-    reviewBots,
-    budgetUsd,
-    base,
-    autoMerge,
-    maxOpen,
-    requires,
-    with: otherSlugs,
-    ignoredChecks,
-    onlyFrom,
-    backlog = false,
-  }: WatchOptions,
+  options: WatchOptions,
   watchWithSameName: Watch | null,
   olderPcs: readonly string[] = [],
 ): Promise<{ readonly watch: Watch; readonly notes: string[] }> {
-  const info = await server.repository({ owner, name }).host.fetchInfo();
+  const info = await server.repository({ owner: options.owner, name: options.name }).host.fetchInfo();
   // Ignore the existing watch if another repository has taken over its name.
-  const serverHash = serverHashOf(server.id);
-  const isSame = (watchWithSameName?.id ?? info.id) === info.id && watchWithSameName?.server === serverHash;
+  const isSame =
+    (watchWithSameName?.id ?? info.id) === info.id && watchWithSameName?.server === serverHashOf(server.id);
   const existingWatch = isSame ? watchWithSameName : null;
   const forge = server.repository(info);
-  const slug = slugOf(info);
-  if (info.isArchived) throw invalidError(`${slug} is archived`, 'nobody can change it');
-  if (!info.hasIssues) throw invalidError(`${slug} has no issues`, 'enable them in its settings');
+  if (info.isArchived) throw invalidError(`${slugOf(info)} is archived`, 'nobody can change it');
+  if (!info.hasIssues) throw invalidError(`${slugOf(info)} has no issues`, 'enable them in its settings');
   await requireWriteAccess(forge, info.mayPush);
-  const effectiveLabel = label || existingWatch?.label || defaultLabel;
-  const allowedBots =
-    bots === undefined ? (existingWatch?.bots ?? []) : await Promise.all(bots.map((login) => resolveBot(forge, login)));
-  const reviewers = reviewBots && (await Promise.all(reviewBots.map((login) => resolveReviewBot(forge, login))));
-  const isSameLabel = existingWatch !== null && existingWatch.label.toLowerCase() === effectiveLabel.toLowerCase();
+  const names = await resolveNames(forge, info, options);
+  const watch = buildWatch(forge, info, existingWatch, options, names);
+  requireShortLists(watch);
+  if (olderPcs.length > 0) requireRoomOn(olderPcs, watch);
+
+  // Keep all validation above this point, because `setUpRepository` may change the repository.
+  const notes = await setUpRepository(forge, info, watch, options);
+  if (names.people?.length) notes.push(...(await listRestrictionNotes(forge, names.people)));
+  const changesRestriction = existingWatch?.from !== undefined && (options.onlyFrom ?? options.bots) !== undefined;
+  // The restriction applies from the next second on, and the user's next request must count.
+  if (changesRestriction) await delay(1_000);
+  const skipsBacklog = !hasLabel(existingWatch, watch.label) && !options.backlog;
+  const backlogIssues = skipsBacklog ? await listLabelledIssues(forge.tracker, watch.label) : [];
+  if (backlogIssues.length > 0) notes.push(formatBacklogNotice(backlogIssues.length));
+  return { watch, notes };
+}
+
+const hasLabel = (watch: Watch | null, label: string): watch is Watch =>
+  watch?.label.toLowerCase() === label.toLowerCase();
+
+/** The accounts and repositories of a request, as the forge knows them. Each is undefined if the request omits it. */
+interface ResolvedNames {
+  readonly bots: Watch['bots'] | undefined;
+  readonly reviewBots: readonly string[] | undefined;
+  readonly otherRepositoryIds: Watch['with'];
+  readonly people: readonly string[] | undefined;
+}
+
+/** @throws ForgeError if the forge lacks an account, the base branch or a repository. */
+async function resolveNames(
+  forge: ForgeRepository,
+  info: RepositoryInfo,
+  options: WatchOptions,
+): Promise<ResolvedNames> {
+  const { base, onlyFrom } = options;
+  const bots = options.bots && (await Promise.all(options.bots.map((login) => resolveBot(forge, login))));
+  const reviewBots =
+    options.reviewBots && (await Promise.all(options.reviewBots.map((login) => resolveReviewBot(forge, login))));
   if (base !== undefined && (await forge.host.findBranch(base))?.name !== base)
-    throw invalidError(`${slug} has no branch ${base}`, 'check --base');
-  const others = otherSlugs && (await resolveOtherRepositories(forge, otherSlugs.map(parseSlug)));
+    throw invalidError(`${slugOf(info)} has no branch ${base}`, 'check --base');
+  const others = options.with && (await resolveOtherRepositories(forge, options.with.map(parseSlug)));
   const people = onlyFrom && (await resolvePeople(forge, onlyFrom));
+  return { bots, reviewBots, otherRepositoryIds: others?.map(({ id }) => id), people };
+}
+
+const unlessEmpty = <List extends readonly unknown[]>(list: List): List | undefined =>
+  list.length === 0 ? undefined : list;
+
+function buildWatch(
+  forge: ForgeRepository,
+  info: RepositoryInfo,
+  existingWatch: Watch | null,
+  options: WatchOptions,
+  { bots, reviewBots, otherRepositoryIds, people }: ResolvedNames,
+): Watch {
+  const { maxOpen, requires, base, autoMerge, ignoredChecks, budgetUsd } = options;
+  const label = options.label || existingWatch?.label || defaultLabel;
+  const serverHash = serverHashOf(forge.server.id);
   // A forge tells the time in whole seconds, and a request from earlier in this second must not count.
   const nextSecond = wallMs(info.readAt + 1_000);
-  const watch = {
+  return {
     // Preserve unknown fields, which a newer version of issue-mesh may have written.
     ...existingWatch,
     ...(maxOpen !== undefined && { maxOpen }),
-    ...(requires && { requires: requires.length === 0 ? undefined : requires }),
+    ...(requires && { requires: unlessEmpty(requires) }),
     ...(base !== undefined && { base }),
     ...(autoMerge !== undefined && { autoMerge }),
     ...(autoMerge === true && { anyBranch: true }),
-    ...(others && { with: others.length === 0 ? undefined : others.map(({ id }) => id) }),
-    ...(ignoredChecks && { ignored: ignoredChecks.length === 0 ? undefined : [...new Set(ignoredChecks)] }),
-    ...(reviewers && { reviewBots: reviewers.length === 0 ? undefined : [...new Set(reviewers)] }),
+    ...(otherRepositoryIds && { with: unlessEmpty(otherRepositoryIds) }),
+    ...(ignoredChecks && { ignored: unlessEmpty([...new Set(ignoredChecks)]) }),
+    ...(reviewBots && { reviewBots: unlessEmpty([...new Set(reviewBots)]) }),
     ...forge.name,
     id: info.id,
     ...(serverHash && { server: serverHash }),
-    label: effectiveLabel,
-    ...changeRestriction(existingWatch ?? {}, people, allowedBots, nextSecond),
+    label,
+    ...changeRestriction(existingWatch ?? {}, people, bots ?? existingWatch?.bots ?? [], nextSecond),
     budgetUsd: budgetUsd ?? existingWatch?.budgetUsd ?? null,
     // If the label changed, ignore earlier events: adding the new label was not yet a request to start work.
-    since: isSameLabel ? existingWatch.since : info.readAt,
+    since: hasLabel(existingWatch, label) ? existingWatch.since : info.readAt,
   };
-  requireShortLists(watch);
-  if (olderPcs.length > 0) requireRoomOn(olderPcs, watch);
-  // Keep all validation above this point, because `ensureLabel` may change the repository.
-  const notes = await ensureLabel(forge, effectiveLabel, 'Starts work on an issue');
-  notes.push(...(await ensureLabel(forge, planLabelOf(effectiveLabel), 'Starts work with a plan to approve')));
-  if (watch.base === undefined && (await nullIfRefused(isEmpty(forge, info.defaultBranch))))
-    notes.push(`${slug} is empty: push a first commit to it before you start work`);
+}
+
+/** Creates the labels that are missing. Returns notices for the user, also about the branches. */
+async function setUpRepository(
+  forge: ForgeRepository,
+  info: RepositoryInfo,
+  { label, base }: Watch,
+  { bots, ignoredChecks }: WatchOptions,
+): Promise<string[]> {
+  const notes = await ensureLabel(forge, label, 'Starts work on an issue');
+  notes.push(...(await ensureLabel(forge, planLabelOf(label), 'Starts work with a plan to approve')));
+  if (base === undefined && (await nullIfRefused(isEmpty(forge, info.defaultBranch))))
+    notes.push(`${slugOf(info)} is empty: push a first commit to it before you start work`);
   if (bots?.length)
-    notes.push(
-      ...(await ensureLabel(forge, mergeLabelOf(effectiveLabel), 'Merges a bot’s update if it passes untouched')),
-    );
-  if (ignoredChecks?.length)
-    notes.push(...(await findRequiredNotes(forge, watch.base ?? info.defaultBranch, ignoredChecks)));
-  if (people?.length) notes.push(...(await listRestrictionNotes(forge, people)));
-  // The user's next request must count.
-  if (existingWatch?.from !== undefined && (onlyFrom ?? bots) !== undefined) await delay(1_000);
-  const backlogIssues = isSameLabel || backlog ? [] : await listLabelledIssues(forge.tracker, effectiveLabel);
-  if (backlogIssues.length > 0) notes.push(formatBacklogNotice(backlogIssues.length));
-  return { watch, notes };
+    notes.push(...(await ensureLabel(forge, mergeLabelOf(label), 'Merges a bot’s update if it passes untouched')));
+  if (ignoredChecks?.length) notes.push(...(await findRequiredNotes(forge, base ?? info.defaultBranch, ignoredChecks)));
+  return notes;
 }
 
 const isEmpty = async ({ host }: ForgeRepository, defaultBranch: string): Promise<boolean> =>
