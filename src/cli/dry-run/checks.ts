@@ -121,18 +121,37 @@ export function orderChecks(
     .toSpliced(checks.findIndex(({ name }) => name === 'clone') + 1, 0, ...copies, ...rows);
 }
 
+const warn = (name: string, text: string): Check => ({ name, ...warningFinding(sanitizeLine(text)) });
+
 /**
  * Summarizes a dry run of a repository's setup and checks. Returns the overall checks for `peer doctor`, and the
  * settings that would help.
  */
 export function summarizeDryRun(
-  { setup, pipeline, environment, verdict, gap, installHosts }: DryRunResult,
+  result: DryRunResult,
   repository: string,
   isSandboxed: boolean,
 ): { readonly checks: readonly Check[]; readonly settings: readonly Suggestion[] } {
-  const warn = (name: string, text: string): Check => ({ name, ...warningFinding(sanitizeLine(text)) });
-  const hasSetupFailed = setup.steps.some(({ type }) => type === 'failed') && verdict?.type !== 'passed';
+  const { verdict } = result;
+  // Another repository that the checks need explains the blocked hosts, so no setting would help.
+  const advice = verdict && describeNeededRepositories(verdict);
+  const settings = advice ? [] : suggestSandboxSettings(result);
   const checks = [
+    ...listSetupFindings(result),
+    ...(verdict === null ? [] : listChecksNotRun(verdict)),
+    ...(verdict === null || advice ? [] : warnOfOtherHosts(verdict, settings)),
+    ...describeVerdict(result, isSandboxed),
+  ];
+  const needsOwnSetup = settings.length === 0 && hasSetupFailed(result) && !advice;
+  return { checks, settings: needsOwnSetup ? [suggestSetupCommand(repository)] : settings };
+}
+
+const hasSetupFailed = ({ setup, verdict }: DryRunResult): boolean =>
+  setup.steps.some(({ type }) => type === 'failed') && verdict?.type !== 'passed';
+
+function listSetupFindings(result: DryRunResult): readonly Check[] {
+  const { setup, verdict, gap, installHosts } = result;
+  return [
     ...setup.lendResult.missing.map(({ path, why }) => warn('lend', `${path} is not copied into the clone: ${why}`)),
     ...setup.steps.flatMap(({ type, command: { name, program } }) =>
       type === 'lacks-program' ? [warn('install', `\`${name}\` needs \`${program}\`, which is not on this PC`)] : [],
@@ -140,73 +159,96 @@ export function summarizeDryRun(
     ...(verdict?.missingBrowsers ?? []).map((text) => warn('browser', `the checks ran without ${text}`)),
     ...(installHosts.length === 0 ? [] : [warn('install', describeInstallHosts(installHosts))]),
     ...(gap === null ? [] : [warn('test', `${gap}, so a change there cannot be verified`)]),
-    ...(hasSetupFailed ? [{ name: 'setup', ...badFinding('it has failed') }] : []),
-    ...(verdict?.checks ?? [])
-      .filter(({ result }) => result === 'ci-only' || result === 'not-run')
-      .map((check) => warn('check', `${formatWithFolder(check.name, check.folder)}: ${describeResult(check)}`)),
+    ...(hasSetupFailed(result) ? [{ name: 'setup', ...badFinding('it has failed') }] : []),
   ];
-  const advice = verdict && describeNeededRepositories(verdict);
+}
+
+const listChecksNotRun = ({ checks = [] }: Verdict): readonly Check[] =>
+  checks
+    .filter(({ result }) => result === 'ci-only' || result === 'not-run')
+    .map((check) => warn('check', `${formatWithFolder(check.name, check.folder)}: ${describeResult(check)}`));
+
+function suggestSandboxSettings({ setup, verdict }: DryRunResult): readonly Suggestion[] {
   // What the sandbox denies after another step has failed first is only a fact beside that.
   const hasEarlierFault = verdict?.problem?.code === 'fails-on-base';
   const checkCauses = hasEarlierFault ? [] : [verdict?.problem, ...(verdict?.checks ?? []).map(({ cause }) => cause)];
   const installCauses = verdict?.type === 'passed' ? [] : setup.steps.map((step) => failureOf(step)?.obstacle);
-  const settings = suggestSettings(advice ? [] : [...installCauses, ...checkCauses].flatMap((one) => one ?? []));
-  // A host that may not be the cause is named, but is not offered as the fix.
-  const hasOtherHosts = verdict?.blockedHosts?.some((host) => !settings.some(({ line }) => line.includes(`"${host}"`)));
-  const otherHosts = verdict && hasOtherHosts && !advice && describeBlockedHosts(verdict);
-  if (otherHosts) checks.push(warn('sandbox', otherHosts));
-  if (settings.length === 0 && hasSetupFailed && !advice)
-    settings.push({
-      line: `"setup": { ${JSON.stringify(repository)}: "YOUR COMMAND" }`,
-      command: configSetCommand('setup', 'YOUR COMMAND', { repository }),
-    });
-  if (verdict === null)
-    return { checks: [...checks, { name: 'test', ...goodFinding('switched off in config.json') }], settings };
-  if (verdict.type === 'passed')
-    return {
-      checks: [...checks, { name: 'verdict', ...goodFinding('a harmless change would be verified') }],
-      settings,
-    };
-  const broken = environment.find(({ state }) => state === 'broken');
+  return suggestSettings([...installCauses, ...checkCauses].flatMap((one) => one ?? []));
+}
+
+const suggestSetupCommand = (repository: string): Suggestion => ({
+  line: `"setup": { ${JSON.stringify(repository)}: "YOUR COMMAND" }`,
+  command: configSetCommand('setup', 'YOUR COMMAND', { repository }),
+});
+
+/** A host that may not be the cause is named, but is not offered as the fix. */
+function warnOfOtherHosts(verdict: Verdict, settings: readonly Suggestion[]): readonly Check[] {
+  const isSuggested = (host: string): boolean => settings.some(({ line }) => line.includes(`"${host}"`));
+  const text = verdict.blockedHosts?.some((host) => !isSuggested(host)) && describeBlockedHosts(verdict);
+  return text ? [warn('sandbox', text)] : [];
+}
+
+const compareWithoutSandboxText =
+  'if the checks pass in your own checkout, the sandbox may be the cause: compare after `peer config set sandbox off`';
+
+/** Says whether a harmless change would be verified, and why not. */
+function describeVerdict(result: DryRunResult, isSandboxed: boolean): readonly Check[] {
+  const { setup, environment, verdict } = result;
+  if (verdict === null) return [{ name: 'test', ...goodFinding('switched off in config.json') }];
+  if (verdict.type === 'passed') return [{ name: 'verdict', ...goodFinding('a harmless change would be verified') }];
   // Nothing else works without the packages.
-  const fault = describeFailedInstall(setup) ?? broken?.text;
-  if (fault !== undefined) checks.push({ name: 'first fault', ...badFinding(sanitizeLine(fault)) });
-  const [setupError] = setup.steps.flatMap((step) => failureOf(step)?.summary.errors ?? []);
-  // These two problems say only that a command fails.
-  const isUnexplained = ['fails-on-base', 'not-comparable'].includes(verdict.problem?.code ?? '');
-  // A test can miss a file of the system without naming it. Only a run outside would show that, and the user decides on it.
-  if (
-    isSandboxed &&
-    !advice &&
-    environment.every(({ kind }) => kind !== 'service') &&
-    broken === undefined &&
-    verdict.missingProgram === undefined &&
-    setupError === undefined &&
-    !verdict.failures.some(({ output }) => namesCause(output)) &&
-    isUnexplained
-  )
-    checks.push(
-      warn(
-        'sandbox',
-        'if the checks pass in your own checkout, the sandbox may be the cause: compare after `peer config set sandbox off`',
-      ),
-    );
+  const fault = describeFailedInstall(setup) ?? environment.find(({ state }) => state === 'broken')?.text;
+  const advice = describeNeededRepositories(verdict);
+  const suspectsSandbox = isSandboxed && !advice && lacksVisibleCause(result, verdict);
+  return [
+    ...(fault === undefined ? [] : [{ name: 'first fault', ...badFinding(sanitizeLine(fault)) }]),
+    // A test can miss a file of the system without naming it. Only a run outside would show that, and the user decides on it.
+    ...(suspectsSandbox ? [warn('sandbox', compareWithoutSandboxText)] : []),
+    ...listOldFailures(verdict),
+    describeCause(result, verdict, isSandboxed),
+    ...(advice ? [warn('with', advice)] : []),
+  ];
+}
+
+/** These two problems say only that a command fails. */
+const isUnexplained = ({ problem }: Verdict): boolean =>
+  problem?.code === 'fails-on-base' || problem?.code === 'not-comparable';
+
+const findSetupError = ({ setup }: DryRunResult): string | undefined =>
+  setup.steps.flatMap((step) => failureOf(step)?.summary.errors ?? [])[0];
+
+/** Returns the first error of the tests, if nothing else explains their failure. */
+const findTestError = (verdict: Verdict): string | null | undefined =>
+  isUnexplained(verdict) && verdict.missingProgram === undefined ? oldFailuresOf(verdict)?.firstError : null;
+
+function lacksVisibleCause(result: DryRunResult, verdict: Verdict): boolean {
+  if (!isUnexplained(verdict) || verdict.missingProgram !== undefined) return false;
+  if (result.environment.some(({ kind, state }) => kind === 'service' || state === 'broken')) return false;
+  return findSetupError(result) === undefined && !verdict.failures.some(({ output }) => namesCause(output));
+}
+
+function listOldFailures(verdict: Verdict): readonly Check[] {
   const oldFailures = oldFailuresOf(verdict);
-  const testError = isUnexplained && verdict.missingProgram === undefined ? oldFailures?.firstError : null;
-  const detail =
-    setupError !== undefined
-      ? `. The install says: ${inlineCode(setupError, 200)}`
-      : testError
-        ? `. First error: ${inlineCode(testError, 300)}`
-        : '';
-  const prediction = `a harmless change would not be verified: ${unverifiedReasonOf(verdict, 'this PC')}${detail}`;
-  const whyNoTests = (pipeline.suites.some(({ doubt }) => doubt) && verdict.reason) || 'no test command was found';
-  const summary =
-    verdict.problem === null
-      ? warn('test', `${whyNoTests}, so no change can be verified`)
-      : { name: 'cause', ...badFinding(sanitizeLine(prediction + adviseOnProgram(verdict, pipeline, isSandboxed))) };
-  const facts = describeOldFailures(oldFailures && testError ? { ...oldFailures, firstError: null } : oldFailures).map(
-    (line) => warn('tests', line),
-  );
-  return { checks: [...checks, ...facts, summary, ...(advice ? [warn('with', advice)] : [])], settings };
+  // `describeCause` shows the first error already.
+  const facts = oldFailures && findTestError(verdict) ? { ...oldFailures, firstError: null } : oldFailures;
+  return describeOldFailures(facts).map((line) => warn('tests', line));
+}
+
+function describeCause(result: DryRunResult, verdict: Verdict, isSandboxed: boolean): Check {
+  const { pipeline } = result;
+  if (verdict.problem === null) {
+    const whyNoTests = (pipeline.suites.some(({ doubt }) => doubt) && verdict.reason) || 'no test command was found';
+    return warn('test', `${whyNoTests}, so no change can be verified`);
+  }
+  const reason = `${unverifiedReasonOf(verdict, 'this PC')}${quoteFirstError(result, verdict)}`;
+  const text = `a harmless change would not be verified: ${reason}${adviseOnProgram(verdict, pipeline, isSandboxed)}`;
+  return { name: 'cause', ...badFinding(sanitizeLine(text)) };
+}
+
+/** Returns a sentence that follows the cause, or an empty string. */
+function quoteFirstError(result: DryRunResult, verdict: Verdict): string {
+  const setupError = findSetupError(result);
+  if (setupError !== undefined) return `. The install says: ${inlineCode(setupError, 200)}`;
+  const testError = findTestError(verdict);
+  return testError ? `. First error: ${inlineCode(testError, 300)}` : '';
 }
