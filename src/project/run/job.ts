@@ -79,85 +79,143 @@ export async function runJob(target: Target, job: Job, request: JobRequest): Pro
   return (await request.downloader?.(job.id, target.commit, request)) ? runOnce() : run;
 }
 
+/** Runs one step within a deadline. */
+type RunStep = (step: Step, deadline: Deadline) => Promise<StepResult>;
+
+/** A job whose checkout is ready for its steps. */
+interface OpenedJob {
+  readonly job: Job;
+  readonly request: JobRequest;
+  readonly checkout: Checkout;
+  readonly runStep: RunStep;
+  /** By step id, how long the steps have taken so far. */
+  readonly durationsMs: Readonly<Record<string, number>>;
+}
+
 /** Goes on after a failed step, so that a broken one hides no later one. Only a change's failed tests end it early. */
 async function runInCheckout(target: Target, job: Job, request: JobRequest, isCold: boolean): Promise<JobRun> {
-  const { checkouts, testIds, deadline, label, base, renewedSince, isLastJob, endsAfter } = request;
-  const lastCall = request.lastCall?.signal;
+  const { checkouts, testIds, deadline, label, base, renewedSince, isLastJob } = request;
   const setupDeadline = { ...deadline, remainingLimits: () => deadline.remainingLimits(setupTimeoutMs) };
   const needs = { ...job, renewedSince, isLastJob };
   await using opened = await checkouts.openForJob(target, needs, { isCold, label, deadline: setupDeadline });
   const { checkout } = opened;
-  const { steps: installs, rewrittenPaths } = opened.setup;
   request.onSetUp?.();
   const runner = await openJob(checkout, job, target.changedPaths, { head: target.commit, base }, setupDeadline);
-  const whole = target.pipeline.jobs.find(({ id }) => id === job.id)?.steps ?? [];
+  const { runStep, durationsMs } = timeSteps(runner, target, job, request);
+  const openedJob = { job, request, checkout, runStep, durationsMs };
+
+  const testSteps = stepsThrough(job, testIds);
+  const startedAt = performance.now();
+  const tests = await runTests(openedJob, testSteps);
+  const testsMs = performance.now() - startedAt;
+  const lacksTests = request.lastCall?.signal.aborted === true && tests.length < testSteps.length;
+
+  const haveFailed = target.commit !== base && tests.some(({ id, type }) => type === 'failed' && testIds.includes(id));
+  const restSteps = haveFailed || request.restMs <= 0 ? [] : job.steps.slice(testSteps.length);
+  const rest = await runRest(openedJob, restSteps, tests);
+
+  const steps = [...tests, ...rest.results];
+  steps.push(...listSetupResults(opened, steps));
+  const cause = lacksTests || rest.isOver ? tooSlow : null;
+  const result = { ...(await describeJob(checkout, runner, job, testIds)), steps, cause };
+  // A save would conflict with the working copy that downloads for this job, which would then start again.
+  if (request.keepsCaches && !deadline.signal.aborted && !lacksDownload(job, result)) await checkout.keepCaches();
+  return { result, testsMs, restMs: rest.usedMs, durationsMs };
+}
+
+/** Gives each step its time limit, and records how long the step takes. */
+function timeSteps(
+  runner: StepRunner,
+  { pipeline }: Target,
+  job: Job,
+  { baseDurationsMs, awaitedFailures }: JobRequest,
+): Pick<OpenedJob, 'runStep' | 'durationsMs'> {
+  const whole = pipeline.jobs.find(({ id }) => id === job.id)?.steps ?? [];
   const throughTests = whole.slice(0, whole.findLastIndex(({ role }) => role === 'test') + 1);
   const durationsMs: Record<string, number> = {};
-  const run = async (step: Step, limit: Deadline) => {
-    const timeoutMs = findTimeoutMs(step.timeoutMs, request.baseDurationsMs?.[step.id]);
+  const runStep: RunStep = async (step, deadline) => {
+    const timeoutMs = findTimeoutMs(step.timeoutMs, baseDurationsMs?.[step.id]);
     const stepDeadline = {
-      ...limit,
-      remainingLimits: () => limit.remainingLimits(timeoutMs),
-      awaitedFailures: request.awaitedFailures?.[step.id],
+      ...deadline,
+      remainingLimits: () => deadline.remainingLimits(timeoutMs),
+      awaitedFailures: awaitedFailures?.[step.id],
     };
-    const stepStartedAt = performance.now();
+    const startedAt = performance.now();
     const result = await runner.run(step, stepDeadline, throughTests.includes(step));
-    durationsMs[step.id] = performance.now() - stepStartedAt;
+    durationsMs[step.id] = performance.now() - startedAt;
     return result;
   };
-  const steps: StepResult[] = [];
-  const tests = stepsThrough(job, testIds);
-  const startedAt = performance.now();
+  return { runStep, durationsMs };
+}
+
+/** Runs the tests, and the steps before them. After the last call, only the wanted tests still start. */
+async function runTests({ job, request, runStep }: OpenedJob, steps: readonly Step[]): Promise<readonly StepResult[]> {
+  const { testIds, deadline, lastCall, endsAfter } = request;
   const isWanted = (step: Step): boolean =>
-    !lastCall?.aborted || narrowJob(job, request.lastCall?.wantedIds ?? []).steps.includes(step);
+    !lastCall?.signal.aborted || narrowJob(job, lastCall.wantedIds).steps.includes(step);
+  const results: StepResult[] = [];
   try {
-    for (const step of tests) {
+    for (const step of steps) {
       if (!isWanted(step)) continue;
-      const result = await run(step, deadline);
-      steps.push(result);
+      const result = await runStep(step, deadline);
+      results.push(result);
       if (testIds.includes(step.id) && endsAfter?.(result)) break;
     }
   } catch (error) {
-    if (!lastCall?.aborted) throw error;
+    if (!lastCall?.signal.aborted) throw error;
   }
-  const lacksTests = lastCall?.aborted === true && steps.length < tests.length;
-  const testsMs = performance.now() - startedAt;
-  const haveFailed = target.commit !== base && steps.some(({ id, type }) => type === 'failed' && testIds.includes(id));
-  const rest = haveFailed || request.restMs <= 0 ? [] : job.steps.slice(tests.length);
+  return results;
+}
+
+/** Runs the steps after the tests until `restMs` is used up, or the last call comes. */
+async function runRest(
+  { request, checkout, runStep, durationsMs }: OpenedJob,
+  steps: readonly Step[],
+  tests: readonly StepResult[],
+): Promise<{ readonly results: readonly StepResult[]; readonly usedMs: number | null; readonly isOver: boolean }> {
+  if (steps.length === 0) return { results: [], usedMs: null, isOver: false };
+  const { deadline, restMs, awaitedFailures } = request;
+  const lastCall = request.lastCall?.signal;
   // Every job builds from the start, which must not cost it the time for its checks.
   const buildMs = () =>
-    rest.filter(isTimedApart).reduce((sum, { id }) => sum + (durationsMs[id] ?? 0), checkout.buildMs);
-  const restStartedAt = performance.now() - buildMs();
-  const usedMs = (): number => performance.now() - buildMs() - restStartedAt;
-  const restDeadline = { ...deadline, signal: AbortSignal.any([deadline.signal, ...(lastCall ? [lastCall] : [])]) };
+    steps.filter(isTimedApart).reduce((sum, { id }) => sum + (durationsMs[id] ?? 0), checkout.buildMs);
+  const startedAt = performance.now() - buildMs();
+  const usedMs = (): number => performance.now() - buildMs() - startedAt;
+  const untilLastCall = { ...deadline, signal: AbortSignal.any([deadline.signal, ...(lastCall ? [lastCall] : [])]) };
   const limited: Deadline = {
-    ...restDeadline,
-    remainingLimits: (timeoutMs) => limitDeadline(deadline, request.restMs - usedMs()).remainingLimits(timeoutMs),
+    ...untilLastCall,
+    remainingLimits: (timeoutMs) => limitDeadline(deadline, restMs - usedMs()).remainingLimits(timeoutMs),
   };
-  const isCutOffAgain = (step: StepResult) => isTimeout(step) && request.awaitedFailures?.[step.id] !== undefined;
+  const results: StepResult[] = [];
+  const isCutOffAgain = (step: StepResult) => isTimeout(step) && awaitedFailures?.[step.id] !== undefined;
   const isOver = (): boolean =>
-    rest.length > 0 && (lastCall?.aborted || steps.some(isCutOffAgain) || limited.remainingLimits().wallMs <= 1);
+    lastCall?.aborted || [...tests, ...results].some(isCutOffAgain) || limited.remainingLimits().wallMs <= 1;
   const mayStart = (step: Step): boolean => !isOver() || (step.isPackageBuild === true && !lastCall?.aborted);
   try {
-    for (const step of rest)
-      if (mayStart(step)) steps.push(await run(step, isTimedApart(step) ? restDeadline : limited));
+    for (const step of steps)
+      if (mayStart(step)) results.push(await runStep(step, isTimedApart(step) ? untilLastCall : limited));
   } catch (error) {
     // The tests have ended, and their result must not be lost with a later step.
     if (!lastCall?.aborted) throw error;
   }
-  const cause = lacksTests || isOver() ? tooSlow : null;
-  const restMs = rest.length === 0 ? null : usedMs();
-  const install = installs.find(({ type }) => type !== 'lacks-program')?.command;
+  return { results, isOver: isOver(), usedMs: usedMs() };
+}
+
+/** Reports an install that has rewritten files, and each failure of the setup that none of `steps` shows. */
+function listSetupResults(
+  { checkout, setup }: Awaited<ReturnType<Checkouts['openForJob']>>,
+  steps: readonly StepResult[],
+): readonly StepResult[] {
   const toSetup = ({ name, folder }: Pick<StepResult, 'name' | 'folder'>) =>
     ({ id: `${setupIdPrefix}${folder} ${name}`, name, folder, role: 'install', tests: null }) as const;
-  if (install && rewrittenPaths.length > 0) steps.push({ ...toSetup(install), type: 'rewrote', paths: rewrittenPaths });
+  const results: StepResult[] = [];
+  const install = setup.steps.find(({ type }) => type !== 'lacks-program')?.command;
+  if (install && setup.rewrittenPaths.length > 0)
+    results.push({ ...toSetup(install), type: 'rewrote', paths: setup.rewrittenPaths });
   for (const [failure, command] of checkout.setupFailures)
     if (!steps.some((step) => 'failure' in step && step.failure === failure))
-      steps.push({ ...toSetup(command), type: 'failed', failure });
-  const result = { ...(await describeJob(checkout, runner, job, testIds)), steps, cause };
-  // A save would conflict with the working copy that downloads for this job, which would then start again.
-  if (request.keepsCaches && !deadline.signal.aborted && !lacksDownload(job, result)) await checkout.keepCaches();
-  return { result, testsMs, restMs, durationsMs };
+      results.push({ ...toSetup(command), type: 'failed', failure });
+  return results;
 }
 
 /** Installs the job's projects, and starts its services. */
