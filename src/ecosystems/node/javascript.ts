@@ -241,22 +241,33 @@ async function findSuites(
     const implied = (script ?? findTestScript(root)) === undefined ? await findImpliedSuites(pkg, root, manager) : [];
     if (script === undefined && implied.length === 0) continue;
     const build = fullBuild !== null || pkg === root ? sharedBuild : await findOwnBuild(pkg);
-    suites.push(...implied.map((suite) => ({ ...suite, ...(build !== null && { build }) })));
-    if (script === undefined) continue;
-    const testCommand = script === 'test' && manager !== 'bun' ? `${manager} test` : `${manager} run ${script}`;
-    const failsWithoutTests = /\b(?:jest|vitest|react-scripts test)\b/.test(pkg.manifest.scripts[script] ?? '');
-    const run = await followScript({ root, members }, pkg, script);
-    const option = findSingleRunOption(run);
-    const singleRun = option === undefined ? testCommand : `${testCommand}${manager === 'npm' ? ' --' : ''} ${option}`;
-    const expanded = option === undefined ? await expandWatchingScript({ root, manager }, run) : null;
-    suites.push({
-      ...createCommand(pkg.tree, testCommand, expanded ?? (await toTestLine(root, pkg, script, singleRun))),
-      ...((expanded !== null || option !== undefined) && { promptLine: expanded ?? singleRun }),
-      ...(build !== null && { build }),
-      ...(failsWithoutTests && expanded === null && { noTestsCheck: createNoTestsCheck(singleRun) }),
-    });
+    const ownSuites = script === undefined ? implied : [await createScriptSuite(root, members, pkg, script)];
+    suites.push(...ownSuites.map((suite) => ({ ...suite, ...(build !== null && { build }) })));
   }
   return suites;
+}
+
+/** Runs a package's test script once, even if the script would otherwise watch for changes. */
+async function createScriptSuite(
+  root: NodePackage,
+  members: readonly NodePackage[],
+  pkg: NodePackage,
+  script: string,
+): Promise<TestSuite> {
+  const manager = detectPackageManager(root);
+  const testCommand = script === 'test' && manager !== 'bun' ? `${manager} test` : `${manager} run ${script}`;
+  const run = await followScript({ root, members }, pkg, script);
+  const option = findSingleRunOption(run);
+  const expanded = option === undefined ? await expandWatchingScript({ root, manager }, run) : null;
+  if (expanded !== null) return { ...createCommand(pkg.tree, testCommand, expanded), promptLine: expanded };
+  const separator = manager === 'npm' ? ' --' : '';
+  const singleRun = option === undefined ? testCommand : `${testCommand}${separator} ${option}`;
+  const failsWithoutTests = /\b(?:jest|vitest|react-scripts test)\b/.test(pkg.manifest.scripts[script] ?? '');
+  return {
+    ...createCommand(pkg.tree, testCommand, await toTestLine(root, pkg, script, singleRun)),
+    ...(option !== undefined && { promptLine: singleRun }),
+    ...(failsWithoutTests && { noTestsCheck: createNoTestsCheck(singleRun) }),
+  };
 }
 
 /** Commands that build all workspace members in dependency order. npm uses the order of `workspaces`. */
