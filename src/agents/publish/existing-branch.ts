@@ -1,6 +1,5 @@
 import { withRetries } from '../../base/retry.ts';
 import { findCommitForEvent } from '../../forge/git/branches.ts';
-import { buildExplanation, buildReplies, isSummaryUnused, matchReplies } from '../../forge/text/replies.ts';
 import { WorkspaceError } from '../../git/errors.ts';
 import { isAncestor } from '../../git/git-queries.ts';
 import type { Mirror } from '../../git/mirror.ts';
@@ -9,13 +8,9 @@ import { createVerdict, holdCauseOfVerdict, toVerifiedFlag } from '../../project
 import type { ExistingBranch } from '../../protocol/task/source.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { failedResult, unchangedResult } from '../attempt-result.ts';
-import { readTextChange, type TextChange } from '../description/present-text.ts';
-import { attachToReplies, markAsPartial, updateText } from '../description/update-text.ts';
-import { hasNothingToDo, readLastMessage } from '../prompt/last-message.ts';
-import { listWarnings } from '../testing/verdict-text.ts';
+import { hasNothingToDo } from '../prompt/last-message.ts';
 import { failAsTooLate } from './ended-pull.ts';
 import { judgePullTip } from './judge-tip.ts';
-import { isIncomplete } from './omissions.ts';
 import {
   acquireGrant,
   descriptionFromChecks,
@@ -27,7 +22,15 @@ import {
   type PublishOutcome,
   type PublishRequest,
 } from './publisher.ts';
-import { findHoldReason, formatOmissions, toVerdictSection, type WorkDescription } from './pull-request-text.ts';
+import {
+  adviseOnChecks,
+  hasSameTests,
+  inheritsRemoval,
+  type ReportedWork,
+  readOwnTextChange,
+  replyOnPull,
+} from './pull-reply.ts';
+import { findHoldReason } from './pull-request-text.ts';
 
 /** Adds commits to a branch that people also push to, and replies on its pull request. */
 export class ExistingBranchPublisher implements Publisher {
@@ -72,7 +75,7 @@ export class ExistingBranchPublisher implements Publisher {
   }
 
   adoptCommit({ commit, checks }: PublishedWork, findings: Findings): Promise<PublishOutcome> {
-    return this.#reply(commit, findings, checks !== null);
+    return this.#finish(commit, findings, checks !== null);
   }
 
   /**
@@ -86,7 +89,7 @@ export class ExistingBranchPublisher implements Publisher {
     const reason = findHoldReason(await description);
     const cause = holdCauseOfVerdict((await description).verdict);
     const mayMove = listUnjudged((await description).verdict).length > 0;
-    const isInherited = this.#inheritsRemoval(await description);
+    const isInherited = inheritsRemoval(this.#target, await description);
     let tipCommit = commit;
     let tipChecks: PublishedWork['checks'] = null;
     const push = async (): Promise<PublishOutcome | null> => {
@@ -119,116 +122,43 @@ export class ExistingBranchPublisher implements Publisher {
     };
     const failure = await withRetries(push, backoffMs, signal);
     if (failure !== null) return failure;
-    if (tipCommit === commit) return this.#reply(commit, await description);
+    if (tipCommit === commit) return this.#finish(commit, await description);
     // The tip is another task's commit for the same event, so our checks say nothing about it.
-    return this.#reply(tipCommit, { summary: (await description).summary, ...descriptionFromChecks(tipChecks) }, false);
+    return this.#finish(
+      tipCommit,
+      { summary: (await description).summary, ...descriptionFromChecks(tipChecks) },
+      false,
+    );
   }
 
   /** Reviewers get a reply even without a change. A person who asked for more gets the agent's words as a question. */
   async endWithoutChanges(summary: string | null, tip: CommitId): Promise<PublishOutcome> {
     const { followUp } = this.#target;
-    if (followUp?.why !== 'reviews' && !hasNothingToDo(summary) && (await this.#readTextChange()) === null)
+    if (
+      followUp?.why !== 'reviews' &&
+      !hasNothingToDo(summary) &&
+      (await readOwnTextChange(this.#deps, this.#target)) === null
+    )
       return unchangedResult(
         summary && [summary, ...adviseOnChecks(this.#target)].join('\n\n'),
         null,
         followUp === null,
       );
-    return this.#reply(tip, { summary, verdict: createVerdict('not-run'), files: [], isUnchanged: true }, false);
+    return this.#finish(tip, { summary, verdict: createVerdict('not-run'), files: [], isUnchanged: true }, false);
   }
 
-  /** Whether the commit resolves a conflict, and lacks only tests that earlier commits have removed. That is no news. */
-  #inheritsRemoval(description: WorkDescription): boolean {
-    const removesTests = holdCauseOfVerdict(description.verdict) === 'removed';
-    return this.#target.followUp?.why === 'conflict' && removesTests && hasSameTests(description);
-  }
-
-  async #readTextChange(): Promise<TextChange | null> {
-    const outputDir = this.#deps.getOutputDir();
-    return outputDir === null || this.#target.followUp?.fork !== undefined ? null : readTextChange(outputDir);
-  }
-
-  /**
-   * Replies to the reviewers, or else explains the commit. Writes the verdict into the description, and ends a draft
-   * whose checks pass now. `commit` is the branch's tip.
-   */
-  async #reply(
-    commit: CommitId,
-    description: WorkDescription & { readonly isUnchanged?: boolean },
-    hasVerdict = true,
-  ): Promise<PublishOutcome> {
-    const { job, event, forge, getNewComments, backoffMs, signal } = this.#deps;
-    const { branch, pull, followUp, isAdopted } = this.#target;
+  /** Returns the task's result, after replying on the pull request if there is one. `commit` is the branch's tip. */
+  async #finish(commit: CommitId, description: ReportedWork, hasVerdict = true): Promise<PublishOutcome> {
+    const { branch, pull } = this.#target;
     const verified = toVerifiedFlag(description.verdict);
-    const pullRequest = pull && { ...pull, state: 'open' as const };
-    const result = { branch, commit, pullRequest, ...(hasSameTests(description) && { sameTests: true as const }) };
-    const outcome = { type: 'done', result: verified === null ? result : { ...result, verified } } as const;
-    if (pull === null) return outcome;
-    const comments = [...(followUp?.comments ?? []), ...getNewComments().map(({ id }) => id)];
-    const fromIssue = getNewComments().filter(({ issue = pull.number }) => issue !== pull.number);
-    const issue = followUp?.onIssue?.number ?? fromIssue[0]?.issue;
-    const issueIds = [...(followUp?.onIssue?.comments ?? []), ...fromIssue.map(({ id }) => id)];
-    const onIssue = issue === undefined ? undefined : { number: issue, comments: issueIds };
-    const pictures = await attachToReplies(this.#deps, pull.number, this.#deps.getOutputDir(), description.summary);
-    const { files = null, isUnchanged = false } = description;
-    const changes = { commit, files, isUnchanged, failsChecks: verified === false, pictures };
-    const requests = { threads: [], url: pull.url, ...followUp, comments, onIssue };
-    const requestIds = [...requests.threads, ...(followUp?.reviews ?? []), ...comments];
-    const agentText = matchReplies(readLastMessage(description.summary), requestIds);
-    const replies = buildReplies(requests, agentText, event, changes);
-    // Work that is called off must not leave its description behind.
-    const textChange = hasNothingToDo(description.summary) ? null : await this.#readTextChange();
-    const isRequested = followUp === null || followUp.why === 'reviews' || comments.length > 0;
-    const textNotice = textChange && (await updateText(this.#deps, pull.number, textChange, isRequested));
-    if (isIncomplete(description.omissions) && !isAdopted) await markAsPartial(this.#deps, pull.number);
-    // The description of a person's pull request has no verdict.
-    const warnings = isAdopted ? listWarnings(description.verdict) : [];
-    const advice = isUnchanged ? adviseOnChecks(this.#target) : [];
-    const inheritsRemoval = this.#inheritsRemoval(description);
-    const omissions = [
-      ...warnings,
-      ...formatOmissions(job.task, inheritsRemoval ? { ...description, deletedTests: [] } : description),
-      ...(textNotice ? [textNotice] : []),
-      ...advice,
-    ];
-    const hasMoreToSay = omissions.length > 0 || isSummaryUnused(agentText, requestIds);
-    const isExplained = replies.length > 0 && followUp?.why === 'reviews' && !hasMoreToSay;
-    const hasResolved = followUp?.why === 'conflict' && hasVerdict;
-    // The description or the comment with the test result records the repair. A fork's pull request has neither.
-    const isRoutine =
-      hasResolved &&
-      !isRequested &&
-      !followUp.fork &&
-      omissions.length === 0 &&
-      (inheritsRemoval || findHoldReason(description) === null);
-    const explanation =
-      isExplained || isRoutine ? [] : [buildExplanation(job.task.body, agentText.summary, event, changes, omissions)];
-    const isReady = verified === true && !isAdopted && findHoldReason(description) === null;
-    const send = async (): Promise<void> => {
-      // What only describes a pushed commit is true even if this attempt has lost the task.
-      if (replies.length > 0 || isReady) await acquireGrant(this.#deps, 'open', commit, commit);
-      await forge.postReplies?.(pull.number, [...replies, ...explanation]);
-      if (hasVerdict && !isAdopted)
-        await forge.describe?.(pull.number, {
-          ...toVerdictSection(job.task, commit, description),
-          ...(hasResolved && { resolutions: [commit], conflictedPaths: description.conflictedPaths }),
-        });
-      if (isReady) await forge.markReady?.(pull.number, commit);
+    const result = {
+      branch,
+      commit,
+      pullRequest: pull && { ...pull, state: 'open' as const },
+      ...(hasSameTests(description) && { sameTests: true as const }),
+      ...(verified !== null && { verified }),
     };
-    await withRetries(send, backoffMs, signal);
-    return outcome;
+    if (pull !== null) await replyOnPull(this.#deps, { ...this.#target, pull }, { commit, description, hasVerdict });
+    return { type: 'done', result };
   }
-}
-
-/** For an agent that has found nothing to repair. */
-const adviseOnChecks = ({ followUp }: ExistingBranch): readonly string[] =>
-  followUp?.why === 'checks'
-    ? ['If no commit can fix a CI check, `peer watch --ignore-check NAME` lets issue-mesh ignore that check.']
-    : [];
-
-/** Whether the pull request edits old tests, but neither this commit nor what it merges has touched any of them. */
-function hasSameTests({ verdict, files, mergedFiles = [] }: WorkDescription): boolean {
-  const editedPaths = verdict.oldTests?.paths ?? [];
-  return (
-    editedPaths.length > 0 && files != null && ![...files, ...mergedFiles].some((file) => editedPaths.includes(file))
-  );
 }
