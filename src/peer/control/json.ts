@@ -1,23 +1,11 @@
 import { watchdogOrOwnPid } from '../../base/process-context.ts';
-import { OldTestResults, ProofObstacles, Proofs, unpackChecks } from '../../protocol/checks.ts';
 import type { Decline } from '../../protocol/coordination/bids.ts';
 import type { Advert } from '../../protocol/mesh/hello.ts';
 import type { QuotaReading } from '../../protocol/mesh/quota.ts';
-import { findResultDetails } from '../../protocol/result-details.ts';
-import {
-  type AttemptRecord,
-  activePhase,
-  endTimeOf,
-  type Outcome,
-  priorityOf,
-  type TaskResult,
-  terminalPhaseOf,
-} from '../../protocol/state.ts';
+import { type AttemptRecord, activePhase, type Outcome, priorityOf, terminalPhaseOf } from '../../protocol/state.ts';
 import type { RankedAnswer, TaskHistoryEvent } from '../../protocol/summary.ts';
 import { discardedUsdOf, listDiscardedCosts } from '../../protocol/task/discarded-costs.ts';
 import { withInterruptions } from '../../protocol/task/interruptions.ts';
-import { findOldFailures } from '../../protocol/task/old-failures.ts';
-import { findOverruledRequests } from '../../protocol/task/overruled.ts';
 import { findPlan, findSummary, isAttachedText } from '../../protocol/task/plan.ts';
 import { isReplyToWork } from '../../protocol/task/replies.ts';
 import { formatRepository } from '../../protocol/task/repository.ts';
@@ -30,12 +18,10 @@ import { compareStrings } from '../../protocol/values/compare-strings.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import { addUsd } from '../../protocol/values/money.ts';
 import { knownOrNewer, Priorities, TriggerEvents } from '../../protocol/values/names.ts';
-import type { LineCounts } from '../../protocol/values/schemas.ts';
-import type { PullRequestStatus } from '../../protocol/watch.ts';
 import { listStartedAttempts } from '../../view/attempts.ts';
 import type { PeerJson, QuotaJson } from '../../view/peer-json.ts';
 import { withStatus } from '../../view/status.ts';
-import type { BidJson, ChangeSize, PullJson, TaskJson } from '../../view/task-json.ts';
+import type { BidJson, TaskJson } from '../../view/task-json.ts';
 import { causeText, historyEventText, stallText, toIsoTime } from '../../view/text/cause-text.ts';
 import { createNameLookup } from '../../view/text/task-text.ts';
 import { describeUnfitPc } from '../../view/text/unfit-text.ts';
@@ -47,6 +33,7 @@ import type { PeerService } from '../service.ts';
 import type { FoundTask } from './lookup.ts';
 import type { NodeJson, PeersJson, SpendJson, StatusJson } from './schemas.ts';
 import { partsFieldsOf, type Watches } from './tasks/parts.ts';
+import { doneResultJson, prunedResultJson } from './tasks/result-json.ts';
 import { refreshStall } from './tasks/stall.ts';
 import { waitingIssuesJson } from './waiting-issues.ts';
 import { findWatchProblems, noWatchService, type WatchService, watchesJson } from './watches.ts';
@@ -54,11 +41,6 @@ import { findWatchProblems, noWatchService, type WatchService, watchesJson } fro
 export type { StatusJson } from './schemas.ts';
 
 const dayMs = 24 * 3_600_000;
-/**
- * A pull request's state counts as stale after this time. The peer that polls GitHub refreshes the state every 5
- * minutes.
- */
-const pullStaleAfterMs = 15 * 60_000;
 
 export function taskJson(
   view: TaskView,
@@ -66,22 +48,8 @@ export function taskJson(
   watches: Watches = [],
 ): TaskJson {
   const { body, id } = view.task;
-  const { attemptsStarted } = view.state;
   const { attempts, story } = withInterruptions(view);
   const phase = terminalPhaseOf(view.state) ?? view.state.phase;
-  const liveCostUsd = activePhase(view.state) === null ? null : (view.progress?.costUsd ?? null);
-  const question = questionOf(view.state) || null;
-  const plan = findPlan(view);
-  const summary = findSummary(view);
-  const oldFailures = findOldFailures(view);
-  const details = findResultDetails(view);
-  const overruled = findOverruledRequests(view.state, view.story);
-  const discardedCosts = listDiscardedCosts(view).map((cost) => ({ ...cost, at: toIsoTime(cost.at) }));
-  const existing = existingBranchOf(body);
-  const { resolution } = view;
-  // No PC is meant to take an order.
-  const stalled = body.order !== undefined && view.stalled?.type === 'declined' ? null : view.stalled;
-  const isDismissed = resolution?.state === 'dismissed' || resolution?.state === 'taken';
   return withStatus({
     id,
     key: body.key,
@@ -92,7 +60,25 @@ export function taskJson(
     state: phase.name,
     reason: phase.name === 'failed' || phase.name === 'cancelled' ? phase.reason : null,
     duplicateOf: phase.name === 'cancelled' ? phase.duplicateOf : null,
-    priority: knownOrNewer(priorityOf(body, view.state), Priorities),
+    ...requestFieldsOf(view),
+    ...cancelTimeJson(view),
+    ...placementFieldsOf(view, attempts),
+    ...progressFieldsOf(view, attempts),
+    result: phase.name === 'done' ? doneResultJson(view, phase.result) : null,
+    ...conversationFieldsOf(view, retriedAs !== null, watches),
+    ...waitFieldsOf(view),
+    // The saved work of a retried task is shown on the retry instead.
+    keptWork: retriedAs === null ? savedWorkJson(view.keptWork) : null,
+    ...(view.state.notes?.length && { notes: view.state.notes.map(noteJson) }),
+    history: story.filter((event) => !isAttachedText(event)).map(historyEntryJson),
+  });
+}
+
+/** What was asked for, and by whom. */
+function requestFieldsOf({ task: { body }, state }: TaskView) {
+  const existing = existingBranchOf(body);
+  return {
+    priority: knownOrNewer(priorityOf(body, state), Priorities),
     repository: formatRepository(body.repository),
     issueUrl: body.source.type === 'prompt' ? null : body.source.url,
     ...(existing && { continues: { branch: existing.branch, pullRequest: existing.pull?.number ?? null } }),
@@ -103,51 +89,67 @@ export function taskJson(
     submitter: body.submitter,
     trigger: triggerJson(body.source),
     createdAt: toIsoTime(body.createdAt),
-    ...cancelTimeJson(view),
+  } satisfies Partial<TaskJson>;
+}
+
+/** Which PCs lead the task, work on it and have bid for it. */
+function placementFieldsOf(view: TaskView, attempts: readonly AttemptRecord[]) {
+  const { body } = view.task;
+  return {
     leader: view.leader,
     worker: activePhase(view.state)?.worker ?? attempts.at(-1)?.worker ?? null,
-    attempt: attemptsStarted,
+    attempt: view.state.attemptsStarted,
     electors: view.electors.map(peerReachabilityJson),
     generation: { number: view.generation.number, forced: view.generation.forced },
     ...(body.model !== undefined && { model: body.model }),
     ...(isReplyToWork(body) && { isReply: true }),
     ...(view.usesClaims && { usesClaims: true }),
     bids: view.answers.map(bidJson).sort(compareBids),
-    attempts: attempts.map((attempt) => attemptJson(attempt, liveCostUsd, view.progress ?? {})),
+  } satisfies Partial<TaskJson>;
+}
+
+/** The attempts, and what they have cost. */
+function progressFieldsOf(view: TaskView, attempts: readonly AttemptRecord[]) {
+  const { progress } = view;
+  const liveCostUsd = activePhase(view.state) === null ? null : (progress?.costUsd ?? null);
+  const discardedCosts = listDiscardedCosts(view).map((cost) => ({ ...cost, at: toIsoTime(cost.at) }));
+  return {
+    attempts: attempts.map((attempt) => attemptJson(attempt, liveCostUsd, progress ?? {})),
     ...(discardedCosts.length > 0 && { discardedCosts }),
     costUsd: totalCost(view, liveCostUsd),
-    budgetUsd: body.limits.budgetUsd,
-    progress: view.progress && {
-      text: view.progress.text,
-      costUsd: view.progress.costUsd,
-      at: toIsoTime(view.progress.at),
-    },
-    result:
-      phase.name === 'done'
-        ? {
-            ...resultJson(phase.result, endTimeOf(body, view.state), view.pull),
-            ...branchStateJson(view),
-            ...(details && { details }),
-            ...(overruled && { overruled }),
-            ...(oldFailures && { oldFailures: { ...oldFailures, names: [...oldFailures.names] } }),
-          }
-        : null,
-    question: retriedAs === null && !isDismissed ? question : null,
-    ...(retriedAs !== null && question !== null && { answered: question }),
+    budgetUsd: view.task.body.limits.budgetUsd,
+    progress: progress && { text: progress.text, costUsd: progress.costUsd, at: toIsoTime(progress.at) },
+  } satisfies Partial<TaskJson>;
+}
+
+/** The agent's question, plan and summary, and what a person has done about them. */
+function conversationFieldsOf(view: TaskView, isRetried: boolean, watches: Watches) {
+  const { resolution } = view;
+  const question = questionOf(view.state) || null;
+  const plan = findPlan(view);
+  const summary = findSummary(view);
+  const isDismissed = resolution?.state === 'dismissed' || resolution?.state === 'taken';
+  return {
+    question: isRetried || isDismissed ? null : question,
+    ...(isRetried && question !== null && { answered: question }),
     ...(plan !== null && { plan }),
     ...partsFieldsOf(view, watches),
     ...(summary !== null && { summary }),
-    ...(isDismissed && { dismissed: true as const }),
+    ...(isDismissed && { dismissed: true }),
     ...(resolution && { resolution: { ...resolution, at: toIsoTime(resolution.at) } }),
+  } satisfies Partial<TaskJson>;
+}
+
+/** Why the task, or its cancellation, waits. */
+function waitFieldsOf(view: TaskView) {
+  // No PC is meant to take an order.
+  const stalled = view.task.body.order !== undefined && view.stalled?.type === 'declined' ? null : view.stalled;
+  return {
     stalled: stalled && stallText(stalled, toIsoTime),
     waiting: stalled && stallJson(stalled),
     cancelPending: view.cancelPending,
     ...(view.isCancelUnclaimed && { isCancelUnclaimed: true }),
-    // The saved work of a retried task is shown on the retry instead.
-    keptWork: retriedAs === null ? savedWorkJson(view.keptWork) : null,
-    ...(view.state.notes?.length && { notes: view.state.notes.map(noteJson) }),
-    history: story.filter((event) => !isAttachedText(event)).map(historyEntryJson),
-  });
+  } satisfies Partial<TaskJson>;
 }
 
 const noteJson = (note: Note | Pick<Note, 'key'>): NonNullable<TaskJson['notes']>[number] =>
@@ -230,13 +232,6 @@ export function tombstoneJson(tombstone: Tombstone, { retryOf, retriedAs }: Roun
     history: [],
     pruned: true,
   });
-}
-
-function prunedResultJson(result: TaskResult, { endedAt, resolution }: Tombstone): NonNullable<TaskJson['result']> {
-  if (resolution !== 'merged' && resolution !== 'closed') return resultJson(result, endedAt);
-  const pullRequest = result.pullRequest && { ...result.pullRequest, state: resolution };
-  const branchState = resolution === 'merged' ? 'merged' : 'deleted';
-  return { ...resultJson({ ...result, pullRequest }, endedAt), ...(pullRequest === null && { branchState }) };
 }
 
 /** Converts a lookup result, either a full task or a tombstone, to JSON. */
@@ -448,107 +443,6 @@ const savedWorkJson = (work: TaskView['keptWork']): TaskJson['keptWork'] =>
   work === null || work.until <= Date.now()
     ? null
     : { finished: work.finished, until: toIsoTime(work.until), peers: work.peers.map(peerReachabilityJson) };
-
-/** Copies only the documented fields, so that scripts cannot come to rely on fields that a newer peer added. */
-const resultJson = (
-  {
-    branch,
-    commit,
-    pullRequest,
-    size,
-    base,
-    nothingToDo,
-    incomplete,
-    verified,
-    testProblem,
-    checks,
-    testCounts,
-    skips,
-    omittedChecks,
-    failedTests,
-    proof,
-    noProof,
-    removed,
-    untested,
-    blocked,
-    oldTests,
-    sameTests,
-    conflicts,
-    emptyDb,
-    inRelease,
-    built,
-    secondLook,
-  }: TaskResult,
-  endedAt: WallMs | null,
-  pull: PullRequestStatus | null = null,
-): NonNullable<TaskJson['result']> => ({
-  branch,
-  commit,
-  pullRequest: pullRequest && pullJson(pullRequest, pull, commit, endedAt),
-  ...(size && { size: sizeJson(size) }),
-  ...(nothingToDo && { nothingToDo }),
-  ...(incomplete && { incomplete }),
-  verified: verified ?? null,
-  ...(base !== undefined && { base }),
-  ...(testProblem !== undefined && { testProblem: { code: testProblem.code, subject: testProblem.subject } }),
-  ...(checks !== undefined && { checks: unpackChecks({ checks, testCounts, skips }) }),
-  ...(omittedChecks !== undefined && { omittedChecks }),
-  ...(failedTests && { failedTests: { count: failedTests.count, name: failedTests.name ?? null } }),
-  proof: Proofs[proof ?? -1] ?? null,
-  ...(noProof !== undefined && { whyNoProof: ProofObstacles[noProof] ?? 'not-run' }),
-  ...(removed !== undefined && { removedTests: removed }),
-  ...(untested !== undefined && { untestedFile: untested }),
-  ...(blocked !== undefined && { blockedHost: blocked }),
-  ...(oldTests !== undefined && { oldTests: OldTestResults[oldTests] ?? 'unknown' }),
-  ...(sameTests && { hasSameTests: sameTests }),
-  ...(conflicts && { hasConflict: conflicts }),
-  ...(built && { isUpdateBuilt: built }),
-  ...(inRelease && { hasEntryInRelease: inRelease }),
-  ...(emptyDb && { hasEmptyDatabase: emptyDb }),
-  ...(secondLook !== undefined && { secondLook: { by: secondLook.by, remarks: secondLook.remarks } }),
-});
-
-/** Reports whether the user merged or deleted the result branch. Applies only to a repository given as a local path. */
-function branchStateJson({ task, resolution }: TaskView): { readonly branchState?: 'merged' | 'deleted' } {
-  if (task.body.repository.type !== 'path' || resolution === null) return {};
-  return { branchState: resolution.state === 'merged' ? 'merged' : 'deleted' };
-}
-
-/** Adds the last poll to the pull request of a result. The task pushed `commit`, and ended at `endedAt`. */
-function pullJson(
-  { number, url, state: stateAtEnd, isPartial }: NonNullable<TaskResult['pullRequest']>,
-  poll: PullRequestStatus | null,
-  commit: TaskResult['commit'],
-  endedAt: WallMs | null,
-): PullJson {
-  const state = poll?.state ?? stateAtEnd;
-  const seenAt = poll?.at ?? endedAt;
-  // A poll from before the push is about another commit.
-  const isBeforePush = poll?.head !== undefined && poll.head !== commit && poll.at < (endedAt ?? 0);
-  const { checks = null, head, base, merge, reason, place, hasRequest, size } = (!isBeforePush && poll) || {};
-  return {
-    number,
-    url,
-    state,
-    checks,
-    review: poll?.review ?? null,
-    ...(poll?.waitsFor !== undefined && { waitsFor: poll.waitsFor }),
-    ...(state === 'open' &&
-      seenAt !== null &&
-      Date.now() - seenAt > pullStaleAfterMs && { unknownSince: toIsoTime(seenAt) }),
-    ...(head !== undefined && { head }),
-    ...(base !== undefined && { base }),
-    ...(size && { size: sizeJson(size) }),
-    ...(merge !== undefined && { merge }),
-    ...(reason !== undefined && { mergeReason: reason }),
-    ...(place !== undefined && { placeInLine: place }),
-    ...(hasRequest && { requestWaiting: true }),
-    ...(poll?.isStopped && { stopped: true }),
-    ...(isPartial && { partial: true }),
-  };
-}
-
-const sizeJson = ([additions, deletions]: LineCounts): ChangeSize => ({ additions, deletions });
 
 const toIsoOrNull = (at: WallMs | null): string | null => (at === null ? null : toIsoTime(at));
 

@@ -1,0 +1,144 @@
+/** Converts the result of a task, with its pull request, to JSON. */
+
+import { OldTestResults, ProofObstacles, Proofs, unpackChecks } from '../../../protocol/checks.ts';
+import { findResultDetails } from '../../../protocol/result-details.ts';
+import { endTimeOf, type TaskResult } from '../../../protocol/state.ts';
+import { findOldFailures } from '../../../protocol/task/old-failures.ts';
+import { findOverruledRequests } from '../../../protocol/task/overruled.ts';
+import type { Tombstone } from '../../../protocol/tombstone.ts';
+import type { WallMs } from '../../../protocol/values/ids.ts';
+import type { LineCounts } from '../../../protocol/values/schemas.ts';
+import type { PullRequestStatus } from '../../../protocol/watch.ts';
+import type { ChangeSize, PullJson, TaskJson } from '../../../view/task-json.ts';
+import { toIsoTime } from '../../../view/text/cause-text.ts';
+import type { TaskView } from '../../core/step/io.ts';
+
+/**
+ * A pull request's state counts as stale after this time. The peer that polls GitHub refreshes the state every 5
+ * minutes.
+ */
+const pullStaleAfterMs = 15 * 60_000;
+
+type ResultJson = NonNullable<TaskJson['result']>;
+
+/** Adds what the mesh has learned about the result since the task ended, and what the task's history holds. */
+export function doneResultJson(view: TaskView, result: TaskResult): ResultJson {
+  const details = findResultDetails(view);
+  const overruled = findOverruledRequests(view.state, view.story);
+  const oldFailures = findOldFailures(view);
+  return {
+    ...resultJson(result, endTimeOf(view.task.body, view.state), view.pull),
+    ...branchStateJson(view),
+    ...(details && { details }),
+    ...(overruled && { overruled }),
+    ...(oldFailures && { oldFailures: { ...oldFailures, names: [...oldFailures.names] } }),
+  };
+}
+
+export function prunedResultJson(result: TaskResult, { endedAt, resolution }: Tombstone): ResultJson {
+  if (resolution !== 'merged' && resolution !== 'closed') return resultJson(result, endedAt);
+  const pullRequest = result.pullRequest && { ...result.pullRequest, state: resolution };
+  const branchState = resolution === 'merged' ? 'merged' : 'deleted';
+  return { ...resultJson({ ...result, pullRequest }, endedAt), ...(pullRequest === null && { branchState }) };
+}
+
+/** Copies only the documented fields, so that scripts cannot come to rely on fields that a newer peer added. */
+const resultJson = (
+  {
+    branch,
+    commit,
+    pullRequest,
+    size,
+    base,
+    nothingToDo,
+    incomplete,
+    verified,
+    testProblem,
+    checks,
+    testCounts,
+    skips,
+    omittedChecks,
+    failedTests,
+    proof,
+    noProof,
+    removed,
+    untested,
+    blocked,
+    oldTests,
+    sameTests,
+    conflicts,
+    emptyDb,
+    inRelease,
+    built,
+    secondLook,
+  }: TaskResult,
+  endedAt: WallMs | null,
+  pull: PullRequestStatus | null = null,
+): ResultJson => ({
+  branch,
+  commit,
+  pullRequest: pullRequest && pullJson(pullRequest, pull, commit, endedAt),
+  ...(size && { size: sizeJson(size) }),
+  ...(nothingToDo && { nothingToDo }),
+  ...(incomplete && { incomplete }),
+  verified: verified ?? null,
+  ...(base !== undefined && { base }),
+  ...(testProblem !== undefined && { testProblem: { code: testProblem.code, subject: testProblem.subject } }),
+  ...(checks !== undefined && { checks: unpackChecks({ checks, testCounts, skips }) }),
+  ...(omittedChecks !== undefined && { omittedChecks }),
+  ...(failedTests && { failedTests: { count: failedTests.count, name: failedTests.name ?? null } }),
+  proof: Proofs[proof ?? -1] ?? null,
+  ...(noProof !== undefined && { whyNoProof: ProofObstacles[noProof] ?? 'not-run' }),
+  ...(removed !== undefined && { removedTests: removed }),
+  ...(untested !== undefined && { untestedFile: untested }),
+  ...(blocked !== undefined && { blockedHost: blocked }),
+  ...(oldTests !== undefined && { oldTests: OldTestResults[oldTests] ?? 'unknown' }),
+  ...(sameTests && { hasSameTests: sameTests }),
+  ...(conflicts && { hasConflict: conflicts }),
+  ...(built && { isUpdateBuilt: built }),
+  ...(inRelease && { hasEntryInRelease: inRelease }),
+  ...(emptyDb && { hasEmptyDatabase: emptyDb }),
+  ...(secondLook !== undefined && { secondLook: { by: secondLook.by, remarks: secondLook.remarks } }),
+});
+
+/** Reports whether the user merged or deleted the result branch. Applies only to a repository given as a local path. */
+function branchStateJson({ task, resolution }: TaskView): { readonly branchState?: 'merged' | 'deleted' } {
+  if (task.body.repository.type !== 'path' || resolution === null) return {};
+  return { branchState: resolution.state === 'merged' ? 'merged' : 'deleted' };
+}
+
+/** Adds the last poll to the pull request of a result. The task pushed `commit`, and ended at `endedAt`. */
+function pullJson(
+  { number, url, state: stateAtEnd, isPartial }: NonNullable<TaskResult['pullRequest']>,
+  poll: PullRequestStatus | null,
+  commit: TaskResult['commit'],
+  endedAt: WallMs | null,
+): PullJson {
+  const state = poll?.state ?? stateAtEnd;
+  const seenAt = poll?.at ?? endedAt;
+  // A poll from before the push is about another commit.
+  const isBeforePush = poll?.head !== undefined && poll.head !== commit && poll.at < (endedAt ?? 0);
+  const { checks = null, head, base, merge, reason, place, hasRequest, size } = (!isBeforePush && poll) || {};
+  return {
+    number,
+    url,
+    state,
+    checks,
+    review: poll?.review ?? null,
+    ...(poll?.waitsFor !== undefined && { waitsFor: poll.waitsFor }),
+    ...(state === 'open' &&
+      seenAt !== null &&
+      Date.now() - seenAt > pullStaleAfterMs && { unknownSince: toIsoTime(seenAt) }),
+    ...(head !== undefined && { head }),
+    ...(base !== undefined && { base }),
+    ...(size && { size: sizeJson(size) }),
+    ...(merge !== undefined && { merge }),
+    ...(reason !== undefined && { mergeReason: reason }),
+    ...(place !== undefined && { placeInLine: place }),
+    ...(hasRequest && { requestWaiting: true }),
+    ...(poll?.isStopped && { stopped: true }),
+    ...(isPartial && { partial: true }),
+  };
+}
+
+const sizeJson = ([additions, deletions]: LineCounts): ChangeSize => ({ additions, deletions });
