@@ -170,32 +170,54 @@ async function readStep(step: Step, outer: StepScope): Promise<unknown> {
   const [action] = step.uses?.replace(/^https:\/\/[^/]+\//, '').split('@') ?? [];
   const title = resolveText(step.name, contexts);
   const name = title instanceof Unknown ? (step.name ?? '') : title;
-  const other = readOtherCheckout(step, scope);
-  if (other !== null) job.otherCheckouts.push({ ...other, ownPath: job.checkoutPath });
-  if (other !== null && scope.source.otherSlugs?.some((slug) => slug.toLowerCase() === other.slug.toLowerCase()))
-    return notRun;
-  if (isOwnCheckout(step)) {
-    if (resolveText(step.with.lfs, contexts) === 'true') job.steps.push(ciOnly('git lfs pull', 'action', 'Git LFS'));
-    return notRun;
-  }
+  const isCheckout = readCheckout(step, scope);
+  if (isCheckout) return notRun;
   job.hasPython ||= action === 'actions/setup-python';
   if (action !== undefined && preparingActionPattern.test(action)) {
     job.setupActions.push({ action, inputs: knownTexts(resolveTexts(step.with, contexts)), declaredIn: fileOf(scope) });
     return notRun;
   }
   const secret = condition instanceof Unknown && condition.reason === 'secret' ? toCause(condition) : null;
-  if (action !== undefined) {
-    const outcome = secret === null ? await readLocalAction(action, step, scope) : null;
-    // An action may wrap the tests, as one that retries them does.
-    const commands = listCommands(String(step.with.command ?? step.with.run ?? ''), '');
-    if (outcome === null)
-      job.steps.push({ ...ciOnly(name || action, secret?.code ?? 'action', secret?.subject ?? action), commands });
-    return outcome ?? notRun;
+  return action === undefined ? addScript(name, step, secret, scope) : addAction(name, action, step, secret, scope);
+}
+
+/** Returns whether the step checks out a repository that the mesh provides: the task's own, or one of `--with`. */
+function readCheckout(step: Step, scope: StepScope): boolean {
+  const { job, contexts, source } = scope;
+  const other = readOtherCheckout(step, scope);
+  if (other !== null) {
+    job.otherCheckouts.push({ ...other, ownPath: job.checkoutPath });
+    if (source.otherSlugs?.some((slug) => slug.toLowerCase() === other.slug.toLowerCase())) return true;
   }
-  const read = readScript(name, step, scope);
-  const rest = secret !== null ? { ...read, leftOut: secret } : read.leftOut ? read : await takeServices(read, scope);
-  if (rest !== null) job.steps.push(rest);
-  if (rest === null || rest.leftOut !== null) return notRun;
+  if (!isOwnCheckout(step)) return false;
+  if (resolveText(step.with.lfs, contexts) === 'true') job.steps.push(ciOnly('git lfs pull', 'action', 'Git LFS'));
+  return true;
+}
+
+/** Adds the steps of a local action. Any other action is left to CI. `secret` is set if the step's condition needs one. */
+async function addAction(
+  name: string,
+  action: string,
+  step: Step,
+  secret: Cause | null,
+  scope: StepScope,
+): Promise<Values> {
+  const outcome = secret === null ? await readLocalAction(action, step, scope) : null;
+  if (outcome !== null) return outcome;
+  // An action may wrap the tests, as one that retries them does.
+  const commands = listCommands(String(step.with.command ?? step.with.run ?? ''), '');
+  scope.job.steps.push({ ...ciOnly(name || action, secret?.code ?? 'action', secret?.subject ?? action), commands });
+  return notRun;
+}
+
+/** Adds a `run` step, without the commands that only start services. */
+async function addScript(name: string, step: Step, secret: Cause | null, scope: StepScope): Promise<unknown> {
+  const { job } = scope;
+  const read = { ...readScript(name, step, scope), ...(secret !== null && { leftOut: secret }) };
+  const rest = read.leftOut ? read : await takeServices(read, scope);
+  if (rest === null) return notRun;
+  job.steps.push(rest);
+  if (rest.leftOut !== null) return notRun;
   if (rest.script.includes('GITHUB_ENV'))
     for (const [, variable = ''] of rest.script.matchAll(/\b(\w+)(?:=|<<)/g)) job.env[variable] = later;
   return later;
