@@ -121,62 +121,113 @@ export interface AffectedProjects {
   readonly sources: readonly SourceFile[];
 }
 
+/** A repository's projects, with the questions whose answers many changed files share. */
+interface ProjectIndex {
+  readonly projects: readonly Project[];
+  readonly withTests: readonly Project[];
+  readonly dependentsOf: (project: Project) => Promise<readonly Project[]>;
+  readonly untestedFoldersOf: (project: Project) => Promise<readonly string[] | undefined>;
+  readonly wrappedProjectsOf: (makefile: Project) => Promise<readonly Project[]>;
+}
+
+interface ChangedFile {
+  readonly path: string;
+  readonly isCode: boolean;
+  /** Whether the file is code, a manifest or a lock file. */
+  readonly isSource: boolean;
+  readonly owner: Project | undefined;
+  /** The projects that depend on `owner`. */
+  readonly users: readonly Project[];
+}
+
 export async function findAffectedProjects(
   projects: readonly Project[],
   changedPaths: readonly string[],
 ): Promise<AffectedProjects> {
   const withTests = projects.filter(({ suites }) => suites.length > 0);
+  const index: ProjectIndex = {
+    projects,
+    withTests,
+    dependentsOf: memoize((project: Project) => findDependents(project, projects)),
+    untestedFoldersOf: memoize(async ({ ecosystem, tree }: Project) => ecosystem.findUntestedFolders?.(tree)),
+    wrappedProjectsOf: memoize((makefile: Project) => findWrappedProjects(makefile, withTests)),
+  };
   const [changed, dependents] = [new Set<Project>(), new Set<Project>()];
-  const dependentsOf = memoize((project: Project) => findDependents(project, projects));
-  const untestedFoldersOf = memoize(async ({ ecosystem, tree }: Project) => ecosystem.findUntestedFolders?.(tree));
-  const wrappedProjectsOf = memoize((makefile: Project) => findWrappedProjects(makefile, withTests));
   const sources: SourceFile[] = [];
   for (const path of changedPaths) {
-    const language = ecosystems.find((ecosystem) => ecosystem.sources.test(path));
-    const manifestOwner = language
-      ? undefined
-      : findInnermost(
-          projects.filter((one) => isManifestOf(one, path)),
-          path,
-        );
-    const isSource = language !== undefined || manifestOwner !== undefined;
-    const owner =
-      manifestOwner ??
-      findInnermost(language ? projects.filter((one) => matchesPath(one, path, 'sources')) : projects, path);
-    const users = owner === undefined ? [] : await dependentsOf(owner);
-    for (const project of users) dependents.add(project);
-    const enclosing = withTests.filter(({ tree }) => isInFolder(path, tree.folder));
-    const bySource = withTests.filter((project) => matchesPath(project, path, 'sources'));
-    const byInput = withTests.filter((project) => matchesPath(project, path, 'inputs'));
-    // A file that is in no tested project, and that none depends on, may matter to all.
-    const isKnown = enclosing.length > 0 || users.some((project) => withTests.includes(project));
-    const candidates = isKnown ? enclosing : withTests;
-    const others = candidates.filter(({ ecosystem }) => ecosystem !== make);
-    const hasOwnTests = bySource.length > 0 || (manifestOwner !== undefined && withTests.includes(manifestOwner));
-    const needsMakefile = !hasOwnTests && (isSource || others.length === 0);
-    const makefiles: Project[] = [];
-    for (const makefile of candidates.filter(({ ecosystem }) => needsMakefile && ecosystem === make)) {
-      const wrapped = isSource && owner && hasOwnRunners(owner.ecosystem.name) ? await wrappedProjectsOf(makefile) : [];
-      if (wrapped.length === 0 || wrapped.some(({ ecosystem }) => ecosystem === owner?.ecosystem))
-        makefiles.push(makefile);
-    }
-    const matched = [...bySource, ...byInput];
-    for (const project of [...(matched.length > 0 ? matched : others), ...makefiles]) changed.add(project);
-    if (!isSource || isInForeignFolder(path)) continue;
-    // A script among the documents needs no tests. A project there does.
-    if (isInSideFolder(path) && !isInSideFolder(`${owner?.tree.folder}/`)) continue;
-    const untestedFolder = owner && (await untestedFoldersOf(owner))?.find((folder) => isInFolder(path, folder));
-    const ownTests = owner === undefined || untestedFolder !== undefined ? [] : [owner, ...users];
-    // An install may compile the file as a native extension.
-    const compilers = byInput.filter(({ install }) => language !== undefined && install !== null);
-    const testedBy = [...ownTests, ...makefiles, ...compilers];
-    sources.push({ path, testedBy: testedBy.map(({ id }) => id) });
+    const file = await describeChangedFile(path, index);
+    const { direct, makefiles } = await findTouchedProjects(file, index);
+    for (const project of file.users) dependents.add(project);
+    for (const project of [...direct, ...makefiles]) changed.add(project);
+    if (needsTests(file)) sources.push({ path, testedBy: await findTestingIds(file, makefiles, index) });
   }
   return {
     changed: withTests.filter((project) => changed.has(project)),
     dependents: withTests.filter((project) => dependents.has(project) && !changed.has(project)),
     sources,
   };
+}
+
+async function describeChangedFile(path: string, { projects, dependentsOf }: ProjectIndex): Promise<ChangedFile> {
+  const isCode = ecosystems.some((ecosystem) => ecosystem.sources.test(path));
+  const owners = projects.filter((one) => (isCode ? matchesPath(one, path, 'sources') : isManifestOf(one, path)));
+  const directOwner = findInnermost(owners, path);
+  // Any other file, such as a template, belongs to the project around it.
+  const owner = isCode ? directOwner : (directOwner ?? findInnermost(projects, path));
+  const users = owner === undefined ? [] : await dependentsOf(owner);
+  return { path, isCode, isSource: isCode || directOwner !== undefined, owner, users };
+}
+
+/** Returns the projects whose tests must run for the file. `makefiles` are those that run in place of its own tests. */
+async function findTouchedProjects(
+  file: ChangedFile,
+  index: ProjectIndex,
+): Promise<{ readonly direct: readonly Project[]; readonly makefiles: readonly Project[] }> {
+  const { path, isCode, isSource, owner, users } = file;
+  const { withTests } = index;
+  const enclosing = withTests.filter(({ tree }) => isInFolder(path, tree.folder));
+  // A file that is in no tested project, and that none depends on, may matter to all.
+  const isKnown = enclosing.length > 0 || users.some((project) => withTests.includes(project));
+  const candidates = isKnown ? enclosing : withTests;
+  const others = candidates.filter(({ ecosystem }) => ecosystem !== make);
+  const bySource = withTests.filter((project) => matchesPath(project, path, 'sources'));
+  const byInput = withTests.filter((project) => matchesPath(project, path, 'inputs'));
+  const matched = [...bySource, ...byInput];
+  const direct = matched.length > 0 ? matched : others;
+
+  const isManifest = isSource && !isCode;
+  const hasOwnTests = bySource.length > 0 || (isManifest && withTests.some((project) => project === owner));
+  const needsMakefile = !hasOwnTests && (isSource || others.length === 0);
+  const makefiles: Project[] = [];
+  for (const makefile of candidates.filter(({ ecosystem }) => needsMakefile && ecosystem === make))
+    if (await mayTest(makefile, file, index)) makefiles.push(makefile);
+  return { direct, makefiles };
+}
+
+/** A Makefile whose tests only start `pytest` does not test a Go file. */
+async function mayTest(makefile: Project, { isSource, owner }: ChangedFile, index: ProjectIndex): Promise<boolean> {
+  if (!isSource || owner === undefined || !hasOwnRunners(owner.ecosystem.name)) return true;
+  const wrapped = await index.wrappedProjectsOf(makefile);
+  return wrapped.length === 0 || wrapped.some(({ ecosystem }) => ecosystem === owner.ecosystem);
+}
+
+function needsTests({ path, isSource, owner }: ChangedFile): boolean {
+  if (!isSource || isInForeignFolder(path)) return false;
+  // A script among the documents needs no tests. A project there does.
+  return !isInSideFolder(path) || isInSideFolder(`${owner?.tree.folder}/`);
+}
+
+/** Returns the ids of the projects whose tests count as the tests of a source file. */
+async function findTestingIds(
+  { path, isCode, owner, users }: ChangedFile,
+  makefiles: readonly Project[],
+  { withTests, untestedFoldersOf }: ProjectIndex,
+): Promise<readonly string[]> {
+  const isUntested = owner === undefined || (await untestedFoldersOf(owner))?.some((one) => isInFolder(path, one));
+  const ownTests = isUntested ? [] : [owner, ...users];
+  // An install may compile the file as a native extension.
+  const compilers = withTests.filter((one) => isCode && one.install !== null && matchesPath(one, path, 'inputs'));
+  return [...ownTests, ...makefiles, ...compilers].map(({ id }) => id);
 }
 
 const findInnermost = (projects: readonly Project[], path: string) =>
