@@ -182,62 +182,52 @@ export class BaseFolder {
     request: SaveRequest,
   ): Promise<BaseState | undefined> {
     this.#pendingSaveCount += 1;
-    return this.#runExclusive(async () => {
-      if ((await this.readState())?.version !== taken?.version) return;
-      const { fingerprint, copies = '', lentFiles, hasRunCommands, onlyPaths, signal } = request;
-      const paths = attemptPaths(root);
-      const walk = new Walk(signal, !hasRunCommands);
-      const previous = taken === null ? undefined : await this.#readRecord(workingCopy);
-      if (onlyPaths && !(previous && taken?.hasClone && taken.copies === copies)) return;
-      const lentPaths = new Set(lentFiles.map(({ path }) => join(paths.clone, path)));
-      const isLentCopy = createCopyCheck(request);
-      let hasLentCopy = false;
-      const isShareable = (path: string, stats: Stats): boolean => {
-        if (lentPaths.has(path)) return false;
-        const isCopy = isLentCopy(path, stats);
-        hasLentCopy ||= isCopy;
-        return !isCopy;
-      };
-      const isCache = (path: string, stats: Stats) =>
-        isCacheEntry(path.slice(paths.home.length + 1), stats.isDirectory()) && isShareable(path, stats);
-      await mkdir(paths.home, { recursive: true, mode: 0o700 });
-      const home = await scanFolder(paths.home, previous?.home, isCache, walk);
-      let clone = (onlyPaths && previous?.clone) ?? (await scanFolder(paths.clone, previous?.clone, isShareable, walk));
-      for (const path of onlyPaths ?? [])
-        clone = await rescanEntry(paths.clone, clone, path.split('/'), isShareable, walk);
-      const scanOthers = () =>
-        (onlyPaths && previous?.others) ?? scanFolder(paths.others, previous?.others, isShareable, walk);
-      const others = copies === '' ? undefined : await scanOthers();
-      const hasClone = !hasLentCopy && totalBytesOf([home, clone, others]) <= maxBaseBytes;
-      if (onlyPaths && !hasClone) return;
-      const version = randomUUID();
-      const keep = (folder: FolderRecord) => (hasClone ? folder : { ...folder, ctimeMs: 0, files: [], folders: [] });
-      const record: WorkingCopyRecord = { version, home, clone: keep(clone), ...(others && { others: keep(others) }) };
-      const setup = onlyPaths ? (request.setup ?? taken?.setup) : request.setup;
-      const { commit, editedPaths = [], expiresAtMs } = (onlyPaths && taken) ?? request;
-      const isPristine = !hasRunCommands && lentFiles.length === 0 && (taken?.isPristine ?? true);
-      const facts = { fingerprint, commit, copies, hasClone, editedPaths, isPristine, expiresAtMs, setup };
-      // With a new version, every other working copy would be compared with the base once more.
-      if (taken !== null && previous?.version === taken.version && addsNothing(record, previous, facts, taken))
-        return taken;
-      const bytes = totalBytesOf([record.home, record.clone, record.others]);
-      // Old versions of packages accumulate. The next setup then starts with empty caches.
-      if (bytes > maxBaseBytes) await this.#remove(this.#dir);
-      if (bytes > maxBaseBytes || !(await this.#hasRoomFor(bytes - (taken?.bytes ?? 0)))) return;
-      if (previous === undefined) await this.#remove(this.#dir);
-      await rm(join(this.#dir, 'base.json'), { force: true });
-      for (const part of partsOf({ copies })) {
-        const pair = { workingCopy: paths[part], base: join(this.#dir, part) };
-        await storeFolder(pair, requirePart(record, part), previous?.[part], walk);
-      }
-      if (!onlyPaths) await copyRegularFile(paths.workingCopyIndex, join(this.#dir, 'index'), Infinity);
-      await this.#writeRecord(workingCopy, record);
-      const state: BaseState = { ...facts, version, savedFrom: workingCopy, bytes };
-      await writeFileAtomic(join(this.#dir, 'base.json'), JSON.stringify(state));
-      return state;
-    }).finally(() => {
+    return this.#runExclusive(() => this.#save(workingCopy, root, taken, request)).finally(() => {
       this.#pendingSaveCount -= 1;
     });
+  }
+
+  async #save(
+    workingCopy: number,
+    root: string,
+    taken: BaseState | null,
+    request: SaveRequest,
+  ): Promise<BaseState | undefined> {
+    const hasChangedSinceTake = (await this.readState())?.version !== taken?.version;
+    if (hasChangedSinceTake) return;
+    const { copies = '', hasRunCommands, onlyPaths, signal } = request;
+    const previous = taken === null ? undefined : await this.#readRecord(workingCopy);
+    const canAddPaths = previous && taken?.hasClone && taken.copies === copies;
+    if (onlyPaths && !canAddPaths) return;
+
+    const paths = attemptPaths(root);
+    const walk = new Walk(signal, !hasRunCommands);
+    const { record, hasClone } = await scanWorkingCopy(paths, previous, request, walk);
+    if (onlyPaths && !hasClone) return;
+    const facts = { ...factsToSave(request, taken), hasClone };
+    // With a new version, every other working copy would be compared with the base once more.
+    if (taken !== null && previous?.version === taken.version && addsNothing(record, previous, facts, taken))
+      return taken;
+
+    const bytes = totalBytesOf([record.home, record.clone, record.others]);
+    if (bytes > maxBaseBytes) {
+      // Old versions of packages accumulate. The next setup then starts with empty caches.
+      await this.#remove(this.#dir);
+      return;
+    }
+    if (!(await this.#hasRoomFor(bytes - (taken?.bytes ?? 0)))) return;
+
+    if (previous === undefined) await this.#remove(this.#dir);
+    await rm(join(this.#dir, 'base.json'), { force: true });
+    for (const part of partsOf({ copies })) {
+      const pair = { workingCopy: paths[part], base: join(this.#dir, part) };
+      await storeFolder(pair, requirePart(record, part), previous?.[part], walk);
+    }
+    if (!onlyPaths) await copyRegularFile(paths.workingCopyIndex, join(this.#dir, 'index'), Infinity);
+    await this.#writeRecord(workingCopy, record);
+    const state: BaseState = { ...facts, version: record.version, savedFrom: workingCopy, bytes };
+    await writeFileAtomic(join(this.#dir, 'base.json'), JSON.stringify(state));
+    return state;
   }
 
   /** Moves a working copy back from `root`, where no process may be left. Does nothing if there is no base. */
@@ -365,6 +355,49 @@ export class BaseFolder {
     this.#lastOperation = result.catch(() => {});
     return result;
   }
+}
+
+/** Records what the base would keep of a working copy. `hasClone` is false if the clone is too large or private. */
+async function scanWorkingCopy(
+  paths: Readonly<Record<Part, string>>,
+  previous: WorkingCopyRecord | undefined,
+  request: SaveRequest,
+  walk: Walk,
+): Promise<{ readonly record: WorkingCopyRecord; readonly hasClone: boolean }> {
+  const { copies = '', lentFiles, onlyPaths } = request;
+  const lentPaths = new Set(lentFiles.map(({ path }) => join(paths.clone, path)));
+  const isLentCopy = createCopyCheck(request);
+  let hasLentCopy = false;
+  const isShareable = (path: string, stats: Stats): boolean => {
+    if (lentPaths.has(path)) return false;
+    const isCopy = isLentCopy(path, stats);
+    hasLentCopy ||= isCopy;
+    return !isCopy;
+  };
+  const isCache = (path: string, stats: Stats) =>
+    isCacheEntry(path.slice(paths.home.length + 1), stats.isDirectory()) && isShareable(path, stats);
+  const scanUnlessKept = (part: Part) =>
+    (onlyPaths && previous?.[part]) ?? scanFolder(paths[part], previous?.[part], isShareable, walk);
+
+  await mkdir(paths.home, { recursive: true, mode: 0o700 });
+  const home = await scanFolder(paths.home, previous?.home, isCache, walk);
+  let clone = await scanUnlessKept('clone');
+  for (const path of onlyPaths ?? []) clone = await rescanEntry(paths.clone, clone, path.split('/'), isShareable, walk);
+  const others = copies === '' ? undefined : await scanUnlessKept('others');
+
+  const hasClone = !hasLentCopy && totalBytesOf([home, clone, others]) <= maxBaseBytes;
+  const keep = (folder: FolderRecord) => (hasClone ? folder : { ...folder, ctimeMs: 0, files: [], folders: [] });
+  const record = { version: randomUUID(), home, clone: keep(clone), ...(others && { others: keep(others) }) };
+  return { record, hasClone };
+}
+
+/** A save with `onlyPaths` keeps the commit of the base that was `taken`. */
+function factsToSave(request: SaveRequest, taken: BaseState | null) {
+  const { fingerprint, copies = '', lentFiles, hasRunCommands, onlyPaths } = request;
+  const { commit, editedPaths = [], expiresAtMs } = (onlyPaths && taken) ?? request;
+  const setup = onlyPaths ? (request.setup ?? taken?.setup) : request.setup;
+  const isPristine = !hasRunCommands && lentFiles.length === 0 && (taken?.isPristine ?? true);
+  return { fingerprint, commit, copies, editedPaths, isPristine, expiresAtMs, setup };
 }
 
 function addsNothing(
