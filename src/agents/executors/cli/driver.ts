@@ -61,82 +61,133 @@ export async function driveAgent(
   context: ExecutorContext,
   onEvent: (event: ExecutorEvent) => void,
 ): Promise<ExecutorOutcome> {
-  const { prompt, followUp, limits, signal, task } = context;
-  const rejection = followUp === null ? null : await readRejection(context);
-  if (rejection?.type === 'refused' && !mayReplaceRefused(task, rejection.task))
+  const rejection = context.followUp === null ? null : await readRejection(context);
+  if (rejection?.type === 'refused' && !mayReplaceRefused(context.task, rejection.task))
     return policyFailure('it has refused this conversation before');
   const spare = new SpareSession(context.sessionDir);
   if (rejection !== null) await spare.keep();
   await clearRejection(context);
+  return new LaunchLoop(agent, context, onEvent, spare).run(rejection !== null);
+}
 
-  const launches = new Launches(context, onEvent);
-  const startAnew = (hint = ''): LaunchOptions => ({
-    resumedId: null,
-    text: [prompt, followUp, ...launches.deliveredNotes, hint].filter(Boolean).join('\n\n'),
-  });
-  const replaceConversation = async (reason: string): Promise<LaunchOptions> => {
-    onEvent({ type: 'progress', text: clip(`going on in a new conversation: ${reason}`, maxProgressLength) });
-    await spare.keep();
-    await markConversationLost(context);
-    return startAnew(restartText);
-  };
-  const resume = async (text: string | null): Promise<LaunchOptions> => {
-    const resumedId = text === null ? null : await agent.findSavedSessionId();
-    return resumedId === null || text === null ? startAnew() : { resumedId, text };
-  };
-  const delaysMs = [...(agent.backoffMs ?? [])];
-  let hasReplacedRejected = false;
-  const clock = new AwakeClock();
-  const clockTimer = setInterval(() => clock.tick(), 1_000);
-  try {
-    let launch = await (rejection === null
-      ? resume(followUp)
-      : replaceConversation('the API has rejected the old one'));
-    for (let remainingMs = limits.wallMs; remainingMs > 0; remainingMs = limits.wallMs - clock.tick()) {
-      let hasAnswer = false;
-      const outcome = await agent.launch(launch, launches.next(remainingMs), launches.onEvent, () => {
-        hasAnswer = true;
-      });
-      if (hasAnswer || outcome.type === 'finished' || outcome.type === 'refused') await spare.discard();
-      if (signal.aborted) return { type: 'interrupted' };
-      switch (outcome.type) {
-        case 'no-session':
-          if (launch.resumedId === null) return failedOutcome(outcome.reason ?? `${agent.name} lost its session`);
-          await spare.keep();
-          await markConversationLost(context);
-          launch = startAnew();
-          break;
-        case 'rejected':
-          if (hasReplacedRejected) {
-            await markRejection(context, 'rejected');
-            return failedOutcome(outcome.reason);
-          }
-          hasReplacedRejected = true;
-          launch = await replaceConversation(outcome.reason);
-          break;
-        case 'refused':
-          await markRejection(context, 'refused');
-          return policyFailure(outcome.reason);
-        case 'again': {
-          const delayMs = Math.max(delaysMs.shift() ?? Infinity, outcome.minDelayMs);
-          if (delayMs >= limits.wallMs - clock.tick())
-            return isOutageStatus(outcome.status)
-              ? outageOutcome(outcome.reason, outcome.status)
-              : failedOutcome(outcome.reason);
-          onEvent(meshLogEvent(`${outcome.reason}; trying again`));
-          await delay(delayMs, undefined, { signal }).catch(() => {});
-          if (signal.aborted) return { type: 'interrupted' };
-          launch = await resume(resumePrompt);
-          break;
-        }
-        default:
-          return outcome;
+/** The launches of one run of an agent. Each `#after…` method returns the next launch, or the final outcome. */
+class LaunchLoop {
+  readonly #agent: DrivableAgent;
+  readonly #context: ExecutorContext;
+  readonly #onEvent: (event: ExecutorEvent) => void;
+  readonly #spare: SpareSession;
+  readonly #launches: Launches;
+  readonly #clock = new AwakeClock();
+  readonly #delaysMs: number[];
+  #hasReplacedRejected = false;
+
+  constructor(
+    agent: DrivableAgent,
+    context: ExecutorContext,
+    onEvent: (event: ExecutorEvent) => void,
+    spare: SpareSession,
+  ) {
+    this.#agent = agent;
+    this.#context = context;
+    this.#onEvent = onEvent;
+    this.#spare = spare;
+    this.#launches = new Launches(context, onEvent);
+    this.#delaysMs = [...(agent.backoffMs ?? [])];
+  }
+
+  /** `wasRejected` says that the API has rejected the saved conversation in an earlier run. */
+  async run(wasRejected: boolean): Promise<ExecutorOutcome> {
+    const { followUp, limits } = this.#context;
+    const clockTimer = setInterval(() => this.#clock.tick(), 1_000);
+    try {
+      let launch = await (wasRejected
+        ? this.#replaceConversation('the API has rejected the old one')
+        : this.#resume(followUp));
+      for (let remainingMs = limits.wallMs; remainingMs > 0; remainingMs = this.#readRemainingMs()) {
+        const next = await this.#launchOnce(launch, remainingMs);
+        if ('type' in next) return next;
+        launch = next;
       }
+      return failedOutcome(`the agent ${describeTimeout('over-time', limits)}`);
+    } finally {
+      clearInterval(clockTimer);
+      await this.#spare.restore();
     }
-    return failedOutcome(`the agent ${describeTimeout('over-time', limits)}`);
-  } finally {
-    clearInterval(clockTimer);
-    await spare.restore();
+  }
+
+  async #launchOnce(launch: LaunchOptions, remainingMs: number): Promise<LaunchOptions | ExecutorOutcome> {
+    let hasAnswer = false;
+    const outcome = await this.#agent.launch(launch, this.#launches.next(remainingMs), this.#launches.onEvent, () => {
+      hasAnswer = true;
+    });
+    if (hasAnswer || outcome.type === 'finished' || outcome.type === 'refused') await this.#spare.discard();
+    if (this.#context.signal.aborted) return { type: 'interrupted' };
+    switch (outcome.type) {
+      case 'no-session':
+        return this.#afterLostSession(launch, outcome.reason);
+      case 'rejected':
+        return this.#afterRejection(outcome.reason);
+      case 'refused':
+        await markRejection(this.#context, 'refused');
+        return policyFailure(outcome.reason);
+      case 'again':
+        return this.#afterTransientFailure(outcome);
+      default:
+        return outcome;
+    }
+  }
+
+  async #afterLostSession({ resumedId }: LaunchOptions, reason?: string): Promise<LaunchOptions | ExecutorOutcome> {
+    if (resumedId === null) return failedOutcome(reason ?? `${this.#agent.name} lost its session`);
+    await this.#spare.keep();
+    await markConversationLost(this.#context);
+    return this.#startAnew();
+  }
+
+  async #afterRejection(reason: string): Promise<LaunchOptions | ExecutorOutcome> {
+    if (this.#hasReplacedRejected) {
+      await markRejection(this.#context, 'rejected');
+      return failedOutcome(reason);
+    }
+    this.#hasReplacedRejected = true;
+    return this.#replaceConversation(reason);
+  }
+
+  async #afterTransientFailure({
+    reason,
+    minDelayMs,
+    status,
+  }: Extract<LaunchOutcome, { type: 'again' }>): Promise<LaunchOptions | ExecutorOutcome> {
+    const { signal } = this.#context;
+    const delayMs = Math.max(this.#delaysMs.shift() ?? Infinity, minDelayMs);
+    if (delayMs >= this.#readRemainingMs())
+      return isOutageStatus(status) ? outageOutcome(reason, status) : failedOutcome(reason);
+    this.#onEvent(meshLogEvent(`${reason}; trying again`));
+    await delay(delayMs, undefined, { signal }).catch(() => {});
+    return signal.aborted ? { type: 'interrupted' } : this.#resume(resumePrompt);
+  }
+
+  #readRemainingMs(): number {
+    return this.#context.limits.wallMs - this.#clock.tick();
+  }
+
+  #startAnew(hint = ''): LaunchOptions {
+    const { prompt, followUp } = this.#context;
+    const text = [prompt, followUp, ...this.#launches.deliveredNotes, hint].filter(Boolean).join('\n\n');
+    return { resumedId: null, text };
+  }
+
+  async #replaceConversation(reason: string): Promise<LaunchOptions> {
+    this.#onEvent({ type: 'progress', text: clip(`going on in a new conversation: ${reason}`, maxProgressLength) });
+    await this.#spare.keep();
+    await markConversationLost(this.#context);
+    return this.#startAnew(restartText);
+  }
+
+  async #resume(text: string | null): Promise<LaunchOptions> {
+    if (text === null) return this.#startAnew();
+    const resumedId = await this.#agent.findSavedSessionId();
+    return resumedId === null ? this.#startAnew() : { resumedId, text };
   }
 }
 
