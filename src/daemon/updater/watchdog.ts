@@ -54,53 +54,97 @@ export async function runWatchdog(
 ): Promise<number> {
   const socket = socketPath(home);
   const stopController = new AbortController();
-  const signals = ['SIGTERM', 'SIGINT', ...(process.stderr.isTTY ? (['SIGHUP'] as const) : [])] as const;
   // Without a terminal, SIGHUP is ignored, as after `nohup`.
   process.on('SIGHUP', () => {});
+  const signals = listStopSignals();
   for (const signal of signals) process.on(signal, () => stopController.abort());
-  const loadVersionChoice = (): VersionChoice => readVersionChoice(home, buildIdOf(cliPath));
-  const saveVersionChoice = (choice: VersionChoice): void => writeVersionChoice(home, choice);
-  /** The version choice before the last rollback. Restored if the older version also fails to start. */
-  let choiceBeforeRollback: VersionChoice | null = null;
+  const versions = new Versions(home, cliPath);
   if (failureCount > 0) await backOff(socket, failureCount, stopController);
   while (!stopController.signal.aborted) {
-    const packageHash = selectVersionToStart(home, loadVersionChoice());
+    const packageHash = versions.select();
     const startedAt = performance.now();
-    const currentStage = (): ReturnType<typeof stageOf> => stageOf(loadVersionChoice(), packageHash, Date.now());
-    const child = spawn(findNodeExecutable(), [...process.execArgv, cliPath, ...args], {
-      env: { ...process.env, PEER_WATCHDOG: `${process.pid}:${packageHash ?? ''}` },
-      // The stdin pipe lets the child detect that the watchdog has died. Without `detached`, the child would get Ctrl-C
-      // twice: from the terminal and from the watchdog.
-      stdio: ['pipe', 'inherit', 'inherit'],
-      detached: true,
-    });
+    const child = spawnPeer(cliPath, args, packageHash);
     const forwardSignal = (signal: NodeJS.Signals): boolean => child.kill(signal);
     for (const signal of signals) process.on(signal, forwardSignal);
-    const exit = await superviseChild(child, socket, currentStage() !== 'proven', () => {
-      if (currentStage() === 'trial') saveVersionChoice(promoteTrial(loadVersionChoice(), Date.now()));
-      choiceBeforeRollback = null;
-    });
+    const isNewVersion = versions.stageOf(packageHash) !== 'proven';
+    const exit = await superviseChild(child, socket, isNewVersion, () => versions.noteReady(packageHash));
     for (const signal of signals) process.off(signal, forwardSignal);
+
     if (stopController.signal.aborted) return exit.code === ChildExitCodes.switchVersion ? ExitCodes.done : exit.code;
     if (exit.code === ChildExitCodes.switchVersion) continue;
-    if (choiceBeforeRollback !== null) {
-      printMessage(`the version from before ${exit.description}: returning to the new one`);
-      saveVersionChoice({ ...loadVersionChoice(), current: choiceBeforeRollback.current });
-      choiceBeforeRollback = null;
-    } else if (currentStage() !== 'trial' && isDeliberateExit(exit, socket)) return exit.code;
-    else if (currentStage() !== 'proven') {
-      printMessage(`the new version ${exit.description}: going back to the one before`);
-      choiceBeforeRollback = currentStage() === 'probation' ? loadVersionChoice() : null;
-      saveVersionChoice(rollBack(loadVersionChoice(), packageHash));
-    } else {
-      // Do not retry if the very first start fails: the user should see that error immediately.
-      if (failureCount === 0 && !exit.wasReady && exit.code !== ChildExitCodes.crashed) return exit.code;
-      failureCount = performance.now() - startedAt > stableRunMs ? 1 : failureCount + 1;
-      printMessage(`the peer ${exit.description}`);
-      await backOff(socket, failureCount, stopController);
-    }
+    if (versions.undoRollback(exit)) continue;
+    if (versions.stageOf(packageHash) !== 'trial' && isDeliberateExit(exit, socket)) return exit.code;
+    if (versions.rollBackIfNew(packageHash, exit)) continue;
+    // The user should see the error of the very first start immediately.
+    const hasFailedFirstStart = failureCount === 0 && !exit.wasReady && exit.code !== ChildExitCodes.crashed;
+    if (hasFailedFirstStart) return exit.code;
+    failureCount = performance.now() - startedAt > stableRunMs ? 1 : failureCount + 1;
+    printMessage(`the peer ${exit.description}`);
+    await backOff(socket, failureCount, stopController);
   }
   return ExitCodes.done;
+}
+
+const listStopSignals = (): readonly NodeJS.Signals[] =>
+  process.stderr.isTTY ? ['SIGTERM', 'SIGINT', 'SIGHUP'] : ['SIGTERM', 'SIGINT'];
+
+const spawnPeer = (cliPath: string, args: readonly string[], packageHash: string | null): ReturnType<typeof spawn> =>
+  spawn(findNodeExecutable(), [...process.execArgv, cliPath, ...args], {
+    env: { ...process.env, PEER_WATCHDOG: `${process.pid}:${packageHash ?? ''}` },
+    // The stdin pipe lets the child detect that the watchdog has died. Without `detached`, the child would get Ctrl-C
+    // twice: from the terminal and from the watchdog.
+    stdio: ['pipe', 'inherit', 'inherit'],
+    detached: true,
+  });
+
+/** Chooses the version to start. Reads the stored choice anew each time, because the running peer writes it too. */
+class Versions {
+  readonly #home: Home;
+  readonly #cliPath: string;
+  /** The choice before the last rollback. Restored if the older version also fails to start. */
+  #choiceBeforeRollback: VersionChoice | null = null;
+
+  constructor(home: Home, cliPath: string) {
+    this.#home = home;
+    this.#cliPath = cliPath;
+  }
+
+  /** Returns the hash of the package to start, or null for the installed version. */
+  select(): string | null {
+    return selectVersionToStart(this.#home, this.#load());
+  }
+
+  stageOf(packageHash: string | null): ReturnType<typeof stageOf> {
+    return stageOf(this.#load(), packageHash, Date.now());
+  }
+
+  noteReady(packageHash: string | null): void {
+    if (this.stageOf(packageHash) === 'trial') writeVersionChoice(this.#home, promoteTrial(this.#load(), Date.now()));
+    this.#choiceBeforeRollback = null;
+  }
+
+  /** Returns to the new version if the one before has not started after a rollback. Returns whether it has done so. */
+  undoRollback(exit: ChildExit): boolean {
+    if (this.#choiceBeforeRollback === null) return false;
+    printMessage(`the version from before ${exit.description}: returning to the new one`);
+    writeVersionChoice(this.#home, { ...this.#load(), current: this.#choiceBeforeRollback.current });
+    this.#choiceBeforeRollback = null;
+    return true;
+  }
+
+  /** Returns false if the failed version is proven, and therefore stays. */
+  rollBackIfNew(packageHash: string | null, exit: ChildExit): boolean {
+    const stage = this.stageOf(packageHash);
+    if (stage === 'proven') return false;
+    printMessage(`the new version ${exit.description}: going back to the one before`);
+    this.#choiceBeforeRollback = stage === 'probation' ? this.#load() : null;
+    writeVersionChoice(this.#home, rollBack(this.#load(), packageHash));
+    return true;
+  }
+
+  #load(): VersionChoice {
+    return readVersionChoice(this.#home, buildIdOf(this.#cliPath));
+  }
 }
 
 /**
