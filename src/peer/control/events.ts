@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import type { Context } from 'hono';
-import { streamSSE } from 'hono/streaming';
+import { type SSEStreamingApi, streamSSE } from 'hono/streaming';
 import { setBounded } from '../../protocol/values/set-bounded.ts';
 import type { PeerEvent } from '../core/step/io.ts';
 import type { PeerService } from '../service.ts';
@@ -77,30 +77,45 @@ export function createEventStreamHandler(service: PeerService): (request: unknow
   return (_, c) => {
     if (!isSubscribed) service.subscribe((event) => eventLog.append(event));
     isSubscribed = true;
-    return streamSSE(c, async (stream) => {
-      const write = (sequence: number, event: string, data: unknown): Promise<void> =>
-        stream.writeSSE({ id: `${runId}-${sequence}`, event, data: JSON.stringify(data) });
-      let lastSentSequence = parseLastEventId(c.req.header('last-event-id'));
-      // Flush the headers now, because there may be no event for a while.
-      if (lastSentSequence !== null) await stream.write(': resumed\n\n');
-      while (!stream.aborted) {
-        const unsentEvents = lastSentSequence === null ? null : eventLog.eventsAfter(lastSentSequence);
-        if (unsentEvents === null) {
-          lastSentSequence = eventLog.latestSequence;
-          await write(lastSentSequence, 'hello', { peer: service.self });
-          continue;
-        }
-        for (const { sequence, event } of unsentEvents) {
-          const data = toEventJson(service, event);
-          if (data !== null) await write(sequence, event.type, data);
-          lastSentSequence = sequence;
-        }
-        if (unsentEvents.length > 0) continue;
-        await eventLog.waitForEvent(keepAliveIntervalMs);
-        if (eventLog.latestSequence === lastSentSequence) await stream.write(': quiet\n\n');
-      }
-    });
+    const lastSeenSequence = parseLastEventId(c.req.header('last-event-id'));
+    return streamSSE(c, (stream) => sendEvents(stream, { service, eventLog, runId }, lastSeenSequence));
   };
+}
+
+interface PeerEvents {
+  readonly service: PeerService;
+  readonly eventLog: EventLog;
+  /** Differs after each restart of the peer. */
+  readonly runId: string;
+}
+
+/** Sends events until the client leaves. A client whose missed events cannot be replayed gets `hello` first. */
+async function sendEvents(
+  stream: SSEStreamingApi,
+  { service, eventLog, runId }: PeerEvents,
+  lastSeenSequence: number | null,
+): Promise<void> {
+  const write = (sequence: number, event: string, data: unknown): Promise<void> =>
+    stream.writeSSE({ id: `${runId}-${sequence}`, event, data: JSON.stringify(data) });
+  let lastSentSequence = lastSeenSequence;
+  // Flush the headers now, because there may be no event for a while.
+  if (lastSentSequence !== null) await stream.write(': resumed\n\n');
+  while (!stream.aborted) {
+    const unsentEvents = lastSentSequence === null ? null : eventLog.eventsAfter(lastSentSequence);
+    if (unsentEvents === null) {
+      lastSentSequence = eventLog.latestSequence;
+      await write(lastSentSequence, 'hello', { peer: service.self });
+      continue;
+    }
+    for (const { sequence, event } of unsentEvents) {
+      const data = toEventJson(service, event);
+      if (data !== null) await write(sequence, event.type, data);
+      lastSentSequence = sequence;
+    }
+    if (unsentEvents.length > 0) continue;
+    await eventLog.waitForEvent(keepAliveIntervalMs);
+    if (eventLog.latestSequence === lastSentSequence) await stream.write(': quiet\n\n');
+  }
 }
 
 /** Converts an event to its JSON payload. Returns null for a task that is no longer known. */
