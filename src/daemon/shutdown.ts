@@ -1,6 +1,6 @@
 import { type CliError, failedError, messageOf } from '../base/exit.ts';
 import { type ProcessContext, watchdogOf } from '../base/process-context.ts';
-import { statusJson } from '../peer/control/json.ts';
+import { statusJson } from '../peer/control/status-json.ts';
 import type { Log } from '../peer/driver.ts';
 import type { PeerService } from '../peer/service.ts';
 import { tasksWaitingAfterStopText } from '../view/text/task-text.ts';

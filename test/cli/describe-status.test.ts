@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { describeStatus } from '../../src/cli/output/describe-status.ts';
-import { statusJson } from '../../src/peer/control/json.ts';
+import { statusJson } from '../../src/peer/control/status-json.ts';
 import { type PeerId, wallMs } from '../../src/protocol/values/ids.ts';
 import { unavailableText } from '../../src/view/text/peer-text.ts';
 import { beta, FakeService, makeView } from '../peer/control/fake-service.ts';

@@ -1,6 +1,7 @@
 /** The work of one night: 15 pull requests, of which six are special. */
 import { createHash } from 'node:crypto';
-import { type StatusJson, statusJson } from '../../src/peer/control/json.ts';
+import type { StatusJson } from '../../src/peer/control/schemas.ts';
+import { statusJson } from '../../src/peer/control/status-json.ts';
 import { createVerdict, type Verdict } from '../../src/project/judge/verdict.ts';
 import { findNotableChanges } from '../../src/project/read/notable-changes.ts';
 import { baseDigits } from '../../src/protocol/checks.ts';

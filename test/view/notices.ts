@@ -1,5 +1,7 @@
 /** A mesh with one notice of each kind. The tests of `peer status`, the screen and the page share them. */
-import { type StatusJson, statusJson } from '../../src/peer/control/json.ts';
+
+import type { StatusJson } from '../../src/peer/control/schemas.ts';
+import { statusJson } from '../../src/peer/control/status-json.ts';
 import type { PeerId } from '../../src/protocol/values/ids.ts';
 import type { MeshNoticeKind } from '../../src/view/notices/mesh-notices.ts';
 import type { PeerJson } from '../../src/view/peer-json.ts';

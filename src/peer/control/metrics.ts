@@ -1,6 +1,6 @@
 import { TaskStates } from '../../view/task-json.ts';
 import type { PeerService } from '../service.ts';
-import { nodeJson, peersJson } from './json.ts';
+import { nodeJson, peersJson } from './status-json.ts';
 
 interface Sample {
   readonly labels?: Readonly<Record<string, string>>;

@@ -4,7 +4,8 @@ import { initialState, reduceScreen, type ScreenInput } from '../../../src/cli/s
 import { logToLoad, type ScreenState, selectedTask } from '../../../src/cli/screen/state.ts';
 import { plainText } from '../../../src/cli/screen/terminal/text.ts';
 import { renderScreen } from '../../../src/cli/screen/view.ts';
-import { statusJson, taskJson } from '../../../src/peer/control/json.ts';
+import { taskJson } from '../../../src/peer/control/json.ts';
+import { statusJson } from '../../../src/peer/control/status-json.ts';
 import { assign } from '../../../src/protocol/state.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { withStatus } from '../../../src/view/status.ts';

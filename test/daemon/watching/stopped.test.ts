@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { formatLocalTime } from '../../../src/base/console-text.ts';
 import { describeStatus } from '../../../src/cli/output/describe-status.ts';
 import { stubControlDeps } from '../../../src/peer/control/app.ts';
-import { statusJson } from '../../../src/peer/control/json.ts';
+import { statusJson } from '../../../src/peer/control/status-json.ts';
 import { noWatchService } from '../../../src/peer/control/watches.ts';
 import { type Watch, watchKeyOf } from '../../../src/protocol/watch.ts';
 import { CliWorld } from '../../cli/world.ts';

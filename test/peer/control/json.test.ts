@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { groupDeclines } from '../../../src/election/placement/placement.ts';
-import { peerJson, statusJson, taskJson, tasksJson } from '../../../src/peer/control/json.ts';
+import { taskJson, tasksJson } from '../../../src/peer/control/json.ts';
 import { statusJsonSchema } from '../../../src/peer/control/schemas.ts';
+import { peerJson, statusJson } from '../../../src/peer/control/status-json.ts';
 import type { Advert } from '../../../src/protocol/mesh/hello.ts';
 import { assign, cancel, endAttempt, initialState, recordCheckpoint } from '../../../src/protocol/state.ts';
 import { formatRepository } from '../../../src/protocol/task/repository.ts';

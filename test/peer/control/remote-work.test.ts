@@ -3,7 +3,8 @@ import { describeStatus } from '../../../src/cli/output/describe-status.ts';
 import { emptyLedger, updateLedger } from '../../../src/daemon/costs/ledger.ts';
 import { createReplyService } from '../../../src/daemon/requests/replies.ts';
 import { formatNoWorkReason } from '../../../src/daemon/work/saved-work.ts';
-import { statusJson, taskJson } from '../../../src/peer/control/json.ts';
+import { taskJson } from '../../../src/peer/control/json.ts';
+import { statusJson } from '../../../src/peer/control/status-json.ts';
 import {
   adviseOnAbsentWork,
   awaitRequestInClaim,

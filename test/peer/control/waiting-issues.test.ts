@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { statusJson } from '../../../src/peer/control/json.ts';
+import { statusJson } from '../../../src/peer/control/status-json.ts';
 import { waitingIssuesJson } from '../../../src/peer/control/waiting-issues.ts';
 import type { WatchView } from '../../../src/peer/core/step/io.ts';
 import type { Advert } from '../../../src/protocol/mesh/hello.ts';
