@@ -390,6 +390,30 @@ it("release 0.9.0's renamed watch, model limit and request in a claim remain aft
   expect((await alpha.status()).tasks).toHaveLength(2);
 });
 
+it("release 0.10.0's copy of another PC's settings applies after an update, while that PC is off", async ({ skip }) => {
+  if (whyNotReleased !== null) skip(whyNotReleased);
+  const verify = { [slug]: 'grep -q hello greeting.txt' };
+  const starts = ['alpha', 'beta'].map((name) => ({
+    name,
+    program: releasedProgram('0.10.0'),
+    config: name === 'alpha' ? { capacity: 0, verify, planReservePercent: 20 } : { maxFixes: 0 },
+  }));
+  const agent = 'if grep -q polite; then echo hello; else echo go away; fi > greeting.txt';
+  await using scene = await Scene.start(starts, agent);
+  const [alpha, beta] = [scene.peer('alpha'), scene.peer('beta')];
+  const listSettings = async () => (await beta.cli(['config'])).stdout;
+  await waitFor('beta has the settings', async () => (await listSettings()).includes(verify[slug]), listSettings);
+  await alpha.end('SIGTERM');
+
+  await beta.update();
+  expect(await listSettings()).toMatch(/planReservePercent.*20.*alpha/);
+  const isVerified = async (prompt: string) => {
+    const { id } = await beta.json<TaskJson>(['submit', '--prompt', prompt, '--repo', slug]);
+    return (await beta.done(id)).result?.verified;
+  };
+  expect([await isVerified('Be polite'), await isVerified('Be rude')]).toEqual([true, false]);
+});
+
 const dayMs = 24 * 3_600_000;
 
 const asksOnce = `
