@@ -28,7 +28,7 @@ import { namesOf } from '../../protocol/repository-names.ts';
 import { hostIdSchema } from '../../protocol/values/ids.ts';
 import { findWatchOf, watchKeyOf } from '../../protocol/watch.ts';
 import { keepAwake } from '../../sandbox/processes/keep-awake.ts';
-import { setPipesFolder } from '../../sandbox/processes/supervised.ts';
+import { setPipesFolder } from '../../sandbox/processes/output/reader.ts';
 import { readWholeNote } from '../../watch/conversation/notes.ts';
 import { findClockCause, listClockProblems } from '../checks/forge-clock.ts';
 import { ClaimClient } from '../claims/claim-client.ts';

@@ -2,7 +2,8 @@ import { TailBuffer } from '../../base/lines.ts';
 import { spawnJob } from '../../base/supervisor.ts';
 import { HostFaultError } from '../host-fault-error.ts';
 import type { CommandExit } from '../processes/exit.ts';
-import { type OutputStream, type SupervisedCommand, supervise } from '../processes/supervised.ts';
+import type { OutputStream } from '../processes/output/transport.ts';
+import { type SupervisedCommand, supervise } from '../processes/supervised.ts';
 import { AwakeClock } from './awake-clock.ts';
 
 export interface TimeLimits {

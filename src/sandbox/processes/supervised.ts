@@ -1,16 +1,10 @@
 import { type ChildProcess, fork } from 'node:child_process';
-import { closeSync, constants, existsSync, mkdirSync, mkdtempSync, openSync } from 'node:fs';
-import { Socket } from 'node:net';
-import { tmpdir } from 'node:os';
-import { basename, isAbsolute, join, resolve as resolvePath } from 'node:path';
-import { setImmediate as nextRead, setTimeout as sleep } from 'node:timers/promises';
+import { existsSync } from 'node:fs';
+import { basename, isAbsolute, resolve as resolvePath } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { cleanUp } from '../../base/files/remove.ts';
-import { LineSplitter } from '../../base/lines.ts';
-import { launch } from '../../base/processes/launcher.ts';
 import { findNodeExecutable } from '../../base/processes/node-executable.ts';
 import { type Spare, Spares } from '../../base/processes/spares.ts';
-import { secrets } from '../../base/secrets/secrets.ts';
+import { isLinux } from '../../base/systems/linux.ts';
 import { HostFaultError } from '../host-fault-error.ts';
 import type { ProcessLimits } from '../limits/limits.ts';
 import { prepareSystemdScope } from '../limits/scope.ts';
@@ -18,6 +12,8 @@ import { ComposeProjectVariable, composeProjectName, noteEngineAccess } from './
 import type { CommandExit } from './exit.ts';
 import { resolveInstalledFile } from './install-snapshot.ts';
 import { resolveNodePath } from './node-path.ts';
+import { openOutputReader } from './output/reader.ts';
+import type { OutputMessage, OutputStream, OutputTransport } from './output/transport.ts';
 import { ProcessTree } from './process-tree.ts';
 import type { SupervisorMessage, SupervisorRequest } from './supervisor.ts';
 
@@ -49,9 +45,9 @@ export interface SupervisedCommand {
    * them by process tag.
    */
   readonly mayLeaveServers?: boolean;
+  /** Defaults to `pipes` on Linux, and to `sockets` elsewhere. */
+  readonly outputTransport?: OutputTransport;
 }
-
-export type OutputStream = 'stdout' | 'stderr';
 
 export interface SupervisedProcess {
   /**
@@ -66,16 +62,6 @@ export interface SupervisedProcess {
 const supervisorPath = fileURLToPath(
   new URL(import.meta.url.endsWith('.ts') ? './supervisor.ts' : './supervisor.js', import.meta.url),
 );
-
-let pipesFolder: string | null = null;
-
-/**
- * Sets the folder for the named pipes that carry command output. The default, TMPDIR, is unsuitable for a long-running
- * peer, because the system may remove it.
- */
-export function setPipesFolder(folder: string): void {
-  pipesFolder = folder;
-}
 
 /** A supervisor's limit of processes includes those that the user had when it started, so it must not get old. */
 const maxSupervisorAgeMs = 60_000;
@@ -125,11 +111,16 @@ class Supervisor implements Spare {
   }
 
   /** Runs a command. Calls `onFree` if this supervisor can run another one afterwards. */
-  run(request: Extract<SupervisorRequest, { type: 'start' }>, onFree: () => void) {
+  run(
+    request: Extract<SupervisorRequest, { type: 'start' }>,
+    onOutput: (message: OutputMessage) => void,
+    onFree: () => void,
+  ) {
     const { promise: outcome, resolve } = Promise.withResolvers<CommandExit>();
     let exit: CommandExit | null = null;
     let isOver = false;
     const onMessage = (message: SupervisorMessage): void => {
+      if (message.type === 'output') return onOutput(message);
       if (message.type !== 'empty') {
         exit = message;
         if (message.type === 'exited' && message.hasLeftServers) resolve(message);
@@ -177,13 +168,7 @@ export async function supervise(
   resolveNodePath();
   noteEngineAccess(command);
   const scope = limits && (await prepareSystemdScope(limits, command.env));
-  const pipes = await makePipes();
-  const [stdout, stdoutWriteFd] = openPipe(join(pipes, 'stdout'));
-  const [stderr, stderrWriteFd] = openPipe(join(pipes, 'stderr'));
-  const drainFunctions = [
-    readLines(stdout, (line) => onLine(line, 'stdout')),
-    readLines(stderr, (line) => onLine(line, 'stderr')),
-  ];
+  const output = await openOutputReader(command.outputTransport ?? (isLinux ? 'pipes' : 'sockets'), onLine);
   const key = JSON.stringify(limits);
   const supervisor = spareSupervisors.take(key) ?? new Supervisor();
   const { outcome, kill } = supervisor.run(
@@ -194,18 +179,16 @@ export async function supervise(
       cwd: resolvePath(command.cwd),
       mark: command.processTag,
       stdin: resolvePath(command.stdin),
-      pipes,
+      output: output.request,
       limits,
       slice: scope?.slice ?? null,
       mayLeaveServers: command.mayLeaveServers === true,
     },
+    output.onRelayed,
     () => spareSupervisors.put(supervisor, key),
   );
   const done = outcome.then(async (exit) => {
-    // Without these, the pipes would have ended before the supervisor opened them.
-    for (const fd of [stdoutWriteFd, stderrWriteFd]) closeSync(fd);
-    if (exit.type === 'not-started') await cleanUp(pipes);
-    await Promise.all(drainFunctions.map((drain) => drain(exit.type === 'exited' && exit.hasLeftServers === true)));
+    await output.finish(exit);
     return exit;
   });
   return {
@@ -225,46 +208,4 @@ export function assertExecutableExists(name: string, file: string): void {
   if (!isAbsolute(file) || existsSync(file)) return;
   const fix = `install ${name} again, then restart the peer`;
   throw new HostFaultError({ code: 'no-executor', fixes: [fix] }, `${name} is gone from this PC: ${fix}`);
-}
-
-const drainTimeoutMs = 500;
-
-/**
- * Creates a folder with named pipes for a command's output. Node's own child streams are sockets, on which a shell's `> /dev/stderr`
- * fails.
- */
-async function makePipes(): Promise<string> {
-  const parentDir = pipesFolder ?? tmpdir();
-  mkdirSync(parentDir, { recursive: true, mode: 0o700 });
-  const folder = resolvePath(mkdtempSync(join(parentDir, 'output-')));
-  const { failed, stderr, reason } = await launch('mkfifo', ['-m', '600', 'stdout', 'stderr'], { cwd: folder });
-  if (!failed) return folder;
-  await cleanUp(folder);
-  throw new Error(`no pipes for the agent's output: ${stderr || reason}`);
-}
-
-/** Returns the read end and a write descriptor. */
-function openPipe(path: string): readonly [Socket, number] {
-  const reader = new Socket({ fd: openSync(path, constants.O_RDONLY | constants.O_NONBLOCK), writable: false });
-  reader.on('error', () => {});
-  return [reader, openSync(path, constants.O_WRONLY)];
-}
-
-/**
- * Starts reading lines, and returns a function that waits for the remaining output. The wait ends at EOF, or after a
- * timeout if a surviving process holds the pipe open. With `keepOpen`, reading continues afterwards, so that a
- * background server does not die of SIGPIPE.
- */
-function readLines(reader: Socket, onLine: (line: string) => void): (keepOpen: boolean) => Promise<void> {
-  const splitter = new LineSplitter((line) => onLine(secrets.redactRegistered(line)));
-  reader.on('data', (chunk) => splitter.write(chunk));
-  const closed = new Promise<void>((resolve) => reader.once('close', () => resolve()));
-  return async (keepOpen) => {
-    await Promise.race([closed, sleep(drainTimeoutMs, undefined, { ref: false })]);
-    // On a busy PC, the timeout may fire before the remaining output has been read.
-    await nextRead();
-    if (keepOpen) return;
-    reader.destroy();
-    splitter.end();
-  };
 }

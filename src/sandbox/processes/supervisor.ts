@@ -4,13 +4,14 @@
  * dies. To start fast, this file imports no third-party modules.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
-import { closeSync, constants, fstatSync, openSync, rmSync, writeSync } from 'node:fs';
-import { join } from 'node:path';
+import { closeSync, constants, fstatSync } from 'node:fs';
 import type { Writable } from 'node:stream';
 import { LimitMonitor } from '../limits/limit-monitor.ts';
 import { hardThreadLimit, limitNewThreads, type ProcessLimits } from '../limits/limits.ts';
 import { parseCgroup, readOomCounters } from '../limits/usage.ts';
 import type { CommandExit } from './exit.ts';
+import type { OutputMessage, OutputRequest } from './output/transport.ts';
+import { type CommandOutputWriter, openOutputWriter, openPipe } from './output/writer.ts';
 import { ProcessTree } from './process-tree.ts';
 import { listNewerProcesses, ProcessTagVariable, readOrNull } from './processes.ts';
 
@@ -25,8 +26,7 @@ export type SupervisorRequest =
       readonly mark: string;
       /** Path of the file or named pipe to use as stdin. */
       readonly stdin: string;
-      /** A folder with the named pipes `stdout` and `stderr`. The supervisor removes it. */
-      readonly pipes: string;
+      readonly output: OutputRequest;
       readonly limits: ProcessLimits | null;
       /** The cgroup in which systemd enforces the agents' limits, or null without systemd. */
       readonly slice: string | null;
@@ -38,6 +38,7 @@ export type SupervisorRequest =
 type StartRequest = Extract<SupervisorRequest, { type: 'start' }>;
 
 export type SupervisorMessage =
+  | OutputMessage
   | CommandExit
   /** A command's last message: the process tree is empty, except for processes that cannot be killed. */
   | { readonly type: 'empty'; readonly isReusable: boolean };
@@ -52,7 +53,7 @@ const killedExitCode = 137;
 class Run {
   readonly #tree: ProcessTree;
   readonly #monitor: LimitMonitor | null;
-  readonly #stderrFd: number;
+  readonly #output: CommandOutputWriter;
   readonly #timers: NodeJS.Timeout[] = [];
   readonly #relay: ChildProcess | null;
   /**
@@ -68,12 +69,12 @@ class Run {
     const tree = new ProcessTree(processTag, listNewerProcesses);
     this.#tree = tree;
     const inputFd = openPipe(request.stdin, constants.O_RDONLY);
-    const stdoutFd = openPipe(join(request.pipes, 'stdout'), constants.O_WRONLY);
-    this.#stderrFd = openPipe(join(request.pipes, 'stderr'), constants.O_WRONLY);
-    rmSync(request.pipes, { recursive: true, force: true });
+    const output = openOutputWriter(request.output, sendToPeer);
+    this.#output = output;
     // Without systemd, use the supervisor's own cgroup, which may be a container with a memory limit.
     const cgroup = request.slice ?? parseCgroup(readOrNull('/proc/self/cgroup') ?? '');
-    const monitor = limits && new LimitMonitor(tree, limits, this.end, () => readOomCounters(cgroup), this.#log);
+    const log = (line: string): void => output.log(line);
+    const monitor = limits && new LimitMonitor(tree, limits, this.end, () => readOomCounters(cgroup), log);
     this.#monitor = monitor;
     const startedAt = performance.now();
     const isNamedPipe = fstatSync(inputFd).isFIFO();
@@ -81,14 +82,15 @@ class Run {
       spawn(file, args, {
         cwd,
         env: { ...env, [ProcessTagVariable]: processTag },
-        stdio: [isNamedPipe ? 'pipe' : inputFd, stdoutFd, this.#stderrFd],
+        stdio: [isNamedPipe ? 'pipe' : inputFd, ...output.stdio],
         // Starts a new session, so that signals to the command's process group do not reach the supervisor.
         detached: true,
       });
     const child = monitor === null ? launch() : monitor.launch(launch);
     const stdin = child.pid === undefined ? null : child.stdin;
     this.#relay = stdin && relayStdin(inputFd, stdin, env.PATH).once('error', this.end);
-    for (const fd of [inputFd, stdoutFd]) closeSync(fd);
+    closeSync(inputFd);
+    output.onSpawned(child);
     this.#timers.push(setInterval(() => (monitor === null ? tree.scan() : monitor.enforceLimits()), scanIntervalMs));
     this.#exitReported = this.#reportExit(child, startedAt, () => request.mayLeaveServers && tree.scan().length > 0);
   }
@@ -102,23 +104,16 @@ class Run {
     this.#isEnding = true;
     const survivors = await this.#tree.kill();
     if (survivors.length === 0) await this.#exitReported;
-    else this.#log(`[mesh] these processes cannot be killed, and stay on this PC: ${survivors.join(', ')}`);
+    else this.#output.log(`[mesh] these processes cannot be killed, and stay on this PC: ${survivors.join(', ')}`);
     for (const timer of this.#timers) clearInterval(timer);
     this.#monitor?.close();
     this.#relay?.kill('SIGKILL');
-    closeSync(this.#stderrFd);
+    await this.#output.flush();
+    this.#output.close();
     current = null;
     isLastRun ||= survivors.length > 0;
     sendToPeer({ type: 'empty', isReusable: !isLastRun }, () => isLastRun && process.exit(0));
   }
-
-  readonly #log = (line: string): void => {
-    try {
-      writeSync(this.#stderrFd, `${line}\n`);
-    } catch {
-      // The peer has ended.
-    }
-  };
 
   #reportExit(child: ChildProcess, startedAt: number, hasServersToKeep: () => boolean): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>();
@@ -127,7 +122,7 @@ class Run {
       resolve();
       this.end();
     });
-    child.once('exit', (code, signal) => {
+    child.once('exit', async (code, signal) => {
       // A process that could not be killed has ended after all.
       if (current !== this) return;
       if (child.pid !== undefined) this.#tree.addExitedLeader(child.pid);
@@ -136,21 +131,17 @@ class Run {
       const isCasualty = this.#monitor?.checkForHostOomKill() === true && isKilled && !this.#isEnding;
       const exit = { type: 'exited', code, signal, ranMs: performance.now() - startedAt, isCasualty } as const;
       const keepsServers = code === 0 && !this.#isEnding && hasServersToKeep();
+      if (keepsServers) {
+        this.#timers.push(setInterval(() => hasServersToKeep() || this.end(), scanIntervalMs));
+        // The peer takes this exit for the command's end, so the output must arrive first.
+        await this.#output.flush();
+      }
       sendToPeer(keepsServers ? { ...exit, hasLeftServers: true } : exit);
       resolve();
-      if (keepsServers) this.#timers.push(setInterval(() => hasServersToKeep() || this.end(), scanIntervalMs));
-      else this.end();
+      if (!keepsServers) this.end();
     });
     return promise;
   }
-}
-
-/** Opens it read-write first: with one mode alone, a named pipe would block for ever if the peer had died. */
-function openPipe(path: string, mode: number): number {
-  const readWriteFd = openSync(path, constants.O_RDWR);
-  const fd = openSync(path, mode);
-  closeSync(readWriteFd);
-  return fd;
 }
 
 /**

@@ -7,10 +7,17 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { isAlive } from '../../../src/base/process-context.ts';
+import { isLinux } from '../../../src/base/systems/linux.ts';
 import type { CommandExit } from '../../../src/sandbox/processes/exit.ts';
+import type { OutputTransport } from '../../../src/sandbox/processes/output/transport.ts';
 import { ProcessTree } from '../../../src/sandbox/processes/process-tree.ts';
-import { type SupervisedProcess, supervise } from '../../../src/sandbox/processes/supervised.ts';
+import {
+  type SupervisedCommand,
+  type SupervisedProcess,
+  supervise,
+} from '../../../src/sandbox/processes/supervised.ts';
 import { alive, useFolder } from '../../agents/support.ts';
+import { testOnLinux } from '../../support/system/linux.ts';
 import { waitFor } from '../../support/wait.ts';
 
 const folder = useFolder();
@@ -26,17 +33,28 @@ beforeEach(() => {
 // Leaves no process behind, even if a test fails.
 afterEach(() => new ProcessTree(mark).kill());
 
-const command = (script: string, more: { readonly stdin?: string } = {}) => ({
+/** Linux tests the way of macOS too. On macOS, named pipes would block. */
+const transports: readonly OutputTransport[] = isLinux ? ['pipes', 'sockets'] : ['sockets'];
+let outputTransport: OutputTransport = 'sockets';
+
+function useTransport(transport: OutputTransport): void {
+  beforeEach(() => {
+    outputTransport = transport;
+  });
+}
+
+const command = (script: string, more: Partial<SupervisedCommand> = {}) => ({
   file: '/bin/sh',
   args: ['-c', script],
   cwd: folder.path,
   env: { PATH: process.env.PATH ?? '' },
   processTag: mark,
   stdin: '/dev/null',
+  outputTransport,
   ...more,
 });
 
-async function run(script: string, more?: { readonly stdin?: string }): Promise<SupervisedProcess> {
+async function run(script: string, more?: Partial<SupervisedCommand>): Promise<SupervisedProcess> {
   const supervised = await supervise(command(script, more), (line, stream) => lines.push(`${stream}: ${line}`));
   void supervised.done.then((exit) => {
     ended = exit;
@@ -63,18 +81,64 @@ const spreadOut = (): Promise<unknown> =>
     () => alive(mark),
   );
 
-describe('a command', () => {
+describe.each(transports)('with %s, a command', (transport) => {
+  useTransport(transport);
+
   test('gets the given input, environment and folder, and its output arrives line by line', async () => {
     const stdin = join(folder.path, 'in');
     writeFileSync(stdin, 'the prompt\n');
-    const { done } = await run('cat; cat /dev/stdin; pwd; env | sort; printf "no end"; exit 3', { stdin });
+    const { done } = await run('cat; pwd; env | grep -v -e ^_= -e ^SHLVL= | sort; printf "no end"; exit 3', { stdin });
     expect(await done).toMatchObject({ type: 'exited', code: 3, signal: null });
     const project = `COMPOSE_PROJECT_NAME=issue-mesh-${mark.replace('.', '-')}`;
     const env = [project, `ISSUE_MESH_RUN=${mark}`, `PATH=${process.env.PATH}`, `PWD=${folder.path}`];
-    expect(lines).toEqual(['the prompt', 'the prompt', folder.path, ...env, 'no end'].map((line) => `stdout: ${line}`));
+    expect(lines).toEqual(['the prompt', folder.path, ...env, 'no end'].map((line) => `stdout: ${line}`));
   });
 
-  test('may write to /dev/stdout and /dev/stderr', async () => {
+  testOnLinux('can open its input file again', async () => {
+    const stdin = join(folder.path, 'in');
+    writeFileSync(stdin, 'the prompt\n');
+    await (await run('cat; cat /dev/stdin', { stdin })).done;
+    expect(lines).toEqual(['stdout: the prompt', 'stdout: the prompt']);
+  });
+
+  test('writes to that kind of file', async () => {
+    await (await run(`"${process.execPath}" -p "[1, 2].map((fd) => fs.fstatSync(fd).isSocket()).join()"`)).done;
+    expect(lines).toEqual([transport === 'sockets' ? 'stdout: true,true' : 'stdout: false,false']);
+  });
+
+  test('can print a line of 1 MB with one blocking write, and no character is broken', async () => {
+    const line = 'größe😀'.repeat(100_000);
+    writeFileSync(join(folder.path, 'line'), `${line}\n`);
+    await (await run('sleep 0.1; dd if=line bs=2000000 2> /dev/null')).done;
+    expect(lines.map((piece) => piece.replace('stdout: ', '')).join('') === line).toBe(true);
+  });
+
+  test('loses nothing that it prints just before its end, even if the peer is busy meanwhile', async () => {
+    const { done } = await run(': > started; seq 1 20000; printf last >&2');
+    // Blocks this process, so that the output backs up.
+    execFileSync('sh', ['-c', 'until [ -e started ]; do sleep 0.05; done; sleep 1'], { cwd: folder.path });
+    await done;
+    expect(lines.length).toBe(20_001);
+    expect(lines).toEqual(expect.arrayContaining(['stdout: 20000', 'stderr: last']));
+  });
+
+  test('ends with all its output although its server stays, and the server is still read', async () => {
+    const server = '{ until [ -e go ]; do sleep 0.05; done; seq 1 50000; echo served >&2; sleep 300; } &';
+    const supervised = await run(`${server} seq 1 20000`, { mayLeaveServers: true });
+    expect(await supervised.done).toMatchObject({ code: 0, hasLeftServers: true });
+    expect(lines.length).toBe(20_000);
+    writeFileSync(join(folder.path, 'go'), '');
+    await waitFor('the output of the server', () => lines.length === 70_001 && lines.includes('stderr: served'));
+  });
+
+  testOnLinux('gets the message of its supervisor before its end', async () => {
+    const limits = { tasks: 5, memoryBytes: null };
+    await (await run('for i in 1 2 3 4 5 6 7 8; do sleep 300 & done; wait', { limits })).done;
+    expect(lines).toEqual([expect.stringMatching(/^stderr: \[mesh\] .*processes/)]);
+  });
+
+  test('may write to /dev/stdout and /dev/stderr', async ({ skip }) => {
+    skip(isLinux && transport === 'sockets', 'Linux cannot open a socket by a path');
     const { done } = await run('echo one > /dev/stdout; echo two > /dev/stderr');
     await done;
     expect(lines.sort()).toEqual(['stderr: two', 'stdout: one']);
@@ -132,7 +196,7 @@ describe('a command', () => {
     await expect(run).rejects.toMatchObject({ name: 'HostFaultError', faultCause: why });
   });
 
-  test('has a supervisor that does not inherit the peer’s environment', async () => {
+  testOnLinux('has a supervisor that does not inherit the peer’s environment', async () => {
     process.env.GITHUB_TOKEN = 'secret-for-the-test';
     try {
       const { done } = await run('tr "\\0" "\\n" < /proc/$PPID/environ; cat /proc/$PPID/cmdline');
@@ -145,8 +209,10 @@ describe('a command', () => {
   });
 });
 
-describe('no process is left', () => {
-  test('after the command has ended', async () => {
+describe.each(transports)('with %s, no process is left', (transport) => {
+  useTransport(transport);
+
+  testOnLinux('after the command has ended', async () => {
     const { done } = await run(`${spread} until [ -e go ]; do sleep 0.1; done; exit 0`);
     await spreadOut();
     writeFileSync(join(folder.path, 'go'), '');
@@ -154,7 +220,7 @@ describe('no process is left', () => {
     expect(alive(mark)).toBe(0);
   });
 
-  test('after the command was killed', async () => {
+  testOnLinux('after the command was killed', async () => {
     const supervised = await run(`${spread} trap '' TERM INT HUP; wait`);
     await spreadOut();
     await supervised.kill();
@@ -162,7 +228,7 @@ describe('no process is left', () => {
     expect(await supervised.done).toMatchObject({ type: 'exited', signal: 'SIGKILL' });
   });
 
-  test('after killing a command that keeps starting processes', async () => {
+  testOnLinux('after killing a command that keeps starting processes', async () => {
     const supervised = await run(
       'f() { while :; do (setsid sh -c "sleep 0.05; sleep 300" &); sleep 0.01; done; }; f & f & wait',
     );
@@ -175,7 +241,7 @@ describe('no process is left', () => {
     expect(alive(mark)).toBe(0);
   });
 
-  test.each([
+  testOnLinux.each([
     ['its parent', (sleep: string) => `setsid env -i ${sleep} 300 & echo pid $!; wait`],
     ['its process group', (sleep: string) => `(env -i ${sleep} 300 & echo pid $!); sleep 300`],
   ])('that has cleared its environment, but still has %s', async (_, script) => {
@@ -191,7 +257,7 @@ describe('no process is left', () => {
     }
   });
 
-  test('after the supervisor itself was killed', async () => {
+  testOnLinux('after the supervisor itself was killed', async () => {
     const supervised = await run(`${spread} echo supervisor $PPID; wait`);
     await spreadOut();
     const line = await waitFor('its pid', () => lines.find((one) => one.includes('supervisor')));
@@ -207,7 +273,7 @@ describe('after kill -9 of the peer', () => {
 
   afterEach(() => void parent?.kill('SIGKILL'));
 
-  test('its agents end with all their processes', async () => {
+  testOnLinux('its agents end with all their processes', async () => {
     parent = spawn(process.execPath, [parentPath, folder.path, mark, `${spread} echo $PPID; wait`], { stdio: 'pipe' });
     let output = '';
     parent.stdout?.on('data', (chunk) => {

@@ -1,6 +1,6 @@
 import { maxLineLength } from '../../../base/lines.ts';
 import { parseJson } from '../../../base/parse-json.ts';
-import type { OutputStream } from '../../../sandbox/processes/supervised.ts';
+import type { OutputStream } from '../../../sandbox/processes/output/transport.ts';
 import type { ExecutorEvent } from '../executor.ts';
 import { outputEvent } from './output.ts';
 

@@ -1,6 +1,6 @@
 import { firstLine } from '../../../../base/lines.ts';
 import { setBounded } from '../../../../protocol/values/set-bounded.ts';
-import type { OutputStream } from '../../../../sandbox/processes/supervised.ts';
+import type { OutputStream } from '../../../../sandbox/processes/output/transport.ts';
 import { readLastMessage, withHookReplies } from '../../../prompt/last-message.ts';
 import { JsonLineReader } from '../../cli/json-lines.ts';
 import { deniedEvent, maxProgressLength, outputEvent, progressEvents } from '../../cli/output.ts';
