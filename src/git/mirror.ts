@@ -19,6 +19,7 @@ import { GitError, type GitRemote, git, quietFetchArgs } from './git.ts';
 import { hasCommit, isAncestor, resolveCommit } from './git-queries.ts';
 import { changeMirrorRefs, listMirrorRefs } from './mirror-refs.ts';
 import { type Base, emptyRepositoryError, noDefaultBranchError, readDefaultBase } from './remote/branches.ts';
+import { excludeCaseTwins, ignoresCase } from './remote/case-twins.ts';
 
 /**
  * A reference to a mirror: a bare repository with the remote's branches and tags. The mirror is not removed or replaced
@@ -33,6 +34,13 @@ export interface Mirror extends MirrorHandle {
   readonly base: Base;
   /** Maps each branch name to its tip. */
   readonly branches: ReadonlyMap<string, CommitId>;
+}
+
+/** What a fetch must bring, and what is known about the remote. */
+interface FetchGoal {
+  /** The length of its commit id tells whether the remote uses SHA-1 or SHA-256. */
+  readonly knownBase: Base | null;
+  readonly neededBranches: readonly string[];
 }
 
 interface FetchRequest {
@@ -86,11 +94,11 @@ export class Mirrors {
       signal.throwIfAborted();
       const branchName = baseBranch ?? remote.defaultBranch ?? null;
       const remoteDefault = branchName === null ? await readDefaultBase(remote, signal) : null;
-      await fetch(remoteDefault, signal);
+      const branch = branchName ?? remoteDefault?.branch ?? '';
+      await fetch({ knownBase: remoteDefault, neededBranches: [branch] }, signal);
       if (baseBranch !== null && pullHeadPattern.test(baseBranch))
         await changeMirrorRefs(dir, () => fetchPullRequestHead(dir, remote, baseBranch, signal));
       const branches = await listBranches(dir);
-      const branch = branchName ?? remoteDefault?.branch ?? '';
       const commit = branches.get(branch);
       if (commit === undefined)
         throw baseBranch === null && branches.size > 0 ? noDefaultBranchError() : missingBranchError(branch, branches);
@@ -107,7 +115,7 @@ export class Mirrors {
     const dir = this.dirOf(remote.url);
     return this.#withFetch(dir, remote, async (fetch) => {
       signal.throwIfAborted();
-      await fetch(null, signal);
+      await fetch({ knownBase: null, neededBranches: [] }, signal);
       return { dir, release: this.#incrementRefCount(dir) };
     });
   }
@@ -174,15 +182,15 @@ export class Mirrors {
   #withFetch<T>(
     dir: string,
     remote: GitRemote,
-    action: (fetch: (knownBase: Base | null, signal: AbortSignal) => Promise<void>) => Promise<T>,
+    action: (fetch: (goal: FetchGoal, signal: AbortSignal) => Promise<void>) => Promise<T>,
   ): Promise<T> {
     const request: FetchRequest = { remote, isAnswered: false };
     const waiting = this.#waiting.get(dir) ?? new Set();
     this.#waiting.set(dir, waiting.add(request));
-    const fetch = async (knownBase: Base | null, signal: AbortSignal): Promise<void> => {
-      if (request.isAnswered && existsSync(dir)) return;
+    const fetch = async (goal: FetchGoal, signal: AbortSignal): Promise<void> => {
+      if (request.isAnswered && existsSync(dir) && !(await mayLackTwin(dir, goal))) return;
       const answered = [...waiting].filter((other) => other.remote.authorization === remote.authorization);
-      await changeMirrorRefs(dir, () => this.#updateOrCreate(dir, remote, knownBase, signal));
+      await changeMirrorRefs(dir, () => this.#updateOrCreate(dir, remote, goal, signal));
       for (const other of answered) other.isAnswered = true;
     };
     return this.#runExclusive(dir, () => action(fetch)).finally(() => {
@@ -191,16 +199,12 @@ export class Mirrors {
     });
   }
 
-  /**
-   * Updates or creates the mirror. If `knownBase` is given, the length of its commit id tells whether the remote uses
-   * SHA-1 or SHA-256.
-   */
-  async #updateOrCreate(dir: string, remote: GitRemote, knownBase: Base | null, signal: AbortSignal): Promise<void> {
+  async #updateOrCreate(dir: string, remote: GitRemote, goal: FetchGoal, signal: AbortSignal): Promise<void> {
     mkdirSync(this.#folder, { recursive: true, mode: 0o700 });
     await requireFreeSpace(this.#folder, 0, this.#readFreeBytes);
     try {
-      if (!existsSync(dir) || !(await this.#tryUpdate(dir, remote, signal)))
-        await this.#create(dir, remote, knownBase, signal);
+      if (!existsSync(dir) || !(await this.#tryUpdate(dir, remote, goal, signal)))
+        await this.#create(dir, remote, goal, signal);
     } catch (error) {
       await this.requireWritableDisk();
       throw error;
@@ -212,13 +216,13 @@ export class Mirrors {
    * Fetches into an existing mirror. Returns false if the mirror seems corrupt, for example after a power failure. The
    * caller then recreates the mirror.
    */
-  async #tryUpdate(dir: string, remote: GitRemote, signal: AbortSignal): Promise<boolean> {
+  async #tryUpdate(dir: string, remote: GitRemote, goal: FetchGoal, signal: AbortSignal): Promise<boolean> {
     utimesSync(dir, new Date(), new Date());
     await this.#removeStaleFiles(dir);
     if (!this.#isInUse(dir)) await repackIfNeeded(dir, signal);
     const tryFetch = async (): Promise<boolean> => {
       try {
-        await fetchAll(dir, remote, signal);
+        await fetchAll(dir, remote, goal.neededBranches, signal);
         return true;
       } catch (error) {
         this.#cleanedDirs.delete(dir);
@@ -231,7 +235,8 @@ export class Mirrors {
   }
 
   /** Fetches into a temporary folder and then renames it, so that an interrupted fetch leaves no partial mirror. */
-  async #create(dir: string, remote: GitRemote, knownBase: Base | null, signal: AbortSignal): Promise<void> {
+  async #create(dir: string, remote: GitRemote, goal: FetchGoal, signal: AbortSignal): Promise<void> {
+    const { knownBase, neededBranches } = goal;
     if (this.#isInUse(dir)) {
       throw new WorkspaceError(
         'mirror-in-use',
@@ -242,7 +247,7 @@ export class Mirrors {
     const initAndFetch = async (sampleCommit: CommitId | null): Promise<void> => {
       await rm(tempDir, { recursive: true, force: true });
       await initBare(tempDir, sampleCommit);
-      await fetchAll(tempDir, remote, signal);
+      await fetchAll(tempDir, remote, neededBranches, signal);
     };
     const isGenericGitFailure = (error: unknown): error is GitError =>
       error instanceof GitError && error.code === 'failed';
@@ -347,21 +352,34 @@ async function findAnyRemoteCommit(remote: GitRemote, signal: AbortSignal): Prom
 }
 
 /**
- * Fetches all branches and tags.
+ * Fetches all branches and tags that the disk can tell apart.
  *
  * @throws GitError. The code `failed` implies that the remote is reachable: it answered `git ls-remote` after the
  * failed fetch.
  */
-async function fetchAll(dir: string, remote: GitRemote, signal: AbortSignal): Promise<void> {
-  // If the remote is shallow, the mirror becomes shallow too.
-  const args = [...quietFetchArgs, '--prune', '--update-shallow', '--', remote.url, ...allRefspecs];
+async function fetchAll(
+  dir: string,
+  remote: GitRemote,
+  neededBranches: readonly string[],
+  signal: AbortSignal,
+): Promise<void> {
   try {
+    const exclusions = ignoresCase(dir) ? await excludeCaseTwins(dir, remote, neededBranches, signal) : [];
+    // If the remote is shallow, the mirror becomes shallow too.
+    const args = [...quietFetchArgs, '--prune', '--update-shallow', '--', remote.url, ...allRefspecs, ...exclusions];
     await git(args, { gitDir: dir, remote, signal, timeoutMs: 60 * 60_000 });
   } catch (error) {
     if (!(error instanceof GitError) || ['aborted', 'timeout', 'no-git'].includes(error.code)) throw error;
     await git(['ls-remote', '--', remote.url, 'HEAD'], { remote, signal });
     throw new GitError('failed', error.message, error.stderr, error.exitCode);
   }
+}
+
+/** A fetch for another branch may have left out a needed branch as its twin. */
+async function mayLackTwin(dir: string, { neededBranches }: FetchGoal): Promise<boolean> {
+  if (!ignoresCase(dir)) return false;
+  const branches = await listBranches(dir);
+  return neededBranches.some((name) => !branches.has(name));
 }
 
 async function listBranches(dir: string): Promise<ReadonlyMap<string, CommitId>> {

@@ -1,11 +1,12 @@
 // @module-tag slow
 
 import { execFileSync } from 'node:child_process';
-import { existsSync, readdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
+import { appendFileSync, existsSync, readdirSync, readFileSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { Mirrors } from '../../src/git/mirror.ts';
 import { copyOtherRepositories, fetchOtherRepositories } from '../../src/git/other-repositories.ts';
+import { findCaseTwins } from '../../src/git/remote/case-twins.ts';
 import { person, personPushes } from '../agents/support.ts';
 import { GitCalls } from '../support/git/git-calls.ts';
 import { waitFor } from '../support/wait.ts';
@@ -43,6 +44,36 @@ describe('a mirror', () => {
     expect(person(join(at.folder, 'others', 'lib'), 'config', '--default=', 'branch.main.merge')).toBe(
       'refs/heads/main',
     );
+  });
+
+  test('on a disk that ignores case has the branch that a task needs, of two that differ only in case', async () => {
+    const remote = { url: at.origin, authorization: null };
+    const mirrors = new Mirrors(at.home);
+    // While the mirror is in use, a failed fetch cannot replace it.
+    const { dir, release } = await mirrors.refresh(remote, 'main', signal);
+    if (!existsSync(join(dir, 'head'))) {
+      symlinkSync('HEAD', join(dir, 'head'));
+      symlinkSync('team', join(dir, 'refs', 'heads', 'TEAM'));
+    }
+    const tips = new Map(['TEAM/fix', 'team/fix'].map((name) => [name, personPushes(at.folder, {}, 'scratch')]));
+    const lines = [...tips].map(([name, commit]) => `${commit} refs/heads/${name}\n`);
+    appendFileSync(join(at.origin, 'packed-refs'), lines.join(''));
+
+    const { base, branches } = await mirrors.refresh(remote, 'team/fix', signal);
+    release();
+    expect(base.commit).toBe(tips.get('team/fix'));
+    expect(branches.has('scratch')).toBe(true);
+  });
+
+  test.each([
+    [['Fix', 'fix', 'main'], ['fix']],
+    [
+      ['Team/a', 'team/b', 'Team/c', 'team'],
+      ['team/b', 'team'],
+    ],
+    [['fix', 'fix-2', 'a/Fix'], []],
+  ])('of %j cannot hold %j on such a disk', (refs, twins) => {
+    expect([...findCaseTwins(refs)]).toEqual(twins);
   });
 
   test('of a repository with SHA-256 ids works, from the clone to the snapshot', async () => {
