@@ -4,8 +4,10 @@ import { expect, it } from 'vitest';
 import { explainBubblewrapFailure, explainBubblewrapWeakness } from '../../src/sandbox/bubblewrap-failure.ts';
 import { openSandboxes } from '../../src/sandbox/open-sandboxes.ts';
 import { useFolder } from '../agents/support.ts';
+import { testOnLinux } from '../support/system/linux.ts';
 
 const folder = useFolder();
+const plainSystem = { hasOwnProfile: false, isInContainer: false };
 const open = (program: string, mode: 'auto' | 'off' = 'auto') =>
   openSandboxes({
     mode,
@@ -15,14 +17,14 @@ const open = (program: string, mode: 'auto' | 'off' = 'auto') =>
     runtimeExecutable: 'no-srt',
   });
 
-it('without bubblewrap, the reason says how to install it', async () => {
+testOnLinux('without bubblewrap, the reason says how to install it', async () => {
   expect(await open(join(folder.path, 'bwrap'))).toEqual({
     type: 'none',
     reason: expect.stringMatching(/^bubblewrap is not installed: `sudo apt install bubblewrap`/),
   });
 });
 
-it('bubblewrap is used only if it works in a trial run and the sandbox is not turned off', async () => {
+testOnLinux('bubblewrap is used only if it works in a trial run and the sandbox is not turned off', async () => {
   const program = join(folder.path, 'bwrap');
   writeFileSync(program, '#!/bin/sh\necho "bwrap: Can\'t do that" >&2\nexit 1\n');
   chmodSync(program, 0o755);
@@ -37,7 +39,7 @@ it.each([
     'bwrap: setting up uid map: Permission denied',
     'kernel.apparmor_restrict_unprivileged_userns',
     '1',
-    /AppArmor profile, .*#apparmor-on-ubuntu/,
+    /uid map: Permission denied.*AppArmor profile, .*#apparmor-on-ubuntu/,
   ],
   [
     'bwrap: No permissions to create new namespace',
@@ -49,13 +51,22 @@ it.each([
   ['bwrap: something else', '', '', /does not work here: something else: try/],
 ])('after "%s", the reason names the fix', async (said, name, value, expected) => {
   expect(
-    await explainBubblewrapFailure(`warning\n${said}\n`, async (asked) => (asked === name ? value : null), false),
+    await explainBubblewrapFailure(`warning\n${said}\n`, async (asked) => (asked === name ? value : null), plainSystem),
   ).toMatch(expected);
+});
+
+it.each([
+  ['another error', "Can't find source path /opt/node: No such file or directory", false],
+  ["a denial after the manual's fix", "Can't mount proc on /newroot/proc: Operation not permitted", true],
+])('AppArmor is not blamed for %s', async (_, error, hasOwnProfile) => {
+  const readSetting = async (name: string) => (name.includes('apparmor') ? '1' : null);
+  const reason = await explainBubblewrapFailure(`bwrap: ${error}`, readSetting, { ...plainSystem, hasOwnProfile });
+  expect(reason).toBe(`bubblewrap does not work here: ${error}: try \`bwrap --ro-bind / / true\``);
 });
 
 it('in a container, the reason names the options to start it with', async () => {
   const said = "bwrap: Can't mount proc on /newroot/proc: Operation not permitted";
-  expect(await explainBubblewrapFailure(said, async () => null, true)).toMatch(
+  expect(await explainBubblewrapFailure(said, async () => null, { ...plainSystem, isInContainer: true })).toMatch(
     /start this container with `--security-opt .* systempaths=unconfined`$/,
   );
 });
