@@ -2,9 +2,16 @@ import { randomUUID } from 'node:crypto';
 import { mkdir, symlink } from 'node:fs/promises';
 import { cleanUp } from '../../base/files/remove.ts';
 import type { Environment } from '../../base/process-context.ts';
+import { isMac } from '../../base/systems/macos.ts';
 
 /** The variables that an agent inherits from the peer's environment. Using an allow-list keeps tokens and keys out. */
-const inheritedNames = new Set(['PATH', 'HOME', 'USER', 'LOGNAME', 'SHELL', 'LANG', 'TERM', 'TZ']);
+const inheritedNames = new Set(['PATH', 'HOME', 'USER', 'LOGNAME', 'SHELL', 'TERM', 'TZ']);
+
+/**
+ * The locale of GitHub's runners. Checks and agents get it instead of the PC's: with German number formats, a test could
+ * fail here and pass in CI, or the other way round.
+ */
+const ciLocale = isMac ? 'en_US.UTF-8' : 'C.UTF-8';
 
 /** Variables that point to CA certificates. Without them, agents cannot verify a company's package registry. */
 export const certificateVariables: readonly string[] = [
@@ -23,10 +30,7 @@ const proxyVariablePattern = /^(?:https?|all|no)_proxy$/i;
 const loopbackNoProxyValue = '127.0.0.1,localhost,::1';
 
 const isInherited = (name: string): boolean =>
-  inheritedNames.has(name) ||
-  name.startsWith('LC_') ||
-  certificateVariables.includes(name) ||
-  proxyVariablePattern.test(name);
+  inheritedNames.has(name) || certificateVariables.includes(name) || proxyVariablePattern.test(name);
 
 /** Builds the environment for processes in an agent's clone from an allow-list. */
 export function buildAgentEnvironment(tmpDir: string, parentEnv: Environment = process.env): Record<string, string> {
@@ -39,7 +43,13 @@ export function buildAgentEnvironment(tmpDir: string, parentEnv: Environment = p
   // Git must not prompt, because nobody can answer. Git must store refs as files, because the peer reads the branches
   // of the repositories that agents clone.
   const gitEnv = { GIT_TERMINAL_PROMPT: '0', GIT_DEFAULT_REF_FORMAT: 'files' };
-  return { ...inheritedEnv, ...(hasProxy && { no_proxy: noProxy, NO_PROXY: noProxy }), TMPDIR: tmpDir, ...gitEnv };
+  return {
+    ...inheritedEnv,
+    ...(hasProxy && { no_proxy: noProxy, NO_PROXY: noProxy }),
+    LANG: ciLocale,
+    TMPDIR: tmpDir,
+    ...gitEnv,
+  };
 }
 
 /**

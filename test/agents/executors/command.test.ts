@@ -5,6 +5,7 @@ import { CommandExecutor } from '../../../src/agents/executors/command.ts';
 import type { ExecutorOutcome } from '../../../src/agents/executors/executor.ts';
 import { type Behaviour, type Changes, useBench, usesTestShell } from '../../contracts/executor.ts';
 import { contractOf } from '../../contracts/model-executor.ts';
+import { testOnLinux } from '../../support/system/linux.ts';
 import { inVirtualTime } from '../../support/virtual-time.ts';
 import { waitFor } from '../../support/wait.ts';
 import { alive } from '../support.ts';
@@ -57,9 +58,9 @@ test('a command sees only the environment variables on the list', async () => {
     await run('env');
     const names = bench.progress().map((line) => line.split('=')[0] ?? '');
     expect(bench.progress().join()).not.toContain('s3cret');
-    expect(names).toEqual(expect.arrayContaining(['PATH', 'HOME', 'TMPDIR', 'PEER_TASK_FILE', 'LC_TIME']));
+    expect(names).toEqual(expect.arrayContaining(['PATH', 'HOME', 'TMPDIR', 'PEER_TASK_FILE', 'LANG']));
     const allowed =
-      /^(\w+_(?:CERTS|CERT|CERT_FILE|CERT_DIR|CA_BUNDLE|CAINFO)|PATH|HOME|USER|LOGNAME|SHELL|LANG|LC_\w+|TERM|TZ|TMPDIR|PWD|_|SHLVL|OLDPWD|PEER_TASK_FILE|PEER_SESSION_DIR|ISSUE_MESH_RUN|COMPOSE_PROJECT_NAME|GIT_(?:TERMINAL_PROMPT|DEFAULT_REF_FORMAT))$/;
+      /^(\w+_(?:CERTS|CERT|CERT_FILE|CERT_DIR|CA_BUNDLE|CAINFO)|PATH|HOME|USER|LOGNAME|SHELL|LANG|TERM|TZ|TMPDIR|PWD|_|SHLVL|OLDPWD|PEER_TASK_FILE|PEER_SESSION_DIR|ISSUE_MESH_RUN|COMPOSE_PROJECT_NAME|GIT_(?:TERMINAL_PROMPT|DEFAULT_REF_FORMAT))$/;
     expect(names.filter((name) => !allowed.test(name))).toEqual([]);
   } finally {
     for (const name of [...Object.keys(secrets), 'LC_TIME']) delete process.env[name];
@@ -112,7 +113,7 @@ describe('a command fails', () => {
     });
   });
 
-  test('if it is silent for too long, but not before', async () => {
+  testOnLinux('if it is silent for too long, but not before', async () => {
     const command = 'for i in 1 2 3; do echo $i; until [ -e $i ]; do sleep 0.1; done; done; setsid sleep 300';
     const outcome = await inVirtualTime(async (pass) => {
       const outcome = run(command, { limits: { idleMs: 10_000 } });

@@ -75,6 +75,13 @@ describe('the project’s own tests', () => {
     ).toBe('passed');
   });
 
+  test("run in the locale of CI, and not in the PC's", async () => {
+    for (const name of ['LANG', 'LC_ALL', 'LC_NUMERIC']) vi.stubEnv(name, 'de_DE.UTF-8');
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const check = `'${process.execPath}' -p '1234.5.toLocaleString()' | grep -x 1,234.5 && echo ok 1`;
+    expect((await verify({ Makefile: `test:\n\t@${check}\n` }, harmless)).type).toBe('passed');
+  });
+
   test('that fail by chance run once more', async () => {
     const mark = join(folder.path, 'failed');
     const once = { 'run.sh': `[ -s a.c -a ! -e ${mark} ] || exec echo ok 1; touch ${mark}; exit 1` };
