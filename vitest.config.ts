@@ -1,3 +1,5 @@
+import { realpathSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { configDefaults, defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { noMachineGitConfig } from './test/support/git/machine-config.ts';
@@ -56,8 +58,14 @@ class LongestFirst extends BaseSequencer {
   }
 }
 
-/** In another time zone, an agent's prompt would name a file that sets UTC. */
-const env = { ...compileCache, ...noMachineGitConfig, TZ: 'UTC' };
+const env = {
+  ...compileCache,
+  ...noMachineGitConfig,
+  // In another time zone, an agent's prompt would name a file that sets UTC.
+  TZ: 'UTC',
+  // On macOS, the temporary folder is behind the link /var, and programs print the resolved path.
+  TMPDIR: realpathSync(tmpdir()),
+};
 
 type Project = TestProjectInlineConfiguration;
 type Settings = NonNullable<Project['test']>;

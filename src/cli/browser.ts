@@ -12,8 +12,8 @@ import type { Context } from './context.ts';
 const openerTimeoutMs = 2_000;
 
 /** Opens a URL in this PC's browser. Returns false if no browser is available, for example over SSH. */
-export async function openInBrowser(url: string, env: Context['env']): Promise<boolean> {
-  const [opener, ...args] = openerCommand(env);
+export async function openInBrowser(url: string, env: Context['env'], isInWsl = isWsl(env)): Promise<boolean> {
+  const [opener, ...args] = openerCommand(env, isInWsl);
   if (opener === undefined) return false;
   // Detach from the terminal, so that a text browser cannot draw over the live screen.
   const child = spawn(opener, [...args, url], { stdio: 'ignore', detached: true, env });
@@ -26,9 +26,9 @@ export async function openInBrowser(url: string, env: Context['env']): Promise<b
   }
 }
 
-function openerCommand(env: Context['env']): readonly string[] {
+function openerCommand(env: Context['env'], isInWsl: boolean): readonly string[] {
   if (isMac) return ['open'];
-  if (isWsl(env)) return windowsOpenUrlCommand;
+  if (isInWsl) return windowsOpenUrlCommand;
   // Without a display, xdg-open would start a text browser that nobody sees.
   return env.DISPLAY || env.WAYLAND_DISPLAY || env.BROWSER ? ['xdg-open'] : [];
 }

@@ -6,6 +6,7 @@ import { cancel, initialState } from '../../src/protocol/state.ts';
 import type { Draft } from '../../src/protocol/task/draft.ts';
 import { type TaskKey, wallMs } from '../../src/protocol/values/ids.ts';
 import { endedAs, FakeService, makeView } from '../peer/control/fake-service.ts';
+import { testOnLinux } from '../support/system/linux.ts';
 import { CliWorld } from './world.ts';
 
 const issueUrl = 'https://github.com/acme/shop/issues/7';
@@ -70,12 +71,12 @@ it('a task that has neither a pull request nor an issue cannot be opened, and th
   expect(world.stderr).toEqual([`peer: ${short} has no pull request and no issue: see \`peer task ${short}\``]);
 });
 
-it.runIf(process.platform === 'linux')('the browser is opened only if there is a display', async () => {
+testOnLinux('the browser is opened only if there is a display', async () => {
   const opened = join(world.folder, 'opened');
   writeFileSync(join(world.folder, 'xdg-open'), `#!/bin/sh\necho "$1" > '${opened}'\n`, { mode: 0o755 });
   const env = { PATH: `${world.folder}${delimiter}${process.env.PATH}` };
-  expect(await openInBrowser(issueUrl, env)).toBe(false);
+  expect(await openInBrowser(issueUrl, env, false)).toBe(false);
   expect(existsSync(opened)).toBe(false);
-  expect(await openInBrowser(issueUrl, { ...env, DISPLAY: ':0' })).toBe(true);
-  expect(readFileSync(opened, 'utf8')).toBe(`${issueUrl}\n`);
+  expect(await openInBrowser(issueUrl, { ...env, DISPLAY: ':0' }, false)).toBe(true);
+  await expect.poll(() => readFileSync(opened, 'utf8')).toBe(`${issueUrl}\n`);
 });

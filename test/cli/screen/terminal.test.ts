@@ -1,8 +1,9 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect } from 'vitest';
 import { assign } from '../../../src/protocol/state.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { beta, FakeService, makeView } from '../../peer/control/fake-service.ts';
+import { testOnLinux } from '../../support/system/linux.ts';
 import { TerminalRun } from '../../support/system/terminal.ts';
 import { waitFor } from '../../support/wait.ts';
 import { CliWorld } from '../world.ts';
@@ -19,7 +20,7 @@ afterAll(() => world[Symbol.asyncDispose]());
 
 const env = { PEER_HOME: world.home };
 
-it('redraws only what has changed, without colours if so asked', async () => {
+testOnLinux('redraws only what has changed, without colours if so asked', async () => {
   await using run = new TerminalRun('status', { ...env, NO_COLOR: '1' });
   await run.shows(/Working/);
   await waitFor('the events are listened to', () => service.listeners.size > 0);
@@ -39,7 +40,7 @@ it('redraws only what has changed, without colours if so asked', async () => {
   await run.ended();
 });
 
-it.each([
+testOnLinux.each([
   ['with TERM=dumb', 'status', { TERM: 'dumb' }],
   ['into a pipe', 'status | cat', {}],
   ['with --json', 'status --json', {}],

@@ -7,7 +7,7 @@ import { standIn } from '../../support/system/stand-in.ts';
 
 /**
  * Fakes a service manager. Like the real ones, it starts the peer without a terminal and with almost no environment
- * variables. It records its commands in `calls`.
+ * variables. It records its commands in `calls`. Perl starts the new session, because macOS has no `setsid`.
  */
 const shared = `
   PATH=/usr/bin:/bin
@@ -19,7 +19,7 @@ const shared = `
   start() { test -n "$DEAD" || started "$@"; }
   # Waits for its end: until then, a process that has ended still counts as running.
   started() {
-    { env -i HOME="$HOME" PATH=/usr/bin:/bin setsid "$@" & echo $! >pid; wait; } </dev/null >>log 2>&1 &
+    { env -i HOME="$HOME" PATH=/usr/bin:/bin perl -MPOSIX -e 'setsid; exec @ARGV' "$@" & echo $! >pid; wait; } </dev/null >>log 2>&1 &
     until test -s pid; do sleep 0.01; done
   }`;
 

@@ -3,6 +3,7 @@ import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { inspectHome, locateHome, openHome } from '../../../src/peer/home/home.ts';
+import { testOnLinux } from '../../support/system/linux.ts';
 import { modeOf, useTemporaryHome } from './temporary.ts';
 
 describe('the home', () => {
@@ -66,7 +67,7 @@ describe('openHome', () => {
     await expect(open(folder)).rejects.toMatchObject({ code: 'not-a-folder', subject: join(folder, 'logs') });
   });
 
-  test('rejects a place where nobody can write, with the fix', async () => {
+  testOnLinux('rejects a place where nobody can write, with the fix', async () => {
     const message = expect.stringMatching(
       /^\/proc\/peer is not a folder you can write to[^\n]*set PEER_HOME to another folder$/,
     );

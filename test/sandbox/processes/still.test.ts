@@ -8,6 +8,7 @@ import { ProcessTree } from '../../../src/sandbox/processes/process-tree.ts';
 import { ProcessTagVariable } from '../../../src/sandbox/processes/processes.ts';
 import { whileSuspended } from '../../../src/sandbox/processes/suspend.ts';
 import { alive, useFolder } from '../../agents/support.ts';
+import { testOnLinux } from '../../support/system/linux.ts';
 import { waitFor } from '../../support/wait.ts';
 
 const folder = useFolder();
@@ -16,7 +17,7 @@ const folder = useFolder();
 const script =
   'count() { i=0; while :; do i=$((i+1)); /bin/echo $i >> $1; done; }; setsid sh -c "$(declare -f count); count b" & count a';
 
-test('all processes of a run are paused while its files are read, and resumed afterwards', async () => {
+testOnLinux('all processes of a run are paused while its files are read, and resumed afterwards', async () => {
   const mark = `still.${randomUUID()}`;
   const child = spawn('/bin/bash', ['-c', script], {
     cwd: folder.path,
@@ -105,7 +106,7 @@ test.skipIf(noVforks)('such a process stops as soon as it no longer waits for it
   }),
 );
 
-test.skipIf(process.platform !== 'linux').each([
+testOnLinux.each([
   ['under `script`', `script -qec 'sh work.sh; exit $?' /dev/null`],
   ['in a shell with job control', 'set -m; sh work.sh; exit $?'],
   ['under both', `script -qec '(set -m; sh work.sh; exit $?); exit $?' /dev/null`],
