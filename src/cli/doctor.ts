@@ -12,6 +12,8 @@ import { isBehindWslNat, isWsl, wslNatWarning } from '../base/systems/wsl.ts';
 import { probeAgent } from '../daemon/checks/agent-probe.ts';
 import { badFinding, type Check, type Finding, goodFinding, warningFinding } from '../daemon/checks/finding.ts';
 import { listClockProblems } from '../daemon/checks/forge-clock.ts';
+import { runSelfTest } from '../daemon/checks/self-test.ts';
+import { checkSnapPrograms } from '../daemon/checks/snap-programs.ts';
 import { checkStart, type StartReport } from '../daemon/checks/start-checks.ts';
 import { readLogin } from '../daemon/requests/forge.ts';
 import { loadNormalizedConfig } from '../daemon/startup/config.ts';
@@ -79,6 +81,7 @@ export async function runDoctorChecks(
     runIfStateFolderUsable('secrets', (checkedHome) => checkSecretPermissions(checkedHome, env)),
     runIfStateFolderUsable('your home', (checkedHome) => listSharedHomePaths(checkedHome, env)),
     runIfStateFolderUsable('tools', (checkedHome) => checkToolInstaller(checkedHome, env)),
+    runCheck('tools', async () => ((await startReport)?.hasSandbox ? checkSnapPrograms(env.PATH) : [])),
     runIfStateFolderUsable('sleep', (checkedHome) => checkSleep(checkedHome, env, flags)),
     runIfStateFolderUsable('store', checkStore),
     runIfStateFolderUsable('disk', checkDiskSpace),
@@ -123,16 +126,19 @@ export async function describeWhatIsMissing(
 
 /**
  * Runs the startup checks of `peer start`, which predict the mesh, sandbox and agents that a new peer would use, and
- * tries to start those agents.
+ * tries to start those agents and a task's commands.
  */
 async function runStartupChecks(startOptions: Parameters<typeof checkStart>[0], client: ControlClient) {
   const report = await checkStart(startOptions);
   const isPeerRunning = await client.isPeerRunning();
-  const probes = (await probeAgents(report)).map((check) => (isPeerRunning ? asTerminalCheck(check) : check));
+  const [agentProbes, selfTest] = await Promise.all([probeAgents(report), probeCommands(report)]);
+  const probes = agentProbes.map((check) => (isPeerRunning ? asTerminalCheck(check) : check));
   const checks = isPeerRunning ? await describeRunningPeer(report, client) : report.checks;
   const afterAgents = checks.findLastIndex(({ name }) => name === 'executor') + 1;
   const hasSandbox = report.hasSandbox && checks.every(({ detail }) => detail !== unusedSandboxWarning);
-  return { checks: checks.toSpliced(afterAgents, 0, ...probes), hasSandbox };
+  const withProbes = checks.toSpliced(afterAgents, 0, ...probes);
+  const afterSandbox = withProbes.findLastIndex(({ name }) => name === 'sandbox') + 1;
+  return { checks: withProbes.toSpliced(afterSandbox, 0, ...selfTest), hasSandbox };
 }
 
 /** A running peer, such as the service, may have other keys than this terminal. */
@@ -141,6 +147,9 @@ const asTerminalCheck = ({ name, state, detail }: Check): Check => ({
   state: state === 'bad' ? 'warning' : state,
   detail: `with the variables of this terminal, ${detail}`,
 });
+
+const probeCommands = async ({ startup }: StartReport): Promise<readonly Check[]> =>
+  startup === null ? [] : runCheck('self-test', () => runSelfTest(startup.offer.sandboxes));
 
 async function probeAgents({ startup }: StartReport): Promise<readonly Check[]> {
   if (startup === null || 'reason' in startup.offer.agentChoice) return [];

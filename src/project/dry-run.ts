@@ -120,7 +120,8 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
     const checkouts = new Checkouts({ workingCopies, settings, programs, signal, warmUp: null, hostFor });
     const deadline = createTestDeadline(limits.idleMs, signal);
     const target = { commit, files, tree, pipeline, changedPaths: [], folder: '', logPrefix: '' };
-    const { tools } = await request.programs.provideTools(pipeline.tools, { signal, onProgress: request.onNotice });
+    const isConfined = sandboxName !== null;
+    const { tools } = await programs.provideTools(pipeline.tools, { signal, onProgress: onNotice, isConfined });
     const pc = { home: stateDir, sandboxName, tools, others, testCommands: testCommandsOf(settings) };
     const remembered = await openStartingCommit(target, repository, pc);
     const start = new StartingCommit(target, new CheckMemory(null), '');

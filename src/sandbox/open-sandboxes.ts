@@ -2,6 +2,7 @@ import { realpath } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { delimiter } from 'node:path';
 import { isLinux } from '../base/systems/linux.ts';
+import { isMac } from '../base/systems/macos.ts';
 import { explainBubblewrapFailure, explainBubblewrapWeakness } from './bubblewrap-failure.ts';
 import { type Lookup, systemLookup } from './network/dial.ts';
 import { findExecutable } from './processes/search-path.ts';
@@ -92,7 +93,7 @@ export async function openRuntime(options: SandboxOptions): Promise<OpenSandboxe
     import('./runtime/runtime.ts'),
     import('./runtime/probe.ts'),
   ]);
-  const deps = { ...commonDeps(options), runtimePath: await realpath(executable), allowsServers: true };
+  const deps = { ...commonDeps(options), runtimePath: await realpath(executable), allowsServers: true, isMac };
   const failure = await probeRuntime(deps);
   if (failure !== null)
     return noSandboxResult(`sandbox-runtime does not work here: ${failure}: try ${runtimeInstallHint}`);

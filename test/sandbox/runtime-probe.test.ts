@@ -33,7 +33,7 @@ it('a login in a variable works with sandbox-runtime, with a warning that the ag
   const warnings: string[] = [];
   const homes = { userHome: folder.path, peerHome: folder.path };
   const deps = { ...homes, runtimePath: process.execPath, allowHosts: [], lookup: async () => [], allowsServers: true };
-  const sandbox = new RuntimeSandbox(deps, (warning) => warnings.push(warning));
+  const sandbox = new RuntimeSandbox({ ...deps, isMac: false }, (warning) => warnings.push(warning));
   onTestFinished(() => sandbox.close());
   const names = { program: 'Claude Code', key: 'ANTHROPIC_API_KEY' };
   const login = { names, folder: null, credentialsFileName: 'a', variables: ['TOKEN'], mountOverrides: {} };

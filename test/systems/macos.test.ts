@@ -1,19 +1,30 @@
+import { execFileSync } from 'node:child_process';
 import { Socket } from 'node:dgram';
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
-import { afterEach, expect, it, vi } from 'vitest';
+import { dirname, join, relative } from 'node:path';
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { localNetworkPermissionHint } from '../../src/base/systems/macos.ts';
 import { findCaseRenames } from '../../src/git/commit/staging/case-renames.ts';
 import { LanSocket } from '../../src/peer/network/discovery/multicast.ts';
 import { dropSecondaryObstacles, formatProblem } from '../../src/peer/problems.ts';
 import { WriteCountFile } from '../../src/peer/store/write-count.ts';
+import { findTools } from '../../src/sandbox/files/tools.ts';
 import { openInputPipe } from '../../src/sandbox/processes/input-pipe.ts';
 import { supervise } from '../../src/sandbox/processes/supervised.ts';
+import type { toRuntimeSettings } from '../../src/sandbox/runtime/policy.ts';
+import { RuntimeSandbox } from '../../src/sandbox/runtime/runtime.ts';
+import { writeFiles } from '../agents/specialists/files.ts';
 import { useFolder } from '../agents/support.ts';
+import { placesIn } from '../sandbox/support.ts';
+import { standIn } from '../support/system/stand-in.ts';
 import { waitFor } from '../support/wait.ts';
 
 const folder = useFolder();
-afterEach(() => vi.restoreAllMocks());
+afterEach(() => {
+  vi.restoreAllMocks();
+  vi.unstubAllEnvs();
+});
 
 it('a program gets no named pipe as its input, and sees the end of what the peer writes', async () => {
   const input = await openInputPipe(join(folder.path, 'input'));
@@ -78,4 +89,76 @@ it.each([
   await count.close();
   expect(sync).toHaveBeenCalledTimes(times);
   expect(await count.read()).toBe(3);
+});
+
+describe('in the sandbox', () => {
+  const home = () => join(folder.path, 'home');
+
+  /** Returns the settings for sandbox-runtime, and a function that runs the command as the runtime would. */
+  async function confine(script: string) {
+    const homes = { userHome: home(), peerHome: join(folder.path, 'peer') };
+    const deps = { ...homes, runtimePath: process.execPath, allowHosts: [], lookup: async () => [] };
+    const sandbox = new RuntimeSandbox({ ...deps, allowsServers: true, isMac: true }, () => {});
+    onTestFinished(() => sandbox.close());
+    const places = placesIn(homes.peerHome);
+    const command = { file: '/bin/sh', args: ['-c', script], cwd: places.clone, processTag: '', stdin: '/dev/null' };
+    const needs = { readablePaths: [], writablePaths: [], hosts: [] };
+    const { args, env } = await sandbox.confine({ ...command, env: { PATH: '/usr/bin:/bin' } }, needs, places);
+    return {
+      settings: JSON.parse(readFileSync(args[2] ?? '', 'utf8')) as ReturnType<typeof toRuntimeSettings>,
+      run: () =>
+        execFileSync('/bin/sh', ['-c', args.at(-1) ?? ''], { env, encoding: 'utf8' })
+          .trim()
+          .split('\n'),
+    };
+  }
+
+  it("zsh's here-documents and `mktemp` without a template follow TMPDIR", async () => {
+    const calls = ['mktemp -d', 'mktemp -dq -t build', 'mktemp own.XXXXXX', 'command -v mktemp'];
+    const [tmpDir, ...paths] = (await confine(`echo $TMPDIR; echo $TMPPREFIX; ${calls.join(';')}`)).run();
+    expect(paths.map((path) => path.replace(`${tmpDir}/`, 'TMPDIR/').replace(/\.\w+$/, '.X'))).toEqual([
+      'TMPDIR/zsh',
+      'TMPDIR/tmp.X',
+      'TMPDIR/build.X',
+      'own.X',
+      expect.stringMatching(/srt\/bin\/mktemp$/),
+    ]);
+  });
+
+  it('the cache of xcrun is readable, and not writable', async () => {
+    const cache = join(folder.path, 'T', 'xcrun_db');
+    writeFiles(folder.path, { 'T/xcrun_db': '' });
+    standIn(join(folder.path, 'bin'), 'getconf', `echo ${dirname(cache)}/`);
+    vi.stubEnv('PATH', `${join(folder.path, 'bin')}:${process.env.PATH}`);
+    const { allowRead, allowWrite } = (await confine('true')).settings.filesystem;
+    expect(allowRead).toContain(cache);
+    expect(allowWrite.filter((path) => cache.startsWith(path))).toEqual([]);
+  });
+
+  it('pnpm and Go find the private registries, without their tokens', async () => {
+    for (const name of ['XDG_CONFIG_HOME', 'GOENV']) vi.stubEnv(name, undefined);
+    writeFiles(home(), {
+      'Library/Preferences/pnpm/rc': 'registry=https://npm.example.org/\n//npm.example.org/:_authToken=made-up\n',
+      'Library/Application Support/go/env': 'GOPROXY=https://go.example.org\n',
+    });
+    const lines = (await confine('cd; cat Library/Preferences/pnpm/rc "Library/Application Support/go/env"')).run();
+    expect(lines).toEqual([
+      'registry=https://npm.example.org/',
+      expect.stringMatching(/^store-dir=/),
+      'GOPROXY=https://go.example.org',
+    ]);
+  });
+
+  it('a standalone pnpm has its other versions and its global packages', async () => {
+    writeFiles(home(), { 'Library/pnpm/.tools/pnpm/10.1.0/bin/pnpm': '', 'Library/pnpm/global/5/package.json': '' });
+    const { roots } = await findTools({ PATH: '' }, home());
+    expect(roots.map((root) => relative(home(), root)).toSorted()).toEqual([
+      'Library/pnpm/.tools/pnpm/10.1.0',
+      'Library/pnpm/global',
+    ]);
+  });
+});
+
+it('the hint about the Local Network names the app of a terminal, and node only for the service', () => {
+  expect(localNetworkPermissionHint).toMatch(/allow the app .* iTerm or VS Code, or node if the peer is a service/);
 });

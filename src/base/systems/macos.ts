@@ -7,8 +7,8 @@ export const isMac = process.platform === 'darwin';
 export const launchdLogPath = (home = homedir()): string => join(home, 'Library', 'Logs', 'issue-mesh.log');
 
 /**
- * Tells the user how to grant the Local Network permission, which a background service needs since macOS 15. Commands
- * run in Terminal already have the permission.
+ * Tells the user how to grant the Local Network permission of macOS 15 and later. The permission belongs to the app that
+ * has started the peer, or to Node if the peer is a service. Only Terminal and SSH need none: see Apple's TN3179.
  */
 export const localNetworkPermissionHint =
-  'allow node in System Settings > Privacy & Security > Local Network, then restart the peer';
+  'in System Settings > Privacy & Security > Local Network, allow the app that runs the peer, such as iTerm or VS Code, or node if the peer is a service; then restart the peer';

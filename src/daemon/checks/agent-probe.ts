@@ -1,7 +1,4 @@
 import { randomUUID } from 'node:crypto';
-import { mkdir, mkdtemp } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { formatUnusable } from '../../agents/executors/choose.ts';
 import type { Executor, LaunchContext } from '../../agents/executors/executor.ts';
 import { inspectServer } from '../../agents/executors/model-server.ts';
@@ -9,11 +6,10 @@ import { formatSelfHostedModel } from '../../agents/executors/self-hosted-model.
 import { defaultSpecialist } from '../../agents/specialists/specialist.ts';
 import { sanitizeLine } from '../../base/console-text.ts';
 import { messageOf } from '../../base/exit.ts';
-import { cleanUp } from '../../base/files/remove.ts';
-import { openTmpDir } from '../../sandbox/processes/environment.ts';
-import type { AttemptPaths, SandboxFactory } from '../../sandbox/sandbox.ts';
+import type { SandboxFactory } from '../../sandbox/sandbox.ts';
 import type { StartOptions } from '../startup/start-options.ts';
 import { badFinding, type Finding, goodFinding, warningFinding } from './finding.ts';
+import { openProbeAttempt } from './probe-attempt.ts';
 
 const timeoutMs = 60_000;
 
@@ -44,32 +40,20 @@ async function probeCli(
   { model, effort }: Pick<StartOptions, 'model' | 'effort'>,
 ): Promise<readonly Finding[]> {
   if (executor.probe === undefined) return [];
-  const root = await mkdtemp(join(tmpdir(), 'peer-doctor-'));
-  const [cwd, folder, sessionDir] = [join(root, 'attempt', 'clone'), join(root, 'agent'), join(root, 'session')];
-  for (const path of [cwd, folder, sessionDir]) await mkdir(path, { recursive: true });
-  const paths: AttemptPaths = {
-    clone: cwd,
-    repositoryName: 'doctor',
-    writableDirs: [folder, sessionDir],
-    readableDirs: [],
-    stateDir: join(root, 'sandbox'),
-  };
-  // What the sandbox cannot hide is in its own row.
-  const sandbox = sandboxes.open(() => {});
-  const isConfined = sandboxes.name !== null;
-  const tmpDir = await openTmpDir(join(folder, 'tmp'), isConfined);
+  await using attempt = await openProbeAttempt(sandboxes);
+  const { sandbox, paths, isConfined } = attempt;
   const context: LaunchContext = {
     specialist: { ...defaultSpecialist, model, ...(effort && { effort }) },
     limits: { wallMs: timeoutMs, idleMs: timeoutMs, turns: 1, costUsd: null },
     confine: (command, needs) => sandbox.confine(command, needs, paths),
     isConfined,
     isInPlace: sandbox.isInPlace === true,
-    cwd,
-    sandboxCwd: sandbox.toSandboxPath(cwd, paths),
+    cwd: paths.clone,
+    sandboxCwd: sandbox.toSandboxPath(paths.clone, paths),
     toSandboxPath: (path) => sandbox.toSandboxPath(path, paths),
-    folder,
-    tmpDir: tmpDir.path,
-    sessionDir,
+    folder: attempt.agentDir,
+    tmpDir: attempt.tmpDir,
+    sessionDir: attempt.sessionDir,
     processTag: randomUUID(),
     signal: new AbortController().signal,
   };
@@ -84,9 +68,5 @@ async function probeCli(
     ];
   } catch (error) {
     return fail(messageOf(error));
-  } finally {
-    await sandbox.close();
-    await tmpDir.close();
-    await cleanUp(root);
   }
 }

@@ -7,7 +7,7 @@ import type { Activation } from './tools/activate.ts';
 import { provideCcache } from './tools/ccache.ts';
 import { InstallError, type InstallOptions } from './tools/micromamba.ts';
 import type { Packages } from './tools/packages.ts';
-import { provideTools, type Toolchain } from './tools/toolchain.ts';
+import { type ProvideOptions, provideTools, type Toolchain } from './tools/toolchain.ts';
 
 /** The tools and servers of one attempt. All its working copies get the same, and a failed install is tried once. */
 export class Programs {
@@ -27,7 +27,7 @@ export class Programs {
     this.#packages = packages;
   }
 
-  async provideTools(requests: readonly ToolRequest[], options: InstallOptions): Promise<Toolchain> {
+  async provideTools(requests: readonly ToolRequest[], options: ProvideOptions): Promise<Toolchain> {
     const key = JSON.stringify(requests);
     const toolchain = this.#toolchains.get(key) ?? (await provideTools(requests, this.#packages, options));
     this.#toolchains.set(key, toolchain);

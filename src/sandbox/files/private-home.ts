@@ -1,13 +1,18 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { launch } from '../../base/processes/launcher.ts';
-import type { RegistrySettings } from './registry-settings.ts';
+import { type RegistrySettings, toMacosPath } from './registry-settings.ts';
 
 /**
  * Writes the config files that tools expect into a new sandbox home. Call this before the first command runs in the
  * sandbox.
  */
-export async function populateHome(sandboxHome: string, userHome: string, registries: RegistrySettings): Promise<void> {
+export async function populateHome(
+  sandboxHome: string,
+  userHome: string,
+  registries: RegistrySettings,
+  isMac = false,
+): Promise<void> {
   // Set pnpm's store path. Otherwise pnpm would create a store next to the project, because the project and the home
   // folder appear to be on different file systems. pnpm 11 reads `config.yaml`, and older versions read `rc`.
   const pnpmStore = join(userHome, '.local', 'share', 'pnpm', 'store');
@@ -20,8 +25,11 @@ export async function populateHome(sandboxHome: string, userHome: string, regist
     '.gitconfig': await buildGitConfig(),
   };
   for (const [path, text] of Object.entries(files)) {
-    mkdirSync(dirname(join(sandboxHome, path)), { recursive: true, mode: 0o700 });
-    writeFileSync(join(sandboxHome, path), text);
+    // Some tools, such as uv, use `.config` on macOS too.
+    for (const file of new Set([path, isMac ? toMacosPath(path) : path])) {
+      mkdirSync(dirname(join(sandboxHome, file)), { recursive: true, mode: 0o700 });
+      writeFileSync(join(sandboxHome, file), text);
+    }
   }
 }
 

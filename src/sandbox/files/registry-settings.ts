@@ -152,15 +152,18 @@ const relocations: Readonly<Record<string, string>> = {
 };
 export const registryLocationVariables = [...Object.keys(relocations), 'NETRC'];
 
+/** Returns where pnpm, ccache, Go and pip keep a file of `.config` on macOS. */
+export const toMacosPath = (path: string): string =>
+  path
+    .replace(/^\.config(?=\/(?:pnpm|ccache)\/)/, 'Library/Preferences')
+    .replace(/^\.config/, 'Library/Application Support');
+
 /** Returns the places where a tool looks for the file that is usually at `path` in the home, the decisive one first. */
 function locationsOf(path: string, home: string, env: Environment): readonly string[] {
   const relocated = Object.entries(relocations).flatMap(([name, usualPath]) =>
     env[name] && isWithin(path, usualPath) ? [resolve(home, env[name], relative(usualPath, path))] : [],
   );
-  const onMac = path
-    .replace(/^\.config\/pnpm/, 'Library/Preferences/pnpm')
-    .replace(/^\.config/, 'Library/Application Support');
-  return [...relocated, join(home, onMac), join(home, path)];
+  return [...relocated, join(home, toMacosPath(path)), join(home, path)];
 }
 
 export async function readRegistrySettings(home: string, env: Environment): Promise<RegistrySettings> {

@@ -4,7 +4,7 @@ import { isFile, listEntries, realpathOrNull } from '../../base/files/inspect.ts
 import type { Environment } from '../../base/process-context.ts';
 import { run } from '../../base/processes/run.ts';
 import { createWindowsPathPredicate } from '../../base/systems/wsl.ts';
-import { isExecutable } from '../processes/search-path.ts';
+import { isExecutable, listUsableFolders } from '../processes/search-path.ts';
 import {
   createBreadthCheck,
   findDownloads,
@@ -37,7 +37,7 @@ export async function findTools(
   for (const path of await findManagedTools(home)) await files.addManaged(path);
   await files.add(await findDownloads(home));
   const expandedPath = await Promise.all(
-    (env.PATH ?? '').split(delimiter).map((entry) => expandMiseShims(entry, home)),
+    listUsableFolders(env.PATH, true).map((entry) => expandMiseShims(entry, home)),
   );
   // WSL appends the Windows PATH. Skip those folders: their executables cannot run in a sandbox, and they expose the
   // Windows user's files.

@@ -1,5 +1,10 @@
 import { accessSync, constants, statSync } from 'node:fs';
-import { isAbsolute, resolve } from 'node:path';
+import { delimiter, isAbsolute, resolve } from 'node:path';
+import { isSnapFolder } from '../../base/systems/snap.ts';
+
+/** Returns the folders of a PATH whose programs a task's commands can run. */
+export const listUsableFolders = (searchPath: string | undefined, isConfined: boolean): readonly string[] =>
+  (searchPath ?? '').split(delimiter).filter((folder) => !(isConfined && isSnapFolder(folder)));
 
 /**
  * Returns the first executable with this name in the folders, or null. An absolute `name` is used as is. Relative

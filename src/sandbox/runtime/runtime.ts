@@ -6,7 +6,6 @@ import { delimiter, dirname, isAbsolute, join, relative } from 'node:path';
 import { shellQuote } from '../../base/console-text.ts';
 import { cleanUp } from '../../base/files/remove.ts';
 import { findNodeExecutable } from '../../base/processes/node-executable.ts';
-import { isLinux } from '../../base/systems/linux.ts';
 import { nodeMounts } from '../files/node-mounts.ts';
 import { populateHome } from '../files/private-home.ts';
 import { readRegistrySettings } from '../files/registry-settings.ts';
@@ -30,6 +29,7 @@ import {
   sandboxHomeOf,
 } from '../sandbox.ts';
 import { createLauncher } from './launcher.ts';
+import { type MacosAdditions, prepareMacos } from './macos.ts';
 import { existingRealPaths, findHiddenPaths, toRuntimeSettings } from './policy.ts';
 
 /** Dependencies shared by all attempts of a peer. */
@@ -42,6 +42,7 @@ export interface RuntimeSandboxDeps {
   readonly lookup: Lookup;
   /** Whether commands may listen on local ports. */
   readonly allowsServers: boolean;
+  readonly isMac: boolean;
 }
 
 interface AttemptSetup {
@@ -61,6 +62,7 @@ interface RuntimeResources {
   readonly controlDir: string;
   readonly tmpDir: string;
   readonly proxyPort: number;
+  readonly macos: MacosAdditions | null;
 }
 
 const maxConnections = 256;
@@ -104,12 +106,12 @@ export class RuntimeSandbox implements Sandbox {
     needs: SandboxNeeds,
     attemptPaths: AttemptPaths,
   ): Promise<SupervisedCommand> {
-    const { runtimePath, userHome, allowHosts, allowsServers } = this.#deps;
+    const { runtimePath, userHome, allowHosts, allowsServers, isMac } = this.#deps;
     assertExecutableExists(this.name, runtimePath);
     if (needs.login !== undefined) this.#rejectOrWarnAboutLogin(needs.login);
     this.#denials.clearBlockedHosts();
     this.#resources ??= this.#openResources();
-    const { controlDir, tmpDir, proxyPort } = await this.#resources;
+    const { controlDir, tmpDir, proxyPort, macos } = await this.#resources;
     const setup = await this.#getOrCreateSetup(attemptPaths);
     const userHosts = allowHosts.filter((entry) => entry !== anyPublicHost || needs.isAgent === true);
     const hosts = [...defaultRegistryHosts, ...userHosts, ...needs.hosts, ...(needs.sharedHosts ?? [])];
@@ -121,6 +123,7 @@ export class RuntimeSandbox implements Sandbox {
     const isOutsideAgentFolders = (path: string): boolean => !agentFolders.some((folder) => isWithin(path, folder));
     const readOnlyHostPaths = [
       ...setup.readablePaths,
+      ...(macos?.readablePaths ?? []),
       ...tools.roots,
       ...attemptPaths.readableDirs,
       ...needs.readablePaths.filter(isOutsideAgentFolders),
@@ -140,12 +143,14 @@ export class RuntimeSandbox implements Sandbox {
       ...setup.variables,
       ...tools.variables,
       ...Object.fromEntries(envEntries),
-      PATH: tools.variables.PATH,
+      PATH: macos?.addWrappers(tools.variables.PATH) ?? tools.variables.PATH,
       TMPDIR: tmpDir,
+      // zsh writes its here-documents here. The default is in /tmp, which the sandbox hides.
+      TMPPREFIX: join(tmpDir, 'zsh'),
     };
     if (env.HOME === userHome) env.HOME = sandboxHomeOf(attemptPaths);
     // No forwarding is needed on macOS, where commands share the host's loopback interface.
-    const forwardedTargets = isLinux ? this.#allowList.literalTargets().filter(({ host }) => isLoopback(host)) : [];
+    const forwardedTargets = isMac ? [] : this.#allowList.literalTargets().filter(({ host }) => isLoopback(host));
     const launcher = createLauncher({ ...command, env }, forwardedTargets);
     const basePath = join(controlDir, randomUUID());
     const settings = toRuntimeSettings({
@@ -215,7 +220,8 @@ export class RuntimeSandbox implements Sandbox {
     const controlDir = join(rootDir, 'srt');
     const tmpDir = join(rootDir, 'tmp');
     await Promise.all([mkdir(controlDir), mkdir(tmpDir), once(this.#server.listen(0, '127.0.0.1'), 'listening')]);
-    return { rootDir, controlDir, tmpDir, proxyPort: (this.#server.address() as AddressInfo).port };
+    const macos = this.#deps.isMac ? await prepareMacos(controlDir) : null;
+    return { rootDir, controlDir, tmpDir, macos, proxyPort: (this.#server.address() as AddressInfo).port };
   }
 
   #getOrCreateSetup(attemptPaths: AttemptPaths): Promise<AttemptSetup> {
@@ -225,14 +231,14 @@ export class RuntimeSandbox implements Sandbox {
   }
 
   async #createSetup(sandboxHome: string): Promise<AttemptSetup> {
-    const { runtimePath, userHome, peerHome } = this.#deps;
+    const { runtimePath, userHome, peerHome, isMac } = this.#deps;
     const [registrySettings, tools, hiddenPaths, mountsForNode] = await Promise.all([
       readRegistrySettings(userHome, process.env),
       findTools(process.env, userHome),
       findHiddenPaths([userHome, peerHome]),
       nodeMounts(),
     ]);
-    await populateHome(sandboxHome, sandboxHome, registrySettings);
+    await populateHome(sandboxHome, sandboxHome, registrySettings, isMac);
     await linkTools(tools.roots, userHome, sandboxHome);
     return {
       hiddenPaths,

@@ -69,7 +69,8 @@ export async function inspectWorkingCopy(options: CheckoutOptions) {
     findProjects(tree, options.folder, options.changedPaths),
     findCustomSetup(tree, options),
   ]);
-  const installOptions = { signal: options.signal, onProgress: options.onNotice };
+  const isConfined = options.sandbox.name !== noSandbox.name;
+  const installOptions = { signal: options.signal, onProgress: options.onNotice, isConfined };
   const tools = await programs.provideTools(pipeline.tools, installOptions);
   const toolchain = compilesC(tree) ? await programs.addCcache(tools, installOptions) : tools;
   const variables = Object.assign(
@@ -285,7 +286,7 @@ export abstract class Checkout implements AsyncDisposable {
   }
 
   canRun(projectCommand: ProjectCommand): Promise<boolean> {
-    return canRun(projectCommand, this.tree.clone, this.toolchain.binFolders);
+    return canRun(projectCommand, this.tree.clone, this.toolchain.binFolders, this.shell.isConfined);
   }
 
   /** Stops all servers, and removes the user's copied files. */

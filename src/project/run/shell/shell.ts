@@ -5,7 +5,6 @@ import { delimiter, join } from 'node:path';
 import { cleanUp } from '../../../base/files/remove.ts';
 import { stripControlCharacters } from '../../../base/lines.ts';
 import { run } from '../../../base/processes/run.ts';
-import { isMac } from '../../../base/systems/macos.ts';
 import type { ProjectCommand } from '../../../ecosystems/ecosystem.ts';
 import {
   formatElapsed,
@@ -15,7 +14,7 @@ import {
 } from '../../../sandbox/limits/time-limits.ts';
 import { buildAgentEnvironment } from '../../../sandbox/processes/environment.ts';
 import { ProcessTree } from '../../../sandbox/processes/process-tree.ts';
-import { findExecutable } from '../../../sandbox/processes/search-path.ts';
+import { findExecutable, listUsableFolders } from '../../../sandbox/processes/search-path.ts';
 import { suspend } from '../../../sandbox/processes/suspend.ts';
 import { type AttemptPaths, noSandbox, type Sandbox, sandboxHomeOf } from '../../../sandbox/sandbox.ts';
 import type { CommandFailure, CommandStage, TestCount } from '../../results.ts';
@@ -66,9 +65,8 @@ const lowerPriorityScript = `{
 
 /** Tests are known to pass only with what CI or a terminal sets, so add nothing else without need. */
 const buildCheckEnvironment = (tmpDir: string): Record<string, string> => ({
-  // A service may lack both. `glob -c` needs a shell, and Ruby reads files as ASCII without a locale.
+  // A service may lack this, and `glob -c` needs a shell.
   SHELL: '/bin/sh',
-  LANG: isMac ? 'en_US.UTF-8' : 'C.UTF-8',
   ...buildAgentEnvironment(tmpDir),
   // `tput` fails without a known terminal, and programs change their output for `dumb`.
   TERM: 'xterm',
@@ -298,9 +296,14 @@ export async function canRun(
   { program, substituteCheck, folder }: ProjectCommand,
   clone: string,
   extraPath: readonly string[],
+  isConfined: boolean,
 ): Promise<boolean> {
   if (program === null) return true;
-  const folders = [join(clone, folder, '.venv', 'bin'), ...extraPath, ...(process.env.PATH ?? '').split(delimiter)];
+  const folders = [
+    join(clone, folder, '.venv', 'bin'),
+    ...extraPath,
+    ...listUsableFolders(process.env.PATH, isConfined),
+  ];
   if ((await findExecutable(folders, program)) !== null) return true;
   const env = { ...process.env, PATH: folders.slice(1).join(delimiter) };
   return !(await run('/bin/sh', ['-c', `command -v ${program} || ${substituteCheck ?? 'false'}`], { cwd: '/', env }))

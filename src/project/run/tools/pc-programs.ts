@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
 import { readdir, realpath, stat } from 'node:fs/promises';
 import { homedir } from 'node:os';
-import { delimiter, dirname, join, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { run } from '../../../base/processes/run.ts';
-import { findExecutable } from '../../../sandbox/processes/search-path.ts';
+import { findExecutable, listUsableFolders } from '../../../sandbox/processes/search-path.ts';
 import type { ToolRequest } from '../../pipeline.ts';
 import { type Tool, tools } from '../../read/tools/table.ts';
 import { newestFirst, parseVersion, satisfies } from '../../read/tools/versions.ts';
@@ -17,9 +17,9 @@ export interface PcProgram {
 }
 
 /** Returns the PC's best program that fits, or else the one on its PATH. */
-export async function findPcProgram(request: ToolRequest): Promise<PcProgram | null> {
+export async function findPcProgram(request: ToolRequest, isConfined: boolean): Promise<PcProgram | null> {
   const { name, range, pin } = request;
-  const onPath = await findOnPath(request);
+  const onPath = await findOnPath(request, isConfined);
   if (onPath?.fits && pin === null) return onPath;
   const managed = (await listManaged(tools[name], range)).toSorted((a, b) => newestFirst(a.version, b.version));
   // With a pin, version managers come first: a shim on the PATH would insist on exactly that version.
@@ -27,9 +27,9 @@ export async function findPcProgram(request: ToolRequest): Promise<PcProgram | n
   return fitting.find(({ version }) => satisfies(version, pin)) ?? fitting[0] ?? onPath;
 }
 
-async function findOnPath({ name, range, pin }: ToolRequest): Promise<PcProgram | null> {
+async function findOnPath({ name, range, pin }: ToolRequest, isConfined: boolean): Promise<PcProgram | null> {
   const tool = tools[name];
-  const file = await findExecutable((process.env.PATH ?? '').split(delimiter), tool.versionCommand[0]);
+  const file = await findExecutable(listUsableFolders(process.env.PATH, isConfined), tool.versionCommand[0]);
   if (file === null) return null;
   // Corepack fetches the version that the project names.
   if ((await realpath(file)).includes('/corepack/'))

@@ -18,6 +18,11 @@ export interface Toolchain extends Activation {
   readonly tools: readonly ProvidedTool[];
 }
 
+export interface ProvideOptions extends InstallOptions {
+  /** Whether the tools will run in a sandbox. */
+  readonly isConfined: boolean;
+}
+
 type Provision = Activation & { readonly tool: ProvidedTool };
 
 /**
@@ -27,7 +32,7 @@ type Provision = Activation & { readonly tool: ProvidedTool };
 export async function provideTools(
   requests: readonly ToolRequest[],
   packages: Pick<Packages, 'install'>,
-  options: InstallOptions,
+  options: ProvideOptions,
 ): Promise<Toolchain> {
   const found = await Promise.all(requests.map((request) => provide(request, packages, options)));
   // A process loads only one OpenSSL, and that of the PC's interpreter is too old for an installed library.
@@ -51,9 +56,9 @@ export async function provideTools(
 async function provide(
   request: ToolRequest,
   packages: Pick<Packages, 'install'>,
-  options: InstallOptions,
+  options: ProvideOptions,
 ): Promise<Provision> {
-  const own = await findPcProgram(request);
+  const own = await findPcProgram(request, options.isConfined);
   if (own?.fits) return fromPc(request, own, null);
   const row = tools[request.name];
   const companions = row.ownPython === undefined ? [] : [{ name: 'python', range: row.ownPython }];

@@ -8,7 +8,7 @@ export const sourceOf = (files: Files) => ({
   readFile: async (path: string) => files[path] ?? null,
 });
 
-export const quietly = { signal: new AbortController().signal, onProgress: () => {} };
+export const quietly = { signal: new AbortController().signal, onProgress: () => {}, isConfined: true };
 
 /** Puts the micromamba of TOOLCHAINS on the PATH. CI keeps it off there, so that no other test installs a tool. */
 export function useRealMicromamba(): void {
