@@ -216,6 +216,8 @@ function dispatchClaimEvent(worker: Worker, bidder: Bidder, event: ClaimEvent, s
       return worker.onMayStart(event.run.id, bidder.termsFor(event.run.task.id, event.run.attempt, step), step);
     case 'claim-lost':
       return worker.onClaimLost(event.run.id, event.why, step);
+    case 'claim-unread':
+      return worker.onClaimUnread(event.run.id, event.isUnread, step);
     case 'claims-changed':
       return bidder.scheduleBids(step);
   }

@@ -4,7 +4,7 @@ import type { MessageOf } from '../../../protocol/messages.ts';
 import type { Task } from '../../../protocol/record.ts';
 import { activePhase } from '../../../protocol/state.ts';
 import type { Repository } from '../../../protocol/task/repository.ts';
-import { type CommandId, type MonoMs, type PeerId, runIdOf } from '../../../protocol/values/ids.ts';
+import { type CommandId, type MonoMs, type PeerId, type RunId, runIdOf } from '../../../protocol/values/ids.ts';
 import type { Membership } from '../mesh/membership.ts';
 import type { Claimant, ClaimEvent, RunQueries } from '../step/claim-events.ts';
 import type { CoreConfig, InputOf } from '../step/io.ts';
@@ -50,6 +50,8 @@ export class ClaimKeeper {
   readonly #idleSince = new WeakMap<CachedClaim, MonoMs>();
   /** When an agent for each task was last running here without its claim. */
   readonly #unclaimedAt = new WeakMap<Task, MonoMs>();
+  /** The runs that have slept, and whose claims this peer has not read since. */
+  readonly #unreadRuns = new Set<RunId>();
   #updatedAt: MonoMs;
   #isRestarting = false;
 
@@ -68,8 +70,16 @@ export class ClaimKeeper {
   }
 
   onWake(step: Step): void {
-    this.#deps.absences.onWake(step.monoMs);
-    for (const cache of this.#deps.claims.caches) cache.onWake();
+    const { absences, claims, runs, notify } = this.#deps;
+    absences.onWake(step.monoMs);
+    const sleepers = runs.claimants.filter(({ task }) => claims.needsClaim(task, step.monoMs));
+    for (const cache of claims.caches) cache.onWake();
+    for (const run of sleepers) {
+      // The repository has no cache yet if the mesh was complete until the sleep.
+      claims.cacheOf(run.task.body.repository).onWake();
+      this.#unreadRuns.add(run.id);
+      notify({ type: 'claim-unread', run, isUnread: true }, step);
+    }
   }
 
   /**
@@ -157,6 +167,7 @@ export class ClaimKeeper {
     this.#updatedAt = step.monoMs;
     this.#settleSalvage(step);
     for (const run of runs.claimants) this.#supervise(run, false, step);
+    this.#settleUnreadRuns(step);
     const tasks = [...claimedEnds.listUnwritten(step), ...claimedRequests.listUnwritten(step)];
     const unwritten = Map.groupBy(tasks, ({ body }) => claims.cacheOf(body.repository));
     for (const cache of claims.caches) if (!cache.isBusy) this.#sendNext(cache, unwritten.get(cache) ?? [], step);
@@ -174,6 +185,21 @@ export class ClaimKeeper {
       if (!claims.isHeldBy(run) && !isRefused && !hasFailed) return;
     }
     if (run.isWaiting) notify({ type: 'may-start', run }, step);
+  }
+
+  /** C5: a run that has slept waits for a read, unless the mesh is complete again or claims do not work. */
+  #settleUnreadRuns(step: Step): void {
+    const { claims, runs, notify } = this.#deps;
+    const awaitsRead = ({ task }: Claimant): boolean =>
+      claims.needsClaim(task, step.monoMs) &&
+      claims.isEffective(task.body.repository, step) &&
+      claims.cacheOf(task.body.repository).isUnreadSinceWake;
+    for (const id of this.#unreadRuns) {
+      const run = runs.findClaimant(id);
+      if (run !== undefined && awaitsRead(run)) continue;
+      this.#unreadRuns.delete(id);
+      if (run !== undefined) notify({ type: 'claim-unread', run, isUnread: false }, step);
+    }
   }
 
   /** C7: the work of a superseded run is the newest only if no other PC has taken the claim in the meantime. */

@@ -18,6 +18,8 @@ export type ClaimEvent =
   /** The run holds its claim, or may start without one. */
   | { readonly type: 'may-start'; readonly run: Claimant }
   | { readonly type: 'claim-lost'; readonly run: Claimant; readonly why: Cause }
+  /** While `isUnread`, the run has slept, and its claim may hold an end that this PC has not seen (C5). */
+  | { readonly type: 'claim-unread'; readonly run: Claimant; readonly isUnread: boolean }
   /** A task that this PC has declined may be free now. */
   | { readonly type: 'claims-changed' };
 

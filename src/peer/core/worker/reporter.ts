@@ -32,7 +32,7 @@ export class Reporter {
   /** Sends the run's current state: its outcome, its publish request, or a heartbeat. */
   sendStatus(run: Run, step: Step): void {
     const { phase, progress } = run;
-    if (phase.name === 'reporting') return this.#sendOutcome(run, phase.end, step);
+    if (phase.name === 'reporting' && !mustWithhold(run, phase.end)) return this.#sendOutcome(run, phase.end, step);
     if (phase.name === 'asking') return this.#sendPublishRequest(run, phase.request, step);
     this.#sendToLeader(run, { type: 'heartbeat', ...this.#commonFields(run), progress }, step);
   }
@@ -137,6 +137,13 @@ export class Reporter {
     step.sendAll(isLeaderSilent ? prependUnique(leader, this.#catalogue.electorate(run.task.id)) : [leader], message);
   }
 }
+
+/**
+ * C5: another PC may have finished the task during this PC's sleep. A question would then ask a person about finished
+ * work. A result needs no such wait, because the fence protects its pull request.
+ */
+const mustWithhold = ({ isClaimUnread }: Run, { outcome }: RunEnd): boolean =>
+  isClaimUnread && outcome.type === 'failed' && outcome.takenBy === undefined;
 
 /**
  * Returns the elapsed time by whichever clock advanced more. The monotonic clock alone is not enough, because it stops

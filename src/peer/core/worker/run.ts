@@ -41,6 +41,8 @@ export interface Run {
   testReport: TestReport | null;
   /** Set once the run has needed a claim. Another side may then have a task or a history for the same request. */
   needsClaim: boolean;
+  /** Set from a sleep until the run's claim has been read. The run reports no failure or question in that time. */
+  isClaimUnread: boolean;
   /** The saved work that the run began with. */
   resumedWork: SavedWork | null;
   /** The notes that the agent was given. */
@@ -61,6 +63,7 @@ export const createRun = (task: Task, assignment: MessageOf<'assign'>, leader: P
   progress: null,
   testReport: null,
   needsClaim: false,
+  isClaimUnread: false,
   resumedWork: null,
   notes: assignment.notes ?? [],
   acknowledgedNoteKeys: (assignment.notes ?? []).map(({ key }) => key),

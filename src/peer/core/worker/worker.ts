@@ -130,6 +130,13 @@ export class Worker implements RunQueries {
     if (run !== undefined) run.needsClaim = true;
   }
 
+  onClaimUnread(id: RunId, isUnread: boolean, step: Step): void {
+    const run = this.#runs.get(id);
+    if (run === undefined) return;
+    run.isClaimUnread = isUnread;
+    if (!isUnread && run.phase.name === 'reporting') this.#reporter.sendStatus(run, step);
+  }
+
   onClaimLost(id: RunId, why: Cause, step: Step): void {
     const run = this.#runs.get(id);
     if (run !== undefined) this.#apply(run, { type: 'claim-lost', why }, step);

@@ -1,6 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
-import { stateAt } from '../support.ts';
-import { repository } from './household.ts';
+import { runIdOf, type TaskId } from '../../../../src/protocol/values/ids.ts';
+import { phaseAt, stateAt } from '../support.ts';
+import { Household, repository } from './household.ts';
 import { Mornings } from './mornings.ts';
 
 /** The laptop is closed while its agent runs. */
@@ -91,4 +92,54 @@ it('C7: a displaced attempt that has saved nothing does not bring back the check
   world.wake('server');
   home.wait(1);
   expect(world.started.at(-1)?.job.saved?.checkpoint).toEqual(newest);
+});
+
+describe.each([
+  ['one of two electors', () => {}],
+  [
+    'the only elector',
+    (home: Household) => {
+      home.world.kill('desktop');
+      home.wait(1);
+    },
+  ],
+])('C5: a laptop that is %s, wakes without internet, and whose agent then asks a question', (_, prepare) => {
+  function sleepAtWork() {
+    const home = new Household();
+    const task = home.submit('laptop');
+    home.wait(1);
+    prepare(home);
+    home.world.sleep('laptop');
+    home.leaveHome();
+    return { home, task };
+  }
+
+  function wakeAndAsk(home: Household, task: TaskId): void {
+    home.server.mode = 'down';
+    home.world.wake('laptop');
+    const report = { type: 'failed', reason: 'the agent asks', final: true, question: 'Why?', costUsd: 1 } as const;
+    home.world.input('laptop', { type: 'agent', run: runIdOf(task, 1), report });
+    home.wait(3);
+    expect(phaseAt(home.world, 'laptop', task)).toBe('assigned');
+    home.server.mode = 'works';
+    home.wait(1);
+  }
+
+  it('never shows the question if the desktop has finished the task', () => {
+    const { home, task } = sleepAtWork();
+    if (!home.world.isUp('desktop')) home.world.start('desktop');
+    home.wait(20);
+    expect(phaseAt(home.world, 'desktop', task)).toBe('done');
+    wakeAndAsk(home, task);
+    const ends = home.world.observed.flatMap((one) => (one.type === 'told-end' ? one.state.phase.name : []));
+    expect([phaseAt(home.world, 'laptop', task), new Set(ends)]).toEqual(['done', new Set(['done'])]);
+  });
+
+  it('shows the question once the claim has no other end', () => {
+    const { home, task } = sleepAtWork();
+    if (home.world.isUp('desktop')) home.world.kill('desktop');
+    home.wait(20);
+    wakeAndAsk(home, task);
+    expect(stateAt(home.world, 'laptop', task)?.phase).toMatchObject({ name: 'failed', question: 'Why?' });
+  });
 });
