@@ -26,6 +26,11 @@ export const Exceptions = {
    */
   failover: ['I31'],
   /**
+   * A PC sleeps, crashes or loses the internet after its agent has finished, and before the end is in the claim or on
+   * every member's disk. Another agent does the work again, and the person pays for both.
+   */
+  'end-unwritten': ['I32'],
+  /**
    * I33: the next worker has started or woken in the last 30 s. It does not know that the holder was only out of reach,
    * and continues the last committed checkpoint. I34: the PC with the saved work has been available for less than 90 s.
    */

@@ -5,7 +5,7 @@ import { peerIdOf, type World } from '../world.ts';
 import { type ClaimFacts, RunningAgents } from './claims/agents.ts';
 import { AnswersFindWork } from './claims/answers.ts';
 import { HealthyHolders, SalvagedWork } from './claims/kept-work.ts';
-import { EndsAreWritten, OneFinisher, ShortOverlaps } from './claims/one-agent.ts';
+import { EndsAreWritten, OneFinisher, SharedEnds, ShortOverlaps } from './claims/one-agent.ts';
 import { NoTaskIsLeft, StalePcsAsk, TakeoversSpareHolders } from './claims/orphans.ts';
 import { RequestsOutlast } from './claims/requests.ts';
 import { TypedRequestsReach } from './claims/typed-requests.ts';
@@ -63,6 +63,7 @@ export class Judge implements Observer {
   readonly registers: GrowingRegisters;
   readonly #electorates: Electorates;
   readonly #exempt: readonly string[];
+  readonly #idOf: IdOf;
   readonly #progress: Progress;
   readonly #oracles: Observer[];
   readonly #requests = new RequestsOutlast((finding) => this.#note(finding));
@@ -71,6 +72,7 @@ export class Judge implements Observer {
 
   constructor(idOf: IdOf = peerIdOf, isPeaceful = false, exempt: readonly string[] = []) {
     this.#exempt = exempt;
+    this.#idOf = idOf;
     this.#electorates = new Electorates(idOf);
     const report = (finding: Finding): void => this.#note(finding);
     this.registers = new GrowingRegisters(report, this.#electorates);
@@ -115,7 +117,6 @@ export class Judge implements Observer {
     const agents = new RunningAgents(facts);
     const oracles = [
       ShortOverlaps,
-      EndsAreWritten,
       HealthyHolders,
       SalvagedWork,
       AnswersFindWork,
@@ -123,7 +124,10 @@ export class Judge implements Observer {
       TakeoversSpareHolders,
       StalePcsAsk,
     ].map((Oracle) => new Oracle(report, agents, this.#electorates));
-    this.#oracles.push(agents, new OneFinisher(report), this.#requests, new TypedRequestsReach(report), ...oracles);
+    const sharedEnds = new SharedEnds(facts.members.length);
+    const ends = [new OneFinisher(report, sharedEnds, this.#idOf), new EndsAreWritten(report, agents, sharedEnds)];
+    // I43 looks at the time first, so it must see an observation before `sharedEnds` does.
+    this.#oracles.push(agents, ...ends, sharedEnds, this.#requests, new TypedRequestsReach(report), ...oracles);
     if (facts.abilities === null) return;
     this.#oracles.push(
       new NoNeedlessSubstitute(

@@ -23,6 +23,19 @@ const mistakes: readonly Mutant[] = [
     edits: [edit('claims/claim-keeper.ts', '...claimedEnds.listUnwritten(step), ', '')],
   },
   {
+    id: 'finished-task-forgotten',
+    mistake: 'Ending: after a night, a PC has forgotten the tasks that had ended, unless it finds them in a claim',
+    breaks: ['I32'],
+    edits: [
+      edit(
+        'tasks/catalogue.ts',
+        'for (const task of tasks) this.#insert(task);',
+        `const ended = stored.knowledge.filter(({ knowledge }) => isTerminal(knowledge.state)).map(({ task }) => task);
+        for (const task of tasks) if (!ended.includes(task.id)) this.#insert(task);`,
+      ),
+    ],
+  },
+  {
     id: 'pending-cancel-waits',
     mistake: 'O1: a PC does not take over a task to cancel it',
     breaks: ['I35'],

@@ -32,7 +32,7 @@ function finishes(at: number, peer: string, done: TaskState = doneWith(commits[0
 }
 
 it.each([
-  [defaultTiming.drainTimeoutMs, 'holds'],
+  [defaultTiming.drainTimeoutMs, 'I32 end-unwritten'],
   [1_000, 'violated'],
 ])('I32: a second agent finishes the work after a shutdown of %i ms: %s', (shutdownMs, verdict) => {
   const history: readonly Observation[] = [
@@ -59,13 +59,23 @@ describe('an end that its PC has not written', () => {
 
   it('may be repeated only if that PC is gone, and must be written if it stays for two minutes', () => {
     expect(verdicts()).toEqual(['violated', 'violated']);
-    expect(verdicts(changes(70_000, 'alpha', 'slept'))).toEqual(['holds', 'holds']);
-    expect(verdicts(goesOffline(70_000))).toEqual(['holds', 'holds']);
-    expect(verdicts(changes(200_000, 'alpha', 'slept'))).toEqual(['holds', 'violated']);
+    expect(verdicts(changes(70_000, 'alpha', 'slept'))).toEqual(['I32 end-unwritten', 'holds']);
+    expect(verdicts(goesOffline(70_000))).toEqual(['I32 end-unwritten', 'holds']);
+    expect(verdicts(changes(200_000, 'alpha', 'slept'))).toEqual(['I32 end-unwritten', 'violated']);
   });
 
   it('needs no claim if every member knows it', () => {
     expect(judge('I43', ...ends, finishes(60_001, 'beta'), changes(900_000, 'beta', 'slept'))).toBe('holds');
+  });
+
+  it('must not be repeated after a night if every member knows it', () => {
+    const betaKnows = { ...finishes(60_001, 'alpha'), peer: 'beta' };
+    expect(verdicts(betaKnows, changes(70_000, 'alpha', 'slept'))).toEqual(['violated', 'holds']);
+  });
+
+  it('is not excused by the sleep of a PC whose failed attempt has ended nothing', () => {
+    const fails: Observation = { at: 1, peer: 'gamma', type: 'agent-ended', run, how: 'failed' };
+    expect(verdicts(fails, changes(2, 'gamma', 'slept'))[0]).toBe('violated');
   });
 });
 

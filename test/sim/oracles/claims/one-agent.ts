@@ -1,9 +1,9 @@
 import { requestOf } from '../../../../src/protocol/record.ts';
 import { type AttemptRecord, isDuplicate, terminalPhaseOf } from '../../../../src/protocol/state.ts';
 import { defaultTiming } from '../../../../src/protocol/timing.ts';
-import { type TaskId, taskOfRun } from '../../../../src/protocol/values/ids.ts';
+import { type RunId, runIdOf, type TaskId, taskOfRun } from '../../../../src/protocol/values/ids.ts';
 import type { Observation, ObservationOf, Observer } from '../../observers/observation.ts';
-import type { Report } from '../oracle.ts';
+import type { IdOf, Report } from '../oracle.ts';
 import type { RunningAgent, RunningAgents } from './agents.ts';
 
 const maxOverlapMs = 60_000;
@@ -34,34 +34,70 @@ export class ShortOverlaps implements Observer {
   }
 }
 
+/** Tracks the requests with an end that every PC can learn of: the end is in a claim, or on every member's disk. */
+export class SharedEnds implements Observer {
+  readonly #memberCount: number;
+  readonly #requests = new Map<TaskId, string>();
+  /** By request. */
+  readonly #informedPcs = new Map<string, Set<string>>();
+  readonly #shared = new Set<string>();
+
+  constructor(memberCount: number) {
+    this.#memberCount = memberCount;
+  }
+
+  see(observation: Observation): void {
+    if (observation.type === 'record') this.#requests.set(observation.task.id, requestOf(observation.task.body));
+    if (observation.type === 'claim-written')
+      for (const { summary } of observation.claim.ends) this.#shared.add(this.requestOf(summary.task));
+    if (observation.type !== 'told-end' || isDuplicate(terminalPhaseOf(observation.state))) return;
+    const request = this.requestOf(observation.task);
+    const informed = (this.#informedPcs.get(request) ?? new Set<string>()).add(observation.peer);
+    this.#informedPcs.set(request, informed);
+    if (informed.size === this.#memberCount) this.#shared.add(request);
+  }
+
+  requestOf(task: TaskId): string {
+    return this.#requests.get(task) ?? '';
+  }
+
+  has(request: string): boolean {
+    return this.#shared.has(request);
+  }
+}
+
+/** An attempt that has ended its task. `name` consists of the worker's id and the run's. */
+interface Finisher {
+  readonly name: string;
+  readonly attempt: AttemptRecord;
+}
+
 /**
- * I32: two agents end one request, with a result, a question or a failure, only if the first PC slept, went off or lost
- * the internet before its end was in the claim. A shutdown counts only if it has reached its time limit.
+ * I32: two agents end one request, with a result, a question or a failure, only if one of their PCs slept, went off or
+ * lost the internet after its agent had finished, and before an end was in the claim or on every member's disk. A shutdown
+ * counts only if it has reached its time limit.
  */
 export class OneFinisher implements Observer {
   readonly #report: Report;
-  readonly #requests = new Map<TaskId, string>();
-  readonly #ends = new Map<string, AttemptRecord>();
-  /** By peer: the requests that its agents have ended, or are publishing. */
-  readonly #finished = new Map<string, Set<string>>();
-  readonly #written = new Set<string>();
+  readonly #sharedEnds: SharedEnds;
+  readonly #idOf: IdOf;
+  /** By request. */
+  readonly #firstFinishers = new Map<string, Finisher>();
+  /** By peer: the runs whose agents have ended, or are publishing. */
+  readonly #finishedRuns = new Map<string, Set<RunId>>();
   readonly #drainStartedAt = new Map<string, number>();
   readonly #offlinePcs = new Set<string>();
-  /** The requests whose PC was gone before their end was in the claim. */
+  /** The names of the attempts whose PC was gone before an end was shared. */
   readonly #stranded = new Set<string>();
 
-  constructor(report: Report) {
+  constructor(report: Report, sharedEnds: SharedEnds, idOf: IdOf) {
     this.#report = report;
+    this.#sharedEnds = sharedEnds;
+    this.#idOf = idOf;
   }
 
   see(observation: Observation): void {
     switch (observation.type) {
-      case 'record':
-        this.#requests.set(observation.task.id, requestOf(observation.task.body));
-        return;
-      case 'claim-written':
-        for (const { summary } of observation.claim.ends) this.#written.add(this.#requests.get(summary.task) ?? '');
-        return;
       case 'asked':
         if (observation.command.type === 'drain') this.#drainStartedAt.set(observation.peer, observation.at);
         return;
@@ -87,27 +123,28 @@ export class OneFinisher implements Observer {
   }
 
   #onGone(peer: string): void {
-    for (const request of this.#finished.get(peer) ?? []) if (!this.#written.has(request)) this.#stranded.add(request);
-    this.#finished.delete(peer);
+    const isShared = (run: RunId): boolean => this.#sharedEnds.has(this.#sharedEnds.requestOf(taskOfRun(run)));
+    for (const run of this.#finishedRuns.get(peer) ?? [])
+      if (!isShared(run)) this.#stranded.add(`${this.#idOf(peer)} ${run}`);
+    this.#finishedRuns.delete(peer);
   }
 
   #onFinish({ peer, run }: ObservationOf<'wants-grant' | 'agent-ended'>): void {
-    this.#finished.set(
-      peer,
-      (this.#finished.get(peer) ?? new Set<string>()).add(this.#requests.get(taskOfRun(run)) ?? ''),
-    );
+    this.#finishedRuns.set(peer, (this.#finishedRuns.get(peer) ?? new Set<RunId>()).add(run));
     if (this.#offlinePcs.has(peer)) this.#onGone(peer);
   }
 
   #onEnd({ at, task, state }: ObservationOf<'told-end'>): void {
-    const [request, attempt] = [this.#requests.get(task), state.attempts.at(-1)];
+    const [request, attempt] = [this.#sharedEnds.requestOf(task), state.attempts.at(-1)];
     // An attempt without a cost has only published what another agent made.
-    if (request === undefined || !attempt?.costUsd || state.phase.name === 'cancelled') return;
-    const first = this.#ends.get(request);
-    if (first === undefined) return void this.#ends.set(request, attempt);
-    if (first.worker === attempt.worker && first.startedAt === attempt.startedAt) return;
-    const text = `${request} is ended by ${first.worker} and by ${attempt.worker}`;
-    if (!this.#stranded.has(request)) this.#report({ invariant: 'I32', at, task, text });
+    if (request === '' || !attempt?.costUsd || state.phase.name === 'cancelled') return;
+    const name = `${attempt.worker} ${runIdOf(task, attempt.number)}`;
+    const first = this.#firstFinishers.get(request);
+    if (first === undefined) return void this.#firstFinishers.set(request, { name, attempt });
+    if (first.attempt.worker === attempt.worker && first.attempt.startedAt === attempt.startedAt) return;
+    const text = `${request} is ended by ${first.attempt.worker} and by ${attempt.worker}`;
+    const exception = this.#stranded.has(first.name) || this.#stranded.has(name) ? 'end-unwritten' : null;
+    this.#report({ invariant: 'I32', at, task, text, exception });
   }
 }
 
@@ -124,23 +161,20 @@ interface UnwrittenEnd {
 export class EndsAreWritten implements Observer {
   readonly #report: Report;
   readonly #agents: RunningAgents;
-  readonly #requests = new Map<TaskId, string>();
-  /** All by request. */
+  readonly #sharedEnds: SharedEnds;
+  /** Both by request. */
   readonly #unwritten = new Map<string, UnwrittenEnd>();
   readonly #lastAgents = new Map<string, string>();
-  readonly #informedPcs = new Map<string, Set<string>>();
-  readonly #published = new Set<string>();
 
-  constructor(report: Report, agents: RunningAgents) {
+  constructor(report: Report, agents: RunningAgents, sharedEnds: SharedEnds) {
     this.#report = report;
     this.#agents = agents;
+    this.#sharedEnds = sharedEnds;
   }
 
   see(observation: Observation): void {
     for (const [request, end] of this.#unwritten) if (observation.at - end.at > endWriteMs) this.#check(request, end);
     switch (observation.type) {
-      case 'record':
-        return void this.#requests.set(observation.task.id, requestOf(observation.task.body));
       case 'peer':
       case 'internet':
         for (const [request, { peer }] of this.#unwritten)
@@ -153,17 +187,6 @@ export class EndsAreWritten implements Observer {
         this.#lastAgents.set(request, `${observation.peer} ${observation.job.run}`);
         return void this.#unwritten.delete(request);
       }
-      case 'claim-written':
-        for (const { summary } of observation.claim.ends) this.#published.add(this.#requests.get(summary.task) ?? '');
-        return;
-      case 'told-end': {
-        if (isDuplicate(terminalPhaseOf(observation.state))) return;
-        const request = this.#requests.get(observation.task) ?? '';
-        const informed = (this.#informedPcs.get(request) ?? new Set<string>()).add(observation.peer);
-        this.#informedPcs.set(request, informed);
-        if (informed.size === this.#agents.facts.members.length) this.#published.add(request);
-        return;
-      }
       default:
     }
   }
@@ -171,7 +194,7 @@ export class EndsAreWritten implements Observer {
   #onReport({ at, peer, run, report }: ObservationOf<'told'>): void {
     const task = taskOfRun(run);
     const isEnd = report.type === 'done' || (report.type === 'failed' && report.final);
-    const request = this.#requests.get(task) ?? '';
+    const request = this.#sharedEnds.requestOf(task);
     const isLast = this.#lastAgents.get(request) === `${peer} ${run}`;
     if (isEnd && isLast && this.#agents.awakeSince(peer) <= at) this.#unwritten.set(request, { peer, task, at });
   }
@@ -179,7 +202,7 @@ export class EndsAreWritten implements Observer {
   #check(request: string, { peer, task, at }: UnwrittenEnd): void {
     this.#unwritten.delete(request);
     const hasRival = this.#agents.all.some(({ job }) => requestOf(job.task.body) === request);
-    if (this.#published.has(request) || hasRival) return;
+    if (this.#sharedEnds.has(request) || hasRival) return;
     this.#report({
       invariant: 'I43',
       at: at + endWriteMs,
