@@ -128,9 +128,13 @@ peer config unset verify --repo acme/widgets
 \`\`\`
 
 You can also edit the file. It may contain comments and trailing commas, and \`peer doctor\` reports the line of any error.
-To refer to a repository, use \`owner/name\`, a URL or a path.
+To refer to a repository, use \`owner/name\`, a URL or a path. A folder without an entry of its own uses the entry of the
+repository that it was cloned from.
 
 A change needs \`peer restart\`, except for ${settingRows.flatMap(([name, { isLive }]) => (isLive ? code(name) : [])).join(', ')}.
+Until a change applies, \`peer status\` and \`peer config\` list it, with the command that applies it. That command is a new start
+if an option of \`peer start\` overrides the setting, because \`peer restart\` keeps the options.
+
 The last column says what a setting does [on your other PCs](../guides/managing-pcs.md#settings-on-several-pcs). If it is
 empty, the setting applies only to this PC.
 

@@ -46,7 +46,14 @@ const minFreeBytes = 1024 ** 3;
 const minFreeInodes = 50_000;
 const problemsWithOwnRow = ['store-lost', 'undeletable-files'];
 /** The mesh works in spite of someone else's mesh on the network, a PC that cannot test, a failed claim, or a small skew. */
-const harmlessProblems = ['other-mesh', 'mdns-port-taken', 'unfit', 'claim-failed', 'forge-clock-differs'];
+const harmlessProblems = [
+  'other-mesh',
+  'mdns-port-taken',
+  'unfit',
+  'claim-failed',
+  'forge-clock-differs',
+  'settings-pending',
+];
 const unusedSandboxWarning =
   'the running peer does not use a sandbox, although one works on this PC: restart the peer with `--sandbox auto`';
 
@@ -73,6 +80,8 @@ export async function runDoctorChecks(
           checks: [{ name: 'start', ...badFinding(messageOf(error)) }],
           hasSandbox: false,
         }));
+  // This makes the running peer read its files, so that its row reports an edit of a moment ago.
+  const otherPcChecks = runCheck('other PCs', () => checkOtherPcs({ env }));
   const checks = await Promise.all([
     runCheck('node', async () => goodFinding(process.versions.node)),
     runCheck('git', async () => goodFinding((await git(['--version'])).stdout.trim().replace(/^git version /, ''))),
@@ -92,8 +101,8 @@ export async function runDoctorChecks(
     runCheck('network', async () =>
       (await isBehindWslNat(env)) ? warningFinding(wslNatWarning) : checkNetworkInterfaces(),
     ),
-    runCheck('peer', () => checkPeer(client)),
-    runCheck('other PCs', () => checkOtherPcs({ env })),
+    otherPcChecks.then(() => runCheck('peer', () => checkPeer(client))),
+    otherPcChecks,
   ]);
   // Without a sandbox, agents see the whole home, as the line on the sandbox says.
   const hasSandbox = (await startReport)?.hasSandbox === true;

@@ -15,7 +15,7 @@ import { snapshotInstalledFiles } from '../sandbox/processes/install-snapshot.ts
 import { watchForgeClock } from './checks/forge-clock.ts';
 import { recordSandboxState } from './checks/lost-sandbox.ts';
 import { trackWatches } from './checks/lost-store.ts';
-import { checkStart } from './checks/start-checks.ts';
+import { checkStart, type StartReport } from './checks/start-checks.ts';
 import { serveControlApi } from './control-api.ts';
 import { openCostLedger } from './costs/ledger-file.ts';
 import { startHttpApiIfEnabled, taskPageUrl, tokenLocation, warnIfApiExposed } from './http-api.ts';
@@ -30,8 +30,8 @@ import { type Channels, sendOnce, startNotifier } from './notify/notifier.ts';
 import { startProgressReporter } from './progress-reporter.ts';
 import { restorePause } from './requests/pause.ts';
 import type { RunningPeer } from './running-peer.ts';
+import { readPeerStart } from './settings/peer-start.ts';
 import { createShutdown, handleSignals } from './shutdown.ts';
-import type { Offer } from './startup/offer.ts';
 import type { StartFlags, StartOptions } from './startup/start-options.ts';
 import { startService } from './startup/start-service.ts';
 import { announceStart, formatAgents, logWarnings, printReady } from './startup/startup-output.ts';
@@ -65,7 +65,8 @@ export async function runPeer(context: ProcessContext, flags: StartFlags, host: 
   const home = await openHome(context.env);
   stderrWriter().reopenIfDeleted(home.log);
   const startRequest = { context, home, flags, isAlone: host.isAlone, log };
-  const { options, offer } = await runStartupChecks(startRequest);
+  const startup = await runStartupChecks(startRequest);
+  const { options, offer } = startup;
   if (flags.check === true) {
     context.out(formatAgents(offer.agentChoice));
     return false;
@@ -80,7 +81,7 @@ export async function runPeer(context: ProcessContext, flags: StartFlags, host: 
   const webhooks = await startWebhookListener(context, options, (delivery) => watcher?.handleWebhook(delivery));
   resources.defer(() => webhooks?.close());
 
-  const { peer, isNewMesh, stop, crash, stopped } = await launchPeer(startRequest, options, offer, resources);
+  const { peer, isNewMesh, stop, crash, stopped } = await launchPeer(startRequest, startup, resources);
   const { service, rollout } = peer;
   if (!host.isAlone) {
     watcher = await startForgeJobs(peer);
@@ -103,10 +104,11 @@ export async function runPeer(context: ProcessContext, flags: StartFlags, host: 
   return shouldRestart;
 }
 
+type Startup = NonNullable<StartReport['startup']>;
 type StartRequest = Pick<RunningPeer, 'context' | 'home' | 'isAlone' | 'log'> & { readonly flags: StartFlags };
 
 /** Runs the startup checks, logs their warnings and returns the resolved options. Throws if a check fails. */
-async function runStartupChecks(startRequest: StartRequest): Promise<Pick<RunningPeer, 'options' | 'offer'>> {
+async function runStartupChecks(startRequest: StartRequest): Promise<Startup> {
   const { flags, log } = startRequest;
   const reusedOptions = flags.savedOptions?.reusedText ?? '';
   if (reusedOptions !== '')
@@ -135,7 +137,7 @@ async function openMesh({ context, home, flags, isAlone }: StartRequest, { mdns 
  * Starts the peer service and installs its shutdown handlers. The returned `stopped` promise resolves to true if the
  * peer should restart.
  */
-async function launchPeer(startRequest: StartRequest, options: StartOptions, offer: Offer, resources: DisposeStack) {
+async function launchPeer(startRequest: StartRequest, { config, options, offer }: Startup, resources: DisposeStack) {
   const { context, home, flags, isAlone, log } = startRequest;
   // Cache the GitHub login now: the peer needs it to bid for tasks, and `gh` is slow.
   await openForge(context.env).hasLogin();
@@ -148,7 +150,12 @@ async function launchPeer(startRequest: StartRequest, options: StartOptions, off
   stopped.promise.catch(() => {});
   // During startup there is no work to hand over, so a crash only rejects `stopped`.
   let crash = stopped.reject;
-  const serviceOptions = { ...options, ...offer, isAlone };
+  const serviceOptions = {
+    ...options,
+    ...offer,
+    isAlone,
+    start: await readPeerStart(context.env, home, flags, config),
+  };
   const startedService = await startService(context, home, meshFile, serviceOptions, log, (error) => crash(error));
   const { service, store } = startedService;
   // A shutdown that times out leaves the store open. Its lock would survive `execve`, and keep out the watchdog's child.

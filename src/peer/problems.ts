@@ -7,6 +7,7 @@ import { type PeerId, shortPeerId } from '../protocol/values/ids.ts';
 import { Limits } from '../protocol/values/limits.ts';
 import { dropsLargeWatches, excessBytesOf } from '../protocol/watch.ts';
 import { formatBothTimes, formatSkew, formatTimeSpan } from '../view/text/clock-text.ts';
+import { type PendingSetting, pendingSettingsText } from '../view/text/pending-settings-text.ts';
 import type { ClaimFault } from './core/claims/claim-cache.ts';
 import type { PeerClock } from './core/step/io.ts';
 import type { View } from './core/view.ts';
@@ -94,6 +95,11 @@ interface LargeWatchProblem {
   readonly repositories: readonly string[];
 }
 
+interface PendingSettingsProblem {
+  readonly type: 'settings-pending';
+  readonly pending: readonly PendingSetting[];
+}
+
 /** A problem that the user must fix before the PCs can work together. */
 export type Problem =
   | ConnectionObstacle
@@ -107,6 +113,7 @@ export type Problem =
   | FullDiskProblem
   | UndeletableFiles
   | LostStoreProblem
+  | PendingSettingsProblem
   | SandboxUnavailableProblem;
 
 interface NetworkSymptoms {
@@ -222,6 +229,8 @@ export function formatProblem(problem: Problem): string {
       return `${problem.name} has an older version of issue-mesh, which cannot receive the settings for ${limitList(problem.repositories, maxListedRepositories).join(', ')}: update issue-mesh there`;
     case 'store-lost':
       return formatLostStore(problem);
+    case 'settings-pending':
+      return pendingSettingsText(problem.pending);
     case 'keeps-failing':
       return `${problem.name} keeps failing on this PC (${oneLine(problem.reason, maxReasonLength)}): the peer keeps trying, and its log has the details`;
     case 'clock-off': {

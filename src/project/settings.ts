@@ -1,4 +1,4 @@
-import { maskAssignments } from '../base/secrets/commands.ts';
+import { toComparableCommand } from '../base/secrets/commands.ts';
 import { checkIdOf } from '../protocol/task/findings.ts';
 import type { TestCommands } from '../protocol/task/test-commands.ts';
 import type { PeerId } from '../protocol/values/ids.ts';
@@ -49,7 +49,7 @@ export interface VerifySettings {
 export function testCommandsOf({ verify, borrowedCommands = [] }: ProjectSettings): TestCommands {
   const commands = verify === null ? borrowedCommands.map(({ command }) => command) : verify === false ? [] : [verify];
   // Other PCs get a command without its secrets.
-  const ids = commands.map((command) => checkIdOf(maskAssignments(command)));
+  const ids = commands.map((command) => checkIdOf(toComparableCommand(command)));
   return { ids: ids.toSorted((a, b) => a - b), isOnly: verify !== null };
 }
 

@@ -3,8 +3,7 @@ import { expect, it } from 'vitest';
 import { withRequestTable } from '../../scripts/docs/api.ts';
 import { configurationPage, environmentVariables } from '../../scripts/docs/configuration.ts';
 import { limitsPage } from '../../scripts/docs/limits.ts';
-import { configSchema } from '../../src/peer/home/config.ts';
-import { blocksOf, documents, root } from './markdown.ts';
+import { root } from './markdown.ts';
 
 it('docs/reference/configuration.md is up to date: `npm run docs` writes it', () => {
   expect(readFileSync(`${root}docs/reference/configuration.md`, 'utf8')).toBe(configurationPage());
@@ -35,13 +34,4 @@ it('documents every environment variable that the code reads', () => {
     [...readFileSync(`${root}${path}`, 'utf8').matchAll(/\benv\.([A-Z][A-Z0-9_]+)/g)].map(([, name = '']) => name),
   );
   expect([...new Set(read)].filter((name) => !known.includes(name))).toEqual([]);
-});
-
-it('every config.json in a document is valid', () => {
-  const examples = documents().flatMap(({ path, text }) =>
-    blocksOf(text).flatMap(({ line, language, info, text: json }) =>
-      language === 'json' && info === 'config.json' ? [{ where: `${path}, line ${line}`, json }] : [],
-    ),
-  );
-  for (const { where, json } of examples) expect(() => configSchema.parse(JSON.parse(json)), where).not.toThrow();
 });

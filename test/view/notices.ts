@@ -42,6 +42,10 @@ export function listNoticeExamples(nowMs: number): Readonly<Record<MeshNoticeKin
   return {
     'no-peer': ['No peer is running on this PC', { peers: peers.filter(({ self }) => !self) }],
     problem: ['no PC watches acme/shop', { problems: [{ type: 'watch', text: 'no PC watches acme/shop: log in' }] }],
+    'pending-settings': [
+      'You have changed capacity',
+      { problems: [{ type: 'settings-pending', text: 'You have changed capacity: run `peer restart`' }] },
+    ],
     refused: ['ooWgamma: update it', { refused: [{ peer: gamma, reason: 'update it' }] }],
     'no-sandbox': ['no sandbox on beta', onBeta({ sandbox: null })],
     'extra-usage': ['work on beta was billed as extra usage', { tasks: [{ ...answer, attempts: [billed] }] }],

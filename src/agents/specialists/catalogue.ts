@@ -1,16 +1,15 @@
-import { readText } from '../../base/user-input/text-file.ts';
-import { indexSpecialists, type SettingsDocument } from '../../protocol/mesh/shared-settings.ts';
+import {
+  type BorrowedSpecialist,
+  indexSpecialists,
+  type SettingsDocument,
+} from '../../protocol/mesh/shared-settings.ts';
 import type { Task } from '../../protocol/record.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { chooseModel, isSmallModel, type ModelSelectionOptions } from './model.ts';
 import { parseSpecialist } from './parse.ts';
-import {
-  maxSpecialistFileBytes,
-  readBuiltInSpecialists,
-  readRepositorySpecialists,
-  readUserSpecialists,
-} from './read-specialists.ts';
+import { toPortableFile } from './portable-file.ts';
+import { readBuiltInSpecialists, readRepositorySpecialists, readUserSpecialists } from './read-specialists.ts';
 import {
   defaultSpecialist,
   formatSpecialistProblem,
@@ -117,12 +116,15 @@ const listNamedSpecialties = ({ specialties, isGuess }: Draft['requires']): read
 export function borrowSpecialists(
   requires: Draft['requires'],
   otherPcs: readonly SettingsDocument[],
-): readonly (LoadedSpecialist & { readonly file: string })[] {
+): readonly LoadedSpecialist[] {
   const copies = indexSpecialists(otherPcs);
   return listNamedSpecialties(requires)
     .flatMap((name) => copies.get(name) ?? [])
-    .flatMap((copy) => parseCopy(copy, `from ${copy.from.name}`).map((one) => ({ ...one, file: copy.file })));
+    .flatMap(parseBorrowedCopy);
 }
+
+export const parseBorrowedCopy = (copy: BorrowedSpecialist): readonly LoadedSpecialist[] =>
+  parseCopy(copy, `from ${copy.from.name}`);
 
 /**
  * Embeds the user's matching specialist in a task's requirements, so that every PC can use it, also one with an older
@@ -138,9 +140,7 @@ export async function embedUserSpecialist(
   const specialist = findSpecialist(requires.specialties, [...borrowed, ...(await readCatalogue(home)).specialists]);
   if (specialist?.origin !== 'home') return requires;
   const { name, model, path } = specialist;
-  const file =
-    borrowed.find((one) => one === specialist)?.file ??
-    (await readText(path, { maxBytes: maxSpecialistFileBytes })).text;
+  const file = toPortableFile(specialist);
   const isNamed = listNamedSpecialties(requires).includes(name);
   const wanted = isNamed && model !== null && !isSmallModel(model) && { model };
   if (Buffer.byteLength(file) <= Limits.specialist) return { ...requires, specialist: { name, file, ...wanted } };

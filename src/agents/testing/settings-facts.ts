@@ -1,5 +1,5 @@
 /** What a verdict records about the settings that it was made with, because they differ between PCs. */
-import { maskAssignments } from '../../base/secrets/commands.ts';
+import { toComparableCommand } from '../../base/secrets/commands.ts';
 import type { Verdict } from '../../project/judge/verdict.ts';
 import { checkIdOf } from '../../protocol/task/findings.ts';
 import { settingsOf, testCommandsFor, type WorkingCopyContext } from './working-copies.ts';
@@ -9,7 +9,7 @@ export function describeSettings({ checks }: Verdict, context: WorkingCopyContex
   const testCommands = testCommandsFor(context);
   const borrowedChecks = borrowedCommands.map(({ command, ...author }) => ({
     name: command,
-    id: checkIdOf(maskAssignments(command)),
+    id: checkIdOf(toComparableCommand(command)),
     ...author,
   }));
   const mayLackFiles = checks.some(

@@ -6,7 +6,8 @@ const helpText = `
 A task goes to the specialist for the first specialty that it needs, or to
 \`general\` if there is none. If two specialists have the same name, the
 repository's file overrides yours, and yours overrides the built-in one. A peer
-reads your files when it starts. \`peer config\` lists those of your other PCs.
+reads your files when it starts. A specialist from another of your PCs works on
+the tasks that ask for it by name.
 
 Examples:
   peer agents

@@ -35,8 +35,7 @@ After SIGTERM or Ctrl-C, the peer hands over its running tasks and stops within
 
 When the daily budget is spent, running work moves to another peer. Each running
 attempt can exceed the budget by one model call. To limit all peers together,
-run \`peer config set meshDailyBudgetUsd 20\`. That limit applies with a delay of
-a few seconds.`,
+run \`peer config set meshDailyBudgetUsd 20\`, and then \`peer restart\`.`,
     )
     .action(async ({ background }: Flags) => {
       if (background === true) {

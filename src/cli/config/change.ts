@@ -6,7 +6,7 @@ import { findClosestWord } from '../../base/text/closest-word.ts';
 import { expandTilde } from '../../base/user-input/variables.ts';
 import { editConfig } from '../../peer/home/config-edit.ts';
 import { openHome } from '../../peer/home/home.ts';
-import { flagNameOf, type Setting, settings } from '../../peer/home/settings/table.ts';
+import { flagNameOf, type Setting, type SettingName, settings } from '../../peer/home/settings/table.ts';
 import { formatRepository } from '../../protocol/task/repository.ts';
 import type { HostId } from '../../protocol/values/ids.ts';
 import { type Context, clientOf } from '../context.ts';
@@ -39,28 +39,58 @@ export async function changeSetting(
   const own = rows.find(({ from, subject }) => from === null && (subject === null || isRepository(subject)));
   const value = own ? toShownValue(own) : null;
   const label = [name, repository].filter(Boolean).join(' ');
-  const { isLive }: Setting = settings[name];
-  const needsRestart = isChanged && (mesh.peer === 'older' || (mesh.peer !== 'off' && !isLive));
+  const restartCommand = findRestartCommand(name, isChanged, mesh);
   const otherPcs = listOtherPcs(target, own?.value ?? null, mesh);
   const lines = [
     value === null ? `${label} is not set.` : `${label} is set to: ${formatValue(value)}`,
     ...(isChanged
-      ? describeReach(target, { needsRestart, otherPcs, isSet: value !== null }, mesh)
-      : ['Nothing has changed.']),
+      ? describeReach(target, { restartCommand, otherPcs, isSet: value !== null }, mesh)
+      : [
+          restartCommand === null
+            ? 'Nothing has changed.'
+            : `The running peer does not apply this yet: run \`${restartCommand}\`.`,
+        ]),
     ...rows
       .filter((row) => row !== own)
       .map((row) => `The value of ${row.from?.name ?? row.subject} applies here: ${formatValue(toShownValue(row))}`),
   ];
-  const json = { setting: name, repository, value, isChanged, needsRestart, otherPcs };
+  const json = {
+    setting: name,
+    repository,
+    value,
+    isChanged,
+    needsRestart: restartCommand !== null,
+    restartCommand,
+    otherPcs,
+  };
   print<'config set'>(context, flags.json, json, lines.map(sanitizeLine).join('\n'));
-  if (typed !== null)
-    for (const note of await listNotes(context, target, mesh)) context.err(`peer: note: ${sanitizeLine(note)}`);
+  for (const note of await listNotes(context, target, mesh, typed !== null))
+    context.err(`peer: note: ${sanitizeLine(note)}`);
+}
+
+/** Returns the command after which the file's value applies, or null if the running peer needs none. */
+function findRestartCommand(name: SettingName, isChanged: boolean, { peer, pending }: MeshSettings): string | null {
+  if (pending !== null) return pending.find(({ setting }) => setting === name)?.command ?? null;
+  const { isLive }: Setting = settings[name];
+  return isChanged && (peer === 'older' || !isLive) ? 'peer restart' : null;
 }
 
 /** Returns the reasons why the new value may have no effect. */
-async function listNotes(context: Context, target: SettingTarget, mesh: MeshSettings): Promise<readonly string[]> {
+async function listNotes(
+  context: Context,
+  target: SettingTarget,
+  mesh: MeshSettings,
+  isSet: boolean,
+): Promise<readonly string[]> {
   const flag = flagNameOf(settings[target.name]);
-  const hasFlag = mesh.peer !== 'off' && (await readStartOptions(context)).some(([given]) => given === flag);
+  // The command of a pending edit has been named already, and drops the flag.
+  const isPending = mesh.pending?.some(({ setting }) => setting === target.name);
+  const hasFlag =
+    mesh.peer !== 'off' && !isPending && (await readStartOptions(context)).some(([given]) => given === flag);
+  const flagNotes = hasFlag
+    ? [`the peer was started with ${flag}, which overrides config.json while that peer runs`]
+    : [];
+  if (!isSet) return flagNotes;
   const commands = Object.entries(mesh.config.verify ?? {}).flatMap(
     ([key, one]) => (target.isRepository(key) && one) || [],
   );
@@ -69,10 +99,12 @@ async function listNotes(context: Context, target: SettingTarget, mesh: MeshSett
     target.isRepository(key) ? Object.values(files) : [],
   );
   const notes = [
-    hasFlag && `the peer was started with ${flag}, which wins until you start or install it without that option`,
+    ...flagNotes,
     target.name === 'executor' && mesh.config.executors && '"executors" wins: run `peer config unset executors`',
     typeof mesh.peer !== 'string' && mesh.peer.problem,
-    target.name === 'verify' && hasSecret && 'other PCs get the command without its secret: use `passEnv` for that',
+    target.name === 'verify' &&
+      hasSecret &&
+      'other PCs get the command without its secret: write $NAME instead, and add NAME to `passEnv`',
     ...lentPaths.map((path) => !existsSync(expandTilde(path)) && `${path} does not exist, so the tests run without it`),
     await describeUnknownRepository(context, target, mesh),
   ];

@@ -4,6 +4,8 @@ import { isDeepStrictEqual } from 'node:util';
 import { reserveFor } from '../../agents/settings/attempt-settings.ts';
 import { entryFor, isNameOf } from '../../agents/settings/lookup.ts';
 import { resolveRepositorySettings } from '../../agents/settings/repository-settings.ts';
+import { normalizeSharedFile } from '../../agents/specialists/portable-file.ts';
+import { toSetupDigest } from '../../daemon/settings/setup-digests.ts';
 import { resolveAttemptSettings } from '../../daemon/startup/start-options.ts';
 import type { Config } from '../../peer/home/config.ts';
 import { findSetting, type SettingName, settingRows } from '../../peer/home/settings/table.ts';
@@ -126,7 +128,11 @@ const listValues = (config: Readonly<Record<string, unknown>>): readonly Setting
   });
 
 const listSpecialists = ({ specialists }: Pick<SharedSettings, 'specialists'>): readonly SettingValue[] =>
-  specialists.map(({ name, model, file }) => ({ setting: 'specialist', subject: name, value: { model, file } }));
+  specialists.map((one) => ({
+    setting: 'specialist',
+    subject: one.name,
+    value: { model: one.model, file: normalizeSharedFile(one) },
+  }));
 
 /** PCs may have stored the settings of a renamed repository under different names, so each gets the current one. */
 function listSharedValues(shared: SharedSettings, watched: readonly RepositoryNames[]): readonly SettingValue[] {
@@ -134,8 +140,12 @@ function listSharedValues(shared: SharedSettings, watched: readonly RepositoryNa
   const values = listValues({ ...listed, verify, lend, planReservePercent }).map((one) =>
     one.subject === null ? one : { ...one, subject: formatRepository(namesOfKey(one.subject, watched)[0]) },
   );
-  const inAnyOrder = values.map((one) => (Array.isArray(one.value) ? { ...one, value: one.value.toSorted() } : one));
-  return [...inAnyOrder, ...listSpecialists(shared)];
+  return [...values.map((one) => ({ ...one, value: toComparableValue(one) })), ...listSpecialists(shared)];
+}
+
+function toComparableValue({ setting, value }: SettingValue): unknown {
+  if (setting === 'setup') return toSetupDigest(value);
+  return Array.isArray(value) ? value.toSorted() : value;
 }
 
 /** Names of repositories on a forge ignore case. */

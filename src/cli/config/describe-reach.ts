@@ -29,23 +29,26 @@ export function listOtherPcs(target: SettingTarget, value: unknown, mesh: MeshSe
 }
 
 const effectTexts: Readonly<Record<OtherPc['effect'], (pcs: string) => string>> = {
-  now: (pcs) => `It also applies to the next attempt on ${pcs}.`,
-  later: (pcs) => `It reaches ${pcs} at the next contact with a PC that has it.`,
+  now: (pcs) => `The change also applies to the next attempt on ${pcs}.`,
+  later: (pcs) => `The change reaches ${pcs} at the next contact with a PC that has it.`,
   'own-setting': (pcs) => `It does not apply on ${pcs}, where the setting has a value of its own.`,
   'other-agent': (pcs) => `It does not apply on ${pcs}, where another kind of agent runs.`,
   'older-version': (pcs) => `It does not apply on ${pcs}, where an older version runs: run \`peer update --all\`.`,
 };
 
 interface Change {
-  readonly needsRestart: boolean;
+  /** Null if the running peer needs none. */
+  readonly restartCommand: string | null;
   readonly otherPcs: readonly OtherPc[];
   readonly isSet: boolean;
 }
 
 export function describeReach(target: SettingTarget, change: Change, { peer }: MeshSettings): readonly string[] {
-  const { needsRestart, otherPcs, isSet } = change;
+  const { restartCommand, otherPcs, isSet } = change;
   const { reach = 'this-pc' }: Setting = settings[target.name];
-  const running = needsRestart ? 'after `peer restart`' : `from the next ${reach === 'tasks' ? 'task' : 'attempt'}`;
+  const running = restartCommand
+    ? `after \`${restartCommand}\``
+    : `from the next ${reach === 'tasks' ? 'task' : 'attempt'}`;
   const when = peer === 'off' ? 'from the next `peer start` or `peer run`' : running;
   const isLocal = ['this-pc', 'listed', 'named'].includes(reach);
   // A removal changes nothing where the value has never applied.

@@ -8,6 +8,7 @@ import type { Config } from '../../peer/home/config.ts';
 import { locateHome } from '../../peer/home/home.ts';
 import { documentLifetimeMs, type SettingsDocument, standingOf } from '../../protocol/mesh/shared-settings.ts';
 import { wallMs } from '../../protocol/values/ids.ts';
+import type { PendingSetting } from '../../view/text/pending-settings-text.ts';
 import { type Context, clientOf } from '../context.ts';
 import { fetchWatchedNames } from '../forge/repository-names.ts';
 import { isFromOlderPeer } from '../members/fetch-members.ts';
@@ -21,6 +22,8 @@ export interface MeshSettings extends Comparison {
   readonly expired: readonly SettingsDocument[];
   /** The PCs whose release neither shares settings nor obeys those of other PCs. */
   readonly olderPcs: readonly { readonly name: string; readonly version: string }[];
+  /** The edits that the running peer does not apply yet. Null if it cannot tell. */
+  readonly pending: readonly PendingSetting[] | null;
   /** What the running peer has answered. `older` if that peer still runs an older release. */
   readonly peer: RouteReply<'reloadSettings'> | 'off' | 'older';
 }
@@ -46,7 +49,8 @@ export async function readMeshSettings(context: Pick<Context, 'env'>): Promise<M
   );
   const watched = peer === 'off' ? [] : await fetchWatchedNames(clientOf(context));
   const comparison = compareSettings(config, own, otherPcs, watched);
-  return { ...comparison, config, agents, otherPcs, expired, olderPcs, peer };
+  const pending = peer === 'off' ? [] : peer === 'older' ? null : (peer.pending ?? null);
+  return { ...comparison, config, agents, otherPcs, expired, olderPcs, pending, peer };
 }
 
 async function reloadPeer(context: Pick<Context, 'env'>): Promise<MeshSettings['peer']> {

@@ -18,6 +18,8 @@ export interface SettingTarget extends SettingKey {
   readonly names: RepositoryNames | null;
   /** Whether a key of the file stands for that repository, for example as a URL. */
   readonly isRepository: (key: string) => boolean;
+  /** Whether such a key is a name from before a rename. */
+  readonly isFormerName: (key: string) => boolean;
 }
 
 const isObject = (value: unknown): value is Readonly<Record<string, unknown>> =>
@@ -67,10 +69,19 @@ export function planSet(
   config: RawConfig,
 ): readonly ConfigEdit[] {
   const { name, field, repository } = target;
-  const [path = [name, ...[repository ?? field ?? []].flat()], ...duplicates] = findPaths(target, config);
-  const removals = duplicates.map((duplicate) => ({ path: duplicate, value: undefined }));
+  const paths = findPaths(target, config);
+  // A former name may be given to another repository, so the value moves to the current one.
+  const [current] = paths.filter(([, key]) => !target.isFormerName(String(key)));
+  const path = current ?? [name, ...[repository ?? field ?? []].flat()];
+  const others = paths.filter((one) => one !== current);
+  const removals = others.map((other) => ({ path: other, value: undefined }));
   if (!adds) return [{ path, value }, ...removals];
-  if (isObject(value)) return Object.entries(value).map(([key, one]) => ({ path: [...path, key], value: one }));
+  if (isObject(value)) {
+    const [, formerKey] = (current === undefined && others[0]) || [];
+    if (formerKey === undefined)
+      return Object.entries(value).map(([key, one]) => ({ path: [...path, key], value: one }));
+    return [{ path, value: { ...Object(config[name])[formerKey], ...value } }, ...removals];
+  }
   if (!Array.isArray(value)) throw usageError(`--add extends a list, and ${name} is not one: leave out --add`);
   const { type, default: defaultValue = [] }: Setting = settings[name];
   const stored = config[name];

@@ -47,6 +47,6 @@ PC again, use \`peer invite\`.`,
       // like an unknown PC name.
       await fetchMembers(context);
       const result = await clientOf(context).call('removeMember', { body: { name: pc ?? null } });
-      print<'remove'>(context, json, result, describeRemoval(result));
+      print<'remove'>(context, json, result, describeRemoval(result, context.env));
     });
 }

@@ -1,4 +1,6 @@
 import { formatLocalTime, sanitizeName } from '../../base/console-text.ts';
+import type { Environment } from '../../base/process-context.ts';
+import { forgeAddress, listTokenPages } from '../../forge/http/address.ts';
 import type { MembersJson } from '../../peer/control/mesh-schemas.ts';
 import { warnAboutUnreachedPcs } from '../../view/text/apart-text.ts';
 import type { JsonOutput } from '../output/json-output.ts';
@@ -40,15 +42,18 @@ function formatMembershipChange({ state, by, at }: MembersJson['members'][number
 }
 
 /** Formats the output of `peer remove`. `removalResultSchema` documents the fields. */
-export function describeRemoval({
-  removed,
-  outdated: outdatedPcs,
-  members,
-  unsaved: saveError,
-  unreached,
-  watches = [],
-  program: rolledOutVersion = null,
-}: JsonOutput['remove']): string {
+export function describeRemoval(
+  {
+    removed,
+    outdated: outdatedPcs,
+    members,
+    unsaved: saveError,
+    unreached,
+    watches = [],
+    program: rolledOutVersion = null,
+  }: JsonOutput['remove'],
+  env: Environment,
+): string {
   const name = removed === null ? null : sanitizeName(removed);
   const remainingMembers = members.map(
     (entry) => sanitizeName(entry.name) + (entry.by === null ? '' : ` (invited by ${sanitizeName(entry.by)})`),
@@ -76,12 +81,14 @@ export function describeRemoval({
       : [
           `${name} installed the version of issue-mesh that runs on this PC (${sanitizeName(rolledOutVersion)}). If you do not trust that version, reinstall issue-mesh on each PC, and delete "programs" in each state folder.`,
         ]),
-    ...(name === null ? [] : ['', `If ${name} is lost or stolen, revoke its credentials now:`, ...revocationChecklist]),
+    ...(name === null
+      ? []
+      : ['', `If ${name} is lost or stolen, revoke its credentials now:`, ...listCredentials(env)]),
   ].join('\n');
 }
 
-const revocationChecklist = [
-  '  - its GitHub token: https://github.com/settings/tokens and https://github.com/settings/applications',
+const listCredentials = (env: Environment): readonly string[] => [
+  `  - its ${forgeAddress(env).name} token: ${listTokenPages(env).join(' and ')}`,
   '  - the API keys or subscription sessions of its agents',
   '  - each key that is listed under "passEnv" in its config.json',
 ];

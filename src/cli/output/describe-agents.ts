@@ -7,6 +7,9 @@ import type { LoadedSpecialist, SpecialistReadResult } from '../../agents/specia
 import type { JsonOutput } from './json-output.ts';
 import { formatTable } from './table.ts';
 
+/** `pc` is the name of the PC that shares the specialist. */
+export type OtherPcsSpecialist = LoadedSpecialist & { readonly pc: string };
+
 const compareByName = (a: LoadedSpecialist, b: LoadedSpecialist): number =>
   a.name === b.name ? 0 : a.name < b.name ? -1 : 1;
 
@@ -14,14 +17,21 @@ const compareByName = (a: LoadedSpecialist, b: LoadedSpecialist): number =>
  * Returns the specialists sorted by name, and adds `overriddenBy`: the path of the file that overrides the specialist,
  * or null. Among specialists with the same name, the one in effect comes first.
  */
-function sortWithOverrides({ specialists }: SpecialistReadResult) {
+function sortWithOverrides({ specialists }: SpecialistReadResult, borrowed: readonly OtherPcsSpecialist[]) {
   const effectiveByName = resolveSpecialists(specialists);
-  return specialists
-    .map((specialist) => ({
-      ...specialist,
-      overriddenBy: findOverridingPath(specialist, effectiveByName.get(specialist.name)),
-    }))
-    .sort((a, b) => compareByName(a, b) || Number(a.overriddenBy !== null) - Number(b.overriddenBy !== null));
+  const own = specialists.map((specialist) => ({
+    ...specialist,
+    pc: null,
+    overriddenBy: findOverridingPath(specialist, effectiveByName.get(specialist.name)),
+  }));
+  // Another PC's specialist replaces a built-in one only in the tasks that ask for it, so both stay in effect.
+  const copies = borrowed.map((specialist) => {
+    const local = effectiveByName.get(specialist.name);
+    return { ...specialist, overriddenBy: local === undefined || local.origin === 'built-in' ? null : local.path };
+  });
+  return [...copies, ...own].sort(
+    (a, b) => compareByName(a, b) || Number(a.overriddenBy !== null) - Number(b.overriddenBy !== null),
+  );
 }
 
 const findOverridingPath = (
@@ -30,14 +40,18 @@ const findOverridingPath = (
 ): string | null => (effectiveSpecialist.origin === specialist.origin ? null : effectiveSpecialist.path);
 
 /** Formats the output of `peer agents`. Pure. */
-export const describeAgents = (catalogue: SpecialistReadResult, terminalWidth: number | null = null): string =>
+export const describeAgents = (
+  catalogue: SpecialistReadResult,
+  terminalWidth: number | null = null,
+  borrowed: readonly OtherPcsSpecialist[] = [],
+): string =>
   formatTable(
     ['NAME', 'MODEL', 'TOOLS', 'FROM', 'DESCRIPTION'],
-    sortWithOverrides(catalogue).map((specialist) => [
+    sortWithOverrides(catalogue, borrowed).map((specialist) => [
       specialist.overriddenBy === null ? specialist.name : `(${specialist.name})`,
       specialist.model ?? 'default',
       toolsText(specialist),
-      formatSpecialistOrigin(specialist),
+      specialist.pc ?? formatSpecialistOrigin(specialist),
       specialist.overriddenBy === null ? specialist.description : `overridden by ${specialist.overriddenBy}`,
     ]),
     { terminalWidth, optionalColumns: ['TOOLS', 'MODEL'] },
@@ -48,11 +62,14 @@ const toolsText = ({ tools, disallowedTools }: LoadedSpecialist): string =>
 
 /**
  * Builds the output of `peer agents --json`. Fields may be added but never renamed. `path` is null for built-in
- * specialists.
+ * specialists, and for those of other PCs.
  */
-export const toAgentsJson = (catalogue: SpecialistReadResult): JsonOutput['agents'] => ({
-  agents: sortWithOverrides(catalogue).map(
-    ({ name, description, model, effort, tools, disallowedTools, origin, path, overriddenBy }) => ({
+export const toAgentsJson = (
+  catalogue: SpecialistReadResult,
+  borrowed: readonly OtherPcsSpecialist[] = [],
+): JsonOutput['agents'] => ({
+  agents: sortWithOverrides(catalogue, borrowed).map(
+    ({ name, description, model, effort, tools, disallowedTools, origin, path, pc, overriddenBy }) => ({
       name,
       description,
       model,
@@ -60,7 +77,8 @@ export const toAgentsJson = (catalogue: SpecialistReadResult): JsonOutput['agent
       tools,
       disallowedTools,
       origin,
-      path: origin === 'built-in' ? null : path,
+      path: origin === 'built-in' || pc !== null ? null : path,
+      ...(pc !== null && { pc }),
       overriddenBy,
     }),
   ),

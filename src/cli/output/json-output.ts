@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { membersSchema, removalResultSchema } from '../../peer/control/mesh-schemas.ts';
+import { membersSchema, pendingSettingSchema, removalResultSchema } from '../../peer/control/mesh-schemas.ts';
 
 const fileProblemSchema = z.object({ path: z.string(), line: z.int().nullable(), message: z.string() });
 
@@ -14,6 +14,8 @@ const settingRowSchema = z.object({
   pc: z.object({ name: z.string(), isOn: z.boolean().nullable(), signedAt: z.string().nullable() }).nullable(),
   /** Set if the value is an option of the last `peer start`. */
   flag: z.string().nullable(),
+  /** Set if the running peer does not apply this value yet. */
+  isPending: z.literal(true).exactOptional(),
 });
 
 const settingChangeSchema = z.object({
@@ -23,6 +25,8 @@ const settingChangeSchema = z.object({
   value: z.unknown(),
   isChanged: z.boolean(),
   needsRestart: z.boolean(),
+  /** The command that applies the value. Null if none is needed. */
+  restartCommand: z.string().nullable(),
   otherPcs: z.array(
     z.object({ name: z.string(), effect: z.enum(['now', 'later', 'own-setting', 'other-agent', 'older-version']) }),
   ),
@@ -195,8 +199,10 @@ export const jsonOutputSchemas = {
           tools: z.array(z.string()).readonly().nullable(),
           disallowedTools: z.array(z.string()).readonly(),
           origin: z.enum(['built-in', 'home', 'repository']),
-          /** Null for built-in specialists. */
+          /** Null for built-in specialists, and for those of other PCs. */
           path: z.string().nullable(),
+          /** The other PC that shares the specialist. */
+          pc: z.string().exactOptional(),
           overriddenBy: z.string().nullable(),
         }),
       )
@@ -211,6 +217,8 @@ export const jsonOutputSchemas = {
     expired: z.array(z.object({ name: z.string(), signedAt: z.string() })),
     olderPcs: z.array(z.object({ name: z.string(), version: z.string() })),
     problem: z.string().nullable(),
+    /** The edits that the running peer does not apply yet. */
+    pending: z.array(pendingSettingSchema),
   }),
   'config get': z.object({ values: z.array(z.unknown()) }),
   'config set': settingChangeSchema,

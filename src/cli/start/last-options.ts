@@ -40,17 +40,14 @@ export async function mergeWithSavedOptions(
   startCommand: Command,
   rawOptions: readonly RawOption[],
 ): Promise<StartFlags> {
-  const savedOptions = rawOptions.some(([flag]) => flag === '--defaults')
-    ? []
-    : await readSavedOptions(home, startCommand);
+  const savedOptions = await readSavedOptions(home, startCommand);
   const { loadConfig } = await import('../../peer/home/config.ts');
   // Ignore an invalid config.json here: the startup checks report it together with all other problems.
-  const isOverridden = createOverrideCheck(
-    rawOptions,
-    savedOptions.length === 0 ? {} : await loadConfig(home).catch(() => ({})),
-  );
-  const reusedOptions = savedOptions.filter(([flag]) => !isOverridden(flag));
+  const config = savedOptions.length === 0 ? {} : await loadConfig(home).catch(() => ({}));
+  const reusedOptions = listReusedOptions(savedOptions, rawOptions, config);
   const optionsToSave = [...reusedOptions, ...rawOptions.filter(([flag]) => !oneTimeFlags.includes(flag))];
+  const predict = (given: readonly RawOption[], later: Config): StartFlags =>
+    parseOptions(startCommand, [...listReusedOptions(optionsToSave, given, later), ...given]);
   return {
     ...parseOptions(startCommand, [...reusedOptions, ...rawOptions]),
     savedOptions: {
@@ -58,6 +55,7 @@ export async function mergeWithSavedOptions(
         .map(([flag, value]) => (value === undefined ? flag : `${flag} ${quoteIfNeeded(value)}`))
         .join(' '),
       save: () => writeAtomically(home.lastOptions, `${JSON.stringify(optionsToSave, null, 2)}\n`),
+      predictFlags: (later) => ({ afterRestart: predict(rawOptions, later), afterNewStart: predict([], later) }),
     },
   };
 }
@@ -100,11 +98,18 @@ const silentOutput = { writeErr: () => {}, writeOut: () => {} };
 /** Flags that select the agent. Passing either flag discards the saved values of both. */
 const agentFlags: readonly string[] = ['--executor', '--command'];
 
-/** Returns a predicate that tells whether the command line or config.json overrides a saved flag. */
-function createOverrideCheck(rawOptions: readonly RawOption[], config: Config): (flag: string) => boolean {
+/** Returns the saved options that neither the command line nor config.json overrides. */
+export function listReusedOptions(
+  savedOptions: readonly RawOption[],
+  rawOptions: readonly RawOption[],
+  config: Config,
+): readonly RawOption[] {
   const configuredFlags = settingRows.filter(([name]) => name in config).map(([, setting]) => flagNameOf(setting));
   const givenFlags = new Set([...rawOptions.map(([flag]) => flag), ...configuredFlags]);
-  return (flag) => (agentFlags.includes(flag) ? agentFlags : [flag]).some((one) => givenFlags.has(one));
+  if (givenFlags.has('--defaults')) return [];
+  return savedOptions.filter(
+    ([flag]) => !(agentFlags.includes(flag) ? agentFlags : [flag]).some((one) => givenFlags.has(one)),
+  );
 }
 
 export function addSettingFlags(command: Command, rows: readonly Setting[]): Command {

@@ -53,7 +53,7 @@ export interface StartReport {
   readonly checks: readonly Check[];
   readonly hasSandbox: boolean;
   /** The resolved options and the agents, sandbox and specialists that the peer starts with. Null if a check failed. */
-  readonly startup: { readonly options: StartOptions; readonly offer: Offer } | null;
+  readonly startup: { readonly config: Config; readonly options: StartOptions; readonly offer: Offer } | null;
 }
 
 interface CheckContext {
@@ -107,7 +107,8 @@ export async function checkStart(checkContext: CheckContext): Promise<StartRepor
   const hasSandbox = offer !== null && offer.sandboxes.name !== null;
   if (!hasPassed || resolvedContext === null || offer === null || catalogue === null)
     return { checks, hasSandbox, startup: null };
-  return { checks, hasSandbox, startup: { options: resolvedContext.options, offer: { ...offer, catalogue } } };
+  const { config, options } = resolvedContext;
+  return { checks, hasSandbox, startup: { config, options, offer: { ...offer, catalogue } } };
 }
 
 async function resolveOptions(checkContext: CheckContext, runCheck: RunCheck): Promise<ResolvedContext | null> {

@@ -3,21 +3,25 @@ import { dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { type AttemptSettings, type OwnAttemptSettings, reserveFor } from '../../agents/settings/attempt-settings.ts';
+import type { SpecialistCatalogue } from '../../agents/specialists/catalogue.ts';
 import { messageOf } from '../../base/exit.ts';
 import type { Environment } from '../../base/process-context.ts';
 import { every, spawnJob } from '../../base/supervisor.ts';
 import type { RouteReply } from '../../peer/control/routes.ts';
 import type { Home } from '../../peer/home/home.ts';
 import type { FileHandler } from '../../peer/network/network.ts';
+import type { Problem } from '../../peer/problems.ts';
 import type { PeerService } from '../../peer/service.ts';
 import { type Advert, predatesSharedSettings } from '../../protocol/mesh/hello.ts';
 import { documentRenewalMs } from '../../protocol/mesh/shared-settings.ts';
 import { dayOf } from '../../protocol/values/days.ts';
 import { type PeerId, wallMs } from '../../protocol/values/ids.ts';
+import type { PendingSetting } from '../../view/text/pending-settings-text.ts';
 import { loadNormalizedConfig } from '../startup/config.ts';
 import { resolveAttemptSettings } from '../startup/start-options.ts';
 import { type ExchangeDeps, SettingsExchange } from './exchange.ts';
-import { readSharedSpecialists, toSharedSettings } from './own-settings.ts';
+import { readSharedSpecialists, toSharedFile, toSharedSettings } from './own-settings.ts';
+import { listPendingSettings, listPendingSpecialists, type PeerStart } from './pending-settings.ts';
 import type { PcRecord } from './records.ts';
 
 const pollIntervalMs = 5_000;
@@ -31,6 +35,9 @@ export interface LiveSettingsDeps extends Pick<ExchangeDeps, 'identity' | 'meshI
   readonly agents: readonly string[];
   /** What config.json had when the peer started. */
   readonly initial: OwnAttemptSettings;
+  readonly start: PeerStart;
+  /** The specialists that the peer has read at its start. */
+  readonly catalogue: SpecialistCatalogue;
 }
 
 /** Follows the edits of config.json and the settings of other PCs, so that the next attempt needs no restart. */
@@ -49,6 +56,8 @@ export class LiveSettings implements FileHandler {
   #filesVersion: string | null = null;
   #specialistPaths: readonly string[] = [];
   #problem: string | null = null;
+  /** Null until the files have been read, which `peer run` never does. */
+  #pending: readonly PendingSetting[] | null = null;
   #lastRefresh = Promise.resolve();
   #startupWait: Promise<unknown> = Promise.resolve();
 
@@ -85,6 +94,10 @@ export class LiveSettings implements FileHandler {
     return { ...this.#own, otherPcs: this.#exchange.otherPcs, pcName: this.#service?.name ?? null };
   }
 
+  listProblems(): readonly Problem[] {
+    return this.#pending?.length ? [{ type: 'settings-pending', pending: this.#pending }] : [];
+  }
+
   /** Whether another PC shares a specialist with this name. */
   hasSpecialist(name: string): boolean {
     return this.#exchange.otherPcs.some(({ settings }) => settings.specialists.some((one) => one.name === name));
@@ -102,10 +115,10 @@ export class LiveSettings implements FileHandler {
   }
 
   /** Reads this PC's files now, and waits for the connected PCs to store the result. */
-  async reload(): Promise<Pick<RouteReply<'reloadSettings'>, 'problem' | 'reached'>> {
+  async reload(): Promise<Pick<RouteReply<'reloadSettings'>, 'problem' | 'reached' | 'pending'>> {
     await this.#refresh(true);
     const [reached = []] = await Promise.all([withinWaitLimit(this.#exchange.announce()), this.waitForExchange()]);
-    return { problem: this.#problem, reached: [...reached] };
+    return { problem: this.#problem, reached: [...reached], ...(this.#pending && { pending: [...this.#pending] }) };
   }
 
   async onPut(...args: Parameters<FileHandler['onPut']>): Promise<void> {
@@ -151,7 +164,7 @@ export class LiveSettings implements FileHandler {
 
   /** An unreadable file withdraws nothing. */
   async #readOwnFiles(name: string, mustRead: boolean): Promise<void> {
-    const { env, home, agents, log } = this.#deps;
+    const { env, home, agents, start, catalogue, log } = this.#deps;
     const filesVersion = await describeFiles([home.config, join(home.folder, 'agents'), ...this.#specialistPaths]);
     if (!mustRead && filesVersion === this.#filesVersion) return;
     this.#filesVersion = filesVersion;
@@ -161,6 +174,14 @@ export class LiveSettings implements FileHandler {
       const earlier = this.#exchange.ownDocument?.settings;
       const { specialists, paths } = await readSharedSpecialists(home.folder, earlier?.specialists);
       this.#specialistPaths = [...new Set([...paths, ...paths.map((path) => dirname(path))])];
+      const started = catalogue.specialists.filter(({ origin }) => origin === 'home');
+      this.#pending = [
+        ...listPendingSettings(start, config),
+        ...listPendingSpecialists(
+          new Map(started.map((one) => [one.name, toSharedFile(one)])),
+          new Map(specialists.map(({ name, file }) => [name, file])),
+        ),
+      ];
       const settings = toSharedSettings(config, agents, specialists);
       if (!isDeepStrictEqual(settings, earlier)) await this.#exchange.publish(name, settings);
       this.#problem = null;

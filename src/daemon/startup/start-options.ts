@@ -43,6 +43,8 @@ export interface StartOptionsStore {
   /** The options that are reused from the previous start, as command-line text. Empty if there are none. */
   readonly reusedText: string;
   readonly save: () => Promise<void>;
+  /** Returns the flags that the peer would have with this config.json: after `peer restart`, and after a plain start. */
+  readonly predictFlags: (config: Config) => { readonly afterRestart: StartFlags; readonly afterNewStart: StartFlags };
 }
 
 const gib = 1024 ** 3;

@@ -34,6 +34,7 @@ import { findClockCause, listClockProblems } from '../checks/forge-clock.ts';
 import { ClaimClient } from '../claims/claim-client.ts';
 import type { MeshFileWriter } from '../mesh/mesh-file-writer.ts';
 import { LiveSettings } from '../settings/live-settings.ts';
+import type { PeerStart } from '../settings/pending-settings.ts';
 import { meshIdOf, RecordFolder } from '../settings/records.ts';
 import { cliPath } from '../updater/cli-path.ts';
 import { Rollout } from '../updater/rollout.ts';
@@ -59,7 +60,7 @@ export async function startService(
   { env, version }: ProcessContext,
   home: Home,
   meshFile: MeshFileWriter,
-  options: StartOptions & Offer & { readonly isAlone: boolean },
+  options: StartOptions & Offer & { readonly isAlone: boolean; readonly start: PeerStart },
   log: Log,
   onFatal: (error: unknown) => void,
 ): Promise<StartedService> {
@@ -82,10 +83,10 @@ export async function startService(
   const meshId = meshIdOf(mesh);
   const records = new RecordFolder(home, meshId);
   const agents = 'reason' in agentChoice ? [] : agentChoice.agents.map(({ executor }) => executor.name);
-  const { verify, setup, planReservePercent } = options;
+  const { verify, setup, planReservePercent, start, catalogue } = options;
   const initial = { verify, setup, planReservePercent };
   const settings = new LiveSettings(
-    { env, home, identity, meshId, store: records, network, agents, initial, log },
+    { env, home, identity, meshId, store: records, network, agents, initial, start, catalogue, log },
     await records.load(),
   );
   const forge = openForge(env);
@@ -122,6 +123,7 @@ export async function startService(
     localProblems: () => [
       ...options.problems,
       ...readStoreLoss(home),
+      ...settings.listProblems(),
       ...(options.isAlone ? [] : listClockProblems(forge)),
     ],
     noGitHub: () => (options.isAlone ? null : findClockCause(forge)) ?? forge.loginProblem(),

@@ -187,7 +187,9 @@ export function diffHandlers(context: ProcessContext, client: ControlClient): Ha
   const readDiff = async (id: string): Promise<RouteReply<'diff'>> => {
     const read = async (runDiff: RunDiff, { pack, gitDir, cwd }: ScratchRepository) => {
       const order = await prepareOrder(runDiff, cwd);
-      const diff = await readUpTo(maxPageDiffBytes, (onOutput) => runDiff([order], { onOutput }));
+      // By default, git writes each byte of a name such as 請求書.ts in octal.
+      const settings = [['core.quotePath', 'false']] as const;
+      const diff = await readUpTo(maxPageDiffBytes, (onOutput) => runDiff([order], { onOutput, settings }));
       // Commands load this file too, and need no Markdown parser.
       const { readDescription } = await import('./description.ts');
       return { ...diff, description: pack && (await readDescription(pack, gitDir, cwd).catch(() => null)) };

@@ -7,6 +7,12 @@ import type { ForgeAddress } from '../server.ts';
 /** Says which forge this PC uses. Unlike `open.ts`, this module is quick to load. */
 export const forgeAddress = (env: Environment): ForgeAddress => giteaAddress(env) ?? gitHubAddress(env);
 
+/** Returns the pages on which a user revokes a token of this PC's forge. */
+export function listTokenPages(env: Environment): readonly string[] {
+  const paths = giteaAddress(env) ? ['/user/settings/applications'] : ['/settings/tokens', '/settings/applications'];
+  return paths.map((path) => forgeAddress(env).url + path);
+}
+
 /** For a repository that is not on this PC's forge. Empty if the user has chosen that forge. */
 export const formatOtherForgeHint = (env: Environment): string =>
   forgeAddress(env).url === 'https://github.com' ? '. For a Gitea, set GITEA_SERVER_URL and GITEA_TOKEN' : '';

@@ -2,6 +2,17 @@ import { z } from 'zod';
 
 export const invitationSchema = z.object({ mesh: z.string(), code: z.string(), until: z.iso.datetime() });
 
+export const pendingSettingSchema = z.object({
+  /** A setting of config.json, or `specialist`. */
+  setting: z.string(),
+  /** The name of a specialist. */
+  subject: z.string().nullable(),
+  /** The option of `peer start` that overrides the setting, also after `peer restart`. */
+  flag: z.string().nullable(),
+  /** The command that applies the edit. */
+  command: z.string(),
+});
+
 export const settingsReloadSchema = z.object({
   /** Why this PC's files are not in effect. */
   problem: z.string().nullable(),
@@ -9,6 +20,8 @@ export const settingsReloadSchema = z.object({
   reached: z.array(z.string()),
   /** The `meshDailyBudgetUsd` that binds this PC, if another PC has set it. */
   meshBudget: z.object({ usd: z.number(), pc: z.string() }).nullable(),
+  /** The edits since the peer's start that do not apply yet. Absent if the peer cannot tell. */
+  pending: z.array(pendingSettingSchema).exactOptional(),
 });
 
 export const membersSchema = z.object({

@@ -24,6 +24,8 @@ const withTone = (tone: Tone, ...texts: readonly (string | false | null)[]): rea
 const sources = {
   'no-peer': describeStoppedPeer,
   problem: describeProblems,
+  'pending-settings': ({ problems }) =>
+    withTone('warn', ...problems.map(({ type, text }) => type === 'settings-pending' && text)),
   refused: ({ refused }) =>
     withTone('warn', ...refused.map(({ peer, reason }) => `refused ${peer.slice(-8)}: ${reason}`)),
   'no-sandbox': describeMissingSandboxes,
@@ -72,6 +74,7 @@ const blockingProblems: readonly string[] = ['watch', 'sandbox-gone', 'store-los
 function describeProblems(status: MeshStatus): readonly StatusLabel[] {
   return status.problems.flatMap(({ type, text }) => {
     if (blockingProblems.includes(type)) return withTone('act', text);
+    if (type === 'settings-pending') return [];
     // All others are about this PC's peer.
     return hasLocalPeer(status) || type === 'unfit' ? withTone('warn', `problem: ${text}`) : [];
   });

@@ -12,7 +12,11 @@ import {
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { stubControlDeps } from '../../../src/peer/control/app.ts';
+import { wallMs } from '../../../src/protocol/values/ids.ts';
+import { type WatchKey, watchKeyOf } from '../../../src/protocol/watch.ts';
 import { FakeService, makeView } from '../../peer/control/fake-service.ts';
+import { startFakeGitHub } from '../../support/fake-github/server.ts';
+import { makeBareRepository } from '../../support/git/repository.ts';
 import { CliWorld } from '../world.ts';
 
 let world: CliWorld;
@@ -148,6 +152,48 @@ describe('`peer config set`', () => {
   });
 });
 
+describe('`peer config set` after the rename of a watched repository', () => {
+  beforeEach(async () => {
+    const service = new FakeService();
+    const watch = {
+      owner: 'acme',
+      name: 'shop',
+      label: 'peer',
+      since: wallMs(1),
+      bots: [],
+      budgetUsd: null,
+      formerly: 'acme/app' as WatchKey,
+    };
+    service.watched = [{ key: watchKeyOf(watch), watch, poller: null, isOurs: false }];
+    const handlers = { reloadSettings: () => ({ problem: null, reached: [], meshBudget: null }) };
+    await world.serve(service, { ...stubControlDeps, handlers });
+  });
+
+  it('moves the entry to the current name', async () => {
+    writeFileSync(file, '{ "verify": { "acme/app": "make" }, "lend": { "acme/app": { ".env": "/a" } } }');
+    await config('set', 'verify', 'make check', '--repo', 'acme/shop');
+    await config('set', 'lend', 'key=/b', '--add', '--repo', 'acme/shop');
+    expect(stored()).toEqual({
+      verify: { 'acme/shop': 'make check' },
+      lend: { 'acme/shop': { '.env': '/a', key: '/b' } },
+    });
+  });
+
+  it.each([
+    ['still leads to it', false, 'acme/shop'],
+    ['belongs to a new repository', true, 'acme/app'],
+  ])('asks the forge about the former name, which %s', async (_, isReused, expected) => {
+    const gitDir = makeBareRepository(join(world.folder, 'r.git'), { 'a.txt': 'a' });
+    const shop = { id: 1, owner: 'acme', name: isReused ? 'shop' : 'app', gitDir };
+    const repositories = [shop, ...(isReused ? [{ id: 2, owner: 'acme', name: 'app', gitDir }] : [])];
+    await using github = await startFakeGitHub({ repositories, tokens: ['t'] });
+    if (!isReused) github.rename('acme/app', 'acme/shop');
+    const env = { GITHUB_API_URL: github.apiUrl, GITHUB_SERVER_URL: github.serverUrl, GITHUB_TOKEN: 't' };
+    await world.run(['config', 'set', 'verify', 'make', ...app], env);
+    expect(stored()).toEqual({ verify: { [expected]: 'make' } });
+  });
+});
+
 describe('a file as people save it', () => {
   const text = '// Mine\n{\n  "name": "büro", // upstairs\n  /* two cores */\n  "capacity": 2\n}\n';
 
@@ -177,6 +223,13 @@ describe('a file as people save it', () => {
       0o644,
       { capacity: 2 },
     ]);
+  });
+
+  it('is an error if it is a link to a missing file, and the link stays', async () => {
+    symlinkSync(join(world.folder, 'unmounted', 'config.json'), file);
+    expect([await config('list'), await config('set', 'capacity', '2')]).toEqual([2, 2]);
+    expect(world.stderr).toEqual(Array(2).fill(expect.stringMatching(/a link to \S+, which does not exist/)));
+    expect(lstatSync(file).isSymbolicLink()).toBe(true);
   });
 
   it('is left alone if it is read-only, and the line to add is printed', async () => {

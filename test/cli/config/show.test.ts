@@ -7,6 +7,7 @@ import { locateHome } from '../../../src/peer/home/home.ts';
 import { createMeshCredentials, saveMesh } from '../../../src/peer/home/mesh.ts';
 import type { SettingsDocument } from '../../../src/protocol/mesh/shared-settings.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
+import { specialistFile, writeFiles } from '../../agents/specialists/files.ts';
 import { documentOf } from '../../daemon/settings/documents.ts';
 import { CliWorld } from '../world.ts';
 
@@ -60,11 +61,11 @@ describe('`peer config`', () => {
       specialist docs     model=opus        desktop (as of 2 h ago)
 
       Different on other PCs
-      SETTING          VALUE          FROM
-      verify acme/web  false          desktop (as of 2 h ago)
-      setup acme/app   make generate  desktop (as of 2 h ago)
-      lend acme/app    .env           desktop (as of 2 h ago)
-      model            (not set)      desktop (as of 2 h ago)
+      SETTING          VALUE                                FROM
+      verify acme/web  false                                desktop (as of 2 h ago)
+      setup acme/app   (a command that only that PC shows)  desktop (as of 2 h ago)
+      lend acme/app    .env                                 desktop (as of 2 h ago)
+      model            (not set)                            desktop (as of 2 h ago)
 
       The settings of attic no longer apply: they are from 31 d ago.
       mini runs 0.9.0, and ignores the settings of other PCs: run \`peer update --all\`.
@@ -103,11 +104,33 @@ describe('`peer config`', () => {
     expect(world.stdout[1]).not.toContain('It does not apply');
   });
 
+  it('lists the options of the last start only while they win', async () => {
+    writeFileSync(join(world.home, 'last-options.json'), JSON.stringify([['--capacity', '2']]));
+    await world.run(['config', 'get', 'capacity']);
+    configure({ capacity: 3 });
+    await world.run(['config', 'get', 'capacity']);
+    expect(world.stdout).toEqual(['2', '3']);
+  });
+
   it('names the one setting that is not set, although others are', async () => {
     configure({ model: 'sonnet' });
     await world.run(['config', 'capacity']);
     expect(world.stdout.join('\n')).toMatch(/^capacity is not set\.$/m);
   });
+});
+
+it('`peer agents` lists the specialists of other PCs, below an own one of the same name', async () => {
+  const copyOf = (name: string) => ({ name, file: specialistFile(name), model: null, modifiedAt: 1 });
+  await receive(documentOf('desktop', { specialists: [copyOf('docs'), copyOf('mobile')] }));
+  writeFiles(join(world.home, 'agents'), { 'docs.md': specialistFile('docs') });
+  await world.run(['agents']);
+  await world.run(['agents', '--json']);
+  const [text = '', json = ''] = world.stdout;
+  expect(text).toMatch(/^docs .*docs\.md .*\n\(docs\) .* desktop +overridden by /m);
+  expect(text).toMatch(/^mobile .* desktop /m);
+  expect(JSON.parse(json).agents).toContainEqual(
+    expect.objectContaining({ name: 'mobile', pc: 'desktop', path: null }),
+  );
 });
 
 describe('the doctor', () => {

@@ -163,3 +163,27 @@ it('no second peer starts beside a service', async () => {
   expect(stderr).toBe('peer: the peer is installed as a service on this PC. To start it, run `peer restart`.\n');
   expect(code).toBe(2);
 });
+
+it('a peer names the edits that it does not apply yet, and the named command applies them', async () => {
+  const said = async (...args: readonly string[]): Promise<string> => (await peer(args)).stdout;
+  const capacity = async (): Promise<unknown> => JSON.parse(await said('status', '--json')).peers[0].capacity;
+  await peer(['start', '--background', '--capacity', '2', ...local]);
+  expect(await said('status')).not.toContain('You have changed');
+
+  writeFileSync(join(home, 'config.json'), '{ "dailyBudgetUsd": 5, "maxFixes": 0 }');
+  mkdirSync(join(home, 'agents'));
+  writeFileSync(join(home, 'agents', 'docs.md'), '---\nname: docs\n---\nWrite well.');
+  expect(await said('config')).toMatch(/^dailyBudgetUsd +5 +this PC \(does not apply yet\)\nmaxFixes +0 +this PC$/m);
+  expect(await said('status')).toMatch(/changed dailyBudgetUsd and the specialist docs .* run `peer restart`/);
+  expect(await said('config', 'set', 'dailyBudgetUsd', '5')).toContain('does not apply this yet: run `peer restart`');
+  await peer(['restart']);
+  expect(await said('config')).not.toContain('apply yet');
+  expect(JSON.parse(await said('status', '--json')).spend.dailyBudgetUsd).toBe(5);
+
+  expect(await said('config', 'set', 'capacity', '1')).toContain('after `peer stop; peer start --background`');
+  expect(await capacity()).toBe(2);
+  await peer(['stop']);
+  await peer(['start', '--background']);
+  expect(await capacity()).toBe(1);
+  expect(await said('config')).not.toContain('apply yet');
+});

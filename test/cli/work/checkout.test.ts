@@ -3,10 +3,13 @@
 import { chmodSync, existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { clientOf } from '../../../src/cli/context.ts';
 import { showInPager } from '../../../src/cli/work/pager.ts';
+import { diffHandlers } from '../../../src/daemon/work/diff.ts';
 import { git as runGit } from '../../../src/git/git.ts';
 import { inspectPrograms } from '../../../src/git/local/programs.ts';
 import { CheckpointError } from '../../../src/peer/checkpoints/folder.ts';
+import { stubControlDeps } from '../../../src/peer/control/app.ts';
 import { blobIdSchema, type CommitId } from '../../../src/protocol/values/ids.ts';
 import { endedAs } from '../../peer/control/fake-service.ts';
 import { git } from '../../support/git/repository.ts';
@@ -57,6 +60,16 @@ it('`peer diff` prints what git prints, in a clone that lacks the base and outsi
   expect((await desk.peer(stale, ['diff', id, '--stat'])).stdout).toContain(
     '2 files changed, 2 insertions(+), 1 deletion(-)',
   );
+});
+
+it('the page’s diff shows a Japanese file name as text', async () => {
+  write(laptop, { '請求書.ts': 'total\n' });
+  const id = await desk.saveAsAgent(laptop);
+  const context = desk.world.context({ HOME: desk.folder });
+  const client = clientOf(context);
+  await desk.world.serve(desk.service, { ...stubControlDeps, handlers: diffHandlers(context, client) });
+  const reply = await client.call('diff', { id });
+  expect(reply).toMatchObject({ diff: expect.stringContaining('+++ b/請求書.ts') });
 });
 
 it('both commands take published work from the repository', async () => {

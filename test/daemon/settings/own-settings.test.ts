@@ -5,7 +5,11 @@ it('a PC shares no secret, no local folder, and no setting beyond those that oth
   const key = 'API_KEY=9f8e7d6c5b4a39281706';
   const config = {
     verify: { 'acme/app': `${key} TZ=UTC make check`, '/home/me/app': 'make' },
-    setup: { 'acme/app': `${key} npm ci`, '/home/me/app': 'make' },
+    setup: {
+      'acme/app': 'bundle config gems.example.org ada:hunter2 && bundle',
+      'acme/web': false as const,
+      '/home/me/app': 'make',
+    },
     lend: { 'acme/app': { '.env': '~/private/.env' } },
     notify: 'https://ntfy.example/my-topic',
     passEnv: ['DATABASE_URL'],
@@ -17,6 +21,6 @@ it('a PC shares no secret, no local folder, and no setting beyond those that oth
     planReservePercent: null,
     agents: ['codex'],
     specialists: [],
-    listed: { model: 'opus', setup: { 'acme/app': 'API_KEY=*** npm ci' } },
+    listed: { model: 'opus', setup: { 'acme/app': expect.stringMatching(/^sha256:[\da-f]{16}$/), 'acme/web': false } },
   });
 });

@@ -1,0 +1,14 @@
+/** An install command may hold a password, as in `bundle config HOST user:pass`. Other PCs only need to compare it. */
+import { createHash } from 'node:crypto';
+import { toComparableCommand } from '../../base/secrets/commands.ts';
+import { secrets } from '../../base/secrets/secrets.ts';
+
+export const isSetupDigest = (value: unknown): boolean =>
+  typeof value === 'string' && /^sha256:[\da-f]{16}$/.test(value);
+
+/** Keeps `false`, and a digest. The masked text that 0.10.0 shares gets the same digest as its command. */
+export function toSetupDigest(value: unknown): unknown {
+  if (typeof value !== 'string' || isSetupDigest(value)) return value;
+  const masked = secrets.redactRegistered(toComparableCommand(value));
+  return `sha256:${createHash('sha256').update(masked).digest('hex').slice(0, 16)}`;
+}
