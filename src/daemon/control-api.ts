@@ -56,7 +56,7 @@ export async function serveControlApi(
       ...diffHandlers(context, new ControlClient(socketPath(home))),
     },
     completeDraft: (draft) => withBorrowedSpecialist(withServer(draft, context.env), context.env, settings),
-    replies: createReplyService(context.env, service, log),
+    replies: createReplyService(context.env, service, log, settings),
     createDraft: createDraftBuilder(context, service),
     ...(watcher && { watchService: resumingLostWatches(watcher, home), persistPause: createPauseSaver(home, log) }),
   });

@@ -139,8 +139,11 @@ export interface Forge {
   hold?(pull: number, hold: Hold): Promise<void>;
   /** Replaces the mesh's section of the description: see `text/description.ts`. */
   describe?(pull: number, section: VerdictSection): Promise<void>;
-  /** Turns a draft into a normal pull request. Call it when `commit` has passed its checks. */
-  markReady?(pull: number, commit: CommitId): Promise<void>;
+  /**
+   * Turns a draft into a normal pull request. Call it when `commit` has passed its checks. A hold on that commit stays,
+   * unless `commit` is null because the checks have run again since.
+   */
+  markReady?(pull: number, commit: CommitId | null): Promise<void>;
 }
 
 /**

@@ -288,10 +288,11 @@ export class PullRequestForge implements Forge {
     await nullIfInaccessible(ensureSection(reviews, pull, section));
   }
 
-  async markReady(pull: number, commit: CommitId): Promise<void> {
+  async markReady(pull: number, commit: CommitId | null): Promise<void> {
     const current = await this.#startLookup().current;
     const { commits, draftedAt } = await findHolds(new MeshComments(current), await current.tracker.listComments(pull));
-    if (!commits.includes(commit)) await nullIfInaccessible(current.reviews.markReady(pull, draftedAt));
+    if (commit === null || !commits.includes(commit))
+      await nullIfInaccessible(current.reviews.markReady(pull, draftedAt));
   }
 
   #urlOf({ owner, name }: RepositoryName): string {

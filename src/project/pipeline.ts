@@ -5,6 +5,7 @@
 import type { TestSuite } from '../ecosystems/ecosystem.ts';
 import type { CheckReason } from '../protocol/checks.ts';
 import type { BrowserInstall } from './browser-kinds.ts';
+import type { BorrowedCommand } from './settings.ts';
 
 export const toolNames = [
   'node',
@@ -100,7 +101,7 @@ export interface Suite {
   /** False for a project that only depends on a changed one. Tests that cannot run here then hold nothing back. */
   readonly isRequired: boolean;
   /** Set for the test command of another PC. It must pass, whatever the other suites show. */
-  readonly isBorrowed?: true;
+  readonly borrowed?: BorrowedCommand;
   /** Why the primary strategy may run no tests. Unless it prints a test count, it is then an ordinary check. */
   readonly doubt?: Doubt | undefined;
   /** Empty if the project has no command of its own. */

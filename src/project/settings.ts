@@ -1,4 +1,5 @@
 import { toComparableCommand } from '../base/secrets/commands.ts';
+import { secrets } from '../base/secrets/secrets.ts';
 import { checkIdOf } from '../protocol/task/findings.ts';
 import type { TestCommands } from '../protocol/task/test-commands.ts';
 import type { PeerId } from '../protocol/values/ids.ts';
@@ -9,6 +10,10 @@ export interface BorrowedCommand {
   /** That PC's name. */
   readonly pc: string;
   readonly peer: PeerId;
+  /** Set if that PC lends a file that this PC lacks. A skipped test may then need the file. */
+  readonly lacksLentFile?: true;
+  /** Set if this PC has a sandbox, and that PC has none. */
+  readonly isAuthorUnsandboxed?: true;
 }
 
 /**
@@ -20,6 +25,8 @@ export interface ProjectSettings {
   readonly verify: string | false | null;
   /** The distinct test commands of other PCs, which must pass beside the repository's checks. None beside `verify`. */
   readonly borrowedCommands?: readonly BorrowedCommand[];
+  /** The test commands of other PCs that do not run, because of this PC's own `verify`. */
+  readonly replacedCommands?: readonly BorrowedCommand[];
   /** The paths in the clone at which only other PCs lend files, each with the name of such a PC. */
   readonly unlentFiles?: readonly { readonly path: string; readonly pc: string }[];
   /** The local files that are copied ("lent") into the clone. Maps each path in the clone to a path on this PC. */
@@ -46,11 +53,13 @@ export interface VerifySettings {
   readonly maxFixes: number;
 }
 
+/** Other PCs get a command without its secrets, and must arrive at the same id. */
+export const testCommandIdOf = (command: string): number =>
+  checkIdOf(secrets.redactRegistered(toComparableCommand(command)));
+
 export function testCommandsOf({ verify, borrowedCommands = [] }: ProjectSettings): TestCommands {
   const commands = verify === null ? borrowedCommands.map(({ command }) => command) : verify === false ? [] : [verify];
-  // Other PCs get a command without its secrets.
-  const ids = commands.map((command) => checkIdOf(toComparableCommand(command)));
-  return { ids: ids.toSorted((a, b) => a - b), isOnly: verify !== null };
+  return { ids: commands.map(testCommandIdOf).toSorted((a, b) => a - b), isOnly: verify !== null };
 }
 
 export const defaultSetup: SetupSettings = { commands: {}, lend: {}, network: 'public', installTools: true };

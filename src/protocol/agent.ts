@@ -10,7 +10,7 @@ import type { Repository } from './task/repository.ts';
 import { handoverOf } from './task/source.ts';
 import type { AttemptDetails } from './values/attempt/attempt-details.ts';
 import type { Note } from './values/attempt/notes.ts';
-import type { CommitId, RunId, TaskId, WallMs } from './values/ids.ts';
+import type { CommitId, PeerId, RunId, TaskId, WallMs } from './values/ids.ts';
 
 /**
  * A job is one attempt at a task. The peer's core starts the job, and the `AgentRunner` runs it and sends reports:
@@ -65,6 +65,10 @@ export interface Job {
   readonly mustRestore?: true;
   /** Set if a check of the repository fails on this PC, and passes on another one. */
   readonly isUnfit?: true;
+  /** If this PC has a sandbox, the PCs that are known to have none. Its work never waits for them. */
+  readonly unsandboxedPcs?: readonly PeerId[];
+  /** The name of a member whose older release keeps work with a configured test command from moving (W5). */
+  readonly olderPc?: string;
   /** Set if this PC has no quota or budget. The attempt may then only check and publish what an agent has left. */
   readonly isUnfunded?: true;
   /**

@@ -128,6 +128,8 @@ const strictCauseSchema = z.discriminatedUnion('code', [
     holder: nameSchema.optional(),
     isHandover: z.literal(true).optional(),
   }),
+  /** Only the PC `author` may take the task, because that PC has configured the test command to be run. */
+  extensible({ code: z.literal('awaits-author'), author: nameSchema.optional() }),
   workMovedSchema,
   extensible({ code: z.literal('other') }),
   /** Placeholder for a cause that only newer versions know. */

@@ -5,6 +5,7 @@
  * - `not-comparable`: it fails without the change too, and the outputs do not show whether the change adds a failure.
  * - `removed`: it passes, but runs fewer tests than without the change.
  * - `not-run`: it cannot run on the worker's PC. `ci-only`: it can run on no PC.
+ * - `waiting`: it is another PC's test command, which has no result until that PC has run it.
  */
 export const CheckResults = [
   'failed',
@@ -16,6 +17,7 @@ export const CheckResults = [
   'passed',
   'ci-only',
   'untouched',
+  'waiting',
 ] as const;
 export type CheckResult = (typeof CheckResults)[number];
 

@@ -25,8 +25,17 @@ export const MergeWaits = [
 ] as const;
 export type MergeWait = (typeof MergeWaits)[number];
 
-/** Why a commit must not be merged: the `change` fails, the checks fail on the `base` too, or tests were `removed`. */
-export type HoldCause = 'change' | 'base' | 'removed';
+/**
+ * Why a commit must not be merged: the `change` fails, the checks fail on the `base` too, tests were `removed`, or a test
+ * command has no result until its `author`, the PC that has configured it, has run it.
+ */
+export type HoldCause = 'change' | 'base' | 'removed' | 'author';
+
+/**
+ * The code of the problem of a result that waits for an author. Such a result has `verified: false`, so that older
+ * releases, which do not know the code, block the merge too.
+ */
+export const awaitsAuthorCode = 'awaits-author';
 
 /** A rule that reads `checks` needs its rows in `listDecidingChecks` of `agents/testing/with-verdict.ts`. */
 interface Findings {
@@ -38,6 +47,7 @@ interface Findings {
 
 export function findHoldCause({ verified, testProblem, checks = [] }: Findings): HoldCause | null {
   if (verified === false && !testProblem) return 'change';
+  if (testProblem?.code === awaitsAuthorCode) return 'author';
   if (testProblem?.code === 'removed' || checks.some(({ result }) => result === 'removed')) return 'removed';
   return verified === false ? 'base' : null;
 }

@@ -50,8 +50,31 @@ export type OmissionKind = keyof z.infer<typeof omissionsSchema>;
 const settingsNotesSchema = z.object({
   /** The name of the PC that has run the checks. */
   pc: z.string().exactOptional(),
-  /** Set if the result is not verified: the test command of the PC `from`, and whether it has passed. */
-  borrowed: z.object({ command: z.string(), from: z.string(), hasPassed: z.boolean() }).exactOptional(),
+  /** The test commands that the result waits for, each with its PC, and with why it gave no result on `pc`. */
+  awaited: z
+    .array(
+      z.object({
+        id: z.int(),
+        command: z.string(),
+        from: z.string(),
+        cause: z.object({ code: z.string(), subject: z.string() }).exactOptional(),
+      }),
+    )
+    .exactOptional(),
+  /** Set if the result is not verified, and does not wait: the test command of the PC `from`, and whether it has passed. */
+  borrowed: z
+    .object({
+      command: z.string(),
+      from: z.string(),
+      hasPassed: z.boolean(),
+      /** Why the work does not wait for that PC: it has `no-sandbox`, or the command fails `only-with-change`. */
+      whyNoWait: z.string().exactOptional(),
+    })
+    .exactOptional(),
+  /** The test commands of other PCs that have not run, because `pc` has a `verify` of its own. */
+  replaced: z.array(z.object({ command: z.string(), from: z.string() })).exactOptional(),
+  /** Set if no other PC could test the work, because the member with this name has an older release. */
+  olderPc: z.string().exactOptional(),
   /** Set if tests have failed or were skipped: the files that only the PC `from` lends. */
   unlent: z.object({ paths: z.array(z.string()), from: z.string() }).exactOptional(),
 });

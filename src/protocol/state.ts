@@ -5,6 +5,7 @@ import { baseDigits, maxCommandLength, maxPackedChecks, maxTestNameLength } from
 import { type Generation, generationSchema } from './coordination/generation.ts';
 import type { TaskBody } from './record.ts';
 import { findingsSchema } from './task/findings.ts';
+import { maxAwaitedCommands } from './task/test-commands.ts';
 import { type AttemptDetails, attemptDetailsShape, pickAttemptDetails } from './values/attempt/attempt-details.ts';
 import { type Note, storedNotesSchema } from './values/attempt/notes.ts';
 import { extensible } from './values/bounds.ts';
@@ -51,6 +52,8 @@ export const resultSchema = extensible({
   verified: z.boolean().nullable().optional(),
   /** Why the tests did not pass, if the change is not at fault. */
   testProblem: testProblemSchema.optional(),
+  /** The ids of the test commands whose authors the result waits for (W6). */
+  awaits: z.array(z.int().nonnegative()).max(maxAwaitedCommands).optional(),
   /** The checks, those that did not pass first. `omittedChecks` counts those that have no room. */
   checks: packedChecksSchema.optional(),
   omittedChecks: z.int().positive().optional(),

@@ -1,15 +1,15 @@
 /** The newest commit of a piece of work, and the result that has its checks. */
 import { findHoldCause, type HoldCause } from '../protocol/merging.ts';
+import type { SettingsNotes } from '../protocol/result-details.ts';
 import type { CommitId } from '../protocol/values/ids.ts';
 import { parsePullKey } from '../protocol/values/task-key.ts';
+import { type CommitChecks, traceChecks } from './author-wait.ts';
 import type { TaskJson } from './task-json.ts';
 
-export interface Head {
+export interface Head extends CommitChecks {
   readonly commit: CommitId | null;
-  /** `unverified`: the checks prove nothing. `unchecked`: the mesh ran none on it, as after a person's push. */
+  /** `unverified`: the checks prove nothing, or wait for an author. `unchecked`: the mesh ran none, as after a person's push. */
   readonly verdict: 'passed' | 'failed' | 'unverified' | 'unchecked';
-  /** The step whose result has the checks of this commit. Null if it is `unchecked`. */
-  readonly checkedBy: TaskJson | null;
   /** Set if the base branch has moved since those checks. */
   readonly isOld?: true;
 }
@@ -18,12 +18,13 @@ export function headOf(steps: readonly TaskJson[], { result }: TaskJson): Head |
   const pull = result?.pullRequest;
   if (pull && pull.state !== 'open' && pull.head === undefined) return null;
   const commit = pull?.head ?? result?.commit ?? null;
-  const checkedBy = steps.findLast((step) => step.result?.commit === commit && hasRunChecks(step)) ?? null;
+  const checks = traceChecks(steps.filter((step) => step.result?.commit === commit && hasRunChecks(step)));
+  const { checkedBy, wait } = checks;
   if (checkedBy === null) return { commit, verdict: 'unchecked', checkedBy };
   const verified = checkedBy.result?.verified;
-  const verdict = verified ? 'passed' : verified === false ? 'failed' : 'unverified';
+  const verdict = verified ? 'passed' : verified === false && wait === undefined ? 'failed' : 'unverified';
   const isOld = pull?.base !== undefined && pull.base !== checkedBy.result?.base;
-  return { commit, verdict, checkedBy, ...(isOld && { isOld }) };
+  return { commit, verdict, ...checks, ...(isOld && { isOld }) };
 }
 
 /** A follow-up that only replies names the head as its commit too, but says nothing about it. */
@@ -41,5 +42,11 @@ export const holdCauseOf = (step: TaskJson | null | undefined): HoldCause | null
 
 export const removesTests = ({ checkedBy }: Head): boolean => holdCauseOf(checkedBy) === 'removed';
 
-/** Whether the mesh advises against merging this head. */
-export const isBad = (head: Head | null): boolean => holdCauseOf(head?.checkedBy) !== null;
+/** Whether the mesh advises against merging this head. A result that is missing is no failure. */
+export const isBad = (head: Head | null): boolean => holdCauseOf(head?.checkedBy) !== null && head?.wait === undefined;
+
+/** Returns the settings notes of the head's result, with only those commands that are still awaited. */
+export function settingsNotesOf({ checkedBy, wait }: Head): SettingsNotes {
+  const notes = checkedBy?.result?.details?.settings ?? {};
+  return { ...notes, awaited: notes.awaited?.filter(({ id }) => wait?.commands.includes(id)) ?? [] };
+}

@@ -33,6 +33,7 @@ export type EndOfApproval =
       | 'bot-review'
       | 'reopened'
       | 'retargeted'
+      | 'unconfirmed'
       | 'cancelled-earlier'
       | 'older-rules'
       | 'not-only-bot'
@@ -97,6 +98,7 @@ type OtherReason =
       | 'rechecking'
       | 'base-too-busy'
       | 'no-pc-for-recheck'
+      | 'awaits-author'
     >
   /** A person has removed the merge label from `pull`, which updates the same dependency. */
   | { readonly type: 'update-vetoed'; readonly pull: number }

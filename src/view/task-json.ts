@@ -202,6 +202,8 @@ export const taskJsonSchema = z.object({
   issueUrl: z.string().nullable(),
   /** The branch that the task adds to, and the number of its pull request. Absent if the task makes a new branch. */
   continues: z.object({ branch: z.string(), pullRequest: z.int().nullable() }).exactOptional(),
+  /** Set if only the PC `peer` may take the task, to run its test command with the id `command`. */
+  author: z.object({ peer: peerIdSchema, command: z.int() }).exactOptional(),
   /** Set if the task was submitted with `--verify`. */
   hasVerifyCommand: z.literal(true).exactOptional(),
   requires: z.array(z.string()),
@@ -273,6 +275,10 @@ export const taskJsonSchema = z.object({
        * `subject` names the command, host, path, version, service or variable concerned.
        */
       testProblem: z.object({ code: z.string(), subject: z.string() }).exactOptional(),
+      /** With the problem `awaits-author`, the ids of the test commands that their own PCs must run. */
+      awaitedCommands: z.array(z.int()).exactOptional(),
+      /** Stands for the configured test commands of the PC that has ended the task. Absent if there are none. */
+      commandsDigest: z.int().exactOptional(),
       /** Set with `testProblem` while every PC that has tested this work is known to be unfit for the repository. */
       isFromUnfitPc: z.literal(true).exactOptional(),
       /**

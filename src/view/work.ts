@@ -254,6 +254,8 @@ export function findMergeReason({ pull, head }: Work): MergeReasonType | null {
   if (pull === null) return null;
   const { review, checks, unknownSince } = pull;
   const polled = polledReasonOf(pull);
+  // An older poller takes the wait for a failure.
+  if (head?.wait && [null, 'draft', 'tests-failed'].includes(polled)) return 'awaits-author';
   if (polled !== null && !rowOf(polled).isReady) return polled;
   if (head?.verdict === 'unchecked') return polled === null ? 'rechecking' : 'unapproved-untested';
   if (unknownSince !== undefined) return 'forge-pending';

@@ -213,22 +213,22 @@ export class Attempt {
       // A commit that is already on the forge needs no step.
       const pushed = earlierPush ?? publishedWork;
       const delivery = new Delivery(attempt);
-      result = await (pushed === null ? delivery.adoptDraftIfVerified() : delivery.adoptCommit(pushed));
-      result ??= await this.#runSteps(attempt);
+      const ending = await (pushed === null ? delivery.testDraft() : delivery.adoptCommit(pushed));
+      result = ending.type === 'needs-agent' ? await this.#runSteps(attempt, ending.failures) : ending;
       return result;
     } finally {
       await this.#closeWorkspace(workspace, result);
     }
   }
 
-  async #runSteps(attempt: OpenAttempt): Promise<AttemptResult> {
+  async #runSteps(attempt: OpenAttempt, failures: string | undefined): Promise<AttemptResult> {
     const { job, executor } = attempt;
     const { workspace, meshSecret } = attempt.context;
     const { usage } = this.#reporter;
     const testCommands = testCommandsFor(attempt.context);
     const routineMerge = await commitRoutineMerge(attempt);
     const first = routineMerge ?? (await restoreProgress({ job, workspace, meshSecret }, testCommands, this.#signal));
-    this.#steps = new Steps(attempt, first);
+    this.#steps = new Steps(attempt, first.stage === 'new' && failures ? { ...first, rejection: failures } : first);
     const result = await this.#steps.run();
     if (routineMerge !== null && !this.#steps.hasStartedTurn) usage.reportDetails({ noAgent: true });
     if (this.#steps.hasStartedTurn && this.#reserve.percent > 0 && executor.isPrepaid === true && !usage.hasPlanUsage)
@@ -290,6 +290,8 @@ export class Attempt {
       others: this.#others,
       programs: this.#programs,
       isUnfit: this.#job.isUnfit === true,
+      unsandboxedPcs: this.#job.unsandboxedPcs,
+      olderPc: this.#job.olderPc,
       openSandbox: () => this.#openSandbox(),
       processTagPrefix: this.#processTagPrefix,
       rehearsalTagPrefix: `${this.#deps.processTagPrefix}${randomUUID()}.`,

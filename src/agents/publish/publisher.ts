@@ -57,7 +57,7 @@ export interface PublisherDeps extends UpdateDeps {
 }
 
 /** What is known about a commit that an earlier attempt has pushed. */
-export type Findings = Pick<WorkDescription, 'verdict' | 'summary' | 'omissions'>;
+export type Findings = Pick<WorkDescription, 'verdict' | 'summary' | 'omissions' | 'isRetest'>;
 
 export interface PublishRequest {
   readonly snapshot: SealedSnapshot;

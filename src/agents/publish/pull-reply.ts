@@ -4,7 +4,7 @@ import { withRetries } from '../../base/retry.ts';
 import { buildExplanation, buildReplies, isSummaryUnused, matchReplies } from '../../forge/text/replies.ts';
 import { holdCauseOfVerdict, toVerifiedFlag } from '../../project/judge/verdict.ts';
 import type { ExistingBranch } from '../../protocol/task/source.ts';
-import type { CommitId } from '../../protocol/values/ids.ts';
+import { type CommitId, shortTaskId } from '../../protocol/values/ids.ts';
 import { readTextChange, type TextChange } from '../description/present-text.ts';
 import { attachToReplies, markAsPartial, updateText } from '../description/update-text.ts';
 import { hasNothingToDo, readLastMessage } from '../prompt/last-message.ts';
@@ -38,7 +38,8 @@ export async function replyOnPull(deps: PublisherDeps, target: BranchWithPull, w
   const requests = collectRequests(deps, target);
   const pictures = await attachToReplies(deps, pull.number, deps.getOutputDir(), description.summary);
   const { files = null, isUnchanged = false } = description;
-  const changes = { commit, files, isUnchanged, failsChecks: toVerifiedFlag(description.verdict) === false, pictures };
+  const failsChecks = description.verdict.type === 'failed' && holdCauseOfVerdict(description.verdict) !== 'author';
+  const changes = { commit, files, isUnchanged, failsChecks, pictures };
   const requestIds = [...requests.threads, ...(followUp?.reviews ?? []), ...requests.comments];
   const agentText = matchReplies(readLastMessage(description.summary), requestIds);
   const replies = buildReplies(requests, agentText, event, changes);
@@ -108,16 +109,18 @@ async function send(
   const { job, forge } = deps;
   const { pull, isAdopted } = target;
   const { commit, description, hasVerdict } = work;
-  const isReady = toVerifiedFlag(description.verdict) === true && !isAdopted && findHoldReason(description) === null;
+  const isVerified = hasVerdict && toVerifiedFlag(description.verdict) === true;
+  const isReady = isVerified && !isAdopted && findHoldReason(description) === null;
   // What only describes a pushed commit is true even if this attempt has lost the task.
   if (replies.length > 0 || isReady) await acquireGrant(deps, 'open', commit, commit);
   await forge.postReplies?.(pull.number, [...replies, ...explanation]);
   if (hasVerdict && !isAdopted)
     await forge.describe?.(pull.number, {
       ...toVerdictSection(job.task, commit, description),
+      ...(description.isRetest && { recheck: shortTaskId(job.task.id) }),
       ...(hasResolvedConflict(target, work) && { resolutions: [commit], conflictedPaths: description.conflictedPaths }),
     });
-  if (isReady) await forge.markReady?.(pull.number, commit);
+  if (isReady) await forge.markReady?.(pull.number, description.isRetest ? null : commit);
 }
 
 /** Returns the title and description that the agent has written. Those of a fork's pull request stay as they are. */

@@ -32,6 +32,8 @@ export interface WorkDescription {
   readonly output?: AgentOutput;
   /** The result of the tests. */
   readonly verdict: Verdict;
+  /** Set if `verdict` replaces an earlier one about the same commit. */
+  readonly isRetest?: boolean;
   /** The review by a second agent. Null if no review was requested. */
   readonly review?: Review | null;
   /** The changes to GitHub workflows that were excluded from the commit. Null if all of the work is published. */
@@ -143,14 +145,15 @@ export function toVerdictSection({ body }: Task, commit: CommitId, description: 
     lacksSignature && missingSignatureText,
     lacksSignOff && missingSignOffText,
   ];
+  const cause = holdCauseOfVerdict(verdict);
   const text = shortenToFit(
     paragraphs.flatMap((part) => part || []),
     maxVerdictLength,
   ).join('\n\n');
   return {
     commit,
-    verdict: verdict.type === 'not-run' ? 'unverified' : verdict.type,
-    cause: holdCauseOfVerdict(verdict),
+    verdict: verdict.type === 'not-run' || cause === 'author' ? 'unverified' : verdict.type,
+    cause,
     text,
   };
 }

@@ -1,4 +1,4 @@
-import type { ProjectSettings } from '../../project/settings.ts';
+import { type BorrowedCommand, type ProjectSettings, testCommandIdOf } from '../../project/settings.ts';
 import type { RepositoryNames } from '../../protocol/repository-names.ts';
 import type { AttemptSettings } from './attempt-settings.ts';
 import { settingFor } from './lookup.ts';
@@ -15,22 +15,36 @@ export function resolveRepositorySettings(
 ): ProjectSettings {
   const ownCommand = taskCommand ?? settingFor(names, verify.commands);
   const lend = settingFor(names, setup.lend) ?? {};
-  const borrowedCommands = otherPcs.flatMap(({ settings, name: pc, peer }) => {
-    const command = settingFor(names, settings.verify);
-    return ownCommand === null && typeof command === 'string' ? [{ command, pc, peer }] : [];
-  });
   const unlentFiles = otherPcs.flatMap(({ settings, name: pc }) =>
     (settingFor(names, settings.lend) ?? []).filter((path) => !Object.hasOwn(lend, path)).map((path) => ({ path, pc })),
   );
+  const commands = listOtherCommands(names, otherPcs).map(
+    (one): BorrowedCommand => (unlentFiles.some(({ pc }) => pc === one.pc) ? { ...one, lacksLentFile: true } : one),
+  );
+  const otherCommands = distinctBy(commands, ({ command }) => command);
+  const isReplaced = ({ command }: BorrowedCommand): boolean =>
+    ownCommand === false || (ownCommand !== null && testCommandIdOf(ownCommand) !== testCommandIdOf(command));
+  const replacedCommands = taskCommand === null ? otherCommands.filter(isReplaced) : [];
   return {
     setup: settingFor(names, setup.commands),
     verify: ownCommand,
-    borrowedCommands: distinctBy(borrowedCommands, ({ command }) => command),
+    borrowedCommands: ownCommand === null ? otherCommands : [],
+    ...(replacedCommands.length > 0 && { replacedCommands }),
     lend,
     unlentFiles: distinctBy(unlentFiles, ({ path }) => path),
     setupNetwork: setup.network,
   };
 }
+
+/** Returns the test commands that the other PCs have for the repository, also if several PCs have the same one. */
+export const listOtherCommands = (
+  names: RepositoryNames,
+  otherPcs: AttemptSettings['otherPcs'],
+): readonly BorrowedCommand[] =>
+  otherPcs.flatMap(({ settings, name: pc, peer }) => {
+    const command = settingFor(names, settings.verify);
+    return typeof command === 'string' ? [{ command, pc, peer }] : [];
+  });
 
 const distinctBy = <Item>(items: readonly Item[], keyOf: (item: Item) => string): readonly Item[] =>
   [...Map.groupBy(items, keyOf).values()].flatMap((group) => group.slice(0, 1));

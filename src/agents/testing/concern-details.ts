@@ -3,8 +3,9 @@
 import { clipMiddle } from '../../base/lines.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
 import { listTestNames } from '../../project/judge/failures.ts';
-import { toVerifiedFlag, type Verdict } from '../../project/judge/verdict.ts';
+import { type BorrowedCheck, listWaitingChecks, toVerifiedFlag, type Verdict } from '../../project/judge/verdict.ts';
 import type { NameList, ResultDetails, SettingsNotes } from '../../protocol/result-details.ts';
+import { maxAwaitedCommands } from '../../protocol/task/test-commands.ts';
 import type { ResultFindings } from '../../view/concerns/concern-text.ts';
 import { hasWayOut } from '../../view/text/checks/test-problem-text.ts';
 
@@ -50,23 +51,47 @@ export const toFindings = (verdict: Verdict): ResultFindings => ({
   details: collectConcernDetails(verdict),
 });
 
+/** Returns the borrowed command that explains a problem, or that offers a way out of it. */
+function toBorrowedNote({ problem, borrowedChecks = [], checks }: Verdict): SettingsNotes['borrowed'] {
+  if (problem === null || !hasWayOut(problem)) return undefined;
+  // A verdict of 0.10.0 has no outcomes.
+  const hasPassed = ({ name, outcome }: BorrowedCheck): boolean =>
+    outcome ? outcome === 'passed' : checks.some((check) => check.name === name && check.result === 'passed');
+  const check = borrowedChecks.find((one) => !hasPassed(one)) ?? borrowedChecks[0];
+  if (check === undefined) return undefined;
+  const whyNoWait = check.outcome === 'failed' && (check.isAuthorUnsandboxed ? 'no-sandbox' : 'only-with-change');
+  return {
+    command: toDetailedName(check.name),
+    from: check.pc,
+    hasPassed: hasPassed(check),
+    ...(whyNoWait && { whyNoWait }),
+  };
+}
+
 /** Returns what people should know about the settings, or undefined if these explain nothing. */
 export function toSettingsNotes(verdict: Verdict): SettingsNotes | undefined {
-  const { checks, problem, pcName, borrowedChecks = [], unlentFiles = [] } = verdict;
-  const hasRun = (name: string, hasPassed: boolean): boolean =>
-    checks.some((check) => check.name === name && (check.result === 'passed') === hasPassed);
-  const unjudged = borrowedChecks.find(({ name }) => hasRun(name, false));
-  const passed = borrowedChecks.find(({ name }) => hasRun(name, true));
-  const borrowed = problem !== null && hasWayOut(problem) ? (unjudged ?? passed) : undefined;
+  const { problem, pcName, olderPc, replacedCommands = [], unlentFiles = [] } = verdict;
+  const awaited = listWaitingChecks(verdict)
+    .slice(0, maxAwaitedCommands)
+    .map(({ id, name, pc, cause }) => ({
+      id,
+      command: toDetailedName(name),
+      from: pc,
+      ...(cause && { cause: { code: cause.code, subject: toDetailedName(cause.subject) } }),
+    }));
+  const borrowed = awaited.length === 0 && toBorrowedNote(verdict);
+  const replaced = replacedCommands
+    .slice(0, maxNames)
+    .map(({ command, pc }) => ({ command: toDetailedName(command), from: pc }));
   const from = unlentFiles[0]?.pc;
   const paths = unlentFiles.flatMap(({ path, pc }) => (pc === from ? toDetailedName(path) : []));
-  const needsHosts = pcName !== undefined && problem !== null && verdict.blockedHosts !== undefined;
-  if (borrowed === undefined && from === undefined && !needsHosts) return undefined;
-  return {
-    ...(pcName && { pc: pcName }),
-    ...(borrowed && {
-      borrowed: { command: toDetailedName(borrowed.name), from: borrowed.pc, hasPassed: borrowed !== unjudged },
-    }),
+  const notes = {
+    ...(awaited.length > 0 && { awaited }),
+    ...(borrowed && { borrowed }),
+    ...(replaced.length > 0 && { replaced }),
     ...(from && { unlent: { paths: paths.slice(0, maxNames), from } }),
+    ...(olderPc && { olderPc }),
   };
+  const needsHosts = pcName !== undefined && problem !== null && verdict.blockedHosts !== undefined;
+  return Object.keys(notes).length > 0 || needsHosts ? { ...(pcName && { pc: pcName }), ...notes } : undefined;
 }

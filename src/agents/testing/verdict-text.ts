@@ -10,9 +10,11 @@ import {
   type CheckReport,
   type FailureReport,
   failedTestsOf,
+  holdCauseOfVerdict,
   isChangeAtFault,
   oldFailuresOf,
   shownCountsOf,
+  shownResultOfCheck,
   type Tally,
   toVerifiedFlag,
   type Verdict,
@@ -32,8 +34,14 @@ import {
   type ProofFacts,
   proofText,
 } from '../../view/text/checks/check-text.ts';
-import { type Audience, borrowedCommandText, onPcText, unlentFilesText } from '../../view/text/checks/settings-text.ts';
+import {
+  type Audience,
+  borrowedCommandText,
+  listSettingsTexts,
+  onPcText,
+} from '../../view/text/checks/settings-text.ts';
 import { allowHostsText, hasWayOut, testProblemText, wayOutText } from '../../view/text/checks/test-problem-text.ts';
+import { listWaitCauses, waitAdviceText } from '../../view/text/checks/wait-text.ts';
 import { questionPrefix } from '../prompt/last-message.ts';
 import { toDetailedName, toFindings, toSettingsNotes } from './concern-details.ts';
 
@@ -111,9 +119,12 @@ export function describeBlockedHosts(verdict: Verdict, audience: Audience = 'own
 /** Says what to do if the tests do not work on the starting commit. */
 function describeWayOut(verdict: Verdict, repository: Repository, audience: Audience): readonly string[] {
   const { type, problem, checks } = verdict;
+  const notes = toSettingsNotes(verdict) ?? {};
+  if (holdCauseOfVerdict(verdict) === 'author')
+    return [...listWaitCauses(notes, audience), waitAdviceText(notes, formatRepository(repository), { audience })];
   const hostAdvice = listHostsToAllow(verdict).length > 0 ? describeBlockedHosts(verdict, audience) : null;
   const advice = describeNeededRepositories(verdict) ?? hostAdvice;
-  const borrowed = borrowedCommandText(toSettingsNotes(verdict) ?? {}, formatRepository(repository), audience);
+  const borrowed = borrowedCommandText(notes, formatRepository(repository), audience);
   if (advice !== null || borrowed !== null) return [advice, borrowed && `${borrowed}.`].flatMap((text) => text ?? []);
   const hasOnlyCi = type === 'not-run' && checks.length > 0 && !checks.some(hasPassed);
   if (!(problem === null ? hasOnlyCi : hasWayOut(problem))) return [];
@@ -173,8 +184,8 @@ const listGaps = ({
   ...namePaths('The checks did not run', unrunPaths),
 ];
 
-const describeUnlentFiles = (verdict: Verdict, audience: Audience): readonly string[] =>
-  [unlentFilesText(toSettingsNotes(verdict) ?? {}, toCheckRows(verdict), audience)].flatMap((text) => text ?? []);
+const describeSettings = (verdict: Verdict, audience: Audience): readonly string[] =>
+  listSettingsTexts(toSettingsNotes(verdict) ?? {}, toCheckRows(verdict), audience);
 
 const toProofFacts = ({ proof, whyNoProof, proofError }: Verdict): ProofFacts => ({
   proof,
@@ -203,7 +214,7 @@ export function describeChecks(verdict: Verdict): readonly string[] {
 
 export const listLogLines = (verdict: Verdict, repository: Repository): readonly string[] => [
   ...describeChecks(verdict),
-  ...describeUnlentFiles(verdict, 'owner'),
+  ...describeSettings(verdict, 'owner'),
   ...describeWayOut(verdict, repository, 'owner'),
   describeVerdict(verdict),
 ];
@@ -212,7 +223,8 @@ export const nameCheck = (check: CheckReport): string => toCheckRow(check).comma
 
 function toCheckRow(check: CheckReport): CheckRow {
   const { passed, skipped } = shownCountsOf(check);
-  const { name, step, setupCommand, folder, result } = check;
+  const { name, step, setupCommand, folder } = check;
+  const result = shownResultOfCheck(check);
   const reason = check.cause?.code ?? null;
   const isStepInName = step !== undefined && isNamedWithStep({ result, reason });
   return {
@@ -288,7 +300,7 @@ export function formatVerdictSection(
       type === 'passed',
       notes.flatMap((note) => note ?? []),
     ),
-    ...describeUnlentFiles(verdict, 'forge'),
+    ...describeSettings(verdict, 'forge'),
     ...(output.length === 0 ? [] : ['<details><summary>Output</summary>', ...output, '</details>']),
     !mustPass && addsNoFailure(findings) && acceptFailuresText,
     verdict.removedTests && !hasEarlierResults && acceptRemovalText,

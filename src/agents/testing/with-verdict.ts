@@ -10,8 +10,10 @@ import { secrets } from '../../base/secrets/secrets.ts';
 import {
   type CheckReport,
   failedTestsOf,
+  listWaitingChecks,
   oldFailuresOf,
   shownCountsOf,
+  shownResultOfCheck,
   type Verdict,
 } from '../../project/judge/verdict.ts';
 import {
@@ -30,6 +32,7 @@ import {
 import type { ResultDetails } from '../../protocol/result-details.ts';
 import type { TaskResult } from '../../protocol/state.ts';
 import { maxOldFailureNameLength, maxOldFailureNames, type OldFailures } from '../../protocol/task/old-failures.ts';
+import { maxAwaitedCommands } from '../../protocol/task/test-commands.ts';
 import { encodeCbor } from '../../protocol/values/cbor.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { type AttemptResult, cannotTestCause } from '../attempt-result.ts';
@@ -80,7 +83,7 @@ const resultOrder = CheckResults.toSorted(
 );
 
 const byResult = (a: CheckReport, b: CheckReport): number =>
-  resultOrder.indexOf(a.result) - resultOrder.indexOf(b.result);
+  resultOrder.indexOf(shownResultOfCheck(a)) - resultOrder.indexOf(shownResultOfCheck(b));
 
 /** How much of a verdict a result gets. */
 interface Room {
@@ -103,7 +106,13 @@ function packToFit(published: TaskResult, verdict: Verdict): TaskResult {
 
 /** The merge rules ask whether any check has one of these results, also together with the problem as its reason. */
 function listDecidingChecks({ checks, problem, isUpdateBuilt }: Verdict): readonly CheckReport[] {
-  const results = ['failed', 'removed', 'not-comparable', 'fails-on-base', ...(isUpdateBuilt ? ['not-run'] : [])];
+  const results = [
+    'failed',
+    'removed',
+    'not-comparable',
+    'fails-on-base',
+    ...(isUpdateBuilt ? ['not-run', 'waiting'] : []),
+  ];
   return results.flatMap((result) => {
     const alike = checks.filter((check) => check.result === result);
     return alike.find(({ cause }) => problem !== null && cause?.code === problem.code) ?? alike.slice(0, 1);
@@ -132,8 +141,12 @@ function pack({ forkPoint, size, secondLook, ...published }: TaskResult, verdict
   const commandLength = Math.min(nameLength, maxCommandLength);
   const failedTests = failedTestsOf(verdict);
   const testName = toName(failedTests?.name ?? '', nameLength);
+  const awaits = listWaitingChecks(verdict)
+    .slice(0, maxAwaitedCommands)
+    .map(({ id }) => id);
   const essentials = {
     ...published,
+    ...(awaits.length > 0 && { awaits }),
     ...(problem && { testProblem: { code: problem.code, subject: clip(problem.subject, subjectLength) } }),
     ...(removedTests && { removed: removedTests }),
     ...(verdict.isUpdateBuilt && { built: verdict.isUpdateBuilt }),
@@ -143,7 +156,7 @@ function pack({ forkPoint, size, secondLook, ...published }: TaskResult, verdict
     ...(failedTests && { failedTests: { count: failedTests.count, ...(testName && { name: testName }) } }),
     ...(verdict.checks.length > 0 && {
       checks: checks.map((check) =>
-        packCheck(toName(nameCheck(check), commandLength), check.result, check.cause?.code),
+        packCheck(toName(nameCheck(check), commandLength), shownResultOfCheck(check), check.cause?.code),
       ),
     }),
     ...(checks.length < verdict.checks.length && { omittedChecks: verdict.checks.length - checks.length }),

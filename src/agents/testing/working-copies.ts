@@ -11,7 +11,8 @@ import type { LogPlace } from '../../project/run/checkouts/target.ts';
 import type { Programs } from '../../project/run/programs.ts';
 import { fingerprintSetup } from '../../project/run/setup/fingerprint.ts';
 import { withWaitNotice } from '../../project/run/wait-notice.ts';
-import { type ProjectSettings, testCommandsOf } from '../../project/settings.ts';
+import { type BorrowedCommand, type ProjectSettings, testCommandsOf } from '../../project/settings.ts';
+import type { Job } from '../../protocol/agent.ts';
 import type { Task } from '../../protocol/record.ts';
 import type { RepositoryNames } from '../../protocol/repository-names.ts';
 import { startBranchOf } from '../../protocol/task/branch-names.ts';
@@ -35,6 +36,10 @@ export interface WorkingCopyContext
   readonly programs: Programs;
   /** See `Job.isUnfit`. */
   readonly isUnfit?: boolean;
+  /** See `Job.unsandboxedPcs`. */
+  readonly unsandboxedPcs?: Job['unsandboxedPcs'];
+  /** See `Job.olderPc`. */
+  readonly olderPc?: Job['olderPc'];
   /** A checkpoint suspends the processes with `processTagPrefix`. That would falsify the rehearsal's times. */
   readonly rehearsalTagPrefix: string;
 }
@@ -102,8 +107,14 @@ function toHost(context: WorkingCopyContext, { logPrefix, label, isBackground }:
   };
 }
 
-export const settingsOf = (context: WorkingCopyContext): ProjectSettings =>
-  resolveRepositorySettings(context.names, context, context.task.body.verify);
+export function settingsOf(context: WorkingCopyContext): ProjectSettings {
+  const settings = resolveRepositorySettings(context.names, context, context.task.body.verify);
+  const borrowedCommands = (settings.borrowedCommands ?? []).map(
+    (one): BorrowedCommand =>
+      context.unsandboxedPcs?.includes(one.peer) ? { ...one, isAuthorUnsandboxed: true } : one,
+  );
+  return { ...settings, borrowedCommands };
+}
 
 /** A task's own test command is the same on every PC, so its verdicts record none. */
 export const testCommandsFor = (context: WorkingCopyContext): TestCommands | undefined =>

@@ -7,7 +7,7 @@ import type { RetryRequest } from '../../peer/control/schemas.ts';
 import { parseDurationOption, parseUsdOption } from '../../peer/home/settings/flag-parsers.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
-import { recheckHint, warnAboutRepeating } from '../../view/follow-ups.ts';
+import { warnAboutRepeating } from '../../view/follow-ups.ts';
 import { addsToBranch } from '../../view/head.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { isEnded } from '../../view/text/task-text.ts';
@@ -50,10 +50,11 @@ export function addRetryCommand(program: Command, context: Context): void {
       'after',
       `
 A task that failed continues from its saved work. If only publishing failed, no
-agent runs again. Work on a draft continues in the same pull request. Other
-finished work is repeated on a new branch. To add to the existing branch
-instead, use \`peer answer\`. If the pull request is still open, the command
-asks first in a terminal.
+agent runs again. Work on a draft continues in the same pull request. A draft
+that waits for another PC is only tested, on that PC. Other finished work is
+repeated on a new branch. To add to the existing branch instead, use
+\`peer answer\`. If the pull request is still open, the command asks first in a
+terminal.
 
 With --model, the command also works on a task that waits, for example for the
 usage limit of its model. The task keeps its saved work.
@@ -209,8 +210,6 @@ async function findRepeatWarning(client: ControlClient, taskRef: string): Promis
     !isRecheck(other) &&
     other.retriedAs === null &&
     (other.state === 'failed' || !isEnded(other));
-  if (task.status === 'in-review' && task.result?.verified === false && task.result.pullRequest && !isRecheck(task))
-    return `an agent will continue the work on pull request #${task.result.pullRequest.number}. ${recheckHint}`;
   const warning = warnAboutRepeating(task);
   if (warning === null || (isNamedByPull && (await client.tasks()).some(isRetriedInstead))) return null;
   // The peer refuses to repeat work that builds on a person's.

@@ -13,8 +13,9 @@ import { parseIssueKey } from '../../protocol/values/task-key.ts';
 import { listLateNotes, listUnsettledSteps, type UnsettledStep } from '../../view/concerns/unsettled-steps.ts';
 import { endTypeOf } from '../../view/end-type.ts';
 import { workTitleOf } from '../../view/follow-ups.ts';
-import { hasRunChecks } from '../../view/head.ts';
+import { hasRunChecks, settingsNotesOf } from '../../view/head.ts';
 import type { MergeReasonType } from '../../view/merge-reason.ts';
+import { awaitedPcsText } from '../../view/text/checks/wait-text.ts';
 import { rowOf } from '../../view/text/merge/merge-table.ts';
 import { describeWait, polledReasonOf } from '../../view/text/merge/merge-text.ts';
 import { isEnded } from '../../view/text/task-text.ts';
@@ -296,6 +297,7 @@ function listWarnings(state: ReviewState): readonly Finding[] {
 const reasonsFoundAnew: readonly MergeReasonType[] = [
   'stopped',
   'draft',
+  'awaits-author',
   'tests-failed',
   'work-left-out',
   'request-ignored',
@@ -312,14 +314,15 @@ const reasonsFoundAnew: readonly MergeReasonType[] = [
   'forge-pending',
 ];
 
-function listPolledReason({ work: { pull }, lacksReview }: ReviewState): readonly Finding[] {
-  const review: readonly Finding[] = lacksReview
-    ? [{ label: 'waits', text: 'for an approving review', isPassing: true }]
-    : [];
+function listPolledReason({ work: { pull, head }, lacksReview }: ReviewState): readonly Finding[] {
+  const known = [
+    lacksReview && 'for an approving review',
+    head?.wait && `for ${awaitedPcsText(settingsNotesOf(head))} to test the change`,
+  ].flatMap((text): Finding | [] => (text ? { label: 'waits', text, isPassing: true } : []));
   const type = pull && polledReasonOf(pull);
-  if (!pull || type === null || rowOf(type).isReady || reasonsFoundAnew.includes(type)) return review;
+  if (!pull || type === null || rowOf(type).isReady || reasonsFoundAnew.includes(type)) return known;
   const { kind } = rowOf(type);
   const wait = describeWait(type, pull.waitsFor);
-  if (kind === 'wait' || kind === 'blocker') return [...review, { label: 'waits', text: wait, isPassing: true }];
-  return [...review, { label: kind === 'warning' ? 'warning' : 'note', text: `The merge waits ${wait}.` }];
+  if (kind === 'wait' || kind === 'blocker') return [...known, { label: 'waits', text: wait, isPassing: true }];
+  return [...known, { label: kind === 'warning' ? 'warning' : 'note', text: `The merge waits ${wait}.` }];
 }

@@ -42,7 +42,8 @@ export function findObstacle(state: ReviewState): string | null {
       : 'its checks failed on an earlier commit, and no result shows a fix';
   if (listOwnFailures(state).length > 0) return 'CI fails';
   const isOwnHold = isBad(head) && findOpeningStep(work) !== null && findAcceptableHold(concerns) !== undefined;
-  if (pull.isDraft && !isOwnHold) return 'it is a draft';
+  const waitsAsOwnDraft = head?.wait !== undefined && findOpeningStep(work) !== null;
+  if (pull.isDraft && !isOwnHold && !waitsAsOwnDraft) return 'it is a draft';
   if (editsChecksFile) return 'it changes `.peer/checks.yml`, so you must merge it yourself';
   const needsHand = pull.fork !== null || reasonsForMergeByHand.includes(work.pull && polledReasonOf(work.pull));
   return needsHand ? 'the mesh may not merge it, so you must merge it yourself' : null;

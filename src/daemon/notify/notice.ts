@@ -183,6 +183,7 @@ function awaitsPoll({ pull }: Work, step: TaskJson): boolean {
 
 /** A notification is sent once, so it leaves out the waits that end by themselves. */
 function readinessOf(work: Work): string {
+  if (work.head?.wait) return verdictText(work.head);
   // Only checks that pass end a hold, and they then say so.
   if (work.head?.verdict !== 'passed' && wasLastVerdictBad(work.steps)) return 'waits for its checks';
   const wait = findMergeReason(work);

@@ -92,6 +92,8 @@ function blameFor(
     retest?.notPassed.includes(checkIdOf(check.name)) === true ||
     faults.some((one) => one.move.peer !== move.peer && one.check.name === check.name && one.move.cause.base === base);
   const mayPassElsewhere = endings.some((one) => (one.base === base || one.at > move.at) && passesAlike(one));
+  // A command that waits for its author may work on that PC alone.
+  if (commands?.awaited !== undefined) return { type: 'unknown' };
   // While the task is open, the next PC may still pass the check.
   return { type: isTerminal(task.state) && failsElsewhere && !mayPassElsewhere ? 'repository' : 'unknown' };
 }

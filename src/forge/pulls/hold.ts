@@ -34,6 +34,14 @@ export interface PastHolds {
 /** After a record that was never completed, a draft counts as the mesh's own if it began within this time. */
 const maxHoldDurationMs = 10 * 60_000;
 
+const adviceByCause: Readonly<Record<HoldCause, string>> = {
+  change: 'advises against merging',
+  base: 'advises against merging',
+  // A change that removes a feature rightly removes its tests.
+  removed: 'needs a person’s decision on',
+  author: 'has no result yet for',
+};
+
 /** @throws ForgeError, also if the forge could still merge the pull request by itself. */
 export async function holdPull(
   reviews: Reviews,
@@ -47,8 +55,7 @@ export async function holdPull(
   const [earlier] = (await comments.list(number, marker)).map(parseRecord);
   const wasCutShort = earlier?.switches.includes('drafting') === true;
   const isFinal = earlier !== undefined && !wasCutShort;
-  // A change that removes a feature rightly removes its tests.
-  const advice = cause === 'removed' ? 'needs a person’s decision on' : 'advises against merging';
+  const advice = adviceByCause[cause ?? 'change'];
   // A locked conversation must not keep the work from being published.
   const record = (switches: readonly string[], effect: string) => {
     const text = `${[marker, ...switches].join(' ')} -->\n**issue-mesh** ${advice} commit ${commit.slice(0, 7)}: ${reason}${effect}`;

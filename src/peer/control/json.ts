@@ -8,7 +8,7 @@ import { withInterruptions } from '../../protocol/task/interruptions.ts';
 import { findPlan, findSummary, isAttachedText } from '../../protocol/task/plan.ts';
 import { isReplyToWork } from '../../protocol/task/replies.ts';
 import { formatRepository } from '../../protocol/task/repository.ts';
-import { existingBranchOf, type TaskSource } from '../../protocol/task/source.ts';
+import { authorRunOf, existingBranchOf, type TaskSource } from '../../protocol/task/source.ts';
 import { questionOf } from '../../protocol/task-end.ts';
 import type { Tombstone } from '../../protocol/tombstone.ts';
 import { type AttemptDetails, pickAttemptDetails } from '../../protocol/values/attempt/attempt-details.ts';
@@ -64,11 +64,13 @@ export function taskJson(
 /** What was asked for, and by whom. */
 function requestFieldsOf({ task: { body }, state }: TaskView) {
   const existing = existingBranchOf(body);
+  const author = authorRunOf(body);
   return {
     priority: knownOrNewer(priorityOf(body, state), Priorities),
     repository: formatRepository(body.repository),
     issueUrl: body.source.type === 'prompt' ? null : body.source.url,
     ...(existing && { continues: { branch: existing.branch, pullRequest: existing.pull?.number ?? null } }),
+    ...(author && { author: { peer: author.peer, command: author.command } }),
     ...(body.verify !== null && { hasVerifyCommand: true }),
     requires: body.requires.specialties,
     requiresReason: body.requires.reason,

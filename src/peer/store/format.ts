@@ -99,6 +99,7 @@ const peerSchema = z.object({
   version: z.string().optional(),
   heardAt: wallMsSchema.optional(),
   supportsNotes: z.boolean().optional(),
+  hasSandbox: z.boolean().optional(),
   meshBudgetUsd: totalCostSchema.optional(),
 });
 const spendSchema = z.object({ usd: totalCostSchema });

@@ -5,6 +5,7 @@ import { type CheckReason, CheckResults } from '../../protocol/checks.ts';
 import { isChecking, isProse, type Job, jobsOf, stepIdsOf, type ToolRequest } from '../pipeline.ts';
 import { findStep, hasPassed, listSteps, type PartialInstall, type Results, type StepResult } from '../results.ts';
 import { collectBlockedHosts, findBlockedSetup } from './blocked-hosts.ts';
+import { excuseUnstartedSuites, withBorrowedChecks } from './borrowed.ts';
 import { listDownloadRows, withBrowserLacks } from './browsers.ts';
 import { listEnvironment } from './environment.ts';
 import { findUncountedTestFiles } from './new-tests.ts';
@@ -34,7 +35,7 @@ export function judge(input: JudgeInput): Verdict {
   const { pipeline, change, focusedFiles = [] } = input;
   const suites = pipeline.suites.map((suite) => judgeSuite(suite, input));
   const strategies = suites.flatMap(({ suite, strategy }) => [...suite.primaryStrategy, ...strategy]);
-  const verdict = withBrowserLacks(decide(suites, input), stepIdsOf(strategies), input);
+  const verdict = withBrowserLacks(decide(excuseUnstartedSuites(suites, input), input), stepIdsOf(strategies), input);
   const uncounted = verdict.type === 'passed' ? findUncountedTestFiles(suites, input) : null;
   const checks = [
     ...suites.flatMap(({ rows }) => rows),
@@ -54,7 +55,7 @@ export function judge(input: JudgeInput): Verdict {
   const hasDatabase = testJobs.some(({ id }) => change[id]?.services.some(({ type }) => type === 'running'));
   const oldFailure = suites.find(({ hold }) => hold?.problem === verdict.problem)?.hold?.failures[0];
   const testCounts = compareCounts(suites, input);
-  return {
+  const detailed: Verdict = {
     ...verdict,
     ...(uncounted && { uncountedTestFiles: uncounted.paths }),
     ...(oldFailure && { oldFailures: collectOldFailures(suites, oldFailure, input) }),
@@ -65,6 +66,7 @@ export function judge(input: JudgeInput): Verdict {
     ...(environment.length > 0 && { environment }),
     ...(hasDatabase && { hasEmptyDatabase: true }),
   };
+  return withBorrowedChecks(detailed, suites, input);
 }
 
 const listPartialInstalls = (results: Results): readonly PartialInstall[] =>

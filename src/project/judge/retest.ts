@@ -17,7 +17,14 @@ import { formatWithFolder, type Pipeline } from '../pipeline.ts';
 import { browserFaultsOf, type Results } from '../results.ts';
 import { describeTool } from './environment.ts';
 import { listErrors } from './failures.ts';
-import { type CheckReport, isChangeAtFault, type Verdict } from './verdict.ts';
+import {
+  type BorrowedCheck,
+  blamesChange,
+  type CheckReport,
+  isChangeAtFault,
+  listWaitingChecks,
+  type Verdict,
+} from './verdict.ts';
 
 const unjudgedResults: readonly CheckResult[] = ['fails-on-base', 'not-comparable', 'not-run'];
 
@@ -39,18 +46,26 @@ const nameOf = ({ name, folder }: CheckReport): string => clipMiddle(formatWithF
 const isUnjudged = ({ result, cause }: CheckReport): boolean =>
   unjudgedResults.includes(result) && (cause === undefined || causesOfOnePc.includes(cause.code));
 
-/** Removed tests count too: another PC could only hide them. */
-const blamesChange = (verdict: Verdict): boolean =>
-  isChangeAtFault(verdict) ||
-  verdict.problem?.code === 'removed' ||
-  verdict.checks.some(({ result }) => result === 'removed');
+const hasStarted = ({ passedCount = 0, cause }: CheckReport): boolean => passedCount > 0 || cause?.code === 'too-slow';
+
+/** Returns the commands whose authors the verdict waits for. A verdict of 0.10.0 shows that only by its rows. */
+function listAwaited(verdict: Verdict): readonly BorrowedCheck[] {
+  const { checks, borrowedChecks = [] } = verdict;
+  if (borrowedChecks.some(({ outcome }) => outcome !== undefined)) return listWaitingChecks(verdict);
+  return borrowedChecks.filter(({ name }) => checks.some((check) => check.name === name && isUnjudged(check)));
+}
 
 /** Returns the checks that another PC may be able to judge. None if any check blames the change. */
 export function listUnjudged(verdict: Verdict): readonly UnjudgedCheck[] {
   if (blamesChange(verdict)) return [];
-  const { checks, checkErrors = {}, problem } = verdict;
+  // W6: each author runs only its own command, so no single PC could end this wait.
+  if (listAwaited(verdict).length > 1) return [];
+  const { checks, checkErrors = {}, problem, type, borrowedChecks = [] } = verdict;
+  // Borrowed commands that have passed stand in for the checks that cannot start.
+  const isExcused = (check: CheckReport): boolean =>
+    type === 'passed' && borrowedChecks.length > 0 && !hasStarted(check);
   const rows = checks
-    .filter(isUnjudged)
+    .filter((check) => isUnjudged(check) && !isExcused(check))
     .map((check) => ({ name: nameOf(check), error: checkErrors[nameOf(check)] ?? '' }));
   // A change that asks for a newer tool has no row for it.
   const tools =
@@ -58,12 +73,17 @@ export function listUnjudged(verdict: Verdict): readonly UnjudgedCheck[] {
   return [...new Map([...rows, ...tools].map((check) => [check.name, check])).values()];
 }
 
-function commandsUsedBy({ testCommands, checks, borrowedChecks = [] }: Verdict): Pick<Coverage, 'commands'> {
+function commandsUsedBy(verdict: Verdict): Pick<Coverage, 'commands'> {
+  const { testCommands } = verdict;
   if (testCommands === undefined) return {};
-  const [open, ...others] = checks.filter(({ result }) => !['passed', 'ci-only', 'untouched'].includes(result));
-  const borrowed = borrowedChecks.find(({ name }) => name === open?.name && isUnjudged(open) && others.length === 0);
-  return { commands: { ...testCommands, ...(borrowed && { awaited: { id: borrowed.id, author: borrowed.peer } }) } };
+  const [first, ...others] = listAwaited(verdict);
+  const awaited = first && others.length === 0 && { awaited: { id: first.id, author: first.peer } };
+  return { commands: { ...testCommands, ...awaited } };
 }
+
+/** W6: the verdict of the awaited author is final, although that PC runs nothing but its own command. */
+const isByAwaitedAuthor = ({ testCommands }: Verdict, earlier: Coverage): boolean =>
+  testCommands?.isOnly === true && testCommands.ids.some((id) => id === earlier.commands?.awaited?.id);
 
 export const coverageOf = (verdict: Verdict): Coverage => ({
   isPass: verdict.type === 'passed',
@@ -76,8 +96,6 @@ export const coverageOf = (verdict: Verdict): Coverage => ({
 /** Whether every check that has passed before passes now, with no fewer passing tests. */
 function covers(verdict: Verdict, earlier: Coverage): boolean {
   const { testCommands } = verdict;
-  // W5: the author of a command runs nothing else. All other checks have passed on the earlier PC.
-  if (testCommands?.isOnly && testCommands.ids.some((id) => id === earlier.commands?.awaited?.id)) return true;
   if (!includesCommands(testCommands, earlier.commands)) return false;
   const { checks } = coverageOf(verdict);
   return earlier.checks.every(([id, count, hasPassed]) => {
@@ -88,12 +106,20 @@ function covers(verdict: Verdict, earlier: Coverage): boolean {
 }
 
 /** Returns the verdict to publish after this PC has tested work that another PC could not judge. */
-export const chooseVerdict = (saved: Verdict, own: Verdict): Verdict =>
-  blamesChange(own) || (own.type === 'passed' && covers(own, coverageOf(saved))) ? own : saved;
+export function chooseVerdict(saved: Verdict, own: Verdict): Verdict {
+  if (blamesChange(own) || isByAwaitedAuthor(own, coverageOf(saved))) return own;
+  return own.type === 'passed' && covers(own, coverageOf(saved)) ? own : saved;
+}
 
 /** Whether a recheck's verdict proves less than that of the PC which has moved the recheck. */
-export const isWeakerThan = (own: Verdict, earlier: Coverage): boolean =>
-  !blamesChange(own) && (!covers(own, earlier) || (earlier.isPass && own.type !== 'passed'));
+export function isWeakerThan(own: Verdict, earlier: Coverage): boolean {
+  if (blamesChange(own) || isByAwaitedAuthor(own, earlier)) return false;
+  const waitsAnew = listAwaited(own).length > 0 && earlier.commands?.awaited === undefined;
+  return waitsAnew || !covers(own, earlier) || (earlier.isPass && own.type !== 'passed');
+}
+
+const needsAuthor = (verdict: Verdict): boolean =>
+  listAwaited(verdict).some(({ cause }) => cause !== undefined && !causesOfOnePc.some((code) => code === cause.code));
 
 /** `published` is the verdict that is saved with the work. Null if the next PC would have none to compare with. */
 export function toTestReport(own: Verdict, published: Verdict | null): TestReport {
@@ -109,6 +135,7 @@ export function toTestReport(own: Verdict, published: Verdict | null): TestRepor
     unjudged: listUnjudged(own),
     pending,
     ...(causes.length > 0 && causes.every((code) => code === 'no-sandbox') && { needsSandbox: true }),
+    ...(published && needsAuthor(published) && { needsAuthor: true }),
     ...commandsUsedBy(own),
     ...(published?.testCommands?.ids.length && { isConfigured: true }),
   };

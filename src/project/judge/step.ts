@@ -52,7 +52,7 @@ const toMissingProgram = (step: StepResult): Cause => ({
   subject: toProblemSubject(findMissingProgram(step) ?? step.name),
 });
 
-const hasRunTests = ({ tests, failure }: FailedStep): boolean =>
+export const hasRunTests = ({ tests, failure }: FailedStep): boolean =>
   tests !== null || namesFailedTest(failure) || (failure.exitCode === null && listFailedTestKeys(failure).length > 0);
 
 /** Tests may print such lines too, and so may a linter that has found something. */

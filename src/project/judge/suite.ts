@@ -318,7 +318,7 @@ function judgeCounts(strategy: readonly TestRun[], suite: Suite, input: SuiteInp
     return { judgement: { result: 'removed' }, hold };
   }
   const hasRun = passes(strategy, input.change);
-  if (suite.isBorrowed && !hasRun)
+  if (suite.borrowed && !hasRun)
     return { judgement: { result: 'no-tests' }, hold: holdFor({ code: 'no-tests', subject }) };
   const isCounted = strategy === suite.primaryStrategy || hasEnoughTests(strategy, suite, input);
   if (!hasRun || !isCounted) return { judgement: { result: 'no-tests' }, hold: gap && holdFor(gap) };

@@ -3,6 +3,7 @@ import { oneLine } from '../../base/lines.ts';
 import { maxSubjectBytes } from '../../protocol/causes.ts';
 import {
   CheckReasons,
+  type CheckResult,
   CheckResults,
   needsApproval,
   OldTestResults,
@@ -36,8 +37,12 @@ const checkReportSchema = z.object({
   setupCommand: z.string().optional(),
   /** Set if the row only says how the packages were installed. */
   isInstall: z.literal(true).optional(),
+  /** Set if the check waits for its author. `result` is `not-run`, because older releases read saved verdicts too. */
+  isWaiting: z.literal(true).optional(),
 });
 export type CheckReport = z.infer<typeof checkReportSchema>;
+
+export const shownResultOfCheck = ({ result, isWaiting }: CheckReport): CheckResult => (isWaiting ? 'waiting' : result);
 
 export const shownCountsOf = ({ largestRun, passedCount = 0, skippedCount = 0 }: CheckReport): Tally =>
   largestRun ?? { passed: passedCount, skipped: skippedCount };
@@ -68,6 +73,21 @@ const environmentRowSchema = z.object({
   tail: z.string().optional(),
 });
 export type EnvironmentRow = z.infer<typeof environmentRowSchema>;
+
+/** The test command of another PC, its author. */
+const borrowedCheckSchema = z.object({
+  name: z.string(),
+  id: z.int(),
+  pc: z.string(),
+  peer: peerIdSchema,
+  /** `waiting`: it gives no result here, so its author must run it. Absent in a verdict of 0.10.0. */
+  outcome: z.enum(['passed', 'failed', 'waiting']).optional(),
+  /** What keeps the command from working here, if that is known. The code is one of `CheckReasons`, or `skipped-tests`. */
+  cause: z.object({ code: z.string(), subject: z.string() }).optional(),
+  /** Set if the command would be `waiting`, but the work must not leave its sandbox. */
+  isAuthorUnsandboxed: z.literal(true).optional(),
+});
+export type BorrowedCheck = z.infer<typeof borrowedCheckSchema>;
 
 /** What the repository's checks say about a commit. Every text, result and hold is made from this one record. */
 export const verdictSchema = z.object({
@@ -152,10 +172,14 @@ export const verdictSchema = z.object({
   /** Absent with `--verify`, which is the same on every PC, and in the verdict of an older release. */
   testCommands: testCommandsSchema.optional(),
   /** The checks that come from the setting `verify` of another PC, each with that PC. */
-  borrowedChecks: z
-    .array(z.object({ name: z.string(), id: z.int(), pc: z.string(), peer: peerIdSchema }))
+  borrowedChecks: z.array(borrowedCheckSchema).readonly().optional(),
+  /** The test commands of other PCs that this PC's own `verify` has replaced. */
+  replacedCommands: z
+    .array(z.object({ command: z.string(), pc: z.string() }))
     .readonly()
     .optional(),
+  /** See `Job.olderPc`. Set only if another PC would have tested the work. */
+  olderPc: z.string().optional(),
   /** Set if tests have failed or were skipped: the files that other PCs lend to the clone, and this PC does not. */
   unlentFiles: z
     .array(z.object({ path: z.string(), pc: z.string() }))
@@ -187,6 +211,16 @@ export function failedTestsOf({ failures }: Verdict): { count: number; name: str
 }
 
 export const isChangeAtFault = ({ type, problem }: Verdict): boolean => type === 'failed' && problem === null;
+
+/** Removed tests count too: another PC could only hide them. */
+export const blamesChange = (verdict: Verdict): boolean =>
+  isChangeAtFault(verdict) ||
+  verdict.problem?.code === 'removed' ||
+  verdict.checks.some(({ result }) => result === 'removed');
+
+/** Returns the test commands whose authors the verdict waits for. */
+export const listWaitingChecks = ({ borrowedChecks = [] }: Verdict): readonly BorrowedCheck[] =>
+  borrowedChecks.filter(({ outcome }) => outcome === 'waiting');
 
 /** A new test that skips itself, for example on another system, leaves the count and the old tests as they are. */
 export function skipsOldTests({ testCounts, problem, oldTests }: Verdict): boolean {

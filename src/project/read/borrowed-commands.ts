@@ -4,6 +4,7 @@
  */
 import type { TestSuite } from '../../ecosystems/ecosystem.ts';
 import type { Job, TestRun } from '../pipeline.ts';
+import type { BorrowedCommand } from '../settings.ts';
 import type { RoledJob } from './ci-jobs.ts';
 import { commandIdOf } from './own-commands.ts';
 import { readStrategies, type Strategies } from './strategies.ts';
@@ -11,9 +12,13 @@ import { readStrategies, type Strategies } from './strategies.ts';
 type Suite = Strategies['suites'][number];
 
 /** Like the user's own command, such a suite must pass, and no other strategy can replace it. */
-const asBorrowed = ({ doubt: _, standIn: __, ...suite }: Suite, testsAllProjects: boolean): Suite => ({
+const asBorrowed = (
+  { doubt: _, standIn: __, ...suite }: Suite,
+  borrowed: BorrowedCommand,
+  testsAllProjects: boolean,
+): Suite => ({
   ...suite,
-  isBorrowed: true,
+  borrowed,
   isRequired: true,
   fallbackStrategy: [],
   ...(testsAllProjects && { projectIds: null }),
@@ -21,21 +26,22 @@ const asBorrowed = ({ doubt: _, standIn: __, ...suite }: Suite, testsAllProjects
 
 export function addBorrowedCommands(
   strategies: Strategies,
-  commands: readonly TestSuite[],
+  commands: ReadonlyMap<TestSuite, BorrowedCommand>,
   ciJobs: readonly RoledJob[],
   usesSteps: boolean,
 ): Strategies {
-  const ids = commands.map(commandIdOf);
+  const bySuiteId = new Map([...commands].map(([command, borrowed]) => [commandIdOf(command), borrowed]));
   // A short command must not cover what the repository's own tests leave out. Without such tests, it is all there is.
   const testsAllProjects = strategies.suites.every(({ doubt }) => doubt !== undefined);
   // A command that the repository's checks run anyway is not repeated.
-  const added = commands
+  const added = [...commands.keys()]
     .filter((command) => !strategies.suites.some(({ id }) => id === commandIdOf(command)))
     .map((command) => readBorrowedStrategies(command, ciJobs, usesSteps));
   return {
-    suites: [...strategies.suites, ...added.flatMap(({ suites }) => suites)].map((suite) =>
-      ids.includes(suite.id) ? asBorrowed(suite, testsAllProjects) : suite,
-    ),
+    suites: [...strategies.suites, ...added.flatMap(({ suites }) => suites)].map((suite) => {
+      const borrowed = bySuiteId.get(suite.id);
+      return borrowed ? asBorrowed(suite, borrowed, testsAllProjects) : suite;
+    }),
     jobs: [...strategies.jobs, ...added.flatMap(({ jobs }) => jobs)],
   };
 }

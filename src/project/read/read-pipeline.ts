@@ -76,7 +76,7 @@ export async function readPipeline(request: PipelineRequest): Promise<Pipeline> 
   if (browserTests.length > 0) strategies = choose([...own.tests, ...browserTests]);
   strategies = await addStandIns(strategies, own.tests, ciJobs, { start, tree });
   const hasOwnTests = strategies.suites.length > 0;
-  const borrowed = (settings.borrowedCommands ?? []).map(({ command }) => createCommand({ folder }, command));
+  const borrowed = new Map(settings.borrowedCommands?.map((one) => [createCommand({ folder }, one.command), one]));
   strategies = addBorrowedCommands(strategies, borrowed, ciJobs, usesCiSteps(request, ciJobs));
   const started = request.changedPaths === null || ciJobs.length === 0 ? ciJobs : await readWorkflows(source);
   const runs = strategies.suites.flatMap((suite) => [

@@ -41,7 +41,7 @@ export interface Coverage {
 
 /** Older peers drop unknown fields of `coverage`, so this travels beside it. */
 const commandsUsedSchema = testCommandsSchema.extend({
-  /** Set if the verdict lacks nothing but the result of this command, which the PC `author` has configured. */
+  /** Set if the verdict waits for the result of this command, which the PC `author` has configured. */
   awaited: z.object({ id: checkIdSchema, author: peerIdSchema }).exactOptional(),
 });
 export type CommandsUsed = z.infer<typeof commandsUsedSchema>;
@@ -86,6 +86,8 @@ export interface TestReport {
   readonly pending: readonly string[];
   /** Set if the pending checks did not run because this PC has no sandbox. */
   readonly needsSandbox?: true;
+  /** Set if no PC but the awaited author can do better, because of a file that it lends, or a rule of its sandbox. */
+  readonly needsAuthor?: true;
   readonly coverage?: Coverage;
   readonly commands?: CommandsUsed;
   /** Set if a configured command has judged the verdict that would be published. */

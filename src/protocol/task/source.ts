@@ -7,6 +7,7 @@ import { TriggerEvents } from '../values/names.ts';
 import { openEnum, openUnion } from '../values/newer.ts';
 import { utf8StringSchema } from '../values/schemas.ts';
 import { hasType } from './repository.ts';
+import { type AuthorRun, authorRunSchema } from './test-commands.ts';
 
 export const maxEarlierRequests = 10;
 
@@ -44,6 +45,8 @@ export const continuedBranchSchema = z.object({
   adopted: z.literal(true).optional(),
   /** Set if the branch is a draft through no fault of the change. No agent starts if its checks pass now. */
   testsFirst: z.literal(true).optional(),
+  /** Set beside `testsFirst` if the branch waits for this PC. */
+  author: authorRunSchema.optional(),
   /** Set if the agent must also resolve a conflict with the task's `base`. An older peer leaves that to a repair. */
   hasConflict: z.literal(true).optional(),
 });
@@ -105,6 +108,8 @@ export const knownSourceSchema = z.discriminatedUnion('type', [
     why: openEnum(FollowUpReasons),
     /** Set if the agent that answers the reviews must also resolve a conflict. */
     hasConflict: z.literal(true).optional(),
+    /** Set on the recheck of a pull request that waits for this PC. */
+    author: authorRunSchema.optional(),
     /** Set if a review bot's threads have started the follow-up. */
     isFromBot: z.literal(true).optional(),
     /** The failed checks whose whole logs the worker downloads. */
@@ -155,6 +160,13 @@ export const sourceSchema = z.preprocess(
 
 export const handoverOf = ({ source }: { readonly source: TaskSource }): Checkpoint | null =>
   source.type === 'pull' ? null : (source.handover ?? null);
+
+/** Returns the author for which the task is reserved. A message from a person makes it ordinary work for any agent. */
+export function authorRunOf(draft: { readonly source: TaskSource; readonly answers?: unknown }): AuthorRun | null {
+  const { source, answers } = draft;
+  if (source.type === 'pull') return source.author ?? null;
+  return answers === undefined ? (source.continues?.author ?? null) : null;
+}
 
 /** A branch that exists before the task does, and gets the task's commits. */
 export interface ExistingBranch extends Pick<ContinuedBranch, 'branch' | 'pull'> {

@@ -3,6 +3,7 @@
  * the commands that it was made with (rule W5 in docs/internals/protocol.md).
  */
 import { z } from 'zod';
+import { peerIdSchema } from '../values/ids.ts';
 
 export const testCommandsSchema = z.object({
   /** The `checkIdOf` each command, sorted. */
@@ -12,9 +13,24 @@ export const testCommandsSchema = z.object({
 });
 export type TestCommands = z.infer<typeof testCommandsSchema>;
 
+/** A result has room for this many ids. */
+export const maxAwaitedCommands = 8;
+
+/** Reserves a task for the PC that has configured the test command with the id `command` (W6). */
+export const authorRunSchema = z.object({
+  peer: peerIdSchema,
+  command: z.int().nonnegative(),
+  /** Set if the result of another author counts too, so that this result alone must not change the pull request. */
+  isPartial: z.literal(true).exactOptional(),
+});
+export type AuthorRun = z.infer<typeof authorRunSchema>;
+
 /** Stands for the commands where they have no room. It is 0 if nothing is configured. */
 export const digestOf = ({ ids, isOnly }: TestCommands): number =>
   ids.reduce((digest, id) => (Math.imul(digest, 31) + id) >>> 0, Number(isOnly));
+
+/** The digest of a PC whose own `verify` is this command. */
+export const digestOfAuthor = (command: number): number => digestOf({ ids: [command], isOnly: true });
 
 /** Whether a PC with `own` runs everything that a PC with `other` runs. A verdict of an older release records nothing. */
 export function includesCommands(own: TestCommands | undefined, other: TestCommands | undefined): boolean {

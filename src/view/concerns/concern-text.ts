@@ -30,7 +30,8 @@ const formatNames = ({ names, count }: NameList): string =>
 
 export function describeFailure(head: ResultFindings | null): string {
   const cause = findHoldCause(head ?? {});
-  if (cause === null) return 'The checks failed on an earlier commit, and no later result shows a fix.';
+  if (cause === null || cause === 'author')
+    return 'The checks failed on an earlier commit, and no later result shows a fix.';
   return {
     change: 'The checks fail.',
     base: 'The checks fail both with and without this change.',

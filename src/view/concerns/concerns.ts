@@ -50,7 +50,9 @@ export function listConcerns(input: ConcernInput): readonly Concern[] {
   const { head, results, hasUnfixedFailure, mayHideFailure, mustPass, reliesOnMesh } = input;
   const removesTests = head?.removedTests !== undefined && !mayHideFailure;
   const isAcceptable = removesTests || (head !== null && addsNoFailure(head) && !mustPass);
-  const fails = (findHoldCause(head ?? {}) !== null || hasUnfixedFailure) && !isAcceptable;
+  const cause = findHoldCause(head ?? {});
+  // The author's result will also show whether an earlier failure is fixed.
+  const fails = (cause !== null || hasUnfixedFailure) && cause !== 'author' && !isAcceptable;
   const incomplete = results.filter(({ incomplete }) => incomplete);
   // Not every task runs the old tests, so the last result that has them counts.
   const withOldTests = results.findLast(({ oldTests }) => oldTests);

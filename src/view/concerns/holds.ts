@@ -18,8 +18,10 @@ const listSinceVerified = ({ steps }: History): readonly TaskJson[] =>
 export function isHeld(work: History | null): boolean {
   if (holdCauseOf(work?.head?.checkedBy) !== null) return true;
   if (work === null || work.head?.verdict === 'passed') return false;
-  return listSinceVerified(work).some((step) => (holdCauseOf(step) ?? 'base') !== 'base' && !isFixedOnHead(step, work));
+  return listSinceVerified(work).some((step) => blamesChange(step) && !isFixedOnHead(step, work));
 }
+
+const blamesChange = (step: TaskJson): boolean => holdCauseOf(step) === 'change' || holdCauseOf(step) === 'removed';
 
 /** Whether each check that failed in `step` passes on the head. Only a check without tests, such as lint, qualifies. */
 function isFixedOnHead(step: TaskJson, { head, steps }: History): boolean {
@@ -52,7 +54,7 @@ export function mayHideFailure(work: History): boolean {
   return listSinceVerified(work)
     .filter(hasRunChecks)
     .some((step, index, steps) => {
-      const hasFailed = step.result?.verified === false && holdCauseOf(step) !== 'base' && !isFixedOnHead(step, work);
+      const hasFailed = step.result?.verified === false && blamesChange(step) && !isFixedOnHead(step, work);
       const isRepair = parsePullKey(step.key)?.event.kind === 'checks';
       return hasFailed || (isRepair && removedTestsOf(step) > removedTestsOf(steps[index - 1]));
     });

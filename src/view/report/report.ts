@@ -3,11 +3,12 @@
 import { inlineCode } from '../../base/lines.ts';
 import type { ResultDetails } from '../../protocol/result-details.ts';
 import { explainsVerdict, findAcceptableHold, hasConcern, listConcerns } from '../concerns/concerns.ts';
-import { type Head, isBad } from '../head.ts';
+import { type Head, isBad, settingsNotesOf } from '../head.ts';
 import type { TaskJson } from '../task-json.ts';
-import { borrowedCommandText, unlentFilesText } from '../text/checks/settings-text.ts';
+import { borrowedCommandText, listSettingsTexts } from '../text/checks/settings-text.ts';
 import { testProblemText } from '../text/checks/test-problem-text.ts';
 import { verdictText, verdictToneOf } from '../text/checks/verdict-text.ts';
+import { listWaitCauses } from '../text/checks/wait-text.ts';
 import { concernLabels, notableChangesOf, proofOf } from '../text/review-text.ts';
 import { hasNewerCommits, type PeerNameLookup, splitQuestion, unchangedText, untestedText } from '../text/task-text.ts';
 import { descriptionOf, findOpeningStep, isRepair, lastMessageOf, summaryOf, type Work, withHeadOf } from '../work.ts';
@@ -89,8 +90,8 @@ function listEvidence(task: TaskJson, work: Work | null): readonly ReportRow[] {
   return [
     ...(work?.head ? listHeadRows(work, work.head, checks, facts) : checks),
     ...concerns.flatMap(({ level, key, text }) => evidence(level, text, concernLabels[key]?.tone ?? 'warn')),
-    ...evidence('settings', borrowedCommandText(settings, task.repository), 'note'),
-    ...evidence('settings', unlentFilesText(settings, result?.checks), 'note'),
+    ...evidence('settings', !settings.awaited && borrowedCommandText(settings, task.repository), 'note'),
+    ...listSettingsTexts(settings, result?.checks).flatMap((text) => evidence('settings', text, 'note')),
     ...listNotableRows(work ? notableChangesOf(work) : result?.details?.notableChanges),
     ...terminal('files', !hasNewerCommits(checked) && describeFiles(result?.details?.changedFiles)),
   ];
@@ -115,9 +116,10 @@ function listHeadRows(work: Work, head: Head, checks: readonly ReportRow[], fact
     .join(': ');
   const text = [verdict, ...(isVerified ? sumUpPassingDetails(facts) : [])].join(' · ');
   const cause = testProblem ? testProblemText(testProblem) : untestedFile && untestedText(untestedFile);
+  const causes = head.wait ? listWaitCauses(settingsNotesOf(head)) : [!isCauseInWarning && cause];
   return [
     ...evidence('head', text, verdictToneOf(work)).map((row) => (folded.length > 0 ? { ...row, folded } : row)),
-    ...evidence('cause', !isCauseInWarning && cause, 'warn'),
+    ...causes.flatMap((one) => evidence('cause', one, 'warn')),
     ...checks.filter((row) => !folded.includes(row)),
   ];
 }

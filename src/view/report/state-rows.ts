@@ -2,8 +2,10 @@ import { formatElapsed, formatLocalTime, sanitizeName } from '../../base/console
 import { formatUsd } from '../../protocol/values/money.ts';
 import { parsePullKey } from '../../protocol/values/task-key.ts';
 import { currentProgressOf } from '../attempts.ts';
+import { holdCauseOf, settingsNotesOf } from '../head.ts';
 import { totalCostOf } from '../parts.ts';
 import type { TaskJson } from '../task-json.ts';
+import { waitAdviceText } from '../text/checks/wait-text.ts';
 import { describeMergeByHand } from '../text/merge/by-hand.ts';
 import { mergeWaitText } from '../text/merge/merge-text.ts';
 import { modelsText } from '../text/models/model-text.ts';
@@ -52,7 +54,7 @@ export function listStateRows(
     ),
     ...terminal(
       'result',
-      result && resultText({ ...task, result: shownResultOf(task) }, { omitsMergeWait: review !== null }),
+      result && resultText({ ...task, result: latestResultOf(task, work) }, { omitsMergeWait: review !== null }),
     ),
     ...state('lines', size && formatSize(size)),
     ...listResolutionRows(task, nowMs),
@@ -80,6 +82,14 @@ export function listStateRows(
   ];
 }
 
+/** The result that ends a wait replaces what the task has found about the same commit. */
+function latestResultOf(task: TaskJson, work: Work | null): TaskJson['result'] {
+  const own = shownResultOf(task);
+  const latest = shownResultOf(work?.head?.checkedBy ?? null);
+  if (own === null || latest?.commit !== own.commit || holdCauseOf(task) !== 'author') return own;
+  return { ...latest, pullRequest: own.pullRequest };
+}
+
 /** An issue's number names its own task, also when the work has gone on in a follow-up. */
 function latestStepText({ id }: TaskJson, work: Work, nameOf: PeerNameLookup, nowMs: number): string | null {
   if (work.waitsFor === null) return null;
@@ -90,6 +100,10 @@ function latestStepText({ id }: TaskJson, work: Work, nameOf: PeerNameLookup, no
 
 function reviewHint({ id }: TaskJson, work: Work | null): string | null {
   if (work?.current.id !== id || work.waitsFor !== 'review' || work.pull?.unknownSince !== undefined) return null;
+  if (work.head?.wait) {
+    const isWatched = work.pull?.mergeReason !== undefined;
+    return waitAdviceText(settingsNotesOf(work.head), work.current.repository, { isWatched, task: id.slice(0, 8) });
+  }
   if (work.pull === null)
     return `Review the branch. To merge it, ${describeMergeByHand(work.published ?? work.current)}.`;
   return (

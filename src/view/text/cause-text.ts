@@ -160,6 +160,8 @@ function describeCause(
         summary: describeAbsentWork(cause.holder ?? 'another PC'),
         ...(cause.isHandover && { fix: 'connect the PCs, or cancel the task and hand the work over again' }),
       };
+    case 'awaits-author':
+      return { summary: `only ${cause.author ?? 'another PC'} can run its own test command` };
     case 'no-capacity':
       return { summary: `${name} ${has} a capacity of 0` };
     case 'draining':

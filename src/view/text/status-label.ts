@@ -81,7 +81,8 @@ export function stateTexts(work: Work, nameOf: PeerNameLookup, nowMs: number): r
   if (work.isBlocking) return ['no change', 'close it to unblock others'];
   if (waitsFor === null) return [];
   // Name only the verdicts that call for a closer look.
-  const verdictTexts = head && (isBad(head) || head.isOld || head.verdict === 'unchecked') ? [verdictText(head)] : [];
+  const verdictTexts =
+    head && (isBad(head) || head.wait || head.isOld || head.verdict === 'unchecked') ? [verdictText(head)] : [];
   if (waitsFor === 'request') return ['a request is waiting', ...verdictTexts];
   if (waitsFor !== 'review' && waitsFor !== 'fix') {
     const texts = [

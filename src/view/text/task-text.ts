@@ -10,12 +10,14 @@ import { inlineCode } from '../../base/lines.ts';
 import { mayBeDatabase } from '../../base/service-address.ts';
 import { majorityOf } from '../../election/majority.ts';
 import type { TestProblem } from '../../protocol/causes.ts';
+import { awaitsAuthorCode } from '../../protocol/merging.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { type Attempt, hasMovedWork, isAboutBusyRefusal, ordinalOf, wasRefusedBeforeStart } from '../attempts.ts';
 import { isInParts } from '../parts.ts';
 import type { PullJson, TaskJson } from '../task-json.ts';
 import { borrowedCommandText, onPcText } from './checks/settings-text.ts';
 import { allowHostsText, hasWayOut, testProblemText, wayOutText } from './checks/test-problem-text.ts';
+import { awaitedPcsText } from './checks/wait-text.ts';
 import { mergeWaitText } from './merge/merge-text.ts';
 import { needsPermission, permissionHint, permissionReason } from './permission-text.ts';
 
@@ -190,10 +192,8 @@ export function resultText(task: TaskJson, { omitsMergeWait = false } = {}): str
   const checksFailText = `not ready: its checks fail (see \`peer logs ${id.slice(0, 8)}\`)`;
   const notPassedText = verified === null ? unverifiedText(result) : checksFailText;
   const wayOut = testProblem === undefined ? '' : describeWayOut(task, testProblem);
-  const testsSuffix =
-    verified === true
-      ? ''
-      : `, ${testProblem ? `not verified: ${testProblemText(testProblem)}${wayOut}` : notPassedText}`;
+  const problemText = testProblem && `not verified: ${describeProblem(result, testProblem)}${wayOut}`;
+  const testsSuffix = verified === true ? '' : `, ${problemText ?? notPassedText}`;
   const reviewSuffix = secondLook === undefined ? '' : `, ${agentReviewText(secondLook)}`;
   const lossSuffix = attempts.some(({ lostSession }) => lostSession)
     ? ', the conversation was lost and the agent started a new one'
@@ -215,9 +215,18 @@ export const untestedText = (path: string): string => `the tests pass, but none 
 const unverifiedText = (result: Result): string =>
   result.untestedFile === undefined ? unverifiedWord(result) : `not verified: ${untestedText(result.untestedFile)}`;
 
+function describeProblem({ details, pullRequest }: NonNullable<TaskJson['result']>, problem: TestProblem): string {
+  if (problem.code !== awaitsAuthorCode) return testProblemText(problem);
+  const [authors, command] = [awaitedPcsText(details?.settings ?? {}), inlineCode(problem.subject, 250)];
+  const isOpen = (pullRequest?.state ?? 'open') === 'open';
+  return isOpen ? `it waits for ${authors} to run ${command}` : `${authors} had not run ${command}`;
+}
+
 /** No change of the repository helps a PC on which a check fails that passes elsewhere. */
 function describeWayOut({ id, repository, result }: TaskJson, problem: TestProblem): string {
   const notes = result?.details?.settings ?? {};
+  // The report has that advice in a row of its own.
+  if (problem.code === awaitsAuthorCode) return '';
   if (result?.isFromUnfitPc)
     return `; the checks pass on another PC: when that PC is free, run \`peer retry ${id.slice(0, 8)}\``;
   const host = problem.code === 'blocked-host' ? problem.subject : result?.blockedHost;

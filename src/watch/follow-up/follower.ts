@@ -202,6 +202,7 @@ export class Follower {
           ...this.#listExemptChecks(),
           ...this.#rewrites.stateOf(tracked.number),
           ...[describeWaitingRepair(work) ?? []].flat(),
+          ...[pullTasks.findWaitStep(work) ?? []].flat(),
         ];
       },
       onOpen: async (read, fingerprint) => {

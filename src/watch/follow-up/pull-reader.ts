@@ -93,6 +93,7 @@ export class PullReader {
       ...desired,
       pull,
       work,
+      waitStep: pullTasks.findWaitStep(work),
       writers,
       queueState: (await forge.reviews.mergeQueue?.fetchState(pull.number)) ?? ({ type: 'none' } as const),
       baseTip,

@@ -9,6 +9,7 @@ import type { Note } from '../../protocol/values/attempt/notes.ts';
 import { type CommitId, type TaskId, type TaskKey, wallMs } from '../../protocol/values/ids.ts';
 import { isRecheck, pullKeyPrefix } from '../../protocol/values/task-key.ts';
 import { type PullRequestStatus, watchKeyOf } from '../../protocol/watch.ts';
+import { chooseWaitStep, type WaitStep } from '../../view/author-wait.ts';
 import { piecesOfWork, type Work, workWithStep } from '../../view/work.ts';
 import type { ModelChoice } from '../commands/command.ts';
 import { contentFromPrompt } from '../conversation/content.ts';
@@ -54,6 +55,14 @@ export class PullTasks {
 
   isFull(): boolean {
     return isFull(this.#mesh);
+  }
+
+  /** Returns what comes next for a head that waits for an author, or null if the head does not wait. */
+  findWaitStep(work: Work | null): WaitStep | null {
+    const wait = work?.head?.wait;
+    if (!work || !wait) return null;
+    const repository = lookupOf(this.#mesh).task(work.current.id)?.task.body.repository;
+    return chooseWaitStep(wait, repository ? this.#mesh.listAuthors(repository) : []);
   }
 
   /** Returns the pull requests that the mesh opened in a repository and that may still be open. */

@@ -11,10 +11,13 @@ import { type Draft, withEarlierWork } from '../../protocol/task/draft.ts';
 import { passagesOf } from '../../protocol/task/passages.ts';
 import { findPlan } from '../../protocol/task/plan.ts';
 import type { ContinuedBranch } from '../../protocol/task/source.ts';
+import { workIdOf } from '../../protocol/task/work-id.ts';
 import { endOf, interruptionOf, storedReasons } from '../../protocol/task-end.ts';
 import type { TaskId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { promptKey } from '../../protocol/values/task-key.ts';
+import { chooseWaitStep, type WaitStep } from '../../view/author-wait.ts';
+import { piecesOfWork, workWithStep } from '../../view/work.ts';
 import { historyOf, passagesWithNotes } from '../conversation/history.ts';
 import { withQuote } from '../conversation/notes.ts';
 import type { Post } from '../conversation/posts.ts';
@@ -61,7 +64,23 @@ export class Replies {
   decide(task: TaskId | null, reply: PersonReply): ReplyDecision {
     const view = this.#mesh.view();
     const named = task && view.task(task);
-    return decideReply(named && describeWork(view, named), reply);
+    if (!named) return decideReply(null, reply);
+    const isBareRetry = reply.channel === 'terminal' && reply.text === '';
+    return decideReply(
+      { ...describeWork(view, named), waitStep: isBareRetry ? this.#findWaitStep(named) : null },
+      reply,
+    );
+  }
+
+  #findWaitStep(named: KnownTask): WaitStep | null {
+    const id = workIdOf(named.task.body, named.state);
+    if (id === null) return null;
+    const tasks = this.#mesh
+      .view()
+      .tasks()
+      .filter(({ task, state }) => workIdOf(task.body, state) === id);
+    const wait = workWithStep(piecesOfWork(tasks.map((task) => this.#mesh.toJson(task))), named.task.id)?.head?.wait;
+    return wait ? chooseWaitStep(wait, this.#mesh.listAuthors(named.task.body.repository)) : null;
   }
 
   send(task: TaskId | null, reply: PersonReply): Promise<ReplyOutcome> {

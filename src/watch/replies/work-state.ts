@@ -8,6 +8,7 @@ import { handoverOf } from '../../protocol/task/source.ts';
 import { endOf, questionOf } from '../../protocol/task-end.ts';
 import type { TaskId } from '../../protocol/values/ids.ts';
 import { findWatchOf, type Watch } from '../../protocol/watch.ts';
+import type { WaitStep } from '../../view/author-wait.ts';
 import { findLineage, findRoundToRetry, followOrder, type Lineage } from '../../view/lineage.ts';
 import type { EditedPlan } from '../conversation/read/edited-plan.ts';
 import type { MeshView } from '../mesh/mesh.ts';
@@ -30,6 +31,8 @@ export interface WorkState extends Lineage<KnownTask> {
   readonly hasPersonsCommits: boolean;
   /** Set if an older PC would delete the saved work of a task that is ended while it waits. */
   readonly losesWorkOnCancel?: boolean;
+  /** Set while the published work waits for another PC to run its test command. */
+  readonly waitStep?: WaitStep | null;
   readonly watch: Watch | null;
   /** Known once the forge has been read. */
   readonly issue?: IssueState | undefined;

@@ -6,11 +6,13 @@ import type { Head } from '../../view/head.ts';
 import { formatCheckTable } from '../../view/report/check-table.ts';
 import { shownResultOf } from '../../view/report/shown-result.ts';
 import { passText } from '../../view/text/checks/check-text.ts';
+import { testProblemText } from '../../view/text/checks/test-problem-text.ts';
 
 function toHeadline({ verdict, checkedBy }: Head, concerns: readonly Concern[]): string {
-  const { checks, untestedFile } = shownResultOf(checkedBy) ?? {};
+  const { checks, untestedFile, testProblem } = shownResultOf(checkedBy) ?? {};
   const hold = findAcceptableHold(concerns);
   if (hold) return `Not verified. ${hold.text}`;
+  if (testProblem) return `Not verified: ${testProblemText(testProblem)}.`;
   if (untestedFile) return `Not verified: the tests pass, but none were found for ${inlineCode(untestedFile)}.`;
   return {
     passed: `Verified: its ${passText(checks)}.`,

@@ -92,20 +92,72 @@ describe("another PC's test command", () => {
     expect([own, ofTask]).toMatchObject(Array(2).fill({ verified: true, commands: ['true'] }));
   });
 
-  it('that cannot run here asks for its author, and the result names that PC and the way out', async () => {
-    const { verified, report, body, log } = await work(explains, borrowing('only-on-desktop --all'));
-    expect([verified, report]).toMatchObject([
-      undefined,
+  it('that cannot run here asks for its author, and the result names that PC before any other way out', async () => {
+    const { verified, report, body, log, isDraft } = await work(explains, borrowing('only-on-desktop --all'));
+    expect([verified, isDraft, report]).toMatchObject([
+      false,
+      true,
       { commands: { awaited: { author: documentOf('desktop').peer } }, isConfigured: true },
     ]);
     expect(log).toMatch(
-      /the test command of desktop, gives no result\. To test with another command, run `peer config set verify COMMAND --repo \S+` on laptop\./,
+      /the test command of desktop, gave no result on laptop, because `only-on-desktop` is missing there\..*Switch on or resume desktop\..*`peer retry TASK`.*`peer remove desktop`.*`peer config set verify COMMAND --repo \S+` on laptop/s,
     );
-    expect(body).toMatch(/the test command of another PC, gives no result\..* on the PC that ran the checks\./);
+    expect(body).toContain('Not verified: it waits for another PC to run `only-on-desktop --all`.');
+    expect(body?.replaceAll('only-on-desktop', '')).not.toMatch(/desktop|laptop|fail/i);
   });
 
-  it('is offered as the way out if only the tests of the repository do not work', async () => {
+  it('does not wait if a check blames the change', async () => {
+    const { verified, details, body } = await work(breaksTests, borrowing('only-on-desktop'));
+    expect([verified, details?.settings?.awaited, body]).toEqual([
+      false,
+      undefined,
+      expect.stringContaining('Not ready'),
+    ]);
+  });
+
+  it('does not wait for an author without a sandbox, and the result says why', async () => {
+    const job = { ...jobFor(pc.task()), unsandboxedPcs: [documentOf('desktop').peer] };
+    const { verified, details, body, report } = await work(explains, borrowing('only-on-desktop'), job);
+    expect([verified, details?.settings?.awaited, report?.commands?.awaited]).toEqual([
+      undefined,
+      undefined,
+      undefined,
+    ]);
+    expect(body).toContain('Work from a sandbox does not go to that PC, which has none.');
+  });
+
+  it('says which older member keeps the work from moving', async () => {
+    const { log, body } = await work(explains, borrowing('only-on-desktop'), {
+      ...jobFor(pc.task()),
+      olderPc: 'attic',
+    });
+    expect(log).toContain('did not move to another PC for testing, because attic was last seen with a version before');
+    expect(body).toContain('because a PC of the mesh was last seen');
+  });
+
+  it('is named in a note if an own command has replaced it, unless both are the same', async () => {
+    const other = await work(explains, { ...borrowing('sh order.sh'), ...withOwn('true') });
+    const job = jobFor(pc.task({ title: 'Another task' }));
+    const same = await work(explains, { ...borrowing('true'), ...withOwn('true') }, job);
+    expect(other.log).toContain(
+      '`sh order.sh`, the test command of desktop, did not run, because the setting `verify` on laptop',
+    );
+    expect([other.verified, same.details?.settings]).toEqual([true, undefined]);
+  });
+
+  it('stands in for tests of the repository that cannot start, and the work stays here', async () => {
     pc.personPushes({ 'test.sh': 'echo no database; exit 1' });
+    const { verified, body, report } = await work('echo "int x;" > cart.c', borrowing('sh order.sh'));
+    expect([verified, report?.pending]).toEqual([true, []]);
+    expect(body).toMatch(/`make test`.*without the change too/);
+  });
+
+  it('does not stand in for tests that the change keeps from starting', async () => {
+    expect(await work('echo "exit 1" > test.sh', borrowing('sh order.sh'))).toMatchObject({ verified: false });
+  });
+
+  it('is offered as the way out if tests of the repository run, and fail without the change too', async () => {
+    pc.personPushes({ 'test.sh': `${tap('ok 1 - adds', 'not ok 2 - pays')}\nexit 1` });
     const { verified, body } = await work(explains, borrowing('sh order.sh'));
     expect([verified, body]).toEqual([
       false,
@@ -147,6 +199,38 @@ describe('a file that only another PC lends', () => {
       { pc: 'laptop', unlent: { paths: ['.env'], from: 'desktop' } },
     ]);
     expect(body).toContain('The checks ran without `.env`, which another PC lends. `make test` skipped 1 test.');
+  });
+
+  describe('beside the test command of that PC', () => {
+    const lendingAuthor = (): Options => {
+      const settings = { verify: { [pc.origin]: 'sh live.sh' }, lend: { [pc.origin]: ['.env'] } };
+      return { ...withOwn(), otherPcs: [documentOf('desktop', settings)] };
+    };
+    const skips = { 'live.sh': tap('ok 1 - adds', 'ok 2 - pays # SKIP no .env') };
+
+    it('makes the work wait for that very PC if the command skips a test', async () => {
+      pc.personPushes(skips);
+      const { verified, details, report } = await work(explains, lendingAuthor());
+      expect([verified, report?.needsAuthor]).toEqual([false, true]);
+      expect(details?.settings?.awaited).toMatchObject([{ from: 'desktop', cause: { code: 'skipped-tests' } }]);
+    });
+
+    it('leaves the work unverified if it may not wait for that PC', async () => {
+      pc.personPushes(skips);
+      const job = { ...jobFor(pc.task()), unsandboxedPcs: [documentOf('desktop').peer] };
+      const { verified, body } = await work(explains, lendingAuthor(), job);
+      expect([verified, body]).toEqual([undefined, expect.stringContaining('`sh live.sh` skips tests')]);
+    });
+
+    it('holds nothing back if the command skips no test', async () => {
+      pc.personPushes({ 'live.sh': tap('ok 1 - adds') });
+      expect(await work(explains, lendingAuthor())).toMatchObject({ verified: true });
+    });
+
+    it('is not assumed if that PC lends nothing', async () => {
+      pc.personPushes(skips);
+      expect(await work(explains, borrowing('sh live.sh'))).toMatchObject({ verified: true });
+    });
   });
 
   it('is not named if all tests pass', async () => {

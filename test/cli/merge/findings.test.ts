@@ -156,6 +156,7 @@ const cases: Readonly<Partial<Record<MergeReasonType, Case>>> = {
   'bot-review': polled('bot-review', 'acted on a bot’s review'),
   'newer-commit': polled('newer-commit', 'a new commit has cancelled'),
   reopened: polled('reopened', 'closing the pull request has cancelled'),
+  unconfirmed: polled('unconfirmed', 'that the approval waited for has not passed'),
   retargeted: polled('retargeted', 'a change of the base branch has cancelled'),
   'change-undone': polled('change-undone', 'undid the change in a.js', 'a review, which undid the change in a.js'),
   'cancelled-earlier': polled('cancelled-earlier', 'the approval was cancelled'),

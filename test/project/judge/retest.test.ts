@@ -122,6 +122,10 @@ describe('a verdict that was made with other test commands', () => {
     testCommands: { ids: [7], isOnly: false },
     borrowedChecks: [{ name: 'make check', id: 7, pc: 'desktop', peer: 'desktop' as PeerId }],
   };
+  const borrowedTwice = {
+    testCommands: { ids: [7, 8], isOnly: false },
+    borrowedChecks: [...borrowed.borrowedChecks, { name: 'lint', id: 8, pc: 'server', peer: 'server' as PeerId }],
+  };
   const none = { testCommands: { ids: [], isOnly: false } };
   const [works, lacks] = [row('make check', 'passed'), row('make check', 'not-run', because('missing-program'))];
   const [lint, blocked] = [row('lint', 'fails-on-base'), row('pytest', 'not-run', because('blocked-host'))];
@@ -130,8 +134,31 @@ describe('a verdict that was made with other test commands', () => {
     ['has not run the command', { ...excused(lacks), ...own }, { ...passed(tests(3)), ...none }, false],
     ['has run the command, and more', { ...excused(lacks), ...own }, { ...passed(tests(3), works), ...borrowed }, true],
     ['is that of its author', { ...excused(tests(3), lacks), ...borrowed }, { ...passed(works), ...own }, true],
-    ['leaves another check unjudged', { ...excused(lint, lacks), ...borrowed }, { ...passed(works), ...own }, false],
-    ['leaves a blocked check open', { ...excused(blocked, lacks), ...borrowed }, { ...passed(works), ...own }, false],
+    [
+      'is that of its author, beside an unjudged check',
+      { ...excused(lint, lacks), ...borrowed },
+      { ...passed(works), ...own },
+      true,
+    ],
+    [
+      'is that of its author, beside a blocked check',
+      { ...excused(blocked, lacks), ...borrowed },
+      { ...passed(works), ...own },
+      true,
+    ],
+    [
+      'is that of its author, and fails there too',
+      { ...excused(lacks), ...borrowed },
+      { ...excused(lacks), ...own },
+      true,
+    ],
+    [
+      'is that of one of two awaited authors',
+      { ...excused(lacks, lint), ...borrowedTwice },
+      { ...passed(works), ...own },
+      false,
+    ],
+    ['waits, after that of the author', { ...excused(lacks), ...own }, { ...excused(lacks), ...borrowed }, false],
     ['comes after one of an older release', excused(lacks), { ...passed(tests(3)), ...none }, true],
   ])('replaces the saved one only if it proves enough: it %s', (_, saved, next, replaces) => {
     expect([chooseVerdict(saved, next) === next, !isWeakerThan(next, coverageOf(saved))]).toEqual([replaces, replaces]);

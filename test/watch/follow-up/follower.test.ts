@@ -69,6 +69,7 @@ beforeEach(async () => {
     listPullStatuses: () => [],
     otherSide: noOtherSide,
     isFull: () => false,
+    findWaitStep: () => null,
     findWork: () => null,
     listFollowUps: () => tasks,
     listMeshPulls: () =>

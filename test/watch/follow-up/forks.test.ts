@@ -83,6 +83,7 @@ function followerOf(tasks: (FollowUpTask & FollowUpDraft)[], askedAt: () => Wall
       listPullStatuses: () => [],
       otherSide: noOtherSide,
       isFull: () => false,
+      findWaitStep: () => null,
 
       listMeshPulls: () => [],
       findWork: () => null,

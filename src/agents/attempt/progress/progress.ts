@@ -40,7 +40,7 @@ export type Files = z.infer<typeof filesSchema>;
 
 /** Why the agent gets a turn. */
 const requestSchema = z.discriminatedUnion('reason', [
-  /** `rejection` says why the forge has refused the work of an earlier attempt. */
+  /** `rejection` says why the forge or the checks have rejected the work of an earlier attempt. */
   z.object({ reason: z.literal('task'), rejection: z.string().optional() }),
   z.object({ reason: z.literal('notes') }),
   z.object({ reason: z.literal('clarify'), discrepancies: z.array(discrepancySchema).readonly() }),

@@ -33,7 +33,7 @@ export interface Briefing {
   readonly sandbox: Sandbox;
 }
 
-/** Sets the clone up, and gathers what the prompt says. `rejection` says why the forge has refused earlier commits. */
+/** Sets the clone up, and gathers what the prompt says. `rejection` says why earlier commits were rejected. */
 export async function prepareBriefing(attempt: OpenAttempt, bench: Workbench, rejection?: string): Promise<Briefing> {
   const { job, context, executor, forge, preflight, reporter } = attempt;
   const { workspace, sandbox, model, effort, signal } = context;

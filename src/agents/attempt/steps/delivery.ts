@@ -2,7 +2,13 @@ import { clip } from '../../../base/lines.ts';
 import { secrets } from '../../../base/secrets/secrets.ts';
 import type { FetchResult } from '../../../git/workspace/workspace-context.ts';
 import { toTestReport } from '../../../project/judge/retest.ts';
-import { createVerdict, isChangeAtFault, toVerifiedFlag, type Verdict } from '../../../project/judge/verdict.ts';
+import {
+  createVerdict,
+  isChangeAtFault,
+  listWaitingChecks,
+  toVerifiedFlag,
+  type Verdict,
+} from '../../../project/judge/verdict.ts';
 import type { ResultDetails } from '../../../protocol/result-details.ts';
 import { leftUnfunded } from '../../../protocol/task/findings.ts';
 import { planQuestion } from '../../../protocol/task-end.ts';
@@ -15,6 +21,7 @@ import { publishWork } from '../../publish/publish-work.ts';
 import type { Findings, PublishedWork, PublishOutcome } from '../../publish/publisher.ts';
 import type { Review } from '../../review/review.ts';
 import { checkMerge } from '../../testing/check-merge.ts';
+import { buildFixTestsPrompt, describeVerdict } from '../../testing/verdict-text.ts';
 import { withVerdict } from '../../testing/with-verdict.ts';
 import type { AttemptPorts } from '../driver.ts';
 import type { At, Change, Work } from '../progress/progress.ts';
@@ -95,20 +102,32 @@ export class Delivery {
     }
   }
 
-  /** A retry first checks a draft that an earlier PC could not judge. Returns null unless that makes the draft ready. */
-  async adoptDraftIfVerified(): Promise<AttemptResult | null> {
+  /**
+   * A retry first tests a draft that an earlier PC could not judge. If the checks blame the change, the agent gets their
+   * `failures`. No agent can help if the checks pass or wait, and the result of an awaited author is final (W6).
+   */
+  async testDraft(): Promise<AttemptResult | { readonly type: 'needs-agent'; readonly failures?: string }> {
     const { context, job, publisher } = this.#attempt;
     const { source, answers } = job.task.body;
     const draft = source.type === 'pull' ? undefined : source.continues;
-    if (!draft?.testsFirst || job.saved !== null || answers !== undefined || job.notes?.length) return null;
+    if (!draft?.testsFirst || job.saved !== null || answers !== undefined || job.notes?.length)
+      return { type: 'needs-agent' };
     const commit = context.workspace.tipAtStart;
     const verdict = await checkMerge(context, commit);
-    if (verdict.type !== 'passed') return null;
+    if (isChangeAtFault(verdict)) return { type: 'needs-agent', failures: buildFixTestsPrompt(verdict) };
+    const isSettled = verdict.type === 'passed' || draft.author !== undefined || listWaitingChecks(verdict).length > 0;
+    if (!isSettled) return { type: 'needs-agent' };
     this.#attempt.reporter.usage.reportDetails({ noTurn: true });
     this.reportTests(verdict, null);
-    const findings = { verdict, summary: 'The checks pass now, so no change was needed.' };
-    const checks = { verified: true, review: null };
-    return this.#toResult(await publisher.adoptCommit({ branch: draft.branch, commit, checks }, findings), findings);
+    const summary =
+      verdict.type === 'passed'
+        ? 'The checks pass now, so no change was needed.'
+        : `Tested again, and ${describeVerdict(verdict)}.`;
+    const findings = { verdict, summary, isRetest: true };
+    const checks = { verified: toVerifiedFlag(verdict), review: null };
+    // The pull request still waits for another author.
+    const pushed = { branch: draft.branch, commit, checks: draft.author?.isPartial ? null : checks };
+    return this.#toResult(await publisher.adoptCommit(pushed, findings), findings);
   }
 
   /** Completes the publication of a commit that an earlier attempt has pushed. */

@@ -68,7 +68,10 @@ function runSetup(project: Project) {
 export async function requireExecutables(project: Project): Promise<void> {
   const { pipeline, services } = project.checkout;
   const { testSteps, jobs } = project.agentSteps;
-  const requiredIds = stepIdsOf(pipeline.suites.flatMap((suite) => (suite.isRequired ? suite.primaryStrategy : [])));
+  // Borrowed commands stand in for the repository's tests if those cannot start.
+  const borrowed = pipeline.suites.filter((suite) => suite.borrowed);
+  const required = borrowed.length > 0 ? borrowed : pipeline.suites.filter(({ isRequired }) => isRequired);
+  const requiredIds = stepIdsOf(required.flatMap(({ primaryStrategy }) => primaryStrategy));
   for (const step of testSteps.filter(({ id }) => requiredIds.includes(id))) {
     if (step.type === 'command' && !(await project.checkout.canRun(step.command)))
       throw new HostFaultError(cannotTestCause(step.name), `this PC lacks a program that \`${step.name}\` needs`);

@@ -30,11 +30,15 @@ export const taskFieldDescriptions: Readonly<Record<string, string>> = {
   order:
     'Set on an internal task that runs no agent, and that scripts can ignore. The task tells other PCs that you have approved, stopped or resumed an issue that is split into parts.',
   'result.verified':
-    'True if the tests pass and no check has a new failure. False if a check fails. Null if the checks prove nothing, for example because there are no tests. The value applies to `commit`: if `pullRequest.head` is another commit, someone has pushed since the test run.',
+    'True if the tests pass and no check has a new failure. False if a check fails, or waits for another PC: see `awaitedCommands`. Null if the checks prove nothing, for example because there are no tests. The value applies to `commit`: if `pullRequest.head` is another commit, someone has pushed since the test run.',
+  author: 'Set if only the PC `peer` may take the task, to run its test command with the id `command`.',
+  'result.awaitedCommands':
+    "Set if the code of `testProblem` is `awaits-author`: the ids of other PCs' test commands that gave no result. That is no failure, but it blocks the merge until those PCs have run them. `details.settings.awaited` has the names.",
+  'result.commandsDigest': 'Stands for the configured test commands of the PC that has ended the task.',
   'result.checks': 'About ten checks at most, beginning with those that did not pass. `peer logs` shows all checks.',
   'result.checks.command': 'The command, or the name of the job.',
   'result.checks.result':
-    '`passed`, `failed`, `removed`, `fails-on-base`, `not-comparable`, `no-tests`, `not-run`, `ci-only` or `untouched`.',
+    '`passed`, `failed`, `removed`, `fails-on-base`, `not-comparable`, `no-tests`, `not-run`, `ci-only`, `untouched`, or `waiting` for the PC that has configured the command.',
   'result.checks.reason': withList('Why the check did not work on this PC, or why some of its steps were skipped.', [
     '`blocked-host`, `no-route`, `local-service`, `hidden-path`: The sandbox blocks a host, an IP address, a port of this PC or a file that the check needs.',
     '`missing-program`, `missing-version`, `no-sandbox`: This PC lacks a program, a version or a sandbox that the check needs.',
@@ -57,7 +61,7 @@ export const taskFieldDescriptions: Readonly<Record<string, string>> = {
   'result.details.omissions':
     'What the commit lacks, by kind. Like the lists of test files, tests and lint settings, each has the first `names` and the `count` of all.',
   'result.details.settings':
-    'Set if the settings of the `pc` that ran the checks may explain the result: the test command that it has `borrowed` from another PC, or the files that only another PC lends (`unlent`).',
+    'Set if the settings of the `pc` that ran the checks may explain the result: the test commands of other PCs that are `awaited`, `borrowed` or `replaced`, the files that only another PC lends (`unlent`), or the `olderPc` whose version has kept the work from moving.',
   'result.details.proofError': 'The first error of the new tests on the old code.',
   'result.failedTests': 'How many tests of one command have failed, and the name of one.',
   'result.oldFailures':

@@ -1,8 +1,10 @@
 /** Converts the result of a task, with its pull request, to JSON. */
 
 import { OldTestResults, ProofObstacles, Proofs, unpackChecks } from '../../../protocol/checks.ts';
+import { awaitsAuthorCode } from '../../../protocol/merging.ts';
 import { findResultDetails } from '../../../protocol/result-details.ts';
 import { endTimeOf, type TaskResult } from '../../../protocol/state.ts';
+import { checkIdOf } from '../../../protocol/task/findings.ts';
 import { findOldFailures } from '../../../protocol/task/old-failures.ts';
 import { findOverruledRequests } from '../../../protocol/task/overruled.ts';
 import type { Tombstone } from '../../../protocol/tombstone.ts';
@@ -26,12 +28,37 @@ export function doneResultJson(view: TaskView, result: TaskResult): ResultJson {
   const details = findResultDetails(view);
   const overruled = findOverruledRequests(view.state, view.story);
   const oldFailures = findOldFailures(view);
-  return {
+  const outcome = view.state.attempts.at(-1)?.outcome;
+  const commandsDigest = outcome?.type === 'done' && outcome.digest;
+  const json = {
     ...resultJson(result, endTimeOf(view.task.body, view.state), view.pull),
+    ...(commandsDigest && { commandsDigest }),
     ...branchStateJson(view),
     ...(details && { details }),
     ...(overruled && { overruled }),
     ...(oldFailures && { oldFailures: { ...oldFailures, names: [...oldFailures.names] } }),
+  };
+  return view.resolution === null ? withOlderWait(json) : json;
+}
+
+/**
+ * Gives the result of a PC with 0.10.0 the wait that this version would have published. That release names a borrowed
+ * command without a result only in the details. If this PC has missed them, the result stays unverified, as on that PC.
+ */
+function withOlderWait(json: ResultJson): ResultJson {
+  const { oldFailures, failedTests, ...result } = json;
+  const { testProblem, failedTests: _, settings: { borrowed, ...settings } = {}, ...details } = json.details ?? {};
+  if (borrowed === undefined || borrowed.hasPassed || borrowed.whyNoWait !== undefined) return json;
+  // The change may be the first to call that host, and must then not get to a PC that allows it.
+  if (json.testProblem?.code === 'blocked-host') return json;
+  const { command, from } = borrowed;
+  const id = checkIdOf(command);
+  return {
+    ...result,
+    verified: false,
+    testProblem: { code: awaitsAuthorCode, subject: command },
+    awaitedCommands: [id],
+    details: { ...details, settings: { ...settings, borrowed, awaited: [{ id, command, from }] } },
   };
 }
 
@@ -54,6 +81,7 @@ const resultJson = (
     incomplete,
     verified,
     testProblem,
+    awaits,
     checks,
     testCounts,
     skips,
@@ -84,6 +112,7 @@ const resultJson = (
   verified: verified ?? null,
   ...(base !== undefined && { base }),
   ...(testProblem !== undefined && { testProblem: { code: testProblem.code, subject: testProblem.subject } }),
+  ...(awaits !== undefined && { awaitedCommands: awaits }),
   ...(checks !== undefined && { checks: unpackChecks({ checks, testCounts, skips }) }),
   ...(omittedChecks !== undefined && { omittedChecks }),
   ...(failedTests && { failedTests: { count: failedTests.count, name: failedTests.name ?? null } }),

@@ -1,3 +1,4 @@
+import { declineForAuthor, reservedPcOf } from '../../../election/placement/authors.ts';
 import { groupDeclines } from '../../../election/placement/placement.ts';
 import type { DeclineGroup } from '../../../protocol/causes.ts';
 import type { BidAnswer } from '../../../protocol/coordination/bids.ts';
@@ -105,15 +106,16 @@ export class Auctions {
 
   /** Evaluates the auction for the next attempt, and opens it on the first call. */
   #decide(
-    { attemptsStarted, attempts }: TaskState,
+    state: TaskState,
     step: Step,
   ): { readonly decision: AuctionDecision; readonly answers: ReadonlyMap<PeerId, BidAnswer> } {
+    const { attemptsStarted, attempts } = state;
     const attempt = attemptsStarted + 1;
     const { seat, task, announcer, deps } = this.#tenure;
     const { config, membership } = deps;
     const auction = this.#auction?.attempt === attempt ? this.#auction : this.#open(attempt, step);
     const reachablePeers = membership.livePeers().filter((peer) => membership.isConnected(peer));
-    const answers = eligibleAnswers(seat.bidAnswers, attempt, reachablePeers);
+    const answers = this.#withoutOtherBids(eligibleAnswers(seat.bidAnswers, attempt, reachablePeers), state);
     const auctionState = {
       auction,
       answers,
@@ -129,6 +131,14 @@ export class Auctions {
     const isOverdue = decision.type === 'wait' && step.monoMs - auction.startedAt >= config.timing.bidWindowMs;
     if (isOverdue && !auction.hasCalledForBids) this.#callForBids(auction, step);
     return { decision, answers };
+  }
+
+  /** W6: an older PC also bids for a task that is reserved for an author. */
+  #withoutOtherBids(answers: ReadonlyMap<PeerId, BidAnswer>, state: TaskState): ReadonlyMap<PeerId, BidAnswer> {
+    const reservedPc = reservedPcOf(this.#tenure.seat.task.body, state);
+    if (reservedPc === null) return answers;
+    const refusal = declineForAuthor(this.#tenure.deps.membership.knownPeers.nameOf(reservedPc));
+    return new Map([...answers].map(([peer, answer]) => [peer, peer === reservedPc ? answer : refusal]));
   }
 
   #groupDeclines(answers: ReadonlyMap<PeerId, BidAnswer>): DeclineGroup[] {

@@ -57,6 +57,13 @@ export class KnownPeers {
     return this.#peers.get(peer)?.supportsNotes === true;
   }
 
+  /** Returns the peers whose last advert named no sandbox, online or not, sorted by id. */
+  listUnsandboxed(): readonly PeerId[] {
+    return [...this.#peers]
+      .flatMap(([peer, { hasSandbox }]) => (hasSandbox === false ? peer : []))
+      .sort(compareStrings);
+  }
+
   /** Returns the id and name of every known peer, sorted by id. */
   names(): readonly (readonly [PeerId, string])[] {
     return [...this.#peers].map(([peer, { name }]) => [peer, name] as const).sort(([a], [b]) => compareStrings(a, b));
@@ -107,7 +114,7 @@ export class KnownPeers {
    * persisted immediately, so that a crash cannot lose it. A lost peer could be locked out, because the first key
    * change builds the member list from these records.
    */
-  recordAdvert({ peer, name, addresses, version, notes, spentToday }: Advert, step: Step): void {
+  recordAdvert({ peer, name, addresses, version, notes, sandbox, spentToday }: Advert, step: Step): void {
     const previous = this.#peers.get(peer);
     const heardAt = wallMs(step.wallMs - (step.wallMs % dayMs));
     const meshBudgetUsd = spentToday?.meshBudgetUsd;
@@ -117,6 +124,7 @@ export class KnownPeers {
       version,
       heardAt,
       supportsNotes: notes === true,
+      hasSandbox: Boolean(sandbox),
       ...(meshBudgetUsd !== undefined && { meshBudgetUsd }),
     };
     const evicted = setBounded(this.#peers, peer, fields, maxKnownPeers);
@@ -138,6 +146,7 @@ const isSameRecord = (a: KnownPeer | undefined, b: KnownPeer): boolean =>
   a.heardAt === b.heardAt &&
   a.meshBudgetUsd === b.meshBudgetUsd &&
   a.supportsNotes === b.supportsNotes &&
+  a.hasSandbox === b.hasSandbox &&
   a.addresses.length === b.addresses.length &&
   a.addresses.every((address, index) => address === b.addresses[index]);
 

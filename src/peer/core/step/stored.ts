@@ -76,6 +76,8 @@ export interface StoredPeer {
   readonly heardAt?: WallMs | undefined;
   /** Whether the peer's software can store notes (users' messages to a task). Missing in records before 0.8.0. */
   readonly supportsNotes?: boolean | undefined;
+  /** Missing in records before 0.11.0. */
+  readonly hasSandbox?: boolean | undefined;
   /** The peer's `meshDailyBudgetUsd`, which binds this peer also while that one is off. */
   readonly meshBudgetUsd?: number | undefined;
 }

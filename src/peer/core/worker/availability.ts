@@ -8,6 +8,7 @@ import type { Advert } from '../../../protocol/mesh/hello.ts';
 import type { Task } from '../../../protocol/record.ts';
 import { onlyResolvesConflict } from '../../../protocol/task/conflict.ts';
 import { formatRepository } from '../../../protocol/task/repository.ts';
+import { authorRunOf } from '../../../protocol/task/source.ts';
 import { type PeerId, type TaskId, type WallMs, wallMs } from '../../../protocol/values/ids.ts';
 import { isRecheck } from '../../../protocol/values/task-key.ts';
 import type { Membership } from '../mesh/membership.ts';
@@ -92,6 +93,7 @@ export class Availability {
 
   /** Whether an attempt must be refused if the repository's tests cannot run here. */
   mustTest(task: Task): boolean {
+    if (authorRunOf(task.body) !== null) return false;
     return this.#backoffOf(task)?.why.code !== 'cannot-test' && this.#otherLivePeers().length > 0;
   }
 
@@ -201,11 +203,11 @@ type TaskAndState = Pick<CatalogueEntry, 'task' | 'state'>;
 
 /** Checking and publishing need no quota, unless a PC without quota has found that the work needs an agent after all. */
 export const needsAgent = (entry: TaskAndState): boolean =>
-  !isOnlyTested(entry) && !awaitsChecks(entry) && !mayBeRoutine(entry);
+  !isOnlyTested(entry) && !awaitsChecks(entry) && !mayNeedNoAgent(entry);
 
-/** Only the merge itself shows whether a conflict needs an agent. */
-const mayBeRoutine = ({ task, state }: TaskAndState): boolean =>
-  onlyResolvesConflict(task.body) &&
+/** Only the merge itself shows whether a conflict needs an agent, and only the author's tests whether a draft does. */
+const mayNeedNoAgent = ({ task, state }: TaskAndState): boolean =>
+  (onlyResolvesConflict(task.body) || authorRunOf(task.body) !== null) &&
   state.checkpoint === null &&
   !state.attempts.some(({ outcome }) => outcome?.type === 'quota');
 

@@ -1,3 +1,4 @@
+import { requirementOf, reservedPcOf } from '../../../election/placement/authors.ts';
 import { decline, findDecline, seemsAble } from '../../../election/placement/eligibility.ts';
 import { shortlist } from '../../../election/placement/queue.ts';
 import { createBid } from '../../../election/placement/score.ts';
@@ -348,7 +349,7 @@ export class Bidder implements BidQueries {
       (noAccess && decline(noAccess)) ??
       mover.findDecline(entry, now) ??
       locator.findDecline(entry, entry.state.attemptsStarted + 1, step);
-    const refusal = findDecline(body.requires, { specialties, capacity, running: worker.runningCount }, obstacle);
+    const refusal = findDecline(requirementOf(body), { specialties, capacity, running: worker.runningCount }, obstacle);
     if (refusal !== null) return this.#findMissingModel(entry, refusal, now) ?? refusal;
     const bid = createBid(body.requires.specialties, {
       isUnfit: mover.isUnfit(body, now),
@@ -390,6 +391,7 @@ export class Bidder implements BidQueries {
       mayBid: ({ entry, needsTakeover }) => this.#computeAnswer(entry, step, needsTakeover).type === 'bid',
       mayOtherBid: ({ advert }, { entry, isMoved }) =>
         !isMoved &&
+        reservedPcOf(entry.task.body, entry.state) === null &&
         seemsAble(advert, entry.task.body) &&
         this.#deps.watches.findDecline(entry.task.body.repository, advert) === null,
       isStuck: (task) => this.#waiting.isStuck(task, step),

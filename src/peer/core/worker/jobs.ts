@@ -54,6 +54,7 @@ export class Jobs {
       mustTest: terms.mustTest,
       ...(terms.mustRestore && { mustRestore: true }),
       ...this.#mover.jobFieldsFor(assignedEntry, step.wallMs),
+      ...this.#mover.meshFieldsFor(step.wallMs),
       ...(failures !== undefined && { failures }),
       ...(earlierModels.length > 0 && { earlierModels }),
       ...(notes.length > 0 && { notes }),

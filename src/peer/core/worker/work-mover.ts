@@ -1,3 +1,4 @@
+import { declineForAuthor, reservedPcOf } from '../../../election/placement/authors.ts';
 import { type CheckFault, findCheckFaults } from '../../../election/placement/check-faults.ts';
 import { decline, seemsAble } from '../../../election/placement/eligibility.ts';
 import {
@@ -24,7 +25,8 @@ import {
   type WorkMoved,
 } from '../../../protocol/task/findings.ts';
 import { formatRepository } from '../../../protocol/task/repository.ts';
-import { type TaskId, type WallMs, wallMs } from '../../../protocol/values/ids.ts';
+import { authorRunOf } from '../../../protocol/task/source.ts';
+import { type PeerId, type TaskId, type WallMs, wallMs } from '../../../protocol/values/ids.ts';
 import type { Members } from '../mesh/members.ts';
 import type { Membership } from '../mesh/membership.ts';
 import type { CoreConfig } from '../step/io.ts';
@@ -80,11 +82,12 @@ export class WorkMover {
     if (entry === undefined || activePhase(entry.state)?.attempt !== attempt || entry.state.publication !== null)
       return null;
     const { self, sandbox } = this.#config;
+    if (this.#isAwaitedAuthor(entry)) return null;
     const faults = this.#faultsIn(entry.task.body, now);
     const mayPassElsewhere = (name: string): boolean =>
       !faults.some(({ check, blame }) => check.name === name && blame.type === 'repository');
     if (!report.pending.some(mayPassElsewhere)) return null;
-    if (report.isConfigured && this.#hasOlderMember(now)) return null;
+    if (report.isConfigured && this.#findOlderMember(now) !== undefined) return null;
     const { base, needsSandbox, coverage, commands, unjudged } = report;
     const cause = createWorkMoved(
       {
@@ -96,18 +99,23 @@ export class WorkMover {
       unjudged.filter(({ name }) => mayPassElsewhere(name)),
     );
     const moves = [...workMovesOf(entry.state), { attempt, peer: self, at: now, cause }];
-    const hasTarget = findTargets(this.#toMovedWork(entry, moves, now), this.#otherPcsFor(entry.task.body)).length > 0;
+    const work = this.#toMovedWork(entry, moves, now);
+    if (report.needsAuthor && work.author === undefined) return null;
+    const hasTarget = findTargets(work, this.#otherPcsFor(entry.task.body)).length > 0;
     return hasTarget && now < this.#deadlineOf(moves) ? cause : null;
   }
 
-  /** Returns a decline while the task waits for another PC to test its work (W3). */
+  /** Returns a decline while the task waits for another PC to test its work (W3, W6). */
   findDecline(entry: CatalogueEntry, now: WallMs): Decline | null {
+    const reservedPc = reservedPcOf(entry.task.body, entry.state);
+    if (reservedPc !== null && reservedPc !== this.#config.self)
+      return declineForAuthor(this.#membership.knownPeers.nameOf(reservedPc));
     if (!isMovedWork(entry.task.body, entry.state)) return null;
     const moves = workMovesOf(entry.state);
     const work = this.#toMovedWork(entry, moves, now);
     const deadline = this.#deadlineOf(moves);
     const hasLeftIt = moves.some(({ peer, cause }) => peer === this.#config.self && isUnrestored(cause));
-    if (hasLeftIt && this.#isAuthorThere(entry)) return decline(leftUntested);
+    if (hasLeftIt && this.#isSaverThere(entry)) return decline(leftUntested);
     if (isTarget(work, this.#self)) return this.#yieldToFitPc(entry, work, now);
     const isAwaited = findAwaitedPcs(work, this.#willingPcs(entry), now >= deadline).length > 0;
     return isAwaited ? decline(leftUntested, now < deadline ? deadline : null) : null;
@@ -126,8 +134,17 @@ export class WorkMover {
       ...fitness,
       isMoved: true,
       ...(shouldTest && { retest: { ...(coverage && { coverage }) } }),
-      ...(this.#isAuthorThere(entry) && { mustRestore: true }),
+      ...(this.#isSaverThere(entry) && { mustRestore: true }),
     };
+  }
+
+  /** Returns what a job must know about the other PCs, to say whether and why its work waits for one of them. */
+  meshFieldsFor(now: WallMs): Pick<Job, 'unsandboxedPcs' | 'olderPc'> {
+    const { knownPeers } = this.#membership;
+    const unsandboxedPcs = this.#self.sandbox === null ? [] : knownPeers.listUnsandboxed();
+    const olderMember = this.#findOlderMember(now);
+    const olderPc = olderMember && knownPeers.nameOf(olderMember);
+    return { ...(unsandboxedPcs.length > 0 && { unsandboxedPcs }), ...(olderPc && { olderPc }) };
   }
 
   /**
@@ -164,20 +181,26 @@ export class WorkMover {
     return { peer: this.#config.self, sandbox: this.#config.sandbox ?? null };
   }
 
+  /** W6: the result of the PC that the work has waited for is final. */
+  #isAwaitedAuthor({ task, state }: CatalogueEntry): boolean {
+    const awaitedPcs = workMovesOf(state).map(({ cause }) => cause.commands?.awaited?.author);
+    return [authorRunOf(task.body)?.peer, ...awaitedPcs].includes(this.#config.self);
+  }
+
   /** Whether another PC has saved the finished work, and can take the task. That PC has its own copy. */
-  #isAuthorThere({ task, state: { attempts, checkpoint } }: CatalogueEntry): boolean {
-    const author = attempts.find(({ number }) => number === checkpoint?.attempt)?.worker;
-    return this.#otherPcsFor(task.body).some((advert) => advert.peer === author && seemsAble(advert, task.body, false));
+  #isSaverThere({ task, state: { attempts, checkpoint } }: CatalogueEntry): boolean {
+    const saver = attempts.find(({ number }) => number === checkpoint?.attempt)?.worker;
+    return this.#otherPcsFor(task.body).some((advert) => advert.peer === saver && seemsAble(advert, task.body, false));
   }
 
   /**
    * W5: an older PC would bid for the moved work, test it without the configured command, and call it verified. The
    * work may wait, so a PC that is off counts too.
    */
-  #hasOlderMember(now: WallMs): boolean {
+  #findOlderMember(now: WallMs): PeerId | undefined {
     return this.#membership.knownPeers
       .versions(now)
-      .some(([peer, version]) => predatesSharedSettings(version) && this.#members.statusOf(peer) === 'member');
+      .find(([peer, version]) => predatesSharedSettings(version) && this.#members.statusOf(peer) === 'member')?.[0];
   }
 
   #otherPcsFor({ repository }: TaskBody): readonly Advert[] {

@@ -20,6 +20,7 @@ const resultTexts: Readonly<Record<string, string>> = {
   passed: 'passes',
   'ci-only': 'only CI can run it',
   untouched: 'not run, because the change does not touch it',
+  waiting: 'waits for the PC that has this test command',
 } satisfies Record<CheckResult, string>;
 
 const reasonTexts: Readonly<Record<string, string>> = {

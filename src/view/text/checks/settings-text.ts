@@ -16,27 +16,49 @@ export function onPcText(pc: string | undefined, audience: Audience = 'owner'): 
 
 const otherPcText = (name: string, audience: Audience): string => (audience === 'forge' ? 'another PC' : name);
 
-/** Says whose test command has been borrowed, and how the PC can get one of its own. */
+/** Says whose test command has been borrowed, and what can be done if the work does not wait for that PC. */
 export function borrowedCommandText(
   { pc, borrowed }: SettingsNotes,
   repository: string,
   audience: Audience = 'owner',
 ): string | null {
   if (borrowed === undefined) return null;
-  const { command, from, hasPassed } = borrowed;
-  const fact = `${inlineCode(command, 200)}, the test command of ${otherPcText(from, audience)},`;
+  const { command, from, hasPassed, whyNoWait } = borrowed;
+  const author = otherPcText(from, audience);
+  const fact = `${inlineCode(command, 200)}, the test command of ${author},`;
   // A shortened or masked command must not be copied.
   const isWhole = hasPassed && !/…|\*{3}/.test(command);
   const fix = `run ${inlineCode(configSetCommand('verify', isWhole ? command : 'COMMAND', { repository }), 1_000)}`;
-  return hasPassed
-    ? `${fact} passes. To test with only that command, ${fix}${onPcText(pc, audience)}`
-    : `${fact} gives no result. To test with another command, ${fix}${onPcText(pc, audience)}`;
+  const here = onPcText(pc, audience);
+  if (hasPassed) return `${fact} passes. To test with only that command, ${fix}${here}`;
+  if (whyNoWait !== 'no-sandbox') return `${fact} gives no result${here}`;
+  const name = audience === 'forge' ? 'that PC' : from;
+  return `${fact} gives no result${here}. Work from a sandbox does not go to ${name}, which has none. Turn on the sandbox on ${name}, or correct the command there. As a last resort, ${fix}${here}`;
 }
 
-export function unlentFilesText(
-  { pc, unlent }: SettingsNotes,
+/** Returns the notes about what this PC's settings, or another PC's release, have kept from running. */
+export function listSettingsTexts(
+  notes: SettingsNotes,
   checks: readonly CheckRow[] = [],
   audience: Audience = 'owner',
+): readonly string[] {
+  const { pc, replaced = [], olderPc } = notes;
+  const texts = [
+    unlentFilesText(notes, checks, audience),
+    ...replaced.map(
+      ({ command, from }) =>
+        `${inlineCode(command, 200)}, the test command of ${otherPcText(from, audience)}, did not run, because the setting \`verify\`${onPcText(pc, audience)} replaces it.`,
+    ),
+    olderPc &&
+      `The work did not move to another PC for testing, because ${audience === 'forge' ? 'a PC of the mesh' : olderPc} was last seen with a version before 0.10.0. Update that PC, or remove it with \`peer remove\`.`,
+  ];
+  return texts.flatMap((text) => text || []);
+}
+
+function unlentFilesText(
+  { pc, unlent }: SettingsNotes,
+  checks: readonly CheckRow[],
+  audience: Audience,
 ): string | null {
   if (unlent === undefined) return null;
   const paths = unlent.paths.map((path) => inlineCode(path));

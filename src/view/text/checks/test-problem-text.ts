@@ -2,6 +2,7 @@ import { quoteIfNeeded } from '../../../base/console-text.ts';
 import { inlineCode } from '../../../base/lines.ts';
 import { configAddCommand } from '../../../base/user-input/config-command.ts';
 import type { TestProblem } from '../../../protocol/causes.ts';
+import { awaitsAuthorCode } from '../../../protocol/merging.ts';
 
 /** The other problems lie in the change, or pass by themselves. */
 export const hasWayOut = ({ code }: TestProblem): boolean =>
@@ -45,9 +46,9 @@ function describeProblem(problem: TestProblem, pcDescription: string): string {
     case 'blocked-host':
       return `the sandbox has blocked ${subject} during the checks`;
     case 'local-service':
-      return `the checks fail, and the sandbox has blocked the local service at ${subject}`;
+      return `the sandbox has blocked the local service at ${subject} during the checks`;
     case 'hidden-path':
-      return `the checks fail, and the sandbox hides ${subject}`;
+      return `the sandbox has hidden ${subject} during the checks`;
     case 'missing-program':
       return `${subject} needs a program that is not on ${pcDescription}`;
     case 'missing-version': {
@@ -76,6 +77,10 @@ function describeProblem(problem: TestProblem, pcDescription: string): string {
       return `the repository's CI sets ${subject}, and ${pcDescription} does not`;
     case 'ci-step':
       return `the tests fail without the change too, and may need ${subject}, which did not run on ${pcDescription}`;
+    case awaitsAuthorCode:
+      return `it waits for another PC to run ${subject}`;
+    case 'skipped-tests':
+      return `${subject} skips tests on ${pcDescription}, which lacks a file that another PC lends`;
     case 'no-tests':
       return `${subject} ran no test`;
     case 'no-count':

@@ -22,7 +22,7 @@ export interface MergeRow<Reason = MergeReason> {
    */
   readonly kind: 'wait' | 'warning' | 'blocker' | 'approval';
   /** Who must act. */
-  readonly actor: 'you' | 'CI' | 'the mesh' | 'the bot';
+  readonly actor: 'you' | 'CI' | 'the mesh' | 'the bot' | 'another PC';
   /** The released value of the field `merge`, which older PCs read too. `consent` also leaves the merge queue. */
   readonly wire: MergeWait;
   /** For a badge or a heading. */
@@ -143,6 +143,11 @@ export const mergeTable: MergeTable = {
     text: 'closing the pull request has cancelled the approval, so comment `/peer merge` again (or run `peer merge`)',
     needs: () => 'a new `/peer merge`, because it was closed and reopened',
   },
+  unconfirmed: {
+    ...cancelled,
+    text: 'the test command that the approval waited for has not passed, so read the new result and comment `/peer merge` again (or run `peer merge`)',
+    needs: () => 'a `/peer merge` after the new result of the checks',
+  },
   retargeted: {
     ...cancelled,
     text: 'a change of the base branch has cancelled the approval, so comment `/peer merge` again (or run `peer merge`)',
@@ -243,6 +248,17 @@ export const mergeTable: MergeTable = {
     wire: 'recheck',
     label: 'Recheck pending',
     text: 'the checks are running again with the latest base branch',
+  },
+  'awaits-author': {
+    ...wait,
+    actor: 'another PC',
+    wire: 'recheck',
+    label: 'Waits for a PC',
+    text: 'that PC must run its own test command, so switch it on or resume it',
+    comment: 'on-command',
+    explain: () =>
+      'The merge waits for another PC, whose test command has no result yet. Once that PC is on and the command passes there, the merge continues without a new approval. `peer status` names the PC.',
+    inRow: 'no',
   },
   'claims-unread': {
     ...wait,
@@ -417,7 +433,7 @@ export const mergeTable: MergeTable = {
   'tests-failed': {
     ...repairable,
     wire: 'fix',
-    label: 'Not ready',
+    label: 'Not verified',
     text: 'fix the failing checks, or comment `/peer` to ask an agent for a fix',
     inRow: 'no',
   },

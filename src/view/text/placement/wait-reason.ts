@@ -29,7 +29,7 @@ export function formatWaitReason(waiting: StallInfo, isShort = false): string {
  */
 const transientCauses: readonly Cause['code'][] = [
   ...(['unreachable', 'rate-limit', 'mirror-in-use', 'memory-full', 'work-moved', 'claimed'] as const),
-  ...(['busy', 'draining', 'no-model', 'other', 'newer'] as const),
+  ...(['busy', 'draining', 'no-model', 'awaits-author', 'other', 'newer'] as const),
   ...transientAgentCauses,
 ];
 

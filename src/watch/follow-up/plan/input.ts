@@ -5,6 +5,7 @@ import type { MergeRules, QueueState, ThreadStatus } from '../../../forge/review
 import { isSameMarker, type PostedMarker, type PullMarker } from '../../../forge/text/pull-marker.ts';
 import type { Comment } from '../../../forge/tracker.ts';
 import { type CommitId, type TaskId, type WallMs, wallMs } from '../../../protocol/values/ids.ts';
+import type { WaitStep } from '../../../view/author-wait.ts';
 import type { Work } from '../../../view/work.ts';
 import type { Rule } from '../facts/fact.ts';
 import { facts } from '../facts/table.ts';
@@ -29,6 +30,8 @@ export interface PullSnapshot extends DesiredPullState {
   readonly tasks: readonly FollowUpTask[];
   /** All tasks of the pull request, with the test result of its head commit. Null if there is no task. */
   readonly work: Work | null;
+  /** Set while the head waits for another PC to run its test command. */
+  readonly waitStep?: WaitStep | null;
   /** The newest commit of the base branch. Null if that branch was deleted. */
   readonly baseTip: CommitId | null;
   readonly holds: PastHolds;

@@ -4,6 +4,7 @@
  */
 import { baseDigits } from '../../../protocol/checks.ts';
 import { addsNoFailure } from '../../../protocol/merging.ts';
+import type { AuthorRun } from '../../../protocol/task/test-commands.ts';
 import type { CommitId } from '../../../protocol/values/ids.ts';
 import {
   addTimestampToKey,
@@ -12,6 +13,7 @@ import {
   pullKey,
   recheckedHeadOf,
 } from '../../../protocol/values/task-key.ts';
+import type { WaitStep } from '../../../view/author-wait.ts';
 import { hasRunChecks, holdCauseOf } from '../../../view/head.ts';
 import type { TaskJson } from '../../../view/task-json.ts';
 import { isWaitingForUser } from '../../../view/text/placement/wait-reason.ts';
@@ -38,9 +40,11 @@ export function hasRecheckLostTests(work: Work | null): boolean {
   const step = work?.head?.checkedBy;
   if (!step || !isRecheck(step) || step.result?.verified !== null || !step.result.testProblem || holdCauseOf(step))
     return false;
+  // The result of an awaited author is final.
+  if (step.author !== undefined) return false;
   const lastPush = work.steps.findLastIndex((one) => !isRecheck(one) && hasRunChecks(one));
   const sinceLastPush = work.steps.slice(Math.max(0, lastPush));
-  return sinceLastPush.some(({ result }) => typeof result?.verified === 'boolean');
+  return sinceLastPush.some((one) => typeof one.result?.verified === 'boolean' && holdCauseOf(one) !== 'author');
 }
 
 export const isVerdictCurrent = (work: Work | null, baseTip: string | null): boolean =>
@@ -57,11 +61,17 @@ type PairFacts = Pick<PlanInput, 'work' | 'baseTip'> & { readonly pull: { readon
 
 const pairOf = ({ pull, baseTip }: PairFacts): string => `${pull.head}-${baseTip?.slice(0, baseDigits)}`;
 
-const listTries = (facts: PairFacts): readonly TaskJson[] =>
-  listRechecks(facts.work).filter(({ key }) => parsePullKey(key)?.event.id === pairOf(facts));
+/** Each author's recheck has a key of its own. */
+const recheckIdOf = (facts: PairFacts, author?: Pick<AuthorRun, 'command'>): string =>
+  author ? `${pairOf(facts)}-${author.command}` : pairOf(facts);
+
+const listTries = (facts: PairFacts, author?: AuthorRun): readonly TaskJson[] =>
+  listRechecks(facts.work).filter(({ key }) => parsePullKey(key)?.event.id === recheckIdOf(facts, author));
 
 /** Whether a recheck has found that the head conflicts with the tip of the base branch. */
-export const hasFoundConflict = (facts: PairFacts): boolean => listTries(facts).at(-1)?.result?.hasConflict === true;
+export const hasFoundConflict = (facts: PairFacts): boolean =>
+  listRechecks(facts.work).findLast(({ key, author }) => parsePullKey(key)?.event.id === recheckIdOf(facts, author))
+    ?.result?.hasConflict === true;
 
 /** Whether a person has approved the pull request within the last hour, and is therefore likely to merge it soon. */
 const isJustApproved = ({ pull, work, writers, now }: PlanInput): boolean =>
@@ -104,31 +114,53 @@ export function recheckStateOf(work: Work | null, baseTip: string | null): unkno
 
 /** Starts a recheck if someone is waiting for its result. An approved pull request waits until it is next to merge. */
 export function planRecheck(input: PlanInput, hasTurn: boolean, isApproved: boolean): PullAction | null {
-  const { pull, work, baseTip, askedAt, isMergeOnly, trackedPull } = input;
+  const { pull, work, baseTip, isMergeOnly, trackedPull, waitStep } = input;
   if (!mayRecheck(input)) return null;
-  const isAsked = !isMergeOnly && (askedAt ?? 0) > endOf(work?.steps.at(-1));
+  const open = findOpenRecheck(work);
+  if (open !== undefined) {
+    const isAuthorGone = open.author !== undefined && (waitStep?.type ?? 'gone') === 'gone';
+    if (recheckedHeadOf(open) === pull.head && !isAuthorGone) return null;
+    return { type: 'cancel', id: 'cancel', key: open.key, reason: 'a newer recheck replaces it' };
+  }
+  if (waitStep) return planRecheckForWait(input, waitStep);
   const waitsForBase = pull.isDraft && holdCauseOf(work?.head?.checkedBy) === 'base';
   // A draft that the mesh has opened needs a test result, or it would never be marked as ready for review.
   const isOwnDraft = pull.isDraft && trackedPull.task !== null;
   const isUntested = (!isMergeOnly || isOwnDraft) && !work?.head?.checkedBy;
   const isAwaited = hasTurn || waitsForBase || isUntested || (!isApproved && isJustApproved(input));
-  const open = findOpenRecheck(work);
-  if (open !== undefined) {
-    if (recheckedHeadOf(open) === pull.head) return null;
-    return { type: 'cancel', id: 'cancel', key: open.key, reason: 'a newer recheck replaces it' };
-  }
   const isDue = isAwaited && !isVerdictCurrent(work, baseTip) && canRecheck(input);
   // If the branch is about to be updated, the recheck runs after the update.
-  if (!(isAsked || isDue) || (hasTurn && pull.isBehind)) return null;
-  const firstKey = pullKey(pull.repository, pull.number, { kind: 'recheck', id: pairOf(input) });
-  const repeatedAt = isAsked ? askedAt : endOf(listTries(input).at(-1));
+  return (isAsked(input) || isDue) && !(hasTurn && pull.isBehind) ? submitRecheck(input) : null;
+}
+
+const isAsked = ({ work, askedAt, isMergeOnly }: PlanInput): boolean =>
+  !isMergeOnly && (askedAt ?? 0) > endOf(work?.steps.at(-1));
+
+/** While a head waits for an author, no other PC could end the wait, unless the command is gone (W6). */
+function planRecheckForWait(input: PlanInput, waitStep: WaitStep): PullAction | null {
+  if (waitStep.type === 'away') return null;
+  const author = waitStep.type === 'ask' ? waitStep.run : undefined;
+  // An author's result ends the wait, so only the tries since it began have been in vain.
+  const waitingSince = author ? endOf(input.work?.head?.checkedBy ?? undefined) : 0;
+  const tries = listTries(input, author).filter((step) => endOf(step) >= waitingSince);
+  return isAsked(input) || tries.length < maxTries ? submitRecheck(input, author) : null;
+}
+
+function submitRecheck(input: PlanInput, author?: AuthorRun): PullAction | null {
+  const { pull, work, askedAt, trackedPull } = input;
+  const firstKey = pullKey(pull.repository, pull.number, { kind: 'recheck', id: recheckIdOf(input, author) });
+  const repeatedAt = isAsked(input) ? askedAt : endOf(listTries(input, author).at(-1));
   const key = repeatedAt ? addTimestampToKey(firstKey, repeatedAt) : firstKey;
   const need = { kind: 'recheck' } as const;
   const draft = {
     key,
     title: followUpTitle(pull, work?.head?.checkedBy ? need : { kind: 'test' }),
     prompt: 'Run the checks on the merge with the base branch.',
-    source: { ...toPullSource(pull, need), ...(trackedPull.task === null && { adopted: true as const }) },
+    source: {
+      ...toPullSource(pull, need),
+      ...(trackedPull.task === null && { adopted: true as const }),
+      ...(author && { author }),
+    },
     base: pull.base,
     priority: 'high' as const,
   };

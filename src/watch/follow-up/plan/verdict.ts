@@ -7,6 +7,8 @@ import { isRecheck } from '../../../protocol/values/task-key.ts';
 import { isHeld } from '../../../view/concerns/holds.ts';
 import { awaitsAgent } from '../../../view/follow-ups.ts';
 import { hasRunChecks, holdCauseOf } from '../../../view/head.ts';
+import type { TaskJson } from '../../../view/task-json.ts';
+import { testProblemText } from '../../../view/text/checks/test-problem-text.ts';
 import { findAgentWait } from '../../../view/text/placement/wait-reason.ts';
 import { isEnded } from '../../../view/text/task-text.ts';
 import type { Work } from '../../../view/work.ts';
@@ -76,20 +78,30 @@ function planHold(input: PollInput): PullAction | null {
   const cause = holdCauseOf(checkedBy);
   if (!checkedBy || cause === null || holds.commits.includes(pull.head)) return null;
   // If a recheck fails because the base branch is broken, do nothing. Otherwise every open pull request gets a comment.
-  if (cause === 'base' && isRecheck(checkedBy)) return null;
+  // The same holds while an author is away. The result itself blocks the mesh's merge.
+  if ((cause === 'base' || cause === 'author') && isRecheck(checkedBy)) return null;
   // If the first commit failed, or the previous commit failed in the same way, the mesh has already made the pull
   // request a draft. If a person has since marked it as ready, do not make it a draft again.
   const previous = work.steps.slice(0, work.steps.indexOf(checkedBy)).findLast(hasRunChecks);
   const mayDraft = trackedPull.task !== null && previous !== undefined && holdCauseOf(previous) !== cause;
   if (pull.autoMergeBy === null && (pull.isDraft || !mayDraft)) return null;
-  const place = isRecheck(checkedBy) ? ` when it is merged with ${formatCodeSpans([pull.base])}` : '';
-  const reason = cause === 'removed' ? 'it removes or skips tests.' : `its checks fail${place}.`;
+  const reason = describeHold(input, checkedBy);
   return unlessPerformed(input, {
     type: 'hold',
     id: `hold ${pull.head}`,
     hold: { commit: pull.head, reason, mayDraft },
   });
 }
+
+function describeHold({ pull }: PollInput, step: TaskJson): string {
+  const problem = step.result?.testProblem;
+  if (holdCauseOf(step) === 'removed') return 'it removes or skips tests.';
+  if (holdCauseOf(step) === 'author' && problem) return `${testProblemText(problem)}.`;
+  return `its checks fail${isRecheck(step) ? ` when it is merged with ${formatCodeSpans([pull.base])}` : ''}.`;
+}
+
+const hasOnlyTested = (step: TaskJson): boolean =>
+  isRecheck(step) || (step.author !== undefined && step.attempts.at(-1)?.noTurn === true);
 
 function toSection({ pull, work }: PollInput): VerdictSection | null {
   // While a task is publishing, the head may be its new commit, whose test result has not arrived yet.
@@ -100,7 +112,7 @@ function toSection({ pull, work }: PollInput): VerdictSection | null {
     verdict,
     text: describeHead(work.head, work.concerns),
     cause: holdCauseOf(checkedBy),
-    recheck: checkedBy && isRecheck(checkedBy) ? checkedBy.id.slice(0, 8) : undefined,
+    recheck: checkedBy && hasOnlyTested(checkedBy) ? checkedBy.id.slice(0, 8) : undefined,
     // Show the cost only once the agent has ended. If the issue was split into parts, their list shows the cost.
     costUsd: isEnded(work.current) && !work.origin.afterParts ? work.costUsd : null,
   };
@@ -137,7 +149,7 @@ function* planReady(input: PollInput): Rule<PullAction | null> {
   // If the mesh made the pull request a draft at this commit, require a recheck. The result of an agent's task is not
   // enough, because it omits some reasons for a draft, such as deleted tests.
   const { verified, oldTests } = checkedBy.result ?? {};
-  const endsHold = isRecheck(checkedBy) && (verified || !needsApproval(oldTests));
+  const endsHold = hasOnlyTested(checkedBy) && (verified || !needsApproval(oldTests));
   const isCleared =
     !isHeld(input.work) && !hasRecheckLostTests(work) && (endsHold || !holds.commits.includes(pull.head));
   const hasCiPassed =

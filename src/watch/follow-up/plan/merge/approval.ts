@@ -132,6 +132,8 @@ function* judgeApproval(input: PlanInput, approval: Approval): Rule<ApprovalStat
   if (isAutomatic(approval) && input.tasks.some(({ isFromBot }) => isFromBot))
     return cancelled(approval, { type: 'bot-review' });
   if (approval.at < lastRequestTimeOf(input)) return cancelled(approval, { type: 'newer-request' });
+  if (!isAutomatic(approval) && approval.at < endOf(input.work?.head?.unconfirmedBy))
+    return cancelled(approval, { type: 'unconfirmed' });
   const reset = yield* facts.lastReset();
   if (reset && !isBefore(reset, momentOf(approval))) return cancelled(approval, { type: reset.type });
   const state = yield* judgeCommits(input, approval);

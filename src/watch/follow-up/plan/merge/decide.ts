@@ -60,6 +60,8 @@ const orderedRules: readonly MergeRule[] = [
   (input) => (isAgentWorking(input) ? { type: 'agent-working' } : null),
   (input) => (findWaitingRequest(input) ? { type: 'request-waiting' } : null),
   findUnreportedLoss,
+  // No PC can test a commit with a conflict.
+  (input) => (input.pull.isMergeable === false || input.pull.isEmpty ? null : findAwaitedAuthor(input)),
   findDraft,
   findConflict,
   // Report an empty pull request before its failed tests, because it should be closed and not fixed.
@@ -86,6 +88,7 @@ const orderedRules: readonly MergeRule[] = [
 
 /** The rules that would still need a person once a conflict is resolved. */
 const rulesAfterRepair: readonly MergeRule[] = [
+  findAwaitedAuthor,
   findRequestedChanges,
   findChecksFileEdit,
   findCancellationOrHoldLabel,
@@ -178,6 +181,10 @@ function* findUnreportedLoss(input: MergeInput): Rule<Finding> {
   const state = yield* judgeApprovals(input);
   if (state.type !== 'cancelled' || state.reason.type !== 'change-undone') return null;
   return wasReportedAsCancelled(input, state.approval) ? null : yield* findCancellationOrHoldLabel(input);
+}
+
+function findAwaitedAuthor({ work }: PlanInput): Finding {
+  return work?.head?.wait ? { type: 'awaits-author' } : null;
 }
 
 function* findDraft(input: MergeInput): Rule<Finding> {

@@ -38,7 +38,7 @@ function* isOpen(type: ResultWarningType, text: string, input: PlanInput, state:
     case 'work-left-out':
       return isOmissionUnseen(input, state);
     case 'edited-tests':
-      return areTestEditsUnseen(input, state);
+      return haveTestEditsFailedSince(input, state) || areTestEditsUnseen(input, state);
     case 'entry-in-release':
       return isEntryInReleaseUnseen(input, state);
     case 'tests-not-run':
@@ -103,6 +103,15 @@ function isOmissionUnseen({ work }: PlanInput, state: ApprovalState): boolean {
   if (state.type !== 'given') return false;
   const unseenSteps = isAutomatic(state.approval) ? (work?.steps ?? []) : state.repairs;
   return unseenSteps.some(({ result }) => result?.incomplete);
+}
+
+/** Whether an author's run has shown more about the edited tests than the waiting result that a person has approved. */
+function haveTestEditsFailedSince({ work }: PlanInput, state: ApprovalState): boolean {
+  if (work === null || state.type !== 'given') return false;
+  const steps = work.steps.filter(hasRunChecks);
+  const shown = steps.findLast((step) => step === findOpeningStep(work) || endOf(step) <= state.approval.at);
+  const [before, now] = [shown?.result?.oldTests, work.head?.checkedBy?.result?.oldTests];
+  return holdCauseOf(shown) === 'author' && needsApproval(now) && now !== before && before !== 'fail';
 }
 
 /** An approval covers only those edits to existing tests that were pushed before it. */

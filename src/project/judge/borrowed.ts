@@ -1,0 +1,114 @@
+/**
+ * Judges the test commands of other PCs. Each has passed, has failed, or waits for its author, the PC that has configured
+ * it (rule W6 in docs/internals/protocol.md).
+ */
+import { awaitsAuthorCode } from '../../protocol/merging.ts';
+import { findStep, hasPassed, type StepResult } from '../results.ts';
+import { type BorrowedCommand, testCommandIdOf } from '../settings.ts';
+import { hasRunTests } from './step.ts';
+import { countOf, type SuiteInput, type SuiteJudgement, stepsOf } from './suite.ts';
+import { type BorrowedCheck, blamesChange, type CheckReport, toProblemSubject, type Verdict } from './verdict.ts';
+
+export const skippedTestsCode = 'skipped-tests';
+
+type Outcome = Pick<BorrowedCheck, 'outcome' | 'cause'>;
+
+function findOutcome(
+  { rows: [row], strategy, hold }: SuiteJudgement,
+  borrowed: BorrowedCommand,
+  input: SuiteInput,
+): Outcome {
+  if (row?.result === 'failed' || row?.result === 'removed') return { outcome: 'failed' };
+  const steps = stepsOf(strategy, input.change);
+  const failedSteps = steps.filter(({ type }) => type === 'failed');
+  // A change that calls a new host must not get to a PC that allows the host.
+  const isNewFailure = failedSteps.some(({ id }) => findStep(input.start, id)?.type !== 'failed');
+  if (row?.cause?.code === 'blocked-host' && isNewFailure) return { outcome: 'failed' };
+  if (borrowed.lacksLentFile && failedSteps.length === 0 && countOf(steps, 'skipped'))
+    return { outcome: 'waiting', cause: { code: skippedTestsCode, subject: '' } };
+  if (row?.result === 'passed') return { outcome: 'passed' };
+  const program = hold?.missingProgram;
+  const cause = row?.cause ?? (program && { code: 'missing-program', subject: toProblemSubject(program) });
+  return { outcome: 'waiting', ...(cause && { cause: { code: cause.code, subject: cause.subject } }) };
+}
+
+interface BorrowedRun {
+  readonly check: BorrowedCheck;
+  readonly row: CheckReport | undefined;
+}
+
+function judgeBorrowed(judgement: SuiteJudgement, input: SuiteInput): readonly BorrowedRun[] {
+  const { borrowed } = judgement.suite;
+  if (borrowed === undefined) return [];
+  const { command: name, pc, peer, isAuthorUnsandboxed } = borrowed;
+  const check = { name, id: testCommandIdOf(name), pc, peer, ...findOutcome(judgement, borrowed, input) };
+  const mayNotWait = check.outcome === 'waiting' && isAuthorUnsandboxed;
+  return [{ check: mayNotWait ? { ...check, outcome: 'failed', isAuthorUnsandboxed } : check, row: judgement.rows[0] }];
+}
+
+/** Adds the outcomes of the borrowed commands. Unless a check blames the change, one that waits makes the verdict wait. */
+export function withBorrowedChecks(verdict: Verdict, suites: readonly SuiteJudgement[], input: SuiteInput): Verdict {
+  const runs = suites.flatMap((suite) => judgeBorrowed(suite, input));
+  if (runs.length === 0) return verdict;
+  const borrowedChecks = runs.map(({ check }) => check);
+  if (blamesChange(verdict))
+    return { ...verdict, borrowedChecks: borrowedChecks.filter(({ outcome }) => outcome !== 'waiting') };
+  const waiting = runs.filter(({ check }) => check.outcome === 'waiting');
+  if (waiting.length > 0) return toWaitingVerdict({ ...verdict, borrowedChecks }, waiting);
+  // Tests that have skipped themselves leave a pass, which proves nothing.
+  const unproven = borrowedChecks.find(({ outcome }) => outcome !== 'passed');
+  if (verdict.type !== 'passed' || unproven === undefined) return { ...verdict, borrowedChecks };
+  const problem = { code: skippedTestsCode, subject: toProblemSubject(unproven.name) };
+  return { ...verdict, borrowedChecks, type: 'not-run', problem };
+}
+
+/** The wait is the one reason why the change is not verified, because the author's pass verifies it. */
+function toWaitingVerdict(verdict: Verdict, waiting: readonly BorrowedRun[]): Verdict {
+  const { oldFailures, missingProgram, untestedPaths, isUpdateBuilt, removedTests, ...others } = verdict;
+  const rows = waiting.map(
+    ({ check, row }): CheckReport => ({
+      name: check.name,
+      folder: row?.folder ?? '',
+      result: 'not-run',
+      isWaiting: true,
+      skippedCount: row?.skippedCount,
+    }),
+  );
+  const isReplaced = ({ name, folder }: CheckReport): boolean =>
+    waiting.some(({ row }) => row?.name === name && row.folder === folder);
+  return {
+    ...others,
+    type: 'failed',
+    problem: { code: awaitsAuthorCode, subject: toProblemSubject(rows[0]?.name ?? '') },
+    reason: null,
+    failures: [],
+    checks: [...rows, ...verdict.checks.filter((row) => !isReplaced(row))],
+  };
+}
+
+const hasNotStarted = (step: StepResult | undefined): boolean =>
+  step?.type === 'lacks-program' || (step?.type === 'failed' && !hasRunTests(step));
+
+/** Whether the suite ends before its first test, with and without the change. */
+function cannotStart({ strategy, rows: [row] }: SuiteJudgement, { change, start }: SuiteInput): boolean {
+  if (row?.result === 'failed' || row?.result === 'removed') return false;
+  const steps = stepsOf(strategy, change);
+  const stuck = steps.filter((step) => !hasPassed(step) && step.type !== 'skipped');
+  // A missing program is not compared, because no commit can bring it.
+  const isStuckOnBoth = (step: StepResult): boolean =>
+    hasNotStarted(step) && (step.type === 'lacks-program' || hasNotStarted(findStep(start, step.id)));
+  return stuck.length > 0 && stuck.every(isStuckOnBoth) && steps.every(({ tests }) => tests === null);
+}
+
+/**
+ * People set `verify` because the detected tests do not work. So if every borrowed command has passed, those commands
+ * stand in for the suites that cannot start. The rows of these suites stay.
+ */
+export function excuseUnstartedSuites(suites: readonly SuiteJudgement[], input: SuiteInput): readonly SuiteJudgement[] {
+  const runs = suites.flatMap((suite) => judgeBorrowed(suite, input));
+  if (runs.length === 0 || runs.some(({ check }) => check.outcome !== 'passed')) return suites;
+  return suites.map((judgement) => {
+    const { hold: _, ...withoutHold } = judgement;
+    return cannotStart(judgement, input) ? { ...withoutHold, hasPassed: true } : judgement;
+  });
+}
