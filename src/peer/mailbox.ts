@@ -131,11 +131,11 @@ export class Mailbox {
     return effects;
   }
 
-  /** Runs one step of the core. If the PC has slept since the last step, first delivers a `woke` input. */
+  /** Runs one step of the core. If the wall clock has jumped since the last step, first delivers a `woke` input. */
   #step(input: Input): readonly Effect[] {
     const now = this.#deps.now();
-    const sleptMs = this.#sleepDetector.takeClockJumpMs(now);
-    const wakeEffects = sleptMs === 0 ? [] : this.#deps.core.step({ type: 'woke', lostMs: sleptMs }, now);
+    const jumpMs = this.#sleepDetector.takeClockJumpMs(now);
+    const wakeEffects = jumpMs === 0 ? [] : this.#deps.core.step({ type: 'woke', lostMs: jumpMs }, now);
     return [...wakeEffects, ...this.#deps.core.step(input, now)];
   }
 

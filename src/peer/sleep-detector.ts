@@ -1,20 +1,20 @@
 import type { Now } from '../protocol/values/ids.ts';
 
-/** Smaller jumps of the wall clock do not count as sleep: users and NTP often make such adjustments. */
-export const minSleepMs = 1_000;
+/** Smaller jumps of the wall clock are ignored: users and NTP often make such adjustments. */
+const minJumpMs = 1_000;
 
 /**
- * Detects system sleep: the wall clock advanced while the monotonic clock stood still. Setting the wall clock causes a
- * false positive, which at worst triggers an extra leader election.
+ * Detects jumps of the wall clock against the monotonic clock. During system sleep, the wall clock advances while the
+ * monotonic clock stands still. A clock that is set looks the same, so the core decides by the size of the jump.
  */
 export class SleepDetector {
   #offsetMs: number | null = null;
 
-  /** Returns how far the two clocks diverged since the last call, in ms, or 0 if that is below `minSleepMs`. */
+  /** Returns how far the wall clock has jumped since the last call: negative if backward, and 0 below `minJumpMs`. */
   takeClockJumpMs({ monoMs, wallMs }: Now): number {
     const offsetMs = wallMs - monoMs;
-    const jumpMs = this.#offsetMs === null ? 0 : Math.abs(offsetMs - this.#offsetMs);
+    const jumpMs = this.#offsetMs === null ? 0 : offsetMs - this.#offsetMs;
     this.#offsetMs = offsetMs;
-    return jumpMs < minSleepMs ? 0 : jumpMs;
+    return Math.abs(jumpMs) < minJumpMs ? 0 : jumpMs;
   }
 }

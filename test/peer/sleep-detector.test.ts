@@ -27,7 +27,7 @@ describe('a sleep', () => {
   it('is also detected if the wall clock was set back', () => {
     const watch = new SleepDetector();
     watch.takeClockJumpMs(at(0, 0));
-    expect(watch.takeClockJumpMs(at(10, -3_600_000))).toBeCloseTo(3_600_010);
+    expect(watch.takeClockJumpMs(at(10, -3_600_000))).toBeCloseTo(-3_600_010);
   });
 });
 

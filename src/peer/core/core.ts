@@ -107,7 +107,7 @@ export class Core {
   }
 
   #handle(input: Input, step: Step): void {
-    const { membership, leaders, worker, pollers, claimKeeper } = this.#machines;
+    const { membership, leaders, worker, claimKeeper } = this.#machines;
     switch (input.type) {
       case 'message':
         return dispatchMessage(this.#machines, input.from, input.message, step);
@@ -138,13 +138,25 @@ export class Core {
       case 'idle-cores':
         return this.#machines.bidder.setIdleCores(input.count);
       case 'woke':
-        membership.onWake(step.monoMs);
-        pollers.onWake(step.monoMs);
-        claimKeeper.onWake(step);
-        leaders.dropAllLeases(step);
-        worker.onWake(step);
-        return this.#machines.bidder.refresh(step);
+        return this.#onClockJump(input.lostMs, step);
     }
+  }
+
+  /**
+   * Any jump may be a short sleep, so whatever the monotonic clock has measured is dropped. Only after a longer sleep can
+   * the other PCs have gone on without this one. WSL steps the clock every 30 s, and must not restart the waits for that.
+   */
+  #onClockJump(jumpMs: number, step: Step): void {
+    const { config, membership, pollers, claims, claimKeeper, leaders, worker, bidder } = this.#machines;
+    membership.onWake(step.monoMs);
+    for (const cache of claims.caches) cache.onWake();
+    if (jumpMs >= config.timing.silenceTimeoutMs) {
+      pollers.onWake(step.monoMs);
+      claimKeeper.onWake(step);
+    }
+    leaders.dropAllLeases(step);
+    worker.onWake(step);
+    bidder.refresh(step);
   }
 
   #onClaimResponse(input: InputOf<'claim-response'>, step: Step): void {

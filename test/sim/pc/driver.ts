@@ -108,7 +108,7 @@ export class Driver {
     if (node.standing !== 'running') return node.hold(() => this.input(node, input));
     const now = this.now(node);
     const lostMs = node.lostMs(now);
-    if (lostMs > 0) this.#step(node, { type: 'woke', lostMs }, now);
+    if (lostMs !== 0) this.#step(node, { type: 'woke', lostMs }, now);
     this.#step(node, input, now);
   }
 

@@ -87,7 +87,7 @@ export const leaseMutants: readonly Mutant[] = [
       monotonicOnly,
       {
         file: 'src/peer/sleep-detector.ts',
-        find: 'return jumpMs < minSleepMs ? 0 : jumpMs;',
+        find: 'return Math.abs(jumpMs) < minJumpMs ? 0 : jumpMs;',
         replace: 'return 0 * jumpMs;',
       },
     ],

@@ -11,6 +11,13 @@ const mistakes: readonly Mutant[] = [
     edits: [edit(orphans, 'next.includes(entry.task.id) || ', '')],
   },
   {
+    id: 'clock-step-is-sleep',
+    mistake:
+      "Sleep: every jump of the wall clock starts the orphans' minute again, so a PC with a stepped clock takes over nothing",
+    breaks: ['I35'],
+    edits: [edit('core.ts', 'jumpMs >= config.timing.silenceTimeoutMs', 'jumpMs !== 0')],
+  },
+  {
     id: 'orphan-needs-model',
     mistake: 'O1: a PC does not take over a task whose model it lacks',
     breaks: ['I35'],

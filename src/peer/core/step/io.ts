@@ -66,7 +66,7 @@ export type Input =
   | { readonly type: 'claim-response'; readonly repository: Repository; readonly response: ClaimResponse }
   /** A new reading of how many of this PC's cores are idle. */
   | { readonly type: 'idle-cores'; readonly count: number }
-  /** The machine slept or this process was suspended for `lostMs`, so every lease and grant must be dropped. */
+  /** The wall clock has jumped by `lostMs`: the machine has slept, or its clock was set. A jump backward is negative. */
   | { readonly type: 'woke'; readonly lostMs: number };
 
 /** A message as the core receives it. The driver has already verified and decoded signed task and member records. */

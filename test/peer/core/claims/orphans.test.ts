@@ -54,6 +54,19 @@ describe('O1: a task whose majority is away', () => {
     expect([new Set(home.takeovers), home.agents]).toEqual([new Set([task]), worker]);
   });
 
+  it.each([
+    ['is taken over by a PC whose clock is stepped forward', 4_000, 1],
+    ['is taken over by a PC whose clock is stepped back', -25_000, 1],
+    ['is not taken over by a PC that falls asleep', 25_000, 0],
+  ])('%s every 30 s', (_, jumpMs, takeovers) => {
+    const { home } = morning();
+    for (let step = 0; step < 6; step += 1) {
+      home.wait(0.5);
+      home.world.leap(jumpMs, ['laptop']);
+    }
+    expect(home.takeovers).toHaveLength(takeovers);
+  });
+
   it('waits for a PC with its model that has come on since the task has stalled', () => {
     const home = new Mornings(1, ['attic', 'desktop', 'server', 'cellar']);
     home.shutDown('attic', 'laptop');

@@ -218,6 +218,15 @@ describe('the poller of a watched repository', () => {
     expect(pollers(world)).toEqual(names.map(() => 'alpha'));
   });
 
+  it('stays a peer whose clock is only stepped', () => {
+    const world = running();
+    watch(world, 'alpha', watchOf('Tools'));
+    world.runFor(200);
+    world.input('alpha', { type: 'woke', lostMs: 4_000 });
+    polls(world, 'alpha');
+    expect(pollers(world)).toEqual(names.map(() => 'alpha'));
+  });
+
   it('is at once the only peer that there has ever been', () => {
     const world = new World([{ name: 'alpha' }]);
     watch(world, 'alpha', watchOf('Tools'));

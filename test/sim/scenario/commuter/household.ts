@@ -42,6 +42,8 @@ export interface Household {
   readonly repository: CommuterRepository;
   /** The laptop comes first. A retired PC is left out. */
   readonly names: readonly string[];
+  /** The PCs that run today's version. */
+  readonly currentPcs: readonly string[];
   setOnline(name: string, isOnline: boolean): void;
 }
 
@@ -112,7 +114,8 @@ export function runHousehold(options: RunOptions, { pcRange, retiredShare, troub
   world.runFor(metMs);
   for (const name of retired) world.kill(name);
   repository.watch(names);
-  live({ world, random, observers, repository, names, setOnline });
+  const currentPcs = versionedSpecs.flatMap((spec) => ('program' in spec ? [] : spec.name));
+  live({ world, random, observers, repository, names, currentPcs, setOnline });
 
   workers.calmDown();
   maintainers.calmDown();
@@ -156,7 +159,7 @@ function drawPcs({ peers }: RunOptions, pcRange: Habits['pcRange'], random: Rand
 
 /** With all PCs at home, every task must end, and every issue must get a result. */
 function finishWork(
-  { world, repository, names, observers }: Omit<Household, 'random' | 'setOnline'>,
+  { world, repository, names, observers }: Pick<Household, 'world' | 'repository' | 'names' | 'observers'>,
   longestWaitMs: number,
 ): readonly Violation[] {
   const isBusy = (name: string): boolean =>
