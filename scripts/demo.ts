@@ -5,6 +5,7 @@
  * with `--keep`, the commands to look around with follow on stderr.
  */
 import type { TaskJson } from '../test/support/mesh.ts';
+import { connectPeers, type Discovery } from './demo/connect.ts';
 import { demoFlags } from './demo/flags.ts';
 import { type DemoMesh, openDemoMesh } from './demo/mesh.ts';
 import { keepText, nextText } from './demo/next.ts';
@@ -20,6 +21,9 @@ const say = (text = ''): void => void (isJson || process.stdout.write(`${text}\n
 
 const solvedIssues = sampleIssues.slice(0, 3);
 
+const noMdnsText = `The peers cannot find each other over mDNS. A VPN, a firewall or macOS's Local Network permission may block multicast.
+The demo gives them each other's addresses instead, as \`peer start --peer ADDRESS\` does on your PCs.`;
+
 interface Finished {
   readonly issue: SampleIssue;
   readonly task: TaskJson;
@@ -29,9 +33,9 @@ async function show(demo: DemoMesh): Promise<void> {
   const { mesh, github } = demo;
   const begun = performance.now();
   say('\n── Peers ──');
-  await mesh.makeWhole();
+  const discovery = await connectPeers(mesh, () => say(noMdnsText));
   for (const peer of mesh.peers) say(`${peer.name.padEnd(12)} ${peer.id}`);
-  say('They have found each other over mDNS.');
+  say(discovery === 'mdns' ? 'They have found each other over mDNS.' : 'They are connected over 127.0.0.1.');
 
   const finished: Finished[] = [];
   for (const issue of solvedIssues) {
@@ -56,7 +60,7 @@ async function show(demo: DemoMesh): Promise<void> {
   say(
     `\nDone in ${((performance.now() - begun) / 1_000).toFixed(1)} s: one pull request for each issue and each part.`,
   );
-  if (isJson) console.log(JSON.stringify(summary(demo, finished, perIssue, parts)));
+  if (isJson) console.log(JSON.stringify(summary(demo, discovery, finished, perIssue, parts)));
   // Also starts the killed peer again.
   if (flags.keep) await mesh.makeWhole();
 }
@@ -72,11 +76,13 @@ const taskSummary = (mesh: DemoMesh['mesh'], task: TaskJson) => ({
 
 const summary = (
   { mesh }: DemoMesh,
+  discovery: Discovery,
   finished: readonly Finished[],
   pullRequestsPerIssue: Readonly<Record<string, number>>,
   parts: readonly TaskJson[],
 ) => ({
   peers: mesh.peers.length,
+  discovery,
   tasks: finished.map(({ task }) => taskSummary(mesh, task)),
   pullRequestsPerIssue,
   parts: parts.map((task) => taskSummary(mesh, task)),

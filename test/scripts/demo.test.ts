@@ -6,7 +6,8 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSy
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
+import { connectPeers } from '../../scripts/demo/connect.ts';
 import { openDemoMesh } from '../../scripts/demo/mesh.ts';
 import { ProcessTree } from '../../src/sandbox/processes/process-tree.ts';
 import { ProcessTagVariable } from '../../src/sandbox/processes/processes.ts';
@@ -67,6 +68,16 @@ it('a wrong option ends the demo with one line, which names its help', () => {
     stderr: expect.stringMatching(/^demo: Unknown option '--jsn'.*: see `npm run demo -- --help`\n$/),
   });
   expect(demo('--help')).toMatchObject({ status: 0, stdout: expect.stringContaining('--keep'), stderr: '' });
+});
+
+it('connects its peers over loopback if they do not meet by mDNS, also after a restart', async () => {
+  await using demo = await openDemoMesh(1);
+  for (const peer of demo.mesh.peers) peer.addArgs('--no-mdns');
+  const onNoMdns = vi.fn();
+  expect(await connectPeers(demo.mesh, onNoMdns)).toBe('loopback');
+  expect(onNoMdns).toHaveBeenCalledOnce();
+  await demo.mesh.peer('backend-pc').end('SIGKILL');
+  await demo.mesh.makeWhole();
 });
 
 it('an unknown request to the fake GitHub does not make the demo fail at its end', async () => {

@@ -30,7 +30,7 @@ export class PeerProcess {
   readonly name: string;
   readonly home: string;
   readonly env: Env;
-  readonly #args: readonly string[];
+  #args: readonly string[];
   readonly #defaultProgram: string | undefined;
   #program: string | undefined;
   /** One for each start. */
@@ -86,6 +86,11 @@ export class PeerProcess {
     const ready = await run.ready();
     this.id = String(ready.peer);
     this.addresses = ready.addresses as readonly string[];
+  }
+
+  /** Adds options for its next starts. */
+  addArgs(...args: readonly string[]): void {
+    this.#args = [...this.#args, ...args];
   }
 
   /** The JSON log lines so far. */
