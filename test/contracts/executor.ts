@@ -15,6 +15,7 @@ import { withToolchain } from '../../src/project/run/tools/toolchain.ts';
 import { withTestShell } from '../../src/project/run/variables.ts';
 import type { TaskSource } from '../../src/protocol/task/source.ts';
 import { openTmpDir } from '../../src/sandbox/processes/environment.ts';
+import type { OutputTransport } from '../../src/sandbox/processes/output/transport.ts';
 import { listProcesses } from '../../src/sandbox/processes/processes.ts';
 import { noSandbox } from '../../src/sandbox/sandbox.ts';
 import { alive, taskFor, useFolder } from '../agents/support.ts';
@@ -67,6 +68,7 @@ export interface Changes {
   readonly limits?: Partial<RunLimits>;
   readonly specialist?: Partial<Specialist>;
   readonly confine?: ExecutorContext['confine'];
+  readonly outputTransport?: OutputTransport;
   readonly isInPlace?: boolean;
   readonly cwd?: string;
   readonly source?: TaskSource;
@@ -101,6 +103,7 @@ export function useBench(): Bench {
     limits,
     specialist,
     confine,
+    outputTransport,
     isInPlace = false,
     cwd,
     source,
@@ -118,7 +121,7 @@ export function useBench(): Bench {
     prompt: prompt ?? 'Please add b.txt.',
     followUp: followUp ?? null,
     limits: { wallMs: 3_600_000, idleMs: 600_000, turns: 50, costUsd: null, ...limits },
-    confine: confine ?? (async (command) => command),
+    confine: confine ?? (async (command) => ({ ...command, ...(outputTransport && { outputTransport }) })),
     isConfined: confine !== undefined,
     isInPlace,
     cwd: cwd ?? path('clone'),

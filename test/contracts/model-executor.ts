@@ -193,6 +193,23 @@ const cases = {
       expect(JSON.stringify(call.system)).toContain('You are a tester.');
     }
   },
+  'finishes with sockets as its output, as on macOS, also after long lines': async ({
+    start,
+    bench,
+    harness,
+  }: Scene) => {
+    const text = 'A sentence that makes the line long. '.repeat(800);
+    const world = await start(
+      conversation([
+        turn([says(text), harness.tools.write(bench.cwd, 'b.txt', `${text}\n`)]),
+        turn([harness.tools.bash('cat b.txt; cat b.txt >&2')]),
+        turn([says('all done')]),
+      ]),
+    );
+    const outcome = await bench.run(world.executor, { outputTransport: 'sockets' });
+    expect(outcome).toMatchObject({ type: 'finished', summary: 'all done' });
+    expect(bench.read('b.txt')).toBe(`${text}\n`);
+  },
   'reports the total tokens and cost': async (scene: Scene) => {
     const world = await scene.start(wellInTheEnd(scene));
     await scene.bench.run(world.executor);
