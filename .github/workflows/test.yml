@@ -12,12 +12,8 @@ permissions:
   contents: read
 
 jobs:
-  test:
-    strategy:
-      fail-fast: false
-      matrix:
-        os: [ubuntu-latest, macos-latest]
-    runs-on: ${{ matrix.os }}
+  ubuntu:
+    runs-on: ubuntu-latest
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v5
@@ -29,20 +25,42 @@ jobs:
         with:
           node-version: 24
       - uses: mamba-org/setup-micromamba@v2
-        if: runner.os == 'Linux'
-      - name: Check a clean clone
-        if: runner.os == 'Linux'
-        # As root, the script installs the programs that its tests need.
-        run: |
-          sudo apt-get update
-          sudo apt-get install -y bubblewrap socat ripgrep
-          sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
-          sudo env "PATH=$PATH" .ci/run
+      - uses: ./.github/actions/set-up-sandbox
       - run: npm ci
-      - run: npm run check && npm test && npm run demo
-        if: runner.os == 'macOS'
+      - name: Check the sandbox as an ordinary user
+        run: node scripts/check-doctor.ts sandbox self-test
+      - name: Check a clean clone
+        # As root, the script installs the programs that its tests need.
+        run: sudo env "PATH=$PATH" .ci/run
       - run: npm run test:sandbox-runtime
         if: ${{ !cancelled() }}
+
+  macos:
+    strategy:
+      fail-fast: false
+      matrix:
+        sandbox: [none, sandbox-runtime]
+    runs-on: macos-latest
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+      - run: npm ci
+      - run: npm install -g @anthropic-ai/sandbox-runtime@0.0.84
+        if: matrix.sandbox == 'sandbox-runtime'
+      - name: Run the doctor's self-test
+        run: node scripts/check-doctor.ts self-test ${{ matrix.sandbox == 'sandbox-runtime' && 'sandbox' || '' }}
+      - run: npm run demo
+        if: ${{ !cancelled() }}
+      - run: npm test
+        if: ${{ !cancelled() && matrix.sandbox == 'none' }}
+      - run: npm run test:sandbox-runtime
+        if: ${{ !cancelled() && matrix.sandbox == 'sandbox-runtime' }}
 
   long:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
@@ -61,12 +79,9 @@ jobs:
         with:
           node-version: 24
       - uses: mamba-org/setup-micromamba@v2
+      - uses: ./.github/actions/set-up-sandbox
       - name: Run one piece of the long run
-        run: |
-          sudo apt-get update
-          sudo apt-get install -y bubblewrap socat ripgrep
-          sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
-          sudo env "PATH=$PATH" .ci/run --long --shard ${{ matrix.piece }}/${{ strategy.job-total }}
+        run: sudo env "PATH=$PATH" .ci/run --long --shard ${{ matrix.piece }}/${{ strategy.job-total }}
 
   suites:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
@@ -86,11 +101,10 @@ jobs:
         with:
           node-version: 24
       - uses: mamba-org/setup-micromamba@v2
+      - uses: ./.github/actions/set-up-sandbox
       - name: Install the programs that the tests need
         run: |
-          sudo apt-get update
-          sudo apt-get install -y bubblewrap socat ripgrep podman podman-compose
-          sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+          sudo apt-get install -y podman podman-compose
           micromamba create -y -q -p "$RUNNER_TEMP/forge" -c conda-forge gitea
           echo "TOOLCHAINS=$RUNNER_TEMP/forge/bin" >>"$GITHUB_ENV"
       - run: npm ci

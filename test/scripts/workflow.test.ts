@@ -6,6 +6,7 @@ import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
+import { sandboxRuntimeVersion } from '../../src/sandbox/open-sandboxes.ts';
 import { projectRoot } from '../support/vitest/tags.ts';
 
 interface Job {
@@ -43,4 +44,15 @@ test('every test file runs in some job of the workflow', () => {
   ]);
   const files = globSync('{src,scripts,test}/**/*.test.{ts,tsx}', { cwd: projectRoot });
   expect(files.filter((file) => !covered.has(file))).toEqual([]);
+});
+
+test("the workflow sets Ubuntu up with the manual's commands for AppArmor, and macOS with the tested sandbox-runtime", () => {
+  const action = read('.github/actions/set-up-sandbox/action.yml');
+  const printCommands = /^ +(sed .*) \| bash$/m.exec(action)?.[1] ?? 'false';
+  const commands = execSync(printCommands, { cwd: projectRoot, encoding: 'utf8' });
+  expect(commands).toMatch(/^sudo apparmor_parser .*\nsudo systemctl reload apparmor\n$/s);
+  expect(read('docs/reference/sandbox.md')).toContain(`\n${commands}\`\`\``);
+  const workflow = read('.github/workflows/test.yml');
+  expect(workflow + action).not.toContain('sysctl');
+  expect(workflow).toContain(`sandbox-runtime@${sandboxRuntimeVersion}`);
 });
