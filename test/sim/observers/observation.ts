@@ -115,7 +115,10 @@ type PeerObservation =
   /** At the end of the run: the phase in which this peer knows the task, or null if it does not know it. */
   | { readonly type: 'shows'; readonly task: TaskId; readonly phase: string | null }
   /** From time to time: the tasks that have not ended, as far as this peer knows. None while it is off or asleep. */
-  | { readonly type: 'shows-open-tasks'; readonly tasks: readonly Pick<TaskView, 'task' | 'cancelPending'>[] }
+  | {
+      readonly type: 'shows-open-tasks';
+      readonly tasks: readonly Pick<TaskView, 'task' | 'cancelPending' | 'stalled' | 'answers'>[];
+    }
   /** At the end of the run: a task that is done. */
   | { readonly type: 'shows-result'; readonly view: Pick<TaskView, 'task' | 'state' | 'story'> }
   /** After a holiday: what this peer knows about a task whose pull request was merged before. */

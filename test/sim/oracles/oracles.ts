@@ -18,6 +18,7 @@ import { ShutOut } from './members/members.ts';
 import { TrueAccounts } from './money/accounts.ts';
 import { WithinFunds } from './money/funds.ts';
 import {
+  CorrectedDeclines,
   findWorkingPc,
   type ModelFacts,
   NoIdleModels,
@@ -149,6 +150,7 @@ export class Judge implements Observer {
     const report = (finding: Finding): void => this.#note(finding);
     this.#oracles.push(
       new NoIdleModels(report, facts),
+      new CorrectedDeclines(report),
       new NoNeedlessSubstitute(report, (_, task) => findWorkingPc(facts, task)),
     );
   }

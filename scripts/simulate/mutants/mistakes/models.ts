@@ -45,11 +45,16 @@ const mistakes: readonly Mutant[] = [
   },
   {
     id: 'decline-not-corrected',
-    mistake: 'Models: a PC that is paused keeps its decline `busy`, so the others wait for it',
+    mistake: 'Models: a PC that is paused keeps its decline `busy`, so the task seems to wait for it',
+    breaks: ['I42'],
+    edits: [inWorker('bidder.ts', '    this.#correctDeclines(step);\n', '')],
+  },
+  {
+    id: 'paused-pc-awaited',
+    mistake: 'Models: neither a correction nor its advert shows that a busy PC is paused, so the others wait for it',
     breaks: ['I5'],
     edits: [
       inWorker('bidder.ts', '    this.#correctDeclines(step);\n', ''),
-      // The paused PC's advert would contradict the decline.
       inWorker('model-waits.ts', 'unavailable !== null && !isTemporary(unavailable.why)', 'false'),
     ],
   },

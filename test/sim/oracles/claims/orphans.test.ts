@@ -34,7 +34,12 @@ const cancels = command({ type: 'cancel', task: task.id, reason: 'enough' }, { t
 
 describe('I35 (no task is left)', () => {
   const shows = (minutes: number, cancelPending = false): Observation =>
-    at(minutes, { at: 0, peer: 'alpha', type: 'shows-open-tasks', tasks: [{ task, cancelPending }] });
+    at(minutes, {
+      at: 0,
+      peer: 'alpha',
+      type: 'shows-open-tasks',
+      tasks: [{ task, cancelPending, stalled: null, answers: [] }],
+    });
 
   it('is violated by a PC that is idle for ten minutes', () => {
     expect(breaks('I35', shows(1), shows(10.5))).toBe(false);

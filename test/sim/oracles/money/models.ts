@@ -1,7 +1,7 @@
 /** The oracles about models, outages and limits. They know what the vendors really do, which no PC does. */
 import type { Job } from '../../../../src/protocol/agent.ts';
 import type { Task } from '../../../../src/protocol/record.ts';
-import { type RunId, runIdOf, type TaskId, type TaskKey } from '../../../../src/protocol/values/ids.ts';
+import { type PeerId, type RunId, runIdOf, type TaskId, type TaskKey } from '../../../../src/protocol/values/ids.ts';
 import type { Observation, ObservationOf, Observer } from '../../observers/observation.ts';
 import { hasModel, maxBackoffMs, type Vendors } from '../../scenario/vendor/vendors.ts';
 import { peerIdOf } from '../../world.ts';
@@ -151,6 +151,35 @@ export class NoNeedlessSubstitute implements Observer {
     const text = `runs on ${agent}, although ${able} has ${task.body.model}`;
     const exception = this.#olderPcs.includes(peer) ? 'older-release' : null;
     if (able !== undefined) this.#report({ invariant: 'I42', at, task: task.id, text, exception });
+  }
+}
+
+/** A correction that gets lost is sent again after a minute. */
+const correctionMs = 2 * minuteMs;
+
+/** I42: a task that waits for its model does not show a PC as busy or limited two minutes after that PC's pause. */
+export class CorrectedDeclines implements Observer {
+  readonly #report: Report;
+  readonly #pausedAt = new Map<PeerId, number>();
+
+  constructor(report: Report) {
+    this.#report = report;
+  }
+
+  see(observation: Observation): void {
+    if (observation.type === 'asked' && observation.command.type === 'pause')
+      this.#pausedAt.set(peerIdOf(observation.peer), observation.at);
+    if (observation.type !== 'shows-open-tasks') return;
+    const { at, peer, tasks } = observation;
+    for (const { task, stalled, answers } of tasks) {
+      if (task.body.model === undefined || stalled?.type !== 'declined') continue;
+      for (const { peer: bidder, answer } of answers) {
+        const pausedMs = at - (this.#pausedAt.get(bidder) ?? at);
+        const cause = answer.type === 'decline' ? answer.why.code : null;
+        if (pausedMs < correctionMs || (cause !== 'busy' && cause !== 'model-limit')) continue;
+        this.#report({ invariant: 'I42', at, task: task.id, text: `${peer} shows the paused ${bidder} as ${cause}` });
+      }
+    }
   }
 }
 
