@@ -86,7 +86,10 @@ export function isApproved(state: ReviewState): boolean {
 
 type Received = NonNullable<LineageJson['received']>;
 
-/** `ID@COMMIT` shows nothing, so it may accept nothing. `received` is what the finished agents have read. */
+/**
+ * Returns a warning or a comment that a person must read before approving, or null. `peer merge 21@cc4515a` displays
+ * neither, so that form refuses such a pull request. `received` lists the comments that the finished agents have read.
+ */
 export function findUnseen(state: ReviewState, received: Received): string | null {
   const { pull, posts } = state;
   const warning = listFindings(state).find(({ label }) => label === 'warning');

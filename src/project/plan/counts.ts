@@ -5,8 +5,8 @@ import { hasAnyStep, toCount } from './jobs.ts';
 import type { PlannedJob, PlanState } from './state.ts';
 
 /**
- * Counts the tests of the base commit, unless memory has a count that the change reaches. Suites share a job's working
- * copy.
+ * Plans the runs that count the base commit's tests. A cached count is enough if the change passes at least that many
+ * tests, and skips no more. All suites of one job are counted in the same working copy.
  */
 export function planCounts(state: PlanState, moreIds: readonly string[]): readonly PlannedJob[] {
   const ids = [...state.pipeline.suites.flatMap((suite) => listUncountedIds(suite, state)), ...moreIds];

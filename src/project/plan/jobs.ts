@@ -163,7 +163,7 @@ function planComparison(changedJob: Job, testIds: readonly string[], state: Plan
   };
 }
 
-/** Each failed step gets one retry. A failed install or a lack of time would only come back. */
+/** Retries each failed step once. Does not retry a step whose install failed or that timed out, because it would fail again. */
 function planRetry(job: Job, testIds: readonly string[], state: PlanState): PlannedJob | null {
   const { change, hasOverlapped } = state;
   // Tests that compete for the cores can fail on both commits.

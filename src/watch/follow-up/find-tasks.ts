@@ -12,7 +12,7 @@ import { pullTrackingMs } from '../../view/groups.ts';
 import { isRequested } from '../../view/work.ts';
 import type { MeshView } from '../mesh/mesh.ts';
 import { canKeepWork, outlivesItsComments } from '../replies/deletion.ts';
-import { listHeardPosts } from '../tasks/agent-task.ts';
+import { listReceivedPosts } from '../tasks/agent-task.ts';
 import { findAnsweredTask, requesterOf } from '../tasks/answered-task.ts';
 import { listRounds } from '../tasks/issue-rounds.ts';
 import { type KnownTask, listAgentTasks, noteCommentIds, type TaskLookup } from '../tasks/known-task.ts';
@@ -81,7 +81,7 @@ export const toFollowUpTask = (
   known: KnownTask,
 ): FollowUpTask => ({
   ...describeTask(known),
-  heard: listHeardPosts(known),
+  heard: listReceivedPosts(known),
   askedLogin: requesterOf(known),
   isAnswer: findAnsweredTask(lookup, known) !== null,
   ...(hasWorkToKeep(known) &&

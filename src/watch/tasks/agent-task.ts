@@ -58,7 +58,7 @@ type PostFacts = Pick<HeardPost, 'id'> & Partial<HeardPost>;
  * Lists the comments, reviews and threads that the task's agent has received, in its prompt or as notes. A retry inherits
  * the trigger of the first round, so the trigger counts as a request only if `isTriggered` is set.
  */
-export function listHeardPosts(task: KnownTask, isTriggered = false): readonly HeardPost[] {
+export function listReceivedPosts(task: KnownTask, isTriggered = false): readonly HeardPost[] {
   const { body } = task.task;
   const readAt = readTimeOf(body);
   const posts = new Map<string, HeardPost>();

@@ -6,7 +6,7 @@ import { existingBranchOf, isPlanning } from '../../protocol/task/source.ts';
 import { decodeEnd, endOf, isResumable } from '../../protocol/task-end.ts';
 import { type TaskId, type TaskKey, type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { hasPlanLabel } from '../../protocol/watch.ts';
-import { listHeardPosts } from './agent-task.ts';
+import { listReceivedPosts } from './agent-task.ts';
 import { findAnsweredTask, requesterOf } from './answered-task.ts';
 import type { KnownRound, KnownTask, TaskLookup } from './known-task.ts';
 import type { IssueRound } from './rounds.ts';
@@ -77,7 +77,7 @@ function wordsOf(lookup: TaskLookup, known: KnownTask, isTriggered: boolean) {
   const { source } = known.task.body;
   const asking = findAnsweredTask(lookup, known);
   return {
-    heard: listHeardPosts(known, isTriggered),
+    heard: listReceivedPosts(known, isTriggered),
     ...(asking !== null && { answerers: [asking, known].flatMap((one) => requesterOf(one) ?? []) }),
     ...(source.type === 'issue' && { author: source.author }),
   };

@@ -81,7 +81,7 @@ export const isInstructionDuring = (command: Command, round: IssueRound): boolea
 export const hasHeard = (round: IssueRound, { comment }: Command): boolean => roleOf(round, comment) !== undefined;
 
 /** Returns the open round whose agent lacks the command's instructions. */
-export const findRoundToTell = (command: Command, rounds: readonly IssueRound[]): IssueRound | undefined =>
+export const findOpenRoundLacking = (command: Command, rounds: readonly IssueRound[]): IssueRound | undefined =>
   rounds.find((round) => round.endedAt === null && isInstructionDuring(command, round) && !hasHeard(round, command));
 
 /** Whether the last round has ended without the comment, and without a pull request on which it could follow. */

@@ -17,7 +17,7 @@ import { listIssuesWithOpenTask, roundsOf } from '../../../src/watch/mesh/mesh-t
 import { Replies } from '../../../src/watch/replies/replies.ts';
 import { replyFromCommand } from '../../../src/watch/replies/reply.ts';
 import { planCancellation } from '../../../src/watch/tasks/cancellation.ts';
-import { findRoundToTell, hasEndedBefore } from '../../../src/watch/tasks/rounds.ts';
+import { findOpenRoundLacking, hasEndedBefore } from '../../../src/watch/tasks/rounds.ts';
 import { CliWorld } from '../../cli/world.ts';
 import { draft, endedAs, FakeService, makeView } from '../../peer/control/fake-service.ts';
 
@@ -294,7 +294,7 @@ test('a comment is passed on to the agent that works there, unless its task bega
   const issue = makeView('Add a file', {}, { repository, key: 'github:acme/widgets#7' as TaskKey });
   const service = new FakeService(followUp, answering, issue);
   const sendNote = async ({ task }: TaskView, command: Command): Promise<void> => {
-    const round = findRoundToTell(command, roundsOf(meshOf(service), task.body.key));
+    const round = findOpenRoundLacking(command, roundsOf(meshOf(service), task.body.key));
     if (round?.task)
       await repliesOf(service).send(round.task, { ...replyFromCommand('pull', command), isDuringTask: true });
   };

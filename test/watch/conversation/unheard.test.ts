@@ -3,7 +3,7 @@ import { initialState, type TaskState } from '../../../src/protocol/state.ts';
 import { type TaskKey, wallMs } from '../../../src/protocol/values/ids.ts';
 import type { Post } from '../../../src/watch/conversation/posts.ts';
 import { findUnheard } from '../../../src/watch/conversation/unheard.ts';
-import { listHeardPosts } from '../../../src/watch/tasks/agent-task.ts';
+import { listReceivedPosts } from '../../../src/watch/tasks/agent-task.ts';
 import { makeView } from '../../peer/control/fake-service.ts';
 
 const comment = (id: number, body: string, at = 10, editedAt = at): Post => ({
@@ -20,7 +20,7 @@ function olderFollowUp(round = 1, state: TaskState = initialState) {
   const pull = { type: 'pull', number: 12, url: 'u', branch: 'b', why: 'reviews' } as const;
   const source = { ...pull, threads: [], comments: [1], readUntil: wallMs(20) };
   const known = makeView('Answer', { state }, { key: 'github:acme/widgets!12:review:1' as TaskKey, source, round });
-  return { heard: listHeardPosts(known) };
+  return { heard: listReceivedPosts(known) };
 }
 
 test('without an outline, the stored ids and the time tell an edit and a deletion', () => {

@@ -9,7 +9,7 @@ import type { ForbiddenCommand, Timeline } from '../../commands/timeline.ts';
 import type { ExpiredPull, TrackedPull } from '../../follow-up/tracked-pull.ts';
 import type { PartsRole } from '../../parts/role.ts';
 import type { IssueRound } from '../../tasks/rounds.ts';
-import { findRoundToTell } from '../../tasks/rounds.ts';
+import { findOpenRoundLacking } from '../../tasks/rounds.ts';
 
 export interface PullState {
   readonly state: 'open' | 'closed' | 'merged';
@@ -148,7 +148,7 @@ export const answer = (command: Command, reply: Answer): Action => ({ type: 'ans
 
 /** Returns the action that sends a request to an open task, if there is one whose agent lacks it. */
 export function toNote(command: Command, rounds: readonly IssueRound[]): Action | null {
-  const round = findRoundToTell(command, rounds);
+  const round = findOpenRoundLacking(command, rounds);
   return round === undefined ? null : { type: 'note', command, task: round.task };
 }
 

@@ -68,7 +68,7 @@ function decideWork(desired: DesiredState, given: IssueFacts): Decision | Query 
   const last = routed.open.at(-1);
   if (last === undefined) {
     if (isWaiting(facts)) actions.push({ type: 'stop-waiting' });
-    return { actions, reason: explainRest(desired, facts) };
+    return { actions, reason: explainWhyNothingStarts(desired, facts) };
   }
   if (facts.isMeshFull) return { actions, reason: { type: 'mesh-full', ...factsOf(last) } };
   // Only a label waits. A `/peer` comment starts the work at once.
@@ -85,7 +85,7 @@ function decideWork(desired: DesiredState, given: IssueFacts): Decision | Query 
   if (isDeleted) {
     actions.push(...routed.open.map((request) => answer(request, { type: 'label-removed' })));
     if (isWaiting(facts)) actions.push({ type: 'stop-waiting' });
-    return { actions, reason: explainRest(desired, facts) };
+    return { actions, reason: explainWhyNothingStarts(desired, facts) };
   }
   const command = {
     ...last,
@@ -174,8 +174,7 @@ const answerMerges = (commands: readonly Command[], facts: IssueFacts): readonly
       ),
     );
 
-/** Says why nothing starts. */
-function explainRest({ lastStop, isStopped, standing }: DesiredState, facts: IssueFacts): Reason {
+function explainWhyNothingStarts({ lastStop, isStopped, standing }: DesiredState, facts: IssueFacts): Reason {
   const { rounds, timeline, horizon, role, followedPulls } = facts;
   const round = latestOf(rounds);
   if (rounds.some(({ endedAt }) => endedAt === null)) return { type: 'working' };
