@@ -30,15 +30,15 @@ export async function drawPullRequest(opened: DisposeStack): Promise<void> {
   await page.goto(`${repository.url}/pulls/${issue + 1}`);
   await page.addStyleTag({ content: ':root { --fonts-override: Inter, sans-serif }' });
   const description = page.locator('.timeline-item.comment').first();
-  await description.locator('summary', { hasText: 'Checks' }).click();
   const text = await description.innerText();
   if (!/Verified.*empty database/s.test(text)) throw new Error(`the change was not verified with Postgres:\n${text}`);
   await description.getByAltText('The shop').evaluate((image) => image.decode());
 
   const top = await page.locator('.issue-title-header').boundingBox();
-  const bottom = await description.boundingBox();
+  // The picture ends with the result, because the tables below it would double its height.
+  const bottom = await description.locator('p', { hasText: 'Verified' }).first().boundingBox();
   if (top === null || bottom === null) throw new Error('the page has no pull request');
-  const clip = { x: 0, y: top.y - margin, width, height: bottom.y + bottom.height - top.y + margin };
+  const clip = { x: 0, y: top.y - margin, width, height: bottom.y + bottom.height - top.y + 2 * margin };
   const small = execFileSync('pngquant', ['--nofs', '--speed=1', '-'], { input: await page.screenshot({ clip }) });
   writeFileSync(new URL('../../docs/images/pull-request.png', import.meta.url), small);
 }
