@@ -22,7 +22,7 @@ import { UsageTotals } from '../executors/usage-totals.ts';
 import type { StepDeps } from './deps.ts';
 
 /** Maximum number of model turns in one agent run. High enough for any issue, but stops an agent that loops. */
-const defaultMaxTurns = 200;
+export const defaultMaxTurns = 200;
 
 export interface AgentRunsDeps extends Pick<StepDeps, 'sandbox' | 'processTagPrefix' | 'signal' | 'onEvent'> {
   readonly job: Pick<Job, 'task' | 'attempt' | 'spendableUsd' | 'leftTodayUsd'> & Partial<Pick<Job, 'earlierCostUsd'>>;

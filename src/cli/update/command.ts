@@ -21,8 +21,8 @@ export function addUpdateCommand(program: Command, context: Context): void {
       'after',
       `
 Examples:
-  peer update ./issue-mesh-0.9.0.tgz
-  peer update --all ./issue-mesh-0.9.0.tgz
+  peer update ./issue-mesh-VERSION.tgz
+  peer update --all ./issue-mesh-VERSION.tgz
 
 The new version is stored in the state folder, and the installed version stays.
 If the new version exits, crashes or hangs on its first day, the peer rolls back

@@ -234,7 +234,7 @@ export const settings = {
     ifUnset: 'none',
     reach: 'tasks',
     isLive: true,
-    description: 'Labels for the pull requests of the tasks that you submit here.',
+    description: 'Labels for the pull requests of the tasks that this PC creates, also from labelled issues.',
   },
   review: {
     type: t.oneOf(AgentNames),
