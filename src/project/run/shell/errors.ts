@@ -1,3 +1,5 @@
+import type { LineOrigin } from './runner-blocks.ts';
+
 /** Lines that state an error, the most telling kind first. */
 const errorPatterns = [
   // A version of Node that `engines` forbids, as Yarn 1, pnpm and npm report it
@@ -31,6 +33,9 @@ const wrapperPattern = /^ImportError: Failed to import test module/;
 /** The default format of Python's `logging` resembles the heading of a failed test. */
 const logRecordPattern = /^ERROR:[\w.]+:/;
 
+/** Jest and Vitest quote the source around an error, as in `> 12 | throw new Error('a')`. */
+const sourceLinePattern = /^(?:> )?\d+ ?\|/;
+
 const npmPrefixPattern = /^npm (?:error|ERR!)(?: |$)/;
 /** What npm says around each of its errors. */
 const npmFramePattern =
@@ -40,10 +45,21 @@ const maxErrors = 20;
 
 /** Collects the error messages of one command, to show them to people. They are never compared. */
 export class ErrorCollector {
-  /** For each pattern, the distinct errors before and after the first failure. Tests that pass may log errors too. */
-  readonly #found = errorPatterns.map((pattern) => ({ pattern, before: new Set<string>(), after: new Set<string>() }));
+  /**
+   * For each pattern, the distinct errors in the blocks of failed tests, and the others before and after the first
+   * failure. Not every runner shows which test has printed a line, and tests that pass may log errors too.
+   */
+  readonly #found = errorPatterns.map((pattern) => ({
+    pattern,
+    inFailedTest: new Set<string>(),
+    before: new Set<string>(),
+    after: new Set<string>(),
+  }));
+  /** The messages of failed tests that have no known form, such as Jest's `expect(received).toBe(expected)`. */
+  readonly #messages = new Set<string>();
   #hasFailure = false;
-  #locationLine = '';
+  /** Another package's line may stand between a failed test's location and its message. */
+  readonly #locationLines = { failed: '', unknown: '' };
   /** The first line of npm's own error. */
   #npmError: string | undefined;
   /** The dependency that npm's error is about, and whether its install script has failed. */
@@ -51,13 +67,17 @@ export class ErrorCollector {
   #hasScriptFailed = false;
 
   /** `line` has no control characters and no prefix, and single spaces. */
-  push(line: string, isFailure: boolean): void {
+  push(line: string, isFailure: boolean, origin: Exclude<LineOrigin, 'passed'>): void {
     this.#hasFailure ||= isFailure && !logRecordPattern.test(line);
-    const text = this.#locationLine + this.#readNpmLine(line);
-    this.#locationLine = locationLinePattern.test(line) ? `${line.replace(blockIndicatorPattern, '')} ` : '';
-    if (this.#locationLine !== '' || wrapperPattern.test(line)) return;
-    for (const { pattern, before, after } of this.#found) {
-      const [errors, error] = [this.#hasFailure ? after : before, pattern.exec(text)?.[0]];
+    const source = origin === 'unknown' ? origin : 'failed';
+    const text = this.#locationLines[source] + this.#readNpmLine(line);
+    const isLocation = locationLinePattern.test(line);
+    this.#locationLines[source] = isLocation ? `${line.replace(blockIndicatorPattern, '')} ` : '';
+    if (isLocation || wrapperPattern.test(line) || sourceLinePattern.test(line)) return;
+    if (origin === 'message' && this.#messages.size < maxErrors) this.#messages.add(text);
+    for (const { pattern, inFailedTest, before, after } of this.#found) {
+      const elsewhere = this.#hasFailure ? after : before;
+      const [errors, error] = [origin === 'unknown' ? elsewhere : inFailedTest, pattern.exec(text)?.[0]];
       if (error !== undefined && errors.size < maxErrors) errors.add(error);
     }
   }
@@ -73,7 +93,11 @@ export class ErrorCollector {
   }
 
   end(): readonly string[] {
-    const found = this.#found.flatMap(({ before, after }) => [after, before]).find(({ size }) => size > 0);
+    const found = [
+      ...this.#found.map(({ inFailedTest }) => inFailedTest),
+      this.#messages,
+      ...this.#found.flatMap(({ before, after }) => [after, before]),
+    ].find(({ size }) => size > 0);
     const errors = [...(found ?? (this.#npmError === undefined ? [] : [this.#npmError]))];
     if (!this.#hasScriptFailed) return errors;
     const [first, ...others] = errors;

@@ -7,7 +7,7 @@ import type { FailureSummary } from '../../results.ts';
  */
 const failurePatterns = [
   // TAP, Go, unittest, pytest, jest, vitest, Maven, node:test, ava, Bun
-  /^\s*(?:not ok\b|(?:--- )?FAIL(?:ED)?\b|ERROR\b|\[ERROR\]|[✖✗✘×●] (?!failing tests:)|\(fail\))/,
+  /^\s*(?:not ok\b|(?:--- )?FAIL(?:ED)?\b|ERROR\b|\[ERROR\]|[✖✗✘×●] (?!failing tests:|Console$)|\(fail\))/,
   // mocha, PHPUnit, ExUnit, RSpec, minitest, .NET
   /^\s*(?:\d+\) \S|rspec \.\/|Failed \S+ \[|\w+#test_)/,
   // cargo, Gradle, ctest
@@ -77,9 +77,24 @@ export class FailureCollector {
   #hasFailedDownload = false;
   #failedHost: string | undefined;
   #hasRetried = false;
+  /** The start of the line of the last Rust test. */
+  #rustTest: string | undefined;
 
-  /** `line` has no control characters, and single spaces. `bare` is the same without a monorepo tool's prefix. */
-  push(line: string, bare: string): 'passed' | 'failure' | 'other' {
+  /**
+   * `line` has no control characters, and single spaces. `bare` is the same without a monorepo tool's prefix. Of what a
+   * passed test seems to have printed, only a runner's exact report counts: another runner may print at the same time.
+   */
+  push(line: string, bare: string, isFromPassedTest: boolean): 'passed' | 'failure' | 'other' {
+    // With `--nocapture`, a Rust test's output separates its name from its result.
+    if (bare === 'FAILED' && this.#rustTest !== undefined) {
+      const whole = `${this.#rustTest} FAILED`;
+      return this.push(
+        line.replace(/FAILED$/, () => whole),
+        whole,
+        false,
+      );
+    }
+    this.#rustTest = /^test \S+(?: - should panic)? \.\.\./.exec(bare)?.[0] ?? this.#rustTest;
     // What looks like a prefix may be the tool's own word, as in Prettier's `[warn] a.js`.
     const matches = (pattern: RegExp): boolean => pattern.test(bare) || pattern.test(line);
     if (matches(installedFilePattern)) return 'other';
@@ -97,12 +112,14 @@ export class FailureCollector {
     this.#hash.update(`${normalized}\n`);
     if (passedTestPattern.test(bare)) return 'passed';
     if (this.#failureLineCount >= maxFailureLines || !failurePatterns.some(matches)) return 'other';
+    const namesFailedTest = failedTestPatterns.some(matches);
+    if (isFromPassedTest && !namesFailedTest) return 'other';
     this.#failureLineCount += 1;
     const key = toKey(normalized, normalize(bare));
     const linesForKey = this.#lines.get(key) ?? [];
     linesForKey.push(line);
     this.#lines.set(key, linesForKey);
-    if (failedTestPatterns.some(matches)) this.#failedTestKeys.add(key);
+    if (namesFailedTest) this.#failedTestKeys.add(key);
     return 'failure';
   }
 

@@ -4,7 +4,9 @@ import { ErrorCollector } from './errors.ts';
 import { Excerpt } from './excerpt.ts';
 import { FailureCollector } from './failures.ts';
 import { GoEvents } from './go-events.ts';
+import { LineOrigins, type OutputLine } from './line-origins.ts';
 import { PrefixStripper } from './prefixes.ts';
+import type { LineOrigin } from './runner-blocks.ts';
 import { TestCounter } from './test-count.ts';
 
 /** Playwright fills the heading of a failed test with a rule, whose length depends on the line number. */
@@ -16,6 +18,7 @@ const maxOutputs = 1_000;
 /** Reads the counts, the failures and an excerpt from the output of one command. */
 export class OutputReader {
   readonly #prefixes = new PrefixStripper();
+  readonly #origins = new LineOrigins((line, origin) => this.#collect(line, origin));
   readonly #failures = new FailureCollector();
   readonly #errors = new ErrorCollector();
   readonly #causes = new CauseCollector();
@@ -46,6 +49,7 @@ export class OutputReader {
 
   end() {
     for (const line of this.#goEvents.end()) this.#read(line);
+    this.#origins.end();
     const tests = this.#counter.end();
     const { endsInFailure } = this.#counter;
     const summary = { ...this.#failures.end(), ...this.#causes.end(), errors: this.#errors.end() };
@@ -58,11 +62,15 @@ export class OutputReader {
     // Without a sandbox, the starting commit is tested in another folder.
     const text = oneLine(line.replaceAll(this.#clone, ''), 500).replaceAll(/ +/g, ' ').replace(rulePattern, '');
     const bare = this.#prefixes.strip(text);
-    const kind = this.#failures.push(text, bare);
-    if (kind === 'passed') return bare;
-    this.#excerpt.push(line, kind === 'failure');
-    this.#errors.push(bare, kind === 'failure');
-    this.#causes.push(bare);
+    this.#origins.push({ raw: line, text, bare });
     return bare;
+  }
+
+  #collect({ raw, text, bare }: OutputLine, origin: LineOrigin): void {
+    const kind = this.#failures.push(text, bare, origin === 'passed');
+    if (kind === 'passed') return;
+    this.#excerpt.push(raw, kind === 'failure');
+    if (origin !== 'passed') this.#errors.push(bare, kind === 'failure', origin);
+    this.#causes.push(bare);
   }
 }
