@@ -1,6 +1,7 @@
 // @module-tag slow
 
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
+import { person } from '../agents/support.ts';
 import { agent, signal, useWorkspaces } from './support.ts';
 
 const at = useWorkspaces();
@@ -45,6 +46,52 @@ test.each<[string, string, Record<string, string[]>]>([
 ])('a commit lacks %s', async (_, script, expected) => {
   const { places } = await strandedBy(script);
   expect(Object.fromEntries(places.map(({ location, paths }) => [location, paths]))).toEqual(expected);
+});
+
+describe('a worktree inside a clone that a sandbox has mounted at another path', () => {
+  const asInSandbox = (folder: string): string =>
+    `echo gitdir: /code/app/.git/worktrees/old > ${folder}/.git; echo /code/app/${folder}/.git > .git/worktrees/old/gitdir`;
+
+  async function snapshotWith(folder: string, inside: string, after: string) {
+    const workspace = await at.open();
+    const look = inWorktree(`${folder} --detach`, inside);
+    agent(workspace, `${look}; echo own >> a.txt; ${after}; ${asInSandbox(folder)}`);
+    const snapshot = await workspace.commits.takeSnapshot(signal);
+    if (snapshot.type !== 'commit') throw new Error(JSON.stringify(snapshot));
+    const changed = person(
+      snapshot.gitDir,
+      'log',
+      '--name-only',
+      '--format=',
+      snapshot.commit,
+      `^${snapshot.parents[0]}`,
+    );
+    return { changed, places: snapshot.strandedWork.map(({ location, paths }) => ({ location, paths })) };
+  }
+
+  test.each([':', commit])('is not committed, after `%s`', async (after) => {
+    expect(await snapshotWith('.worktrees/old', ':', after)).toEqual({ changed: 'a.txt', places: [] });
+  });
+
+  test.each(['.worktrees/old', 'junk/old'])('has stranded work in %s', async (folder) => {
+    expect(await snapshotWith(folder, 'echo b > b.txt', ':')).toEqual({
+      changed: 'a.txt',
+      places: [{ location: `the worktree \`${folder}\``, paths: ['b.txt'] }],
+    });
+  });
+
+  test('is named to the agent if the clone does not know it', async () => {
+    const workspace = await at.open();
+    agent(workspace, 'mkdir lib; echo b > lib/b.txt; echo gitdir: /code/lib/.git/worktrees/lib > lib/.git');
+    const complaint = { code: 'nested-repositories', folders: ['lib'] };
+    expect(await workspace.commits.takeSnapshot(signal)).toEqual({ type: 'complaint', complaint });
+  });
+
+  test('is not any folder with a file named `.git`', async () => {
+    const workspace = await at.open();
+    agent(workspace, 'mkdir lib; echo b > lib/b.txt; touch lib/.git');
+    expect(await workspace.commits.takeSnapshot(signal)).toMatchObject({ type: 'commit' });
+  });
 });
 
 test('a commit lacks the detached commit of a worktree whose folder is gone', async () => {

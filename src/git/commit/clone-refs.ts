@@ -129,11 +129,29 @@ export async function readWorktrees(clone: string): Promise<readonly Worktree[]>
       const gitFilePath = (await readOrEmpty(join(gitDir, 'worktrees', name, 'gitdir'))).trim();
       if (gitFilePath === '') return [];
       const head = await resolveHead(await readOrEmpty(join(gitDir, 'worktrees', name, 'HEAD')), gitDir);
-      return [{ ...head, folder: dirname(gitFilePath), exists: await exists(gitFilePath) }];
+      const folder = (await findInClone(clone, dirname(gitFilePath), name)) ?? dirname(gitFilePath);
+      return [{ ...head, folder, exists: await exists(join(folder, '.git')) }];
     }),
   );
   return worktrees.flat();
 }
+
+/**
+ * git records the path that the agent saw. In a sandbox that is `/code/app/.worktrees/old`, so each ending of the path is
+ * tried in the clone.
+ */
+async function findInClone(clone: string, recordedFolder: string, name: string): Promise<string | null> {
+  const segments = recordedFolder.split('/').filter((segment) => segment !== '' && segment !== '..');
+  for (const start of segments.keys()) {
+    const folder = join(clone, ...segments.slice(start));
+    if ((await readWorktreeName(folder)) === name) return folder;
+  }
+  return null;
+}
+
+/** Returns null unless the folder has the `.git` file of a worktree. The path in that file need not exist. */
+export const readWorktreeName = async (folder: string): Promise<string | null> =>
+  /^gitdir: .*\/worktrees\/([^/\n]+)\n?$/.exec(await readOrEmpty(join(folder, '.git')))?.[1] ?? null;
 
 /** Whether a repository is a clone without local commits: its HEAD equals a remote-tracking ref. */
 export async function isPristineClone(folder: string): Promise<boolean> {

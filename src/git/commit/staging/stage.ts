@@ -26,6 +26,7 @@ import { writeDefaultExcludes } from './default-excludes.ts';
 import { storeUtf8Files } from './encodings.ts';
 import { findGeneratedFolders, isInAnyFolder } from './generated.ts';
 import { findIgnoredSymlinks } from './ignored-links.ts';
+import { findUnrecognizedWorktrees } from './worktrees.ts';
 
 /** Maximum size of the clone's `.git/info/exclude`. */
 const maxExcludeBytes = 1024 ** 2;
@@ -65,6 +66,7 @@ export async function stageClone(
   const utf8Files = await storeUtf8Files(request, baseFiles, indexOptions);
   const utf8Paths = utf8Files.map(({ path }) => path);
   const { nestedRepos, generatedFolders } = await addAll(
+    clone,
     initialEntries,
     submodules,
     trackedPaths,
@@ -113,6 +115,7 @@ const packLargeFilesArgs = ['-c', 'core.bigFileThreshold=1m', '-c', 'pack.compre
  * created. Returns the paths of those nested repositories and generated folders.
  */
 async function addAll(
+  clone: string,
   initialEntries: readonly GitFileEntry[],
   submodules: ReadonlyMap<string, string>,
   trackedPaths: readonly string[],
@@ -129,13 +132,15 @@ async function addAll(
   const untracked = await listNewFiles(indexOptions);
   const stagedPaths = initialEntries.map(({ path }) => path);
   const generatedFolders = findGeneratedFolders([...untracked, ...stagedPaths], trackedPaths);
+  const worktrees = await findUnrecognizedWorktrees(clone, untracked, trackedPaths);
   await removeFromIndex(
-    stagedPaths.filter((path) => isInAnyFolder(generatedFolders, path)),
+    stagedPaths.filter((path) => isInAnyFolder([...generatedFolders, ...worktrees], path)),
     indexOptions,
   );
   // git lists a nested repository as its folder with a trailing slash, without its files.
-  const nestedRepos = untracked.flatMap((path) =>
-    path.endsWith('/') && !isInAnyFolder(generatedFolders, path) ? [path.slice(0, -1)] : [],
+  const repositories = untracked.flatMap((path) => (path.endsWith('/') ? [path.slice(0, -1)] : []));
+  const nestedRepos = [...repositories, ...worktrees].filter(
+    (path) => !isInAnyFolder(generatedFolders, `${path}/`) && !isInAnyFolder(worktrees, path),
   );
   // Exclude submodules too: `git add` would run git inside them, with a config that the agent could have modified.
   const excludedPaths = new Set([
