@@ -98,6 +98,8 @@ export const resultDetailsSchema = z.object({
   lintSettings: nameListSchema.exactOptional(),
   /** New test files with which the number of passing tests has not grown. */
   uncountedTestFiles: nameListSchema.exactOptional(),
+  /** New folders of more than 100 files. */
+  largeFolders: nameListSchema.exactOptional(),
   settings: settingsNotesSchema.exactOptional(),
   /** The first error of the new tests on the old code. */
   proofError: z.string().exactOptional(),

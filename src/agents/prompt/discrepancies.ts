@@ -1,6 +1,7 @@
 /** The question that an agent gets if its last message and its workspace disagree. */
 import { z } from 'zod';
 import { limitList } from '../../base/console-text.ts';
+import { maxNewFolderFiles } from '../../git/commit/checks/large-folders.ts';
 import { describeStrandedWork, strandedPathsSchema } from '../../git/commit/stranded-work.ts';
 import { answerPrefix, planPrefix, questionPrefix } from './last-message.ts';
 import { formatPaths } from './rules.ts';
@@ -15,6 +16,7 @@ export const discrepancySchema = z.discriminatedUnion('type', [
   z.object({ type: z.literal('uncommitted-files'), paths: texts }),
   z.object({ type: z.literal('stranded-work'), places: z.array(strandedPathsSchema).readonly() }),
   z.object({ type: z.literal('ignored-files'), paths: texts }),
+  z.object({ type: z.literal('large-folders'), paths: texts }),
   z.object({ type: z.literal('open-items'), items: texts }),
   /** New text files beside a plan. */
   z.object({ type: z.literal('plan-files'), paths: texts }),
@@ -29,6 +31,7 @@ const topics: Readonly<Record<Discrepancy['type'], string>> = {
   'uncommitted-files': 'files that it has not committed',
   'stranded-work': 'work in a stash, a branch, a worktree or a submodule',
   'ignored-files': 'new files that git ignores',
+  'large-folders': 'new folders with many files',
   'open-items': 'commands or steps that it has not finished',
   'plan-files': 'files that it has written beside its plan',
   'invalid-plan': 'mistakes in its plan',
@@ -54,7 +57,7 @@ export function buildDiscrepancyPrompt(discrepancies: readonly Discrepancy[], su
 
 /** If so, the agent's answer is only for the peer. */
 export const isOnlyScratchFiles = (discrepancies: readonly Discrepancy[]): boolean =>
-  discrepancies.every(({ type }) => type === 'uncommitted-files');
+  discrepancies.every(({ type }) => type === 'uncommitted-files' || type === 'large-folders');
 
 function formatDiscrepancy(discrepancy: Discrepancy): string {
   switch (discrepancy.type) {
@@ -74,6 +77,8 @@ function formatDiscrepancy(discrepancy: Discrepancy): string {
       ].join('\n');
     case 'ignored-files':
       return `You have created these files, but git ignores them, so they would not be published: ${formatPaths(discrepancy.paths)}. If one belongs to your change, narrow the rule that ignores it or use \`git add --force\`, and commit it. Write it again if an interruption has lost it. Remove the others. People are told the names of those that stay.`;
+    case 'large-folders':
+      return `Each of these new folders has more than ${maxNewFolderFiles} files, and all would be published: ${formatPaths(discrepancy.paths)}. Keep the files that belong to your change. Delete those that a tool has left, such as caches, downloaded packages and reports, and commit. People are told about the large folders that stay.`;
     case 'open-items':
       return [
         'Your turn ended while these were not finished. Running commands have been stopped, perhaps half-way:',

@@ -1,3 +1,4 @@
+import { findLargeNewFolders } from '../../git/commit/checks/large-folders.ts';
 import type { Snapshot } from '../../git/commit/work.ts';
 import { inReviewOrder } from '../../git/review-order.ts';
 import { findEntryInRelease } from '../../git/workspace/merging/released-entry.ts';
@@ -47,6 +48,7 @@ export async function checkChange(
   );
   const { tree: start } = await reader.readStart();
   const notableChanges = findNotableChanges(await withoutOtherManifestEdits(start, change.tree, change.changedPaths));
+  const largeFolders = findLargeNewFolders(start.paths, change.changedPaths, (path) => change.tree.has(path));
   const hookJobs = history.hasHookFailed ? [createHookJob((await reader.readStart()).commit)] : [];
   const failedSuiteIds = new Set(history.failedSuiteIds);
   const own = await checkout.withFreePorts(() => verifier.verify(change, hookJobs, failedSuiteIds, deadline), deadline);
@@ -55,6 +57,7 @@ export async function checkChange(
     ...describeSettings(own, context),
     ...(isUnfit && { isFromUnfitPc: true }),
     ...(notableChanges && { notableChanges }),
+    ...(largeFolders.length > 0 && { largeFolders }),
     changedFiles: {
       paths: inReviewOrder(change.changedPaths).slice(0, maxListedFiles),
       count: change.changedPaths.length,

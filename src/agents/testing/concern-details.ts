@@ -27,7 +27,15 @@ export const toNameLists = <Key extends string>(
   ) as Partial<Record<Key, NameList>>;
 
 export function collectConcernDetails(verdict: Verdict): ResultDetails {
-  const { oldTests, lintSettings, uncountedTestFiles, entryInRelease: entry, testCounts, problem } = verdict;
+  const {
+    oldTests,
+    lintSettings,
+    uncountedTestFiles,
+    largeFolders,
+    entryInRelease: entry,
+    testCounts,
+    problem,
+  } = verdict;
   const edited = oldTests?.result === 'pass' ? undefined : oldTests;
   const { failureLines = [], paths = [] } = edited ?? {};
   const names = listTestNames(failureLines);
@@ -36,7 +44,7 @@ export function collectConcernDetails(verdict: Verdict): ResultDetails {
     names.length === 0 ? failureLines : names.filter((name) => !paths.some((path) => name.endsWith(path)));
   const { before, after } = testCounts ?? {};
   return {
-    ...toNameLists({ editedTestFiles: edited?.paths, failingOldTests, lintSettings, uncountedTestFiles }),
+    ...toNameLists({ editedTestFiles: edited?.paths, failingOldTests, lintSettings, uncountedTestFiles, largeFolders }),
     ...(entry && { entryInRelease: { path: toDetailedName(entry.path), heading: toDetailedName(entry.heading) } }),
     ...(problem?.code === 'removed' &&
       before &&

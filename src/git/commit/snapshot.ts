@@ -1,11 +1,13 @@
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { clip } from '../../base/lines.ts';
+import { FileList } from '../../ecosystems/file-list.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { WorkspaceError } from '../errors.ts';
-import { changedPaths, diffFromAllParents, diffTrees, removeFromIndex } from '../file-entries.ts';
+import { changedPaths, diffFromAllParents, diffTrees, removeFromIndex, type TreeDiffEntry } from '../file-entries.ts';
 import { git } from '../git.ts';
 import { gitOutput, readCommitField, readCommitFile } from '../git-queries.ts';
+import { findLargeNewFolders } from './checks/large-folders.ts';
 import { readTextChanges } from './checks/text-changes.ts';
 import { hasGitFolder, hasMovedOnlyByCommits, readHead } from './clone-refs.ts';
 import { commitTree, keepCoAuthor, stripMeshTrailers, trailersOf } from './commit.ts';
@@ -51,6 +53,8 @@ export type WorkSnapshot =
       readonly type: 'commit';
       /** Those of the `excludedPaths` that are new files beside the agent's own commits. */
       readonly uncommittedPaths: readonly string[];
+      /** The commit's new folders with so many files that a tool may have written them. */
+      readonly largeFolders: readonly string[];
       /** The stashes, branches and worktrees with changes that the commit lacks. */
       readonly strandedWork: readonly StrandedWork[];
       /** One line for each way in which the commit's files differ from those that the agent has left. */
@@ -89,7 +93,8 @@ export async function takeSnapshot(request: SnapshotRequest, isMirrorCurrent: bo
     excludedPaths,
     uncommittedPaths = [],
   } = await excludeLeftovers(request, rawWork, agentPaths);
-  const textChanges = await readTextChanges(request, cleanedWork === rawWork ? changes : await diff(cleanedWork));
+  const cleanedChanges = cleanedWork === rawWork ? changes : await diff(cleanedWork);
+  const textChanges = await readTextChanges(request, cleanedChanges);
   const { work, restoredPaths } = await restoreLineEndings(request, cleanedWork, textChanges);
   const strandedWork = await findStrandedWork(request, rawWork);
   const workProblem = await findWorkProblem(request, work, textChanges, strandedWork);
@@ -105,6 +110,7 @@ export async function takeSnapshot(request: SnapshotRequest, isMirrorCurrent: bo
     remoteBase: request.remoteBase,
     excludedPaths,
     uncommittedPaths,
+    largeFolders: listLargeFolders(work, cleanedChanges),
     strandedWork,
     mayChangeWorkflows: agentPaths.some(isWorkflow),
     notices: [
@@ -114,6 +120,12 @@ export async function takeSnapshot(request: SnapshotRequest, isMirrorCurrent: bo
     tree: work.tree,
     hasUncommittedChanges: [rawWork, cleanedWork].every(({ tree }) => tree !== work.head.tree),
   };
+}
+
+function listLargeFolders({ staged }: Work, changes: readonly TreeDiffEntry[]): readonly string[] {
+  const deletedPaths = new Set(changes.flatMap(({ path, after }) => (after === null ? path : [])));
+  const changedPaths = changes.map(({ path }) => path);
+  return findLargeNewFolders(FileList.of(staged.baseFiles).paths, changedPaths, (path) => !deletedPaths.has(path));
 }
 
 const noticeAbout = (paths: readonly string[], what: string): readonly string[] =>

@@ -152,6 +152,8 @@ export const verdictSchema = z.object({
   lastWords: z.string().optional(),
   /** The files in which the change edits the settings of a linter. */
   lintSettings: texts.optional(),
+  /** The folders that the change adds, if they have so many files that a tool may have written them. */
+  largeFolders: texts.optional(),
   /** The files of a verified change that no check has run, such as a Dockerfile. */
   unrunPaths: texts.optional(),
   /** The test files that a verified change adds, although the number of passing tests has not grown to match. */

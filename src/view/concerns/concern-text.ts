@@ -114,7 +114,7 @@ export const describeLeftOut = (results: readonly ResultFindings[]): string =>
 
 /** Only the details know of these. A later agent may add the files, so only the last agent's omissions count. */
 export function listNoteTexts(head: ResultFindings | null, results: readonly ResultFindings[]) {
-  const { lintSettings, uncountedTestFiles: uncounted } = head?.details ?? {};
+  const { lintSettings, uncountedTestFiles: uncounted, largeFolders } = head?.details ?? {};
   const last = results.findLast(({ details }) => details?.omissions);
   return [
     ['lint-settings', lintSettings && `This change edits lint settings in ${formatNames(lintSettings)}.`],
@@ -122,6 +122,11 @@ export function listNoteTexts(head: ResultFindings | null, results: readonly Res
       'uncounted-tests',
       uncounted &&
         `The number of passing tests has not grown with these new test files, so the test command may not run them: ${formatNames(uncounted)}.`,
+    ],
+    [
+      'large-folders',
+      largeFolders &&
+        `This change adds ${largeFolders.count === 1 ? 'a folder' : 'folders'} of more than 100 files: ${formatNames(largeFolders)}.`,
     ],
     ['files-left-out', last && joinOnce(listOmissions(last, ['ignoredPaths', 'unfinishedPaths']))],
   ] as const;

@@ -27,7 +27,7 @@ import {
 export type Concern = { readonly text: string } & (
   | { readonly level: 'failure'; readonly key: 'tests-failed' }
   | { readonly level: 'warning'; readonly key: ResultWarningType }
-  | { readonly level: 'note'; readonly key: 'lint-settings' | 'uncounted-tests' | 'files-left-out' }
+  | { readonly level: 'note'; readonly key: 'lint-settings' | 'uncounted-tests' | 'large-folders' | 'files-left-out' }
 );
 
 export interface ConcernInput {

@@ -8,7 +8,7 @@ import type { TaskBody } from '../../../src/protocol/record.ts';
 import type { TaskSource } from '../../../src/protocol/task/source.ts';
 import { Limits } from '../../../src/protocol/values/limits.ts';
 import { asModel, usePc } from '../pc.ts';
-import { jobFor, savedWork } from '../support.ts';
+import { jobFor, person, savedWork } from '../support.ts';
 
 const pc = usePc();
 beforeEach(() => pc.opensPullRequests());
@@ -56,6 +56,59 @@ test('a file that was left out is still named if another attempt publishes the w
 test("a program's NOTHING TO DO counts on any line", async () => {
   const { answered } = start([[commits('b.txt'), 'Adds b.\n\nNOTHING TO DO: The README is fine.']], {}, true);
   expect(await answered()).toMatchObject({ commit: null, nothingToDo: true });
+});
+
+describe('a new folder of many files', () => {
+  const fills = (folder: string, count: number): string =>
+    `mkdir -p ${folder}; for n in $(seq ${count}); do echo $n > ${folder}/$n.js; done`;
+  const commitsAll = 'git add -A; git commit -qm Add';
+  const note = 'This change adds a folder of more than 100 files: `lib/`.';
+  const listPublished = ({ branch }: { readonly branch: string }): readonly string[] =>
+    person(pc.origin, 'log', '--name-only', '--format=', `main..${branch}`).split('\n');
+
+  test('that `git add -A` has swept in is in no commit once the agent has deleted it', async () => {
+    const { published, prompts } = start([
+      [`${fills('coverage/html', 101)}; echo b > b.txt; ${commitsAll}`, 'Adds b.'],
+      [`rm -r coverage; ${commitsAll}`, 'Deleted the report.'],
+    ]);
+    expect(listPublished(await published())).toEqual(['b.txt']);
+    expect(prompts[1]).toMatch(/more than 100 files.*`coverage\/`/);
+    expect(pc.forge.pulls[0]?.body).not.toMatch(/100 files|Deleted the report/);
+  });
+
+  test.each([
+    ['at once', commitsAll, ':'],
+    ['never', ':', ':'],
+    ['after a question about it', commits('b.txt'), commitsAll],
+  ])('is published whole after one question, and named, if the agent commits it %s', async (_, first, second) => {
+    const { published, prompts } = start([
+      [`${fills('lib/icons', 150)}; ${first}`, 'Adds the icons.'],
+      [second, 'They belong to the change.'],
+    ]);
+    const result = await published();
+    expect(listPublished(result).filter((path) => path.startsWith('lib/'))).toHaveLength(150);
+    expect(result).not.toHaveProperty('incomplete');
+    expect(prompts).toHaveLength(2);
+    expect(pc.forge.pulls[0]?.body).toContain(note);
+  });
+
+  test('is not asked about again after a repair', async () => {
+    const runs: Run[] = [
+      [`${fills('lib', 150)}; ${commitsAll}`, 'Adds the icons.'],
+      [':', 'They belong to the change.'],
+      [commits('b.txt'), 'Adds b.'],
+    ];
+    const { published, prompts } = start(runs, { verify: 'test -e b.txt' });
+    await published();
+    expect(prompts).toHaveLength(3);
+  });
+
+  test('is only named if the agent is a program', async () => {
+    const { published, prompts } = start([[fills('lib', 150), 'Adds the icons.']], {}, true);
+    await published();
+    expect(prompts).toHaveLength(1);
+    expect(pc.forge.pulls[0]?.body).toContain(note);
+  });
 });
 
 test('all points are in one question', async () => {

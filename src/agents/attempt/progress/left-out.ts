@@ -50,10 +50,17 @@ export function listLeftOut(
   return found.flatMap(subjectsOf).every((subject) => askedAbout.includes(subject)) ? [] : found;
 }
 
+/** The opposite mistake: `git add -A` has swept in a tool's output. */
+export function listSweptIn({ askedAbout }: At<'turn-ended'>, { largeFolders }: Clone): readonly Discrepancy[] {
+  const paths = largeFolders.filter((folder) => !askedAbout.includes(folder));
+  return paths.length === 0 ? [] : [{ type: 'large-folders', paths }];
+}
+
 export function subjectsOf(discrepancy: Discrepancy): readonly string[] {
   switch (discrepancy.type) {
     case 'uncommitted-files':
     case 'ignored-files':
+    case 'large-folders':
       return discrepancy.paths;
     case 'stranded-work':
       return discrepancy.places.map(({ location }) => location);

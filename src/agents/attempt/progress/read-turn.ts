@@ -20,6 +20,8 @@ export interface Clone extends Pick<Omissions, 'strandedWork' | 'ignoredPaths'> 
   readonly files: Files;
   /** New files beside the agent's own commits. They are not published. */
   readonly uncommittedPaths: readonly string[];
+  /** New folders with many files, if the agent can be asked about them. They are published. */
+  readonly largeFolders: readonly string[];
   /** The stranded work of earlier clones that the agent has not brought in or written again. */
   readonly stillLost: Omissions['strandedWork'];
   readonly hasUncommittedChanges: boolean;

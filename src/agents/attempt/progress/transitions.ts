@@ -2,7 +2,7 @@
 import { chooseVerdict } from '../../../project/judge/retest.ts';
 import { isChangeAtFault } from '../../../project/judge/verdict.ts';
 import type { Review } from '../../review/review.ts';
-import { findOmissions, listLeftOut, subjectsOf } from './left-out.ts';
+import { findOmissions, listLeftOut, listSweptIn, subjectsOf } from './left-out.ts';
 import type { Ending } from './next-step.ts';
 import {
   type At,
@@ -87,10 +87,11 @@ export function committed(progress: At<'turn-ended'>, clone: Clone, facts: Facts
   const omissions = findOmissions(progress, clone);
   const mayBeDone = answer.type === 'done' || (answer.type === 'question' && discrepancies.length > 0);
   const leftOut = mayBeDone && clone.files.type !== 'problem' ? listLeftOut(progress, clone, omissions) : [];
+  const sweptIn = mayBeDone ? listSweptIn(progress, clone) : [];
   const wasJustAsked = progress.request.reason === 'clarify' && !progress.turn?.isForPerson;
   // A list that was stale beside finished work must not count after a later turn.
   const openSteps = omissions.openItems.length === 0 ? [] : progress.openSteps;
-  const points = wasJustAsked ? [] : [...discrepancies, ...leftOut];
+  const points = wasJustAsked ? [] : [...discrepancies, ...leftOut, ...sweptIn];
   return {
     ...progress,
     stage: 'committed',

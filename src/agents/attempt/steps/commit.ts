@@ -82,6 +82,8 @@ async function readClone(
   return {
     files: toFiles(snapshot),
     uncommittedPaths,
+    // A program cannot weigh the question, and would only do its work twice.
+    largeFolders: executor.name === 'command' ? [] : (committed?.largeFolders ?? []),
     hasUncommittedChanges,
     strandedWork: strandedWork.map(({ patch: _, ...place }) => {
       const paths = place.paths.slice(0, maxListedPaths);

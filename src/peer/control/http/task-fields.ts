@@ -62,6 +62,7 @@ export const taskFieldDescriptions: Readonly<Record<string, string>> = {
     'What the commit lacks, by kind. Like the lists of test files, tests and lint settings, each has the first `names` and the `count` of all.',
   'result.details.settings':
     'Set if the settings of the `pc` that ran the checks may explain the result: the test commands of other PCs that are `awaited`, `borrowed` or `replaced`, the files that only another PC lends (`unlent`), or the `olderPc` whose version has kept the work from moving.',
+  'result.details.largeFolders': 'The new folders of more than 100 files. They block nothing.',
   'result.details.proofError': 'The first error of the new tests on the old code.',
   'result.failedTests': 'How many tests of one command have failed, and the name of one.',
   'result.oldFailures':

@@ -260,6 +260,7 @@ export class AttemptWorld {
         ignoredPaths: leftover === 'ignored' ? ['logs/page.js'] : [],
         newTextFiles: leftover === 'plan-file' ? [{ path: 'plan.md', text: 'Use cents.' }] : [],
         hasUncommittedChanges: leftover === 'edits',
+        largeFolders: [],
         hasEditedDescription: false,
         stillLost: lost.strandedWork,
       };
