@@ -79,8 +79,8 @@ export class Tree {
   }
 
   /** Whether the content of any of these files matches the pattern. Only the first 30 files are read. */
-  async anyContentMatches(paths: readonly string[], pattern: RegExp): Promise<boolean> {
-    const texts = await Promise.all(paths.slice(0, 30).map((path) => this.read(path)));
+  async anyContentMatches(paths: readonly string[], pattern: RegExp, maxFiles = 30): Promise<boolean> {
+    const texts = await Promise.all(paths.slice(0, maxFiles).map((path) => this.read(path)));
     return texts.some((text) => pattern.test(text));
   }
 

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, posix } from 'node:path';
 import { findInstallScripts } from './install.ts';
 import { findTestScript, type NodePackage } from './package.ts';
 import { type FollowedCommand, followScript, listPrograms, listRuns, type ScriptRun } from './scripts.ts';
@@ -20,7 +20,28 @@ export async function needsBuild(pkg: NodePackage, members: readonly NodePackage
     .flatMap(listRuns)
     .filter((run) => run.pkg.tree.folder === pkg.tree.folder)
     .some(({ commands }) => commands.some(({ runs }) => runs.some(({ name }) => name === 'build')));
-  return !callsBuild && (members.some(createMustBuildPredicate(members)) || (await testsUseBuildOutput(tests)));
+  if (callsBuild) return false;
+  if (members.some(createMustBuildPredicate(members))) return true;
+  return (await testsUseBuildOutput(tests)) || (await testsNameBuiltProgram(tests));
+}
+
+const escapePattern = (text: string): string => text.replaceAll(/\W/g, '\\$&');
+
+/** Few packages have a `bin` that is not committed, so this search may read more test files than the others. */
+const maxFilesToSearchForProgram = 500;
+
+/** Whether a test, or the test script, names a `bin` of the package that is not committed, and so is build output. */
+async function testsNameBuiltProgram(tests: ScriptRun): Promise<boolean> {
+  const { tree, manifest } = tests.pkg;
+  const programs = (typeof manifest.bin === 'string' ? [manifest.bin] : Object.values(manifest.bin))
+    .map((path) => posix.normalize(path))
+    .filter((path) => !tree.has(path));
+  if (programs.length === 0) return false;
+  // `require('../bin/shop')` leaves the extension out.
+  const names = programs.flatMap((path) => [posix.basename(path), path.replace(/\.\w+$/, '')]);
+  const pattern = new RegExp(`(?<![\\w-])(?:${names.map(escapePattern).join('|')})(?![\\w-])`);
+  if (listPrograms({ ...tests, pre: null, post: null }).some(({ text }) => pattern.test(text))) return true;
+  return tree.anyContentMatches(tree.pathsMatching(testFilePattern), pattern, maxFilesToSearchForProgram);
 }
 
 /** These name an output folder to delete it, or to leave it out. */
@@ -64,9 +85,7 @@ async function testsUseBuildOutput(tests: ScriptRun): Promise<boolean> {
   const namesOutput = ({ text, folder, call }: FollowedCommand): boolean =>
     folder === tree.folder && pathPattern.test(text) && !ignoresOutputPattern.test(call[0] ?? '');
   if (listPrograms({ ...tests, pre: null, post: null }).some(namesOutput)) return true;
-  const selfImportPattern = hasGeneratedEntryPoint(pkg)
-    ? `|\\.\\./?['"]|${manifest.name.replaceAll(/\W/g, '\\$&')}['"]`
-    : '';
+  const selfImportPattern = hasGeneratedEntryPoint(pkg) ? `|\\.\\./?['"]|${escapePattern(manifest.name)}['"]` : '';
   const importPattern = new RegExp(
     `(?:from |import |require\\(|import\\()['"](?:(?:\\.\\.?/)+${folderPattern}['"/]${selfImportPattern})`,
   );

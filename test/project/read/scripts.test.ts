@@ -67,6 +67,17 @@ test.each<[boolean, Scripts]>([
   expect(suite?.build !== undefined).toBe(expected);
 });
 
+test.each<[boolean, string, Record<string, string>]>([
+  [true, 'a test starts it', { 'cli.test.js': 'execFileSync("node", [join(__dirname, "bin", "shop.js")])' }],
+  [true, 'a test imports it', { 'test/cli.js': "require('../bin/shop')" }],
+  [false, 'no test names it', { 'cli.test.js': "require('./workshop.js')" }],
+  [false, 'it is committed', { 'cli.test.js': "require('./bin/shop.js')", 'bin/shop.js': '' }],
+])('it is %s that the peer builds a `bin` before the tests if %s', async (expected, _, files) => {
+  const manifest = JSON.stringify({ bin: './bin/shop.js', scripts: { test: 'node --test', build: 'tsc' } });
+  const { suite } = await readProject({ 'package.json': manifest, ...files });
+  expect(suite?.build !== undefined).toBe(expected);
+});
+
 test.each<[boolean, Scripts, object?]>([
   [false, { test: 'npm run all', all: 'npm run lint && node --test' }],
   [false, { test: 'npm-run-all l* && node --test' }],
