@@ -1,5 +1,6 @@
 /** What happened when the jobs of a pipeline ran on one commit, as plain data. `run/` makes it, and `judge/` reads it. */
 import type { Obstacle } from '../protocol/causes.ts';
+import type { ExceededLimit } from '../sandbox/processes/exit.ts';
 import type { BrowserRequest, Cause, Pipeline, Service, Step, ToolRequest } from './pipeline.ts';
 
 /** By the id of their job. */
@@ -26,6 +27,8 @@ export interface JobResult {
   /** The hosts that the sandbox has blocked during commands that have passed all the same. */
   readonly toleratedHosts?: readonly string[];
   readonly unlockedInstalls?: InstallTimes;
+  /** Whether the job has used packages that an earlier attempt has installed. */
+  readonly hasEarlierInstall?: boolean;
   readonly partialInstalls?: readonly PartialInstall[];
 }
 
@@ -79,6 +82,8 @@ export interface CommandFailure {
   readonly exitDescription: string;
   /** Exit code, or null if the command did not exit on its own. */
   readonly exitCode: number | null;
+  /** Set if the peer has killed the command, or one of its processes, for using too much. */
+  readonly exceededLimit?: ExceededLimit;
   /** The last lines of the output, after the first failures if those came earlier. */
   readonly tail: string;
   readonly summary: FailureSummary;
@@ -102,6 +107,8 @@ export interface FailureSummary {
   readonly unloadedFiles?: readonly string[];
   /** The last program that the output calls missing. `docker` also stands for its daemon. For people to read. */
   readonly missingProgram?: string | null;
+  /** Whether the output says that a package could not be imported. */
+  readonly lacksModule?: boolean;
   /** Why Playwright could not start a browser: the builds and channels that it has not found, or `missingLibraries`. */
   readonly browserFaults?: readonly string[];
   /** Hash of the whole output, with durations and temporary paths removed. */
@@ -185,7 +192,11 @@ export const runsTests = ({ role, tests }: StepResult): boolean => role === 'tes
 /** Such a step has not run at all. */
 export const lacksInstall = (step: StepResult): boolean => step.type === 'failed' && step.failure.stage === 'install';
 
-export const isTimeout = (step: StepResult): boolean => step.type === 'failed' && step.failure.exitCode === null;
+export const exceededLimitOf = (step: StepResult | undefined): ExceededLimit | undefined =>
+  step?.type === 'failed' ? step.failure.exceededLimit : undefined;
+
+export const isTimeout = (step: StepResult): boolean =>
+  step.type === 'failed' && step.failure.exitCode === null && step.failure.exceededLimit === undefined;
 
 /** Whether a host that the sandbox allows was out of order. That says nothing about the project. */
 export const isOutage = ({ summary, obstacle, blockedHosts = [] }: CommandFailure): boolean =>

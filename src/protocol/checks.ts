@@ -45,6 +45,8 @@ export const CheckReasons = [
   'unreadable',
   'too-slow',
   'download',
+  'memory-limit',
+  'process-limit',
 ] as const;
 export type CheckReason = (typeof CheckReasons)[number];
 

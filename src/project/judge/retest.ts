@@ -39,6 +39,8 @@ const causesOfOnePc: readonly CheckReason[] = [
   'no-sandbox',
   'too-slow',
   'download',
+  'memory-limit',
+  'process-limit',
 ];
 
 const nameOf = ({ name, folder }: CheckReport): string => clipMiddle(formatWithFolder(name, folder), maxCommandLength);
@@ -177,6 +179,10 @@ function describeCause({ cause }: CheckReport): readonly string[] {
       return ['a download has failed'];
     case 'too-slow':
       return ['it takes too long'];
+    case 'memory-limit':
+      return [`it needs more than ${cause.subject} of memory`];
+    case 'process-limit':
+      return [`it needs more than ${cause.subject} processes and threads`];
     case 'no-sandbox':
       return ['the PC has no sandbox'];
     default:

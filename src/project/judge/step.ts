@@ -7,6 +7,7 @@ import {
   type CommandFailure,
   type CommandStage,
   type Comparison,
+  exceededLimitOf,
   type FailedStep,
   findStep,
   type JobResult,
@@ -101,6 +102,9 @@ const reportOf = (step: FailedStep): FailureReport => ({
 });
 
 function judgeFailure(step: FailedStep, before: StepResult | undefined, comparison: Comparison): Judgement {
+  const limit = exceededLimitOf(step);
+  // A limit that only the change exceeds stays its failure, or a larger PC would verify a real leak.
+  if (limit) return { result: exceededLimitOf(before) ? 'not-run' : 'failed', cause: limit, failure: reportOf(step) };
   const missingResource = findMissingResource(step, comparison);
   if (missingResource) return { result: 'not-run', cause: missingResource, failure: reportOf(step) };
   const withoutService = judgeFailedService(step, before, comparison);
@@ -193,7 +197,9 @@ export function findWhyUnable(job: JobResult, paths: readonly string[]): Cause |
   if (first === undefined || hasChecked || first.failure.exitCode === null || findFailedService(job)) return null;
   // The job has cost no time, and the install may work tomorrow.
   if (lacksInstall(first)) return null;
-  // So may the download of a browser.
+  // The PC may have more free memory tomorrow.
+  if (exceededLimitOf(first)) return null;
+  // The download of a browser may work tomorrow too.
   if (job.steps.some((step) => browserFaultsOf(step).length > 0)) return null;
   const { obstacle, summary, tail } = first.failure;
   const subject = toProblemSubject(first.name);

@@ -5,6 +5,7 @@
 import { posix } from 'node:path';
 import { mayHoldTests } from '../../ecosystems/table.ts';
 import type { TestProblem } from '../../protocol/causes.ts';
+import type { CheckReason } from '../../protocol/checks.ts';
 import { formatWithFolder, type Pipeline, type Suite, stepIdsOf, type TestRun } from '../pipeline.ts';
 import {
   type Comparison,
@@ -155,12 +156,19 @@ export function isOrdinaryCheck({ primaryStrategy, doubt }: Suite, input: SuiteI
 const needsFallback = (suite: Suite, input: SuiteInput): boolean =>
   failsOnBoth(suite, input) || (isOrdinaryCheck(suite, input) && passes(suite.primaryStrategy, input.change));
 
-/** A failed download or service says nothing about the strategy itself. */
+/** These say nothing about the strategy itself. */
+const causesBesideStrategy: readonly (CheckReason | undefined)[] = [
+  'download',
+  'ci-service',
+  'memory-limit',
+  'process-limit',
+];
+
 function failsOnBoth({ primaryStrategy }: Suite, input: SuiteInput): boolean {
   const fails = (results: Results): boolean =>
     stepsOf(primaryStrategy, results).length > 0 && !passes(primaryStrategy, results);
   const isExcused = (step: StepResult): boolean =>
-    isBlamed(step, input) || ['download', 'ci-service'].includes(judgeStep(step, input).cause?.code ?? '');
+    isBlamed(step, input) || causesBesideStrategy.includes(judgeStep(step, input).cause?.code);
   return (
     primaryStrategy.length === 0 ||
     (fails(input.change) && fails(input.start) && !stepsOf(primaryStrategy, input.change).some(isExcused))

@@ -119,10 +119,11 @@ function canGetFurther(last: PlannedJob, now: Pick<PlannedJob, 'testIds' | 'rest
 /** Whether the base commit could excuse how a step has ended. */
 export function needsComparison(step: StepResult, mustPass: boolean): boolean {
   if (step.type !== 'failed') return !['passed', 'skipped'].includes(step.type) && !(mustPass && step.role === 'test');
-  const { obstacle, exitCode } = step.failure;
+  const { obstacle, exitCode, exceededLimit } = step.failure;
   // A registry that is out of order is never the change's fault.
   if (lacksInstall(step) && isFailedDownload(step) && isOutage(step.failure)) return false;
-  return !(mustPass && step.role === 'test') || obstacle !== null || exitCode === commandNotFoundCode;
+  const mayBeFaultOfPc = obstacle !== null || exitCode === commandNotFoundCode || exceededLimit !== undefined;
+  return !(mustPass && step.role === 'test') || mayBeFaultOfPc;
 }
 
 function planComparison(changedJob: Job, testIds: readonly string[], state: PlanState): PlannedJob | null {

@@ -238,6 +238,7 @@ export async function describeJob(checkout: Checkout, runner: StepRunner, job: J
     tools: checkout.toolchain.tools,
     toleratedHosts: [...checkout.shell.toleratedHosts],
     unlockedInstalls: checkout.setup.unlockedInstalls,
+    hasEarlierInstall: checkout.setup.hasEarlierInstall,
     partialInstalls: await checkout.setup.listPartialInstalls(job.projectIds),
     browsers: checkout.browsers.provided,
     services: checkout.services.statusesOf(job.services, checkout.shell.hasServers),

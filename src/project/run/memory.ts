@@ -4,6 +4,7 @@ import { z } from 'zod';
 import { writeFileAtomicSync } from '../../base/files/atomic.ts';
 import { parseJsonAs } from '../../base/parse-json.ts';
 import { CheckReasons } from '../../protocol/checks.ts';
+import type { ReinstallBackoff } from '../plan/reinstall.ts';
 import type { TestCount } from '../results.ts';
 
 /** What did not work last week may work today, for reasons that the peer cannot see. */
@@ -52,6 +53,7 @@ const memorySchema = z.object({
   byJob: z.record(z.string(), entrySchema),
   /** By a key that names a job and a whole tree. */
   counts: z.record(z.string(), countsSchema).default({}),
+  reinstall: z.object({ atMs: z.number(), pauseMs: z.number() }).optional(),
 });
 type Stored = z.infer<typeof memorySchema>;
 
@@ -91,6 +93,14 @@ export class CheckMemory {
     });
   }
 
+  get reinstallBackoff(): ReinstallBackoff | undefined {
+    return this.#stored.reinstall;
+  }
+
+  set reinstallBackoff(reinstall: ReinstallBackoff | undefined) {
+    this.#update(() => ({ reinstall }));
+  }
+
   /** Reads and writes without a pause, because other attempts share the file. */
   #update(change: (stored: Stored) => Partial<Stored>): void {
     const file = this.#file;
@@ -111,7 +121,7 @@ function readMemory(file: string): Stored {
     Object.fromEntries(Object.entries(entries).filter(([, { atMs }]) => Date.now() - atMs < maxAgeMs));
   try {
     const stored = parseJsonAs(memorySchema, readFileSync(file, 'utf8'));
-    return { byJob: keepRecent(stored?.byJob), counts: keepRecent(stored?.counts) };
+    return { byJob: keepRecent(stored?.byJob), counts: keepRecent(stored?.counts), reinstall: stored?.reinstall };
   } catch {
     return { byJob: {}, counts: {} };
   }

@@ -12,6 +12,8 @@ import { type ProvideOptions, provideTools, type Toolchain } from './tools/toolc
 /** The tools and servers of one attempt. All its working copies get the same, and a failed install is tried once. */
 export class Programs {
   readonly startedAtMs = Date.now();
+  /** Once this is set, the attempt's working copies use no packages that an earlier attempt has installed. */
+  discardsEarlierInstalls = false;
   /** By the hash of the files and the project. */
   readonly failedInstalls = new Map<string, FailedSetupStep>();
   /** By the builds of Playwright's browsers that are missing. */

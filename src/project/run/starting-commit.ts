@@ -93,7 +93,7 @@ export class StartingCommit {
   readonly results: Record<string, JobResult> = {};
   /** The results of this attempt's proofs, by their tree and their jobs. */
   readonly proofs = new Map<string, Results>();
-  readonly #memory: CheckMemory;
+  readonly memory: CheckMemory;
   readonly #pcKey: string;
   readonly #manifestsHash: string;
   readonly #treeHash: string;
@@ -104,7 +104,7 @@ export class StartingCommit {
   /** `pc` describes what this PC has installed and allows. */
   constructor({ commit, tree }: Pick<Target, 'commit' | 'tree'>, memory: CheckMemory, pc: string) {
     this.commit = commit;
-    this.#memory = memory;
+    this.memory = memory;
     this.#pcKey = pc;
     this.#manifestsHash = tree.hash({ test: isManifest });
     this.#treeHash = tree.hash();
@@ -112,12 +112,19 @@ export class StartingCommit {
 
   recall(job: Job): JobMemory {
     const key = toJobKey(job, this.#pcKey, this.#manifestsHash);
-    const known = this.#memory.get(job.id);
+    const known = this.memory.get(job.id);
     return known?.key === key ? known : { key, baseRuns: {} };
   }
 
   remember(job: Job, news: Partial<JobMemory>): void {
-    this.#memory.set(job.id, { ...this.recall(job), ...news });
+    this.memory.set(job.id, { ...this.recall(job), ...news });
+  }
+
+  /** Forgets how the jobs have ended, because they get other packages from now on. Their durations stay. */
+  forgetRuns(jobs: readonly Job[]): void {
+    for (const id of Object.keys(this.results)) delete this.results[id];
+    this.proofs.clear();
+    for (const job of jobs) this.remember(job, { baseRuns: {}, whyUnable: undefined, isGreen: undefined });
   }
 
   /** Takes over the jobs that have passed in a run that has its own memory. Nothing of a failed job is kept. */
@@ -127,7 +134,7 @@ export class StartingCommit {
       if (!isGreen || !Object.values(baseRuns).every((run) => run.hasPassed)) continue;
       const allRuns = { ...this.recall(job).baseRuns, ...baseRuns };
       this.remember(job, { isGreen, durationMs, whyUnable: undefined, baseRuns: allRuns });
-      this.#memory.setCounts(this.#toCountKey(job), { ...this.#recallCounts(job), ...other.#recallCounts(job) });
+      this.memory.setCounts(this.#toCountKey(job), { ...this.#recallCounts(job), ...other.#recallCounts(job) });
     }
   }
 
@@ -137,16 +144,16 @@ export class StartingCommit {
   }
 
   #recallCounts(job: Job): Counts {
-    return this.#memory.getCounts(this.#toCountKey(job));
+    return this.memory.getCounts(this.#toCountKey(job));
   }
 
   /** Keeps what a job has counted on a tree. A verified change's tree is that of the base branch after its merge. */
   rememberCounts(job: Job, result: JobResult, treeHash?: string): void {
     const [key, steps] = [this.#toCountKey(job, treeHash), listTestSteps(result)];
     if (steps.length === 0) return;
-    const kept = Object.entries(this.#memory.getCounts(key)).filter(([id]) => !steps.some((step) => step.id === id));
+    const kept = Object.entries(this.memory.getCounts(key)).filter(([id]) => !steps.some((step) => step.id === id));
     const counted = steps.filter(isSuccess).map(({ id, tests }) => [id, tests] as const);
-    this.#memory.setCounts(key, Object.fromEntries([...kept, ...counted]));
+    this.memory.setCounts(key, Object.fromEntries([...kept, ...counted]));
   }
 
   #recallRuns({ jobs }: Pipeline) {

@@ -5,16 +5,17 @@ import { memoize } from '../../base/memoize.ts';
 import type { IdleCoresMeter } from '../../base/systems/idle-cores.ts';
 import { findInstallInputs } from '../../ecosystems/install-inputs.ts';
 import { ecosystems, isTestFile, mayHoldTests } from '../../ecosystems/table.ts';
-import type { Verdict } from '../judge/verdict.ts';
+import { blamesChange, type Verdict } from '../judge/verdict.ts';
 import { jobsOf, withDependencyJobs } from '../pipeline.ts';
 import { learnDuration } from '../plan/allowance.ts';
 import { listCountedIds } from '../plan/counts.ts';
 import { collectResult, hasAnyStep, needsComparison } from '../plan/jobs.ts';
 import { conclude, planRuns } from '../plan/plan.ts';
 import { provesChange } from '../plan/proof.ts';
+import { extendBackoff, listLackingJobs, shouldReinstall } from '../plan/reinstall.ts';
 import type { EndedRun, PlanInput, PlannedJob, PlannedStrategy, Run } from '../plan/state.ts';
 import type { CheckEdits, TestEdit } from '../read/test-edits.ts';
-import { hasPassed, isTimeout, type JobResult, lacksInstall, listSteps } from '../results.ts';
+import { type Comparison, hasPassed, isTimeout, type JobResult, lacksInstall, listSteps } from '../results.ts';
 import type { Checkouts } from './checkouts/checkouts.ts';
 import type { Target } from './checkouts/target.ts';
 import { createDownloader } from './downloads.ts';
@@ -55,10 +56,28 @@ export async function verifyChange(request: VerifyRequest): Promise<Verdict> {
   const oldTests = edits.tests.length === 0 ? null : await openOldTests(request).catch(() => null);
   const pipeline = withDependencyJobs(before.pipeline, change.pipeline);
   const runner = { checkouts, downloader: createDownloader(before, checkouts) };
-  return new Verification({ ...request, before: { ...before, pipeline } }, oldTests, runner)
-    .run()
-    .finally(() => rehearsal?.stop());
+  const verify = (changes?: Partial<VerifyRequest>) =>
+    new Verification({ ...request, before: { ...before, pipeline }, ...changes }, oldTests, runner).run();
+  const first = await verify().finally(() => rehearsal?.stop());
+  if (!needsReinstall(first, start)) return first.verdict;
+
+  request.onNotice('a program or module is missing, even without the change; installing the packages again');
+  checkouts.discardEarlierInstalls();
+  start.forgetRuns([...pipeline.jobs, ...change.pipeline.jobs]);
+  const second = await verify({ rehearsal: null });
+  const hasHelped = second.verdict.type === 'passed' || listLackingJobs(second.runs).length === 0;
+  start.memory.reinstallBackoff = hasHelped ? undefined : extendBackoff(start.memory.reinstallBackoff, Date.now());
+  return second.verdict;
 }
+
+interface Outcome {
+  readonly verdict: Verdict;
+  readonly runs: Pick<Comparison, 'change' | 'start'>;
+}
+
+/** Many repositories have a job of CI that lacks a program. That is worth an install only if it costs the verdict. */
+const needsReinstall = ({ verdict, runs }: Outcome, { memory }: StartingCommit): boolean =>
+  verdict.type !== 'passed' && !blamesChange(verdict) && shouldReinstall(runs, memory.reinstallBackoff, Date.now());
 
 /** The old tests share the change's install, unless that may read a file that differs. A `setup` command may read any. */
 async function openOldTests({ checkouts, change, edits, withoutEdits }: VerifyRequest): Promise<Target> {
@@ -90,7 +109,7 @@ class Verification {
     this.#oldTests = oldTests;
   }
 
-  async run(): Promise<Verdict> {
+  async run(): Promise<Outcome> {
     const { change, start, failedSuiteIds, idleMeter, deadline } = this.#request;
     const idleCores = idleMeter?.();
     await schedule({
@@ -108,7 +127,7 @@ class Verification {
       if (result && conclusion.verdict.type === 'passed') start.rememberCounts(job, result, treeHash);
     }
     for (const id of conclusion.failedSuiteIds) failedSuiteIds.add(id);
-    return conclusion.verdict;
+    return { verdict: conclusion.verdict, runs: { change: Object.fromEntries(this.#failures), start: start.results } };
   }
 
   get #input(): PlanInput {

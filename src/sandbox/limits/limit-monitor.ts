@@ -1,5 +1,6 @@
 import type { ChildProcess } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
+import type { ExceededLimit } from '../processes/exit.ts';
 import type { ProcessTree } from '../processes/process-tree.ts';
 import { sendSignal } from '../processes/processes.ts';
 import { findViolation, isCausingShortage, isLowOnMemory, type ProcessLimits } from './limits.ts';
@@ -15,6 +16,8 @@ const memoryCheckIntervalMs = 250;
 const agentOomScore = '500';
 
 export class LimitMonitor {
+  /** The limit for which a process was last killed. */
+  exceededLimit: ExceededLimit | null = null;
   readonly #tree: ProcessTree;
   readonly #limits: ProcessLimits;
   readonly #killAll: () => void;
@@ -74,6 +77,7 @@ export class LimitMonitor {
     if (violation === null) return;
     this.#log(`[mesh] ${violation.explanation}`);
     this.#wasHostOutOfMemory = false;
+    this.exceededLimit = violation.limit;
     this.#killedPid = violation.pid;
     if (violation.pid !== null) return sendSignal(violation.pid, 'SIGKILL');
     this.#hasKilledAll = true;

@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { availableParallelism } from 'node:os';
 import { isLinux } from '../../base/systems/linux.ts';
+import type { ExceededLimit } from '../processes/exit.ts';
 import { countUserThreads, type ProcessUsage, readProportionalMemory, type SystemMemory } from './usage.ts';
 
 /** Resource limits for the whole process tree of one command. */
@@ -28,6 +29,7 @@ export const hardThreadLimit = ({ tasks }: ProcessLimits): number => 2 * tasks;
 export interface LimitViolation {
   /** The process to kill, or null to kill the whole process tree. */
   readonly pid: number | null;
+  readonly limit: ExceededLimit;
   readonly explanation: string;
 }
 
@@ -54,7 +56,7 @@ export function findViolation(
   const threadCount = processes.reduce((sum, usage) => sum + usage.threadCount, 0);
   if (threadCount > limits.tasks) {
     const explanation = `everything was stopped here: there were ${threadCount} processes and threads, and at most ${limits.tasks} are allowed`;
-    return { pid: null, explanation };
+    return { pid: null, limit: { code: 'process-limit', subject: String(limits.tasks) }, explanation };
   }
   const victim = pickProcessToKill(processes);
   if (victim === null) return null;
@@ -67,12 +69,18 @@ export function findViolation(
   )
     return {
       pid: victim.pid,
+      limit: toMemoryLimit(memoryBytes),
       explanation: `${killNotice}: all programs here may use ${formatGib(memoryBytes)} together`,
     };
-  return systemMemory !== null && isLowOnMemory(systemMemory) && isCausingShortage(processes, systemMemory)
-    ? { pid: victim.pid, explanation: `${killNotice}: this PC had only ${formatGib(systemMemory.availableBytes)} left` }
-    : null;
+  if (systemMemory === null || !isLowOnMemory(systemMemory) || !isCausingShortage(processes, systemMemory)) return null;
+  return {
+    pid: victim.pid,
+    limit: toMemoryLimit(totalMemory(processes)),
+    explanation: `${killNotice}: this PC had only ${formatGib(systemMemory.availableBytes)} left`,
+  };
 }
+
+const toMemoryLimit = (bytes: number): ExceededLimit => ({ code: 'memory-limit', subject: formatGib(bytes) });
 
 /**
  * Picks the process that uses more than half of the tree's memory, or else the largest process without children.

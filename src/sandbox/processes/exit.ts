@@ -1,3 +1,6 @@
+/** A limit for which the supervisor has killed a process. `subject` is the amount, such as `0.5 GiB` or `4096`. */
+export type ExceededLimit = { readonly code: 'memory-limit' | 'process-limit'; readonly subject: string };
+
 /** How a command ended. The supervisor, a helper process that runs the command, reports this to the peer. */
 export type CommandExit =
   | {
@@ -8,6 +11,8 @@ export type CommandExit =
       readonly ranMs: number;
       /** True if the command was a casualty of the OOM killer: other processes had used up the PC's memory. */
       readonly isCasualty?: boolean;
+      /** Set if the supervisor has killed the command, or one of its processes, for using too much. */
+      readonly exceededLimit?: ExceededLimit;
       /**
        * Set if the command left background processes running, such as servers. Only a command started with
        * `mayLeaveServers` can do so.

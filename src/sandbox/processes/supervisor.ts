@@ -129,7 +129,16 @@ class Run {
       const isKilled = signal === 'SIGKILL' || code === killedExitCode;
       // Always call `checkForHostOomKill`, because it also logs OOM kills of the command's other processes.
       const isCasualty = this.#monitor?.checkForHostOomKill() === true && isKilled && !this.#isEnding;
-      const exit = { type: 'exited', code, signal, ranMs: performance.now() - startedAt, isCasualty } as const;
+      const exceededLimit = this.#monitor?.exceededLimit;
+      const ranMs = performance.now() - startedAt;
+      const exit = {
+        type: 'exited',
+        code,
+        signal,
+        ranMs,
+        isCasualty,
+        ...(exceededLimit && { exceededLimit }),
+      } as const;
       const keepsServers = code === 0 && !this.#isEnding && hasServersToKeep();
       if (keepsServers) {
         this.#timers.push(setInterval(() => hasServersToKeep() || this.end(), scanIntervalMs));

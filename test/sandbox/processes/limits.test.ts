@@ -32,6 +32,7 @@ test('everything ends if there are too many processes and threads', () => {
   const excess = findViolation([program(1, 0, 0), program(2, 1, 0, 4_096)], pc, limits);
   expect(excess).toEqual({
     pid: null,
+    limit: { code: 'process-limit', subject: '4096' },
     explanation: 'everything was stopped here: there were 4097 processes and threads, and at most 4096 are allowed',
   });
 });
@@ -80,6 +81,7 @@ test('programs that need little are not to blame, and do not end', () => {
 test('a limit of its own applies even if the PC has enough memory', () => {
   expect(findViolation([agent, program(2, 1, 4)], pc, { ...limits, memoryBytes: 3 * gib })).toEqual({
     pid: none + 2,
+    limit: { code: 'memory-limit', subject: '3.0 GiB' },
     explanation: 'program-2 was ended, which used 4.0 GiB of memory: all programs here may use 3.0 GiB together',
   });
 });

@@ -145,6 +145,7 @@ export abstract class Checkout implements AsyncDisposable {
       baselineInstalls: before?.installs,
       findBaselineCommand: before?.findBaselineCommand,
       attemptStartedAtMs: options.programs.startedAtMs,
+      discardsEarlierInstalls: options.programs.discardsEarlierInstalls,
       toolFolders: toolchain.binFolders,
       failedInstalls: options.programs.failedInstalls,
       canRun: (command) => this.canRun(command),

@@ -97,6 +97,11 @@ export class Checkouts {
     return new DownloadCheckout(await this.#openWorkingCopy(base, request));
   }
 
+  /** From now on, each checkout that has an earlier attempt's packages installs them again, from scratch. */
+  discardEarlierInstalls(): void {
+    this.#options.programs.discardsEarlierInstalls = true;
+  }
+
   /** Returns the checkout of the attempt's own clone. */
   async openForAgent(workingCopy: AgentWorkingCopy): Promise<AgentCheckout> {
     const options = { ...this.#options, ...this.#options.hostFor({ logPrefix: '' }), ...workingCopy, changedPaths: [] };

@@ -51,6 +51,8 @@ export interface InstallerOptions {
   readonly toolFolders: readonly string[];
   /** No install expires during an attempt, so that its working copies have the same packages. */
   readonly attemptStartedAtMs: number;
+  /** Whether the checks have found that earlier attempts' installs may be incomplete. */
+  readonly discardsEarlierInstalls: boolean;
   readonly canRun: (command: ProjectCommand) => Promise<boolean>;
 }
 
@@ -113,8 +115,18 @@ export class Installer {
     return [filesHash, hash('sha256', JSON.stringify(parts)), install?.line, ...this.#options.toolFolders].join('\n');
   }
 
+  isFromEarlierAttempt({ atMs = 0 }: Install): boolean {
+    return atMs < this.#options.attemptStartedAtMs;
+  }
+
+  isDiscarded(install: Install | undefined): boolean {
+    return this.#options.discardsEarlierInstalls && install !== undefined && this.isFromEarlierAttempt(install);
+  }
+
   /** Whether the project's packages are those that a fresh clone would get. */
-  async isCurrent(project: Project, { key, unlockedAtMs }: Install, renewedSinceMs = 0): Promise<boolean> {
+  async isCurrent(project: Project, install: Install, renewedSinceMs = 0): Promise<boolean> {
+    if (this.isDiscarded(install)) return false;
+    const { key, unlockedAtMs } = install;
     const hasExpired =
       unlockedAtMs !== undefined &&
       (unlockedAtMs < renewedSinceMs || Math.abs(this.#options.attemptStartedAtMs - unlockedAtMs) > maxUnlockedAgeMs);
@@ -161,6 +173,7 @@ export class Installer {
       ...((fallback ?? command).isUnlocked && { unlockedAtMs: startedAtMs }),
       ...(fallback && { fallback: fallback.name }),
       key,
+      atMs: startedAtMs,
       outdatedLocks,
       packagePaths,
       homePaths: listCaches().filter((path) => !cachesBefore.includes(path)),

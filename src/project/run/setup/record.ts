@@ -7,6 +7,8 @@ const pathsSchema = z.array(z.string()).readonly();
 const installSchema = z.object({
   /** Describes everything that the install depended on. */
   key: z.string(),
+  /** When it has started. Absent in a record of 0.10.0. */
+  atMs: z.number().optional(),
   /** When it has run, if no lock file has chosen its versions. */
   unlockedAtMs: z.number().optional(),
   /** The name of the fallback that it has needed. */

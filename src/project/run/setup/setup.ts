@@ -101,6 +101,11 @@ export class Setup {
     return this.#customStep === null ? installs : [this.#customStep, ...installs];
   }
 
+  /** Whether the working copy has packages that an earlier attempt has installed. */
+  get hasEarlierInstall(): boolean {
+    return Object.values(this.record.installs).some((install) => this.#installer.isFromEarlierAttempt(install));
+  }
+
   /** Returns the name of the command that has installed a project, or undefined if none has. */
   findInstallCommand(projectId: string): string | undefined {
     const step = this.#progress.get(projectId)?.step;
@@ -370,7 +375,8 @@ export class Setup {
     const kinds = Object.keys(this.record.installs).map((id) => {
       if (!this.#isFresh(id)) return 'restored';
       const hasExpired = this.#baseInstalls[id] === 'outdated' && id in this.unlockedInstalls;
-      return hasExpired || this.record.installs[id]?.key !== baseRecord.installs[id]?.key ? 'new' : 'same';
+      const isReplaced = hasExpired || this.#installer.isDiscarded(baseRecord.installs[id]);
+      return isReplaced || this.record.installs[id]?.key !== baseRecord.installs[id]?.key ? 'new' : 'same';
     });
     return {
       purpose: this.#purpose,

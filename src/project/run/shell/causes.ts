@@ -10,6 +10,10 @@ const missingProgramPatterns = [
   /\bspawn(?:Sync)? ([\w.+-]+) ENOENT\b/,
 ];
 
+/** How Node, Jest, Vite, Python and Ruby report a package that is not installed. A relative path is the project's own file. */
+const missingModulePattern =
+  /(?:Cannot find (?:module|package)|Failed to resolve import) ['"](?:[^./'"]|[^'"]*node_modules\/)|\bNo module named |cannot load such file -- [^./]/;
+
 /** Docker's CLI, its client for Python, and Testcontainers. */
 const missingDockerPattern =
   /connect to the Docker (?:daemon|API)|DockerException: Error while fetching server API|No such file or directory: 'docker'|Could not find a (?:valid Docker environment|working container runtime)|rootless Docker not found/i;
@@ -31,12 +35,13 @@ const maxBrowserFaults = 10;
 
 const findGroup = (pattern: RegExp, line: string): string | undefined => pattern.exec(line)?.slice(1).find(Boolean);
 
-/** Collects why tests have not run, to show it to people. Only a missing browser or toolchain decides anything. */
+/** Collects why tests have not run, to show it to people. Only a missing browser or toolchain decides a verdict. */
 export class CauseCollector {
   readonly #unloadedFiles = new Set<string>();
   readonly #browserFaults = new Set<string>();
   #currentFile: string | undefined;
   #missingProgram: string | null = null;
+  #lacksModule = false;
   #rustToolchain: string | undefined;
   #missingRust: string | undefined;
 
@@ -48,16 +53,18 @@ export class CauseCollector {
     for (const pattern of missingProgramPatterns)
       this.#missingProgram = pattern.exec(line)?.[1] ?? this.#missingProgram;
     if (missingDockerPattern.test(line)) this.#missingProgram = 'docker';
+    this.#lacksModule ||= missingModulePattern.test(line);
     this.#rustToolchain = findGroup(rustToolchainPattern, line) ?? this.#rustToolchain;
     if (rustupErrorPattern.test(line)) this.#missingRust = this.#rustToolchain;
     const browserFault = findBrowserFault(line);
     if (browserFault && this.#browserFaults.size < maxBrowserFaults) this.#browserFaults.add(browserFault);
   }
 
-  end(): Pick<FailureSummary, 'unloadedFiles' | 'missingProgram' | 'missingRust' | 'browserFaults'> {
+  end(): Pick<FailureSummary, 'unloadedFiles' | 'missingProgram' | 'lacksModule' | 'missingRust' | 'browserFaults'> {
     return {
       unloadedFiles: [...this.#unloadedFiles],
       missingProgram: this.#missingProgram,
+      ...(this.#lacksModule && { lacksModule: true }),
       missingRust: this.#missingRust,
       ...(this.#browserFaults.size > 0 && { browserFaults: [...this.#browserFaults] }),
     };

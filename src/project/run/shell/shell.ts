@@ -13,6 +13,7 @@ import {
   type TimeLimits,
 } from '../../../sandbox/limits/time-limits.ts';
 import { buildAgentEnvironment } from '../../../sandbox/processes/environment.ts';
+import type { ExceededLimit } from '../../../sandbox/processes/exit.ts';
 import { ProcessTree } from '../../../sandbox/processes/process-tree.ts';
 import { findExecutable, listUsableFolders } from '../../../sandbox/processes/search-path.ts';
 import { suspend } from '../../../sandbox/processes/suspend.ts';
@@ -221,6 +222,7 @@ export class Shell {
             command: command.name,
             exitDescription,
             exitCode: exit.type === 'exited' ? exit.code : null,
+            ...(exit.type === 'exited' && exit.exceededLimit && { exceededLimit: exit.exceededLimit }),
             tail: excerpt,
             summary,
             obstacle: this.isConfined
@@ -272,13 +274,20 @@ export class Shell {
   }
 }
 
+const describeLimit = ({ code, subject }: ExceededLimit): string =>
+  code === 'memory-limit'
+    ? `this PC's memory limit of ${subject}`
+    : `this PC's limit of ${subject} processes and threads`;
+
 function describeFailedExit(
   exit: Exclude<TimedCommandExit, { type: 'interrupted' }>,
   limits: TimeLimits,
 ): string | null {
   switch (exit.type) {
     case 'exited':
-      return exit.code === 0 ? null : `ended with ${exit.signal ?? `exit code ${exit.code}`}`;
+      if (exit.code === 0) return null;
+      if (exit.exceededLimit) return `was stopped at ${describeLimit(exit.exceededLimit)}`;
+      return `ended with ${exit.signal ?? `exit code ${exit.code}`}`;
     case 'not-started':
       return `could not run: ${exit.reason}`;
     case 'over-time':

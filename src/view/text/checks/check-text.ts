@@ -44,6 +44,8 @@ const reasonTexts: Readonly<Record<string, string>> = {
   unreadable: 'the peer does not understand it',
   'too-slow': 'it takes too long',
   download: 'a download has failed',
+  'memory-limit': 'it exceeds the memory limit',
+  'process-limit': 'it exceeds the limit of processes',
 } satisfies Record<CheckReason, string>;
 
 export const checkTitle = ({ command, step }: CheckRow): string => (step ? `${command}: ${step}` : command);
@@ -125,6 +127,14 @@ export const oldTestsPassText = 'No old test starts to fail on the new code.';
 
 const maxShownRows = 9;
 
+/** People can act on a step that was stopped for one of these reasons, so its row is not folded away. */
+const shownReasons: readonly (string | null)[] = [
+  'blocked-host',
+  'download',
+  'memory-limit',
+  'process-limit',
+] satisfies CheckReason[];
+
 /** The worst result comes first, so that no failure is folded away behind a lesser problem. */
 const rankOf = ({ result }: CheckRow): number => {
   const rank = (CheckResults as readonly string[]).indexOf(result);
@@ -136,10 +146,7 @@ const rankOf = ({ result }: CheckRow): number => {
  * the text of that line, or null if there is none. Together they are ten rows at most.
  */
 export function foldChecks(checks: readonly CheckRow[], omittedCount = 0) {
-  // People can act on a step that has stopped at a download.
-  const ran = checks.filter(
-    ({ result, reason }) => !leftToCiResults.includes(result) || reason === 'blocked-host' || reason === 'download',
-  );
+  const ran = checks.filter(({ result, reason }) => !leftToCiResults.includes(result) || shownReasons.includes(reason));
   const shown = ran.toSorted((a, b) => rankOf(a) - rankOf(b)).slice(0, maxShownRows);
   const folded = checks.filter((check) => !shown.includes(check));
   const count = folded.length + omittedCount;

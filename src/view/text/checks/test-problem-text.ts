@@ -15,6 +15,8 @@ export const hasWayOut = ({ code }: TestProblem): boolean =>
     'missing-version',
     'no-browser',
     'browser-libraries',
+    'memory-limit',
+    'process-limit',
   ].includes(code);
 
 export const allowHostsText = (hosts: readonly string[]): string =>
@@ -67,6 +69,10 @@ function describeProblem(problem: TestProblem, pcDescription: string): string {
       return `the steps of \`.peer/checks.yml\` need a sandbox, and ${pcDescription} has none`;
     case 'download':
       return `a download has failed in ${subject}`;
+    case 'memory-limit':
+      return `the checks need more than ${subject} of memory, even without the change, which ${pcDescription} does not give them (see \`agentLimits\`)`;
+    case 'process-limit':
+      return `the checks need more than ${subject} processes and threads, even without the change, which ${pcDescription} does not allow (see \`agentLimits\`)`;
     case 'no-browser':
       return `the tests need the browser ${subject}, which is not on ${pcDescription}`;
     case 'browser-libraries':

@@ -31,6 +31,10 @@ function describeCause({ cause }: Awaited): string {
       return 'it skips tests there, where a lent file is missing';
     case 'download':
       return 'a download did not work there';
+    case 'memory-limit':
+      return 'it exceeds the memory limit there';
+    case 'process-limit':
+      return 'it exceeds the limit of processes there';
     case 'too-slow':
       return 'it takes too long there';
     default:
