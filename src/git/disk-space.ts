@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import { statfsSync } from 'node:fs';
 import { rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { freeDiskBytes, listEntries } from '../base/files/inspect.ts';
@@ -19,6 +20,16 @@ export async function freeBytesOn(folder: string, hostDrive: string | null): Pro
 }
 
 export const freeBytesOf: FreeSpaceReader = (folder) => freeBytesOn(folder, systemDrive());
+
+/** Like `freeBytesOf`, for the core, which cannot wait. Returns 0 if a disk cannot be read. */
+export function freeBytesSyncOf(folder: string): number {
+  try {
+    const disks = [folder, systemDrive() ?? folder].map((path) => statfsSync(path));
+    return Math.min(...disks.map(({ bavail, bsize }) => bavail * bsize));
+  } catch {
+    return 0;
+  }
+}
 
 const gib = 1024 ** 3;
 /** Minimum free space to start an attempt. Agents need room for builds and dependencies. */
@@ -76,6 +87,8 @@ export async function requireWritableDisk(folder: string, readFreeBytes: FreeSpa
 export class DiskSpaceMonitor {
   /** Null while there is enough space. */
   abortReason: string | null = null;
+  /** The free space at the last poll. */
+  freeBytes = Infinity;
   #timer: NodeJS.Timeout | undefined;
   #isClosed = false;
   readonly #abortController = new AbortController();
@@ -84,6 +97,7 @@ export class DiskSpaceMonitor {
     const poll = async (): Promise<void> => {
       const freeBytes = await readFreeBytes(folder, minFreeBytesToStart).catch(() => Infinity);
       if (this.#isClosed) return;
+      this.freeBytes = freeBytes;
       if (freeBytes >= minFreeBytesToRun) return schedulePoll((freeBytes - minFreeBytesToRun) / maxWriteBytesPerMs);
       this.abortReason = `less than ${minFreeBytesToRun / gib} GiB were left free for agents on this PC's disk while it worked`;
       this.#abortController.abort();
@@ -107,12 +121,6 @@ export class DiskSpaceMonitor {
     clearTimeout(this.#timer);
   }
 }
-
-/**
- * Whether an attempt is to blame for a full disk, given the size of its folder. At least 1 GiB was free when the
- * attempt started, so a smaller folder cannot have filled the disk alone.
- */
-export const hasFilledDisk = (folderBytes: number): boolean => folderBytes > minFreeBytesToStart;
 
 /** Returns the size of a bare repository's packfiles in bytes. The other files are negligible. */
 export async function readPackfileBytes(gitDir: string): Promise<number> {

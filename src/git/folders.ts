@@ -15,6 +15,8 @@ export const attemptPaths = (root: string) => ({
   home: sandboxHomeOf({ stateDir: join(root, 'sandbox') }),
   /** A copy of the clone's index from before the setup. */
   workingCopyIndex: join(root, 'view-index'),
+  /** A file from when the agent started. Newer files count as the attempt's growth. */
+  growthMarker: join(root, 'growth-marker'),
   /** The private folder of the executor, the program that runs the agent. */
   executorDir: join(root, 'agent'),
   /** The executor's saved conversation, which the next attempt can resume. */
@@ -79,8 +81,18 @@ export async function removeBlockingFifos(folders: readonly string[], skippedNam
 export async function sizeOnDisk(paths: readonly string[]): Promise<number> {
   if (paths.length === 0) return 0;
   const { stdout } = await launch('du', ['-sk', '--', ...paths], { timeoutMs: scanTimeoutMs });
-  return stdout.split('\n').reduce((sum, line) => sum + 1024 * (Number.parseInt(line, 10) || 0), 0);
+  return sumDiskUsage(stdout);
 }
+
+/** Returns the disk usage of the files in `folder` that were created or changed after the file `marker`, in bytes. */
+export async function sizeOfNewerFiles(folder: string, marker: string): Promise<number> {
+  // Unpacked archives keep their old modification times, so compare the change times.
+  const args = [folder, '-type', 'f', '-cnewer', marker, '-exec', 'du', '-k', '--', '{}', '+'];
+  return sumDiskUsage((await launch('find', args, { timeoutMs: scanTimeoutMs })).stdout);
+}
+
+const sumDiskUsage = (duOutput: string): number =>
+  duOutput.split('\n').reduce((sum, line) => sum + 1024 * (Number.parseInt(line, 10) || 0), 0);
 
 /**
  * Moves a folder into `trashDir` and starts a child process that deletes it. Deleting installed dependencies takes

@@ -28,7 +28,14 @@ export interface PeerOptions
     Partial<
       Pick<
         CoreConfig,
-        'budgets' | 'sandbox' | 'noGitHub' | 'forgeClockOffsetMs' | 'voucher' | 'onlyAsked' | 'workingPeriodAt'
+        | 'budgets'
+        | 'sandbox'
+        | 'noGitHub'
+        | 'freeDiskBytes'
+        | 'forgeClockOffsetMs'
+        | 'voucher'
+        | 'onlyAsked'
+        | 'workingPeriodAt'
       >
     > {
   readonly identity: { readonly peer: PeerId; readonly sign: Sign; readonly verify: Verify };

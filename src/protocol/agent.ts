@@ -47,6 +47,8 @@ export interface Job {
   readonly leftTodayUsd?: number;
   /** Number of earlier attempts that failed. Absent means 0. */
   readonly failures?: number;
+  /** Number of earlier attempts that a full disk has interrupted, and that did not count as failed. Absent means 0. */
+  readonly fullDiskCount?: number;
   /** The models that earlier attempts used, if known. */
   readonly earlierModels?: readonly string[];
   /**

@@ -62,7 +62,12 @@ export const pcCauseSchema = z.discriminatedUnion('code', [
   extensible({ code: z.literal('no-git') }),
   extensible({ code: z.literal('no-ssh') }),
   extensible({ code: z.literal('no-sandbox'), said: verbatimMessageSchema }),
-  extensible({ code: z.literal('disk-full'), said: verbatimMessageSchema }),
+  /** `neededBytes` is set if the disk has filled up under an agent or its work: the next attempt needs that much space. */
+  extensible({
+    code: z.literal('disk-full'),
+    said: verbatimMessageSchema,
+    neededBytes: z.int().nonnegative().optional(),
+  }),
   /** The operating system killed processes to free memory. */
   extensible({ code: z.literal('memory-full') }),
   /** The operating system denies something that every attempt needs. */

@@ -247,12 +247,12 @@ export class Attempt {
       this.#stopReason === 'cancelled' ||
       this.#deps.retentionStatusOf(task.id) === 'settled';
     try {
-      // If the agent filled the disk, keeping its folder would keep the disk full.
-      const hasFilledDisk = (await this.#steps?.bench.findFullDisk())?.isOwnFault === true;
-      const shouldDiscard = !this.#steps?.hasStartedTurn || isPlanning(task.body) || isWorkObsolete || hasFilledDisk;
+      const fullDisk = (await this.#steps?.bench.relieveFullDisk()) ?? null;
+      const hasWork = this.#steps?.hasStartedTurn === true && !isPlanning(task.body);
+      const shouldDiscard = !hasWork || isWorkObsolete || fullDisk?.mustDiscardWork === true;
       await this.#steps?.bench.close();
       // If the attempt threw, the disk may be full. The next attempt then needs the space.
-      const inBackground = (result !== null || this.#signal.aborted) && !hasFilledDisk;
+      const inBackground = (result !== null || this.#signal.aborted) && fullDisk === null;
       this.#unsavedWorkFolder = await workspace.close(shouldDiscard, { inBackground });
       if (this.#unsavedWorkFolder !== null)
         this.#reporter.log(`its work is nowhere else, so it is kept for a while: ${this.#unsavedWorkFolder}`);

@@ -3,6 +3,7 @@ import { messageOf } from '../../base/exit.ts';
 import { withRetries } from '../../base/retry.ts';
 import type { SavedCheckpoint } from '../../git/bundle.ts';
 import type { OpenWorkspaceRequest } from '../../git/workspace/open-request.ts';
+import { listRetainedWorkspaces } from '../../git/workspace/retained/retained.ts';
 import { isHandover, type Job } from '../../protocol/agent.ts';
 import type { SavedWork } from '../../protocol/checkpoint.ts';
 import { startBranchOf } from '../../protocol/task/branch-names.ts';
@@ -50,7 +51,7 @@ export async function openWorkspace(deps: OpenWorkspaceDeps): Promise<OpenedWork
     savedSession && (canResumeSession(deps, savedSession) || savedSession.checkpoint.output) ? savedSession : undefined;
   if (deps.identity.isUnsigned)
     reportProgress('the commits will not be signed, because git cannot use your signing key unattended');
-  const unsavedWorkTaskId = findTaskWithUnsavedWork(job);
+  const unsavedWorkTaskId = (await hasKeptOwnWork(deps)) ? job.task.id : findTaskWithUnsavedWork(job);
   if (unsavedWorkTaskId !== null) {
     reportProgress(`fetching the repository, and the work that task ${shortTaskId(unsavedWorkTaskId)} left on this PC`);
     const fallbackText = saved === null ? 'starting afresh' : 'continuing from an older checkpoint';
@@ -101,6 +102,14 @@ const canResumeSession = ({ executor }: OpenWorkspaceDeps, { checkpoint: { sessi
  */
 const findTaskWithUnsavedWork = ({ task, saved }: Job): TaskId | null =>
   saved?.task === task.id ? null : (task.body.unsavedWork?.task ?? null);
+
+/** Whether a disk was too full for a checkpoint, so that the task's newest work is in a folder on this PC. */
+async function hasKeptOwnWork({ job, workspaces }: OpenWorkspaceDeps): Promise<boolean> {
+  if (job.fullDiskCount === undefined) return false;
+  const savedAtMs = job.saved?.checkpoint.at ?? 0;
+  const retained = await listRetainedWorkspaces(workspaces.workFolder);
+  return retained.some(({ task, retainedAtMs }) => task === job.task.id && retainedAtMs > savedAtMs);
+}
 
 /** Runs `restore`. If the earlier work is unusable, reports `fallbackText` as progress and returns null. */
 async function tryRestore<T>(

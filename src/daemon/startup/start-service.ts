@@ -6,7 +6,7 @@ import type { ProcessContext } from '../../base/process-context.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
 import { createIdleCoresMeter } from '../../base/systems/idle-cores.ts';
 import { createForgeResolver, openForge } from '../../forge/open.ts';
-import { freeBytesOf } from '../../git/disk-space.ts';
+import { freeBytesOf, freeBytesSyncOf } from '../../git/disk-space.ts';
 import { setTraceFolder } from '../../git/remote/failure.ts';
 import { CheckpointFolder } from '../../peer/checkpoints/folder.ts';
 import type { Log } from '../../peer/driver.ts';
@@ -127,6 +127,7 @@ export async function startService(
       ...(options.isAlone ? [] : listClockProblems(forge)),
     ],
     noGitHub: () => (options.isAlone ? null : findClockCause(forge)) ?? forge.loginProblem(),
+    freeDiskBytes: () => freeBytesSyncOf(home.folder) - options.minFreeDiskBytes,
     forgeClockOffsetMs: () => forge.clock?.offsetMs ?? 0,
     idleCores: createIdleCoresMeter(),
     network,

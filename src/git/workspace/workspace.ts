@@ -7,12 +7,13 @@ import type { AttemptPaths } from '../../sandbox/sandbox.ts';
 import { cloneFolderName } from '../clone.ts';
 import { describeCloneLimitations } from '../clone-notes.ts';
 import type { Snapshot } from '../commit/work.ts';
-import { attemptPaths, sizeOnDisk } from '../folders.ts';
+import { attemptPaths } from '../folders.ts';
 import type { MirrorHandle } from '../mirror.ts';
 import { type OtherRepository, otherFoldersOf } from '../other-repositories.ts';
 import type { Base } from '../remote/branches.ts';
 import { writeAttemptRecord } from './attempt-record.ts';
 import { bundleWork } from './bundle-work.ts';
+import { DiskUsage } from './disk-usage.ts';
 import { createDisposableClone } from './disposable-clone.ts';
 import { TargetBranch } from './merging/target-branch.ts';
 import { hasUnsavedWork } from './retained/unsaved.ts';
@@ -31,6 +32,7 @@ export class Workspace {
   readonly tree: WorkingTree;
   readonly commits: WorkCommits;
   readonly target: TargetBranch;
+  readonly diskUsage: DiskUsage;
   /** What the attempt has started from. */
   readonly atStart: WorkspaceContext;
   /** The root of the agent's clone. `cwd` may be a subfolder. */
@@ -48,6 +50,7 @@ export class Workspace {
     this.tree = new WorkingTree(context);
     this.commits = new WorkCommits(context, this.tree);
     this.target = new TargetBranch(context, this.tree, () => this.writeMetadataFile());
+    this.diskUsage = new DiskUsage(context);
     this.clone = clone;
     this.cwd = context.cwd;
     this.executorDir = executorDir;
@@ -94,11 +97,6 @@ export class Workspace {
   /** Fetches the remote into the mirror. Never throws. */
   async refreshMirror(signal: AbortSignal): Promise<FetchResult> {
     return { isCurrent: await this.atStart.refreshMirror(signal) };
-  }
-
-  /** Returns the workspace's disk usage in bytes. */
-  measureSizeBytes(): Promise<number> {
-    return sizeOnDisk([this.atStart.root]);
   }
 
   /** Returns a clone of the commit. Changes in that clone do not affect the work. */

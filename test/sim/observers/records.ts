@@ -24,6 +24,7 @@ export interface PeerSpec {
   readonly later?: boolean;
   /** Why its login to GitHub does not work now. */
   readonly noGitHub?: () => Cause | null;
+  readonly freeDiskBytes?: () => number;
   readonly forgeClockOffsetMs?: () => number;
   /** The number that it tells the others, whatever its program is. */
   readonly advertisedVersion?: string;

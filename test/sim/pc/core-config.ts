@@ -24,6 +24,7 @@ export function configOf(
     },
     workingPeriodAt: spec.workingPeriodAt,
     noGitHub: spec.noGitHub,
+    freeDiskBytes: spec.freeDiskBytes,
     forgeClockOffsetMs: spec.forgeClockOffsetMs,
     budgets: { dailyUsd: spec.dailyUsd ?? null, meshDailyUsd: spec.meshDailyUsd ?? null },
     timing,

@@ -1,5 +1,6 @@
 import { codeOf } from '../../../base/retry.ts';
 import { toAgentMessageOrThrow } from '../../../forge/git/refusal.ts';
+import { minFreeBytesToStart } from '../../../git/disk-space.ts';
 import { listUnjudged } from '../../../project/judge/retest.ts';
 import { isPlanning } from '../../../protocol/task/source.ts';
 import { HostFaultError } from '../../../sandbox/host-fault-error.ts';
@@ -23,6 +24,8 @@ import { Workbench } from './workbench.ts';
 
 /** If an agent fails within this time, its installation on this PC is probably broken. */
 const immediateFailureMs = 10_000;
+/** A change can fill the disk outside the attempt's folder, as its tests do. Further full disks count as failures. */
+const maxExcusedFullDisks = 2;
 
 /** Connects the driver to this PC's agent, checks and forge. */
 export class Steps {
@@ -76,13 +79,29 @@ export class Steps {
       return await drive(this.#first, this.#ports);
     } catch (error) {
       if (codeOf(error) === 'only-workflows') reporter.usage.reportDetails({ onlyWorkflows: true });
-      const disk = context.signal.aborted ? null : await this.bench.findFullDisk();
-      if (disk === null) throw error;
-      if (!disk.isOwnFault) throw new HostFaultError({ code: 'disk-full', said: disk.reason }, disk.reason);
-      return failedResult(disk.reason, reporter.usage.costUsd);
+      if (context.signal.aborted) throw error;
+      return await this.#endOnFullDisk(error);
     } finally {
       if (!this.hasStartedTurn) reporter.usage.reportDetails({ noTurn: true });
     }
+  }
+
+  /** Rethrows an error that has another cause. */
+  async #endOnFullDisk(error: unknown): Promise<AttemptResult> {
+    const { job, context, reporter } = this.#attempt;
+    const disk = await this.bench.relieveFullDisk();
+    // A setup has a monitor of its own, which may have stopped it first.
+    const setupCause = error instanceof HostFaultError ? error.faultCause : null;
+    const said = disk?.reason ?? (setupCause?.code === 'disk-full' ? setupCause.said : null);
+    if (said === null) throw error;
+    // Without any work, no change can be to blame, however often the disk is full.
+    if (!this.hasStartedTurn && !context.workspace.atStart.hasEarlierWork)
+      throw new HostFaultError({ code: 'disk-full', said }, said);
+    if (disk?.isOwnFault) return failedResult(said, reporter.usage.costUsd);
+    if ((job.fullDiskCount ?? 0) >= maxExcusedFullDisks)
+      return failedResult(`${said}, as in ${maxExcusedFullDisks} earlier attempts`, reporter.usage.costUsd);
+    const neededBytes = disk?.neededBytes ?? (await context.workspace.diskUsage.measureBytes()) + minFreeBytesToStart;
+    throw new HostFaultError({ code: 'disk-full', said, neededBytes }, said);
   }
 
   get #ports(): AttemptPorts {
@@ -120,7 +139,7 @@ export class Steps {
   async #save(point: SavePoint): Promise<void> {
     const { checkpointer, isWorthSaving } = this.#attempt;
     if (!isWorthSaving() || (!this.hasStartedTurn && this.#isRestoredCheckpointAsGood(point))) return;
-    if (!(await this.bench.findFullDisk())?.isOwnFault) await checkpointer.save(point);
+    if (!(await this.bench.relieveFullDisk())?.mustDiscardWork) await checkpointer.save(point);
   }
 
   #isRestoredCheckpointAsGood({ progress, finished, awaits }: SavePoint): boolean {

@@ -1,9 +1,9 @@
-import { DiskSpaceMonitor, hasFilledDisk } from '../../../git/disk-space.ts';
 import type { FetchResult } from '../../../git/workspace/workspace-context.ts';
 import { createTestDeadline, type Deadline } from '../../../project/run/shell/shell.ts';
 import { type AgentSetup, requireExecutables, setUpForAgent } from '../../testing/agent-setup/set-up.ts';
 import { openProject, type Project } from '../../testing/project.ts';
 import type { TestContext } from '../../testing/verifier.ts';
+import { DiskGuard, type FullDisk } from './disk-guard.ts';
 
 /** What the steps of one attempt share. Each part is made on first use, so that publishing alone installs nothing. */
 export class Workbench {
@@ -12,10 +12,12 @@ export class Workbench {
   readonly signal: AbortSignal;
   readonly #mustTest: boolean;
   readonly #diskFull = new AbortController();
-  #diskMonitor: DiskSpaceMonitor | null = null;
+  #diskGuard: DiskGuard | null = null;
+  #fullDisk: Promise<FullDisk> | null = null;
   #project: Project | null = null;
   #setup: AgentSetup | null = null;
   #fetch: Promise<FetchResult> | null = null;
+  #closing: Promise<void> | null = null;
 
   constructor(context: TestContext, mustTest: boolean) {
     this.context = context;
@@ -25,6 +27,7 @@ export class Workbench {
 
   async getProject(): Promise<Project> {
     if (this.#project !== null) return this.#project;
+    this.#diskGuard ??= new DiskGuard(this.context, () => this.#diskFull.abort());
     this.#project = await openProject(this.context);
     if (this.#mustTest) await requireExecutables(this.#project);
     return this.#project;
@@ -33,8 +36,7 @@ export class Workbench {
   async getAgentSetup(): Promise<AgentSetup> {
     if (this.#setup !== null) return this.#setup;
     this.#setup = await setUpForAgent(await this.getProject());
-    this.#diskMonitor = new DiskSpaceMonitor(this.context.workspace.executorDir, this.context.freeBytes);
-    this.#diskMonitor.signal.addEventListener('abort', () => this.#diskFull.abort());
+    await this.#diskGuard?.markAgentStart();
     return this.#setup;
   }
 
@@ -59,17 +61,18 @@ export class Workbench {
     this.#fetch = null;
   }
 
-  /** Returns null while the disk has room. */
-  async findFullDisk(): Promise<{ readonly reason: string; readonly isOwnFault: boolean } | null> {
-    const reason = this.#diskMonitor?.abortReason ?? null;
-    return reason === null
-      ? null
-      : { reason, isOwnFault: hasFilledDisk(await this.context.workspace.measureSizeBytes()) };
+  /** If the disk is nearly full, ends the attempt's processes and frees space, once. Otherwise returns null. */
+  async relieveFullDisk(): Promise<FullDisk | null> {
+    const guard = this.#diskGuard;
+    const reason = guard?.reason ?? null;
+    if (guard === null || reason === null) return null;
+    this.#fullDisk ??= this.close().then(() => guard.relieve(reason));
+    return this.#fullDisk;
   }
 
   /** Ends what the agent has left running, before anything is published. */
   async closeAgentSandbox(): Promise<void> {
-    this.#diskMonitor?.close();
+    this.#diskGuard?.close();
     if (this.#setup !== null) await this.context.sandbox.close();
   }
 
@@ -77,7 +80,12 @@ export class Workbench {
     return this.#setup !== null;
   }
 
-  async close(): Promise<void> {
+  close(): Promise<void> {
+    this.#closing ??= this.#closeParts();
+    return this.#closing;
+  }
+
+  async #closeParts(): Promise<void> {
     await this.closeAgentSandbox();
     await this.#fetch;
     await this.#project?.close();

@@ -370,6 +370,8 @@ export interface CoreConfig {
   readonly voucher?: Voucher | undefined;
   /** Returns why this PC currently cannot work on GitHub tasks, or null if it can. */
   readonly noGitHub?: (() => Cause | null) | undefined;
+  /** Returns the disk space that is free for attempts. */
+  readonly freeDiskBytes?: (() => number) | undefined;
   /** Returns how far this PC's clock is ahead of the forge's, or behind it if negative. */
   readonly forgeClockOffsetMs?: (() => number) | undefined;
 }

@@ -135,14 +135,22 @@ export class Availability {
     const isPauseOver = (this.#pause?.until ?? Number.POSITIVE_INFINITY) <= step.wallMs;
     if (isPauseOver) this.#pause = null;
     const areFundsRestored = this.#usagePolicy.refresh(step);
-    const expiredBackoffs = [...this.#backoffByRepository].filter(
-      ([, { until, awaitsLogin }]) => until <= step.wallMs || (awaitsLogin && this.#config.noGitHub?.() === null),
+    const expiredBackoffs = [...this.#backoffByRepository].filter(([, backoff]) =>
+      this.#hasEnded(backoff, step.wallMs),
     );
     for (const [repository] of expiredBackoffs) this.#backoffByRepository.delete(repository);
     const wasClockSkewed = this.#isClockSkewed;
     this.#isClockSkewed = this.#config.noGitHub?.()?.code === 'clock-skew';
     const isClockCorrected = wasClockSkewed && !this.#isClockSkewed;
     return isPauseOver || areFundsRestored || isClockCorrected || expiredBackoffs.length > 0;
+  }
+
+  /** A backoff ends early once its cause is known to be gone. */
+  #hasEnded({ why, until, awaitsLogin }: Backoff, now: WallMs): boolean {
+    if (until <= now) return true;
+    if (awaitsLogin) return this.#config.noGitHub?.() === null;
+    const neededBytes = why.code === 'disk-full' ? why.neededBytes : undefined;
+    return neededBytes !== undefined && (this.#config.freeDiskBytes?.() ?? 0) >= neededBytes;
   }
 
   pause(until: WallMs | null): void {

@@ -1,5 +1,6 @@
 import type { Job } from '../../../protocol/agent.ts';
 import type { MessageOf } from '../../../protocol/messages.ts';
+import type { TaskState } from '../../../protocol/state.ts';
 import { runIdOf } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 import { addUsd } from '../../../protocol/values/money.ts';
@@ -41,6 +42,7 @@ export class Jobs {
     const salvaged = this.#salvage.findFor(assignedEntry);
     const earlierCostUsd = addUsd(spentUsd, this.#salvage.otherCostsOf(entry));
     const earlierModels = state.attempts.flatMap(({ model }) => model ?? []);
+    const fullDiskCount = state.attempts.filter(wasInterruptedByFullDisk).length;
     const allNotes = [...(assignment.notes ?? []), ...(salvaged?.notes ?? [])];
     const notes = [...new Map(allNotes.map((note) => [note.key, note])).values()].slice(0, Limits.notes);
     return {
@@ -56,8 +58,12 @@ export class Jobs {
       ...this.#mover.jobFieldsFor(assignedEntry, step.wallMs),
       ...this.#mover.meshFieldsFor(step.wallMs),
       ...(failures !== undefined && { failures }),
+      ...(fullDiskCount > 0 && { fullDiskCount }),
       ...(earlierModels.length > 0 && { earlierModels }),
       ...(notes.length > 0 && { notes }),
     };
   }
 }
+
+const wasInterruptedByFullDisk = ({ outcome }: TaskState['attempts'][number]): boolean =>
+  outcome?.type === 'refused' && outcome.why.code === 'disk-full' && outcome.why.neededBytes !== undefined;

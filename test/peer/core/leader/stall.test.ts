@@ -215,6 +215,21 @@ it('a refusal before the agent is tried again after 30 s, then ever later, and a
   expect(listBackoffsS(submitted(world, world.submit('alpha', { title: 'second' })), 1)).toEqual([30]);
 });
 
+it('work that a full disk has interrupted continues as soon as the disk has the space that it needs', () => {
+  const disk = { freeBytes: 1_999 };
+  const refusal = { type: 'refused', why: { code: 'disk-full', said: 'full', neededBytes: 2_000 } } as const;
+  const counts: (number | undefined)[] = [];
+  const world = new World([{ name: 'alpha', freeDiskBytes: () => disk.freeBytes }], {
+    agent: (job) => [[100, counts.push(job.fullDiskCount) === 1 ? refusal : readyToPush]],
+  });
+  const task = firstTask(world);
+  world.runFor(60_000);
+  expect(counts).toEqual([undefined]);
+  disk.freeBytes = 2_000;
+  untilPhase(world, task, 'done', 20_000);
+  expect(counts).toEqual([undefined, 1]);
+});
+
 describe('an agent that ends within seconds', () => {
   const dies = {
     type: 'failed',
