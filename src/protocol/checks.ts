@@ -47,6 +47,7 @@ export const CheckReasons = [
   'download',
   'memory-limit',
   'process-limit',
+  'missing-variable',
 ] as const;
 export type CheckReason = (typeof CheckReasons)[number];
 
@@ -101,6 +102,8 @@ export interface CheckRow {
   readonly result: string;
   /** One of `CheckReasons`, or `newer`. A job that has passed has one if some of its steps are left to CI. */
   readonly reason: string | null;
+  /** The program for lack of which it has not run, if that is known. Only the details of a result have it. */
+  readonly missingProgram?: string;
   /** How many tests have passed, if the output says so. */
   readonly tests?: number;
   /** How many tests were skipped, if any. */

@@ -27,6 +27,7 @@ export const checkRowSchema = z.object({
   step: z.string().exactOptional(),
   result: z.string(),
   reason: z.string().nullable(),
+  missingProgram: z.string().exactOptional(),
   tests: z.int().exactOptional(),
   skipped: z.int().exactOptional(),
 });

@@ -141,7 +141,8 @@ export function describeResult(check: CheckReport): string {
   // A command line has several words, and any of them could be the missing program.
   const isInName = cause?.code === 'missing-program' ? name === cause.subject : name.includes(cause?.subject ?? '');
   const subject = cause?.subject && result !== 'passed' && !isInName ? ` (${inlineCode(cause.subject, 80)})` : '';
-  return `${checkResultText(toCheckRow(check))}${subject}`;
+  const { missingProgram: _, ...row } = toCheckRow(check);
+  return `${checkResultText(row)}${subject}`;
 }
 
 const maxListedItems = 8;
@@ -221,17 +222,25 @@ export const listLogLines = (verdict: Verdict, repository: Repository): readonly
 
 export const nameCheck = (check: CheckReport): string => toCheckRow(check).command;
 
+/** If the output has named no program, the subject is the step's own command line, such as `./ci.sh`. */
+function findProgramName({ result, cause, name, step = name }: CheckReport): string | undefined {
+  if (result !== 'not-run' || cause?.code !== 'missing-program' || cause.subject === step) return undefined;
+  return /^[\w.+/-]{1,40}$/.exec(cause.subject)?.[0];
+}
+
 function toCheckRow(check: CheckReport): CheckRow {
   const { passed, skipped } = shownCountsOf(check);
   const { name, step, setupCommand, folder } = check;
   const result = shownResultOfCheck(check);
   const reason = check.cause?.code ?? null;
+  const missingProgram = findProgramName(check);
   const isStepInName = step !== undefined && isNamedWithStep({ result, reason });
   return {
     command: formatWithFolder(setupCommand ?? (isStepInName ? `${name}: ${step}` : name), folder),
     ...(step && !isStepInName && { step }),
     result,
     reason,
+    ...(missingProgram && { missingProgram }),
     ...(passed > 0 && { tests: passed }),
     ...(skipped > 0 && { skipped }),
   };

@@ -200,6 +200,7 @@ function collectDetails(result: TaskResult, verdict: Verdict): ResultDetails {
       ...check,
       command: toDetailedName(check.command),
       ...(check.step && { step: toName(check.step, maxCommandLength) }),
+      ...(check.missingProgram && { missingProgram: toDetailedName(check.missingProgram) }),
     }));
   const { count = 0, name } = failedTestsOf(verdict) ?? {};
   const changes = Object.entries(notableChanges ?? {}).map(([kind, paths]) => [

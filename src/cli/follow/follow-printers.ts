@@ -150,7 +150,7 @@ function formatResultLines(task: TaskJson): readonly string[] {
   const reason = failureText(task);
   return [
     // The next line of progress often replaces the verdict before it is sent.
-    ...(task.result?.verified === true ? [`verified: the ${passText(task.result.checks)}`] : []),
+    ...(task.result?.verified === true ? [`verified: the ${passText(shownResultOf(task)?.checks)}`] : []),
     `${hasCheckProblem(task) ? needsAttentionWord : statusWord(task)}: ${reason === null ? resultText(task) : truncateWithHint(reason, task)}`,
   ];
 }

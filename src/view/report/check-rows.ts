@@ -62,7 +62,7 @@ export function nameUnrunChecks({ checks = [], omittedChecks = 0 }: CheckFacts):
   const unrun = folded.filter(({ result }) => result === 'not-run' || result === 'ci-only');
   if (unrun.length === 0) return null;
   const names = unrun.slice(0, maxNamedChecks).map((check) => {
-    const cause = check.result === 'not-run' && checkReasonText(check.reason);
+    const cause = check.result === 'not-run' && checkReasonText(check);
     return `${inlineCode(checkTitle(check), 60)}${cause ? ` (${cause})` : ''}`;
   });
   const otherCount = folded.length + omittedChecks - names.length;

@@ -42,6 +42,8 @@ export const taskFieldDescriptions: Readonly<Record<string, string>> = {
   'result.checks.reason': withList('Why the check did not work on this PC, or why some of its steps were skipped.', [
     '`blocked-host`, `no-route`, `local-service`, `hidden-path`: The sandbox blocks a host, an IP address, a port of this PC or a file that the check needs.',
     '`missing-program`, `missing-version`, `no-sandbox`: This PC lacks a program, a version or a sandbox that the check needs.',
+    '`missing-variable`: The test command of another PC reads a variable that is not set on this PC.',
+    '`memory-limit`, `process-limit`: The check exceeds a limit of this PC.',
     '`ci-service`, `ci-variable`, `ci-step`: The check needs a service, a variable or an earlier step that only CI provides.',
     '`secret`, `sudo`, `expression`, `other-system`: The check needs a secret, root access, a value that only CI knows, or another operating system.',
     '`action`: The step is an action that the peer does not run.',
@@ -51,6 +53,7 @@ export const taskFieldDescriptions: Readonly<Record<string, string>> = {
     '`too-slow`: The check takes too long.',
     '`fails-on-base`: The check also fails without the change.',
   ]),
+  'result.checks.missingProgram': 'The program that a check which has not run lacks. Only in `details`.',
   'result.checks.tests': 'The number of passing tests, if the output reports it.',
   'result.checks.skipped': 'The number of skipped tests, if any.',
   'result.omittedChecks': 'The number of checks that did not fit into `checks`.',

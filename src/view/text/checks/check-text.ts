@@ -1,3 +1,4 @@
+import { limitList } from '../../../base/console-text.ts';
 import { inlineCode } from '../../../base/lines.ts';
 import {
   type CheckReason,
@@ -9,6 +10,7 @@ import {
   type ProofObstacle,
 } from '../../../protocol/checks.ts';
 import { maxOldFailureNameLength, maxOldFailureNames, type OldFailures } from '../../../protocol/task/old-failures.ts';
+import { joinWords } from '../cause-text.ts';
 
 const resultTexts: Readonly<Record<string, string>> = {
   failed: 'fails',
@@ -29,6 +31,7 @@ const reasonTexts: Readonly<Record<string, string>> = {
   'hidden-path': 'the sandbox hides a file',
   'missing-program': 'a program is missing',
   'missing-version': 'a version is missing',
+  'missing-variable': 'a variable is not set',
   'no-route': 'the sandbox cannot reach an IP address',
   'ci-service': 'a service is missing',
   'ci-variable': 'CI provides a variable',
@@ -50,16 +53,18 @@ const reasonTexts: Readonly<Record<string, string>> = {
 
 export const checkTitle = ({ command, step }: CheckRow): string => (step ? `${command}: ${step}` : command);
 
-export const checkReasonText = (reason: string | null): string | undefined => reasonTexts[reason ?? ''];
+export const checkReasonText = (row: Pick<CheckRow, 'reason' | 'missingProgram'>): string | undefined =>
+  row.missingProgram === undefined ? reasonTexts[row.reason ?? ''] : `${inlineCode(row.missingProgram)} is missing`;
 
 /** Says how a check ended, in the same words wherever it is shown. */
-export function checkResultText({ result, reason, tests, skipped }: Omit<CheckRow, 'command'>): string {
+export function checkResultText(row: Omit<CheckRow, 'command'>): string {
+  const { result, reason, tests, skipped } = row;
   const text = resultTexts[result] ?? 'only a later version of issue-mesh knows the result';
   const passes = tests === undefined ? text : tests === 1 ? '1 test passes' : `${tests} tests pass`;
   const counts = skipped === undefined ? passes : `${passes}, ${skipped} skipped`;
   if (result === 'passed') return reason === null ? counts : `${counts}, and some steps are left to CI`;
   if (result === 'removed' && tests !== undefined) return `${text} (${counts})`;
-  const reasonText = checkReasonText(reason);
+  const reasonText = checkReasonText(row);
   // Beside a failure, it is a fact, and may not be the cause.
   return reasonText === undefined ? text : `${text}${leftToCiResults.includes(result) ? ':' : ', and'} ${reasonText}`;
 }
@@ -117,11 +122,18 @@ export function proofText({ proof, whyNoProof, proofError }: ProofFacts): string
   return `It is not known whether the new tests fail on the old code, because ${proofObstacleTexts[whyNoProof]}.`;
 }
 
-/** What a verified result may claim. A job that already fails on the base commit has not passed. */
-export const passText = (checks: readonly Pick<CheckRow, 'result'>[] = []): string =>
-  checks.some(({ result }) => result === 'fails-on-base' || result === 'not-comparable')
-    ? 'tests pass, and no other check has started to fail'
-    : 'checks pass';
+const maxNamedPrograms = 3;
+
+/** What a verified result may claim. A job that already fails on the base commit, or lacks a program, has not passed. */
+export function passText(checks: readonly Pick<CheckRow, 'result' | 'reason' | 'missingProgram'>[] = []): string {
+  if (checks.some(({ result }) => result === 'fails-on-base' || result === 'not-comparable'))
+    return 'tests pass, and no other check has started to fail';
+  const unrun = checks.filter(({ result, reason }) => result === 'not-run' && reason === 'missing-program');
+  if (unrun.length === 0) return 'checks pass';
+  const names = new Set(unrun.flatMap(({ missingProgram }) => (missingProgram ? inlineCode(missingProgram) : [])));
+  const programs = joinWords(limitList([...names], maxNamedPrograms), 'and') || 'a program';
+  return `tests pass, but ${unrun.length === 1 ? 'another check lacks' : 'other checks lack'} ${programs}`;
+}
 
 export const oldTestsPassText = 'No old test starts to fail on the new code.';
 

@@ -1,5 +1,6 @@
 import { addsNoFailure, hasOldFailures } from '../../../protocol/merging.ts';
 import { type Head, isBad, removesTests, settingsNotesOf } from '../../head.ts';
+import { shownResultOf } from '../../report/shown-result.ts';
 import { needsFix, type Work } from '../../work.ts';
 import type { Tone } from '../tone.ts';
 import { passText } from './check-text.ts';
@@ -22,7 +23,7 @@ export function findingText(head: Head): string {
   const result = checkedBy?.result;
   if (head.wait) return `waits for ${awaitedPcsText(settingsNotesOf(head))} to test it`;
   if (removesTests(head)) return 'it removes tests';
-  if (verdict === 'passed') return `its ${passText(result?.checks)}`;
+  if (verdict === 'passed') return `its ${passText(shownResultOf(checkedBy)?.checks)}`;
   if (verdict !== 'failed') return { unverified: 'not verified', unchecked: 'not checked by the mesh' }[verdict];
   if (addsNoFailure(result ?? {})) return 'some tests already fail';
   // Tests that have not started do not fail.
