@@ -65,6 +65,8 @@ export interface TestSuite extends ProjectCommand {
    * A shell check that runs after the tests and succeeds if no tests exist. `$code` holds the exit code of the tests.
    */
   readonly noTestsCheck?: string;
+  /** The variables without which it gives no result. */
+  readonly neededVariables?: readonly string[];
   /** Set if only the test files suggest this command. A job of CI that runs them knows better. */
   readonly isImplied?: true;
 }

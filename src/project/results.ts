@@ -84,6 +84,8 @@ export interface CommandFailure {
   readonly exitCode: number | null;
   /** Set if the peer has killed the command, or one of its processes, for using too much. */
   readonly exceededLimit?: ExceededLimit;
+  /** Set if the command has not started, because this variable is not set. */
+  readonly missingVariable?: string;
   /** The last lines of the output, after the first failures if those came earlier. */
   readonly tail: string;
   readonly summary: FailureSummary;

@@ -116,9 +116,10 @@ function judgeFailure(step: FailedStep, before: StepResult | undefined, comparis
 const failsEarlier = (step: FailedStep, before: FailedStep): boolean =>
   stageOrder.indexOf(step.failure.stage) < stageOrder.indexOf(before.failure.stage);
 
-/** Returns the toolchain, host, browser or download that this PC could not give to the step. */
+/** Returns the variable, toolchain, host, browser or download that this PC could not give to the step. */
 function findMissingResource(step: FailedStep, comparison: Comparison): Cause | undefined {
   const { failure } = step;
+  if (failure.missingVariable) return { code: 'missing-variable', subject: toProblemSubject(failure.missingVariable) };
   const { missingRust, failedHost, hasLocation } = failure.summary;
   if (missingRust && !hasRunTests(step) && !hasLocation)
     return { code: 'missing-version', subject: `rust ${missingRust}` };

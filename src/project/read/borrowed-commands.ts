@@ -2,10 +2,11 @@
  * Adds the test commands of other PCs to the repository's own checks. Each command runs as it does on the PC that has
  * configured it: in a job of its own, with the services and the preparing steps of CI's test job.
  */
-import type { TestSuite } from '../../ecosystems/ecosystem.ts';
+import { createCommand, type TestSuite } from '../../ecosystems/ecosystem.ts';
 import type { Job, TestRun } from '../pipeline.ts';
 import type { BorrowedCommand } from '../settings.ts';
 import type { RoledJob } from './ci-jobs.ts';
+import { listNeededVariables } from './commands/needed-variables.ts';
 import { commandIdOf } from './own-commands.ts';
 import { readStrategies, type Strategies } from './strategies.ts';
 
@@ -22,6 +23,12 @@ const asBorrowed = (
   isRequired: true,
   fallbackStrategy: [],
   ...(testsAllProjects && { projectIds: null }),
+});
+
+/** `API_KEY=$KEY make check` could pass with an empty key, by skipping the tests that its author relies on. */
+export const toBorrowedSuite = ({ command }: BorrowedCommand, folder: string): TestSuite => ({
+  ...createCommand({ folder }, command),
+  neededVariables: listNeededVariables(command),
 });
 
 export function addBorrowedCommands(

@@ -6,7 +6,7 @@ import { isInFolder, type Tree } from '../../ecosystems/tree.ts';
 import { checksFile } from '../../protocol/checks.ts';
 import { type Cause, isChecking, isProse, type Job, type Pipeline } from '../pipeline.ts';
 import type { ProjectSettings } from '../settings.ts';
-import { addBorrowedCommands } from './borrowed-commands.ts';
+import { addBorrowedCommands, toBorrowedSuite } from './borrowed-commands.ts';
 import { readBrowsers } from './browsers/ci-steps.ts';
 import { findBrowserCommands, findBrowserOnlyProjects } from './browsers/only-tests.ts';
 import { isBuildCheck, listUpdateBuildIds } from './build-checks.ts';
@@ -76,7 +76,7 @@ export async function readPipeline(request: PipelineRequest): Promise<Pipeline> 
   if (browserTests.length > 0) strategies = choose([...own.tests, ...browserTests]);
   strategies = await addStandIns(strategies, own.tests, ciJobs, { start, tree });
   const hasOwnTests = strategies.suites.length > 0;
-  const borrowed = new Map(settings.borrowedCommands?.map((one) => [createCommand({ folder }, one.command), one]));
+  const borrowed = new Map(settings.borrowedCommands?.map((one) => [toBorrowedSuite(one, folder), one]));
   strategies = addBorrowedCommands(strategies, borrowed, ciJobs, usesCiSteps(request, ciJobs));
   const started = request.changedPaths === null || ciJobs.length === 0 ? ciJobs : await readWorkflows(source);
   const runs = strategies.suites.flatMap((suite) => [

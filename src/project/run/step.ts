@@ -139,8 +139,10 @@ export class StepRunner {
     const checkout = this.#checkout;
     const { command, role, builds } = step;
     if (!(await checkout.canRun(command))) return { type: 'lacks-program', program: command.program } as const;
-    if (role === 'test') await checkout.browsers.provide(this.#job.projectIds, this.#buildDeadline);
     const activation = toActivationScript(await this.shellOf(step));
+    const lackOfVariable = await this.#checkVariables(command, activation, deadline);
+    if (lackOfVariable !== null) return { type: 'failed', failure: lackOfVariable } as const;
+    if (role === 'test') await checkout.browsers.provide(this.#job.projectIds, this.#buildDeadline);
     const activate = (one: TestSuite): TestSuite => ({ ...one, line: activation + one.line });
     const findRewrittenPaths = await watchFiles(checkout.tree.clone, this.#changedPaths);
     const buildFailure = await checkout.build(builds, this.#buildDeadline, activate);
@@ -151,6 +153,19 @@ export class StepRunner {
       return { type: 'no-tests', tests } as const;
     if (failure !== null && !step.mayFail) return { type: 'failed', failure, tests } as const;
     return toPassed(step, tests, await findRewrittenPaths());
+  }
+
+  /** Asks the command's own shell, because the workflow, `passEnv` and the sandbox each set variables. */
+  async #checkVariables({ name, folder, neededVariables = [] }: TestSuite, activation: string, deadline: Deadline) {
+    for (const missingVariable of neededVariables) {
+      const line = `${activation}[ -n "\${${missingVariable}+set}" ]`;
+      const probe = createCommand({ folder }, `test -v ${missingVariable}`, line);
+      const failure = await this.#checkout.shell.run('prepare', probe, deadline);
+      if (failure === null) continue;
+      const exitDescription = `needs the variable ${missingVariable}, which is not set`;
+      return failure.exitCode === 1 ? { ...failure, command: name, exitDescription, missingVariable } : failure;
+    }
+    return null;
   }
 
   async #runScript(written: ScriptStep, deadline: Deadline, keepsSources: boolean) {

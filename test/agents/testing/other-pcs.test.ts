@@ -106,6 +106,16 @@ describe("another PC's test command", () => {
     expect(body?.replaceAll('only-on-desktop', '')).not.toMatch(/desktop|laptop|fail/i);
   });
 
+  it('waits for its author if a variable that it reads is missing here, although it would pass', async () => {
+    const { verified, report, log } = await work(explains, borrowing('API_KEY=$SHOP_KEY sh order.sh'));
+    expect([verified, report?.needsAuthor]).toEqual([false, true]);
+    expect(log).toContain('gave no result on laptop, because the variable `SHOP_KEY` is not set there.');
+  });
+
+  it('runs if its variables are set', async () => {
+    expect(await work(explains, borrowing('CACHE=$HOME MODE=$CI sh order.sh'))).toMatchObject({ verified: true });
+  });
+
   it('does not wait if a check blames the change', async () => {
     const { verified, details, body } = await work(breaksTests, borrowing('only-on-desktop'));
     expect([verified, details?.settings?.awaited, body]).toEqual([

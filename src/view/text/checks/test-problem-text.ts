@@ -81,6 +81,8 @@ function describeProblem(problem: TestProblem, pcDescription: string): string {
       return `there is a mistake in ${subject}`;
     case 'ci-variable':
       return `the repository's CI sets ${subject}, and ${pcDescription} does not`;
+    case 'missing-variable':
+      return `the test command of another PC needs the variable ${subject}, which is not set on ${pcDescription} (see \`passEnv\`)`;
     case 'ci-step':
       return `the tests fail without the change too, and may need ${subject}, which did not run on ${pcDescription}`;
     case awaitsAuthorCode:

@@ -19,6 +19,8 @@ function describeCause({ cause }: Awaited): string {
     case 'missing-program':
     case 'missing-version':
       return `${subject} is missing there`;
+    case 'missing-variable':
+      return `the variable ${subject} is not set there`;
     case 'blocked-host':
     case 'local-service':
     case 'hidden-path':

@@ -1,0 +1,18 @@
+// biome-ignore-all lint/suspicious/noTemplateCurlyInString: these are shell commands
+import { expect, test } from 'vitest';
+import { listNeededVariables } from '../../../src/project/read/commands/needed-variables.ts';
+
+test.each<[string, readonly string[]]>([
+  ['API_KEY=$KEY make check', ['KEY']],
+  ['KEY=$KEY make check --token "${TOKEN}" --again $KEY', ['KEY', 'TOKEN']],
+  [`echo "it's $KEY, isn't it"`, ['KEY']],
+  ['export KEY=$MY_KEY; make check KEY=$KEY', ['MY_KEY']],
+  ["awk '{ print $NF }' a.txt && echo \\$KEY", []],
+  ['make check JOBS=${JOBS:-2} || exit $?', []],
+  ['for name in a b; do make -C $name; done', []],
+  ['ls | while read -r first name; do make -C $name; done', []],
+  ['set -a; . ./.env; API_KEY=$KEY make check', []],
+  ['eval "$(cat .env)" && API_KEY=$KEY make check', []],
+])('`%s` needs the variables %j', (line, expected) => {
+  expect(listNeededVariables(line)).toEqual(expected);
+});
