@@ -86,11 +86,11 @@ async function follow(mesh: Awaited<ReturnType<typeof watchedMesh>>, number: num
       for (const _ of ['act', 'see']) await poll();
       return pull().state === 'merged' ? 'merged' : lastStatus()?.merge;
     },
-    /** Ends the open task. By default, it has checked the head with the tip of main. */
-    endStep(findings: Partial<TaskResult> = {}, summary = '', notes?: TaskState['notes']) {
+    /** Ends the open task. By default, it has checked the head with the tip of main. `digest` is that of its test commands. */
+    endStep(findings: Partial<TaskResult> = {}, summary = '', notes?: TaskState['notes'], digest?: number) {
       const pullRequest = { number, url: 'u', state: 'open' } as const;
       const result = { branch, commit: head(), pullRequest, verified: true, base: mesh.tip(), ...findings };
-      const state = endAttempt(assign(initialState, alpha, clock.now()), { type: 'done', result }, clock.now());
+      const state = endAttempt(assign(initialState, alpha, clock.now()), { type: 'done', result, digest }, clock.now());
       const story = splitPlan(summary, { at: clock.now(), by: alpha, attempt: 1 });
       service.change({ ...(openTask() ?? expect.unreachable()), state: { ...state, ...(notes && { notes }) }, story });
     },

@@ -7,6 +7,7 @@ import { assign, endAttempt, initialState } from '../../../src/protocol/state.ts
 import { type CommitId, wallMs } from '../../../src/protocol/values/ids.ts';
 import { issueKey } from '../../../src/protocol/values/task-key.ts';
 import { type Watch, watchKeyOf } from '../../../src/protocol/watch.ts';
+import type { Author } from '../../../src/view/author-wait.ts';
 import { RepositoryWatcher } from '../../../src/watch/intake/poll/repository-watcher.ts';
 import { ProgressComments } from '../../../src/watch/report/progress-comments.ts';
 import { CliWorld } from '../../cli/world.ts';
@@ -47,6 +48,8 @@ export async function watchedMesh(
   const commit = git(setup.bare, 'commit-tree', 'main^{tree}', '-p', 'main', '-m', 'work') as CommitId;
   const service = new ScriptedMesh(clock.now);
   service.watched = [{ key: watchKeyOf(watch), watch, poller: null, isOurs: true }];
+  /** The members that have a test command, by their names. */
+  const authors = new Map<string, Author>();
   const tip = (): string => git(setup.bare, 'rev-parse', base ?? 'main').slice(0, baseDigits);
 
   /** The task of this issue ends with a pull request. Returns its number. */
@@ -67,7 +70,8 @@ export async function watchedMesh(
   /** A peer that has just started on the PC of this name, after an update at `updatedAt`. Returns its poll, which takes 30 seconds. */
   const start = (pc: string, updatedAt = 0, knownPulls?: KnownPulls) => {
     const env = setup.env();
-    const mesh = connectMesh(world.context(env).env, service, () => {}, { updatedAt, knownPulls });
+    const connected = connectMesh(world.context(env).env, service, () => {}, { updatedAt, knownPulls });
+    const mesh = { ...connected, listAuthors: () => [...authors.values()] };
     const watcher = new RepositoryWatcher(
       watch,
       pollingForge(env, clock.now).repository(watch),
@@ -98,6 +102,7 @@ export async function watchedMesh(
     forge: setup.repository(),
     bare: setup.bare,
     service,
+    authors,
     clock,
     commit,
     tip,

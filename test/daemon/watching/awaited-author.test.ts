@@ -1,0 +1,161 @@
+// @module-tag slow
+
+import { describe, expect, test } from 'vitest';
+import { OldTestResults, packCheck } from '../../../src/protocol/checks.ts';
+import { awaitsAuthorCode } from '../../../src/protocol/merging.ts';
+import type { TaskResult } from '../../../src/protocol/state.ts';
+import { authorRunOf } from '../../../src/protocol/task/source.ts';
+import { digestOfAuthor } from '../../../src/protocol/task/test-commands.ts';
+import { isRecheck } from '../../../src/protocol/values/task-key.ts';
+import { peerIdOf } from '../../sim/world.ts';
+import { branch, startWithOthersPull, startWithPull } from './open-pull.ts';
+
+type Mesh = Awaited<ReturnType<typeof startWithPull>>;
+type Findings = Partial<TaskResult>;
+
+const commands = { desktop: 1, server: 2 };
+type Name = keyof typeof commands;
+
+const waitingFor = (...names: readonly Name[]): Findings => ({
+  verified: false,
+  testProblem: { code: awaitsAuthorCode, subject: 'make check' },
+  awaits: names.map((name) => commands[name]),
+});
+const redOnBase: Findings = {
+  verified: false,
+  testProblem: { code: 'fails-on-base', subject: 'make check' },
+  checks: [packCheck('make check', 'fails-on-base')],
+};
+
+const setAuthor = (mesh: Mesh, name: Name, isAvailable: boolean, command = commands[name]) =>
+  mesh.authors.set(name, { peer: peerIdOf(name), name, command, isAvailable });
+
+/** A follow-up has pushed a commit that waits for these PCs, which are off, and a person has approved the merge. */
+async function startNight(names: readonly Name[] = ['desktop'], findings: Findings = {}): Promise<Mesh> {
+  const mesh = await startWithPull({ isOnFreePlan: true, requiredChecks: [], mayBypass: false }, false);
+  for (const name of names) setAuthor(mesh, name, false);
+  await mesh.say('/peer use cents');
+  await mesh.settle();
+  mesh.push(branch);
+  mesh.endStep({ ...waitingFor(...names), ...findings });
+  await mesh.settle();
+  await mesh.say('/peer merge');
+  expect(await mesh.reason()).toBe('awaits-author');
+  return mesh;
+}
+
+/** The PC comes on, gets the recheck, and ends it. */
+async function answer(mesh: Mesh, name: Name, findings: Findings = {}): Promise<void> {
+  setAuthor(mesh, name, true);
+  await mesh.settle();
+  expect(authorRunOf(mesh.openStep() ?? expect.unreachable())?.peer).toBe(peerIdOf(name));
+  mesh.endStep(findings, '', undefined, digestOfAuthor(commands[name]));
+}
+
+const countRechecks = (mesh: Mesh): number => mesh.service.tasks().filter(({ task }) => isRecheck(task.body)).length;
+
+describe('a pull request that waits for an author', () => {
+  test('gets no recheck and no place in line while that PC is off, whatever happens', async () => {
+    await using mesh = await startNight();
+    mesh.push('main');
+    mesh.passCi();
+    await mesh.say('/peer retry');
+    expect(await mesh.reason()).toBe('awaits-author');
+    expect([countRechecks(mesh), mesh.pull().draft, mesh.service.tasks()[0]?.pull?.place]).toEqual([
+      0,
+      true,
+      undefined,
+    ]);
+    expect(mesh.notices().join('\n')).not.toMatch(/fail|desktop/);
+  });
+
+  test("merges with its earlier approval after the author's pass", async () => {
+    await using mesh = await startNight();
+    await answer(mesh, 'desktop');
+    await mesh.settle();
+    expect([await mesh.reason(), countRechecks(mesh)]).toEqual(['merged', 1]);
+  });
+
+  test.each<[string, Findings]>([
+    ['fails there without the change too', redOnBase],
+    [
+      'gives no result there either',
+      { verified: null, testProblem: { code: 'missing-program', subject: 'make check' } },
+    ],
+  ])('needs a new approval, and no second recheck, if the command %s', async (_, findings) => {
+    await using mesh = await startNight();
+    await answer(mesh, 'desktop', findings);
+    await mesh.settle();
+    expect([await mesh.reason(), countRechecks(mesh)]).toEqual([expect.stringMatching(/old-failures|unconfirmed/), 1]);
+    await mesh.say('/peer merge');
+    await mesh.settle();
+    expect(await mesh.reason()).toBe('merged');
+  });
+
+  test('gets a repair if the author finds a bug', async () => {
+    await using mesh = await startNight();
+    await answer(mesh, 'desktop', { verified: false });
+    expect([await mesh.reason(), mesh.openStep()?.source]).toMatchObject(['agent-working', { why: 'checks' }]);
+    expect(authorRunOf(mesh.openStep() ?? expect.unreachable())).toBeNull();
+  });
+
+  test.each([
+    ['unknown', 'edited-tests'],
+    ['fail', 'merged'],
+  ] as const)('whose old tests were `%s` at the approval, and fail on the author, is %s', async (before, reason) => {
+    await using mesh = await startNight(['desktop'], { oldTests: OldTestResults.indexOf(before) });
+    await answer(mesh, 'desktop', { oldTests: OldTestResults.indexOf('fail') });
+    await mesh.settle();
+    expect(await mesh.reason()).toBe(reason);
+  });
+
+  test('ignores the pass of another PC that has taken the recheck, and asks three times at most', async () => {
+    await using mesh = await startNight();
+    setAuthor(mesh, 'desktop', true);
+    for (let count = 1; count <= 3; count += 1) {
+      await mesh.settle();
+      mesh.endStep();
+    }
+    expect([await mesh.reason(), countRechecks(mesh)]).toEqual(['awaits-author', 3]);
+  });
+
+  test.each([
+    ['gone', (mesh: Mesh) => mesh.authors.clear()],
+    ['replaced', (mesh: Mesh) => setAuthor(mesh, 'desktop', false, 9)],
+  ])('is rechecked by any PC if the command is %s, and its approval lapses', async (_, change) => {
+    await using mesh = await startNight();
+    setAuthor(mesh, 'desktop', true);
+    await mesh.settle();
+    change(mesh);
+    await mesh.settle();
+    expect(authorRunOf(mesh.openStep() ?? expect.unreachable())).toBeNull();
+    mesh.endStep();
+    await mesh.settle();
+    expect([await mesh.reason(), mesh.pull().draft]).toEqual(['unconfirmed', false]);
+  });
+
+  test.each<[string, Findings, string]>([
+    ['passes', {}, 'merged'],
+    ['fails on the base commit too', redOnBase, 'old-failures'],
+  ])('waits for each of two authors, of which the first %s', async (_, findings, reason) => {
+    await using mesh = await startNight(['desktop', 'server']);
+    await answer(mesh, 'server', findings);
+    expect([await mesh.reason(), mesh.openStep()]).toEqual(['awaits-author', undefined]);
+    await answer(mesh, 'desktop');
+    await mesh.settle();
+    expect(await mesh.reason()).toBe(reason);
+  });
+
+  test("is held although it is a person's, and no draft", async () => {
+    await using mesh = await startWithOthersPull(false, {}, 'anna');
+    setAuthor(mesh, 'desktop', false);
+    mesh.passCi();
+    await mesh.say('/peer merge');
+    await mesh.settle();
+    mesh.endStep(waitingFor('desktop'));
+    await mesh.say('/peer merge');
+    expect([await mesh.reason(), mesh.pull().draft]).toEqual(['awaits-author', false]);
+    await answer(mesh, 'desktop');
+    expect(await mesh.reason()).toBe('merged');
+  });
+});

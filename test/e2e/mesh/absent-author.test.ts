@@ -1,0 +1,111 @@
+// @module-tag longest
+
+import { writeFileSync } from 'node:fs';
+import { describe, expect, it } from 'vitest';
+import { isRecheck } from '../../../src/protocol/values/task-key.ts';
+import { lacksGitea, onGitea, useGitea } from '../../support/gitea/server.ts';
+import type { TaskJson } from '../../support/mesh.ts';
+import { TerminalRun } from '../../support/system/terminal.ts';
+import { waitFor } from '../../support/wait.ts';
+import { AuthorScene, type Change } from './absent-author.ts';
+
+const waiting = 'draft, Not verified: it waits';
+
+describe.skipIf(lacksGitea)(onGitea('work for a test command whose PC is off'), () => {
+  const gitea = useGitea();
+
+  async function startNight(...names: readonly string[]): Promise<AuthorScene> {
+    const scene = await AuthorScene.start(
+      gitea,
+      ['desktop', ...names].map((name) => ({ name })),
+    );
+    await scene.mesh.peer('desktop').end('SIGTERM');
+    return scene;
+  }
+
+  it('gets its result when that PC comes on, and only the approved correct changes merge', async () => {
+    await using scene = await startNight('laptop', 'tower');
+    const { mesh, repository } = scene;
+    const laptop = mesh.peer('laptop');
+    const [features, bugs]: [Change[], Change[]] = [[], []];
+    for (const number of [1, 2, 3, 4]) {
+      const [feature, bug] = await Promise.all([
+        scene.workOn(`feature${number}`, 'laptop'),
+        scene.workOn(`bug${number}`, 'tower'),
+      ]);
+      features.push(feature);
+      bugs.push(bug);
+    }
+    const statesOf = (changes: readonly Change[]) => Promise.all(changes.map((change) => scene.stateOf(change)));
+    expect(await statesOf([...features, ...bugs])).toEqual(Array(8).fill(waiting));
+    await laptop.json(['watch', '--repo', repository.slug]);
+
+    const [first = expect.unreachable(), ...approved] = [...features.slice(0, 2), ...bugs.slice(0, 2)];
+    const person = { ...laptop.env, ...gitea.envOf(gitea.bob), GIT_PAGER: 'cat' };
+    await using terminal = new TerminalRun(`merge '${repository.slug}#${first.pull}'`, person, 'echo "exit=$?"');
+    await waitFor(
+      'the question',
+      () => terminal.output.includes('[m]erge'),
+      () => terminal.lines,
+    );
+    terminal.press('m');
+    await terminal.ended();
+    for (const answer of await Promise.all(approved.map((change) => scene.approve(change))))
+      expect(answer).toContain('The merge waits for another PC');
+    const [status, report] = [await laptop.cli(['status']), await laptop.cli(['task', first.task.id])];
+    expect(status.stdout.match(/waits for desktop/g)).toHaveLength(8);
+    for (const text of [terminal.output, status.stdout, report.stdout]) {
+      expect(text).toContain('waits for desktop');
+      expect(text).not.toMatch(/fail|not ready/i);
+    }
+    expect((await laptop.status()).tasks).toHaveLength(8);
+
+    await mesh.makeWhole();
+
+    for (const [index, feature] of features.entries())
+      await scene.reaches(feature, index < 2 ? 'merged, Verified' : 'ready, Verified');
+    for (const bug of bugs) await scene.reaches(bug, 'draft, Not ready');
+    const agentTasksOf = async (change: Change) =>
+      (await scene.workOf(change)).steps.filter((step) => !isRecheck(step));
+    for (const feature of features) expect(await agentTasksOf(feature)).toHaveLength(1);
+    for (const bug of bugs) await scene.until('the repair', async () => (await agentTasksOf(bug)).length === 2);
+    expect(await statesOf(bugs)).toEqual(Array(4).fill('draft, Not ready'));
+    const reserved = (await laptop.status()).tasks.filter(({ author }) => author);
+    expect(reserved.map(({ worker }) => mesh.peer(worker ?? '').name)).toEqual(Array(8).fill('desktop'));
+  });
+
+  it('stays a draft after one recheck if the command fails there too, whatever was approved before', async () => {
+    await using scene = await startNight('laptop');
+    const change = await scene.workOn('feature1', 'laptop');
+    await scene.mesh.peer('laptop').json(['watch', '--repo', scene.repository.slug]);
+    await scene.approve(change);
+    writeFileSync(scene.lentFile, "echo '1..1'; echo 'not ok 1 - orders'; exit 1\n");
+
+    await scene.mesh.makeWhole();
+
+    await scene.until('the warning', async () =>
+      (await scene.repository.comments(change.pull)).some(({ body }) => body.includes('with and without this change')),
+    );
+    expect(await scene.stateOf(change)).toBe('draft, Not verified');
+    expect((await scene.workOf(change)).steps.map(isRecheck)).toEqual([false, true]);
+  });
+
+  it('is retried only on that PC, without an agent, and after a corrected command on any PC', async () => {
+    await using scene = await startNight('laptop');
+    const [laptop, desktop] = [scene.mesh.peer('laptop'), scene.mesh.peer('desktop')];
+    const [first, second] = [await scene.workOn('feature1', 'laptop'), await scene.workOn('feature2', 'laptop')];
+    const retry = async ({ task }: Change) => laptop.done((await laptop.json<TaskJson>(['retry', task.id])).id);
+    expect(await laptop.cli(['retry', first.task.id])).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('desktop'),
+    });
+    expect((await laptop.status()).tasks).toHaveLength(2);
+
+    await scene.mesh.makeWhole();
+    expect(await retry(first)).toMatchObject({ worker: desktop.id, attempts: [{ noTurn: true }] });
+    await desktop.json(['config', 'set', 'verify', 'test -e order.sh', '--repo', scene.repository.slug]);
+    expect((await retry(second)).attempts.at(-1)).toMatchObject({ noTurn: true });
+
+    expect([await scene.stateOf(first), await scene.stateOf(second)]).toEqual(Array(2).fill('ready, Verified'));
+  });
+});
