@@ -29,9 +29,9 @@ export type OtherVersion = (typeof OtherVersions)[number];
 /**
  * What a PC cannot run. `tests`: it lacks a library that the tests need. `job`: it lacks a program that only a second job
  * of CI needs. `some tests`: two tests skip themselves there, so nothing fails. `all but its command`: its own `verify`
- * runs only the tests. `borrowed command`: the `verify` of such a PC needs a program that this PC lacks.
+ * runs only the tests.
  */
-export type Lack = 'tests' | 'job' | 'some tests' | 'all but its command' | 'borrowed command';
+export type Lack = 'tests' | 'job' | 'some tests' | 'all but its command';
 
 /** The hardware and settings of one PC. */
 export interface Pc {
@@ -41,6 +41,8 @@ export interface Pc {
   /** At speed 2, a PC has twice the idle cores, and its attempts take half the time. */
   readonly speed: number;
   readonly lacks?: Lack;
+  /** An `author` has a `verify` that only it can run. A `borrower` tries that command beside its own checks. */
+  readonly commandRole?: 'author' | 'borrower';
   readonly hasSandbox?: boolean;
 }
 

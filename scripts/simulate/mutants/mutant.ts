@@ -48,6 +48,7 @@ export const Invariants = [
   'I41',
   'I42',
   'I43',
+  'I44',
 ] as const;
 export type Invariant = (typeof Invariants)[number];
 

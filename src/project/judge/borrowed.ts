@@ -63,7 +63,7 @@ export function withBorrowedChecks(verdict: Verdict, suites: readonly SuiteJudge
 }
 
 /** The wait is the one reason why the change is not verified, because the author's pass verifies it. */
-function toWaitingVerdict(verdict: Verdict, waiting: readonly BorrowedRun[]): Verdict {
+export function toWaitingVerdict(verdict: Verdict, waiting: readonly BorrowedRun[]): Verdict {
   const { oldFailures, missingProgram, untestedPaths, isUpdateBuilt, removedTests, ...others } = verdict;
   const rows = waiting.map(
     ({ check, row }): CheckReport => ({

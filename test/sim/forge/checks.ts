@@ -1,10 +1,11 @@
 /** The checks of the simulated repositories: the tests and one more job of CI. The product's own code judges the verdicts. */
-import { type CheckReport, createVerdict, type Verdict } from '../../../src/project/judge/verdict.ts';
+import { toWaitingVerdict } from '../../../src/project/judge/borrowed.ts';
+import { blamesChange, type CheckReport, createVerdict, type Verdict } from '../../../src/project/judge/verdict.ts';
 import type { Task } from '../../../src/protocol/record.ts';
 import { formatRepository } from '../../../src/protocol/task/repository.ts';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import type { Random } from '../random.ts';
-import type { Pc } from '../result.ts';
+import type { Lack, Pc } from '../result.ts';
 import { peerIdOf } from '../world.ts';
 
 /** The share of a task's time that its checks take. */
@@ -19,8 +20,11 @@ export interface CheckTraits {
 
 export const flawless: CheckTraits = { brokenRepositories: 0, bugs: 0 };
 
+/** The `verify` of a PC with the role `author`. It finds every bug. */
+export const authorCommand = { name: 'make check', id: 2 } as const;
+
 const testCount = 20;
-const commandId = 1;
+const ownCommandId = 1;
 const base = { branch: 'main', commit: '0'.repeat(40) as CommitId };
 const failure = { command: 'pytest', folder: '', exitDescription: 'ended with exit code 1', output: '' };
 
@@ -49,17 +53,22 @@ export class VirtualChecks {
   }
 
   run(peer: string, task: Task, hasBug: boolean): Verdict {
-    const { lacks } = this.pc(peer) ?? {};
+    const { lacks, commandRole } = this.pc(peer) ?? {};
+    if (commandRole === 'author') return runAsAuthor(hasBug);
+    const verdict = this.#runOwnChecks(lacks, task, hasBug);
+    return commandRole === 'borrower' ? this.#withBorrowedCommand(verdict) : verdict;
+  }
+
+  #runOwnChecks(lacks: Lack | undefined, task: Task, hasBug: boolean): Verdict {
     const areTestsBroken = lacks === 'tests' || this.#isBroken(task);
     const tests: CheckReport = areTestsBroken
       ? { name: 'pytest', folder: '', result: 'fails-on-base' }
       : { name: 'pytest', folder: '', result: 'passed', passedCount: testCount - (lacks === 'some tests' ? 2 : 0) };
     const problem = areTestsBroken ? { code: 'fails-on-base', subject: 'pytest' } : null;
     if (lacks === 'all but its command') {
-      const testCommands = { ids: [commandId], isOnly: true };
+      const testCommands = { ids: [ownCommandId], isOnly: true };
       return createVerdict(problem ? 'failed' : 'passed', { checks: [tests], base, problem, testCommands });
     }
-    if (lacks === 'borrowed command') return this.#lackBorrowedCommand();
     const jobResult = lacks === 'job' ? 'fails-on-base' : hasBug ? 'failed' : 'passed';
     const testCommands = { ids: [], isOnly: false };
     const details = {
@@ -71,19 +80,27 @@ export class VirtualChecks {
     return createVerdict(problem ? 'failed' : 'passed', { ...details, problem });
   }
 
-  #lackBorrowedCommand(): Verdict {
-    const author = this.#pcs.find(({ lacks }) => lacks === 'all but its command')?.name ?? 'away';
-    const cause = { code: 'missing-program', subject: 'pytest' } as const;
-    return createVerdict('not-run', {
-      base,
-      checks: [{ name: 'pytest', folder: '', result: 'not-run', cause }],
-      problem: cause,
-      testCommands: { ids: [commandId], isOnly: false },
-      borrowedChecks: [{ name: 'pytest', id: commandId, pc: author, peer: peerIdOf(author) }],
-    });
+  #withBorrowedCommand(own: Verdict): Verdict {
+    const verdict = { ...own, testCommands: { ids: [authorCommand.id], isOnly: false } };
+    if (blamesChange(verdict)) return verdict;
+    const pc = this.#pcs.find(({ commandRole }) => commandRole === 'author')?.name ?? 'away';
+    const cause = { code: 'missing-program', subject: 'make' };
+    const check = { ...authorCommand, pc, peer: peerIdOf(pc), outcome: 'waiting', cause } as const;
+    return toWaitingVerdict({ ...verdict, borrowedChecks: [check] }, [{ check, row: undefined }]);
   }
 
   #isBroken({ body }: Task): boolean {
     return this.#random.fork(`broken ${formatRepository(body.repository)}`).chance(this.#traits.brokenRepositories);
   }
+}
+
+function runAsAuthor(hasBug: boolean): Verdict {
+  const { name, id } = authorCommand;
+  const result = hasBug ? 'failed' : 'passed';
+  return createVerdict(result, {
+    base,
+    checks: [{ name, folder: '', result }],
+    failures: hasBug ? [{ ...failure, command: name }] : [],
+    testCommands: { ids: [id], isOnly: true },
+  });
 }

@@ -1,11 +1,18 @@
+import { canRunTests } from '../../../src/election/placement/authors.ts';
+import { taskJson } from '../../../src/peer/control/json.ts';
 import { draftOf, type Task } from '../../../src/protocol/record.ts';
 import { isTerminal } from '../../../src/protocol/state.ts';
 import { type TaskId, type TaskKey, wallMs } from '../../../src/protocol/values/ids.ts';
+import { addTimestampToKey, pullKey, recheckedHeadOf } from '../../../src/protocol/values/task-key.ts';
 import type { WatchKey } from '../../../src/protocol/watch.ts';
+import { chooseWaitStep, traceChecks } from '../../../src/view/author-wait.ts';
+import { hasRunChecks } from '../../../src/view/head.ts';
 import type { OpenPull } from '../../../src/watch/follow-up/open-pull.ts';
 import { findNeed, toPullSource } from '../../../src/watch/follow-up/pull-to-task.ts';
 import type { Observation, ObservationOf, Observer } from '../observers/observation.ts';
-import type { World } from '../world.ts';
+import { isRecheckTask } from '../oracles/money/rechecks.ts';
+import { peerIdOf, type World } from '../world.ts';
+import { authorCommand } from './checks.ts';
 import type { Comment, Pull, VirtualForge } from './forge.ts';
 
 /**
@@ -15,12 +22,15 @@ import type { Comment, Pull, VirtualForge } from './forge.ts';
 export class FollowUps implements Observer {
   readonly #world: World;
   readonly #forge: VirtualForge;
+  readonly #author: string | null;
   /** By the number of a pull request: the task that opened it. */
   readonly #openers = new Map<number, TaskId>();
   /** By the number of a pull request. */
   readonly #keys = new Map<number, Set<TaskKey>>();
 
-  constructor(world: World, forge: VirtualForge) {
+  /** `author` is the PC with a test command that no other PC can run. */
+  constructor(world: World, forge: VirtualForge, author: string | null = null) {
+    this.#author = author;
     this.#world = world;
     this.#forge = forge;
   }
@@ -39,7 +49,8 @@ export class FollowUps implements Observer {
       const open = [...keys].flatMap((key) => this.#world.rounds(name, key)).filter(({ end }) => end === null);
       if (pull.state !== 'open')
         for (const { task } of open) this.#world.command(name, { type: 'cancel', task, reason: 'it was closed' });
-      else if (open.length === 0 && this.#hasNews(pull)) this.#submit(name, pull, opener);
+      else if (open.length === 0 && !(this.#hasNews(pull) && this.#submit(name, pull, opener)))
+        this.#askAuthor(name, pull, opener);
     }
   }
 
@@ -60,9 +71,10 @@ export class FollowUps implements Observer {
     );
   }
 
-  #submit(name: string, pull: Pull, opener: TaskId): void {
+  /** Returns whether the pull request needs a follow-up. */
+  #submit(name: string, pull: Pull, opener: TaskId): boolean {
     const first = this.#world.task(name, opener);
-    if (first === null || !isTerminal(first.state)) return;
+    if (first === null || !isTerminal(first.state)) return false;
     const facts = this.#factsOf(pull, first.task);
     const need = findNeed(facts, {
       now: wallMs(Math.round(this.#world.nowMs)),
@@ -73,7 +85,7 @@ export class FollowUps implements Observer {
       isAdmitted: () => true,
       checkFixCount: 0,
     });
-    if (need === null) return;
+    if (need === null) return false;
     const { key } = need;
     this.#keys.set(pull.number, new Set([...(this.#keys.get(pull.number) ?? []), key]));
     const draft = {
@@ -83,6 +95,38 @@ export class FollowUps implements Observer {
       source: toPullSource(facts, need),
       base: facts.base,
     };
+    this.#world.command(name, { type: 'submit', draft, again: false });
+    return true;
+  }
+
+  /** Submits the recheck of a head that waits for the author, once that PC takes work. */
+  #askAuthor(name: string, pull: Pull, opener: TaskId): void {
+    const [author, first] = [this.#author, this.#world.task(name, opener)];
+    if (author === null || first === null) return;
+    const tasks = this.#world.tasks(name).toSorted((a, b) => a.task.body.createdAt - b.task.body.createdAt);
+    const steps = tasks.filter(({ state: { phase } }) => phase.name === 'done' && phase.result.commit === pull.head);
+    const { wait } = traceChecks(steps.map((step) => taskJson(step)).filter(hasRunChecks));
+    if (wait === undefined) return;
+    const peerView = this.#world.peerView(name, author);
+    const isAvailable =
+      peerView !== undefined &&
+      (peerView.self || peerView.connected) &&
+      canRunTests(peerView.advert, first.task.body.repository);
+    const step = chooseWaitStep(wait, [
+      { peer: peerIdOf(author), name: author, command: authorCommand.id, isAvailable },
+    ]);
+    const tries = tasks.filter(({ task }) => isRecheckTask(task) && recheckedHeadOf(task.body) === pull.head);
+    if (step.type !== 'ask' || !tries.every(({ state }) => isTerminal(state))) return;
+    const facts = this.#factsOf(pull, first.task);
+    const firstKey = pullKey(facts.repository, pull.number, { kind: 'recheck', id: pull.head });
+    const draft = {
+      ...draftOf(first.task),
+      key: tries.length === 0 ? firstKey : addTimestampToKey(firstKey, tries.length),
+      title: 'Recheck',
+      source: { ...toPullSource(facts, { kind: 'recheck' }), author: step.run },
+      base: facts.base,
+      priority: 'high',
+    } as const;
     this.#world.command(name, { type: 'submit', draft, again: false });
   }
 

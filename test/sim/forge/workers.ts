@@ -18,6 +18,7 @@ import type { Task } from '../../../src/protocol/record.ts';
 import { resultBranchOf } from '../../../src/protocol/task/branch-names.ts';
 import { createWorkMoved, leftUnfunded, leftUntested } from '../../../src/protocol/task/findings.ts';
 import { formatRepository, type Repository } from '../../../src/protocol/task/repository.ts';
+import { authorRunOf } from '../../../src/protocol/task/source.ts';
 import type { Note } from '../../../src/protocol/values/attempt/notes.ts';
 import {
   type BlobId,
@@ -28,6 +29,7 @@ import {
   wallMs,
 } from '../../../src/protocol/values/ids.ts';
 import { addUsd } from '../../../src/protocol/values/money.ts';
+import { recheckedHeadOf } from '../../../src/protocol/values/task-key.ts';
 import { AgentTimeMeter } from '../observers/agent-time.ts';
 import { isRecheckTask } from '../oracles/money/rechecks.ts';
 import type { AgentHost, VirtualAgents } from '../pc/agents.ts';
@@ -307,7 +309,8 @@ export class Workers implements VirtualAgents {
     if (job.retest?.coverage && isWeakerThan(own, job.retest.coverage))
       return { type: 'refused', why: createWorkMoved({ base: report.base }, report.unjudged) };
     host.report(job.run, { type: 'tested', report });
-    const result = { branch: resultBranchOf(job.task), commit: null, pullRequest: null };
+    const commit = authorRunOf(job.task.body) && (recheckedHeadOf(job.task.body) as CommitId);
+    const result = { branch: resultBranchOf(job.task), commit, pullRequest: null };
     return withResult({ type: 'done', result, costUsd: null }, own);
   }
 

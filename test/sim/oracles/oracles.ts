@@ -43,6 +43,7 @@ import { StartsInOrder } from './scheduling/order.ts';
 import { Progress } from './scheduling/progress.ts';
 import { PromptStarts } from './scheduling/prompt.ts';
 import { AgreedWatches } from './watches.ts';
+import { AuthorsAnswer } from './work/authors.ts';
 import { NewestCheckpoint } from './work/checkpoints.ts';
 import { BoundedMoves, NoVerdictShopping, TestedElsewhere } from './work/moves.ts';
 import { HeardNotes } from './work/notes.ts';
@@ -70,6 +71,7 @@ export class Judge implements Observer {
   readonly #requests = new RequestsOutlast((finding) => this.#note(finding));
   /** By invariant and exception. */
   readonly #excusedTasks = new Map<string, Set<TaskId | null>>();
+  #awaitedAuthor: AuthorsAnswer | null = null;
 
   constructor(idOf: IdOf = peerIdOf, isPeaceful = false, exempt: readonly string[] = []) {
     this.#exempt = exempt;
@@ -112,7 +114,7 @@ export class Judge implements Observer {
     ];
   }
 
-  /** Adds I30 to I39 and I43, which hold only while every PC uses claims and the git server answers. */
+  /** Adds I30 to I39, I43 and I44, which hold only while every PC uses claims and the git server answers. */
   watchClaims(facts: ClaimFacts): void {
     const report = (finding: Finding): void => this.#note(finding);
     const agents = new RunningAgents(facts);
@@ -129,6 +131,10 @@ export class Judge implements Observer {
     const ends = [new OneFinisher(report, sharedEnds, this.#idOf), new EndsAreWritten(report, agents, sharedEnds)];
     // I43 looks at the time first, so it must see an observation before `sharedEnds` does.
     this.#oracles.push(agents, ...ends, sharedEnds, this.#requests, new TypedRequestsReach(report), ...oracles);
+    if (facts.author) {
+      this.#awaitedAuthor = new AuthorsAnswer(report, agents, facts.author);
+      this.#oracles.push(this.#awaitedAuthor);
+    }
     if (facts.abilities === null) return;
     this.#oracles.push(
       new NoNeedlessSubstitute(
@@ -177,6 +183,11 @@ export class Judge implements Observer {
 
   get acknowledged(): ReadonlySet<TaskId> {
     return this.#progress.acknowledged;
+  }
+
+  /** Whether an open pull request waits for an author's result. */
+  get isAuthorAwaited(): boolean {
+    return this.#awaitedAuthor?.isAwaited === true;
   }
 
   /** The task of the first finding. */

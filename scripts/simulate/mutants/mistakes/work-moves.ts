@@ -64,4 +64,25 @@ export const workMoveMutants: readonly Mutant[] = [
     breaks: ['I29'],
     edits: [worker('replicator.isUpToDate && checkpoint?.finished === true', 'true')],
   },
+  {
+    id: 'author-not-asked',
+    mistake: 'W6: a draft that waits for an author gets no recheck when that PC is back',
+    breaks: ['I44'],
+    profile: 'nights',
+    edits: [editOf('src/view/author-wait.ts')('awaited.find(({ isAvailable }) => isAvailable)', 'undefined')],
+  },
+  {
+    id: 'author-not-reserved',
+    mistake: 'W6: any PC takes the recheck that is meant for the author',
+    breaks: ['I44'],
+    profile: 'nights',
+    edits: [editOf('src/election/placement/authors.ts')('(authorRunOf(draft)?.peer ?? null)', 'null')],
+  },
+  {
+    id: 'authors-pass-discarded',
+    mistake: 'W6: the pass of the awaited author does not count, because that PC runs none of the other checks',
+    breaks: ['I28'],
+    profile: 'nights',
+    edits: [verdicts(' || isByAwaitedAuthor(own, coverageOf(saved))', '')],
+  },
 ];

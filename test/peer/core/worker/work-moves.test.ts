@@ -8,7 +8,7 @@ import { leftUntested } from '../../../../src/protocol/task/findings.ts';
 import { formatRepository } from '../../../../src/protocol/task/repository.ts';
 import { type TaskId, wallMs } from '../../../../src/protocol/values/ids.ts';
 import { pullKey } from '../../../../src/protocol/values/task-key.ts';
-import { type CheckTraits, flawless, VirtualChecks } from '../../../sim/forge/checks.ts';
+import { authorCommand, type CheckTraits, flawless, VirtualChecks } from '../../../sim/forge/checks.ts';
 import { VirtualForge } from '../../../sim/forge/forge.ts';
 import { Wire } from '../../../sim/forge/wire.ts';
 import { Workers } from '../../../sim/forge/workers.ts';
@@ -21,7 +21,7 @@ import { Random } from '../../../sim/random.ts';
 import type { Lack } from '../../../sim/result.ts';
 import { run } from '../../../sim/run.ts';
 import { traitsOf } from '../../../sim/scenario/profile.ts';
-import { World } from '../../../sim/world.ts';
+import { peerIdOf, World } from '../../../sim/world.ts';
 import { whyNotReleased } from '../../../support/programs/other-programs.ts';
 import { declinesAt, stateAt, submitted } from '../support.ts';
 
@@ -29,6 +29,7 @@ const minuteMs = 60_000;
 
 interface TestPc extends PeerSpec {
   readonly lacks?: Lack;
+  readonly commandRole?: 'author' | 'borrower';
   readonly speed?: number;
 }
 
@@ -391,11 +392,14 @@ it('two unfit PCs beside three good ones verify every task, and no agent runs tw
 
 describe('PCs with different test commands', () => {
   const current = { advertisedVersion: '0.10.0' };
-  const borrower: TestPc = { name: 'studio', lacks: 'borrowed command', ...current };
-  const author: TestPc = { name: 'desktop', lacks: 'all but its command', ...current };
+  const borrower: TestPc = { name: 'studio', commandRole: 'borrower', lacks: 'job', ...current };
+  const author: TestPc = { name: 'desktop', commandRole: 'author', ...current };
 
   it('neither clear nor blame each other, so the saved verdict is published', () => {
-    const mesh = new Mesh([{ name: 'studio', lacks: 'job' }, author]);
+    const mesh = new Mesh([
+      { name: 'studio', lacks: 'job' },
+      { name: 'desktop', lacks: 'all but its command', ...current },
+    ]);
     expect(mesh.finish()).toEqual({ path: 'studio desktop', verified: true, testCounts: [0, 20] });
     expect([mesh.unfit(), violations(mesh.world)]).toEqual([[], []]);
   });
@@ -410,6 +414,31 @@ describe('PCs with different test commands', () => {
     const mesh = new Mesh([borrower, author, { ...tower, advertisedVersion: '0.9.0' }]);
     mesh.world.kill('tower');
     mesh.world.runFor(minuteMs);
-    expect(mesh.finish()).toMatchObject({ path: 'studio', verified: null });
+    expect(mesh.finish()).toMatchObject({ path: 'studio', verified: false });
+  });
+
+  it("never take a command that waits for its author for the repository's fault", () => {
+    const mesh = new Mesh([borrower, { ...borrower, name: 'tower' }, author]);
+    mesh.world.kill('desktop');
+    mesh.world.runFor(minuteMs);
+    expect(mesh.finish()).toMatchObject({ path: 'studio tower', verified: false });
+    mesh.world.start('desktop');
+    mesh.world.runFor(minuteMs);
+    expect(mesh.finish()).toMatchObject({ path: 'studio desktop', verified: true });
+  });
+
+  it('leave a recheck to its author, even while that PC is off, and whatever specialty the work has required', () => {
+    const mesh = new Mesh([borrower, { ...tower, ...current }, author]);
+    mesh.world.kill('desktop');
+    const run = { peer: peerIdOf('desktop'), command: authorCommand.id };
+    const task = mesh.submit({
+      ...only('frontend'),
+      key: pullKey({ owner: 'acme', name: 'widgets' }, 2, { kind: 'recheck', id: 'a'.repeat(40) }),
+      source: { type: 'pull', number: 2, url: 'u', branch: 'a', why: 'recheck', threads: [], author: run },
+    });
+    mesh.world.runFor(40 * minuteMs);
+    expect(mesh.world.started).toEqual([]);
+    mesh.world.start('desktop');
+    expect(mesh.finish(task)).toMatchObject({ path: 'desktop', verified: true });
   });
 });

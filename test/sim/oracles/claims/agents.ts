@@ -14,6 +14,8 @@ export interface Abilities {
   hasModel(peer: string, task: Task): boolean;
   /** Since when nothing of these has kept the PC from the task. Infinite while something does. */
   ableSince(peer: string, task: Task): number;
+  /** The same for the working hours alone. */
+  withinHoursSince(peer: string): number;
 }
 
 export interface ClaimFacts {
@@ -22,6 +24,8 @@ export interface ClaimFacts {
   readonly olderPcs: readonly string[];
   /** Null if every PC can always do every task. */
   readonly abilities: Abilities | null;
+  /** The PC with a test command that no other PC can run. */
+  readonly author?: string | null;
 }
 
 /** Tracks the running agents, and when each PC was last unable to reach the git server. */

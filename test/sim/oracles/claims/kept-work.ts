@@ -123,7 +123,7 @@ export class SalvagedWork implements Observer {
 
   #onStopped({ at, peer, run, reason }: ObservationOf<'agent-stopped'>): void {
     const agent = this.#agents.find(peer, run);
-    const isHandover = reason === 'draining' || reason === 'quota';
+    const isHandover = reason === 'draining' || reason === 'quota' || reason === 'moved';
     if (agent === undefined || isHandover || this.#agents.rivalsOf(agent).length > 0) return;
     this.#stoppedAt.set(agent, at);
     const request = requestOf(agent.job.task.body);

@@ -1,7 +1,9 @@
 import { claimSubjectOf } from '../../../../src/protocol/coordination/claim.ts';
 import { requestOf, type Task } from '../../../../src/protocol/record.ts';
+import { authorRunOf } from '../../../../src/protocol/task/source.ts';
 import type { TaskId, TaskKey } from '../../../../src/protocol/values/ids.ts';
 import type { Observation, ObservationOf, Observer } from '../../observers/observation.ts';
+import { peerIdOf } from '../../world.ts';
 import type { Exception } from '../exceptions.ts';
 import type { Report } from '../oracle.ts';
 import type { RunningAgent, RunningAgents } from './agents.ts';
@@ -65,6 +67,8 @@ export class NoTaskIsLeft implements Observer {
     const isIdle = awake.every((agent) => agent.peer !== peer);
     const waitingSince = new Map<TaskId, number>();
     for (const { task } of tasks) {
+      const author = authorRunOf(task.body)?.peer;
+      if (author !== undefined && author !== peerIdOf(peer)) continue;
       const isAtWork = awake.some(({ job }) => subjectOf(job.task) === subjectOf(task));
       const lacksModel = !this.#agents.hasModel(peer, task);
       if (!isIdle || isAtWork || (lacksModel && this.#agents.findPcWithModel(peer, task, at) !== undefined)) continue;

@@ -62,6 +62,19 @@ it('I28 (no search for a pass) is violated by moving blamed work, by a weaker pa
   expect(found(checked('beta', verdictOn(), { saved: { ...saved, hadSandbox: true } }))).toEqual(['I28']);
 });
 
+it("I28 lets an author's result replace a verdict that waits for it, and no other pass", () => {
+  const pcs: Pc[] = [
+    { ...pcOf('alpha', 'job'), commandRole: 'borrower' },
+    { ...pcOf('beta'), commandRole: 'author' },
+  ];
+  const checks = new VirtualChecks(pcs, new Random(1), flawless);
+  const [waiting, pass] = [checks.run('alpha', task, false), checks.run('beta', task, false)];
+  const saved = { verdict: waiting, hadSandbox: false };
+  expect(found(checked('beta', pass, { saved }))).toEqual([]);
+  expect(found(checked('beta', pass, { saved, chosen: waiting }))).toEqual(['I28']);
+  expect(found(checked('gamma', pass, { saved }))).toContain('I28');
+});
+
 it('I29 (bounded moves) is violated by a third move, and by one without finished work', () => {
   const why = createWorkMoved({ base: 'abc' }, []);
   const movedBy = (peers: readonly string[], finished: boolean): TaskState => ({

@@ -54,7 +54,10 @@ export class TestedElsewhere implements Observer {
   }
 }
 
-/** I28: the mesh never looks for a PC on which a bug passes, or which has no sandbox. */
+/**
+ * I28: the mesh never looks for a PC on which a bug passes, or which has no sandbox. An author's pass may prove less than
+ * the saved verdict, but only if no check has blamed the change, and no other author is awaited.
+ */
 export class NoVerdictShopping implements Observer {
   readonly #report: Report;
   readonly #lastChecks = new Map<RunId, Checked>();
@@ -82,11 +85,15 @@ export class NoVerdictShopping implements Observer {
     if (hasResult(saved.verdict, 'failed')) wrong('tests work again that a check has blamed');
     if (hasResult(own, 'failed'))
       return chosen === own ? undefined : wrong('keeps the saved verdict, although it has found a bug');
+    const awaited = saved.verdict.borrowedChecks?.filter(({ outcome }) => outcome === 'waiting') ?? [];
+    if (awaited.length > 0 && awaited.every(({ pc }) => pc === peer))
+      return chosen === own ? undefined : wrong('keeps a verdict that waits for its own command');
     const isLost = ({ name, result, passedCount = 0 }: Verdict['checks'][number]): boolean =>
       result === 'passed' &&
       !chosen.checks.some(
         (one) => one.name === name && one.result === 'passed' && (one.passedCount ?? 0) >= passedCount,
       );
+    if (awaited.length > 0 && chosen.type === 'passed') wrong('verifies work that waits for another PC');
     if (saved.verdict.checks.some(isLost)) wrong('replaces a verdict with one that proves less');
     const isDropped = ({ name }: Verdict['checks'][number]): boolean => chosen.checks.every((one) => one.name !== name);
     if (saved.verdict.checks.some(isDropped)) wrong('replaces a verdict, although it has never run one of its checks');

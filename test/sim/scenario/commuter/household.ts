@@ -1,6 +1,7 @@
 import { isTerminal } from '../../../../src/protocol/state.ts';
 import { discardedUsdOf } from '../../../../src/protocol/task/discarded-costs.ts';
 import { addUsd } from '../../../../src/protocol/values/money.ts';
+import { flawless, VirtualChecks } from '../../forge/checks.ts';
 import { VirtualClaimRefs } from '../../forge/claim-refs.ts';
 import { FollowUps } from '../../forge/follow-ups.ts';
 import { VirtualForge } from '../../forge/forge.ts';
@@ -25,6 +26,9 @@ const metMs = 5_000;
 const stretchMs = 60_000;
 /** The time limit of I5 for each issue that is left after the week. */
 const issueMs = 10 * 60_000;
+const bugShare = 0.25;
+/** Work does not move to an author while a member advertises a version without shared settings (W5). */
+const advertisedVersion = '0.11.0';
 
 const { calm } = traitsOf;
 const agents: AgentTraits = {
@@ -53,16 +57,22 @@ interface Habits {
   readonly retiredShare: number;
   /** If set, the PCs have unequal agents, budgets and working hours, and the models have troubles for this many days. */
   readonly troubledDays?: number;
+  /** The share of runs in which one PC has a test command that no other PC can run. Older releases get none. */
+  readonly authorShare?: number;
   /** Runs the days. At their end, all PCs are on and at home. */
   live(household: Household): void;
 }
 
 /** Runs one person's PCs, which watch one repository. */
-export function runHousehold(options: RunOptions, { pcRange, retiredShare, troubledDays, live }: Habits): RunResult {
+export function runHousehold(options: RunOptions, habits: Habits): RunResult {
+  const { pcRange, retiredShare, troubledDays, authorShare = 0, live } = habits;
   const { seed, profile, durationMs: dayMs } = options;
   const root = new Random(seed).fork(profile);
   const random = (purpose: string): Random => root.fork(purpose);
-  const pcs = drawPcs(options, pcRange, random('pcs'));
+  const equalPcs = drawPcs(options, pcRange, random('pcs'));
+  const hasAuthor = options.beside === undefined && random('has author').chance(authorShare);
+  const pcs = hasAuthor ? withAuthor(equalPcs, random('roles')) : equalPcs;
+  const author = pcs.find(({ commandRole }) => commandRole === 'author')?.name ?? null;
   const names = pcs.map(({ name }) => name);
   const retired = random('retired').chance(retiredShare) ? ['retired'] : [];
 
@@ -71,10 +81,17 @@ export function runHousehold(options: RunOptions, { pcRange, retiredShare, troub
   const offlinePcs = new Set<string>();
   const connect = (purpose: string) => Object.assign(new Wire(queue, random(purpose), calm.wire), { offlinePcs });
   const wire = connect('wire');
-  const workers = new Workers(forge, wire, random('agents'), { ...agents, workMs: options.workMs ?? agents.workMs });
+  const checks = new VirtualChecks(pcs, random('checks'), { ...flawless, ...(hasAuthor && { bugs: bugShare }) });
+  const workers = new Workers(
+    forge,
+    wire,
+    random('agents'),
+    { ...agents, workMs: options.workMs ?? agents.workMs },
+    checks,
+  );
   const maintainers = new Maintainers(queue, random('maintainers'), forge, { ...calm.maintainers, comments: 0.35 });
   const longQueueLength = drawLongQueueLength(random('long queues'));
-  const plainSpecs = pcs.map((pc) => ({ ...pc, longQueueLength }));
+  const plainSpecs = pcs.map((pc) => ({ ...pc, longQueueLength, ...(hasAuthor && { advertisedVersion }) }));
   const versionedSpecs = withVersions(plainSpecs, options.beside, random('versions'));
   const times = troubledDays && {
     startsWithinMs: (troubledDays - 0.5) * dayMs,
@@ -96,12 +113,12 @@ export function runHousehold(options: RunOptions, { pcRange, retiredShare, troub
     trace,
     recording: false,
   });
-  const followUps = new FollowUps(world, forge);
+  const followUps = new FollowUps(world, forge, author);
   const repository = new CommuterRepository(world, random('repository'), followUps, offlinePcs);
   const costs = new ReportedCosts();
   for (const observer of [maintainers, followUps, repository, costs]) observers.add(observer);
   const olderPcs = listOlderPcs(specs);
-  observers.judge.watchClaims({ members: world.names, olderPcs, abilities: equipment });
+  observers.judge.watchClaims({ members: world.names, olderPcs, abilities: equipment, author });
   observers.judge.watchOutages({ badTasks: new Set(), olderPcs, doAgentsFail: true });
   equipment?.attach(world);
   if (equipment !== null) observers.add(equipment);
@@ -157,6 +174,16 @@ function drawPcs({ peers }: RunOptions, pcRange: Habits['pcRange'], random: Rand
   }));
 }
 
+/** Makes one PC the author of a test command. Some borrowers cannot judge one of their own checks either. */
+function withAuthor(pcs: readonly Pc[], random: Random): readonly Pc[] {
+  const author = random.pick(pcs);
+  return pcs.map((pc) => {
+    if (pc === author) return { ...pc, commandRole: 'author' };
+    const lacks = random.weighted({ nothing: 2, tests: 1, job: 1 });
+    return { ...pc, commandRole: 'borrower', ...(lacks !== 'nothing' && { lacks }) };
+  });
+}
+
 /** With all PCs at home, every task must end, and every issue must get a result. */
 function finishWork(
   { world, repository, names, observers }: Pick<Household, 'world' | 'repository' | 'names' | 'observers'>,
@@ -166,7 +193,7 @@ function finishWork(
     repository.listUnsolved(name).length > 0 || world.tasks(name).some(({ state }) => !isTerminal(state));
   const untilMs = world.nowMs + longestWaitMs + (repository.listUnsolved('desktop').length + 3) * issueMs;
   do world.runFor(stretchMs);
-  while (names.some(isBusy) && world.nowMs < untilMs);
+  while ((names.some(isBusy) || observers.judge.isAuthorAwaited) && world.nowMs < untilMs);
   const at = world.nowMs;
   for (const task of observers.judge.acknowledged)
     for (const peer of names) observers.see({ at, peer, type: 'shows', task, phase: world.phase(peer, task) });

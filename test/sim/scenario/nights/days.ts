@@ -1,6 +1,7 @@
 import { isTerminal } from '../../../../src/protocol/state.ts';
 import type { TaskId } from '../../../../src/protocol/values/ids.ts';
 import type { Observation, Observer } from '../../observers/observation.ts';
+import { isRecheckTask } from '../../oracles/money/rechecks.ts';
 import type { Random } from '../../random.ts';
 import type { World } from '../../world.ts';
 import type { Household } from '../commuter/household.ts';
@@ -163,7 +164,9 @@ export class NightsAndDays implements Observer {
     const { name, task } = this.#random.pick(choices);
     this.#notes += 1;
     const note = { key: `note-${this.#notes}`, by: null, at: world.wallMs(name), text: `Note ${this.#notes}` };
-    if (this.#random.chance(0.4)) world.command(name, { type: 'cancel', task: task.id, reason: 'a person asked' });
+    // A recheck has no agent to write to.
+    if (this.#random.chance(0.4) || isRecheckTask(task))
+      world.command(name, { type: 'cancel', task: task.id, reason: 'a person asked' });
     else world.command(name, { type: 'note', task: task.id, note });
   }
 
@@ -172,7 +175,9 @@ export class NightsAndDays implements Observer {
     const world = this.#world;
     const choices = world.names.flatMap((name) =>
       (world.isRunning(name) ? world.tasks(name) : [])
-        .filter(({ task, state }) => task.body.source.type === 'pull' && state.phase.name === 'done')
+        .filter(
+          ({ task, state }) => task.body.source.type === 'pull' && !isRecheckTask(task) && state.phase.name === 'done',
+        )
         .filter(({ task }) => world.rounds(name, task.body.key).every(({ round }) => round === 1))
         .map(({ task }) => ({ name, task })),
     );

@@ -94,6 +94,14 @@ export class Equipment implements Abilities, Observer {
     return since > world.nowMs ? Infinity : since;
   }
 
+  withinHoursSince(peer: string): number {
+    const world = this.#world;
+    if (world === null) return Infinity;
+    const wall = world.wallMs(peer);
+    const start = this.#specOf(peer)?.workingPeriodAt?.(wall).start ?? 0;
+    return start > wall ? Infinity : world.nowMs - (wall - start);
+  }
+
   #specOf(peer: string): PeerSpec | undefined {
     return this.specs.find(({ name }) => name === peer);
   }

@@ -11,7 +11,8 @@ const workMs = [40_000, 240_000] as const;
 /**
  * The profile `nights`: an evening and two days of three to five PCs, which are all off at night. A day lasts `durationMs`. People
  * label and close issues, answer questions, cancel tasks, send notes and ask for changes. The PCs differ in their agents,
- * budgets and working hours, and the models have outages and limits. In some runs, one PC's clock is stepped.
+ * budgets and working hours, and the models have outages and limits. In some runs, one PC's clock is stepped,
+ * or one PC has a test command that no other PC can run.
  */
 export const runNights = (options: RunOptions): RunResult =>
   runHousehold(
@@ -20,6 +21,7 @@ export const runNights = (options: RunOptions): RunResult =>
       pcRange: [3, 5],
       retiredShare: 0,
       troubledDays: days,
+      authorShare: 0.3,
       live(household) {
         const { world, observers, currentPcs } = household;
         const clocks = household.random('clock steps');
