@@ -9,6 +9,7 @@ import { isBad } from '../view/head.ts';
 import { isInParts, totalCostOf } from '../view/parts.ts';
 import type { PeerJson } from '../view/peer-json.ts';
 import type { Status } from '../view/statuses.ts';
+import { fixLabelOf } from '../view/text/checks/verdict-text.ts';
 import { rowOf } from '../view/text/merge/merge-table.ts';
 import { listQuotas, type QuotaText } from '../view/text/models/quota-text.ts';
 import { findEndedPart, parentTexts } from '../view/text/parts-text.ts';
@@ -51,7 +52,7 @@ function badgeOf(work: Work): readonly [string, Tone] {
   if (waitsFor === 'help') return ['Blocked', 'act'];
   if (isMerging(work)) return ['Merging', 'plain'];
   // The facts beside the badge say why.
-  if (waitsFor === 'fix') return ['Not ready', 'act'];
+  if (waitsFor === 'fix') return [fixLabelOf(work), 'act'];
   const wait = waitsFor === 'review' ? findMergeReason(work) : null;
   // No poll has asked the forge, so the forge is not what the pull request waits for.
   if (wait === 'forge-pending' && work.pull?.unknownSince !== undefined) return ['Not polled', 'quiet'];

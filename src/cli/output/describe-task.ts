@@ -14,7 +14,7 @@ import { leaderText } from '../../view/report/auction-rows.ts';
 import { reportOn } from '../../view/report/report.ts';
 import { messageTitles, type ReportRow, rowText, withoutRepeatedLabels } from '../../view/report/row.ts';
 import type { BidJson, TaskJson } from '../../view/task-json.ts';
-import { verdictText } from '../../view/text/checks/verdict-text.ts';
+import { fixLabelOf, verdictText } from '../../view/text/checks/verdict-text.ts';
 import { rowOf } from '../../view/text/merge/merge-table.ts';
 import { bidText, rankOf, specialtyLabel, specialtyText } from '../../view/text/placement/auction-text.ts';
 import { priorityText } from '../../view/text/placement/queue-text.ts';
@@ -153,7 +153,10 @@ const withFirstStep = ([label, text]: DetailRow, firstStep: string | null): Deta
 function headingOf(task: TaskJson, work: Work | null): string {
   if (!work?.published) return [statusWord(task), failureText(task)].filter(Boolean).join(': ');
   const { current, status, waitsFor, head } = work;
-  if (waitsFor === 'fix') return `not ready: ${head && needsFix(work) ? verdictText(head) : 'CI fails'}`;
+  if (waitsFor === 'fix') {
+    const texts = [fixLabelOf(work).toLowerCase(), head && needsFix(work) ? verdictText(head) : 'CI fails'];
+    return [...new Set(texts)].join(': ');
+  }
   const wait = waitsFor === 'review' ? findMergeReason(work) : null;
   if (wait === null && isMerging(work)) return 'merging';
   return wait === null ? headingOf({ ...current, status }, null) : rowOf(wait).label.toLowerCase();

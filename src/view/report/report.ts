@@ -6,11 +6,10 @@ import { explainsVerdict, findAcceptableHold, hasConcern, listConcerns } from '.
 import { type Head, isBad, settingsNotesOf } from '../head.ts';
 import type { TaskJson } from '../task-json.ts';
 import { borrowedCommandText, listSettingsTexts } from '../text/checks/settings-text.ts';
-import { testProblemText } from '../text/checks/test-problem-text.ts';
-import { verdictText, verdictToneOf } from '../text/checks/verdict-text.ts';
+import { findUnverifiedReason, verdictText, verdictToneOf } from '../text/checks/verdict-text.ts';
 import { listWaitCauses } from '../text/checks/wait-text.ts';
 import { concernLabels, notableChangesOf, proofOf } from '../text/review-text.ts';
-import { hasNewerCommits, type PeerNameLookup, splitQuestion, unchangedText, untestedText } from '../text/task-text.ts';
+import { hasNewerCommits, type PeerNameLookup, splitQuestion, unchangedText } from '../text/task-text.ts';
 import { descriptionOf, findOpeningStep, isRepair, lastMessageOf, summaryOf, type Work, withHeadOf } from '../work.ts';
 import { type CheckFacts, isDetail, listCheckRows, listNotableRows, sumUpPassingDetails } from './check-rows.ts';
 import { type ReportRow, rowMakerFor } from './row.ts';
@@ -105,7 +104,7 @@ function describeFiles(files: ResultDetails['changedFiles']): string | null {
 
 /** A verified head takes one line, with all that has passed behind it. */
 function listHeadRows(work: Work, head: Head, checks: readonly ReportRow[], facts: CheckFacts): readonly ReportRow[] {
-  const { testProblem, untestedFile } = shownResultOf(head.checkedBy) ?? {};
+  const { testProblem } = shownResultOf(head.checkedBy) ?? {};
   const isVerified = head.verdict === 'passed' && !isBad(head);
   const folded = checks.filter((row) => isDetail(row, facts, isVerified));
   const hold = findAcceptableHold(work.concerns);
@@ -115,8 +114,7 @@ function listHeadRows(work: Work, head: Head, checks: readonly ReportRow[], fact
     .filter(Boolean)
     .join(': ');
   const text = [verdict, ...(isVerified ? sumUpPassingDetails(facts) : [])].join(' · ');
-  const cause = testProblem ? testProblemText(testProblem) : untestedFile && untestedText(untestedFile);
-  const causes = head.wait ? listWaitCauses(settingsNotesOf(head)) : [!isCauseInWarning && cause];
+  const causes = head.wait ? listWaitCauses(settingsNotesOf(head)) : [!isCauseInWarning && findUnverifiedReason(head)];
   return [
     ...evidence('head', text, verdictToneOf(work)).map((row) => (folded.length > 0 ? { ...row, folded } : row)),
     ...causes.flatMap((one) => evidence('cause', one, 'warn')),

@@ -8,7 +8,7 @@ import { type Head, isBad, removesTests } from '../head.ts';
 import type { MergeReasonType } from '../merge-reason.ts';
 import type { ChangeSize, PullJson } from '../task-json.ts';
 import { findMergeReason, findOpeningStep, isMerging, type Work } from '../work.ts';
-import { findingText, verdictToneOf } from './checks/verdict-text.ts';
+import { findingText, findUnverifiedReason, notVerifiedText, verdictToneOf } from './checks/verdict-text.ts';
 import { rowOf } from './merge/merge-table.ts';
 import { polledReasonOf } from './merge/merge-text.ts';
 import type { StatusLabel, Tone } from './tone.ts';
@@ -100,7 +100,11 @@ const toneRanks: Readonly<Record<Tone, number>> = { act: 0, warn: 1, note: 2, go
 export const isSpecial = ({ tone }: StatusLabel): boolean => toneRanks[tone] < toneRanks.plain;
 
 function listResultFacts(head: Head, work: Work, hasConflict: boolean): readonly Fact[] {
-  if (head.verdict !== 'passed' || isBad(head)) return [{ text: findingText(head), tone: verdictToneOf(work) }];
+  if (head.verdict !== 'passed' || isBad(head)) {
+    const text = findingText(head);
+    const reason = text === notVerifiedText && findUnverifiedReason(head);
+    return [{ text, tone: verdictToneOf(work) }, reason ? plain(reason) : null];
+  }
   if (!head.isOld) return [{ text: 'verified', tone: 'good' }];
   // A conflict already says that the base branch has moved.
   return [!isMerging(work) && !hasConflict && plain('base moved')];

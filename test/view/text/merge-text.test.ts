@@ -112,7 +112,7 @@ test('a recheck renews the verdict, and never speaks for the work', () => {
 test('`peer task` is headed with the state of the work, whichever step it shows', () => {
   expect(headingOf(first, recheck(2, checked({ verified: false })))).toBe('not ready: its checks fail');
   const removal = checked({ checks: [{ command: 'npm test', result: 'removed', reason: null }] });
-  expect(headingOf(step('Fix it', 1, removal))).toBe('not ready: it removes tests');
+  expect(headingOf(step('Fix it', 1, removal))).toBe('not verified: it removes tests');
   expect(
     headingOf(followUp('review:1', 2, { state: 'cancelled' }), step('Fix it', 1, checked({}, { state: 'merged' }))),
   ).toBe('merged');

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import type { PullJson, TaskJson } from '../../../src/view/task-json.ts';
+import { fixLabelOf } from '../../../src/view/text/checks/verdict-text.ts';
 import { workLabel } from '../../../src/view/text/status-label.ts';
 import { piecesOfWork } from '../../../src/view/work.ts';
 import { commit, followUp, pushed, step } from '../steps.ts';
@@ -13,6 +14,8 @@ function checked(findings: Findings, pull: Partial<PullJson> = {}) {
 
 const rowOf = (...steps: TaskJson[]): string =>
   workLabel(piecesOfWork(steps)[0] ?? expect.unreachable(), 'review', () => 'pc', 0).text;
+
+const blocked: Findings = { verified: false, testProblem: { code: 'blocked-host', subject: 'api.test' } };
 
 test.each<[Findings, Partial<PullJson>, string]>([
   [{ proof: 'fails-without' }, {}, 'SIZE · verified · new tests fail on old code'],
@@ -37,6 +40,7 @@ test.each<[Findings, Partial<PullJson>, string]>([
     'not checked by the mesh · SIZE · comment `/peer merge` (or run `peer merge`) to test and merge it',
   ],
   [{ verified: false }, { merge: 'draft' }, 'its checks fail · SIZE'],
+  [blocked, { merge: 'draft' }, 'not verified · SIZE · the sandbox has blocked `api.test` during the checks'],
   [
     { details: { notableChanges: { migrations: { first: 'a.sql', count: 1 } } } },
     { checks: 'failed' },
@@ -44,6 +48,14 @@ test.each<[Findings, Partial<PullJson>, string]>([
   ],
 ])('the row of %o and %o says: %s', (findings, pull, text) => {
   expect(rowOf(step('Fix it', 1, checked(findings, pull)))).toBe(`PR #2 · ${text.replace('SIZE', '+1,204 −37')}`);
+});
+
+test.each<[Findings, string]>([
+  [{ verified: false }, 'Not ready'],
+  [blocked, 'Not verified'],
+])('a draft with %o has the word of its pull request: %s', (findings, label) => {
+  const [work = expect.unreachable()] = piecesOfWork([step('Fix it', 1, checked(findings, { merge: 'draft' }))]);
+  expect([work.waitsFor, fixLabelOf(work)]).toEqual(['fix', label]);
 });
 
 test('a recheck without a proof keeps that of the same commit', () => {

@@ -1,9 +1,11 @@
 import { addsNoFailure, hasOldFailures } from '../../../protocol/merging.ts';
-import { type Head, isBad, removesTests, settingsNotesOf } from '../../head.ts';
+import { type Head, holdCauseOf, isBad, removesTests, settingsNotesOf } from '../../head.ts';
 import { shownResultOf } from '../../report/shown-result.ts';
 import { needsFix, type Work } from '../../work.ts';
+import { untestedText } from '../task-text.ts';
 import type { Tone } from '../tone.ts';
 import { passText } from './check-text.ts';
+import { testProblemText } from './test-problem-text.ts';
 import { awaitedPcsText } from './wait-text.ts';
 
 /** A result stays true when the base branch moves, but only for the two commits that it was about. */
@@ -18,16 +20,28 @@ export function verdictToneOf(work: Work): Tone {
   return head.isOld ? 'plain' : 'good';
 }
 
+/** Names work that needs a fix as its pull request does: it is "Not ready" only if the change or its CI is at fault. */
+export const fixLabelOf = (work: Work): 'Not ready' | 'Not verified' =>
+  needsFix(work) && holdCauseOf(work.head?.checkedBy) !== 'change' ? 'Not verified' : 'Not ready';
+
+export const notVerifiedText = 'not verified';
+
+/** Says why the head is not verified, if its result has a reason. */
+export function findUnverifiedReason({ checkedBy }: Head): string | undefined {
+  const { testProblem, untestedFile } = shownResultOf(checkedBy) ?? {};
+  return testProblem ? testProblemText(testProblem) : untestedFile && untestedText(untestedFile);
+}
+
 export function findingText(head: Head): string {
   const { verdict, checkedBy } = head;
   const result = checkedBy?.result;
   if (head.wait) return `waits for ${awaitedPcsText(settingsNotesOf(head))} to test it`;
   if (removesTests(head)) return 'it removes tests';
   if (verdict === 'passed') return `its ${passText(shownResultOf(checkedBy)?.checks)}`;
-  if (verdict !== 'failed') return { unverified: 'not verified', unchecked: 'not checked by the mesh' }[verdict];
+  if (verdict !== 'failed') return { unverified: notVerifiedText, unchecked: 'not checked by the mesh' }[verdict];
   if (addsNoFailure(result ?? {})) return 'some tests already fail';
   // Tests that have not started do not fail.
-  if (result?.testProblem && !hasOldFailures(result)) return 'not verified';
+  if (result?.testProblem && !hasOldFailures(result)) return notVerifiedText;
   const place = result?.pullRequest?.checks === 'passed' ? ' in the mesh' : '';
   return `its checks fail${result?.testProblem ? ', with and without the change' : place}`;
 }
