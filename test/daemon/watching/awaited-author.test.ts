@@ -69,6 +69,17 @@ describe('a pull request that waits for an author', () => {
     expect(mesh.notices().join('\n')).not.toMatch(/fail|desktop/);
   });
 
+  test('answers a `/peer retry` once while that PC is off', async () => {
+    await using mesh = await startNight();
+    const countAnswers = () => mesh.notices().filter((text) => text.includes('has started nothing')).length;
+    expect(countAnswers()).toBe(0);
+    await mesh.say('/peer retry');
+    await mesh.settle();
+    mesh.push('main');
+    await mesh.settle();
+    expect(countAnswers()).toBe(1);
+  });
+
   test("merges with its earlier approval after the author's pass", async () => {
     await using mesh = await startNight();
     await answer(mesh, 'desktop');

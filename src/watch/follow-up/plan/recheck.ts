@@ -24,7 +24,7 @@ import { followUpTitle } from '../prompt.ts';
 import { type ChecksNeed, type FollowUpContext, findMergeChecksNeed, toPullSource } from '../pull-to-task.ts';
 import { findWaitingRequest, isHeadTrusted } from './context.ts';
 import { hasOpenTask, type PlanInput } from './input.ts';
-import { type PullAction, unlessPerformed } from './steps.ts';
+import { commentOnce, type PullAction, unlessPerformed } from './steps.ts';
 
 /** How long an approval or a recheck counts as recent. */
 const recentMs = 3_600_000;
@@ -138,12 +138,21 @@ const isAsked = ({ work, askedAt, isMergeOnly }: PlanInput): boolean =>
 
 /** While a head waits for an author, no other PC could end the wait, unless the command is gone (W6). */
 function planRecheckForWait(input: PlanInput, waitStep: WaitStep): PullAction | null {
-  if (waitStep.type === 'away') return null;
+  if (waitStep.type === 'away') return isAsked(input) ? planAbsenceComment(input) : null;
   const author = waitStep.type === 'ask' ? waitStep.run : undefined;
   // An author's result ends the wait, so only the tries since it began have been in vain.
   const waitingSince = author ? endOf(input.work?.head?.checkedBy ?? undefined) : 0;
   const tries = listTries(input, author).filter((step) => endOf(step) >= waitingSince);
   return isAsked(input) || tries.length < maxTries ? submitRecheck(input, author) : null;
+}
+
+/** Answers a `/peer retry` that can start nothing. A forge may be public, so the text names no PC. */
+function planAbsenceComment(input: PlanInput): PullAction | null {
+  const { pull, askedAt } = input;
+  const key = pullKey(pull.repository, pull.number, { kind: 'recheck', id: pull.head });
+  const text =
+    '**issue-mesh** has started nothing, because another PC must run its test command, and that PC is off or paused. The tests start when that PC is back. `peer status` names the PC.';
+  return commentOnce(input, { type: 'no-agent', taskKey: addTimestampToKey(key, askedAt ?? 0) }, text);
 }
 
 function submitRecheck(input: PlanInput, author?: AuthorRun): PullAction | null {
