@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, test, vi } from 'vitest';
+import { documentOf } from '../../daemon/settings/documents.ts';
 import { writeTree } from '../../project/support.ts';
 import { sandboxesFor, whyNoSandbox } from '../../sandbox/support.ts';
 import { alive, jobFor } from '../support.ts';
@@ -21,8 +22,9 @@ describe.skipIf(reason !== null)('tests in a sandbox', () => {
     return () => vi.unstubAllEnvs();
   });
 
+  type OtherPc = ReturnType<typeof documentOf>;
   let tasks = 0;
-  async function work(agent = 'echo b > b.txt', setup?: string) {
+  async function work(agent = 'echo b > b.txt', setup?: string, otherPcs: readonly OtherPc[] = []) {
     tasks += 1;
     const { published, log, agents } = pc.start(`echo agent; ${agent}`, jobFor(pc.task({ title: `Task ${tasks}` })), {
       sandboxes: await sandboxesFor(pc.home),
@@ -32,6 +34,7 @@ describe.skipIf(reason !== null)('tests in a sandbox', () => {
         network: 'allowed',
         installTools: false,
       },
+      otherPcs,
       freeBytes: async () => 100 * 1024 ** 3,
     });
     const [result, text] = [await published(), await log()];
@@ -63,6 +66,23 @@ describe.skipIf(reason !== null)('tests in a sandbox', () => {
     pc.personPushes(testedBy(`echo ok 1; node -e 'fetch("https://api.firm.test")' || echo not ok 2 - rates; exit 1`));
     expect(await work()).toMatchObject({ runs: 1, verified: false, testProblem: { code: 'blocked-host' } });
     expect(pc.forge.pulls[0]).toMatchObject({ isDraft: true, body: expect.stringContaining('this change: `rates`.') });
+  });
+
+  describe("of another PC's command that calls a blocked host", () => {
+    const call = `node -e 'fetch("https://api.firm.test")'`;
+    const borrow = (agent?: string) =>
+      work(agent, undefined, [documentOf('desktop', { verify: { [pc.origin]: 'sh live.sh' } })]);
+
+    test('wait for that PC if the base commit calls the host too', async () => {
+      pc.personPushes({ ...testedBy('echo ok 1'), 'live.sh': call });
+      expect(await borrow()).toMatchObject({ runs: 1, verified: false, testProblem: { code: 'awaits-author' } });
+    });
+
+    test('do not wait for a PC that may allow the host if only the change calls it', async () => {
+      pc.personPushes({ ...testedBy('echo ok 1'), 'live.sh': 'true', 'call.sh': call });
+      const { verified, awaits } = await borrow('cp call.sh live.sh');
+      expect([verified === true, awaits]).toEqual([false, undefined]);
+    });
   });
 
   test('name a hidden file, without the name of the person’s home', async () => {
