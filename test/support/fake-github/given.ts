@@ -12,7 +12,7 @@ export interface FakeEdit {
   readonly at: string;
 }
 
-export type Permission = 'admin' | 'write' | 'read';
+export type Permission = 'admin' | 'maintain' | 'write' | 'read';
 
 /** An issue, as defined by a test. */
 export interface FakeIssue {

@@ -50,6 +50,7 @@ export async function answerGraphql(
           issue: ({ number }: { readonly number: number }) => issueIn(repository, number),
           viewerDefaultMergeMethod: repository.usualMergeMethod,
           pullRequestTemplates: () => templatesFor(repository, all),
+          object: ({ expression }: { readonly expression: string }) => blobIn(repository, expression),
           ref: () => protectionOf(repository, token),
           pullRequest: ({ number }: { readonly number: number }) => pullIn(repository, number, token),
         }
@@ -86,6 +87,13 @@ export async function answerGraphql(
   const answer = await graphql({ schema, source: query, variableValues: variables, rootValue });
   const faults = (answer.errors ?? []).filter(({ originalError }) => !(originalError instanceof Refusal));
   return { body: answer, faults: faults.map(({ message }) => message) };
+}
+
+/** `expression` has the form `COMMIT:PATH`. */
+function blobIn(repository: RepositoryState, expression: string): unknown {
+  const [commit = '', path = ''] = expression.split(/:(.*)/);
+  const [entry] = repository.entries(commit, path);
+  return entry?.type === 'file' ? { __typename: 'Blob', oid: entry.sha } : null;
 }
 
 /** Those of the repository, or else those that its owner has for all repositories. */

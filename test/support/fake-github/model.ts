@@ -115,6 +115,7 @@ export class RepositoryState {
   readonly moved = new Map<number, string>();
   readonly #conversations = new Map<number, IssueState>();
   readonly #now: () => number;
+  readonly deleted = new Set<number>();
   #highestRemoved = 0;
   readonly codeOwners: readonly string[];
   readonly forkOf: string | null;
@@ -285,7 +286,8 @@ export class RepositoryState {
 
   /** Deletes it, or moves it to another repository. Its events go too. */
   removeIssue(number: number, to: string | null): void {
-    if (to !== null) this.moved.set(number, to);
+    if (to === null) this.deleted.add(number);
+    else this.moved.set(number, to);
     this.#highestRemoved = Math.max(this.#highestRemoved, number);
     this.issues.splice(this.issues.indexOf(this.issue(number)), 1);
     const others = this.issueEvents.filter(({ issue }) => issue !== number);

@@ -173,6 +173,7 @@ export function countedPage<T>(
 export function withIssue({ repository, params }: RepositoryCall, then: (issue: IssueState) => Answer): Answer {
   const number = Number(params.issue_number);
   const issue = repository.issues.find((one) => one.number === number) ?? repository.conversationOf(number);
+  if (repository.deleted.has(number)) return refusal(410, 'This issue was deleted');
   return issue === null ? notFound : then(issue);
 }
 

@@ -5,6 +5,7 @@ import { buffer, json } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
 import { answerGit, type GitRight, gitRequestOf, isGitUrl, listenLocally } from '../git/git-server.ts';
 import { FakeApp, type FakeAppOptions } from './app.ts';
+import { BadDay } from './bad-day.ts';
 import { Description, type Matched } from './description.ts';
 import type { FakeRepository, FakeToken } from './given.ts';
 import { answerGraphql } from './graphql.ts';
@@ -38,8 +39,12 @@ export type Incident =
   /** The connection breaks before or after the request is carried out. */
   | { readonly type: 'lost-request' }
   | { readonly type: 'lost-answer' }
+  /** The request is carried out, and answered with this error. */
+  | { readonly type: 'applied'; readonly status: number }
   /** `run` runs before the request is carried out, and what it returns just before the answer is sent. */
   | { readonly type: 'first'; readonly run: () => void | (() => Promise<void>) };
+
+type PlannedAnswer = Extract<Incident, { type: 'answer' }>;
 
 export interface LoggedRequest {
   /** The operation's name in GitHub's description, or `git`. */
@@ -67,7 +72,7 @@ export async function startFakeGitHub(options: FakeGitHubOptions): Promise<FakeG
 export class FakeGitHub extends People implements AsyncDisposable {
   readonly requests: LoggedRequest[] = [];
   readonly #description: Description;
-  readonly #tokens: readonly FakeToken[];
+  #tokens: readonly FakeToken[];
   readonly app: FakeApp | null;
   readonly #violations: string[] = [];
   readonly #incidents: { readonly operation: string; readonly incident: Incident }[] = [];
@@ -75,6 +80,8 @@ export class FakeGitHub extends People implements AsyncDisposable {
   /** What each login has used of its quota. */
   readonly rateLimits: RateLimits;
   readonly graphqlLimits: RateLimits;
+  /** Gives wrong answers while it is set. */
+  badDay: BadDay | null = null;
   #close: () => Promise<void> = async () => {};
   /** The scopes of all tokens, if they are classic. Null: they are fine-grained, so GitHub names no scopes. */
   scopes: string | null = null;
@@ -127,6 +134,21 @@ export class FakeGitHub extends People implements AsyncDisposable {
   /** Plans what happens to the next request for an operation (`pulls/create`, …, `git`) without a planned incident. */
   plan(operation: string, incident: Incident): void {
     this.#incidents.push({ operation, incident });
+  }
+
+  /** Plans a refusal that the mesh sees: its HTTP layer sends a refused request once more. */
+  refuse(operation: string, status: 401 | 403 | 404, details: Pick<PlannedAnswer, 'message' | 'headers'> = {}): void {
+    for (const _ of ['request', 'repetition']) this.plan(operation, { type: 'answer', status, ...details });
+  }
+
+  revoke(token: string): void {
+    this.#tokens = this.#tokens.filter((one) => one.token !== token);
+  }
+
+  /** From now on, this share of all requests gets a wrong answer, and refusals also come in bursts. */
+  startBadDay(seed: number, share = 0.05): BadDay {
+    this.badDay = new BadDay(seed, share, this.#now);
+    return this.badDay;
   }
 
   /** Forgets the incidents that have not happened yet. */
@@ -192,6 +214,7 @@ export class FakeGitHub extends People implements AsyncDisposable {
     const faults = this.#description.faultsOf(operation, answer.status, answer.body);
     if (faults.length > 0) this.#violated(`the answer of ${operation}`, faults, answer);
     if (incident?.type === 'lost-answer') return 'lost';
+    if (incident?.type === 'applied') return refusal(incident.status, 'Server Error');
     await atEnd?.();
     return this.#conditional(answer, request, login);
   }
@@ -245,7 +268,10 @@ export class FakeGitHub extends People implements AsyncDisposable {
     if (!isUnchanged) this.rateLimits.charge(login);
     const extra = { ...(isRead && { etag }), date: new Date(this.#now()).toUTCString() };
     const all = { ...answer.headers, ...extra, ...this.rateLimits.headers(login) };
-    return isUnchanged ? { status: 304, body: null, headers: all } : { ...answer, headers: all };
+    // GitHub's 304 has the ETag without `W/`.
+    return isUnchanged
+      ? { status: 304, body: null, headers: { ...all, etag: etag.slice(2) } }
+      : { ...answer, headers: all };
   }
 
   async #answerGraphql(body: unknown, token: FakeToken | null | undefined, { pathname }: URL): Promise<Answer> {
@@ -262,6 +288,7 @@ export class FakeGitHub extends People implements AsyncDisposable {
     );
     if (faults.length > 0) this.#violations.push(`graphql: ${faults.join('; ')}`);
     this.graphqlLimits.charge(token.login);
+    if (incident?.type === 'applied') return refusal(incident.status, 'Server Error');
     return { status: 200, body: answer, headers: this.graphqlLimits.headers(token.login) };
   }
 
@@ -326,6 +353,7 @@ export class FakeGitHub extends People implements AsyncDisposable {
     this.#log('git', request.method ?? '', request.url ?? '', token);
     const incident = this.#takeIncident('git');
     if (incident?.type === 'answer') return void response.writeHead(incident.status, incident.headers).end();
+    if (incident?.type === 'applied') replaceAnswer(response, incident.status);
     if (incident?.type === 'lost-request') return void request.socket.destroy();
     if (incident?.type === 'first') incident.run();
     const moved = this.#formerly(slug);
@@ -347,13 +375,21 @@ export class FakeGitHub extends People implements AsyncDisposable {
   #takeIncident(operation: string): Incident | null {
     const index = this.#incidents.findIndex((one) => one.operation === operation);
     const [taken] = index < 0 ? [] : this.#incidents.splice(index, 1);
-    return taken?.incident ?? null;
+    if (taken !== undefined) return taken.incident;
+    const wrong = this.badDay?.draw(operation) ?? null;
+    return wrong && { ...wrong, type: wrong.isApplied ? 'applied' : 'answer' };
   }
 
   #violated(where: string, faults: readonly string[], answer: Answer): Answer {
     this.#violations.push(`${where}: ${faults.join('; ')}`);
     return answer;
   }
+}
+
+/** Gives the answer this status, whatever its handler writes. git ignores the body of an error. */
+function replaceAnswer(response: ServerResponse, status: number): void {
+  const writeHead = response.writeHead.bind(response);
+  response.writeHead = () => writeHead(status);
 }
 
 /** GitHub asks for a login if that might help. */
@@ -368,11 +404,10 @@ function gitRight(
 }
 
 /** GitHub reports most failures of GraphQL with the status 200, and some with nothing but a message. */
-const graphqlFailure = ({ status, message = 'As planned', kind }: Extract<Incident, { type: 'answer' }>): Answer =>
+const graphqlFailure = ({ status, message = 'As planned', kind }: PlannedAnswer): Answer =>
   status === 200 ? { status, body: { data: null, errors: [{ type: kind, message }] } } : refusal(status, message);
 
-const only = ({ headers }: Extract<Incident, { type: 'answer' }>): Pick<Answer, 'headers'> =>
-  headers === undefined ? {} : { headers };
+const only = ({ headers }: PlannedAnswer): Pick<Answer, 'headers'> => (headers === undefined ? {} : { headers });
 
 const asFields = (body: unknown): Readonly<Record<string, unknown>> =>
   typeof body === 'object' && body !== null && !Array.isArray(body) ? { ...body } : {};
