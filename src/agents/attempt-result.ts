@@ -139,6 +139,7 @@ const causeByForgeError: Readonly<Partial<Record<ForgeErrorCode, Cause>>> = {
   'not-found': { code: 'no-repository' },
   'rate-limited': { code: 'rate-limit' },
   network: { code: 'unreachable' },
+  unconfirmed: { code: 'unreachable' },
 };
 
 const causeByGitError: Readonly<Partial<Record<GitErrorCode, Cause>>> = {

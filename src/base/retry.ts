@@ -35,9 +35,9 @@ export async function waitBeforeRetry(error: unknown, delayMs: number, signal: A
   await sleep(serverWaitMs > 0 ? serverWaitMs + delayMs : delayMs, undefined, { signal });
 }
 
-/** Whether the error is a network failure, a timeout or a rate limit. */
+/** Whether the error is a network failure, a timeout, a rate limit, or a refusal that may be the server's mistake. */
 export const isTransient = (error: unknown): boolean =>
-  ['network', 'timeout', 'rate-limited'].includes(codeOf(error) ?? '');
+  ['network', 'timeout', 'rate-limited', 'unconfirmed'].includes(codeOf(error) ?? '');
 
 /** Returns the error's `code`, either ours (`network`) or the system's (`ENOENT`). Returns null if there is none. */
 export const codeOf = (error: unknown): string | null =>

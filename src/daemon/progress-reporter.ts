@@ -48,7 +48,7 @@ export function startProgressReporter(
   service: PeerService,
   hasQuota: (now: number) => boolean,
 ): () => void {
-  const server = openForge(env);
+  const server = openForge(env, { isUnattended: true });
   const comments = new ProgressComments(
     server,
     supervisedClock(jobName),

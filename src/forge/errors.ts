@@ -1,4 +1,5 @@
 import { CodedError } from '../base/exit.ts';
+import { isTransient } from '../base/retry.ts';
 
 export type ForgeErrorCode =
   /** There is no token, or the server rejects it. */
@@ -6,6 +7,8 @@ export type ForgeErrorCode =
   /** The token lacks a permission. */
   | 'forbidden'
   | 'not-found'
+  /** A 403 or 404 that may be the server's mistake, so it proves nothing yet. See `github/api/refusal-times.ts`. */
+  | 'unconfirmed'
   | 'rate-limited'
   | 'network'
   /** The server rejects the request itself, regardless of credentials. */
@@ -37,6 +40,13 @@ export class ForgeError extends CodedError<ForgeErrorCode> {
   }
 }
 
+/**
+ * Whether the forge has turned this request down for good. A rejected token says nothing about the request, which waits
+ * until the token works again.
+ */
+export const isFinalRefusal = (error: unknown): error is ForgeError =>
+  error instanceof ForgeError && !isTransient(error) && error.code !== 'unauthorized';
+
 /** Resolves to null if the request fails with a ForgeError that has one of these codes. */
 export const nullOn = <T>(codes: readonly ForgeErrorCode[], request: Promise<T>): Promise<T | null> =>
   request.catch((error) => (error instanceof ForgeError && codes.includes(error.code) ? null : Promise.reject(error)));
@@ -49,7 +59,10 @@ export const nullIfInaccessible = <T>(request: Promise<T>): Promise<T | null> =>
 
 /** Resolves to null if the forge refuses the request, and a retry would not help. */
 export const nullIfRefused = <T>(request: Promise<T>): Promise<T | null> =>
-  nullOn(['not-found', 'forbidden', 'unauthorized', 'invalid'], request);
+  nullOn(['not-found', 'forbidden', 'invalid'], request);
+
+/** Resolves to null if the forge has refused the request, and only a later try can tell whether it has done so rightly. */
+export const nullIfUnconfirmed = <T>(request: Promise<T>): Promise<T | null> => nullOn(['unconfirmed'], request);
 
 /** For requests that the mesh can do without. */
 export const nullIfFailed = <T>(request: Promise<T>): Promise<T | null> =>

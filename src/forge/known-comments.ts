@@ -43,7 +43,8 @@ export class KnownComments<Item extends Listed> {
         restored.push(await fetch(comment.id));
       } catch (error) {
         if (!(error instanceof ForgeError)) throw error;
-        if (error.code === 'not-found') known?.delete(comment.id);
+        // Together with the list, even a 404 that is not confirmed yet is enough.
+        if (error.code === 'not-found' || error.status === 404) known?.delete(comment.id);
         else restored.push({ ...comment, isUnconfirmed: true });
       }
     }

@@ -18,8 +18,12 @@ export function openForge(env: Environment, options: ForgeOptions = {}): ForgeSe
 }
 
 /** Returns a function that says where a repository's work is published. `scratchDir` holds temporary files. */
-export async function createForgeResolver(env: Environment, scratchDir: string = tmpdir()): Promise<ForgeResolver> {
-  const server = openForge(env);
+export async function createForgeResolver(
+  env: Environment,
+  scratchDir: string = tmpdir(),
+  options: ForgeOptions = {},
+): Promise<ForgeResolver> {
+  const server = openForge(env, options);
   // The resolver cannot wait, and `loginProblem` knows the login of `gh` only once `gh` has answered.
   await server.hasLogin();
   return (repository, fork, watchBase) => {

@@ -40,6 +40,11 @@ export interface ForgeOptions {
   readonly now?: () => number;
   /** Set for a client that lives long and repeats its reads. It caches more, and must leave some quota to the user. */
   readonly isPolling?: boolean;
+  /**
+   * Set if no person waits for the answer, and the caller tries again after a transient error. A refusal that may be the
+   * forge's mistake then throws `unconfirmed`. `isPolling` implies it.
+   */
+  readonly isUnattended?: boolean;
 }
 
 export interface ForgeServer extends ForgeAddress {
@@ -62,6 +67,8 @@ export interface ForgeServer extends ForgeAddress {
   repository(name: RepositoryName): ForgeRepository;
   /** Parses the payload of a webhook with a valid signature. Returns null if it is irrelevant to the mesh. */
   parseWebhook(payload: unknown): WebhookDelivery | null;
+  /** Returns how many requests about the repository this client has sent so far. */
+  countRequests?(name: RepositoryName): number;
   readonly quota?: Quota;
   /** Knows how far this PC's clock is from the forge's. All clients of one environment share it. */
   readonly clock?: ForgeClock;

@@ -118,6 +118,17 @@ async function findUnsupportedVersion(): Promise<string | null> {
  * @throws GitError.
  */
 export async function git(args: readonly string[], options: GitOptions = {}): Promise<{ readonly stdout: string }> {
+  try {
+    return await runGit(args, options);
+  } catch (error) {
+    // A forge sometimes refuses a valid token once. A refused request has changed nothing, so even a push may be repeated.
+    const isRefusal = error instanceof GitError && ['auth', 'forbidden', 'not-found'].includes(error.code);
+    if (isRefusal && options.remote?.authorization) return runGit(args, options);
+    throw error;
+  }
+}
+
+async function runGit(args: readonly string[], options: GitOptions): Promise<{ readonly stdout: string }> {
   const { cwd, input, inputFile, onOutput, signal, timeoutMs = defaultTimeoutMs } = options;
   if (signal?.aborted) throw new GitError('aborted', `git ${subcommandOf(args)}: stopped before it began`, '', null);
   const cacheKey = options.isImmutable ? JSON.stringify([options.gitDir, args]) : '';

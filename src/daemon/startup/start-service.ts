@@ -90,7 +90,7 @@ export async function startService(
     await records.load(),
   );
   const forge = openForge(env);
-  const forgeFor = await createForgeResolver(env, home.scratch);
+  const forgeFor = await createForgeResolver(env, home.scratch, { isUnattended: true });
   const meshSecret = commitSecretOf(mesh);
   const claimClient = new ClaimClient({
     forgeFor,

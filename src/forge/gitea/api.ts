@@ -95,9 +95,14 @@ export class GiteaApi extends ForgeApi {
       );
     const answer = await this.exchange(request, token === null ? {} : { authorization: `token ${token}` });
     this.answeredAt = wallMs(Date.parse(answer.headers.get('date') ?? '') || Date.now());
-    if (answer.status === 401) rejectedLogins.add(this.#env);
-    if (answer.status < 300) rejectedLogins.delete(this.#env);
     return answer;
+  }
+
+  /** Gitea answers 404 for a deleted issue, so a repeated refusal counts at once. */
+  protected acceptAnswer({ status }: Answer): boolean {
+    if (status === 401) rejectedLogins.add(this.#env);
+    if (status < 300) rejectedLogins.delete(this.#env);
+    return true;
   }
 
   protected advise(code: 'unauthorized' | 'forbidden' | 'not-found', { data }: Answer): string {

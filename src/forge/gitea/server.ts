@@ -16,6 +16,7 @@ export function openGitea(address: ForgeAddress, env: Environment, options: Forg
     renewalAdvice: tokenFix,
     lacksBotAccounts: true,
     clock: api.clock,
+    countRequests: (name) => api.countRequests(name),
     hasLogin: async () => api.token !== null,
     loginProblem: () => {
       if (api.token === null) return { code: 'no-token', server: address.id };

@@ -237,7 +237,8 @@ export class GiteaTracker implements Tracker {
   /** Those of a private organization need the scope read:organization. A person has none. */
   async #listOrganizationLabels(): Promise<z.infer<typeof labelsSchema>> {
     const list = (api: GiteaApi) => nullIfRefused(api.list(labelsSchema, `/orgs/${this.#path.split('/')[2]}/labels`));
-    return (await list(this.#api)) ?? (await list(this.#api.withoutToken())) ?? [];
+    // A server that shows nothing to visitors answers 401 without a token.
+    return (await list(this.#api)) ?? (await nullOn(['unauthorized'], list(this.#api.withoutToken()))) ?? [];
   }
 
   #fetchTimeline(issue: number): Promise<Timeline> {

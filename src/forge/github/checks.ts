@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { stripControlCharacters } from '../../base/lines.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
-import { nullIfInaccessible, nullIfNotFound, nullOn } from '../errors.ts';
+import { nullIfInaccessible } from '../errors.ts';
 import { isReviewCheck } from '../review-bots.ts';
 import type { CheckAddress, CommitChecks, FailureDetails, PullCheck } from '../reviews.ts';
 import { visibleText } from '../text/issue-text.ts';
@@ -18,8 +18,6 @@ import {
 } from './schemas.ts';
 import { hasRunPassed, isAuxiliaryRun, keepNewestRuns, listPassedOverRuns, toRunCheck } from './workflow-runs.ts';
 
-/** How long to wait before retrying a request that GitHub denied. The user may grant the permission in the meantime. */
-const forbiddenRetryMs = 3_600_000;
 const maxOutputLength = 4_000;
 const maxAnnotations = 30;
 
@@ -124,13 +122,9 @@ interface CheckList extends CommitChecks {
   readonly hasAllPassed: boolean;
 }
 
-type Endpoint = 'check-runs' | 'actions' | 'statuses';
-
 /** Reads a commit's checks and the reasons for their failures. */
 export class Checks {
   readonly #client: RepositoryClient;
-  /** The next retry time of each endpoint that GitHub has denied. Denied requests also count against the rate limit. */
-  readonly #forbiddenUntil = new Map<Endpoint, number>();
 
   constructor(client: RepositoryClient) {
     this.#client = client;
@@ -138,20 +132,22 @@ export class Checks {
 
   /** Lists check runs, workflow runs and statuses. Falls back to Actions jobs if the token may not read check runs. */
   async list(ref: string): Promise<CheckList> {
+    const { absences } = this.#client;
     // Read the workflow runs first: a run that has finished by then has all its jobs in the next answer.
-    const workflowRuns = (await this.#ifAllowed('actions', () => this.#listWorkflowRuns(ref))) ?? [];
-    const runs = await this.#ifAllowed('check-runs', () =>
+    const workflowRuns = (await absences.readUnlessAbsent('actions', () => this.#listWorkflowRuns(ref))) ?? [];
+    const runs = await absences.readUnlessAbsent('check-runs', () =>
       this.#client.list(checkRunSchema, `/commits/${ref}/check-runs`, {}, { key: 'check_runs' }),
     );
-    const runsOrJobs = runs ?? (await this.#ifAllowed('actions', () => this.#listJobs(workflowRuns))) ?? [];
-    const statuses = await this.#ifAllowed('statuses', () =>
+    const runsOrJobs = runs ?? (await this.#listJobs(workflowRuns));
+    const statuses = await absences.readUnlessAbsent('statuses', () =>
       this.#client.list(statusSchema.transform(fromStatus), `/commits/${ref}/status`, {}, { key: 'statuses' }),
     );
     const checks = [...toChecks(runsOrJobs, workflowRuns), ...(statuses ?? [])];
     const hasAllPassed = workflowRuns.every(hasRunPassed) && checks.every(({ state }) => state === 'passed');
     return {
       checks,
-      isComplete: runs !== null && statuses !== null,
+      // An Enterprise Server without Actions answers 404, and so hides no run.
+      isComplete: runs !== null && statuses !== null && !absences.isForbidden('actions'),
       hasAllPassed,
       excusedSince: findExcusedSince(checks, workflowRuns),
     };
@@ -181,18 +177,8 @@ export class Checks {
     return (await Promise.all([...runIds].map(rerun))).some((response) => response !== null);
   }
 
-  async #ifAllowed<T>(endpoint: Endpoint, send: () => Promise<T>): Promise<T | null> {
-    if ((this.#forbiddenUntil.get(endpoint) ?? 0) > this.#client.now()) return null;
-    const response = await nullOn(['forbidden'], send());
-    if (response === null) this.#forbiddenUntil.set(endpoint, this.#client.now() + forbiddenRetryMs);
-    return response;
-  }
-
-  /** An Enterprise Server without Actions answers 404. */
   #listWorkflowRuns(ref: string) {
-    return nullIfNotFound(
-      this.#client.list(workflowRunSchema, '/actions/runs', { head_sha: ref }, { key: 'workflow_runs' }),
-    );
+    return this.#client.list(workflowRunSchema, '/actions/runs', { head_sha: ref }, { key: 'workflow_runs' });
   }
 
   async #listJobs(workflowRuns: readonly WorkflowRun[]): Promise<readonly CheckRun[]> {

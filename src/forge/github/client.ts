@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { oneLine } from '../../base/lines.ts';
-import { ForgeError } from '../errors.ts';
+import { ForgeError, nullIfNotFound } from '../errors.ts';
 import type { Answer, ApiRequest, Query } from '../http/api.ts';
 import type { RepositoryName } from '../names.ts';
 import { Absences } from './api/absences.ts';
@@ -33,7 +33,10 @@ export class RepositoryClient {
     this.absences = new Absences(api.settings.login, this.root, api.now);
   }
 
-  read(path: string, request: Pick<ApiRequest, 'query' | 'headers' | 'isFile'> = {}): Promise<Answer> {
+  read(
+    path: string,
+    request: Pick<ApiRequest, 'query' | 'headers' | 'isFile' | 'isOftenAbsent'> = {},
+  ): Promise<Answer> {
     return this.api.send({ ...request, method: 'GET', path: `${this.root}${path}`, about: this.repository });
   }
 
@@ -43,6 +46,12 @@ export class RepositoryClient {
 
   async get<T>(schema: z.ZodType<T>, path: string, query: Query = {}): Promise<T> {
     return this.api.parse(schema, await this.read(path, { query }));
+  }
+
+  /** Returns null after a single 404. See `isOftenAbsent`. */
+  async findOftenAbsent<T>(schema: z.ZodType<T>, path: string, query: Query = {}): Promise<T | null> {
+    const answer = await nullIfNotFound(this.read(path, { query, isOftenAbsent: true }));
+    return answer && this.api.parse(schema, answer);
   }
 
   async post<T>(schema: z.ZodType<T>, path: string, body: object): Promise<T> {
@@ -110,12 +119,18 @@ export class RepositoryClient {
   async query<T>({ text, schema, ...query }: GraphqlQuery<T>, variables: object = {}): Promise<T> {
     const about = this.repository;
     const body = { query: text, variables: { ...about, ...variables } };
-    // Our mutations are idempotent.
-    const answer = await this.api.send({ method: 'POST', path: graphqlPath, body, about, isRepeatable: true });
-    const { data, errors } = this.api.parse(graphqlAnswerSchema, answer);
-    const [error] = errors ?? [];
-    if (error !== undefined && !(query.isPartial && schema.safeParse(data).success)) throw toForgeError(error, query);
-    return this.api.parse(schema, { ...answer, data });
+    const send = async () => {
+      // Our mutations are idempotent.
+      const answer = await this.api.send({ method: 'POST', path: graphqlPath, body, about, isRepeatable: true });
+      const { data, errors } = this.api.parse(graphqlAnswerSchema, answer);
+      const isUsable = query.isPartial && schema.safeParse(data).success;
+      return { ...answer, data, error: isUsable ? undefined : errors?.[0] };
+    };
+    const first = await send();
+    // GraphQL's 403 and 404 have the status 200, so the HTTP layer has not repeated the request.
+    const answer = ['FORBIDDEN', 'NOT_FOUND'].includes(first.error?.type ?? '') ? await send() : first;
+    if (answer.error !== undefined) throw toForgeError(answer.error, query);
+    return this.api.parse(schema, answer);
   }
 }
 
@@ -135,15 +150,21 @@ const graphqlErrorSchema = z.object({
 });
 const graphqlAnswerSchema = z.object({ data: z.unknown().optional(), errors: z.array(graphqlErrorSchema).nullish() });
 
+const refusalTypes = ['FORBIDDEN', 'INSUFFICIENT_SCOPES', 'UNPROCESSABLE', 'STALE_DATA'];
+
 /** GraphQL errors arrive with HTTP status 200. */
 function toForgeError(
   { type, locations, message: said }: z.infer<typeof graphqlErrorSchema>,
   { problem, fix }: Pick<GraphqlQuery<unknown>, 'problem' | 'fix'>,
 ): ForgeError {
   const message = `${problem} (${oneLine(said, 200)})`;
-  // An error with no type and no query location is an internal GitHub failure.
-  if (type === undefined && locations === undefined) return new ForgeError('network', message, 'try again later', 200);
   // The type is `RATE_LIMITED` or `RATE_LIMIT`.
   if (type?.startsWith('RATE_LIMIT')) return new ForgeError('rate-limited', message, 'try again later', 200);
-  return new ForgeError(type === 'NOT_FOUND' ? 'not-found' : 'forbidden', message, fix, 200);
+  if (type === 'NOT_FOUND') return new ForgeError('not-found', message, fix, 200);
+  // An error without a type points at a part of the query, such as a field that an older server lacks.
+  const isRefusal = type === undefined ? locations !== undefined : refusalTypes.includes(type);
+  // GitHub does not document its types, so any other one, such as `SERVICE_UNAVAILABLE`, proves nothing.
+  return isRefusal
+    ? new ForgeError('forbidden', message, fix, 200)
+    : new ForgeError('network', message, 'try again later', 200);
 }

@@ -7,7 +7,7 @@ import { download } from '../http/http.ts';
 import { slugOf } from '../names.ts';
 import type { RepositoryClient } from './client.ts';
 import { checkPermissions, findMissingPublishPermission, gitAuthorization } from './permissions.ts';
-import { templatesQuery } from './queries.ts';
+import { blobIdQuery, templatesQuery } from './queries.ts';
 import { fetchCommitRules, findAlternativeBranch, listProtectionPatterns } from './rulesets.ts';
 import { branchSchema, firstParentSchema, mergeBaseSchema, repositorySchema } from './schemas.ts';
 
@@ -15,11 +15,6 @@ import { branchSchema, firstParentSchema, mergeBaseSchema, repositorySchema } fr
 const entryTypeSchema = z.union([
   z.array(z.unknown()).transform(() => 'folder' as const),
   z.object({ type: z.string() }).transform(({ type }) => (type === 'file' ? 'file' : 'link')),
-]);
-
-const blobIdSchema = z.union([
-  z.array(z.unknown()).transform(() => null),
-  z.object({ sha: z.string() }).transform(({ sha }) => sha),
 ]);
 
 /** GitHub does not apply the templates in a template folder by itself. */
@@ -47,13 +42,17 @@ export function createCodeHost(client: RepositoryClient): CodeHost {
     },
     findEntryType: (path, ref) =>
       nullIfNotFound(client.get(entryTypeSchema, `/contents/${encodeURIComponent(path)}`, ref === null ? {} : { ref })),
-    findBlobId: (path, ref) =>
-      client.absences.readUnlessAbsent(`${ref}:${path}`, () =>
-        nullIfNotFound(client.get(blobIdSchema, `/contents/${encodeURIComponent(path)}`, { ref })),
-      ),
+    findBlobId: (path, commit) => client.query(blobIdQuery, { expression: `${commit}:${path}` }),
     listFolder: (folder, ref) =>
       listFolder(folder, {
-        getContent: (schema, path) => client.get(schema, `/contents/${encodeURIComponent(path)}`, { ref }),
+        getContent: async (schema, path) =>
+          client.api.parse(
+            schema,
+            await client.read(`/contents/${encodeURIComponent(path)}`, {
+              query: { ref },
+              isOftenAbsent: path === folder,
+            }),
+          ),
         listCommits: (schema, path) => client.get(schema, '/commits', { path, sha: ref, per_page: 1 }),
         listPulls: (commit) => client.get(mergesSchema, `/commits/${commit}/pulls`),
       }),

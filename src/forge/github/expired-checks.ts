@@ -18,7 +18,9 @@ export async function haveChecksExpired(
   if (!isOld(openedAt)) return false;
   const pushedAt = (await listPushes())?.findLast(({ commit }) => commit === head)?.at ?? openedAt;
   if (!isOld(pushedAt)) return false;
-  const workflows = client.get(z.unknown(), `/contents/${encodeURIComponent('.github/workflows')}`, { ref: head });
+  const workflows = client.findOftenAbsent(z.unknown(), `/contents/${encodeURIComponent('.github/workflows')}`, {
+    ref: head,
+  });
   if ((await nullIfInaccessible(workflows)) !== null) return true;
   const baseChecks = await nullIfInaccessible(checks.list(encodeURIComponent(base)));
   return baseChecks?.checks.some(({ isAuxiliary }) => !isAuxiliary) === true;

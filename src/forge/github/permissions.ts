@@ -98,20 +98,23 @@ const probeTimeoutMs = 10_000;
  * Checks whether the token may push, by sending the first request of a git push. That request changes nothing. The REST
  * API cannot tell, because it reports the user's permissions and not the token's.
  *
- * Returns false only on a 403. The real push reports any other error.
+ * Returns false only if GitHub answers 403 twice. The real push reports any other error.
  */
 async function canPush(client: RepositoryClient): Promise<boolean> {
   const { serverUrl, fetch } = client.settings;
   const authorization = (await gitAuthorization(client)) ?? '';
   const url = `${serverUrl}/${slugOf(client.repository)}.git/info/refs?service=git-receive-pack`;
-  try {
+  const isDenied = async (): Promise<boolean> => {
     const response = await fetch(url, {
       headers: { authorization },
       redirect: 'manual',
       signal: AbortSignal.timeout(probeTimeoutMs),
     });
     await response.body?.cancel();
-    return response.status !== 403;
+    return response.status === 403;
+  };
+  try {
+    return !((await isDenied()) && (await isDenied()));
   } catch {
     return true;
   }

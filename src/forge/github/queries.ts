@@ -219,6 +219,18 @@ export const fingerprintsQuery = (numbers: readonly number[]) => ({
   isPartial: true,
 });
 
+/** The REST API answers 404 for a missing file, which nobody can tell from a wrong 404. This query answers null. */
+export const blobIdQuery: GraphqlQuery<string | null> = {
+  text: `query BlobId($owner: String!, $name: String!, $expression: String!) {
+    repository(owner: $owner, name: $name) { object(expression: $expression) { ... on Blob { oid } } }
+  }`,
+  schema: z
+    .object({ repository: z.object({ object: z.object({ oid: z.string().optional() }).nullable() }) })
+    .transform(({ repository }) => repository.object?.oid ?? null),
+  problem: 'GitHub did not return a file',
+  fix: 'give the token read access to contents',
+};
+
 /** Includes the templates of the owner's account. */
 export const templatesQuery = {
   text: `query Templates($owner: String!, $name: String!) {

@@ -109,7 +109,7 @@ export function createReviews(client: RepositoryClient): Reviews {
     fetchMergeRules: (base) => fetchMergeRules(client, base),
     fetchFingerprints: (pulls, isMerging) => fingerprints.fetch(pulls, isMerging),
     invalidateChecks: () => fingerprints.invalidate(),
-    forgetAbsences: () => client.absences.forgetAll(),
+    forgetAbsences: () => client.absences.expireAll(),
     createPull: ({ branch: head, isDraft: draft, ...pull }) =>
       client.post(pullSchema, '/pulls', { ...pull, head, draft }),
     markDraft: (pull) => mutate(pull, markDraftMutation),

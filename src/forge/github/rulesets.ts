@@ -13,9 +13,7 @@ import { type BranchRule, branchSchema, repositorySchema, ruleSchema } from './s
  */
 const fetchBranchRules = async (client: RepositoryClient, branch: string): Promise<readonly BranchRule[]> =>
   (await client.absences.readUnlessAbsent('rulesets', () =>
-    nullIfInaccessible(
-      client.get(z.array(ruleSchema), `/rules/branches/${encodeURIComponent(branch)}`, { per_page: pageSize }),
-    ),
+    client.get(z.array(ruleSchema), `/rules/branches/${encodeURIComponent(branch)}`, { per_page: pageSize }),
   )) ?? [];
 
 const parseRuleParameters = <T>(rules: readonly BranchRule[], type: string, schema: z.ZodType<T>): readonly T[] =>

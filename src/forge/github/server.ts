@@ -19,6 +19,7 @@ export function openGitHub(env: Environment, options: ForgeOptions): ForgeServer
     ...gitHubAddress(env),
     quota: quotasOf(login).rest,
     clock: api.clock,
+    countRequests: (name) => api.countRequests(name),
     parseWebhook,
     renewalAdvice: login.renewalHint,
     privateFilesAdvice:

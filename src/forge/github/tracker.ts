@@ -6,7 +6,8 @@ import { pageSize, type RepositoryClient } from './client.ts';
 import { closerQuery, closingPullsQuery, editsQuery } from './queries.ts';
 import { commentSchema, eventSchema, issueSchema, reactionSchema, toIssueEvents, userSchema } from './schemas.ts';
 
-/** GitHub reports the maintain role as `write` and the triage role as `read`. Custom roles map to these values too. */
+/** GitHub documents that it reports the maintain role as `write`, but some answers have `maintain`. */
+const writePermissions = ['admin', 'maintain', 'write'];
 const permissionSchema = z.object({ permission: z.string() });
 const idSchema = z.object({ id: z.int() });
 
@@ -59,7 +60,7 @@ export const createTracker = (client: RepositoryClient): Tracker => ({
     const found = await nullIfNotFound(
       client.get(permissionSchema, `/collaborators/${encodeURIComponent(username)}/permission`),
     );
-    return found?.permission === 'admin' || found?.permission === 'write';
+    return writePermissions.includes(found?.permission ?? '');
   },
   async findAccount(username) {
     const path = `/users/${encodeURIComponent(username)}`;

@@ -8,6 +8,7 @@ import { parseJson } from '../../base/parse-json.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
 import type { ForgeClock } from '../clock.ts';
 import { ForgeError } from '../errors.ts';
+import { type RepositoryName, slugOf } from '../names.ts';
 import type { ForgeOptions } from '../server.ts';
 import type { Fetch } from './http.ts';
 
@@ -17,6 +18,7 @@ const maxRateLimitWaitMs = 10_000;
 /** Enough for 5 MB at 1 Mbit/s. */
 const uploadTimeoutMs = 60_000;
 const maxRedirects = 3;
+const refusalStatuses: readonly number[] = [401, 403, 404];
 
 export type Query = Readonly<Record<string, string | number>>;
 type HeaderValues = Readonly<Record<string, string>>;
@@ -34,6 +36,10 @@ export interface ApiRequest {
   readonly isFile?: boolean;
   /** Set for a POST that is safe to repeat. */
   readonly isRepeatable?: boolean;
+  /** Set for a read whose usual answer is 404, if a wrong 404 does little harm. That answer then counts at once. */
+  readonly isOftenAbsent?: boolean;
+  /** The repository. A GitHub App has a token for each installation, and without one it signs in as the App itself. */
+  readonly about?: RepositoryName;
 }
 
 export interface Answer {
@@ -69,9 +75,10 @@ const failureSchema = z.object({
 });
 
 /** A forge adds its login, its paging and its advice. All methods throw ForgeError. */
-export abstract class ForgeApi<Request extends ApiRequest = ApiRequest> {
+export abstract class ForgeApi {
   readonly #server: ApiServer;
   readonly #octokit = new Octokit({ userAgent: 'issue-mesh', log, request: { log } });
+  readonly #requestCounts = new Map<string, number>();
   protected readonly options: ForgeOptions;
   readonly now: () => number;
 
@@ -85,17 +92,24 @@ export abstract class ForgeApi<Request extends ApiRequest = ApiRequest> {
     return this.#server.clock;
   }
 
-  /** Sends the request once: adds the login, and calls `exchange`. */
-  protected abstract attempt(request: Request): Promise<Answer>;
+  countRequests(name: RepositoryName): number {
+    return this.#requestCounts.get(slugOf(name).toLowerCase()) ?? 0;
+  }
+
+  /** Sends the request once: adds the login, and calls `exchange`. Throws if the answer is a rate limit. */
+  protected abstract attempt(request: ApiRequest): Promise<Answer>;
+
+  /** Gets the answer that the caller will see. Returns false for a refusal that may be the forge's mistake. */
+  protected abstract acceptAnswer(answer: Answer): boolean;
 
   /** Says what to do about an answer with the status 401, 403 or 404. */
   protected abstract advise(code: 'unauthorized' | 'forbidden' | 'not-found', answer: Answer): string;
 
-  /** Repeats a write only after a rate limit. After any other failure, the forge may have applied it. */
-  async send(request: Request): Promise<Answer> {
+  /** Repeats a write only after a refusal or a rate limit. After any other failure, the forge may have applied it. */
+  async send(request: ApiRequest): Promise<Answer> {
     for (const delayMs of this.options.retryDelaysMs ?? defaultRetryDelaysMs) {
       try {
-        return await this.#sendOnce(request);
+        return await this.#sendAndCheck(request);
       } catch (error) {
         if (!(error instanceof ForgeError) || this.options.signal?.aborted) throw error;
         const endsSoon = error.code === 'rate-limited' && error.waitMs <= maxRateLimitWaitMs;
@@ -103,7 +117,7 @@ export abstract class ForgeApi<Request extends ApiRequest = ApiRequest> {
         await sleep(Math.max(delayMs, error.waitMs));
       }
     }
-    return this.#sendOnce(request);
+    return this.#sendAndCheck(request);
   }
 
   /** Names the request and the field if the answer does not fit. A retry would not help then. */
@@ -139,6 +153,8 @@ export abstract class ForgeApi<Request extends ApiRequest = ApiRequest> {
     const timeout = AbortSignal.timeout(bytes === undefined ? timeoutMs : uploadTimeoutMs);
     const signal = AbortSignal.any([timeout, this.options.signal ?? []].flat());
     const sentAt = this.now();
+    const slug = (request.about ? slugOf(request.about) : describeTarget(url).replace(/#.*/, '')).toLowerCase();
+    this.#requestCounts.set(slug, (this.#requestCounts.get(slug) ?? 0) + 1);
     try {
       const { status, headers, data } = await this.#octokit
         .request({
@@ -177,15 +193,19 @@ export abstract class ForgeApi<Request extends ApiRequest = ApiRequest> {
     );
   }
 
-  async #sendOnce(request: Request): Promise<Answer> {
-    const answer = await this.attempt(request);
+  /** Most callers read a refusal as "absent" or "not allowed", so a single one is never passed on. */
+  async #sendAndCheck(request: ApiRequest): Promise<Answer> {
+    const first = await this.attempt(request);
+    const isUsualAnswer = first.status === 404 && request.isOftenAbsent === true;
+    const answer = refusalStatuses.includes(first.status) && !isUsualAnswer ? await this.attempt(request) : first;
+    const isConfirmed = this.acceptAnswer(answer) || isUsualAnswer;
     const { status } = answer;
     if (status < 300) return answer;
     const { name } = this.#server;
     const target = describeTarget(request.path);
     const said = oneLine(errorMessageOf(answer), 300);
     const refusal = (code: Parameters<typeof this.advise>[0], problem: string): ForgeError =>
-      new ForgeError(code, `${name} ${problem}`, this.advise(code, answer), status);
+      new ForgeError(isConfirmed ? code : 'unconfirmed', `${name} ${problem}`, this.advise(code, answer), status);
     if (status === 401) throw refusal('unauthorized', 'refused the token (401)');
     if (status === 403 || status === 451)
       throw refusal('forbidden', `denied ${isWrite(request) ? 'write' : 'read'} access to ${target} (${said})`);

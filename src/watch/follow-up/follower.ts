@@ -1,7 +1,7 @@
 import { messageOf } from '../../base/exit.ts';
 import { isTransient } from '../../base/retry.ts';
 import { ensureSection, MeshComments } from '../../forge/comments.ts';
-import { ForgeError, nullIfRefused } from '../../forge/errors.ts';
+import { ForgeError, nullIfRefused, nullIfUnconfirmed } from '../../forge/errors.ts';
 import { holdPull } from '../../forge/pulls/hold.ts';
 import { deleteMergedBranch, findLongLivedCause, updateHeadBranch } from '../../forge/pulls/long-lived.ts';
 import { toMergeRefusal } from '../../forge/pulls/merge-refusal.ts';
@@ -238,7 +238,7 @@ export class Follower {
         if (work?.steps.some((step) => step.state === 'publishing')) return false;
         await nullIfRefused(this.#reportDroppedRequests(tracked, read, pullTasks.listFollowUps(prefix)));
         if (end === 'merged' && state.mergedHead === read.head && (tracked.task !== null || state.isByBot))
-          await nullIfRefused(deleteMergedBranch(this.#deps.forge, read, repository.base));
+          await nullIfUnconfirmed(nullIfRefused(deleteMergedBranch(this.#deps.forge, read, repository.base)));
         return true;
       },
       onError: (error) => {
@@ -433,8 +433,8 @@ export class Follower {
     const { pullTasks, now } = this.#deps;
     if (!(error instanceof ForgeError) || error.code === 'unauthorized') throw error;
     const isMerging = type === 'merge' || type === 'update-branch';
-    // HTTP 500 on a merge or a branch update may be permanent, so it counts as a refusal.
-    const mayBePermanent = isMerging && error.status === 500;
+    // On a merge or a branch update, HTTP 500 or an unknown GraphQL error may be permanent, so it counts as a refusal.
+    const mayBePermanent = isMerging && (error.status === 500 || error.status === 200);
     if (isTransient(error) && !mayBePermanent) throw error;
     if (!isMerging) {
       // For example, the conversation is locked. The other actions can still succeed.
@@ -453,7 +453,7 @@ export class Follower {
     const { forge, pullTasks, now, mayStillMerge } = this.#deps;
     const { number } = tracked;
     const tasks = pullTasks.listFollowUps(pullKeyPrefix(repository, number));
-    forge.reviews.forgetAbsences?.();
+    this.#reader.forgetAccess();
     const read = await forge.reviews.fetchPull(number);
     if (read.state !== 'open') return;
     const isLongLived = (await findLongLivedCause(forge, read.branch, repository.base)) !== null;

@@ -30,6 +30,8 @@ import type { FollowUpTask, TrackedPull } from './tracked-pull.ts';
 /** The async methods throw ForgeError. */
 export interface CommandSource {
   canRequestWork(login: string): Promise<boolean>;
+  /** Makes `canRequestWork` ask the forge again. */
+  forgetPermissions(): void;
   /** Whether a top-level comment on the pull request, or on its issue, asks for a change to it. */
   isWorkRequest(comment: Comment, pull: number): boolean;
   readDesiredState(tracked: TrackedPull, pull: OpenPull, tasks: readonly FollowUpTask[]): Promise<DesiredPullState>;
@@ -58,6 +60,7 @@ interface WatchDeps extends RequestDeps {
 /** Used when a person asks for follow-ups in a terminal. Earlier stops on the forge do not apply to that request. */
 export const requestsOnly = ({ forge, writers, mesh }: RequestDeps): CommandSource => ({
   canRequestWork: async (login) => !login.endsWith('[bot]') && writers.has(login),
+  forgetPermissions: () => writers.forgetAll(),
   isWorkRequest: ({ issue, at, body }, pull) =>
     !isByMesh(body) &&
     parseCommand(body, { isSpecialty: (name) => isSpecialty(mesh, name) })?.hasInstructions === true &&

@@ -83,7 +83,10 @@ export class PullPoller {
     });
     this.#states = new Map(pulls.map(({ tracked, state }) => [tracked.number, state]));
     const unmerged = pulls.flatMap(({ tracked, last }) => (last?.state === 'merged' ? [] : tracked.number));
-    const fingerprints = await nullOn(['network'], this.#forge.reviews.fetchFingerprints(unmerged, isMerging));
+    const fingerprints = await nullOn(
+      ['network', 'unconfirmed'],
+      this.#forge.reviews.fetchFingerprints(unmerged, isMerging),
+    );
     this.#fingerprintsFailSince = fingerprints === null ? (this.#fingerprintsFailSince ?? this.#now()) : null;
     const skipsIdle = this.#now() - (this.#fingerprintsFailSince ?? Number.NEGATIVE_INFINITY) < rereadIntervalMs;
     for (const [number, fingerprint] of fingerprints ?? []) coordinator?.onFingerprint(number, fingerprint);

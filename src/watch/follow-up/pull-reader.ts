@@ -59,6 +59,13 @@ export class PullReader {
     this.#tipsByBase.clear();
   }
 
+  /** Clears all that the forge has said about access and rules. Called before the last reading ahead of a merge. */
+  forgetAccess(): void {
+    this.#deps.forge.reviews.forgetAbsences?.();
+    this.#deps.commands.forgetPermissions();
+    this.#rulesByBase.clear();
+  }
+
   async read(tracked: TrackedPull, listed: Pull, tasks: readonly FollowUpTask[]) {
     const { forge, pullTasks, now, commands } = this.#deps;
     const read = await this.#withTrueHead(listed);

@@ -243,8 +243,9 @@ export class Watcher {
     const problem = messageOf(error);
     // No backoff for a wrong clock: requests wait, and the forge answers.
     state.failures = error instanceof ClockSkewError ? 1 : state.failures + 1;
-    // Tolerate two consecutive network errors before handing polling to another peer.
-    state.canPoll &&= error instanceof ForgeError && error.code === 'network' && state.failures < 3;
+    // Tolerate two consecutive errors that may pass before handing polling to another peer.
+    const mayPass = error instanceof ForgeError && (error.code === 'network' || error.code === 'unconfirmed');
+    state.canPoll &&= mayPass && state.failures < 3;
     if (state.canPoll || state.problem === problem) return;
     state.problem = problem;
     this.#options.onProblemChange(key, problem);

@@ -1,5 +1,4 @@
-import { isTransient } from '../../base/retry.ts';
-import { ForgeError, nullIfNotFound } from '../../forge/errors.ts';
+import { isFinalRefusal, nullIfNotFound } from '../../forge/errors.ts';
 import { slugOf } from '../../forge/names.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
 import { isMeshComment, partsMarkerPrefix } from '../../forge/text/marker.ts';
@@ -178,7 +177,7 @@ export class Families {
       try {
         await keeper.reconcile();
       } catch (error) {
-        if (!(error instanceof ForgeError) || isTransient(error)) throw error;
+        if (!isFinalRefusal(error)) throw error;
         this.#deps.partsTasks.warn(forge.name, parent, error.message);
       }
       Object.assign(tracked, { version, readAt: now() });

@@ -1,6 +1,5 @@
-import { isTransient } from '../../base/retry.ts';
 import { MeshComments } from '../../forge/comments.ts';
-import { ForgeError, nullIfRefused } from '../../forge/errors.ts';
+import { isFinalRefusal, nullIfRefused } from '../../forge/errors.ts';
 import { visibleTitle } from '../../forge/text/issue-text.ts';
 import { findingsMarkerPrefix, onceMarker } from '../../forge/text/marker.ts';
 import { type Part, parseParts } from '../../protocol/parts/sections.ts';
@@ -275,5 +274,5 @@ const keyOf = (action: PartsAction): string =>
 const findRefusal = (write: Promise<unknown>): Promise<string | null> =>
   write.then(
     () => null,
-    (error) => (error instanceof ForgeError && !isTransient(error) ? error.message : Promise.reject(error)),
+    (error) => (isFinalRefusal(error) ? error.message : Promise.reject(error)),
   );

@@ -1,7 +1,6 @@
-import { isTransient } from '../../base/retry.ts';
 import type { RepositoryInfo } from '../../forge/code-host.ts';
 import { MeshComments } from '../../forge/comments.ts';
-import { ForgeError, nullIfFailed, nullIfRefused } from '../../forge/errors.ts';
+import { isFinalRefusal, nullIfFailed, nullIfRefused } from '../../forge/errors.ts';
 import type { ForgeRepository, ForgeServer } from '../../forge/server.ts';
 import { isBlockedComment, progressMarker } from '../../forge/text/marker.ts';
 import type { Comment } from '../../forge/tracker.ts';
@@ -166,7 +165,7 @@ export class ProgressComments {
         writtenAt = this.#clock.now();
     } catch (error) {
       // After a refusal, as in a locked conversation, only a new text is tried.
-      if (!(error instanceof ForgeError) || isTransient(error) || error.code === 'unauthorized') throw error;
+      if (!isFinalRefusal(error)) throw error;
     }
     const entry = { version: versionOf(wanted, info), at: writtenAt };
     setBounded(state.ensured, keyOf(wanted), entry, maxCachedComments);

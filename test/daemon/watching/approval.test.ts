@@ -366,11 +366,10 @@ describe('a check that is not required', () => {
 
   test('holds it if only GitHub’s summary shows it to this token', async () => {
     await using mesh = await onFreePlan();
-    mesh.github.plan('checks/list-for-ref', { type: 'answer', status: 403 });
+    for (let count = 0; count < 10; count += 1) mesh.github.refuse('checks/list-for-ref', 403);
     mesh.github.discussion().check(mesh.head(), [{ name: 'codecov', log: null, conclusion: 'failure' }]);
     await mesh.say('/peer merge');
     expect([await mesh.settle(), mesh.notices()]).toEqual(['ci', []]);
-    mesh.github.plan('checks/list-for-ref', { type: 'answer', status: 403 });
     await mesh.clock.pass(3_600_000);
     expect([await mesh.settle(), mesh.notices()]).toEqual(['ci', [expect.stringContaining('cannot see')]]);
   });
@@ -420,8 +419,7 @@ describe('the way to merge', () => {
     await using mesh = await startWithPull({ isStrict: true, requiredChecks: [] }, false);
     const message =
       'refusing to allow a GitHub App to create or update workflow `ci.yml` without `workflows` permission';
-    for (let count = 0; count < 10; count += 1)
-      mesh.github.plan('pulls/update-branch', { type: 'answer', status: 403, message });
+    for (let count = 0; count < 10; count += 1) mesh.github.refuse('pulls/update-branch', 403, { message });
     mesh.push('main');
     await mesh.say('/peer merge');
     for (const _ of [1, 2, 3]) await mesh.settle();

@@ -7,7 +7,7 @@ import { watchedMesh } from './polling-pc.ts';
 
 test('rulesets that GitHub has refused to show are read again before a merge', async () => {
   await using mesh = await startWithPull({}, false);
-  mesh.github.plan('repos/get-branch-rules', { type: 'answer', status: 403, message: 'Upgrade to GitHub Pro' });
+  mesh.github.refuse('repos/get-branch-rules', 403, { message: 'Upgrade to GitHub Pro' });
   await mesh.settle();
   const countReads = () =>
     mesh.github.requests.filter(({ operation }) => operation === 'repos/get-branch-rules').length;

@@ -125,11 +125,15 @@ describe('the poller', () => {
     expect(mesh.pull().body?.match(/log|issue-mesh:end/g)).toEqual(['issue-mesh:end']);
   });
 
-  test('takes a deleted pull request for a closed one', async () => {
+  test('takes a pull request for a closed one after a minute of 404s', async () => {
     await using mesh = await published();
-    mesh.github.plan('pulls/get', { type: 'answer', status: 404 });
-    await mesh.poll();
-    expect(mesh.status()?.state).toBe('closed');
+    const states = [];
+    for (const _ of ['at once', 'after 30 s', 'after a minute']) {
+      mesh.github.refuse('pulls/get', 404);
+      await mesh.poll();
+      states.push(mesh.status()?.state === 'closed');
+    }
+    expect(states).toEqual([false, false, true]);
   });
 });
 

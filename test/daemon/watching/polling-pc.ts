@@ -79,15 +79,20 @@ export async function watchedMesh(
       clock.now,
       () => {},
     );
-    const comments = new ProgressComments(openForge(env), clock, wallMs(0), () => true);
-    return async (): Promise<void> => {
+    const comments = new ProgressComments(
+      openForge(env, { isUnattended: true, now: clock.now }),
+      clock,
+      wallMs(0),
+      () => true,
+    );
+    return async (pauseMs = 30_000): Promise<void> => {
       await watcher.poll();
       await comments.report(
         watch,
         [...service.views.values()].map((view) => toReportedTask(view)),
         () => pc,
       );
-      await clock.pass(30_000);
+      await clock.pass(pauseMs);
     };
   };
   const end = async (): Promise<void> => {

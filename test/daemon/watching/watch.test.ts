@@ -273,7 +273,7 @@ test('`peer watch` says why it lists no schedules', async () => {
   expect(await watch('--budget-usd 2')).toBe(0);
   await waitFor('access is checked', () => service.commands.some(({ type }) => type === 'polls'));
   const problem = 'cannot list the schedules of Acme/Widgets: ';
-  setup.github.plan('repos/get', { type: 'answer', status: 403 });
+  setup.github.refuse('repos/get', 403);
   expect(await world.run(['watch'])).toBe(0);
   expect(world.stdout.at(-1)).toContain(problem);
   const answer = Promise.withResolvers<void>();

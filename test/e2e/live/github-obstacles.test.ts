@@ -46,8 +46,7 @@ describe('npm run test:live on the fake GitHub', () => {
     await using scratch = await ScratchGitHub.start();
     scratch.actions = 'off';
     // GitHub may have no status for the HEAD of an empty repository.
-    const noCommit = { type: 'answer', status: 404 } as const;
-    for (const _ of ['doctor', 'probe']) scratch.github.plan('repos/get-combined-status-for-ref', noCommit);
+    for (const _ of ['doctor', 'probe']) scratch.github.refuse('repos/get-combined-status-for-ref', 404);
     await using run = new LiveRun([slug, ...quickPeer(), '--ci-timeout', '1s'], scratch.env);
 
     expect(await run.process.ended(), run.output + run.report).toBe(0);

@@ -67,7 +67,7 @@ describe.concurrent('npm run test:live on the fake GitHub', () => {
   it('masks the token in the output and the report, even if the server repeats it', async () => {
     await using scratch = await ScratchGitHub.start();
     const basic = btoa(`x-access-token:${token}`);
-    scratch.github.plan('repos/get', { type: 'answer', status: 403, message: `Blocked ${token} and ${basic}` });
+    scratch.github.refuse('repos/get', 403, { message: `Blocked ${token} and ${basic}` });
     await using run = new LiveRun([slug], scratch.env);
 
     expect(await run.process.ended(), run.output).toBe(1);

@@ -3,11 +3,11 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { openForge } from '../../../src/forge/open.ts';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import { startFakeGitHub } from '../../support/fake-github/server.ts';
 import { git, makeBareRepository } from '../../support/git/repository.ts';
 import { forgeContract } from '../contract/forge.ts';
-import { pollingForge } from '../polling.ts';
 
 const name = { owner: 'acme', name: 'widgets' };
 const logins = { mesh: 'mesh-bot', writer: 'anna', stranger: 'eve' };
@@ -27,7 +27,7 @@ forgeContract(async () => {
   const discussion = github.discussion();
   let issueCount = 0;
   return {
-    forge: pollingForge(env).repository(name),
+    forge: openForge(env).repository(name),
     logins,
     async openIssue(title, body, by) {
       issueCount += 1;

@@ -1,23 +1,24 @@
 import { expect, test } from 'vitest';
 import { openForge } from '../../../src/forge/open.ts';
-import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import { listenLocally } from '../../support/git/git-server.ts';
-import { git } from '../../support/git/repository.ts';
 import { name, Setup } from './setup.ts';
 
-test('what a repository lacks is asked once an hour by all clients together', async () => {
+test('what a repository lacks is asked again after a minute, and then once an hour, by all clients together', async () => {
   let nowMs = Date.now();
   await using setup = await Setup.start({ isOnFreePlan: true });
   const env = setup.env();
   const countReads = async (branch: string): Promise<number> => {
-    const { reviews, host } = openForge(env, { now: () => nowMs }).repository(name);
+    const { reviews } = openForge(env, { now: () => nowMs }).repository(name);
     await reviews.fetchMergeRules(branch);
-    await host.findBlobId('.peer/checks.yml', git(setup.bare, 'rev-parse', 'main') as CommitId);
-    return setup.github.requests.filter(({ path }) => /\/(rules|contents)\//.test(path)).length;
+    return setup.github.requests.filter(({ path }) => path.includes('/rules/')).length;
   };
   expect([await countReads('main'), await countReads('peer/issue-7')]).toEqual([2, 2]);
-  nowMs += 3_600_000;
-  expect(await countReads('main')).toBe(4);
+  const counts = [];
+  for (const minutes of [1, 59, 1]) {
+    nowMs += minutes * 60_000;
+    counts.push(await countReads('main'));
+  }
+  expect(counts).toEqual([4, 4, 6]);
 });
 
 test('a worker’s repeated read costs no quota', async () => {

@@ -35,6 +35,9 @@ test('each issue of a chain starts as soon as the one before it is closed, or at
 
 test('an unreadable reference neither blocks its issue nor makes the mesh forget it', async () => {
   await using world = await labelAll('Depends on #404 and acme/gone#1', 'Depends on #404 and #1');
+  // A 404 may be GitHub's mistake, so it counts only after a minute.
+  expect(started(world)).toBe('');
+  await world.clock.pass(minuteMs);
   expect([started(world), noticeOn(world, 2)]).toEqual(['#1', expect.stringContaining('waits until #1 is closed')]);
 });
 

@@ -7,6 +7,7 @@ export const commandsOf = (
   desired: () => Partial<DesiredPullState> = () => ({}),
 ): CommandSource => ({
   canRequestWork: async (login) => writers.includes(login),
+  forgetPermissions: () => {},
   isWorkRequest: ({ body }) => body.startsWith('/peer '),
   readDesiredState: async () => ({ ...runningState, ...desired() }),
   listUpdateDecisions: async () => [],

@@ -394,19 +394,24 @@ describe('an open pull request of the mesh', () => {
     expect(tasks.filter(({ hasEnded }) => !hasEnded)).toEqual([]);
   });
 
-  test('gets answers to reviewers even if the token may not read checks, which is tried only once', async () => {
+  test('gets answers to reviewers even if the token may not read checks, which is not tried at every poll', async () => {
     for (const what of [
       'checks/list-for-ref',
       'actions/list-workflow-runs-for-repo',
       'repos/get-combined-status-for-ref',
     ])
-      github.plan(what, { type: 'answer', status: 403 });
+      for (let count = 0; count < 10; count += 1) github.refuse(what, 403);
     github.discussion().comment({ pull, path: 'a.txt', replyTo: null, author: 'anna', body: 'Why?' });
-    await look();
-    nowMs += 3 * minute;
-    await look();
-    expect(told).toMatchObject([{ number: pull, checks: null }]);
-    expect(github.requests.filter(({ operation }) => operation === 'checks/list-for-ref').length).toBe(1);
+    const countReads = () => github.requests.filter(({ operation }) => operation === 'checks/list-for-ref').length;
+    const lookLater = async (): Promise<void> => {
+      nowMs += 3 * minute;
+      await look();
+    };
+    for (const _ of [1, 2, 3, 4]) await lookLater();
+    const reads = countReads();
+    await lookLater();
+    expect(told.at(-1)).toMatchObject({ number: pull, checks: null });
+    expect(countReads()).toBe(reads);
     expect(tasks).toMatchObject([{ source: { why: 'reviews' } }]);
   });
 

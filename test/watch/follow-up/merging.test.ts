@@ -44,7 +44,7 @@ describe('a required check', () => {
 
   test('is not called missing if this login cannot see all checks', async () => {
     await using followed = await Followed.start({ requiredChecks: ['build'] });
-    followed.github.plan('checks/list-for-ref', { type: 'answer', status: 403 });
+    followed.github.refuse('checks/list-for-ref', 403);
     await followed.look();
     await followed.look(11 * minute);
     expect([followed.said(), followed.told?.waitsFor]).toEqual([[], undefined]);
@@ -100,7 +100,7 @@ describe('with --auto-merge, a pull request', () => {
     followed.moveBase();
     github.discussion().check(followed.head(), [passed]);
     const message = 'refusing to allow a Personal Access Token to create or update workflow without `workflow` scope';
-    for (const _ of ['first', 'second']) github.plan('pulls/update-branch', { type: 'answer', status: 403, message });
+    for (const _ of ['first', 'second']) github.refuse('pulls/update-branch', 403, { message });
     await followed.look(3 * minute);
     expect(followed.told?.merge).toBe('refused');
     github.discussion().review({ pull, author: 'anna', state: 'COMMENTED', body: 'Please rename it.' });

@@ -89,7 +89,7 @@ test('a comment that GitHub refuses does not keep reviewers from their answer', 
   const { github, pull } = followed;
   await followed.look();
   github.discussion().review({ pull, author: 'anna', state: 'COMMENTED', body: 'Please rename it.' });
-  github.plan('issues/create-comment', { type: 'answer', status: 403, message: 'The issue is locked.' });
+  github.refuse('issues/create-comment', 403, { message: 'The issue is locked.' });
   await followed.look(11 * minute);
   expect([followed.tasks, followed.warnings]).toMatchObject([[{ source: { why: 'reviews' } }], [/locked/]]);
 });

@@ -60,7 +60,8 @@ describe('comments', () => {
     async (token) => {
       const { text, requests } = await read({ comments }, {}, token);
       expect(text.match(/^\d by \w+$/gm)).toEqual(['1 by ada', '5 by Acme']);
-      expect(requests.filter((one) => one === 'repos/get-collaborator-permission-level')).toHaveLength(1);
+      // One refused request, and its repetition.
+      expect(requests.filter((one) => one === 'repos/get-collaborator-permission-level')).toHaveLength(2);
     },
   );
 });
@@ -293,7 +294,7 @@ describe('an issue whose label or comment started the work', () => {
 
 test('an issue is read on a server that counts its sub-issues, but does not list them', async () => {
   await using setup = await Setup.start({ issues: [issue(), issue({ number: 8, parent: 7 })] });
-  setup.github.plan('issues/list-sub-issues', { type: 'answer', status: 404 });
+  setup.github.refuse('issues/list-sub-issues', 404);
   expect((await fetchIssue(setup.repository(), 7)).text).toBe('It squeaks.');
   expect(setup.github.requests.map(({ operation }) => operation)).toContain('issues/list-sub-issues');
 });

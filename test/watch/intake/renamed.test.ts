@@ -129,7 +129,7 @@ test('a watch whose repository is gone says so, if another one has its name', as
   await using world = await start();
   world.watches = world.watches.map((watch) => ({ ...watch, id: 9_999_999 }));
   const watcher = world.watcher('alpha');
-  await world.clock.pass(minute);
+  await world.clock.pass(2 * minute);
   expect(world.told.at(-1)).toBe(
     'alpha: acme/widgets is another repository now, and the watched one is gone: to watch the new one, run `peer watch --repo acme/widgets`',
   );

@@ -189,7 +189,8 @@ test('if the forge refuses an issue, the parent says so, and /peer makes it', as
   await world.propose();
   for (const _ of [1, 2]) world.github.plan('issues/create', { type: 'answer', status: 422, message: 'Too many' });
   world.github.comment(1, 'anna', '/peer approve');
-  for (let more = 0; more < 2; more += 1) world.github.plan('issues/create', { type: 'answer', status: 403 });
+  const message = 'Resource not accessible by personal access token';
+  for (const _ of [1, 2]) world.github.refuse('issues/create', 403, { message });
   await world.poll();
   expect(world.said(1).filter((text) => text.includes('could not open'))).toEqual(
     [1, 2, 3].map((part) => expect.stringContaining(`could not open the issue for part ${part}: GitHub`)),

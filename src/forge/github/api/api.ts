@@ -3,13 +3,13 @@ import { ForgeError } from '../../errors.ts';
 import { type Answer, type ApiRequest, ForgeApi, isWrite } from '../../http/api.ts';
 import type { Fetch } from '../../http/http.ts';
 import { KnownComments } from '../../known-comments.ts';
-import type { RepositoryName } from '../../names.ts';
 import type { LineComment } from '../../reviews.ts';
 import type { ForgeOptions } from '../../server.ts';
 import type { Comment } from '../../tracker.ts';
 import { EtagCache } from './etag-cache.ts';
 import { type GitHubLogin, recordAuthResult } from './login.ts';
 import { quotasOf } from './quota.ts';
+import { refusalTimesOf } from './refusal-times.ts';
 
 /** The GitHub server and the credentials to use. */
 export interface GitHubSettings {
@@ -21,11 +21,6 @@ export interface GitHubSettings {
   readonly login: GitHubLogin;
   /** Use this for every request to GitHub, so that proxy settings apply. */
   readonly fetch: Fetch;
-}
-
-export interface GitHubRequest extends ApiRequest {
-  /** A GitHub App has a token for each installation. Without a repository, it signs in as the App itself. */
-  readonly about?: RepositoryName;
 }
 
 export const graphqlPath = '/graphql';
@@ -51,7 +46,7 @@ const uploadsUrlOf = (apiUrl: string): string =>
     : apiUrl.replace(/^https:\/\/api\.(?=github\.com$|[^./]+\.ghe\.com$)/, 'https://uploads.');
 
 /** Sends requests to GitHub, within its rate limits. */
-export class GitHubApi extends ForgeApi<GitHubRequest> {
+export class GitHubApi extends ForgeApi {
   readonly knownComments = new KnownComments<Comment>();
   readonly knownLineComments = new KnownComments<LineComment>();
   readonly settings: GitHubSettings;
@@ -64,7 +59,7 @@ export class GitHubApi extends ForgeApi<GitHubRequest> {
     this.#cache = new EtagCache(options.isPolling ? 'poller' : 'other');
   }
 
-  override async send(request: GitHubRequest): Promise<Answer> {
+  override async send(request: ApiRequest): Promise<Answer> {
     const { apiUrl, login } = this.settings;
     if (!URL.canParse(apiUrl)) {
       const fix = 'set GITHUB_SERVER_URL to a URL such as https://github.example.org, and unset GITHUB_API_URL';
@@ -76,7 +71,7 @@ export class GitHubApi extends ForgeApi<GitHubRequest> {
     return super.send(request);
   }
 
-  protected async attempt(request: GitHubRequest): Promise<Answer> {
+  protected async attempt(request: ApiRequest): Promise<Answer> {
     const { apiUrl, login } = this.settings;
     const token = await login.token(request.about ?? null);
     const cached = this.#cache.find(request);
@@ -97,8 +92,19 @@ export class GitHubApi extends ForgeApi<GitHubRequest> {
       quota.blockedUntil = this.now() + error.waitMs;
       throw error;
     }
-    if (answer.status < 400 || answer.status === 401) recordAuthResult(login, answer.status !== 401);
+    // Without a token, a 401 rejects no token. It only says that visitors may not see this.
+    if (token === null && answer.status === 401) return { ...answer, status: 403 };
     return this.#cache.update(answer, cached);
+  }
+
+  protected acceptAnswer(answer: Answer): boolean {
+    const { login } = this.settings;
+    const { request, status } = answer;
+    if (request.bytes !== undefined) return true;
+    if (status < 400 || status === 401) recordAuthResult(login, status !== 401);
+    if (status < 300) refusalTimesOf(login).recordSuccess(request);
+    const mayBeMistake = (status === 403 || status === 404) && (this.options.isPolling || this.options.isUnattended);
+    return !mayBeMistake || refusalTimesOf(login).confirm(answer, this.now());
   }
 
   protected advise(code: 'unauthorized' | 'forbidden' | 'not-found', { request, headers }: Answer): string {

@@ -31,6 +31,8 @@ export class EtagCache {
       setBounded(this.#entries, keyOf(request), cached, this.#maxEntries);
       // The date and the token's scopes are not part of what the ETag covers.
       const current = new Headers(Object.fromEntries([...cached.answer.headers, ...headers]));
+      // A 304 may have `"x"` where the 200 had `W/"x"`, and callers compare ETags to find changes.
+      current.set('etag', cached.etag);
       return { ...answer, status: cached.answer.status, data: cached.answer.data, headers: current, isCached: true };
     }
     const etag = headers.get('etag');

@@ -28,7 +28,7 @@ export async function findRefusal(
   const refusal =
     (type === 'merge' && source !== 'label' && by?.isBot
       ? 'only a person can ask for a merge'
-      : await findRefusalReason(by, watch, writers)) ??
+      : await findRefusalReason(by, watch, writers, at)) ??
     (by === null || isMeantForUs || isStop ? null : describeUnlisted(by.login, watch));
   return refusal === null ? null : { refusal, ...(!isMeantForUs && { isSilent: true }) };
 }
@@ -44,6 +44,7 @@ export async function findRefusalReason(
   actor: Account | null,
   watch: Watch,
   writers: Pick<Writers, 'has'>,
+  askedAt?: number,
 ): Promise<string | null> {
   if (actor === null) return 'the server does not say who did it';
   if (actor.isBot) {
@@ -52,7 +53,7 @@ export async function findRefusalReason(
     const fix = `\`peer watch --repo ${slugOf(watch)} --allow-bot '${actor.login}'\` allows it`;
     return isAllowlisted ? null : `${actor.login} is a bot: ${fix}`;
   }
-  return (await writers.has(actor.login))
+  return (await writers.has(actor.login, askedAt))
     ? null
     : `${actor.login} may not write to ${slugOf(watch)}: only people with write access start work`;
 }

@@ -13,7 +13,8 @@ export class Writers {
   readonly #now: () => number;
   readonly #cache = new Map<string, { readonly isWriter: boolean; readonly at: number }>();
   readonly #bots: () => Bots | null;
-  #isDenied = false;
+  /** When the forge last refused to say who has write access. */
+  #deniedAt: number | null = null;
 
   constructor(forge: ForgeRepository, now: () => number = Date.now, bots: () => Bots | null = () => null) {
     this.#bots = bots;
@@ -21,25 +22,31 @@ export class Writers {
     this.#now = now;
   }
 
-  /** @throws ForgeError, also if the forge does not tell this login. */
-  async has(login: string): Promise<boolean> {
+  /**
+   * An answer from before `askedAt` is not reused, because the person may have lost or got access before that request.
+   *
+   * @throws ForgeError, also if the forge does not tell this login.
+   */
+  async has(login: string, askedAt = 0): Promise<boolean> {
     if (this.#isBot(login)) return false;
     const key = login.toLowerCase();
     if (key === this.#forge.name.owner.toLowerCase()) return true;
     const cached = this.#cache.get(key);
-    if (cached !== undefined && Math.abs(this.#now() - cached.at) < cacheTtlMs) return cached.isWriter;
+    if (cached !== undefined && cached.at >= askedAt && this.#isRecent(cached.at)) return cached.isWriter;
+    this.#cache.delete(key);
     const isWriter = await this.#forge.tracker.hasWriteAccess(login);
     setBounded(this.#cache, key, { isWriter, at: this.#now() }, maxCachedLogins);
     return isWriter;
   }
 
-  /** Like `has`, but after a denied query only the owner counts. `login` is null for a deleted account. */
+  /** Like `has`, but for five minutes after a denied query only the owner counts. `login` is null for a deleted account. */
   async hasKnown(login: string | null): Promise<boolean> {
     if (login === null) return false;
-    if (this.#isDenied) return login.toLowerCase() === this.#forge.name.owner.toLowerCase();
+    if (this.#deniedAt !== null && this.#isRecent(this.#deniedAt))
+      return login.toLowerCase() === this.#forge.name.owner.toLowerCase();
     return this.has(login).catch((error) => {
-      if (!(error instanceof ForgeError && ['forbidden', 'unauthorized'].includes(error.code))) throw error;
-      this.#isDenied = true;
+      if (!(error instanceof ForgeError && error.code === 'forbidden')) throw error;
+      this.#deniedAt = this.#now();
       return false;
     });
   }
@@ -47,6 +54,16 @@ export class Writers {
   /** Whether an agent may get an issue's text after this account has edited it. */
   async mayEdit(login: string | null): Promise<boolean> {
     return (login !== null && isAllowedBot(this.#bots() ?? {}, login)) || this.hasKnown(login);
+  }
+
+  /** Makes the next queries ask the forge again. */
+  forgetAll(): void {
+    this.#cache.clear();
+    this.#deniedAt = null;
+  }
+
+  #isRecent(at: number): boolean {
+    return Math.abs(this.#now() - at) < cacheTtlMs;
   }
 
   /** On Gitea, an account that the watch names as a bot does not count as a person, whatever its rights. */

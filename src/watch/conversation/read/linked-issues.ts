@@ -1,4 +1,4 @@
-import { nullIfInaccessible, nullIfRefused } from '../../../forge/errors.ts';
+import { nullIfInaccessible, nullIfRefused, nullIfUnconfirmed } from '../../../forge/errors.ts';
 import { type IssueName, isSameIssue, isSameRepository, referenceTo, slugOf } from '../../../forge/names.ts';
 import type { ForgeRepository } from '../../../forge/server.ts';
 import { visibleProse, visibleText, visibleTitle } from '../../../forge/text/issue-text.ts';
@@ -71,7 +71,8 @@ async function fetchIssueText(
   const isLocal = isSameRepository(link.repository, forge.name);
   const name = referenceTo(link, forge.name);
   const omissionNote = (reason: string): string => `--- ${label} ${name}: left out, because ${reason} ---`;
-  const issue = await nullIfInaccessible(source.tracker.fetchIssue(link.number));
+  // Many a `#123` in a text names no issue, and the work must not wait a minute for each.
+  const issue = await nullIfUnconfirmed(nullIfInaccessible(source.tracker.fetchIssue(link.number)));
   if (issue === null) return isLocal ? null : omissionNote('this login cannot read it');
   // Check the issue's current repository: it may have been transferred.
   if (!(await canQuote(forge, issue.repository)))

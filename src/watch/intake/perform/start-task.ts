@@ -1,8 +1,7 @@
 /** Gives an issue's open request to `replies/`, and starts the work from nothing if it says so. */
 
-import { isTransient } from '../../../base/retry.ts';
 import { MeshComments } from '../../../forge/comments.ts';
-import { ForgeError } from '../../../forge/errors.ts';
+import { isFinalRefusal } from '../../../forge/errors.ts';
 import { plainApproval } from '../../../protocol/parts/orders.ts';
 import { parseParts } from '../../../protocol/parts/sections.ts';
 import { conversationOf } from '../../../protocol/task/conversation.ts';
@@ -51,7 +50,7 @@ export async function startTask(
     return result.type === 'refused' ? { refused: result.reason, isFull: result.full === true } : { task: result.task };
   } catch (error) {
     // A permanent error is a refusal. For example, a stranger may have edited the issue since the command.
-    if (error instanceof ForgeError && !isTransient(error)) return { refused: error.message };
+    if (isFinalRefusal(error)) return { refused: error.message };
     throw error;
   }
 }

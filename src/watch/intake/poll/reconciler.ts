@@ -7,7 +7,7 @@
  * no request. If it has something to do, the comments are read from the forge, and only a second decision is carried out.
  */
 import { isTransient } from '../../../base/retry.ts';
-import { ForgeError, nullIfInaccessible, nullIfNotFound } from '../../../forge/errors.ts';
+import { ForgeError, nullIfInaccessible, nullIfNotFound, nullOn } from '../../../forge/errors.ts';
 import { isSameRepository } from '../../../forge/names.ts';
 import { isBlockedComment, progressMarker } from '../../../forge/text/marker.ts';
 import type { Comment } from '../../../forge/tracker.ts';
@@ -82,7 +82,8 @@ export class Reconciler {
     }
     this.#reconciledAt = now();
     for (const issue of this.#mentioned) {
-      await nullIfNotFound(histories.reread(issue));
+      // After a refusal, the feeds show the same change a little later.
+      await nullOn(['not-found', 'unconfirmed'], histories.reread(issue));
       this.#mentioned.delete(issue);
       this.notice([{ issue }]);
     }
@@ -225,7 +226,8 @@ export class Reconciler {
       if (!(error instanceof ForgeError) || (error.code !== 'not-found' && !isTransient(error))) throw error;
       if (error.code === 'not-found') this.#looks.delete(number);
       else this.notice([{ issue: number }]);
-      return error.code === 'not-found';
+      // Only this issue waits. The follower of its pull request has its stop from the feeds, or fails on the same request.
+      return error.code === 'not-found' || error.code === 'unconfirmed';
     }
   }
 

@@ -1,6 +1,6 @@
 import { confirmSkew, isTooSkewed, requireAgreeingClocks } from '../../../forge/clock.ts';
 import type { RepositoryInfo } from '../../../forge/code-host.ts';
-import { ForgeError, nullIfNotFound } from '../../../forge/errors.ts';
+import { ForgeError, nullIfNotFound, nullIfUnconfirmed } from '../../../forge/errors.ts';
 import { type RepositoryName, slugOf } from '../../../forge/names.ts';
 import type { ForgeRepository } from '../../../forge/server.ts';
 import { isBlockedComment, isMeshComment } from '../../../forge/text/marker.ts';
@@ -26,6 +26,8 @@ import { PriorityLabelChanges } from './label-changes.ts';
 import { Reconciler } from './reconciler.ts';
 import { Rereads } from './rereads.ts';
 import { WaitReporter } from './wait-reporter.ts';
+
+const orGone = (issue: Issue | null): Issue | 'gone' => issue ?? 'gone';
 
 /** Polls one repository: the commands on its issues, its pull requests, and its issues in parts. */
 export class RepositoryWatcher {
@@ -188,7 +190,7 @@ export class RepositoryWatcher {
         0,
         ...histories.get(issue.number).comments.map(({ body, editedAt }) => (isByMesh(body) ? 0 : editedAt)),
       );
-      await this.#laterChanges.follow(issue, this.#now(), heardAt);
+      await nullIfUnconfirmed(this.#laterChanges.follow(issue, this.#now(), heardAt));
     }
     await this.#mesh.otherSide.confirmPoll(this.watch);
     await this.#priorityLabels.apply();
@@ -228,12 +230,13 @@ export class RepositoryWatcher {
   async #readIssuesAtWork(): Promise<readonly Issue[] | null> {
     const issues: Issue[] = [];
     for (const issue of this.#rereads.next(this.#mesh, this.watch)) {
-      const found = await nullIfNotFound(this.#forge.tracker.fetchIssue(issue));
-      if (found !== null && this.#isWatchedRepository(found.repository)) {
+      const found = await nullIfUnconfirmed(nullIfNotFound(this.#forge.tracker.fetchIssue(issue)).then(orGone));
+      if (found === null) continue;
+      if (found !== 'gone' && this.#isWatchedRepository(found.repository)) {
         issues.push(found);
         continue;
       }
-      if (found !== null && !this.#isWatchedRepository(await this.checkAccess())) return null;
+      if (found !== 'gone' && !this.#isWatchedRepository(await this.checkAccess())) return null;
       const stop = { ...withoutText, type: 'stop', source: 'closed', issue, by: null, at: this.#now() } as const;
       await this.#performer.stop(issue, stop);
     }

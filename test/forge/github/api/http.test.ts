@@ -39,12 +39,12 @@ describe('a read request', () => {
     expect(count(setup, 'repos/get')).toBe(3);
   });
 
-  test('is not retried if GitHub rejects the token', async () => {
+  test('is repeated only once if GitHub rejects the token', async () => {
     await using setup = await Setup.start();
     await expect(setup.api('bad-token').repository(name).host.fetchInfo()).rejects.toMatchObject({
       code: 'unauthorized',
     });
-    expect(count(setup, 'repos/get')).toBe(1);
+    expect(count(setup, 'repos/get')).toBe(2);
   });
 });
 
@@ -124,12 +124,12 @@ describe('a rate limit', () => {
   });
 });
 
-test.each([403, 404])(
+test.each([403, 404] as const)(
   'a %i for a token that single sign-on has not authorized has the link that does it',
   async (status) => {
     await using setup = await Setup.start();
     const url = 'https://github.test/orgs/acme/sso?authorization_request=A1';
-    setup.github.plan('repos/get', { type: 'answer', status, headers: { 'x-github-sso': `required; url=${url}` } });
+    setup.github.refuse('repos/get', status, { headers: { 'x-github-sso': `required; url=${url}` } });
     await expect(setup.api().repository(name).host.fetchInfo()).rejects.toThrow(
       `authorize the token for the organization at ${url}`,
     );
@@ -142,7 +142,7 @@ test.each([
 ])('a 404 for the repository with %s', async (_, scopes, advice) => {
   await using setup = await Setup.start();
   setup.github.scopes = scopes;
-  setup.github.plan('repos/get', { type: 'answer', status: 404 });
+  setup.github.refuse('repos/get', 404);
   await expect(setup.api().repository(name).host.fetchInfo()).rejects.toThrow(advice);
 });
 
@@ -264,7 +264,7 @@ test('a private repository without a token is reported as not found, with a hint
 describe('checking the token', () => {
   test('reports a GITHUB_API_URL that is not a GitHub API', async () => {
     await using setup = await Setup.start();
-    setup.github.plan('users/get-authenticated', { type: 'answer', status: 404 });
+    setup.github.refuse('users/get-authenticated', 404);
     const error = {
       message: `GitHub cannot find /user (404): check GITHUB_SERVER_URL or GITHUB_API_URL, because the request went to ${setup.github.apiUrl}`,
     };
@@ -282,7 +282,7 @@ describe('checking the token', () => {
     await using setup = await Setup.start();
     const env = setup.env('reader-token');
     const { login } = gitHubSettings(env);
-    setup.github.plan('users/get-authenticated', { type: 'answer', status: 401 });
+    setup.github.refuse('users/get-authenticated', 401);
     await checkToken(env);
     expect(findLoginProblem(login)).toEqual({ code: 'token-rejected' });
     await checkToken(env);

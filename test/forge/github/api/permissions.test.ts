@@ -29,13 +29,13 @@ describe('the missing rights of a login are found without writing anything', () 
     expect(await textFor(setup)).toBe(
       `acme/widgets: GitHub does not say whether a fine-grained token may write; it needs ${needed}`,
     );
-    setup.github.plan('actions/list-workflow-runs-for-repo', { type: 'answer', status: 403 });
+    setup.github.refuse('actions/list-workflow-runs-for-repo', 403);
     expect(await textFor(setup)).toBe('acme/widgets: the token cannot read checks (it needs actions: read)');
-    setup.github.plan('repos/get-combined-status-for-ref', { type: 'answer', status: 403 });
+    setup.github.refuse('repos/get-combined-status-for-ref', 403);
     expect(await textFor(setup)).toBe('acme/widgets: the token cannot read commit statuses (it needs statuses: read)');
     setup.github.plan('repos/get-combined-status-for-ref', { type: 'answer', status: 422 });
     expect(await textFor(setup)).toContain('GitHub does not say');
-    setup.github.plan('git', { type: 'answer', status: 403 });
+    setup.github.refuse('git', 403);
     expect(await textFor(setup)).toBe('acme/widgets: the token cannot push (it needs contents: write)');
   });
 
