@@ -144,11 +144,16 @@ export interface PullCheck {
   readonly workflowId?: number;
   /** The name of the workflow, for a job or a run of the forge's own CI. */
   readonly workflowName?: string;
-  /** Set for a workflow run that waits for an `approval`, has failed outside its jobs, or was `cancelled` outside them. */
-  readonly obstacle?: 'approval' | 'startup' | 'cancelled';
   /**
-   * The run with that obstacle says nothing about the commit: it waits for approval, or has ended without any job. The
-   * forge does not say whether an invalid file or a policy has kept it from starting.
+   * Set for a workflow run that waits for an `approval`, has failed outside its jobs, or was `cancelled` outside them, and
+   * for a job with an `outage`.
+   */
+  readonly obstacle?: 'approval' | 'startup' | 'cancelled' | 'outage';
+  /** Set for a job that the forge's CI could not set up, or whose runner it has lost. `attempt` counts from 1. */
+  readonly outage?: { readonly attempt: number; readonly endedAt: WallMs };
+  /**
+   * The check with that obstacle says nothing about the commit: it waits for approval, has met an outage, or has ended
+   * without any job. The forge does not say whether an invalid file or a policy has kept a run from starting.
    */
   readonly hasNoResult?: true;
   /** The account that has set a commit status. GitHub's combined status does not name it. */
@@ -360,7 +365,7 @@ export interface Reviews {
    */
   merge(pull: number, head: CommitId, isLongLived?: boolean, approvedBase?: string): Promise<boolean>;
   disableAutoMerge(pull: number): Promise<void>;
-  /** Runs failed jobs again, unless they have run twice. Returns whether it started any. */
+  /** Runs failed jobs again, unless they have run twice without an `outage`. Returns whether it started any. */
   rerunChecks?(checks: readonly PullCheck[]): Promise<boolean>;
   /** Returns the code owners whose required review is missing, such as `@acme/web`. */
   listMissingCodeOwners?(pull: number): Promise<readonly string[]>;

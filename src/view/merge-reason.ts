@@ -57,7 +57,14 @@ export type Warning =
   /** The head contains `commit`, which a force push has removed from the branch `base`. */
   | { readonly type: 'removed-commits'; readonly base: string; readonly commit: string }
   | WithoutDetails<'checks-expired'>
-  | WithChecks<'review-check-failed' | 'check-missing' | 'check-stalled' | 'run-needs-approval' | 'run-without-jobs'>;
+  | WithChecks<
+      | 'review-check-failed'
+      | 'check-missing'
+      | 'check-stalled'
+      | 'run-needs-approval'
+      | 'run-without-jobs'
+      | 'ci-outage'
+    >;
 
 type OtherReason =
   | WithoutDetails<

@@ -7,11 +7,11 @@ import type { CheckAddress, CommitChecks, FailureDetails, PullCheck } from '../r
 import { visibleText } from '../text/issue-text.ts';
 import { extractStepLog } from '../text/step-log.ts';
 import type { RepositoryClient } from './client.ts';
+import { FailedJobs } from './jobs.ts';
 import {
   annotationSchema,
   type CheckRun,
   checkRunSchema,
-  jobSchema,
   statusSchema,
   type WorkflowRun,
   workflowRunSchema,
@@ -108,6 +108,11 @@ export function toChecks(checkRuns: readonly CheckRun[], workflowRuns: readonly 
   return [...ofWorkflows, ...keepLatestSuites(others).map((run) => fromCheckRun(run))];
 }
 
+const withOutage = (check: PullCheck, outage: PullCheck['outage']): PullCheck =>
+  outage && check.state === 'failed'
+    ? { ...check, state: 'stopped', obstacle: 'outage', outage, hasNoResult: true }
+    : check;
+
 function findExcusedSince(checks: readonly PullCheck[], workflowRuns: readonly WorkflowRun[]): WallMs | undefined {
   const auxiliary = checks.filter(({ isAuxiliary, state }) => isAuxiliary && state !== 'passed');
   // A job in the queue has no time of its own.
@@ -125,9 +130,11 @@ interface CheckList extends CommitChecks {
 /** Reads a commit's checks and the reasons for their failures. */
 export class Checks {
   readonly #client: RepositoryClient;
+  readonly #jobs: FailedJobs;
 
   constructor(client: RepositoryClient) {
     this.#client = client;
+    this.#jobs = new FailedJobs(client);
   }
 
   /** Lists check runs, workflow runs and statuses. Falls back to Actions jobs if the token may not read check runs. */
@@ -142,7 +149,11 @@ export class Checks {
     const statuses = await absences.readUnlessAbsent('statuses', () =>
       this.#client.list(statusSchema.transform(fromStatus), `/commits/${ref}/status`, {}, { key: 'statuses' }),
     );
-    const checks = [...toChecks(runsOrJobs, workflowRuns), ...(statuses ?? [])];
+    const outages = await this.#jobs.findOutages(runsOrJobs, keepNewestRuns(workflowRuns));
+    const ofActions = toChecks(runsOrJobs, workflowRuns).map((check) =>
+      withOutage(check, outages.get(check.jobId ?? -1)),
+    );
+    const checks = [...ofActions, ...(statuses ?? [])];
     const hasAllPassed = workflowRuns.every(hasRunPassed) && checks.every(({ state }) => state === 'passed');
     return {
       checks,
@@ -155,7 +166,7 @@ export class Checks {
 
   async fetchFailureDetails({ jobId, annotatedRunId }: CheckAddress, maxLogLength?: number): Promise<FailureDetails> {
     const annotations = annotatedRunId === null ? [] : await this.#listAnnotations(annotatedRunId);
-    const job = await this.#findJob(jobId);
+    const job = await this.#jobs.find(jobId);
     if (job === null) return { step: null, log: null, annotations };
     if (job.steps?.length === 0) return { step: null, log: null, annotations, hasNoSteps: true };
     const [step = null, laterStep] = job.steps?.filter(({ conclusion }) => conclusion === 'failure') ?? [];
@@ -170,8 +181,12 @@ export class Checks {
   }
 
   async rerun(checks: readonly PullCheck[]): Promise<boolean> {
-    const jobs = await Promise.all(checks.map(({ jobId }) => this.#findJob(jobId)));
-    const runIds = new Set(jobs.flatMap((job) => (job?.run_attempt === 1 ? (job.run_id ?? []) : [])));
+    const runIds = new Set<number>();
+    for (const { jobId, state, outage } of checks) {
+      const job = await this.#jobs.find(jobId);
+      const mayRepeat = job?.run_attempt === 1 || (outage !== undefined && state === 'stopped');
+      if (mayRepeat && job?.run_id !== undefined) runIds.add(job.run_id);
+    }
     const rerun = (id: number) =>
       nullIfInaccessible(this.#client.write('POST', `/actions/runs/${id}/rerun-failed-jobs`));
     return (await Promise.all([...runIds].map(rerun))).some((response) => response !== null);
@@ -187,10 +202,6 @@ export class Checks {
       return jobs.map((job) => ({ ...job, check_suite: { id: suiteId } }));
     });
     return (await Promise.all(jobsOfRuns)).flat();
-  }
-
-  async #findJob(id: number | null): Promise<z.infer<typeof jobSchema> | null> {
-    return id === null ? null : nullIfInaccessible(this.#client.get(jobSchema, `/actions/jobs/${id}`));
   }
 
   async #listAnnotations(run: number): Promise<readonly string[]> {

@@ -333,10 +333,14 @@ export const mergeBaseSchema = z
   .transform(({ merge_base_commit: commit }) => commit.sha);
 
 export const jobSchema = z.object({
+  id: z.int(),
+  started_at: timeSchema.nullable().catch(null),
+  completed_at: timeSchema.nullable().catch(null),
   run_id: z.int().optional(),
   run_attempt: z.int().optional(),
   steps: z.array(stepSchema).optional(),
 });
+export type Job = z.infer<typeof jobSchema>;
 
 export const statusSchema = z.object({
   context: z.string(),

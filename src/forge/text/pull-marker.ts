@@ -9,7 +9,7 @@ import { onceMarker, parseOnceMarker } from './marker.ts';
 export type PullMarker =
   | { readonly type: 'budget-spent' | 'follow-up-limit' | 'no-push-access' | 'fails-on-base' | 'auto-merge-off' }
   | { readonly type: 'untrusted-head' | 'repair-limit' | 'waits-for-rebase' | 'left-queue'; readonly commit: string }
-  | { readonly type: 'update-refused'; readonly commit: string }
+  | { readonly type: 'update-refused' | 'ci-outage' | 'ci-outage-lasts'; readonly commit: string }
   | { readonly type: 'repairs-paused' | 'waits-for-listed-account' | 'ignored-merge'; readonly commentId: number }
   | { readonly type: 'dropped-requests' | 'unfollowed'; readonly at: number | null }
   | { readonly type: 'work-stopped'; readonly taskCount: number }
@@ -60,6 +60,10 @@ export function markerIdOf(marker: PullMarker): string {
       return `waits for a rebase of ${marker.commit}`;
     case 'update-refused':
       return `update refused at ${marker.commit}`;
+    case 'ci-outage':
+      return `outage of CI at ${marker.commit}`;
+    case 'ci-outage-lasts':
+      return `no more reruns at ${marker.commit}`;
     case 'left-queue':
       return `removed from the queue ${marker.commit}`;
     case 'repairs-paused':
@@ -112,6 +116,8 @@ type Parser = readonly [pattern: RegExp, toMarker: (first: string, second: strin
 const parsers: readonly Parser[] = [
   [/^waits for a rebase of (\S+)$/, (commit) => ({ type: 'waits-for-rebase', commit })],
   [/^update refused at (\S+)$/, (commit) => ({ type: 'update-refused', commit })],
+  [/^outage of CI at (\S+)$/, (commit) => ({ type: 'ci-outage', commit })],
+  [/^no more reruns at (\S+)$/, (commit) => ({ type: 'ci-outage-lasts', commit })],
   [/^fails on the base$/, () => ({ type: 'fails-on-base' })],
   [/^no more repairs after (\d+)$/, (id) => ({ type: 'repairs-paused', commentId: Number(id) })],
   [/^no agent for (.+)$/, (taskKey) => ({ type: 'no-agent', taskKey })],

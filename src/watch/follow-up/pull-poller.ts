@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { findRerunTime } from '../../forge/checks/outages.ts';
 import { nullIfNotFound, nullOn } from '../../forge/errors.ts';
 import type { Pull, PullCheck, PullFingerprint } from '../../forge/reviews.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
@@ -191,7 +192,9 @@ function digestOf(number: number, state: unknown, now: number): string {
 }
 
 function summarizeChecks(checks: readonly PullCheck[]): PullRequestStatus['checks'] {
-  const hasState = (state: PullCheck['state']): boolean => checks.some((check) => check.state === state);
+  // Nobody has to act while the mesh reruns a job after an outage.
+  const states = checks.map((check) => (findRerunTime(check) === null ? check.state : 'waiting'));
+  const hasState = (state: PullCheck['state']): boolean => states.includes(state);
   if (checks.every(({ isSkipped }) => isSkipped)) return null;
   if (hasState('running')) return 'running';
   if (hasState('failed') || hasState('stopped')) return 'failed';

@@ -145,6 +145,10 @@ const cases: Readonly<Partial<Record<MergeReasonType, Case>>> = {
     { pull: { checks: [check('Docs', 'stopped', { obstacle: 'startup', hasNoResult: true })] } },
     { prints: '`Docs` ended without any job' },
   ],
+  'ci-outage': [
+    { pull: { checks: [check('test', 'stopped', { obstacle: 'outage', hasNoResult: true })] } },
+    { prints: 'CI has no result for `test`' },
+  ],
   'checks-expired': [{ pull: { haveChecksExpired: true } }, { prints: 'CI may have failed' }],
 
   'newer-comment': [{ posts: [post('Do not merge this.')] }, { prints: '| Do not merge this.' }],

@@ -82,6 +82,8 @@ export interface CheckState {
   readonly status?: 'waiting';
   /** Null: the job never started. */
   readonly step?: string | null;
+  /** Default: that of the job. Null if the step has never ended, because the job has lost its runner. */
+  readonly stepConclusion?: 'cancelled' | null;
   /** Null: the check belongs to another service. */
   readonly log: string | null;
   /** What the service says: a title and a summary. */
@@ -96,6 +98,8 @@ export interface CheckState {
   readonly attempt?: number;
   /** When it started. */
   readonly at: string;
+  /** Default: a second after its start. */
+  readonly durationMs?: number;
 }
 
 /** A run of a workflow. It exists before its jobs do, and may end without any. */

@@ -103,26 +103,13 @@ export const reviewing: Readonly<Record<string, Operation>> = {
   },
   'actions/list-jobs-for-workflow-run': (call) => {
     const jobs = allChecks(call).filter(({ run = 1, log }) => log !== null && run === Number(call.params.run_id));
-    return countedPage(call, 'jobs', jobs, (job) =>
-      fill(call.shapes.description, 'job', runFields(job, 'f'.repeat(40))),
-    );
+    return countedPage(call, 'jobs', jobs, (job) => jobJson(call, job));
   },
   'actions/re-run-workflow-failed-jobs': ({ repository, params }) =>
     repository.discussion.repeat(Number(params.run_id))
       ? created({})
       : refusal(403, 'This workflow is already running'),
-  'actions/get-job-for-workflow-run': (call) =>
-    withRun(call, (run) =>
-      ok(
-        fill(call.shapes.description, 'job', {
-          ...runFields(run, 'f'.repeat(40)),
-          run_id: run.run ?? 1,
-          run_attempt: run.attempt ?? 2,
-          steps:
-            run.step === null ? [] : [{ name: run.step, status: 'completed', conclusion: run.conclusion, number: 1 }],
-        }),
-      ),
-    ),
+  'actions/get-job-for-workflow-run': (call) => withRun(call, (job) => ok(jobJson(call, job))),
   // The log itself is on another server.
   'actions/download-job-logs-for-workflow-run': (call) =>
     withRun(call, ({ id }) => ({
@@ -151,6 +138,18 @@ const runFields = (
     annotations_count: annotations?.length ?? 0,
   },
 });
+
+function jobJson({ shapes }: RepositoryCall, job: CheckState): Json {
+  const { step = 'Run', stepConclusion = job.conclusion, run = 1, attempt = 2, durationMs = 1_000 } = job;
+  const status = stepConclusion === null ? 'in_progress' : 'completed';
+  return fill(shapes.description, 'job', {
+    ...runFields(job, 'f'.repeat(40)),
+    run_id: run,
+    run_attempt: attempt,
+    completed_at: job.conclusion === null ? null : new Date(Date.parse(job.at) + durationMs).toISOString(),
+    steps: step === null ? [] : [{ name: step, status, conclusion: stepConclusion, number: 1 }],
+  });
+}
 
 /** The API takes a branch in place of a commit. */
 const commitOf = (repository: RepositoryCall['repository'], ref = ''): string => repository.branch(ref) ?? ref;

@@ -375,6 +375,13 @@ export const mergeTable: MergeTable = {
     explain: ({ checks }, { code, link }) =>
       `${checks.map(({ name, url }) => `${link('The run', url)} of the workflow ${code(name)} ended without any job.`).join(' ')} That happens if a run is cancelled early, if its workflow file has an error, or if a policy blocks it.`,
   },
+  'ci-outage': {
+    ...ciWarning,
+    text: 'GitHub Actions could not set up a job, or lost its runner',
+    needs: needsResult,
+    explain: ({ checks }, { code }) =>
+      `CI has no result for ${code(...namesOf(checks))}, because GitHub Actions could not run the job. This warning ends once a rerun has passed.`,
+  },
   'checks-expired': {
     ...ciWarning,
     text: 'the pull request is so old that the results of its CI checks may have expired',

@@ -9,10 +9,15 @@ import { type ChecksNeed, type FollowUpContext, findMergeChecksNeed } from '../p
 import { needsUpdateFirst, planUpdateForFailure } from './inherited-failures.ts';
 import type { PlanInput } from './input.ts';
 import { findMissingChecks } from './merge/requirements.ts';
-import { commentOnce, formatCodeSpans, type PullAction, type PullStep, unlessPerformed, waitStep } from './steps.ts';
-
-/** How long the forge may take to show that a check has restarted. */
-const restartGraceMs = 60_000;
+import {
+  commentOnce,
+  formatCodeSpans,
+  type PullAction,
+  type PullStep,
+  performThenWait,
+  unlessPerformed,
+  waitStep,
+} from './steps.ts';
 
 export interface FixableChecks {
   readonly type: 'fixable';
@@ -47,16 +52,6 @@ export function* triageFailedChecks(input: PlanInput, need: ChecksNeed): Rule<Pu
     unfixableStep ??
     (failures.length === 0 ? null : { type: 'fixable', need: { ...need, failedChecks, baseFailureNames }, failures })
   );
-}
-
-/**
- * Plans an action that restarts checks. Returns `action` until it has been performed. Then returns a wait step until
- * the forge has had time to show the restart. After that, returns null.
- */
-function performThenWait({ performedActions, now }: PlanInput, action: PullAction): PullStep | null {
-  const performedAction = performedActions.find(({ id }) => id === action.id);
-  if (performedAction === undefined) return action;
-  return performedAction.outcome === 'changed' && now - performedAction.at < restartGraceMs ? waitStep : null;
 }
 
 /**

@@ -20,6 +20,7 @@ import { planNoAgentComment, planReasonComment, planRequirementComment } from '.
 import { decideMerge, findLongLivedHead, findRepairDelay, type MergeDecision } from './merge/decide.ts';
 import { mustKeepReading, takesTurn } from './merge/pacing.ts';
 import { hasReachedFollowUpLimit, maxFollowUps } from './merge-line/repairs.ts';
+import { planOutageStep, withRequestedRepairs } from './outages.ts';
 import { findOpenRecheck, findRecheckNeed, planRecheck } from './recheck.ts';
 import { toFollowUpDraft } from './requests/draft.ts';
 import { findFailedWork, planRetry } from './requests/failed-work.ts';
@@ -57,9 +58,11 @@ function* planWork(input: PlanInput, decision: MergeDecision): Rule<PullStep | n
     (yield* planRebaseComment(input)) ??
     (yield* planBotReview(input)) ??
     planMerge(input, decision) ??
-    (input.isMergeOnly ? null : yield* planFollowUp(input, buildFollowUpContext(input)));
+    (input.isMergeOnly ? null : yield* planFollowUp(withRequestedRepairs(input), buildFollowUpContext(input)));
   if (step !== null && step.type !== 'wait') return step;
-  return planRecheck(input, takesTurn(input, decision), decision.approval?.type === 'given') ?? step;
+  return (
+    planRecheck(input, takesTurn(input, decision), decision.approval?.type === 'given') ?? planOutageStep(input) ?? step
+  );
 }
 
 /** It comes before the merge that `--auto-merge` implies, and after all that people have asked for or must still answer. */

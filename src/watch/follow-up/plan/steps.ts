@@ -46,6 +46,19 @@ export const waitStep: PullStep = { type: 'wait' };
 export const unlessPerformed = ({ performedActions }: PollInput, action: PullAction): PullAction | null =>
   performedActions.some(({ id }) => id === action.id) ? null : action;
 
+/** How long the forge may take to show that a check has restarted. */
+const restartGraceMs = 60_000;
+
+/**
+ * Plans an action that restarts checks. Returns `action` until it has been performed. Then returns a wait step until
+ * the forge has had time to show the restart. After that, returns null.
+ */
+export function performThenWait({ performedActions, now }: PollInput, action: PullAction): PullStep | null {
+  const performedAction = performedActions.find(({ id }) => id === action.id);
+  if (performedAction === undefined) return action;
+  return performedAction.outcome === 'changed' && now - performedAction.at < restartGraceMs ? waitStep : null;
+}
+
 /** Returns an action that posts the comment unless its marker is already posted. Null if the action has already run. */
 export const commentOnce = (input: PollInput, marker: PullMarker, text: string): PullAction | null =>
   unlessPerformed(input, { type: 'comment', id: markerIdOf(marker), marker, text });

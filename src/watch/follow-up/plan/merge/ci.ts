@@ -6,6 +6,7 @@ import type { Rule } from '../../facts/fact.ts';
 import { facts } from '../../facts/table.ts';
 import type { OpenPull } from '../../open-pull.ts';
 import type { PlanInput } from '../input.ts';
+import { awaitsRerun } from '../outages.ts';
 import { isAccepted, type KeyedWarning, listAnsweredNotices, withKey } from './acceptance.ts';
 import { type ApprovalState, approvalOf } from './approval.ts';
 import { findLastPushTime, listHeads } from './heads.ts';
@@ -43,7 +44,7 @@ export function* judgeCi(input: PlanInput, state: ApprovalState): Rule<CiState> 
   const unfinished = pull.checks.filter(isUnfinished);
   const stuck = [...failures.map(({ check }) => check), ...unfinished.filter(({ hasNoResult }) => hasNoResult)];
   const open = [
-    ...stuck.map((check) => toStuckRun(input, check)),
+    ...stuck.map((check) => ({ ...toStuckRun(input, check), isOverdue: !isRequiredRerunAwaited(input, check) })),
     ...listRunningChecks(input, state, pushedAt),
     ...(yield* listMissingChecks(input, state)),
   ].filter((one) => mergeRules.requiredChecks.has(one.check.name) || !isAccepted(input, state, one));
@@ -51,7 +52,10 @@ export function* judgeCi(input: PlanInput, state: ApprovalState): Rule<CiState> 
   const isPending = open.length > overdue.length || (yield* expectsBaseCheck(input));
   // A workflow run that never started its jobs reports none of their checks. So if a required check is missing, report
   // the first such run as the likely cause.
-  const [run] = pull.areChecksComplete && findMissingChecks(pull.checks, input).length > 0 ? stuck : [];
+  const [run] =
+    pull.areChecksComplete && findMissingChecks(pull.checks, input).length > 0
+      ? stuck.filter(({ outage }) => !outage)
+      : [];
   if (run !== undefined)
     return { blocker: isPending ? null : { type: 'required-run-stuck', check: run }, warnings: [], isPending };
   const checks = overdue.map(({ check }) => check).filter(({ name }) => mergeRules.requiredChecks.has(name));
@@ -62,6 +66,10 @@ export function* judgeCi(input: PlanInput, state: ApprovalState): Rule<CiState> 
     isPending,
   };
 }
+
+/** No approval can replace a required check, so the mesh waits for its rerun without a warning. */
+const isRequiredRerunAwaited = (input: PlanInput, check: PullCheck): boolean =>
+  input.mergeRules.requiredChecks.has(check.name) && awaitsRerun(input, check);
 
 const listExpiry = ({ head, haveChecksExpired }: OpenPull): readonly KeyedWarning[] =>
   haveChecksExpired ? [withKey({ type: 'checks-expired' }, head)] : [];
@@ -138,7 +146,8 @@ const toStall = ({ head }: OpenPull, check: PullCheck): KeyedWarning =>
   withKey({ type: 'check-stalled', checks: [check] }, head, check.name, check.heardAt);
 
 function toStuckRun({ pull }: Pick<PlanInput, 'pull'>, check: PullCheck): OpenCheck {
-  const type = check.obstacle === 'approval' ? 'run-needs-approval' : 'run-without-jobs';
+  const ofRun = check.obstacle === 'approval' ? 'run-needs-approval' : 'run-without-jobs';
+  const type = check.obstacle === 'outage' ? 'ci-outage' : ofRun;
   return { ...withKey({ type, checks: [check] }, pull.head, check.name), check, isOverdue: true };
 }
 

@@ -48,6 +48,7 @@ const polledReasons: Partial<Record<MergeReasonType, 'always' | 'if-approved' | 
   'run-cancelled': 'if-approved',
   'run-needs-approval': 'if-approved',
   'run-without-jobs': 'if-approved',
+  'ci-outage': 'if-approved',
   'required-run-stuck': 'if-approved',
   'required-check-waits': 'if-approved',
   'required-check-absent': 'if-approved',
