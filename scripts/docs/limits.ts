@@ -24,7 +24,7 @@ import { maxFileBytes as maxPublishedFileBytes } from '../../src/git/commit/chec
 import { maxCommits } from '../../src/git/commit/history.ts';
 import { minFreeBytesToRun, minFreeBytesToStart } from '../../src/git/disk-space.ts';
 import { codeTtlMs as signInLinkTtlMs, signInTtlMs } from '../../src/peer/control/http/sign-in.ts';
-import { maxServerErrorsInRow } from '../../src/peer/core/worker/usage/outages.ts';
+import { maxOwnServerErrors, maxServerErrorsInRow } from '../../src/peer/core/worker/usage/outages.ts';
 import { settings } from '../../src/peer/home/settings/table.ts';
 import { allowanceMsFor } from '../../src/project/plan/allowance.ts';
 import { maxAgeMs as maxCheckCacheAgeMs } from '../../src/project/run/memory.ts';
@@ -72,7 +72,7 @@ limit only if its row names a setting.
 | Time that an agent can work in one attempt | [${duration(defaultTaskTimeoutMs)}](../guides/issues.md#change-the-agents-timeout) | \`--timeout\` |
 | Time that an agent can run without printing anything | [${duration(defaultIdleTimeoutMs)}](../guides/issues.md#change-the-agents-timeout) | |
 | Model turns in one run of Claude Code, Codex or the \`anthropic\` agent | ${defaultMaxTurns} | |
-| Errors with the status 500 in a row, on one PC, before a task fails | [${maxServerErrorsInRow}](../guides/models.md#what-happens-in-an-outage) | |
+| Errors with the status 500 in a row, on one PC, before a task fails | [${maxOwnServerErrors} if other tasks succeed, otherwise ${maxServerErrorsInRow}](../guides/models.md#what-happens-in-an-outage) | |
 | Time for a foreground command of the \`anthropic\` agent | At most ${maxCommandTimeoutMs / 1_000} seconds | |
 | Cost of an attempt with an API key | [$${defaultAttemptBudgetUsd}](../guides/costs.md#what-does-an-issue-cost) | \`--budget-usd\`, \`dailyBudgetUsd\` |
 | Cost of a task with an API key | [$${defaultTaskBudgetUsd}](../guides/costs.md#what-does-an-issue-cost) | \`--budget-usd\`, \`dailyBudgetUsd\` |

@@ -34,7 +34,7 @@ export function WorkPage({ work, parent, nameOf }: { work: Work; parent: Work | 
   const [description, setDescription] = useState<Description>();
   // The checks below have the verdict, and the button has the number.
   const stateLine = isUpForReview(work) && pull ? describeWait(work, pull) : stateLineOf(work, nameOf);
-  const waitAdvice = adviseOnWait(current.waiting, current.id.slice(0, 8));
+  const waitAdvice = adviseOnWait(current, current.id.slice(0, 8));
   return (
     <>
       <h2 tabIndex={-1}>

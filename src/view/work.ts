@@ -5,6 +5,7 @@
 
 import { addUsd } from '../protocol/values/money.ts';
 import { isRecheck, parseIssueKey, parsePullKey } from '../protocol/values/task-key.ts';
+import { findCurrentRefusal } from './api-refusals.ts';
 import { type Concern, findAcceptableHold, listConcerns } from './concerns/concerns.ts';
 import { isHeld, mayHideFailure } from './concerns/holds.ts';
 import { endTypeOf } from './end-type.ts';
@@ -21,8 +22,8 @@ import { isEnded } from './text/task-text.ts';
 /**
  * What must happen next.
  *
- * - A person gives an `answer`, the `approval` of a plan, a `retry` after a failure, or `help` to PCs that cannot take
- *   the task. A head with a failure, also in CI, needs a `fix`, and any other head a `review`.
+ * - A person gives an `answer`, the `approval` of a plan, a `retry` after a failure, or `help` to a task that the PCs
+ *   or the model's API refuse. A head with a failure, also in CI, needs a `fix`, and any other head a `review`.
  * - The mesh looks for a `pc`, runs an `agent`, or has yet to start on a `request`.
  * - A parent waits for its `parts`.
  */
@@ -275,6 +276,7 @@ export function isMerging({ pull, waitsFor }: Work): boolean {
 }
 
 function needOf(status: Status, current: TaskJson, headFails: boolean): Need | null {
+  if (findCurrentRefusal(current) !== null) return 'help';
   switch (status) {
     case 'waiting':
       if (isWaitingForUser(current)) return 'help';

@@ -2,7 +2,7 @@ import { formatElapsed, sanitizeLine } from '../../base/console-text.ts';
 import { countAttempts } from '../../view/attempts.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { priorityText } from '../../view/text/placement/queue-text.ts';
-import { adviseOnWait, explainWait, formatWaitReason } from '../../view/text/placement/wait-reason.ts';
+import { adviseOnWait, describeRefusal, explainWait, formatWaitReason } from '../../view/text/placement/wait-reason.ts';
 import {
   answerHint,
   hasNewerCommits,
@@ -100,7 +100,7 @@ export const taskFootnotes = (tasks: readonly TaskJson[]): readonly string[] => 
 function waitReasonLines(tasks: readonly TaskJson[]): readonly string[] {
   const tasksByReason = Map.groupBy(
     tasks,
-    (task) => task.waiting && `${statusWord(task)}: ${formatWaitReason(task.waiting)}`,
+    (task) => task.waiting && `${statusWord(task)}: ${describeRefusal(task) ?? formatWaitReason(task.waiting)}`,
   );
   tasksByReason.delete(null);
   return [...tasksByReason].map(([reason, waitingTasks]) => {
@@ -109,7 +109,7 @@ function waitReasonLines(tasks: readonly TaskJson[]): readonly string[] {
       return `${shortIdOf(first)} ${statusWord(first)}: ${explainWait(first)}`;
     const ids =
       waitingTasks.length <= maxListedIds ? waitingTasks.map(shortIdOf).join(', ') : `${waitingTasks.length} tasks`;
-    const advice = adviseOnWait(first?.waiting ?? null, 'TASK');
+    const advice = first === undefined ? null : adviseOnWait(first, 'TASK');
     return `${ids} ${reason}${advice === null ? '' : `. ${advice}`}`;
   });
 }

@@ -1,6 +1,7 @@
 import { sanitizeLine } from '../../base/console-text.ts';
 import { clip } from '../../base/lines.ts';
 import { isRecheck, parsePullKey } from '../../protocol/values/task-key.ts';
+import { findCurrentRefusal } from '../../view/api-refusals.ts';
 import { hasConcern } from '../../view/concerns/concerns.ts';
 import { endTypeOf } from '../../view/end-type.ts';
 import { followUpGoalOf, taskSubjectOf } from '../../view/follow-ups.ts';
@@ -116,9 +117,17 @@ function newsOfFailedTask(work: Work): News {
   };
 }
 
+/** All tasks that a model's API refuses share this topic, so that an outage causes one notification. */
+export const outageTopic = 'outage';
+
 function newsOfWaitingTask(work: Work): News | null {
   const { current } = work;
   const { waiting } = current;
+  const said = findCurrentRefusal(current);
+  if (said !== null) {
+    const title = "A model's API keeps refusing a task";
+    return { step: current, topic: outageTopic, event: 'waiting', title, detail: clip(said, maxReasonLength) };
+  }
   // A user has paused a PC on purpose, or has switched PCs off.
   if (waiting?.type !== 'declined' || waiting.declined.some(({ why }) => why.code === 'paused')) return null;
   const hint = formatSpecialtyHint(current, waiting.declined[0]?.why.code);

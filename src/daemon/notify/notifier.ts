@@ -6,9 +6,10 @@ import type { Log } from '../../peer/driver.ts';
 import type { PeerService } from '../../peer/service.ts';
 import { activePhase, endTimeOf } from '../../protocol/state.ts';
 import type { TaskId } from '../../protocol/values/ids.ts';
+import { findLastingRefusal } from '../../view/api-refusals.ts';
 import { piecesOfWork, type Work } from '../../view/work.ts';
 import type { Channel } from './channels.ts';
-import { type News, type Notice, newsOf, toNotice } from './notice.ts';
+import { type News, type Notice, newsOf, outageTopic, toNotice } from './notice.ts';
 import { openSentNotifications } from './sent-notifications.ts';
 
 /** Tasks change in bursts, as when a PC catches up. One look at all work covers a burst. */
@@ -56,6 +57,7 @@ export async function startNotifier(
   const shutdown = new AbortController();
   const timers = new Map<string | null, NodeJS.Timeout>();
   const sendQueue = new PQueue({ concurrency: 1 });
+  const save = () => sentNotifications.save().catch((error) => log('warn', 'notify', { reason: messageOf(error) }));
 
   /** Whether the person who asked for the work has merged or closed it. The forge names them only for a watched issue. */
   const isOwnDoing = async ({ origin, current }: Work): Promise<boolean> => {
@@ -66,7 +68,7 @@ export async function startNotifier(
   const send = async (work: Work, news: News, isRepeat: boolean): Promise<void> => {
     if (shutdown.signal.aborted) return;
     // Persist before sending: after a crash, a missed notification is better than a duplicate.
-    await sentNotifications.save().catch((error) => log('warn', 'notify', { reason: messageOf(error) }));
+    await save();
     if (isRepeat || (await isOwnDoing(work))) return;
     const notice = toNotice(work, news, options.pageOf?.(work.current.id) ?? null);
     const { desktop, custom } = channels;
@@ -94,6 +96,9 @@ export async function startNotifier(
   const notify = (lastingTopic: string | null): void => {
     const view = service.view();
     const pieces = piecesOfWork(tasksJson(view)).map((work) => ({ work, news: newsOf(work) }));
+    const isOutageOver = pieces.every(({ work }) => findLastingRefusal(work.current) === null);
+    if (isOutageOver && sentNotifications.forget(outageTopic))
+      spawnJob('saving the sent notifications', () => sendQueue.add(save));
     const wasTold = (cause: string): boolean =>
       pieces.some(({ news }) => news?.sharedCause === cause && sentNotifications.lastSent(news.topic) !== null);
     for (const { work, news } of pieces) {

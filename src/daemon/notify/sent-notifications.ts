@@ -45,6 +45,8 @@ export async function openSentNotifications(path: string, nowMs: number) {
       if (lastEvent !== undefined) return NoticeEvents.indexOf(event) > NoticeEvents.indexOf(lastEvent);
       return endedAt === null || endedAt >= Math.max(since, atMs - maxAgeMs);
     },
+    /** Lets the topic be reported again. Returns whether it has been reported. */
+    forget: (topic: string): boolean => lastEventByTopic.delete(topic),
     record: (topic: string, event: NoticeEvent): void => void setBounded(lastEventByTopic, topic, event, maxEntries),
   };
 }

@@ -10,7 +10,7 @@ import { verdictText } from './checks/verdict-text.ts';
 import { parentTexts, partText } from './parts-text.ts';
 import { needsPermission } from './permission-text.ts';
 import { queueTexts } from './placement/queue-text.ts';
-import { formatWaitReason } from './placement/wait-reason.ts';
+import { describeRefusal, formatWaitReason } from './placement/wait-reason.ts';
 import { listReviewFacts, placeInLineText } from './review-text.ts';
 import { nextRoundText, type PeerNameLookup, pullStateOrUnknownText, splitQuestion, statusWord } from './task-text.ts';
 import type { StatusLabel, Tone } from './tone.ts';
@@ -117,7 +117,7 @@ function stepText({ current, waitsFor }: Work): string {
   if (needsPermission(current)) return 'waits for your permission to change workflows';
   if (waitsFor === 'retry') return `failed: ${current.reason}`;
   if (findPendingMove(current) && current.waiting?.type !== 'unreachable') return 'waits for another PC to test it';
-  return current.waiting === null ? 'looking for a PC' : formatWaitReason(current.waiting, true);
+  return describeRefusal(current) ?? (current.waiting ? formatWaitReason(current.waiting, true) : 'looking for a PC');
 }
 
 function runningTaskTexts(task: TaskJson, nameOf: PeerNameLookup, nowMs: number): readonly string[] {

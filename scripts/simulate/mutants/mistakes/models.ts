@@ -11,19 +11,19 @@ const mistakes: readonly Mutant[] = [
     id: 'outage-costs-attempts',
     mistake: 'Outages: a 500 fails a task if another task has finished a turn since the last one',
     breaks: ['I40'],
-    edits: [
-      inWorker(
-        'usage/outages.ts',
-        'count >= maxServerErrorsInRow',
-        'count >= maxServerErrorsInRow || (count > 1 && previous?.finishedTurns !== this.#finishedTurns)',
-      ),
-    ],
+    edits: [inWorker('usage/outages.ts', '? maxOwnServerErrors :', '? 2 :')],
+  },
+  {
+    id: 'long-outage-fails-tasks',
+    mistake: 'Outages: the twentieth 500 fails a task, although the API has worked for no other task',
+    breaks: ['I40'],
+    edits: [inWorker('usage/outages.ts', ': maxServerErrorsInRow)', ': maxOwnServerErrors)')],
   },
   {
     id: 'bad-task-never-ends',
     mistake: 'Outages: a task that provokes errors is tried for ever once it is the last one',
     breaks: ['I5'],
-    edits: [inWorker('usage/outages.ts', 'count >= maxServerErrorsInRow', 'false')],
+    edits: [inWorker('usage/outages.ts', ': maxServerErrorsInRow)', ': Infinity)')],
   },
   {
     id: 'family-limit-stops-all',

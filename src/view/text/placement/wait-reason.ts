@@ -5,6 +5,7 @@ import type { TakeoverWait } from '../../../protocol/coordination/takeover.ts';
 import { defaultTiming } from '../../../protocol/timing.ts';
 import { transientAgentCauses } from '../../../protocol/values/attempt/transient-causes.ts';
 import { compareStrings } from '../../../protocol/values/compare-strings.ts';
+import { findCurrentRefusal } from '../../api-refusals.ts';
 import type { TaskJson } from '../../task-json.ts';
 import { joinWords, type StallInfo, stallText } from '../cause-text.ts';
 import { adviseOnAgentWait } from '../models/model-text.ts';
@@ -88,9 +89,18 @@ export function findAgentWait(waiting: TaskJson['waiting']) {
   return waits[0] === undefined ? null : { causes, until: waits[0].until };
 }
 
-/** Says what a person can do about the causes that `findAgentWait` returns. `id` stands in the commands. */
-export function adviseOnWait(waiting: TaskJson['waiting'], id: string): string | null {
+/** Returns null unless the model's API has refused the task for hours. */
+export function describeRefusal(task: TaskJson): string | null {
+  const said = findCurrentRefusal(task);
+  return said === null ? null : `the model's API keeps refusing this task (${sanitizeLine(said)})`;
+}
+
+/** Says what a person can do about a refusal, or the causes that `findAgentWait` returns. `id` stands in the commands. */
+export function adviseOnWait(task: TaskJson, id: string): string | null {
+  const { waiting } = task;
   const formatRetry = (model: string): string => `run \`peer retry ${id} --model ${model}\``;
+  if (findCurrentRefusal(task) !== null)
+    return `The task keeps trying. If the provider reports no outage, fix the cause, or ${formatRetry('NAME')}.`;
   return (
     findAgentWait(waiting)
       ?.causes.map((cause) => adviseOnAgentWait(cause, formatRetry))
@@ -99,7 +109,11 @@ export function adviseOnWait(waiting: TaskJson['waiting'], id: string): string |
 }
 
 /** Explains why a task is waiting and how to fix it. Returns null if it is not waiting. */
-export function explainWait({ id, repository, requires, waiting, electors }: TaskJson): string | null {
+export function explainWait(task: TaskJson): string | null {
+  const { id, repository, requires, waiting, electors } = task;
+  const advice = adviseOnWait(task, id.slice(0, 8));
+  const refusal = describeRefusal(task);
+  if (refusal !== null && waiting?.type !== 'unreachable') return `${refusal}. ${advice}`;
   if (waiting === null) return null;
   const reason = formatWaitReason(waiting);
   if (waiting.type === 'unreachable') return `${reason}. ${adviseOnAbsentElectors(id, waiting, electors)}`;
@@ -108,7 +122,6 @@ export function explainWait({ id, repository, requires, waiting, electors }: Tas
   const why = waiting.declined[0]?.why;
   if (why?.code === 'claimed' && why.by !== undefined)
     return `${reason}. If that PC is asleep or off, its claim expires after ${defaultTiming.claimTtlMs / 60_000} minutes.`;
-  const advice = adviseOnWait(waiting, id.slice(0, 8));
   if (advice !== null) return `${reason}. ${advice}`;
   if (why?.code !== 'requires') return reason;
   if (why.isByWatch)

@@ -50,10 +50,10 @@ function start(changes: Partial<PeerSpec> = {}, ...others: readonly PeerSpec[]) 
 }
 
 describe('an outage', () => {
-  it('holds a task for 1 to 15 minutes, and fails it at the twentieth 500 in a row', () => {
+  it('holds a task for 1 to 15 minutes, and fails it at the hundredth 500 in a row', () => {
     const { world, submit, report } = start();
     const task = submit();
-    for (let count = 0; count < 19; count += 1) report(task, status500);
+    for (let count = 0; count < 99; count += 1) report(task, status500);
     expect(stateAt(world, 'alpha', task)?.failures).toBe(0);
     const gaps = world.started
       .slice(1, 7)
@@ -64,6 +64,18 @@ describe('an outage', () => {
       name: 'failed',
       reason: expect.stringMatching(/oops/),
     });
+  });
+
+  it('fails a task after its twentieth 500 only if another task has succeeded since the previous one', () => {
+    const { world, submit, report, finish } = start({ capacity: 2 });
+    const task = submit();
+    report(task, status500);
+    finish(submit());
+    for (let count = 1; count < 25; count += 1) report(task, status500);
+    expect(stateAt(world, 'alpha', task)?.phase.name).toBe('open');
+    finish(submit());
+    report(task, status500);
+    expect(stateAt(world, 'alpha', task)?.phase.name).toBe('failed');
   });
 
   it('leaves healthy runs alone, counts errors during one pause once, and tells no PC of the account to stop', () => {
@@ -123,7 +135,7 @@ describe('an outage', () => {
   it('starts no billed fallback for the only task, however many 500s it gets', () => {
     const { world, submit, report } = start({ agents: [claude, billed] });
     const task = submit();
-    for (let count = 0; count < 20; count += 1) report(task, status500);
+    for (let count = 0; count < 100; count += 1) report(task, status500);
     expect(stateAt(world, 'alpha', task)?.phase.name).toBe('failed');
     expect(new Set(world.started.map(({ job }) => job.agent))).toEqual(new Set(['claude']));
   });
@@ -156,7 +168,7 @@ describe('an outage', () => {
   it('counts anew once the task has finished a turn of its own', () => {
     const { world, submit, report } = start();
     const task = submit();
-    for (let count = 0; count < 19; count += 1) report(task, status500);
+    for (let count = 0; count < 99; count += 1) report(task, status500);
     report(task, { type: 'turn-finished' }, status500);
     expect(stateAt(world, 'alpha', task)?.failures).toBe(0);
   });

@@ -4,8 +4,10 @@ import { type TaskId, type WallMs, wallMs } from '../../../../protocol/values/id
 
 export const firstOutagePauseMs = 60_000;
 export const maxOutagePauseMs = 15 * 60_000;
-/** With the backoffs between them, this many errors of one task take three to four hours. */
-export const maxServerErrorsInRow = 20;
+/** From this many errors on, a task fails if the API works for another task. They take three to four hours. */
+export const maxOwnServerErrors = 20;
+/** Without another task, nothing tells an outage from the task's fault. This many errors take a day. */
+export const maxServerErrorsInRow = 100;
 
 export interface ServerError {
   readonly why: Cause;
@@ -51,8 +53,9 @@ export class Outages {
     const previous = this.#streaks.get(task);
     this.#streaks.delete(task);
     const count = mayBeTaskFault ? (previous?.count ?? 0) + 1 : 0;
-    if (count >= maxServerErrorsInRow) return { type: 'fail' };
-    const isAloneAffected = previous !== undefined && (previous.isAloneAffected || !this.#isUnrefuted(previous));
+    const hasOtherSucceeded = previous !== undefined && !this.#isUnrefuted(previous);
+    if (count >= (hasOtherSucceeded ? maxOwnServerErrors : maxServerErrorsInRow)) return { type: 'fail' };
+    const isAloneAffected = hasOtherSucceeded || previous?.isAloneAffected === true;
     const isOutage = !isAloneAffected && (!mayBeTaskFault || this.#haveOthersFailed(now));
     const backoffMs = doubled(previous?.isAloneAffected === isAloneAffected ? previous.backoffMs : 0);
     const until = wallMs(now + backoffMs);
