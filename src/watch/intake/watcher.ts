@@ -15,8 +15,8 @@ export const pollIntervalMs = 30_000;
 /** For `activePeriodMs` after activity in a repository, a person is probably there, and waits for the mesh. */
 export const activePollIntervalMs = 5_000;
 const activePeriodMs = 10 * 60_000;
-/** More active repositories share the polls of this many, because GitHub also limits the requests of each minute. */
-const maxFastRepositories = 3;
+/** Keeps the fast polls of all PCs below 300 requests a minute. GitHub limits each minute too, for the whole account. */
+const pausePerRequestMs = 200;
 /** Fast polls need this fraction of the quota to remain. So they end well before all polling must pause. */
 const minQuotaForFastPolls = 0.6;
 const maxBackoffMs = 5 * 60_000;
@@ -72,6 +72,8 @@ interface WatchState {
   requestedPollAt: number;
   /** When the last task in the repository ended. */
   taskEndedAt: number;
+  /** How many requests the last cycle has sent. */
+  requestCount: number;
   cancelTimer: () => void;
 }
 
@@ -116,6 +118,7 @@ export class Watcher {
           isPollRequested: false,
           requestedPollAt: 0,
           taskEndedAt: 0,
+          requestCount: 0,
           cancelTimer: () => {},
         };
         this.#states.set(key, state);
@@ -195,6 +198,8 @@ export class Watcher {
     const { isPoller, isPollRequested } = state;
     state.isPollRequested = false;
     if (isPollRequested) state.requestedPollAt = this.#options.clock.now();
+    const countRequests = (): number => this.#options.server.countRequests?.(state.repositoryWatcher.watch) ?? 0;
+    const countBefore = countRequests();
     try {
       let latestWatch = await this.#checkAccessIfDue(state);
       if (watchKeyOf(latestWatch) === key && (isPoller || isPollRequested))
@@ -209,6 +214,7 @@ export class Watcher {
       if (error instanceof ClockSkewError) await nullIfFailed(state.repositoryWatcher.standBack(error.aheadMs));
     }
     state.isCycleRunning = false;
+    state.requestCount = Math.max(0, countRequests() - countBefore);
     if (this.#isClosed || this.#states.get(key) !== state) return;
     const becamePoller = state.isPoller && !isPoller;
     this.#schedule(key, state, becamePoller ? 0 : this.#nextDelayMs(state));
@@ -263,14 +269,23 @@ export class Watcher {
   }
 
   #pollIntervalMs(state: WatchState): number {
-    const { server } = this.#options;
+    const { server, mesh } = this.#options;
     const active = [...this.#states.values()].filter(
       ({ isPoller, repositoryWatcher, taskEndedAt }) =>
         isPoller && this.#forgeNow() - Math.max(repositoryWatcher.activeAt, taskEndedAt) < activePeriodMs,
     );
     const { remaining = 1, limit = 1 } = server.quota?.latestRateLimit ?? {};
     if (!active.includes(state) || remaining < limit * minQuotaForFastPolls) return pollIntervalMs;
-    return Math.min(pollIntervalMs, activePollIntervalMs * Math.max(1, active.length / maxFastRepositories));
+    const requestCount = active.reduce((sum, one) => sum + one.requestCount, 0);
+    // No PC knows what the others send, so each takes an equal share.
+    const pollers = new Set(
+      mesh
+        .view()
+        .watches()
+        .flatMap(({ poller }) => poller?.peer ?? []),
+    );
+    const pauseMs = pausePerRequestMs * requestCount * Math.max(1, pollers.size);
+    return Math.min(pollIntervalMs, Math.max(activePollIntervalMs, pauseMs));
   }
 
   async #advertisePollable(): Promise<void> {
