@@ -172,7 +172,8 @@ export class PullPoller {
     }
     const { pull, isIdle, ...details } = await handler.onOpen(read, fingerprint);
     const { checks, reviewDecision: review, head } = pull;
-    const size = read.size && { size: read.size };
+    // If the forge has wrongly reported no changed files, its count of lines is wrong too.
+    const size = read.size && read.isEmpty === pull.isEmpty && { size: read.size };
     const status = { ...common, ...details, ...size, at: this.#now(), checks: summarizeChecks(checks), review, head };
     // The quick test for changes (`fingerprint`) and `pull` come from different APIs, and either can lag. If they
     // disagree, store no digest, so that the next poll reads the pull request again.

@@ -2,6 +2,7 @@ import { BaseChecks } from '../../forge/checks/base-checks.ts';
 import type { CheckExemptions, CheckSelection } from '../../forge/checks/counted-checks.ts';
 import type { MeshComments } from '../../forge/comments.ts';
 import { nullIfInaccessible } from '../../forge/errors.ts';
+import { EmptyPulls } from '../../forge/pulls/empty-pulls.ts';
 import { findHolds } from '../../forge/pulls/hold.ts';
 import type { LineComment, MergeRules, Pull } from '../../forge/reviews.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
@@ -45,6 +46,7 @@ export class PullReader {
   readonly #deps: ReaderDeps;
   readonly #comments: MeshComments;
   readonly #updates: UpdateHistory;
+  readonly #emptyPulls: EmptyPulls;
   readonly #rulesByBase = new Map<string, { readonly at: number; readonly rules: MergeRules }>();
   readonly #tipsByBase = new Map<string, CommitId | null>();
 
@@ -52,6 +54,7 @@ export class PullReader {
     this.#deps = deps;
     this.#comments = comments;
     this.#updates = new UpdateHistory(deps.forge);
+    this.#emptyPulls = new EmptyPulls(deps.forge, deps.now);
   }
 
   /** Clears the cached tips of the base branches. Called at the start of each poll, and right before a merge. */
@@ -68,7 +71,7 @@ export class PullReader {
 
   async read(tracked: TrackedPull, listed: Pull, tasks: readonly FollowUpTask[]) {
     const { forge, pullTasks, now, commands } = this.#deps;
-    const read = await this.#withTrueHead(listed);
+    const read = await this.#emptyPulls.correct(await this.#withTrueHead(listed));
     const withCommands = await readOpenPull(
       forge,
       read,
