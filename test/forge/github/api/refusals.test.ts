@@ -126,7 +126,10 @@ test('an ETag that loses its `W/` in a 304 is no change', async () => {
   expect(await readVersion()).toBe(await readVersion());
 });
 
-test('an App’s new token is handed out once GitHub accepts it', async () => {
+test.each([
+  ['once GitHub accepts it', 1, 'main'],
+  ['after five seconds, even if GitHub still refuses it', 100, 'unauthorized'],
+])('an App’s new token is handed out %s', async (_, refusalCount, end) => {
   const { privateKey: key } = generateKeyPairSync('rsa', { modulusLength: 2_048 });
   const privateKey = key.export({ type: 'pkcs1', format: 'pem' }).toString();
   await using setup = await Setup.start(
@@ -135,8 +138,14 @@ test('an App’s new token is handed out once GitHub accepts it', async () => {
   );
   const keyFile = join(setup.bare, 'app.pem');
   writeFileSync(keyFile, privateKey);
-  setup.github.refuse('repos/get', 401);
+  for (let one = 0; one < refusalCount; one += 1) setup.github.refuse('repos/get', 401);
   const server = openForge({ ...setup.env(null), GITHUB_APP_ID: '1', GITHUB_APP_PRIVATE_KEY_FILE: keyFile });
-  expect(await server.repository(name).host.fetchInfo()).toMatchObject({ defaultBranch: 'main' });
+  const reading = server.repository(name).host.fetchInfo();
+  expect(
+    await reading.then(
+      ({ defaultBranch }) => defaultBranch,
+      ({ code }) => code,
+    ),
+  ).toBe(end);
   expect(count(setup, 'apps/create-installation-access-token')).toBe(1);
 });
