@@ -38,6 +38,7 @@ const operations = new Set([
   ...['issues/get-parent', 'issues/list-sub-issues', 'issues/add-sub-issue'],
   ...['issues/list-dependencies-blocked-by', 'issues/list-dependencies-blocking'],
   ...['actions/list-workflow-runs-for-repo', 'actions/list-jobs-for-workflow-run'],
+  ...['actions/list-repo-workflows', 'actions/list-workflow-runs'],
   ...['actions/get-job-for-workflow-run', 'actions/download-job-logs-for-workflow-run'],
   ...['git/get-ref', 'git/get-commit', 'git/create-ref', 'git/delete-ref'],
   ...['apps/get-authenticated', 'apps/get-repo-installation', 'apps/create-installation-access-token'],

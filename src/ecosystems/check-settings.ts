@@ -139,3 +139,18 @@ export const sharedFiles: readonly { readonly files: RegExp; readonly tests: Res
   },
   { files: /\.gradle(?:\.kts)?$/, tests: parts(/^((?:tasks\b.*)?\b[tT]est\b.*)\{$[\s\S]*?^\}/gm) },
 ];
+
+/** Any tool's file may switch a check off, as `ignoreBuildErrors` in `next.config.mjs` does. */
+const toolSettingsPattern = /\.config\.[^/]+$/;
+
+/** Returns how to compare the settings of checks in a file, or null if it has none. A missing file has an empty text. */
+export function findSettingsComparison(path: string): Differs | null {
+  if ([testSettingsPattern, lintSettingsPattern, toolSettingsPattern].some((pattern) => pattern.test(path)))
+    return differsInSettings;
+  // What a Rust file shares with its code are tests, and no settings.
+  const shared = path.endsWith('.rs') ? undefined : sharedFiles.find(({ files }) => files.test(path));
+  if (shared === undefined) return null;
+  const missing = path.endsWith('.json') ? '{}' : '';
+  return (before, after) =>
+    [differsIn(shared.tests), shared.lints].some((differs) => differs?.(before || missing, after || missing));
+}

@@ -22,7 +22,7 @@ import type {
 import { pushBranch, readTip, removeBranch } from './git/branches.ts';
 import { findCleanMerges } from './git/clean-merges.ts';
 import { RefusalError, workaroundFor } from './git/refusal.ts';
-import { fetchRepairDiffs, type RepairDiffs } from './git/repair-diffs.ts';
+import { fetchEditedSettings, fetchRepairDiffs, type RepairDiffs } from './git/repair-diffs.ts';
 import { findUndoneFile, type RepairedChange, type Revision } from './git/undone-change.ts';
 import { type RepositoryName, slugOf } from './names.ts';
 import { findSubmoduleProblem, folderNameOf, resolveOtherRepositories } from './other-repositories.ts';
@@ -223,6 +223,10 @@ export class PullRequestForge implements Forge {
 
   async fetchRepairDiffs(before: Revision, after: Revision): Promise<RepairDiffs> {
     return fetchRepairDiffs(await this.remote(), before, after, this.#scratchDir);
+  }
+
+  async fetchEditedSettings(before: Revision, after: Revision): Promise<readonly string[]> {
+    return fetchEditedSettings(await this.remote(), before, after, this.#scratchDir);
   }
 
   async push(request: PushRequest): Promise<PushResult> {

@@ -42,6 +42,8 @@ export const toSizeField = ({
 }: Partial<Record<'additions' | 'deletions', number | undefined>>): Pick<Pull, 'size'> =>
   additions === undefined || deletions === undefined ? {} : { size: [additions, deletions] };
 
+export type CheckedHead = Pick<Pull, 'head' | 'base'> & { readonly checks: readonly PullCheck[] };
+
 export type NewPull = Pick<Pull, 'branch' | 'base' | 'title' | 'body' | 'isDraft'>;
 
 export interface Review {
@@ -365,6 +367,11 @@ export interface Reviews {
    */
   merge(pull: number, head: CommitId, isLongLived?: boolean, approvedBase?: string): Promise<boolean>;
   disableAutoMerge(pull: number): Promise<void>;
+  /**
+   * Returns a check for each workflow that is active, has run before and certainly applies to the pull request, but has no
+   * run on its head. Returns null if the token may not read workflows.
+   */
+  listUnstartedWorkflows?(pull: CheckedHead, baseTip: CommitId): Promise<readonly PullCheck[] | null>;
   /** Runs failed jobs again, unless they have run twice without an `outage`. Returns whether it started any. */
   rerunChecks?(checks: readonly PullCheck[]): Promise<boolean>;
   /** Returns the code owners whose required review is missing, such as `@acme/web`. */

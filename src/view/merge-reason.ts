@@ -56,6 +56,8 @@ export type Warning =
   | WithText<ResultWarningType>
   /** The head contains `commit`, which a force push has removed from the branch `base`. */
   | { readonly type: 'removed-commits'; readonly base: string; readonly commit: string }
+  /** A repair that no person has approved has edited the settings of a check in these files. */
+  | { readonly type: 'edited-settings'; readonly paths: readonly string[] }
   | WithoutDetails<'checks-expired'>
   | WithChecks<
       | 'review-check-failed'

@@ -28,7 +28,7 @@ import { isFailing, isInherited } from '../../watch/follow-up/plan/merge/ci.ts';
 import { listBotFindings, listRecordedBases } from '../../watch/follow-up/plan/merge/forge-warnings.ts';
 import { toHeads } from '../../watch/follow-up/plan/merge/heads.ts';
 import {
-  listChecksMissingSince,
+  listAbsentChecks,
   listEarlierCommits,
   type OpenCheck,
 } from '../../watch/follow-up/plan/merge/missing-checks.ts';
@@ -48,7 +48,7 @@ export interface PullState {
   readonly notices: readonly Comment[];
   /** The failing checks that the base branch has too. They do not block a merge. */
   readonly inheritedFailures: readonly PullCheck[];
-  /** The checks of an earlier commit that have not started on the head. */
+  /** The expected checks that have not started on the head. */
   readonly missingChecks: readonly OpenCheck[];
   readonly botFindings: readonly LineComment[];
   readonly removedCommit: CommitId | null;
@@ -96,7 +96,7 @@ export async function readPullState(source: PullSource, work: Work, number: numb
     ]);
     return { ...words, ...commits, pull: { ...describePull(name, pull), ...discussion, ...ci } };
   };
-  const [{ earlierChecks, lastPush, bot, ...state }, events, ruleState, issue] = await Promise.all([
+  const [{ earlierChecks, unstartedWorkflows, lastPush, bot, ...state }, events, ruleState, issue] = await Promise.all([
     readPull(),
     Promise.all(places.map((place) => tracker.listEvents(place))),
     nullIfInaccessible(reviews.fetchRuleState(number)),
@@ -108,7 +108,7 @@ export async function readPullState(source: PullSource, work: Work, number: numb
     issue,
     pushedAt: lastPush?.at ?? now,
     events: events.flat(),
-    missingChecks: listChecksMissingSince(earlierChecks, {
+    missingChecks: listAbsentChecks(earlierChecks, unstartedWorkflows, {
       pull: state.pull,
       bot,
       now,
@@ -153,13 +153,17 @@ async function readCommits(
   const baseChecks = new BaseChecks(forge, pull.base, selection, () => now);
   const heads = toHeads({ pull, work, headSeenAt: now }, pushes);
   const pendingMergeBase = host.findMergeBase(pull.base, pull.head);
-  const [ci, mergeBase, editsChecksFile, removedCommit, earlierChecks] = await Promise.all([
-    readPullChecks(reviews, pull, now, selection),
+  const pendingCi = readPullChecks(reviews, pull, now, selection);
+  const [ci, mergeBase, editsChecksFile, removedCommit, earlierChecks, unstartedWorkflows] = await Promise.all([
+    pendingCi,
     pendingMergeBase,
     pendingMergeBase.then((start) => differsInFile(host, start ?? baseTip, pull.head, checksFile)),
     findRemovedCommit(forge, pull, baseTip, listRecordedBases(work)),
     // CI may not start on a commit with a conflict, and the repair replaces that commit.
     pull.isMergeable === false ? null : baseChecks.findFirstChecked(listEarlierCommits(heads)),
+    pull.isMergeable === false
+      ? null
+      : pendingCi.then(({ checks }) => baseChecks.listUnstartedWorkflows({ ...pull, checks }, baseTip)),
   ]);
   const failing = ci.checks.filter((check) => isFailing(check) && !rules.requiredChecks.has(check.name));
   const earlierHeads = heads.slice(0, -1).map(({ commit }) => commit);
@@ -179,6 +183,7 @@ async function readCommits(
     editsChecksFile,
     removedCommit,
     earlierChecks,
+    unstartedWorkflows,
     lastPush: heads.at(-1),
     bot: findBotAuthor(pull, { bots: bots.map((login) => ({ login })) }),
     requiredChecks: rules.requiredChecks,

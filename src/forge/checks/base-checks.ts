@@ -1,9 +1,9 @@
 /** Reads CI checks on the base branch and on earlier commits, to compare them with the checks of a pull request. */
 import type { CommitId, WallMs } from '../../protocol/values/ids.ts';
 import { nullIfRefused } from '../errors.ts';
-import { failsAlike, hasFailed, type PullCheck } from '../reviews.ts';
+import { type CheckedHead, failsAlike, hasFailed, type PullCheck } from '../reviews.ts';
 import type { ForgeRepository } from '../server.ts';
-import { type CheckSelection, readChecks } from './counted-checks.ts';
+import { type CheckSelection, readChecks, selectCountedChecks } from './counted-checks.ts';
 
 /** A release adds a commit or two with `[skip ci]` to the base branch. */
 const maxUncheckedCommits = 2;
@@ -51,6 +51,12 @@ export class BaseChecks {
       own.push(...failed.filter((check) => !failsAlike(inherited, check)));
     }
     return own;
+  }
+
+  /** Returns null if the forge does not tell. */
+  async listUnstartedWorkflows(pull: CheckedHead, baseTip: CommitId | null): Promise<readonly PullCheck[] | null> {
+    const workflows = baseTip && (await this.#forge.reviews.listUnstartedWorkflows?.(pull, baseTip));
+    return workflows ? selectCountedChecks(workflows, this.#selection) : null;
   }
 
   /** Returns the first of the commits that still exists and has any checks. */

@@ -1,7 +1,8 @@
-/** Reads the three diffs that show what a repair has done to a change. All functions throw GitError. */
+/** Reads what a repair has done to a change. All functions throw GitError. */
 import { createTempFolder } from '../../base/files/temp-folder.ts';
 import type { GitOptions, GitRemote } from '../../git/git.ts';
 import { gitBytes } from '../../git/git-queries.ts';
+import { listEditedSettings } from '../../git/settings-edits.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { fetchCommits } from './fetch-commits.ts';
 import type { Revision } from './undone-change.ts';
@@ -37,6 +38,18 @@ export async function fetchRepairDiffs(
   await using folder = await createTempFolder('repairs-', scratchDir);
   const commits = [before, after].flatMap(({ head, mergeBase }) => [head, mergeBase]);
   return await readRepairDiffs(before, after, await fetchCommits(remote, commits, folder.path));
+}
+
+/** Lists the files in which the repair has edited the settings of a check. */
+export async function fetchEditedSettings(
+  remote: GitRemote,
+  before: Revision,
+  after: Revision,
+  scratchDir: string,
+): Promise<readonly string[]> {
+  await using folder = await createTempFolder('repairs-', scratchDir);
+  const commits = [before, after].flatMap(({ head, mergeBase }) => [head, mergeBase]);
+  return await listEditedSettings(before, after, await fetchCommits(remote, commits, folder.path), folder.path);
 }
 
 export async function readRepairDiffs(before: Revision, after: Revision, options: GitOptions): Promise<RepairDiffs> {

@@ -231,6 +231,31 @@ export const blobIdQuery: GraphqlQuery<string | null> = {
   fix: 'give the token read access to contents',
 };
 
+const workflowFolderSchema = z
+  .object({
+    entries: z
+      .array(z.object({ name: z.string(), object: z.object({ text: z.string().nullish() }).nullable() }))
+      .nullish(),
+  })
+  .nullable()
+  .transform((tree) => new Map(tree?.entries?.map(({ name, object }) => [`.github/workflows/${name}`, object?.text])));
+
+/** Returns the text of each workflow by its path, for two commits. */
+export const workflowFilesQuery = {
+  text: `query WorkflowFiles($owner: String!, $name: String!, $onHead: String!, $onBase: String!) {
+    repository(owner: $owner, name: $name) {
+      onHead: object(expression: $onHead) { ...Files }
+      onBase: object(expression: $onBase) { ...Files }
+    }
+  }
+  fragment Files on Tree { entries { name object { ... on Blob { text } } } }`,
+  schema: z
+    .object({ repository: z.object({ onHead: workflowFolderSchema, onBase: workflowFolderSchema }) })
+    .transform(({ repository }) => [repository.onHead, repository.onBase]),
+  problem: 'GitHub did not return the workflows',
+  fix: 'give the token read access to contents',
+};
+
 /** Includes the templates of the owner's account. */
 export const templatesQuery = {
   text: `query Templates($owner: String!, $name: String!) {

@@ -34,6 +34,7 @@ import {
   pullSchema,
   reviewSchema,
 } from './schemas.ts';
+import { listUnstartedWorkflows } from './unstarted-workflows.ts';
 
 const messageSchema = z.object({ commit: z.object({ message: z.string() }) }).transform(({ commit }) => commit.message);
 
@@ -105,6 +106,7 @@ export function createReviews(client: RepositoryClient): Reviews {
     listChecks: (commit) => checks.list(commit),
     haveChecksExpired: (pull) => haveChecksExpired(client, checks, pull, () => listPushes(client, pull)),
     fetchFailureDetails: (check, maxLogLength) => checks.fetchFailureDetails(check, maxLogLength),
+    listUnstartedWorkflows: (pull, baseTip) => listUnstartedWorkflows(client, pull, baseTip),
     rerunChecks: (failedChecks) => checks.rerun(failedChecks),
     fetchMergeRules: (base) => fetchMergeRules(client, base),
     fetchFingerprints: (pulls, isMerging) => fingerprints.fetch(pulls, isMerging),

@@ -57,6 +57,16 @@ export async function compareOwnRepair(
   return path === null ? 'kept' : { undonePath: path };
 }
 
+export async function findEditedSettings(
+  forge: ForgeRepository,
+  base: string,
+  heads: readonly CommitId[],
+): Promise<readonly string[] | 'not-comparable'> {
+  const [before, after] = await findRevisions(forge, base, heads);
+  if (before === undefined || after === undefined) return 'not-comparable';
+  return new PullRequestForge(forge).fetchEditedSettings(before, after);
+}
+
 /** Returns none if any head shares no commit with the base branch. */
 async function findRevisions(
   { host }: ForgeRepository,

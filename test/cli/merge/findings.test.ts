@@ -130,6 +130,7 @@ const cases: Readonly<Partial<Record<MergeReasonType, Case>>> = {
   ],
   'request-ignored': [{ result: { overruled: { cancel: true, notes: [] } } }, { prints: 'was cancelled on one PC' }],
   'entry-in-release': [{ result: { hasEntryInRelease: true } }, { prints: 'under a released version' }],
+  'edited-settings': [{ notices: listOf('A repair has changed `tsconfig.json`.') }, { prints: '`tsconfig.json`' }],
   'removed-commits': [{ removedCommit: commit(7) }, { prints: 'git rebase --onto origin/main 777777777777' }],
   'review-check-failed': [{ pull: redReview, botFindings: [finding] }, { prints: '`Greptile Review` has failed, and' }],
   'check-missing': [{ notices: listOf('`lint` has not started.') }, { prints: '`lint` has not started.' }],

@@ -126,6 +126,7 @@ const argumentsOf: Readonly<Record<string, readonly unknown[]>> = {
   react: [1, null, 'eyes'],
   listChecks: [commit],
   fetchFailureDetails: [check],
+  listUnstartedWorkflows: [{ head: commit, base: 'main', checks: [] }, commit],
   rerunChecks: [[check]],
   fetchFingerprints: [[1, 2, 3, 4], true],
   createPull: [{ branch: 'topic', base: 'main', title: 'Fix', body: '', isDraft: false }],

@@ -162,6 +162,9 @@ export class Discussion {
   }
 
   /** Adds a workflow run to a commit, or changes the one with that id. */
+  /** The ids of the workflows that somebody has disabled. */
+  readonly disabledWorkflows = new Set<number>();
+
   workflowRun(commit: string, run: Omit<WorkflowRunState, 'at'>): void {
     this.#runs.set(commit, new Map(this.#runs.get(commit)).set(run.id, { ...run, at: this.#now() }));
   }
@@ -177,6 +180,12 @@ export class Discussion {
       return [id, { ...run, status: 'completed', conclusion }];
     });
     return [...new Map([...implied, ...(this.#runs.get(commit) ?? [])]).values()].sort((a, b) => b.id - a.id);
+  }
+
+  /** The runs on all commits. */
+  listRunsOfWorkflow(id: number): readonly WorkflowRunState[] {
+    const commits = new Set([...this.checks.keys(), ...this.#runs.keys()]);
+    return [...commits].flatMap((commit) => this.workflowRunsOf(commit)).filter(({ workflow = 1 }) => workflow === id);
   }
 
   /** Replaces the checks of a commit. */

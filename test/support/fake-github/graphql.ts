@@ -50,7 +50,7 @@ export async function answerGraphql(
           issue: ({ number }: { readonly number: number }) => issueIn(repository, number),
           viewerDefaultMergeMethod: repository.usualMergeMethod,
           pullRequestTemplates: () => templatesFor(repository, all),
-          object: ({ expression }: { readonly expression: string }) => blobIn(repository, expression),
+          object: ({ expression }: { readonly expression: string }) => objectIn(repository, expression),
           ref: () => protectionOf(repository, token),
           pullRequest: ({ number }: { readonly number: number }) => pullIn(repository, number, token),
         }
@@ -90,10 +90,17 @@ export async function answerGraphql(
 }
 
 /** `expression` has the form `COMMIT:PATH`. */
-function blobIn(repository: RepositoryState, expression: string): unknown {
+function objectIn(repository: RepositoryState, expression: string): unknown {
   const [commit = '', path = ''] = expression.split(/:(.*)/);
   const [entry] = repository.entries(commit, path);
-  return entry?.type === 'file' ? { __typename: 'Blob', oid: entry.sha } : null;
+  if (entry === undefined) return null;
+  if (entry.type === 'file')
+    return { __typename: 'Blob', oid: entry.sha, text: () => git(repository.gitDir, 'cat-file', 'blob', entry.sha) };
+  const entries = () =>
+    repository
+      .entries(commit, `${path}/`)
+      .map((one) => ({ name: one.path.split('/').at(-1), object: objectIn(repository, `${commit}:${one.path}`) }));
+  return { __typename: 'Tree', oid: entry.sha, entries };
 }
 
 /** Those of the repository, or else those that its owner has for all repositories. */

@@ -74,7 +74,9 @@ export const operations: Readonly<Record<string, Operation>> = {
     const isBranch = repository.branch(base) !== null;
     if (!(isBranch || hasCommit(repository, base, 7)) || !hasCommit(repository, head)) return notFound;
     const sha = git(repository.gitDir, 'merge-base', isBranch ? `refs/heads/${base}` : base, head);
-    return ok(fill(shapes.description, 'commit-comparison', { merge_base_commit: { sha } }));
+    const paths = git(repository.gitDir, 'diff-tree', '-r', '--name-only', sha, head).split('\n').filter(Boolean);
+    const files = paths.slice(0, 300).map((filename) => fill(shapes.description, 'diff-entry', { filename }));
+    return ok(fill(shapes.description, 'commit-comparison', { merge_base_commit: { sha }, files }));
   },
   'repos/list-pull-requests-associated-with-commit': (call) => {
     const { repository, params, shapes } = call;

@@ -1,4 +1,5 @@
-import type { CheckState, LineCommentState, ReviewState } from './discussion.ts';
+import { git } from '../git/repository.ts';
+import type { CheckState, LineCommentState, ReviewState, WorkflowRunState } from './discussion.ts';
 import { fill } from './fill.ts';
 import type { PullState } from './model.ts';
 import {
@@ -84,20 +85,21 @@ export const reviewing: Readonly<Record<string, Operation>> = {
       }),
     );
   },
-  'actions/list-workflow-runs-for-repo': (call) => {
-    const { repository, query, shapes } = call;
-    const runs = repository.discussion.workflowRunsOf(query.head_sha ?? '');
-    return countedPage(call, 'workflow_runs', runs, ({ id, workflow = 1, at, ...run }) =>
-      fill(shapes.description, 'workflow-run', {
-        name: 'CI',
-        event: 'pull_request',
-        conclusion: null,
-        ...run,
-        id,
-        check_suite_id: id,
-        workflow_id: workflow,
-        html_url: `https://github.test/${repository.slug}/actions/runs/${id}`,
-        updated_at: at,
+  'actions/list-workflow-runs-for-repo': (call) =>
+    runsPage(call, call.repository.discussion.workflowRunsOf(call.query.head_sha ?? '')),
+  'actions/list-workflow-runs': (call) => {
+    const id = listWorkflowFiles(call).findIndex(({ path }) => path.endsWith(`/${call.params.workflow_id}`)) + 1;
+    return id === 0 ? notFound : runsPage(call, call.repository.discussion.listRunsOfWorkflow(id));
+  },
+  'actions/list-repo-workflows': (call) => {
+    const { repository, shapes } = call;
+    const files = listWorkflowFiles(call);
+    return countedPage(call, 'workflows', [...files.entries()], ([index, { path, sha }]) =>
+      fill(shapes.description, 'workflow', {
+        id: index + 1,
+        path,
+        name: /^name: (.+)/m.exec(git(repository.gitDir, 'cat-file', 'blob', sha))?.[1] ?? path,
+        state: repository.discussion.disabledWorkflows.has(index + 1) ? 'disabled_manually' : 'active',
       }),
     );
   },
@@ -138,6 +140,25 @@ const runFields = (
     annotations_count: annotations?.length ?? 0,
   },
 });
+
+/** A workflow's id is its position in this list, from 1. */
+const listWorkflowFiles = ({ repository }: RepositoryCall) =>
+  repository.entries(repository.defaultBranch, '.github/workflows/');
+
+const runsPage = (call: RepositoryCall, runs: readonly WorkflowRunState[]) =>
+  countedPage(call, 'workflow_runs', runs, ({ id, workflow = 1, at, ...run }) =>
+    fill(call.shapes.description, 'workflow-run', {
+      name: 'CI',
+      event: 'pull_request',
+      conclusion: null,
+      ...run,
+      id,
+      check_suite_id: id,
+      workflow_id: workflow,
+      html_url: `https://github.test/${call.repository.slug}/actions/runs/${id}`,
+      updated_at: at,
+    }),
+  );
 
 function jobJson({ shapes }: RepositoryCall, job: CheckState): Json {
   const { step = 'Run', stepConclusion = job.conclusion, run = 1, attempt = 2, durationMs = 1_000 } = job;

@@ -84,6 +84,7 @@ export function useMemoryForIo(forge: MemoryForge): Disposable {
       after: filesOf(after).map(toNewFile),
       base: [],
     })),
+    vi.spyOn(repairDiffs, 'fetchEditedSettings').mockResolvedValue([]),
     vi.spyOn(branches, 'removeBranch').mockImplementation(async (_remote, branch) => forge.branches.delete(branch)),
   ];
   return {

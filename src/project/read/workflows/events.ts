@@ -1,4 +1,5 @@
 /** The events of a task's pull request: which workflows they start, and what expressions see of them. */
+import { passesFilter } from '../../../base/text/workflow-filter.ts';
 import { formatRepository } from '../../../protocol/task/repository.ts';
 import type { RunnerValues } from '../../pipeline.ts';
 import { isMapping, secret, Unknown, unknown, type Values } from './expression.ts';
@@ -11,33 +12,15 @@ const taskBranch = 'peer/issue-1';
 export function findRuns(triggers: Readonly<Record<string, Trigger>>, source: WorkflowSource): readonly Values[] {
   const { pull_request: pullRequest, push } = triggers;
   const passes = (trigger: Trigger, branch: string): boolean =>
-    passesFilter([branch], trigger.branches, trigger['branches-ignore']) &&
-    (source.changedPaths === null || passesFilter(source.changedPaths, trigger.paths, trigger['paths-ignore']));
+    passesFilter([branch], trigger.branches, trigger['branches-ignore']) !== false &&
+    (source.changedPaths === null ||
+      passesFilter(source.changedPaths, trigger.paths, trigger['paths-ignore']) !== false);
   const isOpened = pullRequest?.types?.some((type) => type === 'opened' || type === 'synchronize') ?? true;
   const isForTagsOnly = (push?.tags ?? push?.['tags-ignore']) && !(push?.branches ?? push?.['branches-ignore']);
   return [
     ...(pullRequest && isOpened && passes(pullRequest, source.baseBranch) ? [describePullRequest(source)] : []),
     ...(push && !isForTagsOnly && passes(push, taskBranch) ? [describePush()] : []),
   ].map((event) => createContexts(merge(event, describeRepository(source))));
-}
-
-function passesFilter(names: readonly string[], only?: readonly string[], ignored?: readonly string[]): boolean {
-  // More wildcards could backtrack for minutes. No real filter has so many.
-  if ((only ?? ignored)?.some((pattern) => pattern.split(/\*+|\+/).length > 6)) return true;
-  if (only !== undefined) return names.some(createMatcher(only));
-  return ignored === undefined || !names.every(createMatcher(ignored));
-}
-
-/** Filters are not globs: `?` and `+` repeat the character before them, and the last pattern that matches decides. */
-function createMatcher(patterns: readonly string[]): (name: string) => boolean {
-  const wildcards: Record<string, string> = { '**/': '(?:.*/)?', '**': '.*', '*': '[^/]*' };
-  const rules = patterns.map((pattern) => {
-    const source = pattern
-      .replace(/^!/, '')
-      .replace(/\*\*\/|\*\*?|\\.|[.(){}|^$]/g, (token) => wildcards[token] ?? `\\${token.at(-1)}`);
-    return { isNegated: pattern.startsWith('!'), regExp: new RegExp(`^${source}$`, 's') };
-  });
-  return (name) => rules.findLast(({ regExp }) => regExp.test(name))?.isNegated === false;
 }
 
 const author = 'contributor';

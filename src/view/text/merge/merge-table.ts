@@ -305,6 +305,14 @@ export const mergeTable: MergeTable = {
     text: 'read the changed tests, then merge the pull request or comment `/peer merge` (or run `peer merge`)',
     explain: ({ text }) => text,
   },
+  'edited-settings': {
+    ...warning,
+    label: 'Changed settings',
+    text: 'a repair has changed the settings of a check, so read it, and then comment `/peer merge` (or run `peer merge`)',
+    explain: ({ paths }, { code }) =>
+      `A repair has changed the settings in ${code(...paths)}. Make sure that it has not switched off a check.`,
+    inRow: 'first',
+  },
   'work-left-out': {
     ...warning,
     text: 'an agent has left some of its work out',
@@ -345,7 +353,7 @@ export const mergeTable: MergeTable = {
   },
   'check-missing': {
     ...ciWarning,
-    text: 'a check of an earlier commit has not started after 5 minutes',
+    text: 'an expected check has not started after 5 minutes',
     needs: needsResult,
     explain: ({ checks }, { code }) =>
       `${code(...namesOf(checks))} ran on an earlier commit, but ${namesOf(checks).length === 1 ? 'has' : 'have'} not started on the latest commit after 5 minutes.`,

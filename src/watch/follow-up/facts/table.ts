@@ -8,7 +8,13 @@ import { isTransient } from '../../../base/retry.ts';
 import { ForgeError, nullIfInaccessible } from '../../../forge/errors.ts';
 import { PullRequestForge } from '../../../forge/pull-request-forge.ts';
 import { findEndedPullFrom, findLongLivedCause } from '../../../forge/pulls/long-lived.ts';
-import { changesFile, compareOwnRepair, compareRepairs, type Repair } from '../../../forge/pulls/pull-commits.ts';
+import {
+  changesFile,
+  compareOwnRepair,
+  compareRepairs,
+  findEditedSettings,
+  type Repair,
+} from '../../../forge/pulls/pull-commits.ts';
 import { findRemovedCommit, type RecordedBase } from '../../../forge/pulls/removed-commits.ts';
 import { countBlockingThreads, type PullCheck, type RuleState } from '../../../forge/reviews.ts';
 import type { RelatedUpdate } from '../../../forge/updates/history.ts';
@@ -104,6 +110,13 @@ export const facts = {
     lifetimeMs: forever,
     isReloadedBeforeMerge: false,
   }),
+  /** A run that starts changes the key. A workflow that somebody disables does not, so a finding expires. */
+  unstartedWorkflows: defineFact({
+    load: ({ checks, pull, baseTip }) => checks.listUnstartedWorkflows(pull, baseTip),
+    key: ({ pull }) => [pull.head, [...new Set(pull.checks.map(({ workflowId }) => workflowId))].sort()],
+    lifetimeMs: (workflows) => (workflows === null ? 0 : workflows.length > 0 ? minuteMs : Infinity),
+    isReloadedBeforeMerge: false,
+  }),
   failureDetails: defineFact({
     load: ({ forge }, checks: readonly PullCheck[], _taskKey: string) =>
       Promise.all(checks.map(async (check) => ({ ...check, ...(await forge.reviews.fetchFailureDetails(check)) }))),
@@ -172,6 +185,15 @@ export const facts = {
   ownRepairEffect: defineFact({
     load: (source, repair: Repair) => orWarn(source, compareOwnRepair(source.forge, source.pull.base, repair)),
     key: (_, { kind, from, to }) => [kind, from, to],
+    keepsEveryKey: true,
+    lifetimeMs: untilRetry,
+    isReloadedBeforeMerge: false,
+  }),
+  /** The settings of checks that differ between two heads, except by a merge of the base branch. */
+  editedSettings: defineFact({
+    load: (source, heads: readonly CommitId[]) =>
+      orWarn(source, findEditedSettings(source.forge, source.pull.base, heads)),
+    key: byCommits,
     keepsEveryKey: true,
     lifetimeMs: untilRetry,
     isReloadedBeforeMerge: false,

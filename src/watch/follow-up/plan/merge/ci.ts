@@ -10,13 +10,7 @@ import { awaitsRerun } from '../outages.ts';
 import { isAccepted, type KeyedWarning, listAnsweredNotices, withKey } from './acceptance.ts';
 import { type ApprovalState, approvalOf } from './approval.ts';
 import { findLastPushTime, listHeads } from './heads.ts';
-import {
-  isExpected,
-  listChecksMissingSince,
-  listEarlierCommits,
-  mayCiStillStart,
-  type OpenCheck,
-} from './missing-checks.ts';
+import { isExpected, listAbsentChecks, listEarlierCommits, mayCiStillStart, type OpenCheck } from './missing-checks.ts';
 import { findMissingChecks } from './requirements.ts';
 
 export interface CiState {
@@ -177,16 +171,17 @@ function listRunningChecks(input: PlanInput, state: ApprovalState, pushedAt: num
   return running.map((check) => ({ ...toStall(pull, check), check, isOverdue }));
 }
 
-/** Lists the checks that the previous head commit had, and that the current head commit does not have yet. */
+/** Lists the expected checks that the head commit does not have yet. */
 function* listMissingChecks(input: PlanInput, state: ApprovalState): Rule<readonly OpenCheck[]> {
   const heads = yield* listHeads(input);
   const acceptedAt = findOldAcceptanceTime(input, state, 'any');
   const firstIndex = heads.findLastIndex(({ at }) => at < acceptedAt);
   const commits = listEarlierCommits(heads.slice(Math.max(firstIndex, 0)));
-  if (commits.length === 0) return [];
-  const earlier = yield* facts.firstCheckedOf(commits);
+  const earlier = commits.length === 0 ? null : yield* facts.firstCheckedOf(commits);
+  // GitHub starts no workflow for a pull request with a conflict.
+  const workflows = input.pull.isMergeable === false ? null : yield* facts.unstartedWorkflows();
   const isApprovedByLabel = approvalOf(state)?.type === 'label';
-  return listChecksMissingSince(earlier, { ...input, lastPush: heads.at(-1), isApprovedByLabel });
+  return listAbsentChecks(earlier, workflows, { ...input, lastPush: heads.at(-1), isApprovedByLabel });
 }
 
 /** Right after a push, CI might still be starting. The checks of the base branch show which checks to wait for. */

@@ -29,6 +29,7 @@ import {
   wasReportedAsCancelled,
 } from './approval.ts';
 import { isCiOverdue, judgeCi } from './ci.ts';
+import { listSettingsWarnings } from './edited-settings.ts';
 import { listForgeWarnings } from './forge-warnings.ts';
 import { findLabelObstacle } from './label-evidence.ts';
 import { listAgentRepairs } from './repair-loss.ts';
@@ -241,7 +242,13 @@ function* findEndedBase({ pull, approval }: MergeInput): Rule<Finding> {
 /** Returns the warnings about the change together with those about CI, so that one `/peer merge` accepts all. */
 function* findWarnings(input: MergeInput): Rule<Finding> {
   const state = yield* input.approval();
-  const warnings = [...(yield* listForgeWarnings(input, state)), ...(yield* listResultWarnings(input, state))];
+  const ofSettings = yield* listSettingsWarnings(input, state);
+  if (ofSettings === 'unknown') return { type: 'forge-pending' };
+  const warnings = [
+    ...(yield* listForgeWarnings(input, state)),
+    ...(yield* listResultWarnings(input, state)),
+    ...ofSettings,
+  ];
   if (warnings.length === 0) return null;
   if (state.type !== 'given') return { type: 'warnings', warnings };
   const ci = yield* judgeCi(input, state);

@@ -1,4 +1,7 @@
-/** Finds the checks that an earlier head commit had, and that the head lacks. The poller and `peer merge` share the rule. */
+/**
+ * Finds the checks that the head lacks, although an earlier head commit had them, or a workflow's trigger matches. The
+ * poller and `peer merge` share the rule.
+ */
 import type { PullCheck, Push } from '../../../../forge/reviews.ts';
 import type { CommitId } from '../../../../protocol/values/ids.ts';
 import type { PlanInput } from '../input.ts';
@@ -53,15 +56,21 @@ function isPastBotStatus({ name, setBy, state }: PullCheck, input: MissingCheckI
 }
 
 /** `earlier` is the first of `listEarlierCommits` that has any checks. */
-export function listChecksMissingSince(
+export function listAbsentChecks(
   earlier: { readonly commit: CommitId; readonly checks: readonly PullCheck[] } | null,
+  unstartedWorkflows: readonly PullCheck[] | null,
   input: MissingCheckInput,
 ): readonly OpenCheck[] {
-  if (earlier === null) return [];
-  const { commit, checks } = earlier;
+  const { commit, checks = [] } = earlier ?? {};
   const isOverdue = !mayCiStillStart(input, input.lastPush?.at ?? input.now);
-  return checks
+  const toOpenCheck = (check: PullCheck, keyCommit: CommitId | undefined): OpenCheck => ({
+    ...withKey({ type: 'check-missing', checks: [check] }, keyCommit, check.name),
+    check,
+    isOverdue,
+  });
+  const jobs = checks
     .filter((check) => !isPastBotStatus(check, input))
-    .filter((check) => isExpected(check, input) && !input.pull.checks.some(({ name }) => name === check.name))
-    .map((check) => ({ ...withKey({ type: 'check-missing', checks: [check] }, commit, check.name), check, isOverdue }));
+    .filter((check) => isExpected(check, input) && !input.pull.checks.some(({ name }) => name === check.name));
+  const workflows = (unstartedWorkflows ?? []).filter((one) => !jobs.some((job) => job.workflowId === one.workflowId));
+  return [...jobs.map((job) => toOpenCheck(job, commit)), ...workflows.map((one) => toOpenCheck(one, input.pull.head))];
 }

@@ -48,7 +48,7 @@ export function* findLossOnOwnPull(input: PlanInput, steps: readonly TaskJson[])
 }
 
 /** Returns null if the task has pushed nothing. */
-function* findPushedRepair(input: PlanInput, { key, result, history }: TaskJson): Rule<Repair | null> {
+export function* findPushedRepair(input: PlanInput, { key, result, history }: TaskJson): Rule<Repair | null> {
   const { kind, id } = parsePullKey(key)?.event ?? {};
   if (kind !== 'conflict' && kind !== 'checks') return null;
   // A task that fails or is stopped after its push has no result.
