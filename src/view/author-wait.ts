@@ -3,7 +3,8 @@
  * draft's state, its words, the recheck and the retry all come from here.
  */
 import { findHoldCause } from '../protocol/merging.ts';
-import { type AuthorRun, digestOfAuthor } from '../protocol/task/test-commands.ts';
+import { digestOfAuthor } from '../protocol/task/commands-digest.ts';
+import type { AuthorRun } from '../protocol/task/test-commands.ts';
 import type { PeerId } from '../protocol/values/ids.ts';
 import type { TaskJson } from './task-json.ts';
 

@@ -5,7 +5,8 @@ import { describeWorkProblem, workProblemPrompt } from '../../git/commit/work-pr
 import { readCommitField } from '../../git/git-queries.ts';
 import { readBranchTip } from '../../git/mirror.ts';
 import { copiesKeyOf } from '../../git/other-repositories.ts';
-import { areOtherDigests, digestOf, type TestCommands } from '../../protocol/task/test-commands.ts';
+import { areOtherDigests, digestOf } from '../../protocol/task/commands-digest.ts';
+import type { TestCommands } from '../../protocol/task/test-commands.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import type { Files, Progress } from '../attempt/progress/progress.ts';
 import { changeOf, type Resumption, resume, withoutWork } from '../attempt/progress/resume.ts';

@@ -3,8 +3,8 @@
  * docs/internals/protocol.md). A wrong conclusion costs time, and never verifies anything.
  */
 import { isTerminal, type TaskState } from '../../protocol/state.ts';
+import { areOtherDigests, digestOf } from '../../protocol/task/commands-digest.ts';
 import { checkIdOf, type Findings, type UnjudgedCheck } from '../../protocol/task/findings.ts';
-import { areOtherDigests, digestOf } from '../../protocol/task/test-commands.ts';
 import type { PeerId, TaskId, WallMs } from '../../protocol/values/ids.ts';
 import { type WorkMove, workMovesOf } from './work-moves.ts';
 

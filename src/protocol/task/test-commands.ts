@@ -25,18 +25,8 @@ export const authorRunSchema = z.object({
 });
 export type AuthorRun = z.infer<typeof authorRunSchema>;
 
-/** Stands for the commands where they have no room. It is 0 if nothing is configured. */
-export const digestOf = ({ ids, isOnly }: TestCommands): number =>
-  ids.reduce((digest, id) => (Math.imul(digest, 31) + id) >>> 0, Number(isOnly));
-
-/** The digest of a PC whose own `verify` is this command. */
-export const digestOfAuthor = (command: number): number => digestOf({ ids: [command], isOnly: true });
-
 /** Whether a PC with `own` runs everything that a PC with `other` runs. A verdict of an older release records nothing. */
 export function includesCommands(own: TestCommands | undefined, other: TestCommands | undefined): boolean {
   if (own === undefined || other === undefined) return true;
   return (other.isOnly || !own.isOnly) && other.ids.every((id) => own.ids.includes(id));
 }
-
-export const areOtherDigests = (a: number | undefined, b: number | undefined): boolean =>
-  a !== undefined && b !== undefined && a !== b;
