@@ -15,6 +15,12 @@ import { git, makeBareRepository } from '../support/git/repository.ts';
 
 const folder = useFolder();
 
+/** Without the project's own Node, under which Debian's npm 9 hangs behind a proxy. */
+const pathOfPc = (process.env.PATH ?? '')
+  .split(':')
+  .filter((path) => !path.endsWith('/node_modules/.bin'))
+  .join(':');
+
 /** Gives commands github.com/Acme/api as another repository. */
 function prepare() {
   const files = { 'package.json': '{"name":"api","version":"1.0.0"}', 'index.js': 'exports.rate = 19;\n' };
@@ -33,7 +39,7 @@ function prepare() {
   });
   const sandbox = withOtherRepositories(inner, paths);
   const run = async (line: string, variables = {}): Promise<string> => {
-    const env = { PATH: process.env.PATH ?? '', HOME: folder.path, ...variables };
+    const env = { PATH: pathOfPc, HOME: folder.path, ...variables };
     const command = { file: '/bin/sh', args: ['-c', line], cwd: clone, env, processTag: 'test', stdin: '/dev/null' };
     const confined = await sandbox.confine(command, { readablePaths: [], writablePaths: [], hosts: [] }, paths);
     return (
