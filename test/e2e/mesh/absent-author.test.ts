@@ -1,15 +1,31 @@
 // @module-tag longest
 
 import { writeFileSync } from 'node:fs';
+import { chromium } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
 import { isRecheck } from '../../../src/protocol/values/task-key.ts';
 import { lacksGitea, onGitea, useGitea } from '../../support/gitea/server.ts';
-import type { TaskJson } from '../../support/mesh.ts';
+import type { PeerProcess, TaskJson } from '../../support/mesh.ts';
+import { browserIn } from '../../support/system/browser.ts';
 import { TerminalRun } from '../../support/system/terminal.ts';
-import { waitFor } from '../../support/wait.ts';
+import { patientMs, waitFor } from '../../support/wait.ts';
 import { AuthorScene, type Change } from './absent-author.ts';
 
 const waiting = 'draft, Not verified: it waits';
+const browserPath = browserIn(process.env.PATH);
+
+/** Returns the text of the web page's list, and that of one result. */
+async function readPage(peer: PeerProcess, executablePath: string, title: string): Promise<readonly string[]> {
+  const args = ['--disable-background-networking', '--disable-component-update', '--disable-sync', '--no-first-run'];
+  await using browser = await chromium.launch({ executablePath, args });
+  const page = await browser.newPage();
+  page.setDefaultTimeout(patientMs);
+  await page.goto((await peer.json<{ url: string }>(['status', '--link'])).url);
+  await page.getByRole('button', { name: 'Sign in' }).click();
+  await page.getByRole('link', { name: title }).click();
+  await page.getByRole('main').getByText('gave no result').waitFor();
+  return [await page.getByRole('navigation').innerText(), await page.getByRole('main').innerText()];
+}
 
 describe.skipIf(lacksGitea)(onGitea('work for a test command whose PC is off'), () => {
   const gitea = useGitea();
@@ -54,7 +70,8 @@ describe.skipIf(lacksGitea)(onGitea('work for a test command whose PC is off'), 
       expect(answer).toContain('The merge waits for another PC');
     const [status, report] = [await laptop.cli(['status']), await laptop.cli(['task', first.task.id])];
     expect(status.stdout.match(/waits for desktop/g)).toHaveLength(8);
-    for (const text of [terminal.output, status.stdout, report.stdout]) {
+    const page = browserPath === null ? [] : await readPage(laptop, browserPath, 'Add feature3');
+    for (const text of [terminal.output, status.stdout, report.stdout, ...page]) {
       expect(text).toContain('waits for desktop');
       expect(text).not.toMatch(/fail|not ready/i);
     }
@@ -71,7 +88,10 @@ describe.skipIf(lacksGitea)(onGitea('work for a test command whose PC is off'), 
     for (const bug of bugs) await scene.until('the repair', async () => (await agentTasksOf(bug)).length === 2);
     expect(await statesOf(bugs)).toEqual(Array(4).fill('draft, Not ready'));
     const reserved = (await laptop.status()).tasks.filter(({ author }) => author);
-    expect(reserved.map(({ worker }) => mesh.peer(worker ?? '').name)).toEqual(Array(8).fill('desktop'));
+    expect(new Set(reserved.map(({ worker }) => worker))).toEqual(new Set([mesh.peer('desktop').id]));
+    // A merge moves the base branch, so one commit may get a second recheck.
+    const pairs = reserved.map(({ result }) => [result?.commit, result?.base]);
+    expect([new Set(pairs.map(([commit]) => commit)).size, new Set(pairs.map(String)).size]).toEqual([8, pairs.length]);
   });
 
   it('stays a draft after one recheck if the command fails there too, whatever was approved before', async () => {

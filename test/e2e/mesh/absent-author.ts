@@ -41,8 +41,20 @@ export class AuthorScene implements AsyncDisposable {
     writeFileSync(scene.lentFile, 'true\n');
     const settings = { verify: { [slug]: 'sh order.sh' }, lend: { [slug]: { '.env': scene.lentFile } } };
     for (const pc of pcs) {
-      const args = ['--specialties', pc.name, '--capacity', '2', '--command', agent];
-      const config = { maxFixes: 0, ...(pc.name === 'desktop' && settings) };
+      const isAuthor = pc.name === 'desktop';
+      // The author may take any work, but its single slot makes the other PCs the better bidders.
+      const specialties = isAuthor ? pcs.map(({ name }) => name).join() : pc.name;
+      const args = [
+        '--specialties',
+        specialties,
+        '--capacity',
+        isAuthor ? '1' : '4',
+        '--command',
+        agent,
+        '--http',
+        '127.0.0.1:0',
+      ];
+      const config = { maxFixes: 0, ...(isAuthor && settings) };
       scene.mesh.add({ ...pc, args, config }, gitea.envOf());
     }
     try {
@@ -62,7 +74,7 @@ export class AuthorScene implements AsyncDisposable {
     return this.mesh.peers.findLast(({ isAlive }) => isAlive) ?? expect.unreachable();
   }
 
-  /** Lets the PC `pc` work on a new issue, such as `bug1` or `feature2`. */
+  /** Lets the PC `pc`, or the author, work on a new issue, such as `bug1` or `feature2`. */
   async workOn(name: string, pc: string): Promise<Change> {
     const peer = this.mesh.peer(pc);
     const issue = await this.repository.openIssue(`Add ${name}`);
