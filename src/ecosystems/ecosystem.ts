@@ -48,6 +48,8 @@ export interface InstallCommand extends ProjectCommand {
   readonly isRepeatedBy?: (words: readonly string[]) => boolean;
   /** Whether these commands together are known to install all that it does. */
   readonly isCoveredBy?: (commands: readonly (readonly string[])[]) => boolean;
+  /** Returns the line that compiles for tests with these words, if they cannot use what `line` compiles. */
+  readonly findLineFor?: (testWords: readonly string[]) => string | undefined;
   /** The folders of the clone that the install copies among the packages. */
   readonly copiedFolders?: readonly string[];
 }

@@ -77,16 +77,17 @@ const go: Ecosystem = {
   isSeparateProject: alwaysSeparate,
   testsAllProjects: true,
   findInstallCommand: async (project) => {
-    // `go list -export` fills the build cache, and links nothing. The tests report its errors.
-    const build = '{ go list -e -export -test ./... > /dev/null 2>&1 || true; }';
     // `go mod download` ignores `vendor/`, and would fail for a private module that is only there.
     const isVendored =
       project.has('vendor/modules.txt') || (project.root.has('go.work') && project.root.has('vendor/modules.txt'));
-    return compiling(
-      isVendored
-        ? createCommand(project, 'go list -export ./...', build)
-        : createCommand(project, 'go mod download', `go mod download && ${build}`),
-    );
+    // `go list -export` fills the build cache, and links nothing. The tests report its errors.
+    const toLine = (flags: string): string =>
+      `${isVendored ? '' : 'go mod download && '}{ go list${flags} -e -export -test ./... > /dev/null 2>&1 || true; }`;
+    return {
+      ...compiling(createCommand(project, isVendored ? 'go list -export ./...' : 'go mod download', toLine(''))),
+      // With the race detector, Go compiles every package anew, including the standard library.
+      findLineFor: (words) => (words.includes('-race') ? toLine(' -race') : undefined),
+    };
   },
   // Run `go test` even without test files, because it still compiles the code.
   findSuites: async (project) => [

@@ -30,6 +30,8 @@ export interface Pipeline {
   /** Set for a change to nothing but dependencies: the steps that build its projects or check their types. */
   readonly updateBuildIds?: readonly string[];
   readonly tools: readonly ToolRequest[];
+  /** By project id, the line that replaces that of its install, so that it compiles what the tests can use. */
+  readonly installLines?: Readonly<Record<string, string>>;
   /** Absent if no project depends on Playwright. */
   readonly browsers?: readonly BrowserRequest[];
   /** Without a private network, the port of a service would be that of the person's own database. */

@@ -23,6 +23,7 @@ import { addHookDownloads } from './python/pre-commit.ts';
 import { addToxLinters } from './python/tox.ts';
 import { addStandIns } from './stand-ins.ts';
 import {
+  findInstallLines,
   readCiOnlyStrategies,
   readFileStrategies,
   readStrategies,
@@ -106,6 +107,7 @@ export async function readPipeline(request: PipelineRequest): Promise<Pipeline> 
     ...(updateBuildIds.length > 0 && { updateBuildIds }),
     ...((await mayNeedLfs(tree, ciJobs)) && { lacksLfsFiles: true }),
     tools: await readTools(request, projects, ciJobs),
+    ...readInstallLines(request, projects, ciJobs),
     ...(browsers.length > 0 && { browsers }),
     servicesStartedBy,
     suites: strategies.suites.map(({ projectIds: _, ...suite }) => suite),
@@ -235,6 +237,13 @@ async function readTools({ tree, folder }: PipelineRequest, projects: readonly P
     requests.every(({ name }) => name !== 'bun');
   const bun = { name: 'bun', version: null, declaredIn: '', range: null, pin: null } as const;
   return lacksBun ? [...requests, bun] : requests;
+}
+
+/** The same for every change, like the tools. */
+function readInstallLines(request: PipelineRequest, projects: readonly Project[], jobs: readonly RoledJob[]) {
+  const rules = { usesSteps: usesCiSteps(request, jobs), isOnlyStrategy: request.settings.verify !== null };
+  const lines = findInstallLines(jobs, listAllTests(projects), rules);
+  return lines.length > 0 && { installLines: Object.fromEntries(lines) };
 }
 
 /** Files that ship or deploy a project, and the programs that run them. Passing tests say nothing about them. */

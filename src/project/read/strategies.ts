@@ -168,19 +168,32 @@ export const failsWithCommand = ({ step, command }: TestStep): boolean =>
   !command.text.includes('|') &&
   !/\bset \+e/.test(step.script);
 
+function choose(jobs: readonly RoledJob[], own: OwnCommand, rules: StrategyRules): Choice {
+  const testSteps = listTestSteps(jobs, toSubject(own));
+  const chosen = findTestStep(jobs, toSubject(own));
+  if (!chosen?.isOwn || rules.isOnlyStrategy) return { own, testSteps, chosen, isAsWritten: false };
+  const { names, steps } = findDifferences(chosen, testSteps);
+  const works = usesStepsOf(chosen, rules) && failsWithCommand(chosen) && !changesScheduling(chosen.command);
+  return { own, testSteps, chosen, isAsWritten: works && names.length + steps.length === 0 };
+}
+
+/** An install that compiles does so for the step of CI that runs in place of the project's own command. */
+export function findInstallLines(jobs: readonly RoledJob[], tests: readonly OwnCommand[], rules: StrategyRules) {
+  return tests.flatMap((own) => {
+    const { id = '', install } = own.project ?? {};
+    if (install?.findLineFor === undefined) return [];
+    const { chosen, isAsWritten } = choose(jobs, own, rules);
+    const line = chosen && isAsWritten ? install.findLineFor(chosen.command.words) : undefined;
+    return line === undefined ? [] : [[id, line] as const];
+  });
+}
+
 export function readStrategies(
   jobs: readonly RoledJob[],
   tests: readonly OwnCommand[],
   rules: StrategyRules,
 ): Strategies {
-  const choices = tests.map((own): Choice => {
-    const testSteps = listTestSteps(jobs, toSubject(own));
-    const chosen = findTestStep(jobs, toSubject(own));
-    if (!chosen?.isOwn || rules.isOnlyStrategy) return { own, testSteps, chosen, isAsWritten: false };
-    const { names, steps } = findDifferences(chosen, testSteps);
-    const works = usesStepsOf(chosen, rules) && failsWithCommand(chosen) && !changesScheduling(chosen.command);
-    return { own, testSteps, chosen, isAsWritten: works && names.length + steps.length === 0 };
-  });
+  const choices = tests.map((own) => choose(jobs, own, rules));
   const ownJobs = Map.groupBy(
     choices.filter(({ isAsWritten }) => !isAsWritten),
     (one) => ownJobIdOf(one, rules),

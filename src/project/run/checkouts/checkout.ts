@@ -65,10 +65,14 @@ export type InspectedWorkingCopy = Awaited<ReturnType<typeof inspectWorkingCopy>
 /** Detects the working copy's projects and setup command, and provides its tools. Does not modify the clone. */
 export async function inspectWorkingCopy(options: CheckoutOptions) {
   const { tree, pipeline, programs } = options;
-  const [projects, customSetup] = await Promise.all([
+  const [detected, customSetup] = await Promise.all([
     findProjects(tree, options.folder, options.changedPaths),
     findCustomSetup(tree, options),
   ]);
+  const projects = detected.map((project) => {
+    const line = pipeline.installLines?.[project.id];
+    return line && project.install ? { ...project, install: { ...project.install, line } } : project;
+  });
   const isConfined = options.sandbox.name !== noSandbox.name;
   const installOptions = { signal: options.signal, onProgress: options.onNotice, isConfined };
   const tools = await programs.provideTools(pipeline.tools, installOptions);
