@@ -1,7 +1,8 @@
 /** Finds the step of CI that is a project's own test command with coverage or reporters. `plan/stand-ins.ts` decides on it. */
 import { posix } from 'node:path';
+import type { TestSuite } from '../../ecosystems/ecosystem.ts';
 import { readPackage } from '../../ecosystems/node/package.ts';
-import { listCommands } from '../../ecosystems/script.ts';
+import { listCommands, type ScriptCommand } from '../../ecosystems/script.ts';
 import type { Tree } from '../../ecosystems/tree.ts';
 import { stepIdsOf, type TestRun } from '../pipeline.ts';
 import type { RoledJob } from './ci-jobs.ts';
@@ -91,6 +92,11 @@ function addsOnlyReports(own: Words, longer: Words, folder: Tree): boolean {
   }
   return matchedCount === own.length;
 }
+
+const toWords = (line: string): Words => withoutWrappers(normalizeCommand(line).split(' '));
+
+export const addsOnlyReportsTo = ({ name }: TestSuite, { words }: ScriptCommand, folder: Tree): boolean =>
+  addsOnlyReports(toWords(name), toWords(words.join(' ')), folder);
 
 async function runsOwnCommand({ command }: TestStep, own: OwnCommand, { start, tree }: Commits) {
   const resolveBoth = async (root: Tree) => {

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { type RepositoryCase, readCase } from '../cases.ts';
 
 async function listTests(scripts: object, step: string | object, change: RepositoryCase['change'] = { 'a.js': '' }) {
@@ -56,4 +56,61 @@ test.each([
   const before = { test: 'vitest', 'test:run': 'vitest run' };
   const steps = await listTests(before, 'npm run test:run', { 'package.json': { scripts } });
   expect(steps).toEqual(['npm test', 'npm run test:run']);
+});
+
+describe('`make test` in a Python project', () => {
+  async function readMake(Makefile: string, step: string | object = 'make test', change = {}) {
+    const { pipeline } = await readCase({
+      files: { 'pytest.ini': '', 'test_a.py': '', 'shop/a.py': '', Makefile },
+      ci: { ci: { steps: [step] } },
+      change: { 'shop/a.py': 'new', ...change },
+    });
+    return { names: pipeline.jobs.flatMap(({ steps }) => steps).map(({ name }) => name), suites: pipeline.suites };
+  }
+  const rule = 'test:\n\tpoetry run pytest\n';
+
+  test.each([
+    rule,
+    'test: ## Run the tests\n\t@python -m pytest -v\n\n# Another rule\nlint:\n\truff check\n',
+    `.PHONY: test\nJOBS ?= 1\nNAME := shop\n%.html: %.md\n\tpandoc $<\n${rule}`,
+  ])('runs once if the Makefile is %j', async (Makefile) => {
+    expect((await readMake(Makefile)).names).toEqual(['pytest']);
+  });
+
+  test('may stand in for the own command if it adds coverage', async () => {
+    const { suites } = await readMake('test:\n\tpoetry run pytest --cov shop -v\n');
+    expect(suites).toMatchObject([{ standIn: { obstacle: null } }]);
+  });
+
+  test.each([
+    'test: lint\n\tpytest\n',
+    'test:\n\tpytest\n\tmypy shop\n',
+    'test:\n\tpytest && mypy shop\n',
+    'test:\n\t-pytest\n',
+    'test:\n\tpytest shop\n',
+    'test:\n\tpytest $(ARGS)\n',
+    'test:\n\tpytest \\\n\t--doctest-modules\n',
+    `test: TZ = Asia/Tokyo\n${rule}`,
+    `%: TZ = Asia/Tokyo\n${rule}`,
+    `export PYTHONWARNINGS = error\n${rule}`,
+    `.EXPORT_ALL_VARIABLES:\n${rule}`,
+    `PATH := bin:$(PATH)\n${rule}`,
+    `include common.mk\n${rule}`,
+    `${rule}ifdef CI\n\tmypy shop\nendif\n`,
+  ])('runs beside `pytest` if the Makefile is %j', async (Makefile) => {
+    expect((await readMake(Makefile)).names).toEqual(['pytest', 'make test']);
+  });
+
+  test.each([{ run: 'make test', env: { MODE: 'fast' } }, 'make test MODE=slow'])(
+    'runs beside `pytest` if CI has %j',
+    async (step) => {
+      const { names } = await readMake(`MODE = full\n${rule}`, step);
+      expect(names).toEqual(['pytest', expect.stringMatching(/^make test/)]);
+    },
+  );
+
+  test('runs beside `pytest` if the change edits the Makefile', async () => {
+    const { names } = await readMake(rule, 'make test', { Makefile: `${rule}lint:\n\truff check\n` });
+    expect(names).toEqual(['pytest', 'make test']);
+  });
 });

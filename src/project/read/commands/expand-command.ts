@@ -1,11 +1,11 @@
 /** Follows a detected command through package scripts and Make targets, to the programs that it runs. */
 
 import type { ProjectCommand } from '../../../ecosystems/ecosystem.ts';
-import { makefileNames } from '../../../ecosystems/makefile.ts';
 import { readPackage } from '../../../ecosystems/node/package.ts';
 import { followLine, withHooks } from '../../../ecosystems/node/scripts.ts';
 import { listCommands, type ScriptCommand } from '../../../ecosystems/script.ts';
 import type { Tree } from '../../../ecosystems/tree.ts';
+import { readMakefile } from './make-recipes.ts';
 
 /** Bounds the work for scripts that call each other in a cycle. */
 const maxExpansions = 100;
@@ -26,7 +26,7 @@ async function expandPackageScripts(root: Tree, { text, folder }: ScriptCommand)
 async function expandMakeTargets([program, ...args]: readonly string[], folder: Tree) {
   const targets = args.filter((word) => !/^(?:-s|--silent|--no-print-directory)$/.test(word));
   if (program !== 'make' || targets.length === 0 || !targets.every(isPlainName)) return null;
-  const file = await folder.read(makefileNames.find((name) => folder.has(name)) ?? '');
+  const file = await readMakefile(folder);
   const text = file.replaceAll('\r', '').replaceAll(/\\\n\s*/g, ' ');
   const variables = new Map([...text.matchAll(/^(\w+) *[:?]?= *(.*)/gm)].map(([, name, value]) => [name, value]));
   const substitute = (line: string): string =>

@@ -1,6 +1,7 @@
 /**
  * CI often spells a project's test command in another way, such as `npm test -- --run` or `npx vitest run` for `npm test`.
- * Such a step gets the project's own spelling, so that the tests run once, and are counted once.
+ * Such a step gets the project's own spelling, so that the tests run once, and are counted once. For the same reason,
+ * `make test` is replaced by its recipe, if that is nothing but the project's test command.
  *
  * The base commit decides, because its tests and those of the change are compared by the id of their step.
  */
@@ -10,11 +11,14 @@ import { readPackage } from '../../../ecosystems/node/package.ts';
 import { followLine, listProgramsOf } from '../../../ecosystems/node/scripts.ts';
 import { findOptionFor, toSingleRunWords } from '../../../ecosystems/node/watch.ts';
 import { listCommands, replaceCommands, type ScriptCommand, withoutCommands } from '../../../ecosystems/script.ts';
+import { make } from '../../../ecosystems/table.ts';
 import type { Tree } from '../../../ecosystems/tree.ts';
 import { checksFile } from '../../../protocol/checks.ts';
 import type { Project } from '../projects.ts';
+import { addsOnlyReportsTo } from '../stand-ins.ts';
 import type { CiJob, CiStep } from '../workflows/workflow.ts';
-import { findRole, isSameCommand } from './commands.ts';
+import { coversCommand, findRole, isSameCommand } from './commands.ts';
+import { findSoleRecipe, readMakefile } from './make-recipes.ts';
 
 interface Commits {
   readonly start: Tree;
@@ -24,8 +28,12 @@ interface Commits {
 /** `projects` are those of the base commit. The repository's checks file runs as it is written. */
 export async function withOwnSpellings(jobs: readonly CiJob[], projects: readonly Project[], commits: Commits) {
   const suites = projects.flatMap(({ ecosystem, suites }) => (ecosystem === javascript ? suites : []));
+  const otherSuites = projects.flatMap(({ ecosystem, suites }) => (ecosystem === make ? [] : suites));
+  const toSteps = async (step: CiStep, job: CiJob): Promise<readonly CiStep[]> =>
+    (await inlineRecipe(step, job, otherSuites, commits)) ??
+    (runsAsCi(step, job) ? respell(step, suites, commits) : [step]);
   const toJob = async (job: CiJob): Promise<CiJob> => {
-    const steps = job.steps.map((step) => (runsAsCi(step, job) ? respell(step, suites, commits) : [step]));
+    const steps = job.steps.map((step) => toSteps(step, job));
     return { ...job, steps: (await Promise.all(steps)).flat() };
   };
   return Promise.all(jobs.map((job) => (job.id.startsWith(checksFile) ? job : toJob(job))));
@@ -60,13 +68,32 @@ async function respell(step: CiStep, suites: readonly TestSuite[], { start, tree
   return [step];
 }
 
+/** Returns null unless the step's one test command is a Make target that only runs one of `suites`. */
+async function inlineRecipe(step: CiStep, job: CiJob, suites: readonly TestSuite[], { start, tree }: Commits) {
+  const [command, ...otherTests] = step.commands.filter((one) => findRole(one) === 'test');
+  if (command?.words[0] !== 'make' || otherTests.length > 0 || step.leftOut) return null;
+  const candidates = suites.filter(({ folder }) => folder === command.folder);
+  if (candidates.some((own) => isSameCommand(command, own))) return null;
+  const folder = start.subtree(command.folder);
+  const makefile = await readMakefile(folder);
+  const recipe = findSoleRecipe(command, makefile, Object.keys({ ...job.env, ...step.env }));
+  const runsOwn = (one: ScriptCommand) =>
+    candidates.some((own) => coversCommand(one, own) || addsOnlyReportsTo(own, one, folder));
+  if (recipe === undefined || !runsOwn(recipe)) return null;
+  const script = replaceCommands(step.script, [command], () => recipe.text);
+  const inlined = { ...withScript(step, script), name: step.name.replace(command.text, () => recipe.text) };
+  // An edit anywhere in the Makefile can break the target.
+  const isEdited = makefile !== (await readMakefile(tree.subtree(command.folder)));
+  return isEdited ? [inlined, toWrittenStep(step, command)] : [inlined];
+}
+
 const withScript = (step: CiStep, script: string): CiStep => ({
   ...step,
   script,
   commands: listCommands(script, step.folder),
 });
 
-/** The change has edited a script, so that the two commands now differ. Both must pass. */
+/** The change has edited a script, so that the two commands may now differ. Both must pass. */
 function toWrittenStep(step: CiStep, command: ScriptCommand): CiStep {
   const done = step.commands.filter(
     (one) => one !== command && !/^(?:cd|set|export|source|\.)$/.test(one.words[0] ?? ''),
