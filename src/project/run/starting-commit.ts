@@ -5,7 +5,7 @@ import { copiesKeyOf, type OtherRepository } from '../../git/other-repositories.
 import { digestOf } from '../../protocol/task/commands-digest.ts';
 import { formatRepository, type Repository } from '../../protocol/task/repository.ts';
 import type { TestCommands } from '../../protocol/task/test-commands.ts';
-import { findFailedService, findWhyUnable } from '../judge/step.ts';
+import { findFailedService, findWhyUnable, lacksProgram } from '../judge/step.ts';
 import { type Job, type Pipeline, type Suite, stepIdsOf, type TestRun } from '../pipeline.ts';
 import { tooSlow } from '../plan/allowance.ts';
 import { mergeResults } from '../plan/job-parts.ts';
@@ -47,12 +47,16 @@ const listTestSteps = (result: JobResult): readonly StepResult[] =>
 
 const isSuccess = (step: StepResult): boolean => hasPassed(step) || step.type === 'no-tests';
 
+/** A linter that this PC lacks fails in the same way on an idle PC. */
+const lacksOwnProgram = (step: StepResult): boolean =>
+  step.role === 'check' && (step.type === 'lacks-program' || (step.type === 'failed' && lacksProgram(step.failure)));
+
 /**
  * Beside the change's tests, a failure may come from the lack of cores. So only the steps before it count. Returns null if
  * those have run no tests, or if the setup has failed: a result without that failure would say that the setup works.
  */
 function keepPasses(result: JobResult): JobResult | null {
-  const failed = result.steps.filter((step) => !hasPassed(step) && step.type !== 'skipped');
+  const failed = result.steps.filter((step) => !hasPassed(step) && step.type !== 'skipped' && !lacksOwnProgram(step));
   const [first] = failed;
   if (first === undefined && result.cause === null) return result;
   const steps = first === undefined ? result.steps : result.steps.slice(0, result.steps.indexOf(first));

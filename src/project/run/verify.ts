@@ -15,7 +15,15 @@ import { provesChange } from '../plan/proof.ts';
 import { extendBackoff, listLackingJobs, shouldReinstall } from '../plan/reinstall.ts';
 import type { EndedRun, PlanInput, PlannedJob, PlannedStrategy, Run } from '../plan/state.ts';
 import type { CheckEdits, TestEdit } from '../read/test-edits.ts';
-import { type Comparison, hasPassed, isTimeout, type JobResult, lacksInstall, listSteps } from '../results.ts';
+import {
+  type Comparison,
+  hasPassed,
+  isTimeout,
+  type JobResult,
+  lacksInstall,
+  listSteps,
+  type StepResult,
+} from '../results.ts';
 import type { Checkouts } from './checkouts/checkouts.ts';
 import type { Target } from './checkouts/target.ts';
 import { createDownloader } from './downloads.ts';
@@ -154,8 +162,8 @@ class Verification {
       isExclusive: 'job' in run ? run.type === 'retry' : run.isRetry === true,
       run: async (signal, isBeside) => {
         const { rehearsal, onNotice } = this.#request;
-        // The plan is asked again afterwards, and has the count by then, or asks for it once more.
-        if (rehearsal?.isRunning && run.type === 'count') {
+        // The plan is asked again afterwards, and has the base commit's result by then, or asks for it once more.
+        if (rehearsal?.isRunning && isOnBase(run)) {
           const ending = Promise.race([rehearsal.ended, once(signal, 'abort')]);
           await withWaitNotice('waiting for the baseline run to count the tests', onNotice, ending);
           return;
@@ -191,6 +199,8 @@ class Verification {
     const { change, start, rehearsal, mustPass, onNotice } = this.#request;
     if (type === 'retry') {
       onNotice(`${job.name} failed; running ${job.name} again, to rule out a flaky failure`);
+      // A retry needs the whole PC.
+      await rehearsal?.stop();
       start.remember(job, { whyUnable: undefined });
     }
     const startedAt = performance.now();
@@ -210,8 +220,9 @@ class Verification {
     });
     // It may hang, or have started with all projects of the repository. So it gets only as long as a new count would take.
     if (hasAnyStep(job, testIds)) rehearsal?.stopAfter(performance.now() - startedAt);
-    // A comparison needs a run of its own, and a retry needs the whole PC.
-    if (!run.result.steps.every((step) => hasPassed(step) || step.type === 'skipped')) await rehearsal?.stop();
+    // Failed tests need a comparison, and no count. After any other failure, such as a linter's, the count is still due.
+    const breaksTests = (step: StepResult) => testIds.includes(step.id) && !hasPassed(step) && step.type !== 'skipped';
+    if (run.result.steps.some(breaksTests)) await rehearsal?.stop();
     const failed = run.result.steps.filter((step) => step.type === 'failed' && !isTimeout(step));
     if (failed.some((step) => needsComparison(step, mustPass))) this.#failures.set(job.id, run.result);
     else this.#failures.delete(job.id);

@@ -2,12 +2,13 @@
 // @module-tag ci
 
 /** Guards what the checks leave out, by counting commands and working copies. */
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { getPriority } from 'node:os';
 import { join } from 'node:path';
-import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { Rehearsal } from '../../../src/project/run/rehearse.ts';
-import { job, workflow } from '../support.ts';
+import * as notices from '../../../src/project/run/wait-notice.ts';
+import { job, workflow, writeTree } from '../support.ts';
 import { useRepository } from './repository.ts';
 
 const { verify, rehearse, folder } = useRepository();
@@ -97,12 +98,68 @@ test("the baseline run's tests have normal priority, because the checks may wait
   expect(Number(readFileSync(join(folder.path, 'rehearsing'), 'utf8'))).toBe(getPriority());
 });
 
-describe('a baseline run of three projects that is still testing when the checks begin', () => {
+/** Puts a stand-in for a program on the PATH. */
+function provide(name: string, script: string): void {
+  writeTree(join(folder.path, 'bin'), { [name]: `#!/bin/sh\n${script}\n` });
+  vi.stubEnv('PATH', `${join(folder.path, 'bin')}:${process.env.PATH}`);
+}
+
+describe('a Go project', () => {
+  const files = { 'go.mod': 'module shop\n', 'a.go': '', 'a_test.go': '' };
+  const listCalls = () => [...new Set(readFileSync(join(folder.path, 'calls'), 'utf8').match(/^(?:list|test) .*/gm))];
+  beforeEach(() => provide('go', 'echo "$*" >> "$HOME/calls"; [ "$1" != test ] || echo "--- PASS: TestA (0.00s)"'));
+
+  test.each([
+    ['go test -race -v ./...', ['list -race -e -export -test ./...', 'test -race -v ./...']],
+    ['go test -v ./...', ['list -e -export -test ./...', 'test -json ./...']],
+    // Without `-v`, CI's command counts no tests.
+    ['go test -race ./...', ['list -e -export -test ./...', 'test -json ./...', 'test -race ./...']],
+  ])('is compiled only for tests that run, if CI has `%s`', async (step, calls) => {
+    const { type } = await verify({ ...files, ...workflow({ ci: job([step]) }) }, { 'a.go': '// new' });
+    expect([type, listCalls()]).toEqual(['passed', calls]);
+  });
+
+  describe('whose CI runs `make test`', () => {
+    const withRecipe = (recipe: string) => ({
+      ...files,
+      Makefile: `test:\n\t${recipe}\n`,
+      ...workflow({ ci: job(['make test']) }),
+    });
+
+    test.each([
+      ['go test -v ./...', 1],
+      ['go test -race -v ./...', 1],
+      ['go test -v ./cart', 2],
+    ])('with the recipe `%s` tests a change %i times', async (recipe, count) => {
+      const { type, ran } = await verify(withRecipe(recipe), { 'a.go': '// new' });
+      expect([type, on('change', ran).filter((line) => line.includes(' test')).length]).toEqual(['passed', count]);
+    });
+
+    test('fails if the change breaks the Makefile', async () => {
+      const before = withRecipe('go test -v ./...');
+      const verdict = await verify(before, { 'a.go': '// new', Makefile: `${before.Makefile}no rule\n` });
+      expect(verdict).toMatchObject({ type: 'failed', failures: [{ command: 'make test' }] });
+    });
+  });
+});
+
+describe('a baseline run that is still testing when the checks begin', () => {
   const waitFor = (name: string) => `until [ -e "$HOME/${name}" ]; do sleep 0.05; done`;
   const tellsOfChange = { before: ':', after: 'if grep -q new a.c; then touch "$HOME/tested"; fi' };
   const holdsOnce = (line: string) => ({ before: `if mkdir "$HOME/rehearsing"; then ${line}; fi`, after: ':' });
   const count = ({ ran }: { readonly ran: readonly string[] }) =>
     ['baseline', 'change', 'start'].map((place) => on(place, ran).length);
+
+  /** The baseline run's tests end only once the checks wait for them, or stop them. */
+  function holdsUntilAwaited() {
+    vi.spyOn(Rehearsal.prototype, 'stopAfter').mockReturnValue();
+    vi.spyOn(notices, 'withWaitNotice').mockImplementation((text, _onNotice, waiting) => {
+      if (text.includes('baseline run')) writeFileSync(join(folder.path, 'awaited'), '');
+      return waiting;
+    });
+    onTestFinished(() => void vi.restoreAllMocks());
+    return holdsOnce(waitFor('awaited'));
+  }
 
   test("starts only the changed project's tests", async () => {
     // A slow machine must not end the wait.
@@ -119,6 +176,34 @@ describe('a baseline run of three projects that is still testing when the checks
       { rehearses: files, rehearsedPaths: ['a/', 'b/', 'c/'] },
     );
     expect([verdict.type, count(verdict)]).toEqual(['passed', [2, 1, 0]]);
+  });
+
+  test.each([
+    ['in another job', { test: job(['make test']), lint: job(['phpstan analyse']) }],
+    ['after the tests', { test: job(['make test', 'phpstan analyse']) }],
+    ['before the tests', { test: job(['phpstan analyse', 'make test']) }],
+  ])('tests the base commit once if a linter %s lacks its program', async (_, jobs) => {
+    provide('phpstan', 'no-such-program');
+    const files = { ...projectIn('', holdsUntilAwaited()), ...workflow(jobs) };
+    const { type, ran } = await verify(files, { 'a.c': 'sum new' }, { rehearses: files });
+    expect([type, ran.filter((line) => line.endsWith('make test'))]).toEqual([
+      'passed',
+      ['baseline: make test', 'change: make test'],
+    ]);
+  });
+
+  test('spares no comparison if it has had an older release of the linter', async () => {
+    const install = 'mkdir -p node_modules; mkdir "$HOME/installed" || touch node_modules/new';
+    provide('npm', `case $1 in install) ${install};; test) sh run.sh;; esac`);
+    provide('eslint', '[ ! -e node_modules/new ] || { echo "a.js:1:1: error: a new rule"; exit 1; }');
+    const { Makefile: _, ...project } = projectIn('', holdsUntilAwaited());
+    const files = {
+      ...project,
+      'package.json': '{"scripts": {"test": "sh run.sh"}, "devDependencies": {"eslint": "*"}}',
+      ...workflow({ test: job(['eslint .', 'npm test']) }),
+    };
+    const { type, ran } = await verify(files, { 'a.js': '' }, { rehearses: files });
+    expect([type, on('start: eslint', ran).length]).toEqual(['passed', 1]);
   });
 
   test('keeps the tests that have passed if it must be stopped', async () => {
