@@ -110,6 +110,37 @@ describe.skipIf(lacksGitea)(onGitea('work for a test command whose PC is off'), 
     expect((await scene.workOf(change)).steps.map(isRecheck)).toEqual([false, true]);
   });
 
+  it('is tested by any PC once its author is removed, and needs a new approval', async () => {
+    await using scene = await startNight('laptop');
+    const laptop = scene.mesh.peer('laptop');
+    const change = await scene.workOn('feature1', 'laptop');
+    await laptop.json(['watch', '--repo', scene.repository.slug]);
+    await scene.approve(change);
+
+    await laptop.json(['remove', 'desktop']);
+
+    await scene.reaches(change, 'ready, Verified');
+    await scene.until('the lapse of the approval', async () => {
+      return (await scene.workOf(change)).pull?.mergeReason === 'unconfirmed';
+    });
+  });
+
+  it('becomes ready at a `/peer retry` after its author has corrected a typo', async () => {
+    await using scene = await AuthorScene.start(gitea, [{ name: 'desktop' }]);
+    const [desktop, { slug }] = [scene.mesh.peer('desktop'), scene.repository];
+    const setCommand = (command: string) => desktop.json(['config', 'set', 'verify', command, '--repo', slug]);
+    await setCommand('sh odrer.sh');
+    const change = await scene.workOn('feature1', 'desktop');
+    expect(await scene.stateOf(change)).toBe('draft, Not verified');
+    await desktop.json(['watch', '--repo', slug]);
+    await setCommand('sh order.sh');
+
+    await scene.repository.comment(change.pull, '/peer retry');
+
+    await scene.reaches(change, 'ready, Verified');
+    expect((await scene.repository.pull(change.pull)).body).not.toContain('Not verified');
+  });
+
   it('is retried only on that PC, without an agent, and after a corrected command on any PC', async () => {
     await using scene = await startNight('laptop');
     const [laptop, desktop] = [scene.mesh.peer('laptop'), scene.mesh.peer('desktop')];

@@ -427,18 +427,32 @@ describe('PCs with different test commands', () => {
     expect(mesh.finish()).toMatchObject({ path: 'studio desktop', verified: true });
   });
 
+  const reservedRecheck: Partial<Draft> = {
+    key: pullKey({ owner: 'acme', name: 'widgets' }, 2, { kind: 'recheck', id: 'a'.repeat(40) }),
+    source: {
+      type: 'pull',
+      number: 2,
+      url: 'u',
+      branch: 'a',
+      why: 'recheck',
+      threads: [],
+      author: { peer: peerIdOf('desktop'), command: authorCommand.id },
+    },
+  };
+
   it('leave a recheck to its author, even while that PC is off, and whatever specialty the work has required', () => {
     const mesh = new Mesh([borrower, { ...tower, ...current }, author]);
     mesh.world.kill('desktop');
-    const run = { peer: peerIdOf('desktop'), command: authorCommand.id };
-    const task = mesh.submit({
-      ...only('frontend'),
-      key: pullKey({ owner: 'acme', name: 'widgets' }, 2, { kind: 'recheck', id: 'a'.repeat(40) }),
-      source: { type: 'pull', number: 2, url: 'u', branch: 'a', why: 'recheck', threads: [], author: run },
-    });
+    const task = mesh.submit({ ...only('frontend'), ...reservedRecheck });
     mesh.world.runFor(40 * minuteMs);
     expect(mesh.world.started).toEqual([]);
     mesh.world.start('desktop');
     expect(mesh.finish(task)).toMatchObject({ path: 'desktop', verified: true });
+  });
+
+  it.skipIf(whyNotReleased !== null)(whyNotReleased ?? 'ignore a better bid of 0.10.0 for such a recheck', async () => {
+    await load('0.10.0');
+    const mesh = new Mesh([borrower, { ...tower, ...current, program: programOf('0.10.0') }, author]);
+    expect(mesh.finish(mesh.submit(reservedRecheck)).path).toBe('desktop');
   });
 });
