@@ -153,7 +153,12 @@ describe.skipIf(lacksGitea)(onGitea('work for a test command whose PC is off'), 
     expect((await laptop.status()).tasks).toHaveLength(2);
 
     await scene.mesh.makeWhole();
-    expect(await retry(first)).toMatchObject({ worker: desktop.id, attempts: [{ noTurn: true }] });
+    const { stdout, stderr } = await laptop.cli(['retry', first.task.id, '--json']);
+    expect(stderr).toContain(`desktop tests pull request #${first.pull}. An agent starts only if`);
+    expect(await laptop.done((JSON.parse(stdout) as TaskJson).id)).toMatchObject({
+      worker: desktop.id,
+      attempts: [{ noTurn: true }],
+    });
     await desktop.json(['config', 'set', 'verify', 'test -e order.sh', '--repo', scene.repository.slug]);
     expect((await retry(second)).attempts.at(-1)).toMatchObject({ noTurn: true });
 
