@@ -15,12 +15,6 @@ import { git, makeBareRepository } from '../support/git/repository.ts';
 
 const folder = useFolder();
 
-/** Without the project's own Node, under which Debian's npm 9 hangs behind a proxy. */
-const pathOfPc = (process.env.PATH ?? '')
-  .split(':')
-  .filter((path) => !path.endsWith('/node_modules/.bin'))
-  .join(':');
-
 /** Gives commands github.com/Acme/api as another repository. */
 function prepare() {
   const files = { 'package.json': '{"name":"api","version":"1.0.0"}', 'index.js': 'exports.rate = 19;\n' };
@@ -39,7 +33,7 @@ function prepare() {
   });
   const sandbox = withOtherRepositories(inner, paths);
   const run = async (line: string, variables = {}): Promise<string> => {
-    const env = { PATH: pathOfPc, HOME: folder.path, ...variables };
+    const env = { PATH: process.env.PATH ?? '', HOME: folder.path, ...variables };
     const command = { file: '/bin/sh', args: ['-c', line], cwd: clone, env, processTag: 'test', stdin: '/dev/null' };
     const confined = await sandbox.confine(command, { readablePaths: [], writablePaths: [], hosts: [] }, paths);
     return (
@@ -97,7 +91,8 @@ it("lets npm install from GitHub, which refuses a private repository's tarball",
 
   const HTTPS_PROXY = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`;
   const line = `npm install --no-audit --no-update-notifier --silent && node -p 'require("api").rate'`;
-  expect(await run(line, { HTTPS_PROXY, NODE_EXTRA_CA_CERTS: cert })).toBe('19');
+  // A `cafile` in the PC's /etc/npmrc would override NODE_EXTRA_CA_CERTS.
+  expect(await run(line, { HTTPS_PROXY, npm_config_cafile: cert })).toBe('19');
   expect(requests).toContain(`codeload.github.com/Acme/api/tar.gz/${commit}`);
   expect(seenNeeds.map(({ sharedHosts }) => sharedHosts)).toEqual([['codeload.github.com']]);
   expect(readFileSync(join(clone, 'package-lock.json'), 'utf8')).toContain(resolved);
