@@ -198,7 +198,8 @@ const cases = {
     bench,
     harness,
   }: Scene) => {
-    const text = 'A sentence that makes the line long. '.repeat(800);
+    // Claude Code removes spaces at the end of a line when it writes a file.
+    const text = 'A sentence that makes the line long. '.repeat(800).trimEnd();
     const world = await start(
       conversation([
         turn([says(text), harness.tools.write(bench.cwd, 'b.txt', `${text}\n`)]),
