@@ -1,14 +1,16 @@
-import { writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { realpath, writeFile } from 'node:fs/promises';
+import { join, sep } from 'node:path';
 import { cleanUp } from '../../base/files/remove.ts';
-import { defaultExcludes } from '../commit/staging/default-excludes.ts';
-import { withWorkTree } from '../file-entries.ts';
+import { readWorktrees } from '../commit/clone-refs.ts';
+import { copyIndex } from '../commit/staging/agent-index.ts';
+import { writeDefaultExcludes } from '../commit/staging/default-excludes.ts';
+import { listIndexFiles, withWorkTree } from '../file-entries.ts';
 import { attemptPaths, makeReadableForGit, sizeOfNewerFiles, sizeOnDisk, withTempDir } from '../folders.ts';
 import { git } from '../git.ts';
 import { gitList } from '../git-queries.ts';
 import type { WorkspaceContext } from './workspace-context.ts';
 
-/** Smaller ignored files and folders stay: they free little, and the agent may have added one with `git add --force`. */
+/** Smaller ignored files and folders stay, because they free little. */
 const minFreedBytes = 10 * 1024 ** 2;
 const listTimeoutMs = 60_000;
 
@@ -40,25 +42,40 @@ export class DiskUsage {
     return sizeOfNewerFiles(this.#paths.clone, this.#paths.growthMarker);
   }
 
-  /** Deletes the large files and folders of the clone that git ignores. The agent's processes must have ended. */
+  /**
+   * Deletes the large files and folders of the clone that git ignores. A worktree is often in an ignored folder, and may
+   * hold work, so it loses only its own ignored files. The agent's processes must have ended.
+   */
   async freeIgnoredFiles(): Promise<void> {
-    const { clone } = this.#paths;
+    const clone = await realpath(this.#paths.clone);
     await makeReadableForGit([clone]);
-    for (const path of await this.#listIgnored()) {
-      const absolutePath = join(clone, path);
-      if ((await sizeOnDisk([absolutePath])) >= minFreedBytes) await cleanUp(absolutePath);
-    }
+    const worktrees = await listWorktreesIn(clone);
+    for (const folder of [clone, ...worktrees])
+      for (const path of await this.#listIgnored(folder)) {
+        const absolutePath = join(folder, path);
+        if (worktrees.some((worktree) => `${worktree}${sep}`.startsWith(absolutePath))) continue;
+        if ((await sizeOnDisk([absolutePath])) >= minFreedBytes) await cleanUp(absolutePath);
+      }
   }
 
-  /** An ignored folder is one entry. Files of the base commit are never listed, even if a pattern matches them. */
-  #listIgnored(): Promise<readonly string[]> {
+  /** An ignored folder is one entry. A file of the agent's index is never listed, because it would be published. */
+  #listIgnored(folder: string): Promise<readonly string[]> {
     const { root, mirror, point } = this.#context;
     return withTempDir(root, 'ignored-', async (scratch) => {
       const repository = { gitDir: mirror.dir, signal: AbortSignal.timeout(listTimeoutMs) };
-      const options = withWorkTree(repository, this.#paths.clone, join(scratch, 'index'));
-      await git(['read-tree', point.base], options);
-      const excludes = ['--exclude-standard', ...defaultExcludes.map((pattern) => `--exclude=${pattern}`)];
+      const options = withWorkTree(repository, folder, join(scratch, 'index'));
+      const agentFiles = await copyIndex({ clone: folder, scratch }, options);
+      if (agentFiles === null) await git(['read-tree', point.base], options);
+      await writeDefaultExcludes(scratch, agentFiles ?? (await listIndexFiles(options)));
+      // Unlike `--exclude`, this yields to a `!` rule of the repository.
+      const excludes = ['--exclude-standard', `--exclude-from=${join(scratch, 'info', 'exclude')}`];
       return gitList(['ls-files', '-z', '--others', '--ignored', '--directory', ...excludes], options);
     });
   }
+}
+
+/** The agent controls these paths, so each is resolved: a link must not lead the deletion out of the clone. */
+async function listWorktreesIn(clone: string): Promise<readonly string[]> {
+  const folders = (await readWorktrees(clone)).map(({ folder }) => realpath(folder).catch(() => ''));
+  return (await Promise.all(folders)).filter((folder) => folder.startsWith(`${clone}${sep}`));
 }

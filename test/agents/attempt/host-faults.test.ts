@@ -52,13 +52,17 @@ describe.skipIf(process.platform !== 'linux')('on a full disk, which these tests
     readonly fileBytes: number;
     /** How much the disk loses in all. */
     readonly lostBytes: number;
+    /** What the agent does first. */
+    readonly script?: string;
   }
 
-  function fill({ file, fileBytes, lostBytes }: Filling, job: Job, options: Partial<AgentRunnerOptions> = {}): Reports {
+  function fill(filling: Filling, job: Job, options: Partial<AgentRunnerOptions> = {}): Reports {
+    const { file, fileBytes, lostBytes, script = ':' } = filling;
     pc.personPushes({ '.gitignore': '*.log\n' });
     let free = gib / 4 + lostBytes;
     const run: Run = ({ cwd, signal }) =>
       new Promise((resolve) => {
+        execFileSync('sh', ['-ec', script], { cwd });
         writeFileSync(join(cwd, 'work.txt'), 'work');
         execFileSync('fallocate', ['--length', String(fileBytes), join(cwd, file)]);
         free -= lostBytes;
@@ -105,6 +109,20 @@ describe.skipIf(process.platform !== 'linux')('on a full disk, which these tests
     const exists = (name: string): boolean => existsSync(join(pc.home, 'work', kept, 'clone', name));
     expect([exists('work.txt'), exists('build.log')]).toEqual([true, false]);
     expect(await continueWork({ ...jobFor(task, 2), fullDiskCount: 1 })).toContain('more.txt');
+  });
+
+  test.for([
+    ['a file that the agent has added by force', 'out.log', 'mkdir out.log; touch out.log/new; git add -f out.log'],
+    ['a worktree', '.claude/worktrees/a', 'git worktree add -q .claude/worktrees/a; touch .claude/worktrees/a/new'],
+    ['a file that .gitignore takes back', 'a.orig', "mkdir a.orig; touch a.orig/new; echo '!a.orig' >> .gitignore"],
+  ] as const)('%s stays, although its folder seems ignored', async ([, folder, script]) => {
+    const files = new CheckpointFolderFiles(pc.checkpoints);
+    files.store = () => Promise.reject(new Error('ENOSPC'));
+    const filling = { ...byOthers, file: `${folder}/build.log`, fileBytes: 20 * mib, script };
+    await fill(filling, jobFor(pc.task()), { files }).wait('refused');
+    const [kept = ''] = pc.clones();
+    const exists = (name: string): boolean => existsSync(join(pc.home, 'work', kept, 'clone', folder, name));
+    expect([exists('new'), exists('build.log')]).toEqual([true, false]);
   });
 
   test.for([

@@ -56,8 +56,8 @@ export async function importAgentIndex(
  * Copies the agent's index and returns its entries. Returns null if git cannot read the index, or if a path escapes the
  * work tree.
  */
-async function copyIndex(
-  { clone, scratch }: ReadWorkRequest,
+export async function copyIndex(
+  { clone, scratch }: Pick<ReadWorkRequest, 'clone' | 'scratch'>,
   indexOptions: GitOptions,
 ): Promise<readonly StagedFile[] | null> {
   const copy = join(scratch, 'index');
