@@ -17,6 +17,12 @@ function hasMetOutage({ steps = [] }: Job): boolean {
   return broken === undefined ? steps.length > 0 : broken.name === setupStepName && broken.conclusion === 'failure';
 }
 
+/** A job must check the commit out before it can find a fault in it. */
+function failsInFirstStep({ steps = [] }: Job): boolean {
+  const first = steps.find(({ name, conclusion }) => name !== setupStepName && conclusion !== 'skipped');
+  return first?.conclusion === 'failure';
+}
+
 /** Reads the failed jobs of GitHub Actions. They never change: a rerun makes new jobs. */
 export class FailedJobs {
   readonly #client: RepositoryClient;
@@ -42,7 +48,8 @@ export class FailedJobs {
       const jobs = failed.flatMap(({ id }) => this.#jobs.get(id) ?? []);
       const endTimes = jobs.filter(hasMetOutage).map(({ completed_at: at }) => at ?? Infinity);
       // A job that `needs` the others and reports their results, such as `all-green`, starts after them and fails too.
-      const followsOutage = ({ started_at: at }: Job): boolean => at !== null && at >= Math.min(...endTimes);
+      const followsOutage = (job: Job): boolean =>
+        job.started_at !== null && job.started_at >= Math.min(...endTimes) && failsInFirstStep(job);
       for (const job of jobs.filter((one) => hasMetOutage(one) || followsOutage(one)))
         outages.set(job.id, { attempt: job.run_attempt ?? 1, endedAt: wallMs(job.completed_at ?? run.updated_at) });
     }

@@ -76,6 +76,16 @@ describe('the merge', () => {
     expect(await mesh.reason()).toBe('merged');
   });
 
+  test('is blocked by a real failure of a job that has started after the outage of another', async () => {
+    await using mesh = await start();
+    const passedSteps = ['Set up job', 'Run actions/checkout@v4'];
+    report(mesh, { ...notSetUp, name: 'docs', attempt: 2, durationMs: 0 }, { ...failed, passedSteps });
+    for (const _ of ['approves', 'accepts the warning']) {
+      await mesh.say('/peer merge');
+      expect(await mesh.reason()).toBe('agent-working');
+    }
+  });
+
   test('waits for the rerun of a required check, which no approval replaces', async () => {
     await using mesh = await start(['test']);
     report(mesh, notSetUp);
@@ -109,7 +119,11 @@ describe('an agent', () => {
 
   test('does not start for a job that only reports the outage of an earlier one', async () => {
     await using mesh = await start();
-    report(mesh, { ...notSetUp, attempt: 2, durationMs: 0 }, { ...failed, name: 'all-green' });
+    report(
+      mesh,
+      { ...notSetUp, attempt: 2, durationMs: 0 },
+      { ...failed, name: 'all-green', passedSteps: ['Set up job'] },
+    );
     await mesh.settle();
     expect([mesh.submitted(), mesh.notices()]).toEqual([[], [expect.stringContaining('`test` and 1 more')]]);
   });

@@ -82,6 +82,8 @@ export interface CheckState {
   readonly status?: 'waiting';
   /** Null: the job never started. */
   readonly step?: string | null;
+  /** The steps that have passed before `step`. */
+  readonly passedSteps?: readonly string[];
   /** Default: that of the job. Null if the step has never ended, because the job has lost its runner. */
   readonly stepConclusion?: 'cancelled' | null;
   /** Null: the check belongs to another service. */

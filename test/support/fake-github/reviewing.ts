@@ -163,12 +163,14 @@ const runsPage = (call: RepositoryCall, runs: readonly WorkflowRunState[]) =>
 function jobJson({ shapes }: RepositoryCall, job: CheckState): Json {
   const { step = 'Run', stepConclusion = job.conclusion, run = 1, attempt = 2, durationMs = 1_000 } = job;
   const status = stepConclusion === null ? 'in_progress' : 'completed';
+  const passed = (job.passedSteps ?? []).map((name) => ({ name, status: 'completed', conclusion: 'success' }));
+  const steps = step === null ? [] : [...passed, { name: step, status, conclusion: stepConclusion }];
   return fill(shapes.description, 'job', {
     ...runFields(job, 'f'.repeat(40)),
     run_id: run,
     run_attempt: attempt,
     completed_at: job.conclusion === null ? null : new Date(Date.parse(job.at) + durationMs).toISOString(),
-    steps: step === null ? [] : [{ name: step, status, conclusion: stepConclusion, number: 1 }],
+    steps: steps.map((one, index) => ({ ...one, number: index + 1 })),
   });
 }
 
