@@ -3,7 +3,7 @@
  * draft's state, its words, the recheck and the retry all come from here.
  */
 import { findHoldCause } from '../protocol/merging.ts';
-import { digestOfAuthor } from '../protocol/task/commands-digest.ts';
+import { digestOf, digestOfAuthor } from '../protocol/task/commands-digest.ts';
 import type { AuthorRun } from '../protocol/task/test-commands.ts';
 import type { PeerId } from '../protocol/values/ids.ts';
 import type { TaskJson } from './task-json.ts';
@@ -52,6 +52,27 @@ function withAnswer(before: CommitChecks, wait: AuthorWait, command: number, ste
   const objection = answers.find(holdCauseOf) ?? answers.find(({ result }) => !result?.verified);
   // The first pass has the oldest base commit, so it is the first to become outdated.
   return objection ? { checkedBy: objection, unconfirmedBy: step } : { ...settled, checkedBy: answers[0] ?? step };
+}
+
+/** Like `unconfirmedBy`, for the steps of all commits. An approval outlasts a repair, so the wait must do so too. */
+export function findLastUnconfirmed(steps: readonly TaskJson[]): TaskJson | undefined {
+  let awaited: readonly number[] = [];
+  let last: TaskJson | undefined;
+  for (const ofCommit of Map.groupBy(steps, ({ result }) => result?.commit).values()) {
+    const first = ofCommit.find((step) => holdCauseOf(step) !== 'change');
+    if (first === undefined) continue;
+    if (awaited.length > 0 && !passesOrAwaits(first, awaited)) last = first;
+    const { wait, unconfirmedBy } = traceChecks(ofCommit);
+    last = unconfirmedBy ?? last;
+    awaited = wait?.commands ?? [];
+  }
+  return last;
+}
+
+function passesOrAwaits({ result }: TaskJson, commands: readonly number[]): boolean {
+  if (!result?.verified) return commands.every((id) => result?.awaitedCommands?.includes(id));
+  const ids = commands.toSorted((a, b) => a - b);
+  return [true, false].some((isOnly) => result.commandsDigest === digestOf({ ids, isOnly }));
 }
 
 /** A member that has a test command for the repository. `command` is the id of that command. */

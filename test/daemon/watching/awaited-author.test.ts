@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { OldTestResults, packCheck } from '../../../src/protocol/checks.ts';
 import { awaitsAuthorCode } from '../../../src/protocol/merging.ts';
 import type { TaskResult } from '../../../src/protocol/state.ts';
-import { digestOfAuthor } from '../../../src/protocol/task/commands-digest.ts';
+import { digestOf, digestOfAuthor } from '../../../src/protocol/task/commands-digest.ts';
 import { authorRunOf } from '../../../src/protocol/task/source.ts';
 import { isRecheck } from '../../../src/protocol/values/task-key.ts';
 import { peerIdOf } from '../../sim/world.ts';
@@ -143,6 +143,22 @@ describe('a pull request that waits for an author', () => {
     mesh.endStep();
     await mesh.settle();
     expect([await mesh.reason(), mesh.pull().draft]).toEqual(['unconfirmed', false]);
+  });
+
+  test.each([
+    ['its author', digestOfAuthor(commands.desktop), 'merged'],
+    ['a PC that can run the command', digestOf({ ids: [commands.desktop], isOnly: false }), 'merged'],
+    ['a PC without the command', undefined, 'unconfirmed'],
+  ])('and whose repair passes on %s', async (_, digest, reason) => {
+    await using mesh = await startNight();
+    mesh.github.discussion().check(mesh.head(), [{ name: 'test', step: 'Test', log: 'no', conclusion: 'failure' }]);
+    await mesh.settle();
+    expect(mesh.openStep()?.source).toMatchObject({ why: 'checks' });
+    mesh.push(branch);
+    mesh.endStep({}, '', undefined, digest);
+    mesh.passCi();
+    await mesh.settle();
+    expect(await mesh.reason()).toBe(reason);
   });
 
   test.each<[string, Findings, string]>([

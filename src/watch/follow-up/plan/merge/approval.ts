@@ -2,7 +2,9 @@
 import type { Review, TimelineEvent } from '../../../../forge/reviews.ts';
 import type { CommitId, WallMs } from '../../../../protocol/values/ids.ts';
 import { isRecheck, parsePullKey } from '../../../../protocol/values/task-key.ts';
+import { findLastUnconfirmed } from '../../../../view/author-wait.ts';
 import { listNoteTimes, listUnsettledSteps } from '../../../../view/concerns/unsettled-steps.ts';
+import { hasRunChecks } from '../../../../view/head.ts';
 import type { EndOfApproval } from '../../../../view/merge-reason.ts';
 import type { TaskJson } from '../../../../view/task-json.ts';
 import { isRequested } from '../../../../view/work.ts';
@@ -132,8 +134,8 @@ function* judgeApproval(input: PlanInput, approval: Approval): Rule<ApprovalStat
   if (isAutomatic(approval) && input.tasks.some(({ isFromBot }) => isFromBot))
     return cancelled(approval, { type: 'bot-review' });
   if (approval.at < lastRequestTimeOf(input)) return cancelled(approval, { type: 'newer-request' });
-  if (!isAutomatic(approval) && approval.at < endOf(input.work?.head?.unconfirmedBy))
-    return cancelled(approval, { type: 'unconfirmed' });
+  const unconfirmedBy = findLastUnconfirmed(input.work?.steps.filter(hasRunChecks) ?? []);
+  if (!isAutomatic(approval) && approval.at < endOf(unconfirmedBy)) return cancelled(approval, { type: 'unconfirmed' });
   const reset = yield* facts.lastReset();
   if (reset && !isBefore(reset, momentOf(approval))) return cancelled(approval, { type: reset.type });
   const state = yield* judgeCommits(input, approval);
