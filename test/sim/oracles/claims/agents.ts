@@ -73,13 +73,15 @@ export class RunningAgents implements Observer {
 
   /** Returns a PC with the task's model that has been awake and in this PC's reach since that time. */
   findPcWithModel(peer: string, task: Task, since: number): string | undefined {
-    const isCutOff = (other: string): boolean =>
-      [...this.#cuts.values()].some(
-        ({ side, healedAt }) => healedAt > since && side.includes(peer) !== side.includes(other),
-      );
-    const isThere = (other: string): boolean =>
-      Math.max(this.awakeSince(peer), this.awakeSince(other)) <= since && !isCutOff(other);
-    return this.facts.members.find((other) => this.hasModel(other, task) && isThere(other));
+    return this.facts.members.find((other) => this.hasModel(other, task) && this.areInReachSince(peer, other, since));
+  }
+
+  /** Whether both PCs have been awake, with no cut between them, since that time. */
+  areInReachSince(peer: string, other: string, since: number): boolean {
+    const isCutOff = [...this.#cuts.values()].some(
+      ({ side, healedAt }) => healedAt > since && side.includes(peer) !== side.includes(other),
+    );
+    return Math.max(this.awakeSince(peer), this.awakeSince(other)) <= since && !isCutOff;
   }
 
   get all(): readonly RunningAgent[] {

@@ -120,6 +120,16 @@ describe('I33: an attempt without the work of a holder that has woken', () => {
     expect(judge('I33', ...history, assigns(60_500))).toBe('violated');
   });
 
+  it('is excused after a move only if its PC was out of reach', () => {
+    const moves = history
+      .filter(({ type }) => type !== 'peer')
+      .map((seen): Observation => (seen.type === 'agent-stopped' ? { ...seen, reason: 'moved' } : seen));
+    expect(judge('I33', ...moves)).toBe('violated');
+    expect(
+      judge('I33', { at: 2, type: 'cut', id: 1, kind: 'away', peers: ['beta'], others: ['alpha'] }, ...moves),
+    ).toBe('I33 moved-work');
+  });
+
   it('is excused if its own PC has just woken too', () => {
     expect(judge('I33', ...history, changes(59_000, 'beta', 'woke'), assigns(60_500))).toBe('I33 just-started');
   });

@@ -67,6 +67,7 @@ export class SalvagedWork implements Observer {
   readonly #assignedAt = new Map<string, number>();
   /** The stopped agents after whose stop a PC has come or gone. */
   readonly #disturbed = new WeakSet<RunningAgent>();
+  readonly #moved = new WeakSet<RunningAgent>();
   readonly #takenOver = new Set<TaskId>();
   readonly #authors = new Map<BlobId, string>();
   readonly #savedAt = new Map<BlobId, number>();
@@ -123,9 +124,10 @@ export class SalvagedWork implements Observer {
 
   #onStopped({ at, peer, run, reason }: ObservationOf<'agent-stopped'>): void {
     const agent = this.#agents.find(peer, run);
-    const isHandover = reason === 'draining' || reason === 'quota' || reason === 'moved';
+    const isHandover = reason === 'draining' || reason === 'quota';
     if (agent === undefined || isHandover || this.#agents.rivalsOf(agent).length > 0) return;
     this.#stoppedAt.set(agent, at);
+    if (reason === 'moved') this.#moved.add(agent);
     const request = requestOf(agent.job.task.body);
     const holder = this.#holders.get(request);
     if (holder?.name === peer && runIdOf(holder.task, holder.attempt) === run) this.#stopped.set(request, agent);
@@ -149,6 +151,7 @@ export class SalvagedWork implements Observer {
     if (at - this.#agents.awakeSince(peer) < failoverMs && peer !== stopped.peer) return 'just-started';
     const wokeAt = this.#agents.awakeSince(stopped.peer);
     const stoppedAt = this.#stoppedAt.get(stopped) ?? at;
+    if (this.#moved.has(stopped) && !this.#agents.areInReachSince(peer, stopped.peer, stoppedAt)) return 'moved-work';
     // A PC needs a moment to reconnect. It has done so when it stops its agent.
     const backAt = Math.min(wokeAt + failoverMs, stoppedAt);
     const assignedAt = this.#assignedAt.get(`${peerIdOf(peer)} ${job.run}`) ?? Infinity;
