@@ -9,7 +9,7 @@ import { assign, endAttempt, isTerminal } from '../../../src/protocol/state.ts';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import { alpha } from '../../peer/control/fake-service.ts';
 import type { PullState } from '../../support/fake-github/model.ts';
-import { git } from '../../support/git/repository.ts';
+import { commitFiles, git } from '../../support/git/repository.ts';
 import { watchedMesh } from '../watching/polling-pc.ts';
 
 type Mesh = Awaited<ReturnType<typeof watchedMesh>>;
@@ -42,6 +42,10 @@ export async function liveDay(issueCount: number, prepare: (mesh: Mesh) => void 
   const rules = { people: { anna: 'write', bob: 'write' }, requiredChecks: [] } as const;
   await using mesh = await watchedMesh(issues, undefined, false, rules);
   const { github, service, clock } = mesh;
+  commitFiles(mesh.bare, 'main', {
+    '.github/workflows/ci.yml': 'name: CI\non: pull_request\n',
+    '.github/workflows/release.yml': 'name: Release\non: release\n',
+  });
   const poll = mesh.start('alpha');
   await poll();
   prepare(mesh);
