@@ -44,7 +44,7 @@ describe('a required check', () => {
 
   test('is not called missing if this login cannot see all checks', async () => {
     await using followed = await Followed.start({ requiredChecks: ['build'] });
-    followed.github.refuse('checks/list-for-ref', 403);
+    for (const _ of ['first', 'after a minute']) followed.github.refuse('checks/list-for-ref', 403);
     await followed.look();
     await followed.look(11 * minute);
     expect([followed.said(), followed.told?.waitsFor]).toEqual([[], undefined]);
@@ -107,7 +107,8 @@ describe('with --auto-merge, a pull request', () => {
     await followed.look();
     expect(followed.tasks).toMatchObject([{ source: { why: 'reviews' } }]);
     expect(followed.warnings).toEqual([expect.stringContaining('give the token the Workflows permission')]);
-    expect(github.requests.filter(({ operation }) => operation === 'pulls/update-branch')).toHaveLength(1);
+    // One try, which the HTTP layer has repeated.
+    expect(github.requests.filter(({ operation }) => operation === 'pulls/update-branch')).toHaveLength(2);
   });
 
   test('for which nothing is required stays open', async () => {
