@@ -7,17 +7,22 @@ import { watchedMesh } from './polling-pc.ts';
 
 test('rulesets that GitHub has refused to show are read again before a merge', async () => {
   await using mesh = await startWithPull({}, false);
-  mesh.github.refuse('repos/get-branch-rules', 403, { message: 'Upgrade to GitHub Pro' });
-  await mesh.settle();
+  // Only a second refusal is remembered for an hour.
+  for (const _ of ['first', 'second']) {
+    mesh.github.refuse('repos/get-branch-rules', 403, { message: 'Upgrade to GitHub Pro' });
+    await mesh.settle();
+    await mesh.clock.pass(5 * 60_000);
+  }
   const countReads = () =>
     mesh.github.requests.filter(({ operation }) => operation === 'repos/get-branch-rules').length;
+  const count = countReads();
   await mesh.clock.pass(10 * 60_000);
   await mesh.say('/peer merge');
   expect(await mesh.settle()).not.toBe('merged');
-  expect(countReads()).toBe(1);
+  expect(countReads()).toBe(count);
   mesh.passCi();
   expect(await mesh.settle()).toBe('merged');
-  expect(countReads()).toBeGreaterThan(1);
+  expect(countReads()).toBeGreaterThan(count);
 });
 
 test('a conflict gets a task with nothing to spend if the budget is used up', async () => {

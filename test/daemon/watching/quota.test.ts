@@ -91,15 +91,17 @@ test('a pull request that rests is read again when its checks fail, or when it i
   expect(mesh.submitted()).toMatchObject(mesh.pulls.slice(1).map((number) => ({ number, why: 'checks' })));
 });
 
+const forbidden = { status: 200, kind: 'FORBIDDEN' };
+
 test.each([
-  ['fails once', { status: 502 }, 0],
-  ['is refused', { status: 200, kind: 'FORBIDDEN' }, 4],
-])('if the overview %s, the right number of pull requests is read', async (_, answer, reads) => {
+  ['fails once', [{ status: 502 }], 0],
+  ['is refused twice', [forbidden, forbidden], 4],
+])('if the overview %s, the right number of pull requests is read', async (_, answers, reads) => {
   await using mesh = await withPulls(4);
   const poll = mesh.start('alpha');
   await poll();
   const before = mesh.github.requests.length;
-  mesh.github.plan('graphql', { type: 'answer', ...answer });
+  for (const answer of answers) mesh.github.plan('graphql', { type: 'answer', ...answer });
   await poll();
   expect(mesh.github.requests.slice(before).filter(({ operation }) => operation === 'pulls/get')).toHaveLength(reads);
 });
