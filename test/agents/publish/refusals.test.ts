@@ -203,7 +203,8 @@ describe('a person is told what to do, and the work is then published without an
     [422, 'Validation Failed', 'fix the cause of this error'],
   ])('%i %s', async (status, message, fix) => {
     const { github, attempt } = await onGitHub();
-    github.plan('pulls/create', { type: 'answer', status, message });
+    if (status === 403) github.refuse('pulls/create', status, { message });
+    else github.plan('pulls/create', { type: 'answer', status, message });
     const { ending, next } = await attempt(writes);
     expect(ending).toMatchObject(forPerson(fix));
     expect((await attempt('exit 1', next)).ending).toMatchObject(opened);
