@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { stripControlCharacters } from '../../base/lines.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
-import { nullIfInaccessible } from '../errors.ts';
+import { ForgeError, nullIfInaccessible } from '../errors.ts';
 import { isReviewCheck } from '../review-bots.ts';
 import type { CheckAddress, CommitChecks, FailureDetails, PullCheck } from '../reviews.ts';
 import { visibleText } from '../text/issue-text.ts';
@@ -17,6 +17,11 @@ import {
   workflowRunSchema,
 } from './schemas.ts';
 import { hasRunPassed, isAuxiliaryRun, keepNewestRuns, listPassedOverRuns, toRunCheck } from './workflow-runs.ts';
+
+/** GitHub answers 403 if a person or another poller has already asked for the rerun. It gives that refusal no code. */
+function ignoreRunningRerun(error: unknown): void {
+  if (!(error instanceof ForgeError && /already running/i.test(error.message))) throw error;
+}
 
 const maxOutputLength = 4_000;
 const maxAnnotations = 30;
@@ -188,7 +193,7 @@ export class Checks {
       if (mayRepeat && job?.run_id !== undefined) runIds.add(job.run_id);
     }
     const rerun = (id: number) =>
-      nullIfInaccessible(this.#client.write('POST', `/actions/runs/${id}/rerun-failed-jobs`));
+      nullIfInaccessible(this.#client.write('POST', `/actions/runs/${id}/rerun-failed-jobs`).catch(ignoreRunningRerun));
     return (await Promise.all([...runIds].map(rerun))).some((response) => response !== null);
   }
 

@@ -55,6 +55,32 @@ test('without the permission to rerun a job, a person is asked once', async () =
   expect(mesh.notices().slice(1)).toEqual([expect.stringContaining('needs write access to Actions')]);
 });
 
+test('a rerun that GitHub has accepted may take hours to show', async () => {
+  await using mesh = await start();
+  report(mesh, notSetUp);
+  for (const _ of [1, 2]) mesh.github.plan('actions/re-run-workflow-failed-jobs', { type: 'answer', status: 201 });
+  for (const minutes of [6, 2, 120]) {
+    await mesh.clock.pass(minutes * minute);
+    await mesh.settle();
+  }
+  expect([countReruns(mesh), mesh.notices().length]).toEqual([1, 1]);
+  report(mesh, { ...notSetUp, attempt: 2 });
+  for (const minutes of [31, 9 * 60]) {
+    await mesh.clock.pass(minutes * minute);
+    await mesh.settle();
+  }
+  expect([countReruns(mesh), mesh.notices().slice(1)]).toEqual([2, [expect.stringContaining('has not started it')]]);
+});
+
+test('a new poller does not take a rerun that is under way for a missing permission', async () => {
+  await using mesh = await start();
+  report(mesh, notSetUp);
+  mesh.github.refuse('actions/re-run-workflow-failed-jobs', 403, { message: 'This workflow is already running' });
+  await mesh.clock.pass(6 * minute);
+  for (const _ of [1, 2, 3]) await mesh.settle();
+  expect(mesh.notices().slice(1)).toEqual([]);
+});
+
 test('a job is rerun only once its whole run has ended', async () => {
   await using mesh = await start();
   report(mesh, notSetUp, { ...failed, name: 'slow', conclusion: null });
@@ -115,6 +141,15 @@ describe('an agent', () => {
     report(mesh, job);
     await mesh.settle();
     expect(mesh.submitted()).toMatchObject([{ why: 'checks' }]);
+  });
+
+  test('does not start for a `/peer retry` after the notice, which offers only `/peer`', async () => {
+    await using mesh = await start();
+    report(mesh, { ...notSetUp, attempt: 2 });
+    await mesh.settle();
+    await mesh.say('/peer retry');
+    await mesh.settle();
+    expect(mesh.submitted()).toMatchObject([{ why: 'recheck' }]);
   });
 
   test('does not start for a job that only reports the outage of an earlier one', async () => {

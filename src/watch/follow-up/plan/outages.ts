@@ -1,9 +1,10 @@
 /** A job that CI has failed to run says nothing about the commit. The mesh repeats it for hours, and pays no agent. */
-import { findRerunTime } from '../../../forge/checks/outages.ts';
+import { findRerunTime, outageRerunDelaysMs } from '../../../forge/checks/outages.ts';
 import type { PullCheck } from '../../../forge/reviews.ts';
+import { hasRetryLine } from '../../commands/syntax/grammar.ts';
 import { roleOf } from '../../tasks/agent-task.ts';
 import { findNotice, hasOpenTask, type PlanInput } from './input.ts';
-import { commentOnce, formatCodeSpans, type PullStep, performThenWait, waitStep } from './steps.ts';
+import { commentOnce, formatCodeSpans, type PullStep, waitStep } from './steps.ts';
 
 const markerOf = ({ pull }: PlanInput, type: 'ci-outage' | 'ci-outage-lasts') => ({ type, commit: pull.head });
 
@@ -18,6 +19,8 @@ function isRepairRequested(input: PlanInput): boolean {
   const notice =
     findNotice(input, markerOf(input, 'ci-outage')) ?? findNotice(input, markerOf(input, 'ci-outage-lasts'));
   if (request === null || notice === undefined || request.at < notice.at) return false;
+  // Whoever writes `/peer retry` or `/peer rerun` wants the checks to run again, and blames no workflow.
+  if (input.pull.posts.some(({ id, body }) => id === request.comment && hasRetryLine(body))) return false;
   // A comment with words has got an agent of its own.
   return !tasks.some((task) => roleOf(task, request.comment) === 'request');
 }
@@ -28,6 +31,9 @@ export function withRequestedRepairs(input: PlanInput): PlanInput {
   const checks = input.pull.checks.map((check): PullCheck => (check.outage ? { ...check, state: 'failed' } : check));
   return { ...input, pull: { ...input.pull, checks } };
 }
+
+/** During an outage, an accepted rerun can stay in GitHub's queue for hours. */
+const rerunPatienceMs = Math.max(...outageRerunDelaysMs);
 
 const agentAdvice = 'If the workflow itself is at fault, comment `/peer` to start an agent.';
 
@@ -50,12 +56,20 @@ export function planOutageStep(input: PlanInput): PullStep | null {
     !checks.some(
       (other) => other.workflowId === workflowId && (other.state === 'running' || other.state === 'waiting'),
     );
-  const due = repeatable.filter((job) => isRunOver(job) && (findRerunTime(job) ?? 0) <= input.now);
+  const due = [...Map.groupBy(repeatable.filter(isRunOver), ({ workflowId }) => workflowId).values()].filter((ofRun) =>
+    ofRun.some((job) => (findRerunTime(job) ?? 0) <= input.now),
+  );
   const text = `${problem} **issue-mesh** reruns it over the next hours, and starts no agent. ${agentAdvice}`;
   const notice = commentOnce(input, markerOf(input, 'ci-outage'), text);
-  if (notice !== null || due.length === 0) return notice ?? waitStep;
-  return (
-    performThenWait(input, { type: 'rerun', id: `rerun ${due.map(({ jobId }) => jobId)}`, checks: due }) ??
-    askPerson('GitHub did not let **issue-mesh** rerun it, which needs write access to Actions.')
-  );
+  if (notice !== null) return notice;
+  for (const ofRun of due) {
+    const id = `rerun ${ofRun.map(({ jobId }) => jobId)}`;
+    const request = input.performedActions.find((action) => action.id === id);
+    if (request === undefined) return { type: 'rerun', id, checks: ofRun };
+    if (request.outcome !== 'changed')
+      return askPerson('GitHub did not let **issue-mesh** rerun it, which needs write access to Actions.');
+    if (input.now - request.at >= rerunPatienceMs)
+      return askPerson('GitHub has accepted a rerun, but has not started it.');
+  }
+  return waitStep;
 }
