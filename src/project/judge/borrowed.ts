@@ -94,9 +94,7 @@ function cannotStart({ strategy, rows: [row] }: SuiteJudgement, { change, start 
   if (row?.result === 'failed' || row?.result === 'removed') return false;
   const steps = stepsOf(strategy, change);
   const stuck = steps.filter((step) => !hasPassed(step) && step.type !== 'skipped');
-  // A missing program is not compared, because no commit can bring it.
-  const isStuckOnBoth = (step: StepResult): boolean =>
-    hasNotStarted(step) && (step.type === 'lacks-program' || hasNotStarted(findStep(start, step.id)));
+  const isStuckOnBoth = (step: StepResult): boolean => hasNotStarted(step) && hasNotStarted(findStep(start, step.id));
   return stuck.length > 0 && stuck.every(isStuckOnBoth) && steps.every(({ tests }) => tests === null);
 }
 

@@ -1,11 +1,12 @@
 // @module-tag slow
 // @module-tag promise (a change that any PC's test command rejects is not verified)
 
-import { beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it, vi } from 'vitest';
 import type { AgentRunnerOptions } from '../../../src/agents/attempt/runner-options.ts';
 import type { Job } from '../../../src/protocol/agent.ts';
 import type { SharedSettings } from '../../../src/protocol/mesh/shared-settings.ts';
 import { documentOf } from '../../daemon/settings/documents.ts';
+import { barePath } from '../../project/support.ts';
 import { jobFor, savedWork } from '../support.ts';
 import { useVerify } from './support.ts';
 
@@ -164,6 +165,45 @@ describe("another PC's test command", () => {
 
   it('does not stand in for tests that the change keeps from starting', async () => {
     expect(await work('echo "exit 1" > test.sh', borrowing('sh order.sh'))).toMatchObject({ verified: false });
+  });
+
+  it('does not stand in for a test script that the change points to a missing program', async () => {
+    pc.personPushes({ Makefile: '', 'package.json': '{"scripts": {"test": "sh test.sh"}}' });
+    const { verified } = await work('sed -i "s/sh test/no-such-program test/" package.json', borrowing('sh order.sh'));
+    expect(verified).toBe(false);
+  });
+
+  describe('beside tests whose program this PC lacks', () => {
+    const project = { 'api/mix.exs': '', 'api/test/a_test.exs': '' };
+
+    beforeEach(() => {
+      pc.personPushes({ Makefile: '', 'api/test/helper.txt': '' });
+      vi.stubEnv('PATH', barePath(pc.folder));
+      return () => vi.unstubAllEnvs();
+    });
+
+    it('stands in for them if the base commit needs the program too', async () => {
+      pc.personPushes(project);
+      expect(await work('echo 1 > api/a.ex', borrowing('sh order.sh'))).toMatchObject({ verified: true });
+    });
+
+    it('does not stand in for them if only the change needs the program', async () => {
+      const agent = `: > ${Object.keys(project).join(' > ')}; echo 1 > api/a.ex`;
+      expect((await work(agent, borrowing('sh order.sh'))).verified).not.toBe(true);
+    });
+  });
+
+  it('that has no result keeps a person from accepting removed tests', async () => {
+    pc.personPushes({ 'test.sh': 'sh tests/a.test.sh', 'tests/a.test.sh': tap('ok 1 - adds', 'ok 2 - pays') });
+    const agent = `echo "${tap('ok 1 - adds')}" > tests/a.test.sh`;
+    const { isDraft, body, details } = await work(agent, borrowing('only-on-desktop'));
+    expect([isDraft, details?.passingTests, details?.settings?.awaited]).toEqual([
+      true,
+      { before: 2, after: 1 },
+      undefined,
+    ]);
+    expect(body).toContain('only-on-desktop');
+    expect(body).not.toContain('accepts the loss');
   });
 
   it('is offered as the way out if tests of the repository run, and fail without the change too', async () => {
