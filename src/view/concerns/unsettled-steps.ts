@@ -13,9 +13,13 @@ export interface UnsettledStep {
   readonly cause: 'question' | 'late-note' | 'no-commit';
 }
 
+/** Whether the step is a recheck, or a `peer retry` without a message that runs on an awaited author. */
+export const asksOnlyForTests = (step: TaskJson): boolean =>
+  isRecheck(step) || (step.author !== undefined && step.status !== 'needs-answer' && listNoteTimes(step).length === 0);
+
 /** Lists those since the last request that has led to a commit, oldest first. */
 export function listUnsettledSteps(allSteps: readonly TaskJson[]): readonly UnsettledStep[] {
-  const steps = allSteps.filter((step) => !isRecheck(step));
+  const steps = allSteps.filter((step) => !asksOnlyForTests(step));
   const findCause = (step: TaskJson): UnsettledStep['cause'] | null => {
     if (step === steps.at(-1) && step.status === 'needs-answer') return 'question';
     if (isRequested(step) && !hasRunChecks(step)) return 'no-commit';

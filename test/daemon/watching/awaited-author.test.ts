@@ -7,6 +7,7 @@ import type { TaskResult } from '../../../src/protocol/state.ts';
 import { digestOf, digestOfAuthor } from '../../../src/protocol/task/commands-digest.ts';
 import { authorRunOf } from '../../../src/protocol/task/source.ts';
 import { isRecheck } from '../../../src/protocol/values/task-key.ts';
+import { makeView } from '../../peer/control/fake-service.ts';
 import { peerIdOf } from '../../sim/world.ts';
 import { branch, startWithOthersPull, startWithPull } from './open-pull.ts';
 
@@ -52,6 +53,19 @@ async function answer(mesh: Mesh, name: Name, findings: Findings = {}): Promise<
   mesh.endStep(findings, '', undefined, digestOfAuthor(commands[name]));
 }
 
+/** Submits what `peer retry` does once the desktop is on. */
+async function retryInTerminal(mesh: Mesh, words?: string): Promise<void> {
+  setAuthor(mesh, 'desktop', true);
+  await mesh.clock.pass(1_000);
+  const { key, source, repository } = mesh.service.tasks()[0]?.task.body ?? expect.unreachable();
+  const author = { peer: peerIdOf('desktop'), command: commands.desktop };
+  const continues = { branch, pull: { number: mesh.number, url: 'u' }, testsFirst: true, author };
+  const answers = words === undefined ? undefined : [{ question: '', answer: words }];
+  const draft = { key, repository, round: 2, source: { ...source, continues }, answers };
+  mesh.service.change(makeView('Fix it', {}, draft as Parameters<typeof makeView>[2], mesh.clock.now()));
+  await mesh.settle();
+}
+
 const countRechecks = (mesh: Mesh): number => mesh.service.tasks().filter(({ task }) => isRecheck(task.body)).length;
 
 describe('a pull request that waits for an author', () => {
@@ -82,6 +96,32 @@ describe('a pull request that waits for an author', () => {
 
   test("merges with its earlier approval after the author's pass", async () => {
     await using mesh = await startNight();
+    await answer(mesh, 'desktop');
+    await mesh.settle();
+    expect([await mesh.reason(), countRechecks(mesh)]).toEqual(['merged', 1]);
+  });
+
+  test.each([
+    ['without words', undefined, 'merged'],
+    ['with words', 'Use euros.', 'draft'],
+  ])('after a `peer retry` %s', async (_, words, reason) => {
+    await using mesh = await startNight();
+    await mesh.say('Looks good.');
+    await mesh.say('/peer merge');
+    await retryInTerminal(mesh, words);
+    const hasNote = mesh.service.commands.some(({ type }) => type === 'note');
+    mesh.endStep({}, '', undefined, digestOfAuthor(commands.desktop));
+    const retry = mesh.service.tasks().find(({ task }) => task.body.round === 2) ?? expect.unreachable();
+    const attempts = retry.state.attempts.map((attempt) => ({ ...attempt, noTurn: true as const }));
+    mesh.service.change({ ...retry, state: { ...retry.state, attempts } });
+    await mesh.settle();
+    // A note would start an agent.
+    expect([await mesh.reason(), hasNote]).toEqual([reason, words !== undefined]);
+  });
+
+  test('keeps its approval after a `/peer retry`', async () => {
+    await using mesh = await startNight();
+    await mesh.say('/peer retry');
     await answer(mesh, 'desktop');
     await mesh.settle();
     expect([await mesh.reason(), countRechecks(mesh)]).toEqual(['merged', 1]);
@@ -143,6 +183,34 @@ describe('a pull request that waits for an author', () => {
     mesh.endStep();
     await mesh.settle();
     expect([await mesh.reason(), mesh.pull().draft]).toEqual(['unconfirmed', false]);
+  });
+
+  test("needs a new approval after a recheck without the command, although it has a person's merge label", async () => {
+    await using mesh = await startWithOthersPull();
+    mesh.github.label(mesh.number, 'peer:merge', 'anna');
+    setAuthor(mesh, 'desktop', false);
+    await mesh.settle();
+    mesh.endStep(waitingFor('desktop'));
+    expect(await mesh.reason()).toBe('awaits-author');
+    mesh.authors.clear();
+    await mesh.settle();
+    mesh.endStep();
+    expect(await mesh.reason()).toBe('unconfirmed');
+    await mesh.say('/peer merge');
+    expect(await mesh.reason()).toBe('merged');
+  });
+
+  test('is merged by `--auto-merge` only after a recheck, if the command is gone', async () => {
+    await using mesh = await startWithPull();
+    setAuthor(mesh, 'desktop', false);
+    mesh.push('main');
+    mesh.passCi();
+    await mesh.settle();
+    mesh.endStep(waitingFor('desktop'));
+    mesh.authors.clear();
+    expect(await mesh.reason()).toBe('awaits-author');
+    mesh.endStep();
+    expect(await mesh.reason()).toBe('merged');
   });
 
   test.each([

@@ -1,6 +1,7 @@
 /** Sorts the posts of a pull request into remarks and requests, and says which requests have changed. */
 
-import { isRecheck, parsePullKey } from '../../../protocol/values/task-key.ts';
+import { parsePullKey } from '../../../protocol/values/task-key.ts';
+import { asksOnlyForTests } from '../../../view/concerns/unsettled-steps.ts';
 import { isNonActionable } from '../../commands/syntax/courtesy.ts';
 import { hasPeerCommand, isOnlyCommand } from '../../commands/syntax/grammar.ts';
 import { findUnheard } from '../../conversation/unheard.ts';
@@ -24,7 +25,7 @@ const isPlainApproval = ({ id, place, body }: Post, { decisions }: OpenPull): bo
 
 /** Lists the comments since the last finished task that request no work. The next agent gets them as context. */
 export function listRemarks(snapshot: PullSnapshot): readonly Post[] {
-  const lastStep = snapshot.work?.steps.findLast((step) => !isRecheck(step) && step.state === 'done');
+  const lastStep = snapshot.work?.steps.findLast((step) => !asksOnlyForTests(step) && step.state === 'done');
   const readAt = lastStep === undefined ? 0 : Date.parse(lastStep.createdAt) - timeResolutionMs;
   const isRequest = (post: Post): boolean =>
     (hasPeerCommand(post.body) || snapshot.pull.reviews.some(({ id }) => id === post.id)) && isAdmitted(snapshot, post);

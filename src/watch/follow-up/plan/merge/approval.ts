@@ -1,9 +1,9 @@
 /** Finds the approval to merge, and checks that nothing has cancelled it. Each poll reads it anew from the forge. */
 import type { Review, TimelineEvent } from '../../../../forge/reviews.ts';
 import type { CommitId, WallMs } from '../../../../protocol/values/ids.ts';
-import { isRecheck, parsePullKey } from '../../../../protocol/values/task-key.ts';
+import { parsePullKey } from '../../../../protocol/values/task-key.ts';
 import { findLastUnconfirmed } from '../../../../view/author-wait.ts';
-import { listNoteTimes, listUnsettledSteps } from '../../../../view/concerns/unsettled-steps.ts';
+import { asksOnlyForTests, listNoteTimes, listUnsettledSteps } from '../../../../view/concerns/unsettled-steps.ts';
 import { hasRunChecks } from '../../../../view/head.ts';
 import type { EndOfApproval } from '../../../../view/merge-reason.ts';
 import type { TaskJson } from '../../../../view/task-json.ts';
@@ -121,6 +121,10 @@ export function findLabelApproval({ mergeLabel, mayMerge, pull }: PlanInput): Ap
   return { type: 'label', id: at, at };
 }
 
+/** Whether no person has approved this very pull request. Such a policy merges whatever passes the present checks. */
+const isStandingPolicy = ({ mergeLabel }: PlanInput, { type }: Approval): boolean =>
+  type === 'implied' || (type === 'label' && mergeLabel?.by?.isBot === true);
+
 const cancelled = (approval: Approval, reason: EndOfApproval): ApprovalState => ({
   type: 'cancelled',
   approval,
@@ -135,7 +139,8 @@ function* judgeApproval(input: PlanInput, approval: Approval): Rule<ApprovalStat
     return cancelled(approval, { type: 'bot-review' });
   if (approval.at < lastRequestTimeOf(input)) return cancelled(approval, { type: 'newer-request' });
   const unconfirmedBy = findLastUnconfirmed(input.work?.steps.filter(hasRunChecks) ?? []);
-  if (!isAutomatic(approval) && approval.at < endOf(unconfirmedBy)) return cancelled(approval, { type: 'unconfirmed' });
+  if (!isStandingPolicy(input, approval) && approval.at < endOf(unconfirmedBy))
+    return cancelled(approval, { type: 'unconfirmed' });
   const reset = yield* facts.lastReset();
   if (reset && !isBefore(reset, momentOf(approval))) return cancelled(approval, { type: reset.type });
   const state = yield* judgeCommits(input, approval);
@@ -243,7 +248,7 @@ function lastRequestTimeOf(input: PlanInput): number {
   const withdrawnTimes = withdrawn.flatMap((task) =>
     isRequested(task) && !task.isFromBot ? (task.readUntil ?? 0) + 1 : [],
   );
-  const steps = input.work?.steps.filter((one) => !isRecheck(one) && !withdrawnKeys.includes(one.key)) ?? [];
+  const steps = input.work?.steps.filter((one) => !asksOnlyForTests(one) && !withdrawnKeys.includes(one.key)) ?? [];
   const askedTimes = steps
     .filter(({ continues }) => continues !== undefined)
     .flatMap((one) => [

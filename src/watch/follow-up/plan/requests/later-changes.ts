@@ -5,6 +5,8 @@ import { storedReasons } from '../../../../protocol/task-end.ts';
 import type { Note } from '../../../../protocol/values/attempt/notes.ts';
 import { wallMs } from '../../../../protocol/values/ids.ts';
 import { parsePullKey } from '../../../../protocol/values/task-key.ts';
+import { asksOnlyForTests } from '../../../../view/concerns/unsettled-steps.ts';
+import { isEnded } from '../../../../view/text/task-text.ts';
 import { idOfPost, type Post } from '../../../conversation/posts.ts';
 import { findUnheard, toUnheardNote } from '../../../conversation/unheard.ts';
 import { decideDeletion, toDeletionNote } from '../../../replies/deletion.ts';
@@ -42,8 +44,12 @@ export function planLaterChanges(input: PlanInput): PullAction | null {
   // The note about a thread covers its line comment.
   const hasThread = decision.some(({ id }) => id.startsWith('thread-'));
   const withdrawn = decision.filter(({ id }) => !hasThread || !id.startsWith('line-'));
+  // A note would start an agent for a retry that only runs the tests.
+  const isOnlyTesting = input.work?.steps.some((step) => step.key === key && !isEnded(step) && asksOnlyForTests(step));
   // A note can change the task, so a post that waits for a listed user is not sent.
-  const remarkIds = listRemarks(input).flatMap((post) => (isAdmitted(input, post) ? idOfPost(post) : []));
+  const remarkIds = (isOnlyTesting ? [] : listRemarks(input)).flatMap((post) =>
+    isAdmitted(input, post) ? idOfPost(post) : [],
+  );
   const remarks = [...unheard.added, ...unheard.edited].filter((post) => remarkIds.includes(idOfPost(post)));
   const tells = [
     ...withdrawn.map((post) => tell(toDeletionNote(post, pull.number, createdAt))),
