@@ -128,9 +128,13 @@ export class RepositoryClient {
     };
     const first = await send();
     // GraphQL's 403 and 404 have the status 200, so the HTTP layer has not repeated the request.
-    const answer = ['FORBIDDEN', 'NOT_FOUND'].includes(first.error?.type ?? '') ? await send() : first;
-    if (answer.error !== undefined) throw toForgeError(answer.error, query);
-    return this.api.parse(schema, answer);
+    const answer = mayBeMistake(first.error) ? await send() : first;
+    const isConfirmed =
+      !query.needsConfirmedRefusal || this.api.acceptGraphqlAnswer(answer, mayBeMistake(answer.error));
+    if (answer.error === undefined) return this.api.parse(schema, answer);
+    throw isConfirmed
+      ? toForgeError(answer.error, query)
+      : new ForgeError('unconfirmed', query.problem, query.fix, 200);
   }
 }
 
@@ -149,6 +153,9 @@ const graphqlErrorSchema = z.object({
   message: z.string(),
 });
 const graphqlAnswerSchema = z.object({ data: z.unknown().optional(), errors: z.array(graphqlErrorSchema).nullish() });
+
+const mayBeMistake = (error: z.infer<typeof graphqlErrorSchema> | undefined): boolean =>
+  error?.type === 'FORBIDDEN' || error?.type === 'NOT_FOUND';
 
 const refusalTypes = ['FORBIDDEN', 'INSUFFICIENT_SCOPES', 'UNPROCESSABLE', 'STALE_DATA'];
 

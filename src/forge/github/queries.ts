@@ -12,6 +12,8 @@ export interface GraphqlQuery<T> {
   readonly fix: string;
   /** Whether to accept a response in which the fields that GitHub denied are null. */
   readonly isPartial?: boolean;
+  /** Whether a false refusal would end or refuse work. It then counts only after a minute, like a 403 or 404. */
+  readonly needsConfirmedRefusal?: boolean;
 }
 
 const listOf = <T>(node: z.ZodType<T>): z.ZodType<T[]> =>
@@ -39,6 +41,7 @@ function queryAbout<T>(
     schema: z.object({ repository: z.record(z.literal(kind), schema) }).transform(({ repository }) => repository[kind]),
     problem: `GitHub did not report ${problem}`,
     fix: `give the token read access to ${kind === 'issue' ? 'issues and pull requests' : 'pull requests'}`,
+    needsConfirmedRefusal: kind === 'issue',
   };
 }
 

@@ -107,6 +107,12 @@ export class GitHubApi extends ForgeApi {
     return !mayBeMistake || refusalTimesOf(login).confirm(answer, this.now());
   }
 
+  /** Like `acceptAnswer`, for what the body says. The status 200 has counted as a success, so this needs a key of its own. */
+  acceptGraphqlAnswer(answer: Answer, isRefused: boolean): boolean {
+    const request = { ...answer.request, path: `${graphqlPath}#body` };
+    return this.acceptAnswer({ ...answer, request, status: isRefused ? 403 : 200 });
+  }
+
   protected advise(code: 'unauthorized' | 'forbidden' | 'not-found', { request, headers }: Answer): string {
     const { login, apiUrl } = this.settings;
     if (request.bytes !== undefined)
