@@ -310,7 +310,11 @@ async function checkUnsavedWork({ workspaces }: Home): Promise<Finding> {
 async function checkForgeLogin(env: Environment, client: ControlClient): Promise<readonly Finding[]> {
   const peerLogin = await fetchPeerLogin(client);
   if (peerLogin === null) return [loginFinding(env, await readLogin(env), '', ''), ...(await checkForgeClock(env))];
-  const peerFinding = loginFinding(env, peerLogin, 'the running peer: ', ', then run `peer stop` and `peer start`');
+  const advice =
+    peerLogin.type === 'refused' && peerLogin.isTransient
+      ? '. The peer tries again by itself, and needs a restart only if you change a variable'
+      : ', then run `peer stop` and `peer start`';
+  const peerFinding = loginFinding(env, peerLogin, 'the running peer: ', advice);
   // Skip the second check if the login comes from the `gh` CLI: that login is the same in every shell.
   const shellLogin = forgeAddress(env).isLoginShared ? null : await readLogin(env);
   return shellLogin?.type === 'refused'

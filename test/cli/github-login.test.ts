@@ -76,6 +76,15 @@ describe('the login of the running peer', () => {
     expect(gitHubLine()).toMatch(/^BAD .*the running peer: GitHub refused the token/);
   });
 
+  it('needs no restart after an outage, which `peer doctor` says', async () => {
+    const stopped = await startFakeGitHub({ repositories: [], tokens: ['t'] });
+    await stopped.close();
+    await servePeer({ GITHUB_API_URL: stopped.apiUrl, GITHUB_TOKEN: 't' });
+    await run('doctor', { GITHUB_TOKEN: 't' });
+    expect(gitHubLine()).toMatch(/^BAD .*the running peer: .*The peer tries again by itself/);
+    expect(gitHubLine()).not.toContain('peer stop');
+  });
+
   it('does not hide from `peer doctor` that the next start in this shell would fail', async () => {
     await servePeer({ GITHUB_TOKEN: 't' });
     await run('doctor', { GH_TOKEN: 'expired' });

@@ -1,6 +1,7 @@
 import { checkTarget } from '../../agents/intake/check-target.ts';
 import { RepositoryError } from '../../agents/intake/errors.ts';
 import type { Environment } from '../../base/process-context.ts';
+import { isTransient } from '../../base/retry.ts';
 import { ForgeError } from '../../forge/errors.ts';
 import { checkPermissions, checkToken, openForge } from '../../forge/open.ts';
 import { resolveOtherRepositories } from '../../forge/other-repositories.ts';
@@ -11,7 +12,8 @@ import { fetchIssueWithBlockers } from '../../watch/conversation/read/read-issue
 
 export async function readLogin(env: Environment): Promise<RouteReply<'forgeLogin'>> {
   const token = await checkToken(env);
-  return token.type === 'refused' ? { type: 'refused', reason: token.error.message } : token;
+  if (token.type !== 'refused') return token;
+  return { type: 'refused', reason: token.error.message, ...(isTransient(token.error) && { isTransient: true }) };
 }
 
 export const forgeHandlers = (env: Environment): Handlers => ({

@@ -61,7 +61,8 @@ export const targetCheckSchema = z.discriminatedUnion('type', [
 export const loginSchema = z.discriminatedUnion('type', [
   z.object({ type: z.literal('none') }),
   z.object({ type: z.literal('valid'), login: z.string() }),
-  z.object({ type: z.literal('refused'), reason: z.string() }),
+  /** With `isTransient`, the forge has not judged the token, for example because it is down. */
+  z.object({ type: z.literal('refused'), reason: z.string(), isTransient: z.boolean().exactOptional() }),
 ]);
 /** A GitHub permission, such as `contents: write`. `what` is the action that needs it, such as "push". */
 const permissionSchema = z.object({ what: z.string(), permission: z.string() });
