@@ -3,7 +3,11 @@
 import { globSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
+import { meshIdOf, RecordFolder } from '../../src/daemon/settings/records.ts';
+import { locateHome } from '../../src/peer/home/home.ts';
+import { createMeshCredentials, saveMesh } from '../../src/peer/home/mesh.ts';
 import { shop, whyNoPostgres } from '../agents/testing/shop.ts';
+import { documentOf } from '../daemon/settings/documents.ts';
 import { job, workflow } from '../project/support.ts';
 import { whyNoSandbox } from '../sandbox/support.ts';
 import { CliRun, runCli } from '../support/cli.ts';
@@ -51,6 +55,48 @@ it('shows the output of what fails, and names one way out', async () => {
   expect([code, stderr]).toEqual([1, expect.stringContaining('  no calendar')]);
   expect(stdout).toContain('add --fix');
   expect(stdout).not.toContain('"verify"');
+});
+
+it('names the setting `verify` as the source of a mistyped command, and says how to correct it', async () => {
+  const repo = repositoryWith({
+    Makefile: 'test:\n\t@echo ok 1\n',
+    '.peer/checks.yml': 'jobs:\n  test:\n    steps:\n      - run: make test\n',
+  });
+  mkdirSync(world.home);
+  writeFileSync(join(world.home, 'config.json'), JSON.stringify({ verify: { [repo]: 'make tset' } }));
+  const { code, stdout, stderr } = await rehearse(repo);
+  expect(stderr).toMatch(/^job tests \(tests from the setting `verify`.*\n +test +make tset$/m);
+  expect(stdout).toContain(`peer config set verify COMMAND --repo ${repo}`);
+  expect(stdout).toContain(`peer config unset verify --repo ${repo}`);
+  expect(stdout).not.toMatch(/save this as|sandbox off/);
+  expect(code).toBe(1);
+});
+
+async function rehearseBorrowed(command: string) {
+  const repo = repositoryWith({ Makefile: 'test:\n\t@echo ok 1\n' });
+  mkdirSync(world.home);
+  const [home, mesh] = [locateHome(world.context().env), createMeshCredentials('home')];
+  await saveMesh(home, mesh);
+  const document = documentOf('desktop', { verify: { [repo]: command } });
+  const signed = { body: JSON.stringify(document), signature: '' };
+  const records = new RecordFolder(home, meshIdOf(mesh));
+  await records.save({ peer: document.peer, role: 'member', signed, document, olderVersion: null });
+  // Work does not wait for a PC that has less protection than this one.
+  writeFileSync(join(world.home, 'config.json'), '{"sandbox": "off"}');
+  return rehearse(repo);
+}
+
+it('warns of the wait for another PC, and names the program that this PC lacks', async () => {
+  const { code, stdout } = await rehearseBorrowed('dbcheck && make test');
+  expect(stdout).toMatch(/^! +cause +a harmless change would not be verified .*desktop.*`dbcheck` is missing/m);
+  expect(stdout).not.toMatch(/^BAD|--fix|save this as/m);
+  expect(code).toBe(0);
+});
+
+it('fails if the command of another PC fails for no known cause, as a mistyped one does', async () => {
+  const { code, stdout } = await rehearseBorrowed('make tset');
+  expect(stdout).toMatch(/^BAD +cause +a harmless change would not be verified .*correct `verify` on desktop/m);
+  expect(code).toBe(1);
 });
 
 it('shows the failing test, although a table of coverage follows it, and predicts the verdict', async () => {

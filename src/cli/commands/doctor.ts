@@ -1,6 +1,5 @@
 import type { Command } from 'commander';
 import { ExitCodes, usageError } from '../../base/exit.ts';
-import { stripControlCharacters } from '../../base/lines.ts';
 import { type Check, skippedFinding } from '../../daemon/checks/finding.ts';
 import { type Context, clientOf } from '../context.ts';
 import { withOption } from '../option-parsers.ts';
@@ -72,7 +71,7 @@ async function runChecks(context: Context, { json, repo, with: others, fix }: Do
     return { checks, settings: null, advice, fixPrompt: null, checksFile: null };
   }
   const { dryRunRepository } = await import('../dry-run/dry-run-repository.ts');
-  const { checks, settings, isVerified, lacksRepository, fixPrompt, checksFile } = await dryRunRepository(
+  const { checks, settings, isVerified, lacksRepository, fixPrompt, checksFile, stepsAdvice } = await dryRunRepository(
     context,
     repo,
     flags,
@@ -81,8 +80,7 @@ async function runChecks(context: Context, { json, repo, with: others, fix }: Do
   );
   const settingsText = settings.map(({ command }) => `\n  ${command}`).join('');
   const advice = [
-    checksFile &&
-      `To change these steps, save this as .peer/checks.yml and edit it:\n\n${checksFile.trimEnd().split('\n').map(stripControlCharacters).join('\n')}`,
+    stepsAdvice,
     settingsText && `To fix this, run on this PC:${settingsText}`,
     !fix &&
       fixPrompt !== null &&

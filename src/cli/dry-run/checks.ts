@@ -1,16 +1,17 @@
+import { toSettingsNotes } from '../../agents/testing/concern-details.ts';
 import {
   describeBlockedHosts,
   describeNeededRepositories,
   describeResult,
   unverifiedReasonOf,
 } from '../../agents/testing/verdict-text.ts';
-import { sanitizeLine } from '../../base/console-text.ts';
-import { inlineCode } from '../../base/lines.ts';
+import { quoteIfNeeded, sanitizeLine } from '../../base/console-text.ts';
+import { inlineCode, stripControlCharacters } from '../../base/lines.ts';
 import { mayBeDatabase } from '../../base/service-address.ts';
 import { configAddCommand, configSetCommand } from '../../base/user-input/config-command.ts';
 import { badFinding, type Check, goodFinding, warningFinding } from '../../daemon/checks/finding.ts';
 import type { DryRunResult } from '../../project/dry-run.ts';
-import { oldFailuresOf, type Verdict } from '../../project/judge/verdict.ts';
+import { listWaitingChecks, oldFailuresOf, type Verdict } from '../../project/judge/verdict.ts';
 import { formatWithFolder, jobsOf, type Pipeline, type TestRun } from '../../project/pipeline.ts';
 import { findSetupStep, findToolWithProgram, tools } from '../../project/read/tools/table.ts';
 import type { CommandFailure } from '../../project/results.ts';
@@ -19,6 +20,7 @@ import type { TestProblem } from '../../protocol/causes.ts';
 import { checksFile } from '../../protocol/checks.ts';
 import { describeOldFailures } from '../../view/text/checks/check-text.ts';
 import { allowHostsText } from '../../view/text/checks/test-problem-text.ts';
+import { awaitedPcsText, listWaitCauses } from '../../view/text/checks/wait-text.ts';
 
 /** A setting that would help, as a line of config.json and as the command that writes it. */
 export interface Suggestion {
@@ -55,7 +57,7 @@ const describeInstallHosts = (hosts: readonly string[]): string =>
   `it downloads from hosts that a change cannot reach; to let changes of dependencies be tested, ${allowHostsText(hosts)}`;
 
 /** Lists each job with its steps, and says which decide. */
-export function describePipeline(pipeline: Pipeline): readonly string[] {
+export function describePipeline(pipeline: Pipeline, hasOwnCommand: boolean): readonly string[] {
   const { suites, jobs } = pipeline;
   const isIn = (id: string, key: 'primaryStrategy' | 'fallbackStrategy' | 'serviceRuns') =>
     jobsOf(
@@ -65,11 +67,12 @@ export function describePipeline(pipeline: Pipeline): readonly string[] {
   return jobs
     .filter(({ steps }) => steps.length > 0)
     .flatMap(({ id, name, declaredIn, services, steps }) => {
+      const runsOwnCommand = hasOwnCommand && isIn(id, 'primaryStrategy');
       const roles = [
-        isIn(id, 'primaryStrategy') && 'tests',
+        isIn(id, 'primaryStrategy') && (runsOwnCommand ? 'tests from the setting `verify`' : 'tests'),
         isIn(id, 'fallbackStrategy') && !isIn(id, 'primaryStrategy') && 'fallback tests',
         services.length > 0 && `with ${services.map((service) => service.image || service.name).join(', ')}`,
-        declaredIn !== '' && `from ${declaredIn}`,
+        declaredIn !== '' && `${runsOwnCommand ? 'environment ' : ''}from ${declaredIn}`,
       ].filter(Boolean);
       const lines = steps.map((step) => `  ${step.role.padEnd(7)}  ${formatWithFolder(step.name, step.folder)}`);
       return [`job ${name}${roles.length > 0 ? ` (${roles.join('; ')})` : ''}`, ...lines].map((line) =>
@@ -99,6 +102,12 @@ function describeFailedInstall({ steps }: DryRunResult['setup']): string | undef
   );
 }
 
+/** Whether this PC lacks something for each command that waits. One that merely fails may be mistyped. */
+function isExplainedWait(verdict: Verdict): boolean {
+  const waiting = listWaitingChecks(verdict);
+  return waiting.length > 0 && waiting.every(({ cause }) => cause !== undefined && !isUnexplained({ problem: cause }));
+}
+
 /** Puts the environment between the clone and the commands. A strategy that the other one has replaced is not bad. */
 export function orderChecks(
   checks: readonly Check[],
@@ -116,7 +125,10 @@ export function orderChecks(
   });
   return checks
     .map(
-      (check): Check => (check.state === 'bad' && verdict?.type === 'passed' ? { ...check, state: 'warning' } : check),
+      (check): Check =>
+        check.state === 'bad' && verdict && (verdict.type === 'passed' || isExplainedWait(verdict))
+          ? { ...check, state: 'warning' }
+          : check,
     )
     .toSpliced(checks.findIndex(({ name }) => name === 'clone') + 1, 0, ...copies, ...rows);
 }
@@ -131,6 +143,7 @@ export function summarizeDryRun(
   result: DryRunResult,
   repository: string,
   isSandboxed: boolean,
+  hasOwnCommand: boolean,
 ): { readonly checks: readonly Check[]; readonly settings: readonly Suggestion[] } {
   const { verdict } = result;
   // Another repository that the checks need explains the blocked hosts, so no setting would help.
@@ -140,7 +153,7 @@ export function summarizeDryRun(
     ...listSetupFindings(result),
     ...(verdict === null ? [] : listChecksNotRun(verdict)),
     ...(verdict === null || advice ? [] : warnOfOtherHosts(verdict, settings)),
-    ...describeVerdict(result, isSandboxed),
+    ...describeVerdict(result, isSandboxed, hasOwnCommand),
   ];
   const needsOwnSetup = settings.length === 0 && hasSetupFailed(result) && !advice;
   return { checks, settings: needsOwnSetup ? [suggestSetupCommand(repository)] : settings };
@@ -192,14 +205,16 @@ const compareWithoutSandboxText =
   'if the checks pass in your own checkout, the sandbox may be the cause: compare after `peer config set sandbox off`';
 
 /** Says whether a harmless change would be verified, and why not. */
-function describeVerdict(result: DryRunResult, isSandboxed: boolean): readonly Check[] {
+function describeVerdict(result: DryRunResult, isSandboxed: boolean, hasOwnCommand: boolean): readonly Check[] {
   const { setup, environment, verdict } = result;
   if (verdict === null) return [{ name: 'test', ...goodFinding('switched off in config.json') }];
   if (verdict.type === 'passed') return [{ name: 'verdict', ...goodFinding('a harmless change would be verified') }];
   // Nothing else works without the packages.
   const fault = describeFailedInstall(setup) ?? environment.find(({ state }) => state === 'broken')?.text;
   const advice = describeNeededRepositories(verdict);
-  const suspectsSandbox = isSandboxed && !advice && lacksVisibleCause(result, verdict);
+  // If no test has failed by name, a typo in the setting is the likelier cause.
+  const suspectsCommand = hasOwnCommand && !oldFailuresOf(verdict)?.names.length;
+  const suspectsSandbox = isSandboxed && !advice && !suspectsCommand && lacksVisibleCause(result, verdict);
   return [
     ...(fault === undefined ? [] : [{ name: 'first fault', ...badFinding(sanitizeLine(fault)) }]),
     // A test can miss a file of the system without naming it. Only a run outside would show that, and the user decides on it.
@@ -211,7 +226,7 @@ function describeVerdict(result: DryRunResult, isSandboxed: boolean): readonly C
 }
 
 /** These two problems say only that a command fails. */
-const isUnexplained = ({ problem }: Verdict): boolean =>
+const isUnexplained = ({ problem }: Pick<Verdict, 'problem'>): boolean =>
   problem?.code === 'fails-on-base' || problem?.code === 'not-comparable';
 
 const findSetupError = ({ setup }: DryRunResult): string | undefined =>
@@ -240,10 +255,34 @@ function describeCause(result: DryRunResult, verdict: Verdict, isSandboxed: bool
     const whyNoTests = (pipeline.suites.some(({ doubt }) => doubt) && verdict.reason) || 'no test command was found';
     return warn('test', `${whyNoTests}, so no change can be verified`);
   }
+  if (listWaitingChecks(verdict).length > 0) return describeWait(verdict);
   const reason = `${unverifiedReasonOf(verdict, 'this PC')}${quoteFirstError(result, verdict)}`;
   const text = `a harmless change would not be verified: ${reason}${adviseOnProgram(verdict, pipeline, isSandboxed)}`;
   return { name: 'cause', ...badFinding(sanitizeLine(text)) };
 }
+
+function describeWait(verdict: Verdict): Check {
+  const notes = { ...toSettingsNotes(verdict), pc: 'this PC' };
+  const authors = awaitedPcsText(notes);
+  const text = [
+    `a harmless change would not be verified here, and would wait for ${authors} to test it.`,
+    ...listWaitCauses(notes),
+    `If the command is wrong, correct \`verify\` on ${authors}.`,
+  ].join(' ');
+  return { name: 'cause', ...(isExplainedWait(verdict) ? warningFinding : badFinding)(sanitizeLine(text)) };
+}
+
+/** `key` is the repository's name in the setting. */
+export const adviseOnOwnCommand = (key: string, command: string): string =>
+  [
+    `The test command ${inlineCode(command, 200)} comes from the setting \`verify\`, which overrides the repository's tests and those in ${checksFile}.`,
+    'To correct the command, run:',
+    `  ${configSetCommand('verify', 'COMMAND', { repository: key })}`,
+    'To remove the setting, run:',
+    `  peer config unset verify --repo ${quoteIfNeeded(key)}`,
+  ]
+    .map(stripControlCharacters)
+    .join('\n');
 
 /** Returns a sentence that follows the cause, or an empty string. */
 function quoteFirstError(result: DryRunResult, verdict: Verdict): string {

@@ -1,11 +1,11 @@
 import { mkdir, rmdir } from 'node:fs/promises';
 import { readGitIdentity } from '../../agents/publish/identity.ts';
-import { isNameOf } from '../../agents/settings/lookup.ts';
+import { entryFor, isNameOf } from '../../agents/settings/lookup.ts';
 import { readNamesWithOrigin } from '../../agents/settings/origin-names.ts';
 import { resolveRepositorySettings } from '../../agents/settings/repository-settings.ts';
 import { sanitizeLine } from '../../base/console-text.ts';
 import { usageError } from '../../base/exit.ts';
-import { oneLine } from '../../base/lines.ts';
+import { oneLine, stripControlCharacters } from '../../base/lines.ts';
 import { badFinding, type Check, goodFinding, warningFinding } from '../../daemon/checks/finding.ts';
 import { defaultIdleTimeoutMs, defaultTaskTimeoutMs, resolveRepository } from '../../daemon/requests/draft.ts';
 import { loadOtherPcs } from '../../daemon/settings/records.ts';
@@ -20,6 +20,7 @@ import { locateHome } from '../../peer/home/home.ts';
 import { commandScratchOf } from '../../peer/home/scratch.ts';
 import { dryRun } from '../../project/dry-run.ts';
 import { toFailureReport } from '../../project/judge/failures.ts';
+import { listWaitingChecks } from '../../project/judge/verdict.ts';
 import { formatWithFolder } from '../../project/pipeline.ts';
 import { Programs } from '../../project/run/programs.ts';
 import type { ShellEvent } from '../../project/run/shell/shell.ts';
@@ -35,7 +36,7 @@ import { type Context, clientOf } from '../context.ts';
 import { findWatchJson, parseOtherRepositories, requireOnForge } from '../forge/other-repositories.ts';
 import { fetchNames } from '../forge/repository-names.ts';
 import { rememberCloneOrWarn } from '../work/local-work.ts';
-import { describePipeline, findErrorLine, orderChecks, summarizeDryRun } from './checks.ts';
+import { adviseOnOwnCommand, describePipeline, findErrorLine, orderChecks, summarizeDryRun } from './checks.ts';
 import { buildFixPrompt } from './fix-prompt.ts';
 import { compareWithMesh } from './mesh-findings.ts';
 
@@ -103,6 +104,7 @@ export async function dryRunRepository(
     const isRepository = (key: string): boolean => isNameOf(names, key);
     const otherPcRows = (await checkOtherPcs(context, isRepository)).map((row) => ({ name: 'other PCs', ...row }));
     const settings = resolveRepositorySettings(names, { ...options, otherPcs: await loadOtherPcs(env) });
+    const hasOwnCommand = settings.verify !== null;
     const dryRunResult = await dryRun({
       repository,
       remote: await forge.remote(),
@@ -119,7 +121,8 @@ export async function dryRunRepository(
       signal: abortController.signal,
       onCloned: (branch, tookMs) =>
         checks.push({ name: 'clone', ...goodFinding(`${sanitizeLine(branch)} (${formatElapsed(tookMs)})`) }),
-      onRead: (pipeline) => err(describePipeline(pipeline).join('\n') || 'found no tests or other checks to run'),
+      onRead: (pipeline) =>
+        err(describePipeline(pipeline, hasOwnCommand).join('\n') || 'found no tests or other checks to run'),
       onJob: ({ name }, number, count) => err(`job ${number} of ${count}: ${sanitizeLine(name)}`),
       onWarmingUp: () => {
         isWarmingUp = true;
@@ -128,19 +131,21 @@ export async function dryRunRepository(
       onEvent: (event) => isWarmingUp || listener(event),
       onNotice: (text) => err(`  ${sanitizeLine(text)}`),
     });
-    const summary = summarizeDryRun(dryRunResult, formatRepository(repository), isSandboxed);
+    const summary = summarizeDryRun(dryRunResult, formatRepository(repository), isSandboxed, hasOwnCommand);
     const broken = dryRunResult.environment.find(({ tail }) => tail);
     if (broken?.tail)
       err([sanitizeLine(broken.text), ...broken.tail.split('\n').slice(-maxTailLines).map(sanitizeLine)].join('\n  '));
     const ownFaults = await compareWithMesh(clientOf(context), formatRepository(repository), dryRunResult.verdict);
     const allChecks = [...orderChecks(checks, dryRunResult), ...otherPcRows, ...summary.checks, ...ownFaults];
     const { verdict, environment, checksFile } = dryRunResult;
+    const awaitsOtherPc = verdict !== null && listWaitingChecks(verdict).length > 0;
+    const [verifyKey = '', ownCommand] = entryFor(names, options.verify.commands) ?? [];
     // No file of the repository gives this PC a sandbox or a server, or overrides its own test command.
-    const hasOwnCommand = settings.verify !== null;
     const isPcAtFault =
       !isSandboxed ||
       verdict?.missingBrowsers !== undefined ||
       hasOwnCommand ||
+      awaitsOtherPc ||
       ownFaults.length > 0 ||
       environment.some(({ kind, state }) => kind === 'service' && state === 'broken');
     const lacksRepository = verdict?.neededRepositories !== undefined;
@@ -156,6 +161,9 @@ export async function dryRunRepository(
       lacksRepository,
       fixPrompt,
       checksFile,
+      stepsAdvice: ownCommand
+        ? adviseOnOwnCommand(verifyKey, ownCommand)
+        : adviseOnFile(awaitsOtherPc ? null : checksFile),
     };
   } catch (error) {
     if (abortController.signal.aborted) onStopped(checks);
@@ -166,6 +174,10 @@ export async function dryRunRepository(
     await rmdir(ownScratch).catch(() => {});
   }
 }
+
+const adviseOnFile = (checksFile: string | null): string | null =>
+  checksFile &&
+  `To change these steps, save this as .peer/checks.yml and edit it:\n\n${checksFile.trimEnd().split('\n').map(stripControlCharacters).join('\n')}`;
 
 /** Without `--with`, the dry run gets what a task would: the repositories of the watch, if a running peer knows one. */
 async function findOtherIds(context: Context, repository: Repository, texts?: readonly string[]): Promise<number[]> {
