@@ -8,7 +8,7 @@ import type { TaskJson } from '../../src/view/task-json.ts';
 import { workLabel } from '../../src/view/text/status-label.ts';
 import { splitQuestion } from '../../src/view/text/task-text.ts';
 import { piecesOfWork } from '../../src/view/work.ts';
-import { makeView } from '../peer/control/fake-service.ts';
+import { alpha, makeView } from '../peer/control/fake-service.ts';
 import { at, commit, failed, followUp, pushed, step } from './steps.ts';
 
 const nowMs = Date.parse('2026-03-04T12:00:00Z');
@@ -225,4 +225,30 @@ it('each group shows a task; then what needs a person and what is worked on get 
   const all = [many('person', 1), many('review', 9), many('working', 3), many('waiting', 9), many('ended', 9)];
   expect(allocateLines(all, 9)).toEqual([1, 1, 1, 1, 0]);
   expect(allocateLines(all, 12)).toEqual([1, 2, 3, 1, 0]);
+});
+
+it('a task that waits after an outage of the forge names that server', () => {
+  const attempt = {
+    number: 1,
+    worker: alpha,
+    startedAt: at(1),
+    endedAt: at(2),
+    outcome: 'refused',
+    reason: 'it cannot reach the repository',
+    costUsd: null,
+    checkpoints: [],
+  } as const;
+  const after = (code: 'unreachable' | 'busy', issueUrl: string | null) =>
+    notesIn(
+      task('a', 1, {
+        state: 'open',
+        requires: [],
+        issueUrl,
+        attempts: [{ ...attempt, checkpoints: [], why: { code } }],
+      }),
+    );
+  const url = 'https://gitea.example/acme/widgets/issues/3';
+  expect(after('unreachable', url)).toEqual(['could not reach gitea.example, will try again']);
+  expect(after('unreachable', null)).toEqual(['could not reach the repository, will try again']);
+  expect(after('busy', url)).toEqual(['looking for a PC']);
 });

@@ -117,7 +117,13 @@ function stepText({ current, waitsFor }: Work): string {
   if (needsPermission(current)) return 'waits for your permission to change workflows';
   if (waitsFor === 'retry') return `failed: ${current.reason}`;
   if (findPendingMove(current) && current.waiting?.type !== 'unreachable') return 'waits for another PC to test it';
-  return describeRefusal(current) ?? (current.waiting ? formatWaitReason(current.waiting, true) : 'looking for a PC');
+  return describeRefusal(current) ?? (current.waiting ? formatWaitReason(current.waiting, true) : searchText(current));
+}
+
+/** After an outage of the forge, idle PCs wait before they bid again. */
+function searchText({ attempts, issueUrl }: TaskJson): string {
+  if (attempts.at(-1)?.why?.code !== 'unreachable') return 'looking for a PC';
+  return `could not reach ${issueUrl && URL.canParse(issueUrl) ? new URL(issueUrl).host : 'the repository'}, will try again`;
 }
 
 function runningTaskTexts(task: TaskJson, nameOf: PeerNameLookup, nowMs: number): readonly string[] {
