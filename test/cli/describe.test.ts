@@ -163,7 +163,9 @@ describe('an assignment that a PC has refused', () => {
   it('is counted by `peer logs --attempt`, so the task says which number to give', () => {
     const failed = endAttempt(afterRefusal(busy), { type: 'failed', reason: 'no', final: false }, wallMs(4_000));
     const task = taskJson(makeView('Fix it', { state: assign(failed, beta, wallMs(5_000)) }));
-    expect(describeTask(task, nameOf)).toMatch(/^logs +attempt 1: `peer logs \w+ --attempt 2`, attempt 2: .* 3`$/m);
+    expect(describeTask(task, nameOf)).toMatch(
+      /^logs +`--attempt` also counts attempts that did not start. For attempt 1, run `peer logs \w+ --attempt 2`. For attempt 2, .* 3`.$/m,
+    );
   });
 });
 

@@ -201,8 +201,14 @@ function logsRow(task: TaskJson): DetailRow {
   const numbers = listStartedAttempts(task).map(({ number }) => number);
   const hints = (numbers.length > 1 ? numbers : [])
     .filter((number) => ordinalOf(task, number) !== number)
-    .map((number) => `attempt ${ordinalOf(task, number)}: \`peer logs ${task.id.slice(0, 8)} --attempt ${number}\``);
-  return ['logs', hints.join(', ') || null];
+    .map(
+      (number) =>
+        `For attempt ${ordinalOf(task, number)}, run \`peer logs ${task.id.slice(0, 8)} --attempt ${number}\`.`,
+    );
+  return [
+    'logs',
+    hints.length === 0 ? null : `\`--attempt\` also counts attempts that did not start. ${hints.join(' ')}`,
+  ];
 }
 
 function submissionRows(task: TaskJson, nameOf: PeerNameLookup, isVerbose: boolean): readonly DetailRow[] {
