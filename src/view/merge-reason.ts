@@ -101,6 +101,7 @@ type OtherReason =
       | 'check-failed'
       | 'check-hidden'
       | 'forge-pending'
+      | 'merging'
       | 'update-failed'
       | 'other-pull-first'
       | 'updating'

@@ -312,6 +312,7 @@ const reasonsFoundAnew: readonly MergeReasonType[] = [
   'removed-commits',
   'newer-comment',
   'forge-pending',
+  'merging',
 ];
 
 function listPolledReason({ work: { pull, head }, lacksReview }: ReviewState): readonly Finding[] {

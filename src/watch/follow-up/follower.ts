@@ -213,6 +213,7 @@ export class Follower {
         state.base = pull.base;
         state.isByBot = bot !== null;
         const perform = (action: PullAction) => this.#perform(repository, reading.snapshot, state, action);
+        const wasMerged = state.mergedHead === pull.head;
         const { isIdle, input, decision, entry } = await state.planner.run(reading, now(), perform);
         state.reason = decision.reason?.type;
         state.wasRead = true;
@@ -222,7 +223,10 @@ export class Follower {
         // A merge counts as activity, so that the next pull request in line is polled soon.
         if (decision.reason === null) this.activeAt = Math.max(this.activeAt, now());
         const { hasTurn, repair } = input.clearance;
-        return { pull, isIdle: isIdle && !hasTurn && repair !== 'now', ...toStatus(input, decision) };
+        // `input` was read before the merge, and only the next poll sees its result.
+        const isMerging = !wasMerged && state.mergedHead === pull.head;
+        const status = toStatus(input, isMerging ? { reason: { type: 'merging' }, requirements: [] } : decision);
+        return { pull, isIdle: isIdle && !hasTurn && repair !== 'now', ...status };
       },
       onEnded: async (end, read) => {
         state.wasRead = true;

@@ -60,6 +60,7 @@ async function follow(mesh: Awaited<ReturnType<typeof watchedMesh>>, number: num
     head,
     pull,
     poll,
+    lastStatus,
     openStep: () => openTask()?.task.body,
     said: () => github.comments(number).map(({ body }) => body),
     push: (to: string) =>

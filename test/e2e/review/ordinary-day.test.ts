@@ -43,7 +43,7 @@ class Reviewer {
       await this.#peer.json(['submit', `${this.#repository}#${issue}`]);
       await this.#until(`the poller has seen the result of #${issue}`, async () => {
         const reason = (await this.#findTask(issue))?.result?.pullRequest?.mergeReason;
-        return reason !== undefined && reason !== 'forge-pending';
+        return reason !== undefined && reason !== 'forge-pending' && reason !== 'merging';
       });
     }
   }

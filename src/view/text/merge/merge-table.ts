@@ -273,6 +273,13 @@ export const mergeTable: MergeTable = {
     text: 'GitHub or Gitea is still checking whether the pull request can be merged',
     inRow: 'no',
   },
+  merging: {
+    ...wait,
+    wire: 'forge',
+    label: 'Merging',
+    text: 'the merge has been requested, and the next poll shows the result',
+    inRow: 'no',
+  },
   'in-queue': {
     ...wait,
     actor: 'CI',

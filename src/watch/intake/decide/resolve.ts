@@ -49,7 +49,9 @@ function withoutOwnMerge(commands: readonly Command[], facts: IssueFacts): reado
   const others = commands.filter((command) => command.source !== 'closed' || !isClosedByKnownMerge(command, rounds));
   const { lastStop } = findDesiredState(others);
   if (lastStop?.source !== 'closed' || lastStop.answer !== undefined) return others;
-  if (rounds.every(({ endedAt, needsPerson }) => endedAt !== null && !needsPerson)) return others;
+  // A merged pull request counts as open until the next poll reports the merge.
+  const isOver = rounds.every(({ endedAt, needsPerson }) => endedAt !== null && !needsPerson);
+  if (isOver && facts.followedPulls.length === 0) return others;
   if (isClosedByOwnMerge === undefined) return { topic: 'closer' };
   return isClosedByOwnMerge ? others.filter((command) => command !== lastStop) : others;
 }

@@ -168,6 +168,14 @@ describe('a stop', () => {
       { isClosedByOwnMerge: true },
     ],
     [
+      'by the merge of the own pull request is none before a poll has reported that merge',
+      [inReview],
+      [closed(justNow)],
+      'nothing: has-pull',
+      { isClosedByOwnMerge: true },
+    ],
+    ['by closing holds for an open pull request', [inReview], [closed(justNow)], 'accept: stopped'],
+    [
       'is not ended by reopening',
       [cancelled],
       [labeled(day(12)), closed(day(15)), reopened(day(17))],
