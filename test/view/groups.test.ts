@@ -203,7 +203,7 @@ it('counts only the attempts that have started', () => {
     endedAt: outcome === null ? null : at(1),
     costUsd: null,
     agent: null,
-    checkpoints: [],
+    agent: null,
   });
   const attempts = [attempt(1, 'refused'), attempt(2, 'lapsed'), attempt(3, 'refused'), attempt(4, null)];
   expect(notesIn(task('a', 1, { state: 'assigned', attempt: 4, attempts }))).toEqual(['desktop · 11 h · attempt 2']);
@@ -236,19 +236,19 @@ it('a task that waits after an outage of the forge names that server', () => {
     outcome: 'refused',
     reason: 'it cannot reach the repository',
     costUsd: null,
-    checkpoints: [],
+    agent: null,
   } as const;
-  const after = (code: 'unreachable' | 'busy', issueUrl: string | null) =>
+  const after = (code: 'unreachable' | 'no-git', issueUrl: string | null) =>
     notesIn(
       task('a', 1, {
         state: 'open',
         requires: [],
         issueUrl,
-        attempts: [{ ...attempt, checkpoints: [], why: { code } }],
+        attempts: [{ ...attempt, checkpoints: [], keptIn: null, why: { code } }],
       }),
     );
   const url = 'https://gitea.example/acme/widgets/issues/3';
   expect(after('unreachable', url)).toEqual(['could not reach gitea.example, will try again']);
   expect(after('unreachable', null)).toEqual(['could not reach the repository, will try again']);
-  expect(after('busy', url)).toEqual(['looking for a PC']);
+  expect(after('no-git', url)).toEqual(['looking for a PC']);
 });
