@@ -109,6 +109,7 @@ type OtherReason =
       | 'base-too-busy'
       | 'no-pc-for-recheck'
       | 'awaits-author'
+      | 'approved-awaits-author'
     >
   /** A person has removed the merge label from `pull`, which updates the same dependency. */
   | { readonly type: 'update-vetoed'; readonly pull: number }

@@ -265,8 +265,13 @@ export function findMergeReason({ pull, head }: Work): MergeReasonType | null {
   return review === 'changes-requested' ? 'changes-requested' : null;
 }
 
-/** A poller of an older version sends no place in line. Only an approved pull request gets these reasons. */
-const reasonsInLine: readonly (MergeReasonType | null)[] = ['other-pull-first', 'updating', 'in-queue'];
+/** Only an approved pull request gets these reasons. It has no place in line under an older poller, or while it waits for a PC. */
+const reasonsInLine: readonly (MergeReasonType | null)[] = [
+  'other-pull-first',
+  'updating',
+  'in-queue',
+  'approved-awaits-author',
+];
 
 /** Whether the pull request will be merged without a person, if need be after a repair. */
 export function isMerging({ pull, waitsFor }: Work): boolean {

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { formatLocalTime } from '../../src/base/console-text.ts';
+import { describeTask } from '../../src/cli/output/describe-task.ts';
 import { describeTasks } from '../../src/cli/output/describe-tasks.ts';
 import { taskJson } from '../../src/peer/control/json.ts';
 import { allocateLines, type GroupName, groupWork, rowsOf } from '../../src/view/groups.ts';
@@ -202,7 +203,7 @@ it('counts only the attempts that have started', () => {
     keptIn: null,
     endedAt: outcome === null ? null : at(1),
     costUsd: null,
-    agent: null,
+    checkpoints: [],
     agent: null,
   });
   const attempts = [attempt(1, 'refused'), attempt(2, 'lapsed'), attempt(3, 'refused'), attempt(4, null)];
@@ -251,4 +252,16 @@ it('a task that waits after an outage of the forge names that server', () => {
   expect(after('unreachable', url)).toEqual(['could not reach gitea.example, will try again']);
   expect(after('unreachable', null)).toEqual(['could not reach the repository, will try again']);
   expect(after('no-git', url)).toEqual(['looking for a PC']);
+});
+
+it.each([
+  ['awaits-author', 'review', /^next +Switch on/m],
+  ['approved-awaits-author', 'merging', /^next +The merge is approved. Switch on/m],
+] as const)('a draft with the reason %s is listed under %s', (mergeReason, group, next) => {
+  const { state, result } = pushed(1, false, { merge: 'recheck', mergeReason });
+  const testProblem = { code: 'awaits-author', subject: 'make check' };
+  const draft = step('a', 1, { state, result: { ...result, testProblem, awaitedCommands: [1] } });
+  expect(namesIn(draft)).toEqual({ [group]: ['a'] });
+  expect(notesIn(draft)).toEqual([expect.stringContaining('waits for another PC')]);
+  expect(describeTask(draft, () => 'laptop', null, [draft])).toMatch(next);
 });

@@ -298,6 +298,7 @@ const reasonsFoundAnew: readonly MergeReasonType[] = [
   'stopped',
   'draft',
   'awaits-author',
+  'approved-awaits-author',
   'tests-failed',
   'work-left-out',
   'request-ignored',

@@ -142,7 +142,8 @@ function newsOfResult(work: Work): News | null {
     const shared = { topic: `base ${lastResultOfNote(work, true).id}`, sharedCause: current.repository };
     return { ...about(work, head.checkedBy), ...shared, event: 'failed', title: 'The checks of a base branch fail' };
   }
-  if (isMerging(work) && !hasBaseTurnedRed(work)) return null;
+  // Somebody may have to switch on the PC that an approved pull request waits for.
+  if (isMerging(work) && !hasBaseTurnedRed(work) && !head?.wait) return null;
   const subject = pull === null ? 'A branch' : 'A pull request';
   const step = lastResultOfNote(work);
   const topic = isRecheck(step) ? `${step.result?.commit} ${holdCauseOf(step)}` : step.id;

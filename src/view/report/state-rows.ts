@@ -102,7 +102,11 @@ function reviewHint({ id }: TaskJson, work: Work | null): string | null {
   if (work?.current.id !== id || work.waitsFor !== 'review' || work.pull?.unknownSince !== undefined) return null;
   if (work.head?.wait) {
     const isWatched = work.pull?.mergeReason !== undefined;
-    return waitAdviceText(settingsNotesOf(work.head), work.current.repository, { isWatched, task: id.slice(0, 8) });
+    const advice = waitAdviceText(settingsNotesOf(work.head), work.current.repository, {
+      isWatched,
+      task: id.slice(0, 8),
+    });
+    return isMerging(work) ? `The merge is approved. ${advice}` : advice;
   }
   if (work.pull === null)
     return `Review the branch. To merge it, ${describeMergeByHand(work.published ?? work.current)}.`;

@@ -214,7 +214,7 @@ export class Follower {
         state.isByBot = bot !== null;
         const perform = (action: PullAction) => this.#perform(repository, reading.snapshot, state, action);
         const wasMerged = state.mergedHead === pull.head;
-        const { isIdle, input, decision, entry } = await state.planner.run(reading, now(), perform);
+        const { isIdle, input, decision, entry, isApprovedWait } = await state.planner.run(reading, now(), perform);
         state.reason = decision.reason?.type;
         state.wasRead = true;
         if (entry === null) this.#mergeLines.leave(pull.number);
@@ -225,7 +225,8 @@ export class Follower {
         const { hasTurn, repair } = input.clearance;
         // `input` was read before the merge, and only the next poll sees its result.
         const isMerging = !wasMerged && state.mergedHead === pull.head;
-        const status = toStatus(input, isMerging ? { reason: { type: 'merging' }, requirements: [] } : decision);
+        const type = isMerging ? 'merging' : isApprovedWait ? 'approved-awaits-author' : null;
+        const status = toStatus(input, type === null ? decision : { ...decision, reason: { type } });
         return { pull, isIdle: isIdle && !hasTurn && repair !== 'now', ...status };
       },
       onEnded: async (end, read) => {

@@ -2,7 +2,7 @@ import type { WallMs } from '../../protocol/values/ids.ts';
 import { FactDriver, type Poll } from './facts/driver.ts';
 import type { FactLoaders } from './facts/fact.ts';
 import { emptyMemory, type PlanInput, type PullSnapshot, type Refusal, recordPoll, withThreads } from './plan/input.ts';
-import { decideMerge, type MergeDecision } from './plan/merge/decide.ts';
+import { decideMerge, isApprovedDuringWait, type MergeDecision } from './plan/merge/decide.ts';
 import { findMergeLineEntry } from './plan/merge-line/entry.ts';
 import { planPullStep } from './plan/plan.ts';
 import type { ActionResult, PullAction } from './plan/steps.ts';
@@ -46,7 +46,9 @@ export class PullPlanner {
     const pendingSince = decision.reason?.type === 'forge-pending' ? (this.memory.pendingSince ?? now) : undefined;
     this.memory = { ...this.memory, pendingSince };
     const entry = await this.facts.run(findMergeLineEntry({ ...input, pendingSince }, decision), poll);
-    return { isIdle, input, decision, entry };
+    const isApprovedWait =
+      decision.reason?.type === 'awaits-author' && (await this.facts.run(isApprovedDuringWait(input), poll));
+    return { isIdle, input, decision, entry, isApprovedWait };
   }
 
   /**

@@ -39,9 +39,9 @@ async function startNight(names: readonly Name[] = ['desktop'], findings: Findin
   await mesh.settle();
   mesh.push(branch);
   mesh.endStep({ ...waitingFor(...names), ...findings });
-  await mesh.settle();
-  await mesh.say('/peer merge');
   expect(await mesh.reason()).toBe('awaits-author');
+  await mesh.say('/peer merge');
+  expect(await mesh.reason()).toBe('approved-awaits-author');
   return mesh;
 }
 
@@ -74,13 +74,19 @@ describe('a pull request that waits for an author', () => {
     mesh.push('main');
     mesh.passCi();
     await mesh.say('/peer retry');
-    expect(await mesh.reason()).toBe('awaits-author');
+    expect(await mesh.reason()).toBe('approved-awaits-author');
     expect([countRechecks(mesh), mesh.pull().draft, mesh.service.tasks()[0]?.pull?.place]).toEqual([
       0,
       true,
       undefined,
     ]);
     expect(mesh.notices().join('\n')).not.toMatch(/fail|desktop/);
+  });
+
+  test('no longer counts as approved after a newer comment', async () => {
+    await using mesh = await startNight();
+    await mesh.say('Wait, do not merge yet.');
+    expect(await mesh.reason()).toBe('awaits-author');
   });
 
   test('answers a `/peer retry` once while that PC is off', async () => {
@@ -167,7 +173,7 @@ describe('a pull request that waits for an author', () => {
       await mesh.settle();
       mesh.endStep();
     }
-    expect([await mesh.reason(), countRechecks(mesh)]).toEqual(['awaits-author', 3]);
+    expect([await mesh.reason(), countRechecks(mesh)]).toEqual(['approved-awaits-author', 3]);
   });
 
   test.each([
@@ -191,7 +197,7 @@ describe('a pull request that waits for an author', () => {
     setAuthor(mesh, 'desktop', false);
     await mesh.settle();
     mesh.endStep(waitingFor('desktop'));
-    expect(await mesh.reason()).toBe('awaits-author');
+    expect(await mesh.reason()).toBe('approved-awaits-author');
     mesh.authors.clear();
     await mesh.settle();
     mesh.endStep();
@@ -208,7 +214,7 @@ describe('a pull request that waits for an author', () => {
     await mesh.settle();
     mesh.endStep(waitingFor('desktop'));
     mesh.authors.clear();
-    expect(await mesh.reason()).toBe('awaits-author');
+    expect(await mesh.reason()).toBe('approved-awaits-author');
     mesh.endStep();
     expect(await mesh.reason()).toBe('merged');
   });
@@ -235,7 +241,7 @@ describe('a pull request that waits for an author', () => {
   ])('waits for each of two authors, of which the first %s', async (_, findings, reason) => {
     await using mesh = await startNight(['desktop', 'server']);
     await answer(mesh, 'server', findings);
-    expect([await mesh.reason(), mesh.openStep()]).toEqual(['awaits-author', undefined]);
+    expect([await mesh.reason(), mesh.openStep()]).toEqual(['approved-awaits-author', undefined]);
     await answer(mesh, 'desktop');
     await mesh.settle();
     expect(await mesh.reason()).toBe(reason);
@@ -249,7 +255,7 @@ describe('a pull request that waits for an author', () => {
     await mesh.settle();
     mesh.endStep(waitingFor('desktop'));
     await mesh.say('/peer merge');
-    expect([await mesh.reason(), mesh.pull().draft]).toEqual(['awaits-author', false]);
+    expect([await mesh.reason(), mesh.pull().draft]).toEqual(['approved-awaits-author', false]);
     await answer(mesh, 'desktop');
     expect(await mesh.reason()).toBe('merged');
   });

@@ -260,6 +260,14 @@ export const mergeTable: MergeTable = {
       'The merge waits for another PC, whose test command has no result yet. Once that PC is on and the command passes there, the merge continues without a new approval. `peer status` names the PC.',
     inRow: 'no',
   },
+  'approved-awaits-author': {
+    ...wait,
+    actor: 'another PC',
+    wire: 'recheck',
+    label: 'Waits for a PC',
+    text: 'the merge is approved, and that PC must run its own test command, so switch it on or resume it',
+    inRow: 'no',
+  },
   'claims-unread': {
     ...wait,
     wire: 'forge',

@@ -148,6 +148,12 @@ export function* findSufficientApproval(input: PlanInput): Rule<ApprovalState | 
   return reason === null || (reason.type === 'forge-pending' && approval?.type === 'unknown') ? approval : null;
 }
 
+/** Whether the merge needs nothing more from a person once the awaited PCs have passed the head. */
+export function* isApprovedDuringWait(input: PlanInput): Rule<boolean> {
+  const rules = rulesAfterRepair.filter((rule) => rule !== findAwaitedAuthor);
+  return (yield* decideMerge(input, rules)).reason === null;
+}
+
 /** Returns the conflict repair that the line must allow first. Null if there is none, or if a person has asked for it. */
 export function* findNeededRepair(input: PlanInput): Rule<NeededRepair | 'limit-reached' | null> {
   if (!(yield* isRepairUpToLine(input))) return null;
