@@ -127,6 +127,8 @@ describe('a remote’s credential', () => {
     failure(
       git(['ls-remote', '--', `${url}/r.git`], { remote: { url: `${for_}/r.git`, authorization: 'Basic c2VjcmV0' } }),
     );
+  /** A refused request is repeated once. */
+  const twice = <T>(request: T): T[] => [request, request];
 
   test('is sent to the remote, and a refusal is `forbidden`', async () => {
     const error = await list(await serve(403));
@@ -137,7 +139,7 @@ describe('a remote’s credential', () => {
 
   test('is not sent to another host', async () => {
     await list(await serve(404), 'https://forge.example');
-    expect(seen).toMatchObject([{ authorization: undefined }]);
+    expect(seen).toMatchObject(twice({ authorization: undefined }));
   });
 
   test('is used even if the user’s git configuration prefers ssh', async () => {
@@ -150,13 +152,14 @@ describe('a remote’s credential', () => {
     } finally {
       restore({ GIT_CONFIG_GLOBAL: before });
     }
-    expect(seen).toMatchObject([{ authorization: 'Basic c2VjcmV0' }]);
+    expect(seen).toMatchObject(twice({ authorization: 'Basic c2VjcmV0' }));
   });
 
   test('is not sent along a redirect', async () => {
     const elsewhere = await serve(404);
-    await list(await serve(302, { location: `${elsewhere}/r.git/info/refs?service=git-upload-pack` }));
-    expect(seen.length).toBe(1);
+    const url = await serve(302, { location: `${elsewhere}/r.git/info/refs?service=git-upload-pack` });
+    await list(url);
+    expect(seen).toMatchObject(twice({ url: new URL(url).host }));
   });
 
   test('comes from the keyring of the person’s desktop, if a helper of theirs asks for it there', async () => {
