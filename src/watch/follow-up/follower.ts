@@ -455,12 +455,24 @@ export class Follower {
 
   /** Reads the pull request once more, and merges it only if the rules still allow that. */
   async #merge(repository: FollowedRepository, tracked: TrackedPull, state: FollowState): Promise<void> {
+    const { forge, now } = this.#deps;
+    // A server error in these reads is no refusal of the merge. The next poll tries again.
+    const confirmed = await this.#confirmMerge(repository, tracked, state).catch((error) =>
+      error instanceof ForgeError && error.code === 'network' && error.status !== null ? null : Promise.reject(error),
+    );
+    if (confirmed === null) return;
+    const { head, isLongLived, base } = confirmed;
+    if (await forge.reviews.merge(tracked.number, head, isLongLived, base)) state.mergedHead = head;
+    else state.planner.recordRefusal({ action: 'merge', head, cause: null, at: now() });
+  }
+
+  async #confirmMerge(repository: FollowedRepository, tracked: TrackedPull, state: FollowState) {
     const { forge, pullTasks, now, mayStillMerge } = this.#deps;
     const { number } = tracked;
     const tasks = pullTasks.listFollowUps(pullKeyPrefix(repository, number));
     this.#reader.forgetAccess();
     const read = await forge.reviews.fetchPull(number);
-    if (read.state !== 'open') return;
+    if (read.state !== 'open') return null;
     const isLongLived = (await findLongLivedCause(forge, read.branch, repository.base)) !== null;
     const reading = await this.#read(tracked, read, tasks, undefined, repository);
     const { head } = reading.snapshot.pull;
@@ -471,8 +483,6 @@ export class Follower {
       const hasUnreadClaims = pullTasks.otherSide.hasUnreadClaims(repository);
       return { baseTip, hasUnreadClaims, work: pullTasks.findWork(repository, number, head), now: now() };
     });
-    if (!isConfirmed) return;
-    if (await forge.reviews.merge(number, head, isLongLived, read.base)) state.mergedHead = head;
-    else state.planner.recordRefusal({ action: 'merge', head, cause: null, at: now() });
+    return isConfirmed ? { head, isLongLived, base: read.base } : null;
   }
 }

@@ -168,3 +168,15 @@ describe('an approved pull request is not merged', () => {
     expect(await mesh.reason()).toBe('checks-running');
   });
 });
+
+test('a server error in the last read before a merge is not reported as a refusal of the merge', async () => {
+  await using mesh = await startWithPull({ requiredChecks: [] }, false);
+  await mesh.say('/peer merge');
+  for (const _ of [1, 2, 3]) {
+    mesh.github.plan('pulls/get', { type: 'first', run: () => {} });
+    mesh.github.plan('pulls/get', { type: 'answer', status: 500 });
+    await mesh.poll(3 * minute);
+  }
+  expect([mesh.pull().state, mesh.notices()]).toEqual(['open', []]);
+  expect(await mesh.reason()).toBe('merged');
+});
