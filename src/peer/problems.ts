@@ -5,7 +5,7 @@ import { persistentFailures } from '../base/supervisor.ts';
 import { isMac, localNetworkPermissionHint } from '../base/systems/macos.ts';
 import { type PeerId, shortPeerId } from '../protocol/values/ids.ts';
 import { Limits } from '../protocol/values/limits.ts';
-import { dropsLargeWatches, excessBytesOf } from '../protocol/watch.ts';
+import { dropsLargeWatches, excessBytesOf } from '../protocol/watching/watch.ts';
 import { formatBothTimes, formatSkew, formatTimeSpan } from '../view/text/clock-text.ts';
 import { type PendingSetting, pendingSettingsText } from '../view/text/pending-settings-text.ts';
 import type { ClaimFault } from './core/claims/claim-cache.ts';

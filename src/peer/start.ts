@@ -4,7 +4,7 @@ import type { Sign, Verify } from '../protocol/record.ts';
 import { defaultTiming, type Timing } from '../protocol/timing.ts';
 import type { PeerId, TaskId } from '../protocol/values/ids.ts';
 import { remainingUsd } from '../protocol/values/money.ts';
-import { requiredSpecialtiesOf } from '../protocol/watch.ts';
+import { requiredSpecialtiesOf } from '../protocol/watching/watch.ts';
 import type { CheckpointFolder } from './checkpoints/folder.ts';
 import { CheckpointTransfers } from './checkpoints/transfers.ts';
 import { Core } from './core/core.ts';

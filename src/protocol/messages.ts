@@ -25,7 +25,7 @@ import {
 import { Limits } from './values/limits.ts';
 import { Priorities } from './values/names.ts';
 import { costSchema, nameSchema, totalCostSchema } from './values/schemas.ts';
-import { pollIdSchema, pullStatusSchema, watchEntrySchema } from './watch.ts';
+import { pollIdSchema, pullStatusSchema, watchEntrySchema } from './watching/watch.ts';
 
 const task = taskIdSchema;
 const generation = generationIdSchema;

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { type TaskId, taskIdSchema, wallMsSchema } from './values/ids.ts';
-import type { PullRequestStatus, WatchKey } from './watch.ts';
+import type { PullRequestStatus, WatchKey } from './watching/watch.ts';
 
 /**
  * How a user resolved an ended task. `merged`, `closed`: the state of the task's pull request, or of its branch in a

@@ -5,9 +5,9 @@
  * have `detailsOf` in place of `attempt`, so that no version takes them for the agent's message.
  */
 import { z } from 'zod';
+import { splitPlan } from './conversation/plan.ts';
 import type { TaskState } from './state.ts';
 import type { TaskHistoryEvent } from './summary.ts';
-import { splitPlan } from './task/plan.ts';
 
 const pathsSchema = z.object({ first: z.string(), count: z.int() }).exactOptional();
 

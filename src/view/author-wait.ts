@@ -2,10 +2,11 @@
  * Follows a commit's wait for the PCs that must run their own test commands (rule W6 in docs/internals/protocol.md). The
  * draft's state, its words, the recheck and the retry all come from here.
  */
-import { findHoldCause } from '../protocol/merging.ts';
+
 import { digestOf, digestOfAuthor } from '../protocol/task/commands-digest.ts';
 import type { AuthorRun } from '../protocol/task/test-commands.ts';
 import type { PeerId } from '../protocol/values/ids.ts';
+import { findHoldCause } from '../protocol/watching/merging.ts';
 import type { TaskJson } from './task-json.ts';
 
 export interface AuthorWait {

@@ -1,8 +1,9 @@
 /** The newest commit of a piece of work, and the result that has its checks. */
-import { findHoldCause, type HoldCause } from '../protocol/merging.ts';
+
 import type { SettingsNotes } from '../protocol/result-details.ts';
 import type { CommitId } from '../protocol/values/ids.ts';
 import { parsePullKey } from '../protocol/values/task-key.ts';
+import { findHoldCause, type HoldCause } from '../protocol/watching/merging.ts';
 import { type CommitChecks, traceChecks } from './author-wait.ts';
 import type { TaskJson } from './task-json.ts';
 

@@ -2,12 +2,12 @@ import { z } from 'zod';
 import { declineGroupSchema, localApiCauseSchema } from '../protocol/causes.ts';
 import { OldTestResults, ProofObstacles, Proofs } from '../protocol/checks.ts';
 import { TakeoverWaits } from '../protocol/coordination/takeover.ts';
-import { MergeWaits } from '../protocol/merging.ts';
 import { PartStates } from '../protocol/parts/status.ts';
 import { ResolutionStates } from '../protocol/resolution.ts';
 import { checkRowSchema, resultDetailsSchema } from '../protocol/result-details.ts';
 import { commitIdSchema, peerIdSchema, taskIdSchema } from '../protocol/values/ids.ts';
 import { Priorities, TriggerEvents } from '../protocol/values/names.ts';
+import { MergeWaits } from '../protocol/watching/merging.ts';
 import { Statuses } from './statuses.ts';
 
 export const timestampSchema = z.iso.datetime();

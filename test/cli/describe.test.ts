@@ -11,7 +11,7 @@ import type { Cause } from '../../src/protocol/causes.ts';
 import { type PackedChecks, packCheck } from '../../src/protocol/checks.ts';
 import { assign, endAttempt, recordCheckpoint } from '../../src/protocol/state.ts';
 import { type BlobId, type CommitId, type PeerId, wallMs } from '../../src/protocol/values/ids.ts';
-import type { WatchKey } from '../../src/protocol/watch.ts';
+import type { WatchKey } from '../../src/protocol/watching/watch.ts';
 import type { TaskJson } from '../../src/view/task-json.ts';
 import { alpha, beta, endedAs, FakeService, makeView } from '../peer/control/fake-service.ts';
 import { messages } from '../protocol/samples.ts';

@@ -8,7 +8,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { forgeHandlers } from '../../src/daemon/requests/forge.ts';
 import { stubControlDeps } from '../../src/peer/control/app.ts';
 import { wallMs } from '../../src/protocol/values/ids.ts';
-import { type WatchKey, watchKeyOf } from '../../src/protocol/watch.ts';
+import { type WatchKey, watchKeyOf } from '../../src/protocol/watching/watch.ts';
 import { beta, FakeService, makeView } from '../peer/control/fake-service.ts';
 import { whyNoSandbox } from '../sandbox/support.ts';
 import { startFakeGitHub } from '../support/fake-github/server.ts';

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { assign, cancel, endAttempt, initialState } from '../../src/protocol/state.ts';
 import { type TaskKey, wallMs } from '../../src/protocol/values/ids.ts';
-import type { WatchKey } from '../../src/protocol/watch.ts';
+import type { WatchKey } from '../../src/protocol/watching/watch.ts';
 import { recheckHint } from '../../src/view/follow-ups.ts';
 import { alpha, endedAs, FakeService, makeView } from '../peer/control/fake-service.ts';
 import { CliWorld } from './world.ts';

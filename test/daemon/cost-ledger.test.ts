@@ -9,7 +9,7 @@ import type { TaskView } from '../../src/peer/core/step/io.ts';
 import { assign, endAttempt, initialState, type TaskState } from '../../src/protocol/state.ts';
 import { tombstoneOf } from '../../src/protocol/tombstone.ts';
 import { type CommitId, type PeerId, type TaskId, type TaskKey, wallMs } from '../../src/protocol/values/ids.ts';
-import { watchKeyOf } from '../../src/protocol/watch.ts';
+import { watchKeyOf } from '../../src/protocol/watching/watch.ts';
 import { alpha, beta, FakeService, makeView } from '../peer/control/fake-service.ts';
 
 const dayMs = 24 * 3_600_000;

@@ -7,7 +7,7 @@ import { initialState, type TaskState } from '../../src/protocol/state.ts';
 import type { TaskSource } from '../../src/protocol/task/source.ts';
 import { type CommitId, type PeerId, type TaskKey, wallMs } from '../../src/protocol/values/ids.ts';
 import { issueKey } from '../../src/protocol/values/task-key.ts';
-import { type WatchKey, watchKeyOf } from '../../src/protocol/watch.ts';
+import { type WatchKey, watchKeyOf } from '../../src/protocol/watching/watch.ts';
 import { listWantedComments } from '../../src/watch/report/wanted-comments.ts';
 import { Setup } from '../forge/github/setup.ts';
 import { endedAs, FakeService, makeView } from '../peer/control/fake-service.ts';

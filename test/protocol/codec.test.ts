@@ -14,7 +14,7 @@ import { extensible } from '../../src/protocol/values/bounds.ts';
 import { encodeCbor } from '../../src/protocol/values/cbor.ts';
 import { wallMs } from '../../src/protocol/values/ids.ts';
 import { Limits, maxAcceptedNumber } from '../../src/protocol/values/limits.ts';
-import { watchSchema } from '../../src/protocol/watch.ts';
+import { watchSchema } from '../../src/protocol/watching/watch.ts';
 import { decodeFrame, encodeFrame } from '../support/network/frames.ts';
 import { advert, gossips, hello, messages, task, watchEntry } from './samples.ts';
 

@@ -15,7 +15,7 @@ import {
   wallMs,
 } from '../../src/protocol/values/ids.ts';
 import { promptKey } from '../../src/protocol/values/task-key.ts';
-import type { PullRequestStatus, WatchEntry, WatchKey } from '../../src/protocol/watch.ts';
+import type { PullRequestStatus, WatchEntry, WatchKey } from '../../src/protocol/watching/watch.ts';
 
 export const peer = '12D3KooWAda' as PeerId;
 export const other = '12D3KooWBob' as PeerId;

@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { type Advert, fitAdvert } from '../../src/protocol/mesh/hello.ts';
 import { encodeCbor } from '../../src/protocol/values/cbor.ts';
 import { wallMs } from '../../src/protocol/values/ids.ts';
-import { watchKeyHashOf, watchKeyOf } from '../../src/protocol/watch.ts';
+import { watchKeyHashOf, watchKeyOf } from '../../src/protocol/watching/watch.ts';
 import { advert } from '../protocol/samples.ts';
 import { load, programOf } from '../sim/pc/programs.ts';
 import { whyNotReleased } from '../support/programs/other-programs.ts';

@@ -19,7 +19,7 @@ import { defaultTiming, type Timing } from '../../src/protocol/timing.ts';
 import type { Tombstone } from '../../src/protocol/tombstone.ts';
 import type { BlobId, CommandId, Now, PeerId, RunId, TaskId, TaskKey } from '../../src/protocol/values/ids.ts';
 import { promptKey } from '../../src/protocol/values/task-key.ts';
-import type { WatchKey } from '../../src/protocol/watch.ts';
+import type { WatchKey } from '../../src/protocol/watching/watch.ts';
 import type { TypedReply } from '../../src/watch/replies/reply.ts';
 import type { VirtualClaimRefs } from './forge/claim-refs.ts';
 import { membersText } from './network/doors.ts';

@@ -5,7 +5,7 @@ import { plainText } from '../../src/cli/screen/terminal/text.ts';
 import { renderScreen } from '../../src/cli/screen/view.ts';
 import { newsOf } from '../../src/daemon/notify/notice.ts';
 import type { StatusJson } from '../../src/peer/control/schemas.ts';
-import type { WaitingIssues } from '../../src/protocol/waiting-issues.ts';
+import type { WaitingIssues } from '../../src/protocol/watching/waiting-issues.ts';
 import { listMeshNotices } from '../../src/view/notices/mesh-notices.ts';
 import type { TaskJson } from '../../src/view/task-json.ts';
 import { piecesOfWork } from '../../src/view/work.ts';

@@ -9,7 +9,7 @@ import { Workspaces } from '../../git/workspace/workspaces.ts';
 import type { Checkouts } from '../../project/run/checkouts/checkouts.ts';
 import { openPackages } from '../../project/run/tools/packages.ts';
 import { defaultSetup, defaultVerify } from '../../project/settings.ts';
-import { namesOf } from '../../protocol/repository-names.ts';
+import { namesOf } from '../../protocol/watching/repository-names.ts';
 import { noSandboxFactory, type Sandbox } from '../../sandbox/sandbox.ts';
 import type { Executor, ExecutorEvent } from '../executors/executor.ts';
 import { readGitIdentity } from '../publish/identity.ts';

@@ -8,7 +8,7 @@ import type { Job } from '../../protocol/agent.ts';
 import type { SavedWork } from '../../protocol/checkpoint.ts';
 import type { Task } from '../../protocol/record.ts';
 import { handoverOf } from '../../protocol/task/source.ts';
-import { watchKeyOf } from '../../protocol/watch.ts';
+import { watchKeyOf } from '../../protocol/watching/watch.ts';
 import type { RunnerDeps, StepDeps } from './deps.ts';
 
 type ReadAccessDeps = Pick<RunnerDeps, 'mirrors' | 'backoffMs' | 'watchOf'> &

@@ -1,13 +1,13 @@
 import type { ForgeResolver } from '../../forge/forge.ts';
 import type { FreeSpaceReader } from '../../git/disk-space.ts';
 import type { RetentionStatus } from '../../protocol/agent.ts';
-import type { ForgeIdentity, RepositoryNames } from '../../protocol/repository-names.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
 import type { Repository } from '../../protocol/task/repository.ts';
 import type { Effort } from '../../protocol/values/attempt/effort.ts';
 import type { Note } from '../../protocol/values/attempt/notes.ts';
 import type { HostId, TaskId } from '../../protocol/values/ids.ts';
-import type { Watch } from '../../protocol/watch.ts';
+import type { ForgeIdentity, RepositoryNames } from '../../protocol/watching/repository-names.ts';
+import type { Watch } from '../../protocol/watching/watch.ts';
 import type { SandboxFactory } from '../../sandbox/sandbox.ts';
 import type { CheckpointFiles } from '../checkpoint/files.ts';
 import type { NoExecutor, Reviewer } from '../executors/choose.ts';

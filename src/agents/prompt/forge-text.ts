@@ -1,6 +1,6 @@
 /** Puts text from the forge between markers, and says of each passage whether its author has write access. */
-import type { Passage } from '../../protocol/task/passages.ts';
-import { betweenMarkers } from '../../protocol/task/untrusted.ts';
+import type { Passage } from '../../protocol/conversation/passages.ts';
+import { betweenMarkers } from '../../protocol/conversation/untrusted.ts';
 
 type Authored = Pick<Passage, 'text' | 'access'>;
 

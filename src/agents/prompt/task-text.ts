@@ -4,10 +4,10 @@
  */
 import { inlineCode } from '../../base/lines.ts';
 import { replyFormatPrompt, replyInstructionFor } from '../../forge/text/replies.ts';
+import { conversationOf, type Reply } from '../../protocol/conversation/conversation.ts';
+import { joinPassages, type Passage, PassageIds, passagesOf } from '../../protocol/conversation/passages.ts';
+import { findRepliedText, questionIdOf, repliesOf } from '../../protocol/conversation/replies.ts';
 import type { Task } from '../../protocol/record.ts';
-import { conversationOf, type Reply } from '../../protocol/task/conversation.ts';
-import { joinPassages, type Passage, PassageIds, passagesOf } from '../../protocol/task/passages.ts';
-import { findRepliedText, questionIdOf, repliesOf } from '../../protocol/task/replies.ts';
 import type { TaskSource } from '../../protocol/task/source.ts';
 import { planQuestion } from '../../protocol/task-end.ts';
 import { type Note, parseCommentKey } from '../../protocol/values/attempt/notes.ts';

@@ -2,7 +2,7 @@ import { createTempFolder } from '../../base/files/temp-folder.ts';
 import { oneLine } from '../../base/lines.ts';
 import { commitTree, type GitIdentity, meshIdentity } from '../../git/commit/commit.ts';
 import { GitError, git } from '../../git/git.ts';
-import type { RepositoryNames } from '../../protocol/repository-names.ts';
+import type { RepositoryNames } from '../../protocol/watching/repository-names.ts';
 import { settingFor } from '../settings/lookup.ts';
 
 /** What git's conditional settings (`includeIf`) depend on. */

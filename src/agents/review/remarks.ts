@@ -1,6 +1,6 @@
 import { clip } from '../../base/lines.ts';
 import { toCodeBlock } from '../../forge/text/markdown/code-block.ts';
-import { cutMiddle } from '../../protocol/task/excerpt.ts';
+import { cutMiddle } from '../../protocol/conversation/excerpt.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import type { AgentOutput } from '../description/output.ts';

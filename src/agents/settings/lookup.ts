@@ -1,6 +1,7 @@
 /** Finds a repository in a map of per-repository settings. A key is a case-insensitive `owner/name`, a URL or a path. */
-import type { RepositoryNames } from '../../protocol/repository-names.ts';
+
 import { formatRepository } from '../../protocol/task/repository.ts';
+import type { RepositoryNames } from '../../protocol/watching/repository-names.ts';
 
 /** Returns the key and the value under the first of the names that has an entry, or null if none has. */
 export function entryFor<Setting>(

@@ -1,7 +1,7 @@
 import type { Environment } from '../../base/process-context.ts';
 import { withServer } from '../../forge/http/address.ts';
-import type { RepositoryNames } from '../../protocol/repository-names.ts';
 import type { Repository } from '../../protocol/task/repository.ts';
+import type { RepositoryNames } from '../../protocol/watching/repository-names.ts';
 import { RepositoryError } from '../intake/errors.ts';
 import { readOriginRepository } from '../intake/repository.ts';
 

@@ -1,5 +1,5 @@
 import { type BorrowedCommand, type ProjectSettings, testCommandIdOf } from '../../project/settings.ts';
-import type { RepositoryNames } from '../../protocol/repository-names.ts';
+import type { RepositoryNames } from '../../protocol/watching/repository-names.ts';
 import type { AttemptSettings } from './attempt-settings.ts';
 import { settingFor } from './lookup.ts';
 

@@ -21,8 +21,8 @@ import {
 } from '../../project/judge/verdict.ts';
 import { formatWithFolder } from '../../project/pipeline.ts';
 import { type CheckRow, isNamedWithStep } from '../../protocol/checks.ts';
-import { addsNoFailure } from '../../protocol/merging.ts';
 import { formatRepository, type Repository } from '../../protocol/task/repository.ts';
+import { addsNoFailure } from '../../protocol/watching/merging.ts';
 import type { ResultFindings } from '../../view/concerns/concern-text.ts';
 import { listAlertTexts, listConcerns } from '../../view/concerns/concerns.ts';
 import { formatCheckTable } from '../../view/report/check-table.ts';

@@ -10,8 +10,8 @@ import { resolveAttemptSettings } from '../../daemon/startup/start-options.ts';
 import type { Config } from '../../peer/home/config.ts';
 import { findSetting, type SettingName, settingRows } from '../../peer/home/settings/table.ts';
 import { indexSpecialists, type SettingsDocument, type SharedSettings } from '../../protocol/mesh/shared-settings.ts';
-import type { RepositoryNames } from '../../protocol/repository-names.ts';
 import { formatRepository } from '../../protocol/task/repository.ts';
+import type { RepositoryNames } from '../../protocol/watching/repository-names.ts';
 
 /** One value. `subject` is the repository of a setting per repository, or the name of a specialist. */
 export interface SettingValue {

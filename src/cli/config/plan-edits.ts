@@ -8,7 +8,7 @@ import { type JsonPath, nestUnder } from '../../base/user-input/json-edit.ts';
 import { configSchema } from '../../peer/home/config.ts';
 import type { ConfigEdit, RawConfig } from '../../peer/home/config-edit.ts';
 import { type Setting, settings } from '../../peer/home/settings/table.ts';
-import type { RepositoryNames } from '../../protocol/repository-names.ts';
+import type { RepositoryNames } from '../../protocol/watching/repository-names.ts';
 import type { SettingKey } from './arguments.ts';
 
 export interface SettingTarget extends SettingKey {

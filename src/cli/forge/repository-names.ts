@@ -1,7 +1,7 @@
 import type { ControlClient } from '../../peer/control/client.ts';
-import { type ForgeIdentity, namesOf, type RepositoryNames } from '../../protocol/repository-names.ts';
 import type { Repository } from '../../protocol/task/repository.ts';
-import { serverHashOf, type WatchKey } from '../../protocol/watch.ts';
+import { type ForgeIdentity, namesOf, type RepositoryNames } from '../../protocol/watching/repository-names.ts';
+import { serverHashOf, type WatchKey } from '../../protocol/watching/watch.ts';
 
 /** Returns the repository's current and former names. Only a running peer knows the watches, which record them. */
 export async function fetchNames(

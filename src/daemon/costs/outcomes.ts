@@ -10,7 +10,7 @@ import { formatRepository } from '../../protocol/task/repository.ts';
 import type { Tombstone } from '../../protocol/tombstone.ts';
 import type { TaskKey } from '../../protocol/values/ids.ts';
 import { parseIssueKey, parsePullKey } from '../../protocol/values/task-key.ts';
-import { formerNamesOf } from '../../protocol/watch.ts';
+import { formerNamesOf } from '../../protocol/watching/watch.ts';
 import { dayText, type OutcomeRow } from '../../view/costs.ts';
 import { pullTrackingMs } from '../../view/groups.ts';
 

@@ -5,7 +5,7 @@ import { nullIfNotFound } from '../../forge/errors.ts';
 import { slugOf } from '../../forge/names.ts';
 import { openForge } from '../../forge/open.ts';
 import type { RouteReply, RouteRequest } from '../../peer/control/routes.ts';
-import { formerNamesOf } from '../../protocol/watch.ts';
+import { formerNamesOf } from '../../protocol/watching/watch.ts';
 import { explainIssue } from '../../watch/intake/explain.ts';
 import type { RunningPeer } from '../running-peer.ts';
 import { connectMesh } from '../watching/connect-mesh.ts';

@@ -14,7 +14,7 @@ import { findTask } from '../../peer/control/lookup.ts';
 import type { TaskRequest } from '../../peer/control/schemas.ts';
 import { HomeError } from '../../peer/home/errors.ts';
 import type { PeerService } from '../../peer/service.ts';
-import { namesOf } from '../../protocol/repository-names.ts';
+import { namesOf } from '../../protocol/watching/repository-names.ts';
 import { fetchIssueWithBlockers } from '../../watch/conversation/read/read-issue.ts';
 import {
   buildCheckedDraft,

@@ -9,7 +9,7 @@ import { draftOf } from '../../protocol/record.ts';
 import { isTerminal } from '../../protocol/state.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
 import { pullKeyPrefix } from '../../protocol/values/task-key.ts';
-import { findWatchOf } from '../../protocol/watch.ts';
+import { findWatchOf } from '../../protocol/watching/watch.ts';
 import { checkExemptionsOf } from '../../watch/commands/access/bots.ts';
 import { writersOf } from '../../watch/commands/access/writers.ts';
 import { listAgentTasksOnPull } from '../../watch/follow-up/find-tasks.ts';

@@ -3,8 +3,8 @@ import { listOtherCommands, resolveRepositorySettings } from '../../agents/setti
 import { canRunTests } from '../../election/placement/authors.ts';
 import type { PeerService } from '../../peer/service.ts';
 import { testCommandIdOf } from '../../project/settings.ts';
-import { namesOf } from '../../protocol/repository-names.ts';
 import type { Repository } from '../../protocol/task/repository.ts';
+import { namesOf } from '../../protocol/watching/repository-names.ts';
 import type { Author } from '../../view/author-wait.ts';
 
 /** Returns the members that have a test command for the repository, including this PC. */

@@ -3,7 +3,7 @@ import type { PeerService } from '../../peer/service.ts';
 import type { Repository } from '../../protocol/task/repository.ts';
 import type { TaskId, TaskKey } from '../../protocol/values/ids.ts';
 import { parseIssueKey } from '../../protocol/values/task-key.ts';
-import { watchKeyOf } from '../../protocol/watch.ts';
+import { watchKeyOf } from '../../protocol/watching/watch.ts';
 import type { OtherSide } from '../../watch/other-side.ts';
 
 /** Reads the other side's work from this peer's claims. `server` is the id of this PC's forge. */

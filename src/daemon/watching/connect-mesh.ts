@@ -6,7 +6,7 @@ import type { Reply } from '../../peer/core/step/io.ts';
 import { findRoundLinks } from '../../peer/core/tasks/rounds.ts';
 import type { Log } from '../../peer/driver.ts';
 import type { PeerService } from '../../peer/service.ts';
-import { namesOf } from '../../protocol/repository-names.ts';
+import { namesOf } from '../../protocol/watching/repository-names.ts';
 import type { CommandResult, LocalPc, Mesh } from '../../watch/mesh/mesh.ts';
 import { buildDraft, type SubmissionContext } from '../requests/draft.ts';
 import { listAuthors } from '../settings/authors.ts';

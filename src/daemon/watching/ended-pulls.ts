@@ -3,7 +3,7 @@ import { parseJsonAs } from '../../base/parse-json.ts';
 import { tryReadFile } from '../../peer/home/files.ts';
 import type { PeerService } from '../../peer/service.ts';
 import { Limits } from '../../protocol/values/limits.ts';
-import { pullStatusSchema } from '../../protocol/watch.ts';
+import { pullStatusSchema } from '../../protocol/watching/watch.ts';
 
 const legacyFileSchema = z.array(pullStatusSchema);
 

@@ -3,7 +3,7 @@ import { GitError, git } from '../../git/git.ts';
 import type { PeerService } from '../../peer/service.ts';
 import type { TaskResult } from '../../protocol/state.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
-import type { PullRequestStatus } from '../../protocol/watch.ts';
+import type { PullRequestStatus } from '../../protocol/watching/watch.ts';
 import { attentionPeriodMs } from '../../view/groups.ts';
 
 type Service = Pick<PeerService, 'self' | 'view' | 'sendCommand'>;

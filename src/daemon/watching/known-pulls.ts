@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { every } from '../../base/supervisor.ts';
 import { tryReadFile, writeAtomically } from '../../peer/home/files.ts';
 import { Limits } from '../../protocol/values/limits.ts';
-import { type PullRequestStatus, pullIdOf, pullStatusSchema } from '../../protocol/watch.ts';
+import { type PullRequestStatus, pullIdOf, pullStatusSchema } from '../../protocol/watching/watch.ts';
 
 const saveIntervalMs = 10_000;
 

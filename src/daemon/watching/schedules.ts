@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { messageOf } from '../../base/exit.ts';
 import { nullIfFailed } from '../../forge/errors.ts';
 import type { ForgeServer } from '../../forge/server.ts';
-import { type Watch, watchKeyOf } from '../../protocol/watch.ts';
+import { type Watch, watchKeyOf } from '../../protocol/watching/watch.ts';
 import type { Mesh } from '../../watch/mesh/mesh.ts';
 import { connectRuns } from '../../watch/schedule/runs.ts';
 import { SchedulePoller } from '../../watch/schedule/schedule-poller.ts';

@@ -14,9 +14,9 @@ import type { Reply } from '../../peer/core/step/io.ts';
 import type { Log } from '../../peer/driver.ts';
 import type { UpdateTimes } from '../../peer/home/update-time.ts';
 import type { PeerService } from '../../peer/service.ts';
-import { withFormerNames } from '../../protocol/repository-names.ts';
 import { endTimeOf } from '../../protocol/state.ts';
 import { wallMs } from '../../protocol/values/ids.ts';
+import { withFormerNames } from '../../protocol/watching/repository-names.ts';
 import {
   dropsLargeWatches,
   excessBytesOf,
@@ -25,7 +25,7 @@ import {
   type Watch,
   type WatchKey,
   watchKeyOf,
-} from '../../protocol/watch.ts';
+} from '../../protocol/watching/watch.ts';
 import { toIsoTime } from '../../view/text/cause-text.ts';
 import type { Clock } from '../../watch/clock.ts';
 import { PullTasks } from '../../watch/follow-up/pull-tasks.ts';

@@ -4,7 +4,7 @@ import type { ForgeRepository, ForgeServer } from '../../forge/server.ts';
 import type { PeerService } from '../../peer/service.ts';
 import { baseDigits } from '../../protocol/checks.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
-import { watchKeyOf } from '../../protocol/watch.ts';
+import { watchKeyOf } from '../../protocol/watching/watch.ts';
 import { readOpenPull } from '../../watch/follow-up/open-pull.ts';
 import { isVerdictCurrent } from '../../watch/follow-up/plan/recheck.ts';
 import { PullPoller } from '../../watch/follow-up/pull-poller.ts';

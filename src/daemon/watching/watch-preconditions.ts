@@ -4,7 +4,7 @@ import { findMissingSpecialties } from '../../election/placement/eligibility.ts'
 import { ControlError } from '../../peer/control/errors.ts';
 import type { PeerService } from '../../peer/service.ts';
 import { predatesClaims } from '../../protocol/mesh/hello.ts';
-import { pollsByOlderRules, type Watch } from '../../protocol/watch.ts';
+import { pollsByOlderRules, type Watch } from '../../protocol/watching/watch.ts';
 import { correctSpecialties } from '../../view/text/placement/specialty-hint.ts';
 
 const updateOrRemove =

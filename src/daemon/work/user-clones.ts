@@ -8,8 +8,8 @@ import { forgeAddress } from '../../forge/http/address.ts';
 import { findLocalClone } from '../../git/local/clone.ts';
 import { tryReadFile, writeAtomically } from '../../peer/home/files.ts';
 import { locateHome } from '../../peer/home/home.ts';
-import type { RepositoryNames } from '../../protocol/repository-names.ts';
 import { formatRepository, type Repository } from '../../protocol/task/repository.ts';
+import type { RepositoryNames } from '../../protocol/watching/repository-names.ts';
 import { findRemoteFor } from './repository.ts';
 
 /**

@@ -5,8 +5,8 @@
  * tells what the mesh has switched, and may switch back. It is posted first, so that no crash leaves a draft without it.
  */
 
-import type { HoldCause } from '../../protocol/merging.ts';
 import { type CommitId, type WallMs, wallMs } from '../../protocol/values/ids.ts';
+import type { HoldCause } from '../../protocol/watching/merging.ts';
 import type { MeshComments } from '../comments.ts';
 import { ForgeError, nullIfRefused } from '../errors.ts';
 import type { Pull, Reviews } from '../reviews.ts';

@@ -2,9 +2,9 @@
 
 import { inlineCode, oneLine } from '../../base/lines.ts';
 import { neutralizeForSquash } from '../../base/text/sanitize-for-forge.ts';
-import type { HoldCause } from '../../protocol/merging.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
+import type { HoldCause } from '../../protocol/watching/merging.ts';
 import { resultMarker } from './marker.ts';
 import { withoutWarning, withWarningOf } from './warning.ts';
 

@@ -1,8 +1,8 @@
 import { limitList } from '../../base/console-text.ts';
 import { clip, inlineCode } from '../../base/lines.ts';
+import { excerptOf } from '../../protocol/conversation/excerpt.ts';
+import { repliesOf } from '../../protocol/conversation/replies.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
-import { excerptOf } from '../../protocol/task/excerpt.ts';
-import { repliesOf } from '../../protocol/task/replies.ts';
 import type { TaskSource } from '../../protocol/task/source.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';

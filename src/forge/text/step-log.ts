@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { pluralize } from '../../base/console-text.ts';
 import { stripControlCharacters } from '../../base/lines.ts';
-import { cutMiddle } from '../../protocol/task/excerpt.ts';
+import { cutMiddle } from '../../protocol/conversation/excerpt.ts';
 
 /** Of a step's log, a prompt has this many characters, and the agent's file has `maxWholeLogLength`. */
 export const maxLogLength = 8_000;

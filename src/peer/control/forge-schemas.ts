@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { conversationSchema } from '../../protocol/task/conversation.ts';
+import { conversationSchema } from '../../protocol/conversation/conversation.ts';
 import { localDraftSchema } from '../../protocol/task/draft.ts';
 import { knownRepositorySchema } from '../../protocol/task/repository.ts';
 import type { TaskKey } from '../../protocol/values/ids.ts';

@@ -1,12 +1,12 @@
 /** Converts tasks to the JSON of the API. */
 
+import { findPlan, findSummary, isAttachedText } from '../../protocol/conversation/plan.ts';
+import { isReplyToWork } from '../../protocol/conversation/replies.ts';
 import type { Decline } from '../../protocol/coordination/bids.ts';
 import { type AttemptRecord, activePhase, type Outcome, priorityOf, terminalPhaseOf } from '../../protocol/state.ts';
 import type { RankedAnswer, TaskHistoryEvent } from '../../protocol/summary.ts';
 import { discardedUsdOf, listDiscardedCosts } from '../../protocol/task/discarded-costs.ts';
 import { withInterruptions } from '../../protocol/task/interruptions.ts';
-import { findPlan, findSummary, isAttachedText } from '../../protocol/task/plan.ts';
-import { isReplyToWork } from '../../protocol/task/replies.ts';
 import { formatRepository } from '../../protocol/task/repository.ts';
 import { authorRunOf, existingBranchOf, type TaskSource } from '../../protocol/task/source.ts';
 import { questionOf } from '../../protocol/task-end.ts';

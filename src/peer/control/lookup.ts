@@ -1,7 +1,6 @@
 import { sanitizeLine } from '../../base/console-text.ts';
 import { clip } from '../../base/lines.ts';
 import { parseReference } from '../../base/user-input/reference.ts';
-import { listRenames } from '../../protocol/repository-names.ts';
 import { isTerminal, type TaskState } from '../../protocol/state.ts';
 import { type ContinuedBranch, existingBranchOf } from '../../protocol/task/source.ts';
 import type { Tombstone } from '../../protocol/tombstone.ts';
@@ -9,6 +8,7 @@ import { compareStrings } from '../../protocol/values/compare-strings.ts';
 import type { TaskKey } from '../../protocol/values/ids.ts';
 import { shortTaskId, type TaskId } from '../../protocol/values/ids.ts';
 import { formatTaskKey, isRecheck, parseIssueKey, parsePullKey } from '../../protocol/values/task-key.ts';
+import { listRenames } from '../../protocol/watching/repository-names.ts';
 import type { TaskView } from '../core/step/io.ts';
 import type { View } from '../core/view.ts';
 

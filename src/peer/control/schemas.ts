@@ -1,10 +1,10 @@
 import { z } from 'zod';
-import { byteLengthOf } from '../../protocol/task/excerpt.ts';
+import { byteLengthOf } from '../../protocol/conversation/excerpt.ts';
 import { peerIdSchema, taskIdSchema } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { Priorities } from '../../protocol/values/names.ts';
 import { budgetSchema, modelSchema, specialtySchema } from '../../protocol/values/schemas.ts';
-import { waitingIssuesSchema } from '../../protocol/waiting-issues.ts';
+import { waitingIssuesSchema } from '../../protocol/watching/waiting-issues.ts';
 import { peerJsonSchema } from '../../view/peer-json.ts';
 import { costUsdSchema, taskJsonSchema, timestampSchema } from '../../view/task-json.ts';
 import { ControlErrorCodes } from './errors.ts';

@@ -1,5 +1,5 @@
-import { queueRefOf } from '../../protocol/queue.ts';
-import { pullIdOf } from '../../protocol/watch.ts';
+import { queueRefOf } from '../../protocol/watching/queue.ts';
+import { pullIdOf } from '../../protocol/watching/watch.ts';
 import type { View } from '../core/view.ts';
 import type { PeersJson } from './schemas.ts';
 

@@ -7,7 +7,7 @@ import {
   maxOpenSchema,
   requiredSpecialtiesSchema,
   watchBaseSchema,
-} from '../../protocol/watch.ts';
+} from '../../protocol/watching/watch.ts';
 
 const timeSchema = z.iso.datetime();
 

@@ -1,5 +1,11 @@
-import type { Watch, WatchKey } from '../../protocol/watch.ts';
-import { formerNamesOf, isRestricted, listedLoginsOf, pollsByOlderRules, watchKeyOf } from '../../protocol/watch.ts';
+import type { Watch, WatchKey } from '../../protocol/watching/watch.ts';
+import {
+  formerNamesOf,
+  isRestricted,
+  listedLoginsOf,
+  pollsByOlderRules,
+  watchKeyOf,
+} from '../../protocol/watching/watch.ts';
 import { warnAboutUnreachedPcs } from '../../view/text/apart-text.ts';
 import type { WatchView } from '../core/step/io.ts';
 import type { PeerService } from '../service.ts';

@@ -1,9 +1,9 @@
+import { findPlan } from '../../protocol/conversation/plan.ts';
 import { isSameVersion } from '../../protocol/coordination/ballot.ts';
 import type { MessageOf } from '../../protocol/messages.ts';
 import type { Task } from '../../protocol/record.ts';
 import { isTerminal } from '../../protocol/state.ts';
 import { compareStamps, type Summary, stampOf } from '../../protocol/summary.ts';
-import { findPlan } from '../../protocol/task/plan.ts';
 import { planLengthOf } from '../../protocol/task-end.ts';
 import { buildTombstone, type Tombstone, tombstoneOf } from '../../protocol/tombstone.ts';
 import type { PeerId, TaskId } from '../../protocol/values/ids.ts';

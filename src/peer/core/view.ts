@@ -9,7 +9,7 @@ import { handoverOf } from '../../protocol/task/source.ts';
 import type { Tombstone } from '../../protocol/tombstone.ts';
 import type { BlobId, Now, PeerId, TaskId, TaskKey } from '../../protocol/values/ids.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
-import type { PullRequestStatus, WatchKey } from '../../protocol/watch.ts';
+import type { PullRequestStatus, WatchKey } from '../../protocol/watching/watch.ts';
 import type { ClaimFault } from './claims/claim-cache.ts';
 import type { Machines } from './machines.ts';
 import type {

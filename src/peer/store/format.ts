@@ -14,7 +14,7 @@ import { type GenerationId, peerIdSchema, type TaskId, taskIdSchema, wallMsSchem
 import { Limits } from '../../protocol/values/limits.ts';
 import { isNewerPlaceholder } from '../../protocol/values/newer.ts';
 import { totalCostSchema } from '../../protocol/values/schemas.ts';
-import { watchEntrySchema } from '../../protocol/watch.ts';
+import { watchEntrySchema } from '../../protocol/watching/watch.ts';
 import {
   type DurableRecord,
   emptyStoredState,

@@ -2,7 +2,7 @@
  * Judges the test commands of other PCs. Each has passed, has failed, or waits for its author, the PC that has configured
  * it (rule W6 in docs/internals/protocol.md).
  */
-import { awaitsAuthorCode } from '../../protocol/merging.ts';
+import { awaitsAuthorCode } from '../../protocol/watching/merging.ts';
 import { findStep, hasPassed, type StepResult } from '../results.ts';
 import { type BorrowedCommand, testCommandIdOf } from '../settings.ts';
 import { hasRunTests } from './step.ts';

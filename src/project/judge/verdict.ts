@@ -10,11 +10,11 @@ import {
   ProofObstacles,
   Proofs,
 } from '../../protocol/checks.ts';
-import { findHoldCause, type HoldCause } from '../../protocol/merging.ts';
 import { changedFilesSchema, notableChangesSchema } from '../../protocol/result-details.ts';
 import type { OldFailures } from '../../protocol/task/old-failures.ts';
 import { testCommandsSchema } from '../../protocol/task/test-commands.ts';
 import { commitIdSchema, peerIdSchema } from '../../protocol/values/ids.ts';
+import { findHoldCause, type HoldCause } from '../../protocol/watching/merging.ts';
 
 const texts = z.array(z.string()).readonly();
 

@@ -5,7 +5,7 @@ import { encodeCbor } from '../values/cbor.ts';
 import { peerIdSchema, wallMsSchema } from '../values/ids.ts';
 import { Limits } from '../values/limits.ts';
 import { nameSchema, specialtySchema, totalCostSchema } from '../values/schemas.ts';
-import { pollIdSchema } from '../watch.ts';
+import { pollIdSchema } from '../watching/watch.ts';
 import { voucherSchema } from './member.ts';
 import { maxQuotaReadings, quotaReadingSchema } from './quota.ts';
 

@@ -6,15 +6,15 @@
  * `/peer` that such a PC reads on the parent only asks for a new plan.
  */
 
+import { withConversation } from '../conversation/conversation.ts';
+import { excerptOf } from '../conversation/excerpt.ts';
+import { repliesOf, toReply, wholeAnswersOf, withReply } from '../conversation/replies.ts';
 import type { TaskState } from '../state.ts';
-import { withConversation } from '../task/conversation.ts';
 import type { Draft } from '../task/draft.ts';
-import { excerptOf } from '../task/excerpt.ts';
-import { repliesOf, toReply, wholeAnswersOf, withReply } from '../task/replies.ts';
 import { buildsOnEarlierWork, withPlan } from '../task/source.ts';
 import { endOf, planQuestion } from '../task-end.ts';
 import { Limits } from '../values/limits.ts';
-import { findWatchOf, type Watch } from '../watch.ts';
+import { findWatchOf, type Watch } from '../watching/watch.ts';
 import { parseParts } from './sections.ts';
 
 export type Order = NonNullable<Draft['order']>;

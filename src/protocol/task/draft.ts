@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { conversationSchema } from '../conversation/conversation.ts';
 import { extensible } from '../values/bounds.ts';
 import { encodeCbor } from '../values/cbor.ts';
 import { taskKeySchema } from '../values/ids.ts';
@@ -12,7 +13,6 @@ import {
   specialtySchema,
   utf8StringSchema,
 } from '../values/schemas.ts';
-import { conversationSchema } from './conversation.ts';
 import { hiddenTypes, knownRepositorySchema, repositorySchema } from './repository.ts';
 import {
   type earlierWorkShape,

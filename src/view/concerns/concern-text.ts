@@ -4,8 +4,8 @@
  */
 import { pluralize } from '../../base/console-text.ts';
 import { inlineCode } from '../../base/lines.ts';
-import { addsNoFailure, findHoldCause } from '../../protocol/merging.ts';
 import type { NameList, OmissionKind } from '../../protocol/result-details.ts';
+import { addsNoFailure, findHoldCause } from '../../protocol/watching/merging.ts';
 import type { TaskJson } from '../task-json.ts';
 
 /** What concerns are made from. A worker has the same before its result exists. */

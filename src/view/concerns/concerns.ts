@@ -4,7 +4,7 @@
  * and `decideMerge` says when a warning counts as accepted.
  */
 import { needsApproval } from '../../protocol/checks.ts';
-import { addsNoFailure, findHoldCause, hasOldFailures } from '../../protocol/merging.ts';
+import { addsNoFailure, findHoldCause, hasOldFailures } from '../../protocol/watching/merging.ts';
 import type { ResultWarningType } from '../merge-reason.ts';
 import {
   describeEditedTests,

@@ -1,7 +1,7 @@
 /** What the results of a piece of work, also those of its earlier commits, have against a merge. */
 import { isRowOf } from '../../protocol/checks.ts';
-import { harmlessResults } from '../../protocol/merging.ts';
 import { isRecheck, parsePullKey } from '../../protocol/values/task-key.ts';
+import { harmlessResults } from '../../protocol/watching/merging.ts';
 import { type Head, hasRunChecks, holdCauseOf } from '../head.ts';
 import type { TaskJson } from '../task-json.ts';
 

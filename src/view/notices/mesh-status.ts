@@ -1,4 +1,4 @@
-import type { WaitingIssues } from '../../protocol/waiting-issues.ts';
+import type { WaitingIssues } from '../../protocol/watching/waiting-issues.ts';
 import type { PeerJson } from '../peer-json.ts';
 import type { TaskJson } from '../task-json.ts';
 

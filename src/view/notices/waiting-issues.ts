@@ -1,7 +1,7 @@
 /** Issues that wait without a task have no row of work. Each repository gets one notice about them. */
 import { pluralize } from '../../base/console-text.ts';
 import { formatTaskKey } from '../../protocol/values/task-key.ts';
-import type { WaitingIssues } from '../../protocol/waiting-issues.ts';
+import type { WaitingIssues } from '../../protocol/watching/waiting-issues.ts';
 import { joinWords } from '../text/cause-text.ts';
 import type { StatusLabel } from '../text/tone.ts';
 import { findIssueAnswer, type Work } from '../work.ts';

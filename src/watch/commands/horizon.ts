@@ -1,5 +1,5 @@
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
-import type { Watch } from '../../protocol/watch.ts';
+import type { Watch } from '../../protocol/watching/watch.ts';
 
 /** Long enough for a mesh to catch up after a few days offline. */
 export const maxCommandAgeMs = 14 * 24 * 3_600_000;

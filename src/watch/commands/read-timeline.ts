@@ -3,7 +3,7 @@ import type { ForgeRepository } from '../../forge/server.ts';
 import { markerPrefix } from '../../forge/text/marker.ts';
 import { isByMesh } from '../../forge/text/replies.ts';
 import type { Comment } from '../../forge/tracker.ts';
-import type { Watch } from '../../protocol/watch.ts';
+import type { Watch } from '../../protocol/watching/watch.ts';
 import { findRefusal, type Refusal } from './access/authorization.ts';
 import { markBot } from './access/bots.ts';
 import { Refusals } from './access/refusals.ts';

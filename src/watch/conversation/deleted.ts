@@ -1,6 +1,6 @@
 /** The passages that stand in for deleted comments. This file is pure. */
 
-import { deletedDigest, type Passage } from '../../protocol/task/passages.ts';
+import { deletedDigest, type Passage } from '../../protocol/conversation/passages.ts';
 import type { Post } from './posts.ts';
 
 /** Whether a follow-up's request quotes a comment, a review or a thread that is gone. */

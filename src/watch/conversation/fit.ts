@@ -1,7 +1,6 @@
 /** Fits a conversation into a task. Nothing is left out without a mark. This file is pure. */
 
-import type { Draft } from '../../protocol/task/draft.ts';
-import { byteLengthOf, cutLongest } from '../../protocol/task/excerpt.ts';
+import { byteLengthOf, cutLongest } from '../../protocol/conversation/excerpt.ts';
 import {
   isPost,
   type Passage,
@@ -9,7 +8,8 @@ import {
   passageSeparator,
   toPassage,
   withPassages,
-} from '../../protocol/task/passages.ts';
+} from '../../protocol/conversation/passages.ts';
+import type { Draft } from '../../protocol/task/draft.ts';
 import { digestOf } from '../../protocol/values/attempt/passage-version.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { isLink } from './read/linked-issues.ts';

@@ -1,8 +1,8 @@
-import { conversationOf, withConversation } from '../../protocol/task/conversation.ts';
+import { conversationOf, withConversation } from '../../protocol/conversation/conversation.ts';
+import { isPost, joinPassages, type Passage, passagesOf } from '../../protocol/conversation/passages.ts';
+import { withAnswer } from '../../protocol/conversation/replies.ts';
+import { toForgeNews } from '../../protocol/conversation/untrusted.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
-import { isPost, joinPassages, type Passage, passagesOf } from '../../protocol/task/passages.ts';
-import { withAnswer } from '../../protocol/task/replies.ts';
-import { toForgeNews } from '../../protocol/task/untrusted.ts';
 import { interruptionOf } from '../../protocol/task-end.ts';
 import type { KnownTask } from '../tasks/known-task.ts';
 import { toWithdrawnRequest } from './deleted.ts';

@@ -1,8 +1,9 @@
 /** What the next task inherits of a task's conversation, before the forge is read. This file is pure. */
+
+import type { Reply } from '../../protocol/conversation/conversation.ts';
+import { type Passage, PassageIds, passagesOf, toPassage } from '../../protocol/conversation/passages.ts';
+import { questionIdOf, repliesOf, replyOfNote } from '../../protocol/conversation/replies.ts';
 import { notesWithText } from '../../protocol/state.ts';
-import type { Reply } from '../../protocol/task/conversation.ts';
-import { type Passage, PassageIds, passagesOf, toPassage } from '../../protocol/task/passages.ts';
-import { questionIdOf, repliesOf, replyOfNote } from '../../protocol/task/replies.ts';
 import type { KnownTask } from '../tasks/known-task.ts';
 
 type Past = Pick<KnownTask, 'task' | 'state'>;

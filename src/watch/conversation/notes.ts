@@ -1,9 +1,9 @@
 /** A note is what a person tells an agent whose task has already been submitted. */
 import { createHash } from 'node:crypto';
 import type { ForgeRepository } from '../../forge/server.ts';
+import { excerptOf } from '../../protocol/conversation/excerpt.ts';
+import { joinPassages, PassageIds, toPassage } from '../../protocol/conversation/passages.ts';
 import { hasNote, isTerminal } from '../../protocol/state.ts';
-import { excerptOf } from '../../protocol/task/excerpt.ts';
-import { joinPassages, PassageIds, toPassage } from '../../protocol/task/passages.ts';
 import type { Note } from '../../protocol/values/attempt/notes.ts';
 import { digestOf } from '../../protocol/values/attempt/passage-version.ts';
 import type { TaskKey, WallMs } from '../../protocol/values/ids.ts';

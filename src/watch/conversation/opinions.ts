@@ -3,7 +3,7 @@
 import { pluralize } from '../../base/console-text.ts';
 import type { LineComment, ThreadStatus } from '../../forge/reviews.ts';
 import { isMeshPullComment } from '../../forge/text/replies.ts';
-import { type Passage, toPassage } from '../../protocol/task/passages.ts';
+import { type Passage, toPassage } from '../../protocol/conversation/passages.ts';
 import { type Bots, isAllowedBot, isReviewBot } from '../commands/access/bots.ts';
 import { shortenTexts } from './fit.ts';
 import { type Post, passageOfPost } from './posts.ts';

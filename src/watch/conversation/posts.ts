@@ -5,7 +5,7 @@ import type { ForgeRepository } from '../../forge/server.ts';
 import { visibleText, visibleTitle } from '../../forge/text/issue-text.ts';
 import { isByMesh } from '../../forge/text/replies.ts';
 import { type Comment, type Issue, loginOf } from '../../forge/tracker.ts';
-import { type Passage, PassageIds, toPassage } from '../../protocol/task/passages.ts';
+import { type Passage, PassageIds, toPassage } from '../../protocol/conversation/passages.ts';
 import { digestOf } from '../../protocol/values/attempt/passage-version.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { parseMessage } from '../commands/syntax/grammar.ts';

@@ -1,6 +1,6 @@
 /** Makes room in a long issue by cutting its logs, so that the author's sentences around them stay. */
 import { findBlocks } from '../../forge/text/markdown/blocks.ts';
-import { cutMiddle, findSizeLimit } from '../../protocol/task/excerpt.ts';
+import { cutMiddle, findSizeLimit } from '../../protocol/conversation/excerpt.ts';
 
 /** What a cut leaves at least. A paragraph may be a log that was pasted without a code block, but also prose. */
 const minCodeBytes = 400;

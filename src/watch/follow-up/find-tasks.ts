@@ -7,7 +7,7 @@ import { existingBranchOf, type TaskSource } from '../../protocol/task/source.ts
 import { endOf, isResumable, questionOf } from '../../protocol/task-end.ts';
 import { addUsd, remainingUsd } from '../../protocol/values/money.ts';
 import { isRecheck, pullKeyPrefix } from '../../protocol/values/task-key.ts';
-import { watchKeyOf } from '../../protocol/watch.ts';
+import { watchKeyOf } from '../../protocol/watching/watch.ts';
 import { pullTrackingMs } from '../../view/groups.ts';
 import { isRequested } from '../../view/work.ts';
 import type { MeshView } from '../mesh/mesh.ts';

@@ -1,6 +1,6 @@
 import { baseDigits } from '../../protocol/checks.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
-import type { PullRequestStatus } from '../../protocol/watch.ts';
+import type { PullRequestStatus } from '../../protocol/watching/watch.ts';
 import { arrangeMergeLine, type Clearance, type MergeLineEntry, type Position } from './plan/merge-line/arrange.ts';
 
 interface Member {

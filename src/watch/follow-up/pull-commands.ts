@@ -5,7 +5,7 @@ import type { Comment } from '../../forge/tracker.ts';
 import type { RelatedUpdate } from '../../forge/updates/history.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import { issueKey } from '../../protocol/values/task-key.ts';
-import { hasLabel, mergeLabelOf, type Watch } from '../../protocol/watch.ts';
+import { hasLabel, mergeLabelOf, type Watch } from '../../protocol/watching/watch.ts';
 import { isClosedByOwnMerge } from '../blocked/blocked-issues.ts';
 import { findBotAuthor } from '../commands/access/bots.ts';
 import { isListedAt, type Restriction } from '../commands/access/restriction.ts';

@@ -4,7 +4,7 @@ import { nullIfNotFound, nullOn } from '../../forge/errors.ts';
 import type { Pull, PullCheck, PullFingerprint } from '../../forge/reviews.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
-import { type PullRequestStatus, watchKeyOf } from '../../protocol/watch.ts';
+import { type PullRequestStatus, watchKeyOf } from '../../protocol/watching/watch.ts';
 import type { OpenPull } from './open-pull.ts';
 import type { PullTasks } from './pull-tasks.ts';
 import type { TrackedPull } from './tracked-pull.ts';

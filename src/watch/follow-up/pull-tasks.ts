@@ -1,14 +1,14 @@
 import { type RepositoryName, slugOf } from '../../forge/names.ts';
+import { withConversation } from '../../protocol/conversation/conversation.ts';
 import { isTerminal } from '../../protocol/state.ts';
 import { noAgentBudgetUsd, onlyResolvesConflict } from '../../protocol/task/conflict.ts';
-import { withConversation } from '../../protocol/task/conversation.ts';
 import { type Draft, draftSchema } from '../../protocol/task/draft.ts';
 import { existingBranchOf } from '../../protocol/task/source.ts';
 import { isResumable, storedReasons } from '../../protocol/task-end.ts';
 import type { Note } from '../../protocol/values/attempt/notes.ts';
 import { type CommitId, type TaskId, type TaskKey, wallMs } from '../../protocol/values/ids.ts';
 import { isRecheck, pullKeyPrefix } from '../../protocol/values/task-key.ts';
-import { type PullRequestStatus, watchKeyOf } from '../../protocol/watch.ts';
+import { type PullRequestStatus, watchKeyOf } from '../../protocol/watching/watch.ts';
 import { chooseWaitStep, type WaitStep } from '../../view/author-wait.ts';
 import { piecesOfWork, type Work, workWithStep } from '../../view/work.ts';
 import type { ModelChoice } from '../commands/command.ts';

@@ -1,7 +1,7 @@
-import type { Passage } from '../../protocol/task/passages.ts';
+import type { Passage } from '../../protocol/conversation/passages.ts';
 import type { TaskSource } from '../../protocol/task/source.ts';
 import type { CommitId, TaskId, TaskKey, WallMs } from '../../protocol/values/ids.ts';
-import type { PullRequestStatus, Watch } from '../../protocol/watch.ts';
+import type { PullRequestStatus, Watch } from '../../protocol/watching/watch.ts';
 import type { ModelChoice } from '../commands/command.ts';
 import type { AgentTask } from '../tasks/agent-task.ts';
 

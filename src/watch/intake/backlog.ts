@@ -5,7 +5,7 @@ import type { ForgeRepository } from '../../forge/server.ts';
 import type { TaskId } from '../../protocol/values/ids.ts';
 import { priorityRank } from '../../protocol/values/names.ts';
 import { issueKey } from '../../protocol/values/task-key.ts';
-import type { Watch } from '../../protocol/watch.ts';
+import type { Watch } from '../../protocol/watching/watch.ts';
 import { formatBlockers } from '../blocked/wait-notice.ts';
 import { findLabelTime, listLabelledIssues } from '../labelled-issues.ts';
 import type { Mesh } from '../mesh/mesh.ts';

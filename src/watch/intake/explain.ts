@@ -3,7 +3,7 @@ import type { ForgeRepository } from '../../forge/server.ts';
 import { visibleText, visibleTitle } from '../../forge/text/issue-text.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
-import { isRestricted, listedLoginsOf, type Watch } from '../../protocol/watch.ts';
+import { isRestricted, listedLoginsOf, type Watch } from '../../protocol/watching/watch.ts';
 import type { Explanation } from '../../view/reason.ts';
 import type { Mesh } from '../mesh/mesh.ts';
 import { factsOf } from './decide/facts.ts';

@@ -15,7 +15,7 @@ import {
   planLabelOf,
   serverHashOf,
   type Watch,
-} from '../../protocol/watch.ts';
+} from '../../protocol/watching/watch.ts';
 import { changeRestriction } from '../commands/access/restriction.ts';
 import { requireWriteAccess, Writers } from '../commands/access/writers.ts';
 import { listLabelledIssues } from '../labelled-issues.ts';

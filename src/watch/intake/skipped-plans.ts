@@ -3,7 +3,7 @@ import { isTerminal } from '../../protocol/state.ts';
 import { buildsOnEarlierWork, withPlan } from '../../protocol/task/source.ts';
 import { endOf, storedReasons } from '../../protocol/task-end.ts';
 import type { TaskId } from '../../protocol/values/ids.ts';
-import { defaultLabel, findWatchOf } from '../../protocol/watch.ts';
+import { defaultLabel, findWatchOf } from '../../protocol/watching/watch.ts';
 import type { Mesh, MeshView } from '../mesh/mesh.ts';
 import { needsPlan } from '../tasks/issue-rounds.ts';
 import { findLatestTask } from '../tasks/known-task.ts';

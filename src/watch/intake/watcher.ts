@@ -4,7 +4,7 @@ import { ForgeError, nullIfFailed } from '../../forge/errors.ts';
 import type { ForgeServer, WebhookDelivery } from '../../forge/server.ts';
 import type { Advert } from '../../protocol/mesh/hello.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
-import { type Watch, type WatchKey, watchKeyOf } from '../../protocol/watch.ts';
+import { type Watch, type WatchKey, watchKeyOf } from '../../protocol/watching/watch.ts';
 import type { Clock } from '../clock.ts';
 import type { Mesh, PolledWatch } from '../mesh/mesh.ts';
 import { PartsTasks } from '../parts/parts-tasks.ts';

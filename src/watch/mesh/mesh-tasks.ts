@@ -5,7 +5,7 @@ import type { Draft } from '../../protocol/task/draft.ts';
 import type { TaskKey } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { parseIssueKey } from '../../protocol/values/task-key.ts';
-import { type PullRequestStatus, watchKeyOf } from '../../protocol/watch.ts';
+import { type PullRequestStatus, watchKeyOf } from '../../protocol/watching/watch.ts';
 import { listRounds } from '../tasks/issue-rounds.ts';
 import type { TaskLookup } from '../tasks/known-task.ts';
 import type { Mesh, MeshCommand } from './mesh.ts';

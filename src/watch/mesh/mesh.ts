@@ -1,15 +1,15 @@
 /** All that `src/watch` can ask of the peer on which it runs. `daemon/watching/connect-mesh.ts` provides it. */
 
+import type { Conversation } from '../../protocol/conversation/conversation.ts';
 import type { Advert } from '../../protocol/mesh/hello.ts';
 import type { SubmitReply } from '../../protocol/messages.ts';
 import type { Resolution } from '../../protocol/resolution.ts';
-import type { Conversation } from '../../protocol/task/conversation.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
 import type { Repository } from '../../protocol/task/repository.ts';
 import type { Note } from '../../protocol/values/attempt/notes.ts';
 import type { PeerId, TaskId } from '../../protocol/values/ids.ts';
 import type { Priority } from '../../protocol/values/names.ts';
-import type { PullRequestStatus, Watch, WatchKey } from '../../protocol/watch.ts';
+import type { PullRequestStatus, Watch, WatchKey } from '../../protocol/watching/watch.ts';
 import type { Author } from '../../view/author-wait.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import type { OtherSide } from '../other-side.ts';

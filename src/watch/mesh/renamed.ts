@@ -1,7 +1,7 @@
-import { listRenames } from '../../protocol/repository-names.ts';
 import type { TaskKey } from '../../protocol/values/ids.ts';
 import { replaceKeyRepository } from '../../protocol/values/task-key.ts';
-import { type PullRequestStatus, watchKeyOf } from '../../protocol/watch.ts';
+import { listRenames } from '../../protocol/watching/repository-names.ts';
+import { type PullRequestStatus, watchKeyOf } from '../../protocol/watching/watch.ts';
 import type { KnownRound, KnownTask, TaskLookup } from '../tasks/known-task.ts';
 import type { MeshView } from './mesh.ts';
 

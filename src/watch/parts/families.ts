@@ -3,7 +3,7 @@ import { slugOf } from '../../forge/names.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
 import { isMeshComment, partsMarkerPrefix } from '../../forge/text/marker.ts';
 import type { Comment, Issue, IssueEvent } from '../../forge/tracker.ts';
-import type { Watch } from '../../protocol/watch.ts';
+import type { Watch } from '../../protocol/watching/watch.ts';
 import { formatPartNames } from '../../view/text/parts-text.ts';
 import type { Work } from '../../view/work.ts';
 import type { Writers } from '../commands/access/writers.ts';

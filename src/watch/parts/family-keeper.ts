@@ -8,7 +8,7 @@ import { defaultTiming } from '../../protocol/timing.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
-import { type Watch, watchKeyOf } from '../../protocol/watch.ts';
+import { type Watch, watchKeyOf } from '../../protocol/watching/watch.ts';
 import { isEnded } from '../../view/text/task-text.ts';
 import type { Mesh } from '../mesh/mesh.ts';
 import { broadcastPulls, isFull } from '../mesh/mesh-tasks.ts';

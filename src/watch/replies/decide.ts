@@ -17,9 +17,9 @@
  * - If the forge cannot be read, a terminal goes on with the earlier text, and a comment waits for the next poll.
  */
 
+import { findPlan, isApproval } from '../../protocol/conversation/plan.ts';
 import { orderOf } from '../../protocol/parts/orders.ts';
 import { isTerminal } from '../../protocol/state.ts';
-import { findPlan, isApproval } from '../../protocol/task/plan.ts';
 import { type ContinuedBranch, existingBranchOf, handoverOf } from '../../protocol/task/source.ts';
 import { endOf, isResumable, questionOf } from '../../protocol/task-end.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';

@@ -1,9 +1,9 @@
 /** A deletion withdraws only its own words, on an issue and on a pull request alike. This file is pure. */
 
+import { excerptOf } from '../../protocol/conversation/excerpt.ts';
+import { deletedDigest } from '../../protocol/conversation/passages.ts';
+import { repliesOf } from '../../protocol/conversation/replies.ts';
 import { notesWithText } from '../../protocol/state.ts';
-import { excerptOf } from '../../protocol/task/excerpt.ts';
-import { deletedDigest } from '../../protocol/task/passages.ts';
-import { repliesOf } from '../../protocol/task/replies.ts';
 import type { Note } from '../../protocol/values/attempt/notes.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import { toRemarkNote } from '../conversation/notes.ts';

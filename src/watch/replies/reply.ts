@@ -1,6 +1,6 @@
 /** A reply is a value. The places where people type only make it, and `decide.ts` says what it becomes. This file is pure. */
 
-import { joinPassages, type Passage } from '../../protocol/task/passages.ts';
+import { joinPassages, type Passage } from '../../protocol/conversation/passages.ts';
 import type { Trigger } from '../../protocol/task/source.ts';
 import { commentKey } from '../../protocol/values/attempt/notes.ts';
 import { digestOf, type PassageVersion } from '../../protocol/values/attempt/passage-version.ts';

@@ -1,13 +1,13 @@
 /** Sums up the piece of work that a reply is about. This file is pure. */
 
+import { conversationOf } from '../../protocol/conversation/conversation.ts';
+import { findPlan } from '../../protocol/conversation/plan.ts';
 import { makesParts } from '../../protocol/parts/orders.ts';
 import { isDuplicate } from '../../protocol/state.ts';
-import { conversationOf } from '../../protocol/task/conversation.ts';
-import { findPlan } from '../../protocol/task/plan.ts';
 import { handoverOf } from '../../protocol/task/source.ts';
 import { endOf, questionOf } from '../../protocol/task-end.ts';
 import type { TaskId } from '../../protocol/values/ids.ts';
-import { findWatchOf, type Watch } from '../../protocol/watch.ts';
+import { findWatchOf, type Watch } from '../../protocol/watching/watch.ts';
 import type { WaitStep } from '../../view/author-wait.ts';
 import { findLineage, findRoundToRetry, followOrder, type Lineage } from '../../view/lineage.ts';
 import type { EditedPlan } from '../conversation/read/edited-plan.ts';

@@ -6,7 +6,7 @@ import { isBlockedComment, progressMarker } from '../../forge/text/marker.ts';
 import type { Comment } from '../../forge/tracker.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { setBounded } from '../../protocol/values/set-bounded.ts';
-import { watchKeyOf } from '../../protocol/watch.ts';
+import { watchKeyOf } from '../../protocol/watching/watch.ts';
 import { isEnded } from '../../view/text/task-text.ts';
 import type { Clock } from '../clock.ts';
 import { withOwnAccounts } from '../commands/access/restriction.ts';

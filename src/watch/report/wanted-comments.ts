@@ -9,7 +9,7 @@ import type { RepositoryName } from '../../forge/names.ts';
 import { findingsMarkerPrefix, onceMarker, progressMarker } from '../../forge/text/marker.ts';
 import type { Comment } from '../../forge/tracker.ts';
 import { isRecheck, parseIssueKey, parseTaskKey } from '../../protocol/values/task-key.ts';
-import { type Watch, watchKeyOf } from '../../protocol/watch.ts';
+import { type Watch, watchKeyOf } from '../../protocol/watching/watch.ts';
 import { endTypeOf } from '../../view/end-type.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { isEnded } from '../../view/text/task-text.ts';

@@ -3,7 +3,7 @@ import { scheduleBranchOf } from '../../protocol/task/branch-names.ts';
 import type { ScheduledRun } from '../../protocol/task/source.ts';
 import type { TaskKey } from '../../protocol/values/ids.ts';
 import { promptKey } from '../../protocol/values/task-key.ts';
-import { isRestricted, type Watch } from '../../protocol/watch.ts';
+import { isRestricted, type Watch } from '../../protocol/watching/watch.ts';
 import {
   type BrokenSchedule,
   findDueSlot,

@@ -1,8 +1,8 @@
 /** Finds out whether a task carries an answer to its agent, and whose. This file is pure. */
 
+import { conversationOf } from '../../protocol/conversation/conversation.ts';
+import { repliesOf } from '../../protocol/conversation/replies.ts';
 import { isDuplicate } from '../../protocol/state.ts';
-import { conversationOf } from '../../protocol/task/conversation.ts';
-import { repliesOf } from '../../protocol/task/replies.ts';
 import { isPlanning } from '../../protocol/task/source.ts';
 import { endOf, questionOf } from '../../protocol/task-end.ts';
 import type { KnownTask, TaskLookup } from './known-task.ts';

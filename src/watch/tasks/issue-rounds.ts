@@ -1,11 +1,11 @@
 /** Turns the tasks of an issue into its rounds. This file is pure. */
 
+import { conversationOf } from '../../protocol/conversation/conversation.ts';
 import { isDuplicate } from '../../protocol/state.ts';
-import { conversationOf } from '../../protocol/task/conversation.ts';
 import { existingBranchOf, isPlanning } from '../../protocol/task/source.ts';
 import { decodeEnd, endOf, isResumable } from '../../protocol/task-end.ts';
 import { type TaskId, type TaskKey, type WallMs, wallMs } from '../../protocol/values/ids.ts';
-import { hasPlanLabel } from '../../protocol/watch.ts';
+import { hasPlanLabel } from '../../protocol/watching/watch.ts';
 import { listReceivedPosts } from './agent-task.ts';
 import { findAnsweredTask, requesterOf } from './answered-task.ts';
 import type { KnownRound, KnownTask, TaskLookup } from './known-task.ts';

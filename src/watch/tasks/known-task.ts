@@ -6,7 +6,7 @@ import type { TaskSource } from '../../protocol/task/source.ts';
 import { parseCommentKey } from '../../protocol/values/attempt/notes.ts';
 import type { PeerId, TaskId, TaskKey, WallMs } from '../../protocol/values/ids.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
-import type { PullRequestStatus } from '../../protocol/watch.ts';
+import type { PullRequestStatus } from '../../protocol/watching/watch.ts';
 
 /** What this PC knows about a task that it still stores. */
 export interface KnownTask {

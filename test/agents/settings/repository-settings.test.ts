@@ -5,8 +5,8 @@ import { resolveRepositorySettings } from '../../../src/agents/settings/reposito
 import { createTempFolder } from '../../../src/base/files/temp-folder.ts';
 import { resolveAttemptSettings } from '../../../src/daemon/startup/start-options.ts';
 import type { Config } from '../../../src/peer/home/config.ts';
-import type { RepositoryNames } from '../../../src/protocol/repository-names.ts';
 import type { HostId } from '../../../src/protocol/values/ids.ts';
+import type { RepositoryNames } from '../../../src/protocol/watching/repository-names.ts';
 import { documentOf } from '../../daemon/settings/documents.ts';
 
 const folderAt = (path: string) => ({ type: 'path', path, host: 'pc' as HostId }) as const;

@@ -6,11 +6,16 @@ import { withVerdict } from '../../../src/agents/testing/with-verdict.ts';
 import { type CheckReport, createVerdict, toVerifiedFlag, type Verdict } from '../../../src/project/judge/verdict.ts';
 import { maxSubjectBytes } from '../../../src/protocol/causes.ts';
 import { CheckResults, OldTestResults, unpackChecks } from '../../../src/protocol/checks.ts';
-import { addsNoFailure, findHoldCause, hasOldFailures, isBuiltWithoutTests } from '../../../src/protocol/merging.ts';
 import { resultSchema } from '../../../src/protocol/state.ts';
 import { extensible } from '../../../src/protocol/values/bounds.ts';
 import { decodeCbor, encodeCbor } from '../../../src/protocol/values/cbor.ts';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
+import {
+  addsNoFailure,
+  findHoldCause,
+  hasOldFailures,
+  isBuiltWithoutTests,
+} from '../../../src/protocol/watching/merging.ts';
 import { isHeld } from '../../../src/view/concerns/holds.ts';
 import type { TaskJson } from '../../../src/view/task-json.ts';
 import { checkTitle } from '../../../src/view/text/checks/check-text.ts';

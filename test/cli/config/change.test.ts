@@ -13,7 +13,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { stubControlDeps } from '../../../src/peer/control/app.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
-import { type WatchKey, watchKeyOf } from '../../../src/protocol/watch.ts';
+import { type WatchKey, watchKeyOf } from '../../../src/protocol/watching/watch.ts';
 import { FakeService, makeView } from '../../peer/control/fake-service.ts';
 import { startFakeGitHub } from '../../support/fake-github/server.ts';
 import { makeBareRepository } from '../../support/git/repository.ts';

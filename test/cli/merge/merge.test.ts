@@ -16,7 +16,7 @@ import { assign, endAttempt, initialState, type TaskResult } from '../../../src/
 import { digestOf } from '../../../src/protocol/values/attempt/passage-version.ts';
 import { type CommitId, hostIdSchema, type TaskId, wallMs } from '../../../src/protocol/values/ids.ts';
 import { issueKey, pullKey } from '../../../src/protocol/values/task-key.ts';
-import { watchKeyOf } from '../../../src/protocol/watch.ts';
+import { watchKeyOf } from '../../../src/protocol/watching/watch.ts';
 import { name, Setup } from '../../forge/github/setup.ts';
 import { alpha, FakeService, makeView } from '../../peer/control/fake-service.ts';
 import type { Env } from '../../support/cli.ts';

@@ -4,7 +4,7 @@ import { connectMesh } from '../../../src/daemon/watching/connect-mesh.ts';
 import { assign, endAttempt, initialState } from '../../../src/protocol/state.ts';
 import type { CommitId, PeerId } from '../../../src/protocol/values/ids.ts';
 import { issueKey } from '../../../src/protocol/values/task-key.ts';
-import { watchKeyOf } from '../../../src/protocol/watch.ts';
+import { watchKeyOf } from '../../../src/protocol/watching/watch.ts';
 import type { Clock } from '../../../src/watch/clock.ts';
 import { Watcher } from '../../../src/watch/intake/watcher.ts';
 import { pollingForge } from '../../forge/polling.ts';

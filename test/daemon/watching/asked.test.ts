@@ -6,7 +6,7 @@ import { connectMesh } from '../../../src/daemon/watching/connect-mesh.ts';
 import type { Command, Reply } from '../../../src/peer/core/step/io.ts';
 import { assign, cancel, endAttempt, initialState } from '../../../src/protocol/state.ts';
 import { type CommitId, type PeerId, type TaskKey, wallMs } from '../../../src/protocol/values/ids.ts';
-import type { PullRequestStatus, Watch } from '../../../src/protocol/watch.ts';
+import type { PullRequestStatus, Watch } from '../../../src/protocol/watching/watch.ts';
 import { isClosedByOwnMerge } from '../../../src/watch/blocked/blocked-issues.ts';
 import { RepositoryWatcher } from '../../../src/watch/intake/poll/repository-watcher.ts';
 import { CliWorld } from '../../cli/world.ts';

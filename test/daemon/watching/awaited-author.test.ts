@@ -2,11 +2,11 @@
 
 import { describe, expect, test } from 'vitest';
 import { OldTestResults, packCheck } from '../../../src/protocol/checks.ts';
-import { awaitsAuthorCode } from '../../../src/protocol/merging.ts';
 import type { TaskResult } from '../../../src/protocol/state.ts';
 import { digestOf, digestOfAuthor } from '../../../src/protocol/task/commands-digest.ts';
 import { authorRunOf } from '../../../src/protocol/task/source.ts';
 import { isRecheck } from '../../../src/protocol/values/task-key.ts';
+import { awaitsAuthorCode } from '../../../src/protocol/watching/merging.ts';
 import { makeView } from '../../peer/control/fake-service.ts';
 import { peerIdOf } from '../../sim/world.ts';
 import { branch, startWithOthersPull, startWithPull } from './open-pull.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { importLegacyEndedPulls } from '../../../src/daemon/watching/ended-pulls.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
-import type { PullRequestStatus, WatchKey } from '../../../src/protocol/watch.ts';
+import type { PullRequestStatus, WatchKey } from '../../../src/protocol/watching/watch.ts';
 import { FakeService } from '../../peer/control/fake-service.ts';
 
 const pull = (number: number, state: PullRequestStatus['state']): PullRequestStatus => ({

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { noSpecialists } from '../../../src/agents/specialists/specialist.ts';
 import { startWatching } from '../../../src/daemon/watching/start-watching.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
-import { watchKeyOf } from '../../../src/protocol/watch.ts';
+import { watchKeyOf } from '../../../src/protocol/watching/watch.ts';
 import { useFolder } from '../../agents/support.ts';
 import { CliWorld } from '../../cli/world.ts';
 import { name, Setup } from '../../forge/github/setup.ts';

@@ -4,8 +4,8 @@
 import { describe, expect, test, vi } from 'vitest';
 import { PullRequestForge } from '../../../src/forge/pull-request-forge.ts';
 import { formatSection } from '../../../src/forge/text/description.ts';
+import { splitPlan } from '../../../src/protocol/conversation/plan.ts';
 import { assign, endAttempt, initialState, type Outcome } from '../../../src/protocol/state.ts';
-import { splitPlan } from '../../../src/protocol/task/plan.ts';
 import { withPlan } from '../../../src/protocol/task/source.ts';
 import { planQuestion } from '../../../src/protocol/task-end.ts';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';

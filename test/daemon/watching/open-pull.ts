@@ -1,8 +1,8 @@
 import { expect } from 'vitest';
 import { formatSection } from '../../../src/forge/text/description.ts';
+import { splitPlan } from '../../../src/protocol/conversation/plan.ts';
 import type { TaskState } from '../../../src/protocol/state.ts';
 import { assign, endAttempt, initialState, isTerminal, type TaskResult } from '../../../src/protocol/state.ts';
-import { splitPlan } from '../../../src/protocol/task/plan.ts';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import { alpha } from '../../peer/control/fake-service.ts';
 import type { FakeRepository } from '../../support/fake-github/given.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import { splitPlan } from '../../../src/protocol/conversation/plan.ts';
 import { assign, cancel, endAttempt, initialState } from '../../../src/protocol/state.ts';
-import { splitPlan } from '../../../src/protocol/task/plan.ts';
 import { withPlan } from '../../../src/protocol/task/source.ts';
 import { planQuestion } from '../../../src/protocol/task-end.ts';
 import { alpha, makeView } from '../../peer/control/fake-service.ts';

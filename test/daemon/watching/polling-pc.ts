@@ -6,7 +6,7 @@ import { baseDigits } from '../../../src/protocol/checks.ts';
 import { assign, endAttempt, initialState } from '../../../src/protocol/state.ts';
 import { type CommitId, wallMs } from '../../../src/protocol/values/ids.ts';
 import { issueKey } from '../../../src/protocol/values/task-key.ts';
-import { type Watch, watchKeyOf } from '../../../src/protocol/watch.ts';
+import { type Watch, watchKeyOf } from '../../../src/protocol/watching/watch.ts';
 import type { Author } from '../../../src/view/author-wait.ts';
 import { RepositoryWatcher } from '../../../src/watch/intake/poll/repository-watcher.ts';
 import { ProgressComments } from '../../../src/watch/report/progress-comments.ts';

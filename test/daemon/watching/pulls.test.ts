@@ -9,7 +9,7 @@ import type { TaskSource } from '../../../src/protocol/task/source.ts';
 import { storedReasons } from '../../../src/protocol/task-end.ts';
 import type { Tombstone } from '../../../src/protocol/tombstone.ts';
 import { type CommitId, type PeerId, type TaskKey, wallMs } from '../../../src/protocol/values/ids.ts';
-import { watchKeyOf } from '../../../src/protocol/watch.ts';
+import { watchKeyOf } from '../../../src/protocol/watching/watch.ts';
 import { type Command, withoutText } from '../../../src/watch/commands/command.ts';
 import { PullTasks } from '../../../src/watch/follow-up/pull-tasks.ts';
 import type { Mesh } from '../../../src/watch/mesh/mesh.ts';

@@ -4,7 +4,7 @@ import { describeStatus } from '../../../src/cli/output/describe-status.ts';
 import { stubControlDeps } from '../../../src/peer/control/app.ts';
 import { statusJson } from '../../../src/peer/control/status-json.ts';
 import { noWatchService } from '../../../src/peer/control/watches.ts';
-import { type Watch, watchKeyOf } from '../../../src/protocol/watch.ts';
+import { type Watch, watchKeyOf } from '../../../src/protocol/watching/watch.ts';
 import { CliWorld } from '../../cli/world.ts';
 import { beta, FakeService } from '../../peer/control/fake-service.ts';
 import { WatchedWorld } from '../../watch/intake/watched-world.ts';

@@ -9,7 +9,7 @@ import { openForge } from '../../../src/forge/open.ts';
 import type { TaskView } from '../../../src/peer/core/step/io.ts';
 import { assign, endAttempt, initialState } from '../../../src/protocol/state.ts';
 import { type CommitId, type PeerId, wallMs } from '../../../src/protocol/values/ids.ts';
-import { watchKeyOf } from '../../../src/protocol/watch.ts';
+import { watchKeyOf } from '../../../src/protocol/watching/watch.ts';
 import { PullTasks } from '../../../src/watch/follow-up/pull-tasks.ts';
 import { Replies } from '../../../src/watch/replies/replies.ts';
 import { CliWorld } from '../../cli/world.ts';

@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { readCatalogue } from '../../../src/agents/specialists/catalogue.ts';
 import { type RunningWatcher, startWatching } from '../../../src/daemon/watching/start-watching.ts';
 import { stubControlDeps } from '../../../src/peer/control/app.ts';
-import { watchKeyOf } from '../../../src/protocol/watch.ts';
+import { watchKeyOf } from '../../../src/protocol/watching/watch.ts';
 import { CliWorld } from '../../cli/world.ts';
 import { Setup } from '../../forge/github/setup.ts';
 import { alpha, beta, FakeService, makeView } from '../../peer/control/fake-service.ts';

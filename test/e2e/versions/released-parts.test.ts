@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import { rankByHash } from '../../../src/election/electorate.ts';
 import type { PeerId } from '../../../src/protocol/values/ids.ts';
-import { watchKeyOf } from '../../../src/protocol/watch.ts';
+import { watchKeyOf } from '../../../src/protocol/watching/watch.ts';
 import type { PeerProcess } from '../../support/mesh.ts';
 import { releasedProgram, whyNotReleased } from '../../support/programs/other-programs.ts';
 import { isLongRun, leftToLongRun } from '../../support/vitest/long-run.ts';

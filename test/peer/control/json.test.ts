@@ -8,7 +8,7 @@ import { assign, cancel, endAttempt, initialState, recordCheckpoint } from '../.
 import { formatRepository } from '../../../src/protocol/task/repository.ts';
 import type { BlobId, CommitId, HostId, TaskId } from '../../../src/protocol/values/ids.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
-import type { WatchKey } from '../../../src/protocol/watch.ts';
+import type { WatchKey } from '../../../src/protocol/watching/watch.ts';
 import { peerJsonSchema } from '../../../src/view/peer-json.ts';
 import { taskJsonSchema } from '../../../src/view/task-json.ts';
 import { alpha, beta, endedAs, FakeService, makeView } from './fake-service.ts';

@@ -10,7 +10,7 @@ import {
 import type { TaskView } from '../../../src/peer/core/step/io.ts';
 import type { TaskKey } from '../../../src/protocol/values/ids.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
-import { type WatchKey, watchKeyOf } from '../../../src/protocol/watch.ts';
+import { type WatchKey, watchKeyOf } from '../../../src/protocol/watching/watch.ts';
 import { endedAs, FakeService, makeView } from './fake-service.ts';
 
 const issue = (name: string, round = 1, more: Partial<TaskView> = {}): TaskView =>

@@ -11,10 +11,10 @@ import {
   describeClaimedIssue,
   requireWithinReach,
 } from '../../../src/peer/control/tasks/remote-work.ts';
-import { splitPlan } from '../../../src/protocol/task/plan.ts';
+import { splitPlan } from '../../../src/protocol/conversation/plan.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { issueKey } from '../../../src/protocol/values/task-key.ts';
-import { watchKeyOf } from '../../../src/protocol/watch.ts';
+import { watchKeyOf } from '../../../src/protocol/watching/watch.ts';
 import { messages } from '../../protocol/samples.ts';
 import { alpha, beta, endedAs, FakeService, makeView } from './fake-service.ts';
 

@@ -3,11 +3,11 @@ import { statusJson } from '../../../src/peer/control/status-json.ts';
 import { waitingIssuesJson } from '../../../src/peer/control/waiting-issues.ts';
 import type { WatchView } from '../../../src/peer/core/step/io.ts';
 import type { Advert } from '../../../src/protocol/mesh/hello.ts';
-import { encodeQueue } from '../../../src/protocol/queue.ts';
 import { encodeCbor } from '../../../src/protocol/values/cbor.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { Limits } from '../../../src/protocol/values/limits.ts';
-import { pullStatusSchema, watchKeyOf } from '../../../src/protocol/watch.ts';
+import { encodeQueue } from '../../../src/protocol/watching/queue.ts';
+import { pullStatusSchema, watchKeyOf } from '../../../src/protocol/watching/watch.ts';
 import { beta, FakeService, makeView } from './fake-service.ts';
 
 const watch = { owner: 'acme', name: 'shop', label: 'peer', since: wallMs(0), bots: [], budgetUsd: null, maxOpen: 1 };

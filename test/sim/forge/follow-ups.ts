@@ -4,7 +4,7 @@ import { draftOf, type Task } from '../../../src/protocol/record.ts';
 import { isTerminal } from '../../../src/protocol/state.ts';
 import { type TaskId, type TaskKey, wallMs } from '../../../src/protocol/values/ids.ts';
 import { addTimestampToKey, pullKey, recheckedHeadOf } from '../../../src/protocol/values/task-key.ts';
-import type { WatchKey } from '../../../src/protocol/watch.ts';
+import type { WatchKey } from '../../../src/protocol/watching/watch.ts';
 import { chooseWaitStep, traceChecks } from '../../../src/view/author-wait.ts';
 import { hasRunChecks } from '../../../src/view/head.ts';
 import type { OpenPull } from '../../../src/watch/follow-up/open-pull.ts';

@@ -1,7 +1,7 @@
 import { defaultTiming } from '../../../src/protocol/timing.ts';
 import type { PeerId, TaskKey } from '../../../src/protocol/values/ids.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
-import { type Watch, type WatchKey, watchKeyHashOf, watchKeyOf } from '../../../src/protocol/watch.ts';
+import { type Watch, type WatchKey, watchKeyHashOf, watchKeyOf } from '../../../src/protocol/watching/watch.ts';
 import type { ObservationOf, Observer } from '../observers/observation.ts';
 import { draftOf } from '../pc/script.ts';
 import type { Random } from '../random.ts';

@@ -3,7 +3,7 @@ import { originGenerationId } from '../../../src/protocol/coordination/generatio
 import type { Gossip, Message } from '../../../src/protocol/messages.ts';
 import type { Phase, TaskState } from '../../../src/protocol/state.ts';
 import { type GenerationId, shortPeerId, shortTaskId } from '../../../src/protocol/values/ids.ts';
-import type { WatchEntry } from '../../../src/protocol/watch.ts';
+import type { WatchEntry } from '../../../src/protocol/watching/watch.ts';
 
 /** Describes a message on one line for logs, transcripts and traces: short, greppable, without secrets. */
 export function describeMessage(message: Message | Gossip): string {

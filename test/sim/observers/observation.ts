@@ -12,7 +12,7 @@ import type { TaskState } from '../../../src/protocol/state.ts';
 import type { Tombstone } from '../../../src/protocol/tombstone.ts';
 import type { Note } from '../../../src/protocol/values/attempt/notes.ts';
 import type { BlobId, CommitId, PeerId, RunId, TaskId, TaskKey } from '../../../src/protocol/values/ids.ts';
-import type { Watch, WatchEntry, WatchKey } from '../../../src/protocol/watch.ts';
+import type { Watch, WatchEntry, WatchKey } from '../../../src/protocol/watching/watch.ts';
 import type { Pc } from '../result.ts';
 
 type OfEvent<Type extends PeerEvent['type']> = Extract<PeerEvent, { type: Type }>;

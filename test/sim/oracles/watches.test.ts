@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { WatchView } from '../../../src/peer/core/step/io.ts';
 import type { PeerId } from '../../../src/protocol/values/ids.ts';
-import type { WatchEntry } from '../../../src/protocol/watch.ts';
+import type { WatchEntry } from '../../../src/protocol/watching/watch.ts';
 import { watchEntry } from '../../protocol/samples.ts';
 import type { Observation, ObservationOf } from '../observers/observation.ts';
 import { peerIdOf } from '../world.ts';

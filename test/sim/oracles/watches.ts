@@ -1,4 +1,4 @@
-import type { WatchEntry } from '../../../src/protocol/watch.ts';
+import type { WatchEntry } from '../../../src/protocol/watching/watch.ts';
 import type { Observation, ObservationOf, Observer } from '../observers/observation.ts';
 import type { IdOf, Report } from './oracle.ts';
 

@@ -11,7 +11,7 @@ import type { SignedRecord } from '../../../src/protocol/record.ts';
 import type { Tombstone } from '../../../src/protocol/tombstone.ts';
 import { compareStrings } from '../../../src/protocol/values/compare-strings.ts';
 import type { GenerationId, PeerId, TaskId } from '../../../src/protocol/values/ids.ts';
-import type { WatchEntry, WatchKey } from '../../../src/protocol/watch.ts';
+import type { WatchEntry, WatchKey } from '../../../src/protocol/watching/watch.ts';
 
 /**
  * A peer's disk. What was written survives a crash. Lazy records are written together with the next one that is not

@@ -1,6 +1,6 @@
 import { defaultTiming } from '../../../src/protocol/timing.ts';
 import type { TaskId } from '../../../src/protocol/values/ids.ts';
-import { watchKeyOf } from '../../../src/protocol/watch.ts';
+import { watchKeyOf } from '../../../src/protocol/watching/watch.ts';
 import type { Observer } from '../observers/observation.ts';
 import type { Random } from '../random.ts';
 import type { World } from '../world.ts';

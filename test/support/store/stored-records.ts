@@ -18,7 +18,7 @@ import {
   type TaskKey,
   wallMs,
 } from '../../../src/protocol/values/ids.ts';
-import type { WatchEntry, WatchKey } from '../../../src/protocol/watch.ts';
+import type { WatchEntry, WatchKey } from '../../../src/protocol/watching/watch.ts';
 
 /** Records for tests of the store. They are well-formed but otherwise arbitrary. */
 export const peerA = '12D3KooWA' as PeerId;

@@ -4,7 +4,7 @@
 
 import { expect, test } from 'vitest';
 import type { Command } from '../../../src/peer/core/step/io.ts';
-import { passagesOf, withPassages } from '../../../src/protocol/task/passages.ts';
+import { passagesOf, withPassages } from '../../../src/protocol/conversation/passages.ts';
 import { repository } from '../week/forge.ts';
 import { simulateConversation } from './story.ts';
 import type { WorldOptions } from './world.ts';

@@ -8,7 +8,7 @@ import { type RetryRequest, retryRequestSchema } from '../../../src/peer/control
 import type { TaskView } from '../../../src/peer/core/step/io.ts';
 import type { PeerService } from '../../../src/peer/service.ts';
 import { isRecheck } from '../../../src/protocol/values/task-key.ts';
-import { type Watch, watchKeyOf } from '../../../src/protocol/watch.ts';
+import { type Watch, watchKeyOf } from '../../../src/protocol/watching/watch.ts';
 import { alpha } from '../../peer/control/fake-service.ts';
 import { Random } from '../../sim/random.ts';
 import type { Fate } from '../week/agents.ts';

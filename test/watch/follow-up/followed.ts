@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { baseDigits } from '../../../src/protocol/checks.ts';
 import { type CommitId, type TaskId, type WallMs, wallMs } from '../../../src/protocol/values/ids.ts';
-import type { PullRequestStatus } from '../../../src/protocol/watch.ts';
+import type { PullRequestStatus } from '../../../src/protocol/watching/watch.ts';
 import { piecesOfWork } from '../../../src/view/work.ts';
 import { Follower } from '../../../src/watch/follow-up/follower.ts';
 import type { DesiredPullState } from '../../../src/watch/follow-up/plan/desired-state.ts';

@@ -8,7 +8,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { ForgeError } from '../../../src/forge/errors.ts';
 import type { ForgeRepository } from '../../../src/forge/server.ts';
 import { type CommitId, type TaskId, type TaskKey, type WallMs, wallMs } from '../../../src/protocol/values/ids.ts';
-import type { PullRequestStatus } from '../../../src/protocol/watch.ts';
+import type { PullRequestStatus } from '../../../src/protocol/watching/watch.ts';
 import type { FollowerDeps } from '../../../src/watch/follow-up/follower.ts';
 import { Follower } from '../../../src/watch/follow-up/follower.ts';
 import type { FollowUpDraft, FollowUpTask, TrackedPull } from '../../../src/watch/follow-up/tracked-pull.ts';

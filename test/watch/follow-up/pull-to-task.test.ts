@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { LineComment, PullCheck } from '../../../src/forge/reviews.ts';
 import { extractStepLog } from '../../../src/forge/text/step-log.ts';
-import { joinPassages } from '../../../src/protocol/task/passages.ts';
+import { joinPassages } from '../../../src/protocol/conversation/passages.ts';
 import { type CommitId, type TaskKey, wallMs } from '../../../src/protocol/values/ids.ts';
 import type { OpenPull, PullFeedback } from '../../../src/watch/follow-up/open-pull.ts';
 import { listFollowUpPassages } from '../../../src/watch/follow-up/prompt.ts';

@@ -1,7 +1,7 @@
 // @module-tag slow
 
 import { expect, test } from 'vitest';
-import type { WatchKey } from '../../../src/protocol/watch.ts';
+import type { WatchKey } from '../../../src/protocol/watching/watch.ts';
 import { submitBacklog } from '../../../src/watch/intake/backlog.ts';
 import type { Watcher } from '../../../src/watch/intake/watcher.ts';
 import { WatchedWorld } from './watched-world.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { openForge } from '../../../src/forge/open.ts';
-import { watchSchema } from '../../../src/protocol/watch.ts';
+import { watchSchema } from '../../../src/protocol/watching/watch.ts';
 import { prepareWatch } from '../../../src/watch/intake/prepare-watch.ts';
 import { name, Setup } from '../../forge/github/setup.ts';
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { joinPassages, toPassage } from '../../../src/protocol/task/passages.ts';
+import { joinPassages, toPassage } from '../../../src/protocol/conversation/passages.ts';
 import { Limits } from '../../../src/protocol/values/limits.ts';
 import { fitPassages } from '../../../src/watch/conversation/fit.ts';
 import { fetchIssue } from '../../../src/watch/conversation/read/read-issue.ts';

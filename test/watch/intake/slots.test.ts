@@ -5,7 +5,7 @@ import { assign, endAttempt, initialState, type Outcome } from '../../../src/pro
 import { storedReasons } from '../../../src/protocol/task-end.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { issueKey, pullKey } from '../../../src/protocol/values/task-key.ts';
-import { type PullRequestStatus, watchKeyOf } from '../../../src/protocol/watch.ts';
+import { type PullRequestStatus, watchKeyOf } from '../../../src/protocol/watching/watch.ts';
 import { listTakenSlots } from '../../../src/watch/intake/read/slots.ts';
 import { beta, makeView } from '../../peer/control/fake-service.ts';
 

@@ -6,7 +6,7 @@ import type { ForgeServer } from '../../../src/forge/server.ts';
 import type { Command, Reply } from '../../../src/peer/core/step/io.ts';
 import { assign, endAttempt, isTerminal } from '../../../src/protocol/state.ts';
 import { type TaskKey, type WallMs, wallMs } from '../../../src/protocol/values/ids.ts';
-import { type Watch, type WatchKey, watchKeyOf } from '../../../src/protocol/watch.ts';
+import { type Watch, type WatchKey, watchKeyOf } from '../../../src/protocol/watching/watch.ts';
 import { Watcher } from '../../../src/watch/intake/watcher.ts';
 import type { Mesh } from '../../../src/watch/mesh/mesh.ts';
 import { pollingForge } from '../../forge/polling.ts';

@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from 'vitest';
 import { answerMarker, progressMarker } from '../../../src/forge/text/marker.ts';
-import { watchKeyOf } from '../../../src/protocol/watch.ts';
+import { watchKeyOf } from '../../../src/protocol/watching/watch.ts';
 import { WatchedWorld } from './watched-world.ts';
 
 const minute = 60_000;

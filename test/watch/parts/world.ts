@@ -18,7 +18,7 @@ import { planQuestion } from '../../../src/protocol/task-end.ts';
 import type { TaskId } from '../../../src/protocol/values/ids.ts';
 import { type CommitId, type RunId, wallMs } from '../../../src/protocol/values/ids.ts';
 import { parseIssueKey } from '../../../src/protocol/values/task-key.ts';
-import type { Watch } from '../../../src/protocol/watch.ts';
+import type { Watch } from '../../../src/protocol/watching/watch.ts';
 import { piecesOfWork, type Work } from '../../../src/view/work.ts';
 import { RepositoryWatcher } from '../../../src/watch/intake/poll/repository-watcher.ts';
 import type { Mesh } from '../../../src/watch/mesh/mesh.ts';

@@ -6,7 +6,7 @@ import type { Task } from '../../../src/protocol/record.ts';
 import { resultBranchOf } from '../../../src/protocol/task/branch-names.ts';
 import type { ScheduledRun } from '../../../src/protocol/task/source.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
-import type { Watch } from '../../../src/protocol/watch.ts';
+import type { Watch } from '../../../src/protocol/watching/watch.ts';
 import { SchedulePoller } from '../../../src/watch/schedule/schedule-poller.ts';
 import { Random } from '../../sim/random.ts';
 

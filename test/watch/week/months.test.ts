@@ -11,7 +11,7 @@ import { isTerminal } from '../../../src/protocol/state.ts';
 import type { Draft } from '../../../src/protocol/task/draft.ts';
 import { type TaskKey, wallMs } from '../../../src/protocol/values/ids.ts';
 import { isRecheck, issueKey, parseIssueKey, pullKey } from '../../../src/protocol/values/task-key.ts';
-import { watchKeyOf } from '../../../src/protocol/watch.ts';
+import { watchKeyOf } from '../../../src/protocol/watching/watch.ts';
 import { dayText } from '../../../src/view/costs.ts';
 import type { Command } from '../../../src/watch/commands/command.ts';
 import { findHorizon } from '../../../src/watch/commands/horizon.ts';

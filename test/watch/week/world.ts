@@ -7,7 +7,7 @@ import type { PeerService } from '../../../src/peer/service.ts';
 import { mayHaveParts } from '../../../src/protocol/parts/orders.ts';
 import type { Task } from '../../../src/protocol/record.ts';
 import { isTerminal } from '../../../src/protocol/state.ts';
-import { type Watch, watchKeyOf } from '../../../src/protocol/watch.ts';
+import { type Watch, watchKeyOf } from '../../../src/protocol/watching/watch.ts';
 import { piecesOfWork } from '../../../src/view/work.ts';
 import { alpha } from '../../peer/control/fake-service.ts';
 import type { VirtualClaimRefs } from '../../sim/forge/claim-refs.ts';

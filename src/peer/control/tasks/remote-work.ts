@@ -8,7 +8,7 @@ import { handoverOf } from '../../../protocol/task/source.ts';
 import { defaultTiming } from '../../../protocol/timing.ts';
 import type { TaskId } from '../../../protocol/values/ids.ts';
 import { formatTaskKey } from '../../../protocol/values/task-key.ts';
-import { findWatchOf } from '../../../protocol/watch.ts';
+import { findWatchOf } from '../../../protocol/watching/watch.ts';
 import { describeClaim } from '../../../view/text/apart-text.ts';
 import { describeAbsentWork, describeRemoteWork } from '../../../view/text/cause-text.ts';
 import type { PeerService } from '../../service.ts';

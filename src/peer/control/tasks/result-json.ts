@@ -1,7 +1,6 @@
 /** Converts the result of a task, with its pull request, to JSON. */
 
 import { OldTestResults, ProofObstacles, Proofs, unpackChecks } from '../../../protocol/checks.ts';
-import { awaitsAuthorCode } from '../../../protocol/merging.ts';
 import { findResultDetails } from '../../../protocol/result-details.ts';
 import { endTimeOf, type TaskResult } from '../../../protocol/state.ts';
 import { checkIdOf } from '../../../protocol/task/findings.ts';
@@ -10,7 +9,8 @@ import { findOverruledRequests } from '../../../protocol/task/overruled.ts';
 import type { Tombstone } from '../../../protocol/tombstone.ts';
 import type { WallMs } from '../../../protocol/values/ids.ts';
 import type { LineCounts } from '../../../protocol/values/schemas.ts';
-import type { PullRequestStatus } from '../../../protocol/watch.ts';
+import { awaitsAuthorCode } from '../../../protocol/watching/merging.ts';
+import type { PullRequestStatus } from '../../../protocol/watching/watch.ts';
 import type { ChangeSize, PullJson, TaskJson } from '../../../view/task-json.ts';
 import { toIsoTime } from '../../../view/text/cause-text.ts';
 import type { TaskView } from '../../core/step/io.ts';

@@ -1,9 +1,9 @@
 import { messageOf } from '../../../base/exit.ts';
 import type { SavedWork } from '../../../protocol/checkpoint.ts';
+import { conversationOf } from '../../../protocol/conversation/conversation.ts';
+import { isPost } from '../../../protocol/conversation/passages.ts';
 import { isTerminal, notesWithText } from '../../../protocol/state.ts';
-import { conversationOf } from '../../../protocol/task/conversation.ts';
 import { isSupportedDraft } from '../../../protocol/task/draft.ts';
-import { isPost } from '../../../protocol/task/passages.ts';
 import { existingBranchOf, handoverOf } from '../../../protocol/task/source.ts';
 import { formatTakeoverReason } from '../../../protocol/task-end.ts';
 import { versionOfNote } from '../../../protocol/values/attempt/notes.ts';

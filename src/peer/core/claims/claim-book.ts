@@ -8,7 +8,7 @@ import { formatRepository, type Repository } from '../../../protocol/task/reposi
 import { type MonoMs, type Now, type PeerId, type RunId, runIdOf } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 import { isRecheck } from '../../../protocol/values/task-key.ts';
-import { watchKeyOf } from '../../../protocol/watch.ts';
+import { watchKeyOf } from '../../../protocol/watching/watch.ts';
 import type { Membership } from '../mesh/membership.ts';
 import type { Claimant, ClaimQueries, RunQueries } from '../step/claim-events.ts';
 import type { CoreConfig } from '../step/io.ts';

@@ -1,7 +1,7 @@
 import type { Repository } from '../../../protocol/task/repository.ts';
 import type { MonoMs } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
-import { type WatchKey, watchKeyHashOf, watchKeyOf } from '../../../protocol/watch.ts';
+import { type WatchKey, watchKeyHashOf, watchKeyOf } from '../../../protocol/watching/watch.ts';
 import type { Membership } from '../mesh/membership.ts';
 import type { Pollers } from '../watches/pollers.ts';
 import type { Watches } from '../watches/watches.ts';

@@ -29,7 +29,7 @@ import type {
   WallMs,
 } from '../../../protocol/values/ids.ts';
 import type { Priority } from '../../../protocol/values/names.ts';
-import type { PullRequestStatus, Watch, WatchKey } from '../../../protocol/watch.ts';
+import type { PullRequestStatus, Watch, WatchKey } from '../../../protocol/watching/watch.ts';
 import type { DurableRecord } from './stored.ts';
 
 /** An input to the core. Messages are already decoded, verified and size-checked. */

@@ -9,7 +9,7 @@ import type { Progress, RankedAnswer, TaskHistoryEvent } from '../../../protocol
 import type { Tombstone } from '../../../protocol/tombstone.ts';
 import type { Note } from '../../../protocol/values/attempt/notes.ts';
 import type { GenerationId, PeerId, TaskId, WallMs } from '../../../protocol/values/ids.ts';
-import type { WatchEntry, WatchKey } from '../../../protocol/watch.ts';
+import type { WatchEntry, WatchKey } from '../../../protocol/watching/watch.ts';
 
 /**
  * An elector's durable voting state for one generation (set of electors) of a task. Rules A1, A2, A4 and M3 of

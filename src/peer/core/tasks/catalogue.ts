@@ -1,4 +1,5 @@
 import { workMovesOf } from '../../../election/placement/work-moves.ts';
+import { isAttachedText } from '../../../protocol/conversation/plan.ts';
 import type { Version } from '../../../protocol/coordination/ballot.ts';
 import { generationOf, originGenerationOf } from '../../../protocol/coordination/generation.ts';
 import type { Task, TaskBody } from '../../../protocol/record.ts';
@@ -27,7 +28,6 @@ import {
   trimHistory,
 } from '../../../protocol/summary.ts';
 import { fitAgainEvent } from '../../../protocol/task/findings.ts';
-import { isAttachedText } from '../../../protocol/task/plan.ts';
 import { handoverOf } from '../../../protocol/task/source.ts';
 import type { Timing } from '../../../protocol/timing.ts';
 import { tombstoneOf } from '../../../protocol/tombstone.ts';

@@ -1,10 +1,10 @@
 /** History events that a PC adds without a leader. Sync compares only states, so they need a way of their own. */
 
+import { isAttachedText } from '../../../protocol/conversation/plan.ts';
 import type { Summary, TaskHistoryEvent } from '../../../protocol/summary.ts';
 import { isDiscardedAttempt } from '../../../protocol/task/discarded-costs.ts';
 import { interruptedEvent } from '../../../protocol/task/interruptions.ts';
 import { isOverruledRequest } from '../../../protocol/task/overruled.ts';
-import { isAttachedText } from '../../../protocol/task/plan.ts';
 import type { TaskId } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 import type { Step } from '../step/step.ts';

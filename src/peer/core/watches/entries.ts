@@ -4,7 +4,7 @@ import { encodeCbor } from '../../../protocol/values/cbor.ts';
 import { compareStrings } from '../../../protocol/values/compare-strings.ts';
 import { compareEdits } from '../../../protocol/values/edits.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
-import { type WatchEntry, type WatchKey, watchKeyOf } from '../../../protocol/watch.ts';
+import { type WatchEntry, type WatchKey, watchKeyOf } from '../../../protocol/watching/watch.ts';
 
 /** The last known edit of each watch. */
 export type WatchEntries = ReadonlyMap<WatchKey, WatchEntry>;

@@ -1,6 +1,6 @@
 import { rankByHash } from '../../../election/electorate.ts';
 import type { MonoMs, PeerId } from '../../../protocol/values/ids.ts';
-import { type WatchKey, watchKeyHashOf } from '../../../protocol/watch.ts';
+import { type WatchKey, watchKeyHashOf } from '../../../protocol/watching/watch.ts';
 import type { Membership } from '../mesh/membership.ts';
 import type { PollerCandidate } from '../mesh/roster.ts';
 import type { CoreConfig, WatchView } from '../step/io.ts';

@@ -1,6 +1,6 @@
 import type { Tombstone } from '../../../protocol/tombstone.ts';
 import { wallMs } from '../../../protocol/values/ids.ts';
-import { type PullRequestStatus, pullIdOf, watchKeySchema } from '../../../protocol/watch.ts';
+import { type PullRequestStatus, pullIdOf, watchKeySchema } from '../../../protocol/watching/watch.ts';
 import type { Step } from '../step/step.ts';
 import type { Tombstones } from '../tasks/tombstones.ts';
 

@@ -1,6 +1,6 @@
 import type { Timing } from '../../../protocol/timing.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
-import { type PullRequestStatus, pullIdOf, watchKeyOf } from '../../../protocol/watch.ts';
+import { type PullRequestStatus, pullIdOf, watchKeyOf } from '../../../protocol/watching/watch.ts';
 import type { Step } from '../step/step.ts';
 import type { Catalogue, CatalogueEntry } from '../tasks/catalogue.ts';
 import { workExpiryOf } from '../tasks/saved-work.ts';

@@ -2,7 +2,7 @@ import { decodeResolution, encodeResolution, mergeResolutions, type Resolution }
 import { isTerminal, type TaskState } from '../../../protocol/state.ts';
 import type { CommandId, PeerId, TaskId } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
-import { type PullRequestStatus, pullIdOf } from '../../../protocol/watch.ts';
+import { type PullRequestStatus, pullIdOf } from '../../../protocol/watching/watch.ts';
 import type { Step } from '../step/step.ts';
 import type { Catalogue, CatalogueEntry } from '../tasks/catalogue.ts';
 import { isEndQuery, PrunedPulls, toEndQuery } from './pruned-pulls.ts';

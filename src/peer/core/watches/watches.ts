@@ -13,7 +13,7 @@ import {
   type WatchEntry,
   type WatchKey,
   watchKeyOf,
-} from '../../../protocol/watch.ts';
+} from '../../../protocol/watching/watch.ts';
 import type { Membership } from '../mesh/membership.ts';
 import type { CoreConfig } from '../step/io.ts';
 import type { Step } from '../step/step.ts';

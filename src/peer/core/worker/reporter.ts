@@ -1,8 +1,8 @@
 import { type Checkpoint, isNewerCheckpoint } from '../../../protocol/checkpoint.ts';
+import { isAttachedText, splitPlan } from '../../../protocol/conversation/plan.ts';
 import type { Message, MessageOf } from '../../../protocol/messages.ts';
 import { splitResultDetails } from '../../../protocol/result-details.ts';
 import { splitOldFailures } from '../../../protocol/task/old-failures.ts';
-import { isAttachedText, splitPlan } from '../../../protocol/task/plan.ts';
 import type { Now, PeerId } from '../../../protocol/values/ids.ts';
 import type { CoreConfig } from '../step/io.ts';
 import type { Step } from '../step/step.ts';

@@ -1,8 +1,8 @@
 import { majorityOf } from '../../../election/majority.ts';
 import type { QueuedTask } from '../../../election/placement/queue.ts';
 import { isMovedWork } from '../../../election/placement/work-moves.ts';
+import { isReplyToWork } from '../../../protocol/conversation/replies.ts';
 import { activePhase, isTerminal, priorityOf } from '../../../protocol/state.ts';
-import { isReplyToWork } from '../../../protocol/task/replies.ts';
 import type { Timing } from '../../../protocol/timing.ts';
 import type { MonoMs, TaskId } from '../../../protocol/values/ids.ts';
 import type { Membership } from '../mesh/membership.ts';

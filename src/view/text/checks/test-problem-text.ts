@@ -2,7 +2,7 @@ import { quoteIfNeeded } from '../../../base/console-text.ts';
 import { inlineCode } from '../../../base/lines.ts';
 import { configAddCommand } from '../../../base/user-input/config-command.ts';
 import type { TestProblem } from '../../../protocol/causes.ts';
-import { awaitsAuthorCode } from '../../../protocol/merging.ts';
+import { awaitsAuthorCode } from '../../../protocol/watching/merging.ts';
 
 /** The other problems lie in the change, or pass by themselves. */
 export const hasWayOut = ({ code }: TestProblem): boolean =>

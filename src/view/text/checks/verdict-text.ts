@@ -1,4 +1,4 @@
-import { addsNoFailure, hasOldFailures } from '../../../protocol/merging.ts';
+import { addsNoFailure, hasOldFailures } from '../../../protocol/watching/merging.ts';
 import { type Head, holdCauseOf, isBad, removesTests, settingsNotesOf } from '../../head.ts';
 import { shownResultOf } from '../../report/shown-result.ts';
 import { needsFix, type Work } from '../../work.ts';

@@ -4,7 +4,7 @@
  */
 import { quoteIfNeeded } from '../../../base/console-text.ts';
 import { inlineCode } from '../../../base/lines.ts';
-import type { MergeWait } from '../../../protocol/merging.ts';
+import type { MergeWait } from '../../../protocol/watching/merging.ts';
 import type { MergeReason, MergeReasonType, NamedCheck } from '../../merge-reason.ts';
 
 /** Formats untrusted text for a comment. */

@@ -1,6 +1,6 @@
 import { slugOf } from '../../../forge/names.ts';
 import type { Account } from '../../../forge/tracker.ts';
-import { listedLoginsOf, type Watch } from '../../../protocol/watch.ts';
+import { listedLoginsOf, type Watch } from '../../../protocol/watching/watch.ts';
 import type { GivenCommand } from '../command.ts';
 import type { ForbiddenCommand } from '../timeline.ts';
 import { isListedAt, listedSince, restrictedUntil } from './restriction.ts';

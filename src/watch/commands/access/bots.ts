@@ -3,7 +3,7 @@ import type { CheckExemptions } from '../../../forge/checks/counted-checks.ts';
 import type { Pull } from '../../../forge/reviews.ts';
 import { isByMesh } from '../../../forge/text/replies.ts';
 import type { Account } from '../../../forge/tracker.ts';
-import type { Watch } from '../../../protocol/watch.ts';
+import type { Watch } from '../../../protocol/watching/watch.ts';
 
 export type Bots = Partial<Pick<Watch, 'bots' | 'reviewBots'>>;
 

@@ -5,7 +5,7 @@
  */
 import type { ForgeRepository } from '../../../forge/server.ts';
 import { type WallMs, wallMs } from '../../../protocol/values/ids.ts';
-import { isRestricted, type Watch } from '../../../protocol/watch.ts';
+import { isRestricted, type Watch } from '../../../protocol/watching/watch.ts';
 
 export type Restriction = Pick<Watch, 'from' | 'liftedAt' | 'reviewBots'> & Partial<Pick<Watch, 'bots'>>;
 

@@ -2,7 +2,7 @@ import MarkdownIt from 'markdown-it';
 import { findClosestWord } from '../../../base/text/closest-word.ts';
 import { stripInvisible } from '../../../base/text/invisible.ts';
 import { visibleText } from '../../../forge/text/issue-text.ts';
-import { isApproval } from '../../../protocol/task/plan.ts';
+import { isApproval } from '../../../protocol/conversation/plan.ts';
 import { asksOnlyToMerge, asksToRetry, parseBareCommand } from './bare-command.ts';
 import { findPastedMail, listOwnLines, withoutOriginalMessage } from './mail.ts';
 import { correctModelOption, hasOptionAfterCommand, splitModelOption } from './model-option.ts';

@@ -7,7 +7,7 @@ import { visibleText, visibleTitle } from '../../../forge/text/issue-text.ts';
 import { toCodeBlock } from '../../../forge/text/markdown/code-block.ts';
 import { onceMarker, quoteMarker, quoteMarkerPrefix } from '../../../forge/text/marker.ts';
 import type { Issue } from '../../../forge/tracker.ts';
-import type { Passage } from '../../../protocol/task/passages.ts';
+import type { Passage } from '../../../protocol/conversation/passages.ts';
 import type { Trigger } from '../../../protocol/task/source.ts';
 import type { WallMs } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';

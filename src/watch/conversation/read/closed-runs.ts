@@ -1,11 +1,11 @@
 import { nullIfRefused } from '../../../forge/errors.ts';
 import type { Pull } from '../../../forge/reviews.ts';
 import type { ForgeRepository } from '../../../forge/server.ts';
+import { withConversation } from '../../../protocol/conversation/conversation.ts';
+import { joinPassages } from '../../../protocol/conversation/passages.ts';
+import { toReply, withReply } from '../../../protocol/conversation/replies.ts';
 import { scheduleBranchOf } from '../../../protocol/task/branch-names.ts';
-import { withConversation } from '../../../protocol/task/conversation.ts';
 import type { Draft } from '../../../protocol/task/draft.ts';
-import { joinPassages } from '../../../protocol/task/passages.ts';
-import { toReply, withReply } from '../../../protocol/task/replies.ts';
 import type { ScheduledRun } from '../../../protocol/task/source.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 import type { Writers } from '../../commands/access/writers.ts';

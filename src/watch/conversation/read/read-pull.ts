@@ -3,10 +3,10 @@
 import { nullIfInaccessible, nullIfNotFound } from '../../../forge/errors.ts';
 import type { Pull } from '../../../forge/reviews.ts';
 import type { ForgeRepository } from '../../../forge/server.ts';
-import { withConversation } from '../../../protocol/task/conversation.ts';
+import { withConversation } from '../../../protocol/conversation/conversation.ts';
+import type { Passage } from '../../../protocol/conversation/passages.ts';
+import { repliesOf, toReply, withReply } from '../../../protocol/conversation/replies.ts';
 import type { Draft } from '../../../protocol/task/draft.ts';
-import type { Passage } from '../../../protocol/task/passages.ts';
-import { repliesOf, toReply, withReply } from '../../../protocol/task/replies.ts';
 import { existingBranchOf } from '../../../protocol/task/source.ts';
 import type { Bots } from '../../commands/access/bots.ts';
 import type { Writers } from '../../commands/access/writers.ts';

@@ -10,7 +10,14 @@ import type { ForgeRepository } from '../../../forge/server.ts';
 import { findingsMarkerPrefix, isMeshComment, markerPrefix } from '../../../forge/text/marker.ts';
 import { isByMesh } from '../../../forge/text/replies.ts';
 import type { Comment, Issue } from '../../../forge/tracker.ts';
-import { bodyOf, deletedDigest, isPost, type Passage, PassageIds, toPassage } from '../../../protocol/task/passages.ts';
+import {
+  bodyOf,
+  deletedDigest,
+  isPost,
+  type Passage,
+  PassageIds,
+  toPassage,
+} from '../../../protocol/conversation/passages.ts';
 import type { Trigger } from '../../../protocol/task/source.ts';
 import type { TaskId } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';

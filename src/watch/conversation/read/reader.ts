@@ -1,13 +1,13 @@
 import { ForgeError } from '../../../forge/errors.ts';
 import type { ForgeServer } from '../../../forge/server.ts';
+import { conversationOf } from '../../../protocol/conversation/conversation.ts';
+import { passagesOf } from '../../../protocol/conversation/passages.ts';
 import { draftOf } from '../../../protocol/record.ts';
 import { priorityOf } from '../../../protocol/state.ts';
-import { conversationOf } from '../../../protocol/task/conversation.ts';
 import type { Draft } from '../../../protocol/task/draft.ts';
-import { passagesOf } from '../../../protocol/task/passages.ts';
 import { existingBranchOf } from '../../../protocol/task/source.ts';
 import { formatTaskKey } from '../../../protocol/values/task-key.ts';
-import { findWatchOf } from '../../../protocol/watch.ts';
+import { findWatchOf } from '../../../protocol/watching/watch.ts';
 import { withOwnAccounts } from '../../commands/access/restriction.ts';
 import { writersOf } from '../../commands/access/writers.ts';
 import type { Mesh } from '../../mesh/mesh.ts';

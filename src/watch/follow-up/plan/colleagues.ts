@@ -1,4 +1,4 @@
-import { listedLoginsOf } from '../../../protocol/watch.ts';
+import { listedLoginsOf } from '../../../protocol/watching/watch.ts';
 import { joinWords } from '../../../view/text/cause-text.ts';
 import { listOpenRequests } from '../pull-to-task.ts';
 import { isAdmitted } from './admission.ts';

@@ -3,7 +3,6 @@
  * waiting for the merge, a recheck runs the tests again without an agent.
  */
 import { baseDigits } from '../../../protocol/checks.ts';
-import { addsNoFailure } from '../../../protocol/merging.ts';
 import type { AuthorRun } from '../../../protocol/task/test-commands.ts';
 import type { CommitId } from '../../../protocol/values/ids.ts';
 import {
@@ -13,6 +12,7 @@ import {
   pullKey,
   recheckedHeadOf,
 } from '../../../protocol/values/task-key.ts';
+import { addsNoFailure } from '../../../protocol/watching/merging.ts';
 import type { WaitStep } from '../../../view/author-wait.ts';
 import { hasRunChecks, holdCauseOf } from '../../../view/head.ts';
 import type { TaskJson } from '../../../view/task-json.ts';

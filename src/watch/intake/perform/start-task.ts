@@ -2,12 +2,12 @@
 
 import { MeshComments } from '../../../forge/comments.ts';
 import { isFinalRefusal } from '../../../forge/errors.ts';
+import { conversationOf } from '../../../protocol/conversation/conversation.ts';
+import { bodyOf } from '../../../protocol/conversation/passages.ts';
+import { toReply, withAnswer, withReply } from '../../../protocol/conversation/replies.ts';
 import { plainApproval } from '../../../protocol/parts/orders.ts';
 import { parseParts } from '../../../protocol/parts/sections.ts';
-import { conversationOf } from '../../../protocol/task/conversation.ts';
 import { type Draft, draftSchema, withEarlierWork } from '../../../protocol/task/draft.ts';
-import { bodyOf } from '../../../protocol/task/passages.ts';
-import { toReply, withAnswer, withReply } from '../../../protocol/task/replies.ts';
 import { type Trigger, withPlan } from '../../../protocol/task/source.ts';
 import { interruptionOf, planQuestion } from '../../../protocol/task-end.ts';
 import type { TaskId } from '../../../protocol/values/ids.ts';

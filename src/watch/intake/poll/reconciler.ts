@@ -13,7 +13,7 @@ import { isBlockedComment, progressMarker } from '../../../forge/text/marker.ts'
 import type { Comment } from '../../../forge/tracker.ts';
 import type { WallMs } from '../../../protocol/values/ids.ts';
 import { issueKey, pullKeyPrefix } from '../../../protocol/values/task-key.ts';
-import { hasLabel, mergeLabelOf } from '../../../protocol/watch.ts';
+import { hasLabel, mergeLabelOf } from '../../../protocol/watching/watch.ts';
 import type { Reason } from '../../../view/reason.ts';
 import { feedStartOf, maxCommandAgeMs } from '../../commands/horizon.ts';
 import type { ExpiredPull, TrackedPull } from '../../follow-up/tracked-pull.ts';

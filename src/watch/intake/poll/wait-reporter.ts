@@ -1,9 +1,9 @@
 import { type IssueName, isSameRepository, slugOf } from '../../../forge/names.ts';
-import { encodeQueue } from '../../../protocol/queue.ts';
 import type { WallMs } from '../../../protocol/values/ids.ts';
 import { issueKey } from '../../../protocol/values/task-key.ts';
-import type { WaitingIssueLists } from '../../../protocol/waiting-issues.ts';
-import { watchKeyOf } from '../../../protocol/watch.ts';
+import { encodeQueue } from '../../../protocol/watching/queue.ts';
+import type { WaitingIssueLists } from '../../../protocol/watching/waiting-issues.ts';
+import { watchKeyOf } from '../../../protocol/watching/watch.ts';
 import { broadcastPulls, roundsOf } from '../../mesh/mesh-tasks.ts';
 import { latestOf } from '../../tasks/rounds.ts';
 import type { Sources } from '../read/sources.ts';

@@ -7,7 +7,7 @@ import { existingBranchOf } from '../../../protocol/task/source.ts';
 import { questionOf } from '../../../protocol/task-end.ts';
 import type { TaskKey } from '../../../protocol/values/ids.ts';
 import { issueKey, parseIssueKey } from '../../../protocol/values/task-key.ts';
-import { watchKeyOf } from '../../../protocol/watch.ts';
+import { watchKeyOf } from '../../../protocol/watching/watch.ts';
 import { listMeshPulls } from '../../follow-up/find-tasks.ts';
 import { findLatestTask, type KnownTask, type TaskLookup } from '../../tasks/known-task.ts';
 

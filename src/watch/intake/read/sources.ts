@@ -1,6 +1,6 @@
 import type { ForgeRepository } from '../../../forge/server.ts';
 import type { WallMs } from '../../../protocol/values/ids.ts';
-import type { Watch } from '../../../protocol/watch.ts';
+import type { Watch } from '../../../protocol/watching/watch.ts';
 import { Blockers } from '../../blocked/blocked-issues.ts';
 import { withOwnAccounts } from '../../commands/access/restriction.ts';
 import { type Writers, writersOf } from '../../commands/access/writers.ts';

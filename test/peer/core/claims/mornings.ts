@@ -1,6 +1,6 @@
 import type { TakeoverWait } from '../../../../src/protocol/coordination/takeover.ts';
 import { type TaskId, wallMs } from '../../../../src/protocol/values/ids.ts';
-import { watchKeyOf } from '../../../../src/protocol/watch.ts';
+import { watchKeyOf } from '../../../../src/protocol/watching/watch.ts';
 import type { PeerSpec } from '../../../sim/observers/records.ts';
 import { Household, minuteMs, repository } from './household.ts';
 

@@ -5,7 +5,7 @@ import { workMissingEvent } from '../../../../src/protocol/checkpoint.ts';
 import { assign, initialState, ProgressRank } from '../../../../src/protocol/state.ts';
 import { discardedUsdOf } from '../../../../src/protocol/task/discarded-costs.ts';
 import { type TaskId, wallMs } from '../../../../src/protocol/values/ids.ts';
-import { watchKeyOf } from '../../../../src/protocol/watch.ts';
+import { watchKeyOf } from '../../../../src/protocol/watching/watch.ts';
 import { explainWait, isWaitingForUser } from '../../../../src/view/text/placement/wait-reason.ts';
 import { peerIdOf } from '../../../sim/world.ts';
 import { phaseAt, stateAt } from '../support.ts';

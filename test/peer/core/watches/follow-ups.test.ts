@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { Checkpoint } from '../../../../src/protocol/checkpoint.ts';
 import type { TaskSource } from '../../../../src/protocol/task/source.ts';
 import { type BlobId, type CommitId, type TaskId, type TaskKey, wallMs } from '../../../../src/protocol/values/ids.ts';
-import type { PullRequestStatus, WatchKey } from '../../../../src/protocol/watch.ts';
+import type { PullRequestStatus, WatchKey } from '../../../../src/protocol/watching/watch.ts';
 import { type AgentScript, type PublishScript, readyToPush, someCommit } from '../../../sim/pc/script.ts';
 import { World } from '../../../sim/world.ts';
 import { electorsOf, five, submitted, untilPhase } from '../support.ts';

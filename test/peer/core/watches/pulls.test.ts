@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { tombstoneJson } from '../../../../src/peer/control/json.ts';
 import { waitingIssuesJson } from '../../../../src/peer/control/waiting-issues.ts';
-import { encodeQueue } from '../../../../src/protocol/queue.ts';
 import { type HostId, wallMs } from '../../../../src/protocol/values/ids.ts';
 import { Limits } from '../../../../src/protocol/values/limits.ts';
-import { type PullRequestStatus, type WatchKey, watchKeyOf } from '../../../../src/protocol/watch.ts';
+import { encodeQueue } from '../../../../src/protocol/watching/queue.ts';
+import { type PullRequestStatus, type WatchKey, watchKeyOf } from '../../../../src/protocol/watching/watch.ts';
 import { type PublishScript, someCommit } from '../../../sim/pc/script.ts';
 import { World } from '../../../sim/world.ts';
 import { five, names, others, submitted, untilPhase } from '../support.ts';

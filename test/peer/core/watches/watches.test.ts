@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { findPeerProblems, formatProblem } from '../../../../src/peer/problems.ts';
 import { wallMs } from '../../../../src/protocol/values/ids.ts';
 import { Limits, maxAcceptedNumber } from '../../../../src/protocol/values/limits.ts';
-import { type Watch, type WatchEntry, watchKeyHashOf, watchKeyOf } from '../../../../src/protocol/watch.ts';
+import { type Watch, type WatchEntry, watchKeyHashOf, watchKeyOf } from '../../../../src/protocol/watching/watch.ts';
 import { goodConditions } from '../../../sim/network/network.ts';
 import { peerIdOf, World } from '../../../sim/world.ts';
 import { five, names, others } from '../support.ts';

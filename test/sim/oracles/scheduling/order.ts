@@ -1,5 +1,5 @@
+import { isReplyToWork } from '../../../../src/protocol/conversation/replies.ts';
 import type { Task } from '../../../../src/protocol/record.ts';
-import { isReplyToWork } from '../../../../src/protocol/task/replies.ts';
 import { defaultTiming } from '../../../../src/protocol/timing.ts';
 import type { TaskId } from '../../../../src/protocol/values/ids.ts';
 import type { Observation, Observer } from '../../observers/observation.ts';

@@ -1,5 +1,5 @@
 import type { Task } from '../../../../src/protocol/record.ts';
-import { type WatchKey, watchKeyOf } from '../../../../src/protocol/watch.ts';
+import { type WatchKey, watchKeyOf } from '../../../../src/protocol/watching/watch.ts';
 import type { Observation, Observer } from '../../observers/observation.ts';
 import type { Report } from '../oracle.ts';
 

@@ -5,7 +5,7 @@ import type { Draft } from '../../../../src/protocol/task/draft.ts';
 import type { TaskSource } from '../../../../src/protocol/task/source.ts';
 import { type TaskId, type TaskKey, wallMs } from '../../../../src/protocol/values/ids.ts';
 import { issueKey } from '../../../../src/protocol/values/task-key.ts';
-import { watchKeyOf } from '../../../../src/protocol/watch.ts';
+import { watchKeyOf } from '../../../../src/protocol/watching/watch.ts';
 import type { FollowUps } from '../../forge/follow-ups.ts';
 import type { Observation, Observer } from '../../observers/observation.ts';
 import { draftOf } from '../../pc/script.ts';

@@ -1,7 +1,7 @@
 import type { ForgeRepository } from '../../../../src/forge/server.ts';
 import type { Account, Comment, IssueEvent } from '../../../../src/forge/tracker.ts';
 import { type WallMs, wallMs } from '../../../../src/protocol/values/ids.ts';
-import type { Watch } from '../../../../src/protocol/watch.ts';
+import type { Watch } from '../../../../src/protocol/watching/watch.ts';
 import { findHorizon } from '../../../../src/watch/commands/horizon.ts';
 import { TimelineReader } from '../../../../src/watch/commands/read-timeline.ts';
 import {

@@ -6,7 +6,7 @@ import { mayHaveParts } from '../../../../src/protocol/parts/orders.ts';
 import type { Task } from '../../../../src/protocol/record.ts';
 import { wallMs } from '../../../../src/protocol/values/ids.ts';
 import { isRecheck } from '../../../../src/protocol/values/task-key.ts';
-import { type Watch, watchKeyOf } from '../../../../src/protocol/watch.ts';
+import { type Watch, watchKeyOf } from '../../../../src/protocol/watching/watch.ts';
 import { changeRestriction } from '../../../../src/watch/commands/access/restriction.ts';
 import { explainIssue } from '../../../../src/watch/intake/explain.ts';
 import { alpha } from '../../../peer/control/fake-service.ts';

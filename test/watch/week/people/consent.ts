@@ -1,6 +1,6 @@
 /** What Anna has agreed to, judged from the forge alone and without the mesh's code. */
 import type { Comment, IssueEvent } from '../../../../src/forge/tracker.ts';
-import type { Watch } from '../../../../src/protocol/watch.ts';
+import type { Watch } from '../../../../src/protocol/watching/watch.ts';
 import { anna, type Commit, historyOf, isRepair, type MemoryForge, meshAccount, type StoredPull } from '../forge.ts';
 import { ownWordsOf } from './email.ts';
 

@@ -1,7 +1,7 @@
 /** Rule 31: no labelled issue waits unseen. It reads what the poller has told the mesh, as every PC's status does. */
 import { isBlockedComment } from '../../../../src/forge/text/marker.ts';
 import { waitingIssuesJson } from '../../../../src/peer/control/waiting-issues.ts';
-import { type Watch, watchKeyOf } from '../../../../src/protocol/watch.ts';
+import { type Watch, watchKeyOf } from '../../../../src/protocol/watching/watch.ts';
 import { alpha } from '../../../peer/control/fake-service.ts';
 import { numberOf } from '../decisions.ts';
 import { anna, type MemoryForge, meshAccount, type StoredIssue } from '../forge.ts';

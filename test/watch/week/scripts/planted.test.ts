@@ -5,8 +5,8 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import * as comments from '../../../../src/forge/comments.ts';
 import type { Command } from '../../../../src/peer/core/step/io.ts';
-import * as merging from '../../../../src/protocol/merging.ts';
 import { draftOf } from '../../../../src/protocol/record.ts';
+import * as merging from '../../../../src/protocol/watching/merging.ts';
 import * as droppedRequests from '../../../../src/watch/follow-up/plan/dropped-requests.ts';
 import * as ci from '../../../../src/watch/follow-up/plan/merge/ci.ts';
 import * as mergeComments from '../../../../src/watch/follow-up/plan/merge/comments.ts';

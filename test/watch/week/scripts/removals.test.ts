@@ -2,7 +2,7 @@
 // @module-tag promise (a label becomes a merged pull request)
 
 import { expect, onTestFinished, test, vi } from 'vitest';
-import * as merging from '../../../../src/protocol/merging.ts';
+import * as merging from '../../../../src/protocol/watching/merging.ts';
 import * as resultWarnings from '../../../../src/watch/follow-up/plan/merge/result-warnings.ts';
 import type { Fate } from '../agents.ts';
 import type { StoredPull } from '../forge.ts';

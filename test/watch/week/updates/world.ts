@@ -6,7 +6,7 @@ import type { Account } from '../../../../src/forge/tracker.ts';
 import type { PeerService } from '../../../../src/peer/service.ts';
 import { isTerminal } from '../../../../src/protocol/state.ts';
 import { isRecheck, parsePullKey } from '../../../../src/protocol/values/task-key.ts';
-import { type Watch, watchKeyOf } from '../../../../src/protocol/watch.ts';
+import { type Watch, watchKeyOf } from '../../../../src/protocol/watching/watch.ts';
 import { alpha } from '../../../peer/control/fake-service.ts';
 import { Random } from '../../../sim/random.ts';
 import type { Fate } from '../agents.ts';

@@ -2,7 +2,7 @@
 import { clip } from '../../../../base/lines.ts';
 import { toQuote } from '../../../../forge/text/replies.ts';
 import { sanitizeSummary } from '../../../../forge/text/summary.ts';
-import { cutMiddle } from '../../../../protocol/task/excerpt.ts';
+import { cutMiddle } from '../../../../protocol/conversation/excerpt.ts';
 import type { TaskKey } from '../../../../protocol/values/ids.ts';
 import type { MergeReason } from '../../../../view/merge-reason.ts';
 import { type Markdown, rowOf } from '../../../../view/text/merge/merge-table.ts';

@@ -1,7 +1,7 @@
 /** The merge label lets a bot's dependency update merge without a person's review, so extra conditions apply. */
 
 import type { RelatedUpdate } from '../../../../forge/updates/history.ts';
-import { isBuiltWithoutTests } from '../../../../protocol/merging.ts';
+import { isBuiltWithoutTests } from '../../../../protocol/watching/merging.ts';
 import type { MergeReason } from '../../../../view/merge-reason.ts';
 import type { TaskJson } from '../../../../view/task-json.ts';
 import type { Rule } from '../../facts/fact.ts';

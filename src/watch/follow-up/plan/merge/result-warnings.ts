@@ -4,7 +4,7 @@
  */
 
 import { needsApproval } from '../../../../protocol/checks.ts';
-import { hasOldFailures } from '../../../../protocol/merging.ts';
+import { hasOldFailures } from '../../../../protocol/watching/merging.ts';
 import { couldNotRunTests, findAcceptableHold, hasConcern } from '../../../../view/concerns/concerns.ts';
 import { removedTestsOf } from '../../../../view/concerns/holds.ts';
 import { hasRunChecks, holdCauseOf, isBad } from '../../../../view/head.ts';

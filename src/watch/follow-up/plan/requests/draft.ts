@@ -1,6 +1,6 @@
 import { clip } from '../../../../base/lines.ts';
-import { byteLengthOf } from '../../../../protocol/task/excerpt.ts';
-import { joinPassages } from '../../../../protocol/task/passages.ts';
+import { byteLengthOf } from '../../../../protocol/conversation/excerpt.ts';
+import { joinPassages } from '../../../../protocol/conversation/passages.ts';
 import { Limits } from '../../../../protocol/values/limits.ts';
 import { fitPassages } from '../../../conversation/fit.ts';
 import { idOfPost } from '../../../conversation/posts.ts';

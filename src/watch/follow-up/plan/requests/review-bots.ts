@@ -4,7 +4,7 @@
  * `--auto-merge`: see `merge/approval.ts`.
  */
 import { isMeshPullComment } from '../../../../forge/text/replies.ts';
-import type { Passage } from '../../../../protocol/task/passages.ts';
+import type { Passage } from '../../../../protocol/conversation/passages.ts';
 import { Limits } from '../../../../protocol/values/limits.ts';
 import { pullKey } from '../../../../protocol/values/task-key.ts';
 import { isRequested } from '../../../../view/work.ts';

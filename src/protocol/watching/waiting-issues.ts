@@ -1,7 +1,7 @@
 /** The labelled issues of one repository that have no task yet, as `queue.ts` sends them. */
 import { z } from 'zod';
-import { encodeCbor } from './values/cbor.ts';
-import { Limits } from './values/limits.ts';
+import { encodeCbor } from '../values/cbor.ts';
+import { Limits } from '../values/limits.ts';
 
 /** No peer sends a larger list, and the bound keeps a message of statuses within one frame. */
 const isSmall = (list: readonly unknown[]): boolean => encodeCbor(list).length <= Limits.unknownFields;

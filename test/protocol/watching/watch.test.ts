@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { z } from 'zod';
-import { extensible } from '../../src/protocol/values/bounds.ts';
-import { wallMs } from '../../src/protocol/values/ids.ts';
-import { excessBytesOf, type Watch, watchSchema } from '../../src/protocol/watch.ts';
+import { extensible } from '../../../src/protocol/values/bounds.ts';
+import { wallMs } from '../../../src/protocol/values/ids.ts';
+import { excessBytesOf, type Watch, watchSchema } from '../../../src/protocol/watching/watch.ts';
 
 const firstFields = { owner: 'acme', name: 'widgets', label: 'peer', since: wallMs(1), bots: [], budgetUsd: null };
 const firstVersionSchema = extensible(Object.fromEntries(Object.keys(firstFields).map((name) => [name, z.unknown()])));

@@ -1,16 +1,16 @@
 import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js';
 import { z } from 'zod';
-import { baseDigits } from './checks.ts';
+import { baseDigits } from '../checks.ts';
+import { partsStatusSchema } from '../parts/status.ts';
+import type { Repository } from '../task/repository.ts';
+import { extensible } from '../values/bounds.ts';
+import { encodeCbor } from '../values/cbor.ts';
+import { editSchema } from '../values/edits.ts';
+import { commitIdSchema, wallMsSchema } from '../values/ids.ts';
+import { Limits } from '../values/limits.ts';
+import { budgetSchema, lineCountsSchema, otherRepositoryIdsSchema, specialtySchema } from '../values/schemas.ts';
 import { MergeWaits } from './merging.ts';
-import { partsStatusSchema } from './parts/status.ts';
-import type { Repository } from './task/repository.ts';
-import { extensible } from './values/bounds.ts';
-import { encodeCbor } from './values/cbor.ts';
-import { editSchema } from './values/edits.ts';
-import { commitIdSchema, wallMsSchema } from './values/ids.ts';
-import { Limits } from './values/limits.ts';
-import { budgetSchema, lineCountsSchema, otherRepositoryIdsSchema, specialtySchema } from './values/schemas.ts';
 import { waitingIssuesSchema } from './waiting-issues.ts';
 
 declare const brand: unique symbol;

@@ -1,7 +1,7 @@
 /** A repository keeps its former names after a rename or a transfer. Its watch records them. */
-import type { Repository } from './task/repository.ts';
-import { encodeCbor } from './values/cbor.ts';
-import { Limits } from './values/limits.ts';
+import type { Repository } from '../task/repository.ts';
+import { encodeCbor } from '../values/cbor.ts';
+import { Limits } from '../values/limits.ts';
 import { formerNamesOf, serverHashOf, type Watch, type WatchKey, watchKeyOf } from './watch.ts';
 
 /** The names of one repository. The current name is first, and the oldest is last. */

@@ -1,7 +1,8 @@
 /** Splits a task's texts into the passages of its conversation, and joins them again. */
+
+import type { Draft } from '../task/draft.ts';
 import { digestOf } from '../values/attempt/passage-version.ts';
 import { conversationOf, type OutlineEntry, withConversation } from './conversation.ts';
-import type { Draft } from './draft.ts';
 
 export type Passage = Readonly<Omit<OutlineEntry, 'length'> & { text: string }>;
 

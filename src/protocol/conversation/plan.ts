@@ -6,8 +6,8 @@
 
 import type { TaskState } from '../state.ts';
 import type { TaskHistoryEvent } from '../summary.ts';
+import { isOldFailuresPart } from '../task/old-failures.ts';
 import { endOf, planLengthOf } from '../task-end.ts';
-import { isOldFailuresPart } from './old-failures.ts';
 
 /** Any other answer corrects the plan, even one that agrees with it. */
 export const isApproval = (answer: string): boolean => /^approve[.!]?$/i.test(answer);

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import { settingFor } from '../../src/agents/settings/lookup.ts';
-import { type ForgeIdentity, namesOf, withFormerNames } from '../../src/protocol/repository-names.ts';
-import { formatRepository } from '../../src/protocol/task/repository.ts';
-import { encodeCbor } from '../../src/protocol/values/cbor.ts';
-import { wallMs } from '../../src/protocol/values/ids.ts';
-import { Limits } from '../../src/protocol/values/limits.ts';
-import { excessBytesOf, formerNamesOf, type Watch, watchSchema } from '../../src/protocol/watch.ts';
+import { settingFor } from '../../../src/agents/settings/lookup.ts';
+import { formatRepository } from '../../../src/protocol/task/repository.ts';
+import { encodeCbor } from '../../../src/protocol/values/cbor.ts';
+import { wallMs } from '../../../src/protocol/values/ids.ts';
+import { Limits } from '../../../src/protocol/values/limits.ts';
+import { type ForgeIdentity, namesOf, withFormerNames } from '../../../src/protocol/watching/repository-names.ts';
+import { excessBytesOf, formerNamesOf, type Watch, watchSchema } from '../../../src/protocol/watching/watch.ts';
 
 function nameOf(slug: string) {
   const [owner = '', name = ''] = slug.split('/');

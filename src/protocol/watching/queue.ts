@@ -2,9 +2,9 @@
  * The poller tells every PC which issues wait without a task. They travel as the status of a fake pull request, which
  * older peers cache and pass on, and which belongs to no task. No real repository has the owner `_`.
  */
-import { encodeCbor } from './values/cbor.ts';
-import type { WallMs } from './values/ids.ts';
-import { Limits } from './values/limits.ts';
+import { encodeCbor } from '../values/cbor.ts';
+import type { WallMs } from '../values/ids.ts';
+import { Limits } from '../values/limits.ts';
 import type { WaitingIssueLists, WaitingIssues } from './waiting-issues.ts';
 import { type PullRequestStatus, type WatchKey, watchKeyHashOf } from './watch.ts';
 
