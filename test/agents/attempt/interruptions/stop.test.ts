@@ -1,0 +1,63 @@
+// @module-tag slow
+
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { waitFor } from '../../../support/wait.ts';
+import { usePc, validMs, writes } from '../../pc.ts';
+import { alive, Reports } from '../../support.ts';
+
+const pc = usePc();
+
+describe('stopping an attempt', () => {
+  test('ends all processes of the agent, and is reported once', async () => {
+    const { agents, reports, job, said } = pc.start('setsid sleep 300 & echo up; wait');
+    await said('up');
+    expect(alive(pc.mark)).toBeGreaterThan(1);
+    agents.stop(job.run, 'cancelled');
+    await reports.wait('stopped');
+    expect(alive(pc.mark)).toBe(0);
+    expect(pc.clones()).toEqual([]);
+    expect(reports.all.at(-1)).toEqual({ type: 'stopped' });
+  });
+
+  test('while it waits for a grant prevents the push', async () => {
+    const { agents, reports, job } = pc.start(writes);
+    await reports.wait('ready');
+    agents.stop(job.run, 'superseded');
+    agents.publish(job.run, 'push', validMs);
+    await reports.wait('stopped');
+    expect(pc.forge.pushes).toEqual([]);
+  });
+
+  test('right after its start prevents all work', async () => {
+    const { agents, reports, job } = pc.start(writes);
+    agents.stop(job.run, 'draining');
+    await reports.wait('stopped');
+    expect(reports.all).toEqual([{ type: 'stopped' }]);
+  });
+
+  test('also happens when the runner is closed, which then starts nothing new', async () => {
+    const { agents, reports, job } = pc.start('sleep 300');
+    await waitFor('the agent', () => alive(pc.mark) > 0);
+    await agents.close();
+    expect(reports.all.at(-1)).toEqual({ type: 'stopped' });
+    expect(alive(pc.mark)).toBe(0);
+    const late = new Reports();
+    agents.start(job, late.take);
+    await late.wait('refused');
+  });
+});
+
+test('folders and processes that a killed peer has left behind are removed at the start', async () => {
+  mkdirSync(join(pc.home, 'work', 'abcdef12-1', 'clone'), { recursive: true });
+  const env = { PATH: process.env.PATH, ISSUE_MESH_RUN: `${pc.mark}old` };
+  const old = spawn('sleep', ['300'], { env, stdio: 'ignore', detached: true });
+  const exit = once(old, 'exit');
+  const { reports } = pc.start(writes);
+  expect((await exit)[1]).toBe('SIGKILL');
+  await reports.wait('ready');
+  expect(pc.clones().length).toBe(1);
+});
