@@ -8,7 +8,7 @@ import { broadcastPulls, roundsOf } from '../../mesh/mesh-tasks.ts';
 import { latestOf } from '../../tasks/rounds.ts';
 import type { Sources } from '../read/sources.ts';
 
-/** Why an issue has no task yet. `protocol/waiting-issues.ts` explains the types. */
+/** Why an issue has no task yet. `protocol/watching/waiting-issues.ts` explains the types. */
 export type IssueWait = { readonly issue: number } & (
   | { readonly type: 'blocked'; readonly blockers: readonly IssueName[]; readonly isCircular: boolean }
   | { readonly type: 'queued' | 'deferred' }

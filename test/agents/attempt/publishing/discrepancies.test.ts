@@ -118,7 +118,7 @@ test('all points are in one question', async () => {
   ]);
   await published();
   expect(prompts).toHaveLength(2);
-  await expect(prompts[1]).toMatchFileSnapshot('prompts/discrepancies.txt');
+  await expect(prompts[1]).toMatchFileSnapshot('../prompts/discrepancies.txt');
 });
 
 test.each([
