@@ -37,7 +37,9 @@ test.each([
   expect(isStopped()).toBe(!isDeleted);
   await world.clock.pass(3 * pollMs);
   expect(isStopped()).toBe(!isDeleted);
-  expect(world.github.requests.filter(({ operation }) => operation === 'issues/get-comment')).toHaveLength(1);
+  // A 404 is repeated once.
+  const reads = world.github.requests.filter(({ operation }) => operation === 'issues/get-comment');
+  expect(reads).toHaveLength(isDeleted ? 2 : 1);
   watcher.close();
 });
 
