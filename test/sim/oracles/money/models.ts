@@ -146,8 +146,8 @@ export class NoNeedlessSubstitute implements Observer {
     if (observation.type !== 'agent-started') return;
     const { at, peer, job } = observation;
     const { agent, task } = job;
-    // Finished work moves to the PC that can test it, whatever models that PC has.
-    if (agent === undefined || job.retest !== undefined || hasModel(agent, task.body.model)) return;
+    // Finished work moves to a PC that can test or publish it, whatever models that PC has.
+    if (agent === undefined || job.isMoved || hasModel(agent, task.body.model)) return;
     const able = this.#findPcWithModel(peer, task, at);
     const text = `runs on ${agent}, although ${able} has ${task.body.model}`;
     const exception = this.#olderPcs.includes(peer) ? 'older-release' : null;
