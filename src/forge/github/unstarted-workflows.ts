@@ -18,6 +18,10 @@ const maxComparedFiles = 300;
 const workflowSchema = z.object({ id: z.int(), name: z.string(), path: z.string(), state: z.string() });
 type Workflow = z.infer<typeof workflowSchema>;
 
+/** GitHub starts no `pull_request` workflow for a head commit whose message has one of these markers. */
+const skipMarkerPattern = /\[(?:skip ci|ci skip|no ci|skip actions|actions skip)\]|^skip-checks: ?true$/im;
+const skipsCiSchema = z.object({ message: z.string() }).transform(({ message }) => skipMarkerPattern.test(message));
+
 const runCountSchema = z.object({ total_count: z.int() });
 const changedPathsSchema = z
   .object({ files: z.array(z.object({ filename: z.string() })).default([]) })
@@ -48,7 +52,8 @@ export async function listUnstartedWorkflows(
     const withoutJob = { url: null, jobId: null, annotatedRunId: null, outputText: '' };
     if (count > 0) unstarted.push({ ...withoutJob, name, workflowName: name, workflowId: id, state: 'waiting' });
   }
-  return unstarted;
+  if (unstarted.length === 0) return [];
+  return (await client.get(skipsCiSchema, `/git/commits/${pull.head}`)) ? [] : unstarted;
 }
 
 /** GitHub reads a workflow from the merge of the head with the base branch, so both versions must match. */

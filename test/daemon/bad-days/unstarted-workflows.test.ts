@@ -48,6 +48,11 @@ test('another check that has passed does not replace the workflow', async () => 
   expect(await mesh.decide()).toBe('check-missing');
 });
 
+function amendMessage({ bare }: Mesh, message: string): void {
+  const commit = git(bare, 'commit-tree', `${updateBranch}^{tree}`, '-p', 'main', '-m', message);
+  git(bare, 'update-ref', `refs/heads/${updateBranch}`, commit);
+}
+
 const manyFiles = Object.fromEntries(Array.from({ length: 300 }, (_, index) => [`src/${index}.js`, '']));
 
 test.each<[string, Parameters<typeof start>, ((mesh: Mesh) => unknown)?]>([
@@ -56,6 +61,16 @@ test.each<[string, Parameters<typeof start>, ((mesh: Mesh) => unknown)?]>([
   ['it has never run', ['pull_request', undefined, false]],
   ['the change deletes it', ['pull_request', { [file]: null }]],
   ['main has narrowed it since', [], (mesh) => commitFiles(mesh.bare, 'main', { [file]: workflow('push') })],
+  [
+    'the commit says [skip ci]',
+    [],
+    async (mesh) => {
+      amendMessage(mesh, 'Update [skip ci]');
+      await mesh.clock.pass(minute);
+      await mesh.decide();
+      await mesh.say('/peer merge');
+    },
+  ],
   ['the watch ignores it', [], (mesh) => Object.assign(mesh.watch, { ignored: ['CI'] })],
   [
     'its run was skipped',
@@ -64,6 +79,6 @@ test.each<[string, Parameters<typeof start>, ((mesh: Mesh) => unknown)?]>([
   ],
 ])('a workflow is not awaited if %s', async (_, options, prepare) => {
   await using mesh = await start(...options);
-  prepare?.(mesh);
+  await prepare?.(mesh);
   expect(await mesh.decide()).toBe('merged');
 });
