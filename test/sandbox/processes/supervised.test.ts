@@ -132,8 +132,9 @@ describe.each(transports)('with %s, a command', (transport) => {
   });
 
   testOnLinux('gets the message of its supervisor before its end', async () => {
-    const limits = { tasks: 5, memoryBytes: null };
-    await (await run('for i in 1 2 3 4 5 6 7 8; do sleep 300 & done; wait', { limits })).done;
+    // The kernel's limit is twice as high, and counts all new threads of the user, also those of other tests.
+    const limits = { tasks: 300, memoryBytes: null };
+    await (await run('for i in $(seq 301); do sleep 300 & done; wait', { limits })).done;
     expect(lines).toEqual([expect.stringMatching(/^stderr: \[mesh\] .*processes/)]);
   });
 
