@@ -56,7 +56,7 @@ export class FailedJobs {
     return outages;
   }
 
-  /** One request serves a whole matrix. A failed check run that is no job of the run is a report by one of its steps. */
+  /** One request serves a whole matrix. If a failed check run is not a job of the run, one of its steps has reported it. */
   async #readRun(run: WorkflowRun, failed: readonly CheckRun[]): Promise<void> {
     const schema = jobSchema.extend({ status: z.string() });
     const jobs = await nullIfInaccessible(

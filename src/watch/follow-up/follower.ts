@@ -456,7 +456,7 @@ export class Follower {
   /** Reads the pull request once more, and merges it only if the rules still allow that. */
   async #merge(repository: FollowedRepository, tracked: TrackedPull, state: FollowState): Promise<void> {
     const { forge, now } = this.#deps;
-    // A server error in these reads is no refusal of the merge. The next poll tries again.
+    // A server error in these reads does not mean that the merge was refused. The next poll tries again.
     const confirmed = await this.#confirmMerge(repository, tracked, state).catch((error) =>
       error instanceof ForgeError && error.code === 'network' && error.status !== null ? null : Promise.reject(error),
     );
