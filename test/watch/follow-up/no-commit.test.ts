@@ -91,5 +91,8 @@ test('a comment that GitHub refuses does not keep reviewers from their answer', 
   github.discussion().review({ pull, author: 'anna', state: 'COMMENTED', body: 'Please rename it.' });
   github.refuse('issues/create-comment', 403, { message: 'The issue is locked.' });
   await followed.look(11 * minute);
-  expect([followed.tasks, followed.warnings]).toMatchObject([[{ source: { why: 'reviews' } }], [/locked/]]);
+  expect([followed.tasks, followed.warnings]).toMatchObject([
+    [{ source: { why: 'reviews' } }],
+    [expect.stringContaining('locked')],
+  ]);
 });

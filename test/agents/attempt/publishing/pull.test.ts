@@ -152,7 +152,10 @@ describe('more work on a pull request', () => {
     await first.reports.wait('ready');
     const theirs = pc.personPushes({ 'theirs.txt': 'by a person\n' }, branch);
     first.agents.publish(first.job.run, 'push', validMs);
-    expect(await first.reports.wait('failed')).toMatchObject({ final: false, reason: /meanwhile/ });
+    expect(await first.reports.wait('failed')).toMatchObject({
+      final: false,
+      reason: expect.stringMatching(/meanwhile/),
+    });
     expect(person(pc.origin, 'rev-parse', branch)).toBe(theirs);
 
     const saved = savedWork(task, first.reports.lastCheckpoint);
@@ -234,7 +237,7 @@ describe('more work on a pull request', () => {
     person(`${pc.folder}/checkout`, 'reset', '--quiet', '--hard', 'HEAD~1');
     pc.personPushes({ 'a.txt': 'theirs\n' });
     const { reports } = pc.start('true', jobFor(pullTask({ why: 'conflict' })));
-    expect(await reports.wait('failed')).toMatchObject({ reason: /conflicts in `a.txt`/ });
+    expect(await reports.wait('failed')).toMatchObject({ reason: expect.stringMatching(/conflicts in `a.txt`/) });
     expect(person(pc.origin, 'rev-parse', branch)).toBe(tip);
   });
 
@@ -302,6 +305,9 @@ describe('more work on a pull request', () => {
 
   test('ends if its branch was deleted', async () => {
     const { reports } = pc.start('echo b > b.txt', jobFor(pullTask()));
-    expect(await reports.wait('failed')).toMatchObject({ final: true, reason: /no branch `peer\/issue-7`/ });
+    expect(await reports.wait('failed')).toMatchObject({
+      final: true,
+      reason: expect.stringMatching(/no branch `peer\/issue-7`/),
+    });
   });
 });

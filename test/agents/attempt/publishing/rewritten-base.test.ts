@@ -75,7 +75,10 @@ describe('commits that were removed from the base while the agent worked do not 
   test('and the next attempt resolves a conflict with what has replaced them', async () => {
     const task = pc.task();
     const first = pc.start(`sed -i s/3/three/ a.txt; ${rewrites('sed -i s/3/III/ a.txt')}`, jobFor(task));
-    expect(await first.reports.wait('failed')).toMatchObject({ final: false, reason: /`main` was rewritten/ });
+    expect(await first.reports.wait('failed')).toMatchObject({
+      final: false,
+      reason: expect.stringMatching(/`main` was rewritten/),
+    });
     const saved = savedWork(task, first.reports.lastCheckpoint);
     const resolves = "grep -q '^<<<<<<<' a.txt; printf 'both\\n' > a.txt";
     const commit = await pushed(pc.start(resolves, { ...jobFor(task, 2), saved }));

@@ -70,7 +70,7 @@ describe('the API token', () => {
     writeFileSync(home.apiToken, '\n');
     await expect(loadApiToken(home)).rejects.toMatchObject({
       name: 'HomeError',
-      message: /delete it to get a new one$/,
+      message: expect.stringMatching(/delete it to get a new one$/),
     });
   });
 
@@ -78,7 +78,7 @@ describe('the API token', () => {
     const home = { apiToken: join(served.folder, 'api-token') };
     expect(await loadApiToken(home, { PEER_API_TOKEN: token })).toBe(token);
     await expect(loadApiToken(home, { PEER_API_TOKEN: 'short' })).rejects.toMatchObject({
-      message: /^PEER_API_TOKEN must/,
+      message: expect.stringMatching(/^PEER_API_TOKEN must/),
     });
     expect(existsSync(home.apiToken)).toBe(false);
     expect(await loadApiToken(home, { PEER_API_TOKEN: '' })).toMatch(/^[\w-]{43}$/);
