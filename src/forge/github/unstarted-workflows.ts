@@ -18,8 +18,8 @@ const maxComparedFiles = 300;
 const workflowSchema = z.object({ id: z.int(), name: z.string(), path: z.string(), state: z.string() });
 type Workflow = z.infer<typeof workflowSchema>;
 
-/** GitHub starts no `pull_request` workflow for a head commit whose message has one of these markers. */
-const skipMarkerPattern = /\[(?:skip ci|ci skip|no ci|skip actions|actions skip)\]|^skip-checks: ?true$/im;
+/** GitHub starts no `pull_request` workflow for a head commit whose message has one of these markers, or ends in this trailer. */
+const skipMarkerPattern = /\[(?:skip ci|ci skip|no ci|skip actions|actions skip)\]|\nskip-checks: ?true\s*$/i;
 const skipsCiSchema = z.object({ message: z.string() }).transform(({ message }) => skipMarkerPattern.test(message));
 
 const runCountSchema = z.object({ total_count: z.int() });

@@ -53,6 +53,20 @@ function amendMessage({ bare }: Mesh, message: string): void {
   git(bare, 'update-ref', `refs/heads/${updateBranch}`, commit);
 }
 
+test.each([
+  ['Update\n\n\nskip-checks: true', 'merged'],
+  ['Update\n\n\nskip-checks: true\n\nis now documented', 'check-missing'],
+])('only the last trailer skips the workflows: %j', async (message, reason) => {
+  await using mesh = await start();
+  amendMessage(mesh, message);
+  await mesh.clock.pass(minute);
+  await mesh.decide();
+  await mesh.say('/peer merge');
+  await mesh.decide();
+  await mesh.clock.pass(6 * minute);
+  expect(await mesh.decide()).toBe(reason);
+});
+
 const manyFiles = Object.fromEntries(Array.from({ length: 300 }, (_, index) => [`src/${index}.js`, '']));
 
 test.each<[string, Parameters<typeof start>, ((mesh: Mesh) => unknown)?]>([
