@@ -60,12 +60,13 @@ export function findLastUnconfirmed(steps: readonly TaskJson[]): TaskJson | unde
   let awaited: readonly number[] = [];
   let last: TaskJson | undefined;
   for (const ofCommit of Map.groupBy(steps, ({ result }) => result?.commit).values()) {
-    const first = ofCommit.find((step) => holdCauseOf(step) !== 'change');
+    // A bug ends the wait of its commit, but the repair still needs the awaited commands.
+    const withoutBugs = ofCommit.filter((step) => holdCauseOf(step) !== 'change');
+    const [first] = withoutBugs;
     if (first === undefined) continue;
     if (awaited.length > 0 && !passesOrAwaits(first, awaited)) last = first;
-    const { wait, unconfirmedBy } = traceChecks(ofCommit);
-    last = unconfirmedBy ?? last;
-    awaited = wait?.commands ?? [];
+    last = traceChecks(ofCommit).unconfirmedBy ?? last;
+    awaited = traceChecks(withoutBugs).wait?.commands ?? [];
   }
   return last;
 }

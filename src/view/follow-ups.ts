@@ -75,7 +75,8 @@ export function warnAboutRepeating({ id, key, result, status }: TaskJson, repeat
   const pull = result.pullRequest;
   if (status === 'merged')
     return `${pull === null ? 'its branch' : `pull request #${pull.number}`} was merged before, so this is new work`;
-  const isDraft = result.verified === false || pull?.mergeReason === 'awaits-author';
+  const awaitsAuthor = pull?.mergeReason === 'awaits-author' || pull?.mergeReason === 'approved-awaits-author';
+  const isDraft = result.verified === false || awaitsAuthor;
   const staysOnBranch = parsePullKey(key) !== null || (isDraft && !repeatsDraft);
   if (pull === null || status !== 'in-review' || staysOnBranch) return null;
   const alternative = `\`peer answer ${id.slice(0, 8)} TEXT\` continues it instead`;

@@ -174,6 +174,14 @@ describe('a pull request that waits for an author', () => {
       mesh.endStep();
     }
     expect([await mesh.reason(), countRechecks(mesh)]).toEqual(['approved-awaits-author', 3]);
+    await mesh.settle();
+    expect(mesh.notices().filter((text) => text.includes('three tries'))).toEqual([
+      expect.stringContaining('`/peer retry`'),
+    ]);
+    await mesh.say('/peer retry');
+    await answer(mesh, 'desktop');
+    await mesh.settle();
+    expect([await mesh.reason(), countRechecks(mesh)]).toEqual(['merged', 4]);
   });
 
   test.each([
@@ -231,6 +239,20 @@ describe('a pull request that waits for an author', () => {
     mesh.push(branch);
     mesh.endStep({}, '', undefined, digest);
     mesh.passCi();
+    await mesh.settle();
+    expect(await mesh.reason()).toBe(reason);
+  });
+
+  test.each([
+    ['its author', digestOfAuthor(commands.desktop), 'merged'],
+    ['a PC without the command', undefined, 'unconfirmed'],
+  ])('and whose author finds a bug, whose repair passes on %s', async (_, digest, reason) => {
+    await using mesh = await startNight();
+    await answer(mesh, 'desktop', { verified: false });
+    await mesh.settle();
+    expect(mesh.openStep()?.source).toMatchObject({ why: 'checks' });
+    mesh.push(branch);
+    mesh.endStep({}, '', undefined, digest);
     await mesh.settle();
     expect(await mesh.reason()).toBe(reason);
   });

@@ -140,3 +140,14 @@ test.each([
     `waits for you: ${cause}, so comment \`/peer merge\` (or run \`peer merge\`) to have`,
   );
 });
+
+test.each(['awaits-author', 'approved-awaits-author'] as const)(
+  'a retry opens no second pull request if it is %s',
+  (mergeReason) => {
+    const task = { ...first, ...checked({}, { mergeReason }) };
+    expect([warnAboutRepeating(task), warnAboutRepeating(task, true)]).toEqual([
+      null,
+      expect.stringContaining('opens another one'),
+    ]);
+  },
+);

@@ -143,7 +143,16 @@ function planRecheckForWait(input: PlanInput, waitStep: WaitStep): PullAction | 
   // An author's result ends the wait, so only the tries since it began have been in vain.
   const waitingSince = author ? endOf(input.work?.head?.checkedBy ?? undefined) : 0;
   const tries = listTries(input, author).filter((step) => endOf(step) >= waitingSince);
-  return isAsked(input) || tries.length < maxTries ? submitRecheck(input, author) : null;
+  return isAsked(input) || tries.length < maxTries ? submitRecheck(input, author) : planLastTryComment(input, author);
+}
+
+/** The pull request still shows that it waits for a PC, although switching that PC on no longer helps. */
+function planLastTryComment(input: PlanInput, author?: AuthorRun): PullAction | null {
+  const { pull } = input;
+  const taskKey = pullKey(pull.repository, pull.number, { kind: 'recheck', id: recheckIdOf(input, author) });
+  const text =
+    '**issue-mesh** has got no result from the test command that this pull request waits for, in three tries. `peer status` shows how they ended. To try again, comment `/peer retry`.';
+  return commentOnce(input, { type: 'no-agent', taskKey }, text);
 }
 
 /** Answers a `/peer retry` that can start nothing. A forge may be public, so the text names no PC. */
