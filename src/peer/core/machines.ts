@@ -146,7 +146,7 @@ export function createMachines(config: CoreConfig, stored: StoredState, tasks: r
   const taskUpdates = new TaskUpdates(deps, { seats, generations, leaders, worker, bidder, pruning });
   const claimedEnds = new ClaimedEnds({ config, catalogue, membership, absences, claims, taskUpdates, overruling });
   const claimedRequests = new ClaimedRequests({ config, catalogue, absences, claims, taskUpdates, requests });
-  const reservations = new Reservations({ config, catalogue, claims, locator, bids: bidder });
+  const reservations = new Reservations({ config, absences, catalogue, claims, locator, bids: bidder });
   const notify = (event: ClaimEvent, step: Step): void => dispatchClaimEvent(worker, bidder, event, step);
   const claimKeeper = new ClaimKeeper(
     {

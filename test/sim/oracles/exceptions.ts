@@ -38,8 +38,8 @@ export const Exceptions = {
   /** A PC comes or goes, or the network is cut, between the holder's stop and the next attempt. */
   'further-fault': ['I33'],
   /**
-   * Finished work that waits for the PC that will test it has no claim. A PC that is out of reach does the work again,
-   * and the person pays for both.
+   * Finished work has waited for a free PC for more than 30 minutes, and has lost its claim (C9). A PC that is out of
+   * reach does the work again, and the person pays for both.
    */
   'moved-work': ['I33'],
   /** After a takeover, the checkpoint of a PC that was off wins. */

@@ -37,6 +37,13 @@ const mistakes: readonly Mutant[] = [
     edits: edit('src/peer/core/worker/jobs.ts', 'salvaged?.saved ?? ', ''),
   },
   {
+    id: 'moved-work-unclaimed',
+    mistake: 'C9: finished work loses its claim while it waits for the PC that will test it',
+    breaks: ['I33'],
+    profile: 'nights',
+    edits: edit(`${folder}/reservations.ts`, 'this.#reserveMovedWork(entry, step) ?? ', ''),
+  },
+  {
     id: 'cost-discarded',
     mistake: 'C7: a PC that comes back does not learn what the losing history has cost',
     breaks: ['I33'],
@@ -51,4 +58,4 @@ const mistakes: readonly Mutant[] = [
 ];
 
 /** Mistakes of PCs that cannot reach each other. */
-export const claimMutants: readonly Mutant[] = mistakes.map((mutant) => ({ ...mutant, profile: 'commuter' }));
+export const claimMutants: readonly Mutant[] = mistakes.map((mutant) => ({ profile: 'commuter', ...mutant }));

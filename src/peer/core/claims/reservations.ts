@@ -1,11 +1,13 @@
 import { isRenewalDue } from '../../../election/claims.ts';
+import { isMovedWork, workMovesOf } from '../../../election/placement/work-moves.ts';
 import type { ClaimHolder } from '../../../protocol/coordination/claim.ts';
 import type { Task } from '../../../protocol/record.ts';
 import type { MonoMs } from '../../../protocol/values/ids.ts';
 import type { BidQueries } from '../step/claim-events.ts';
 import type { CoreConfig } from '../step/io.ts';
 import type { Step } from '../step/step.ts';
-import type { Catalogue } from '../tasks/catalogue.ts';
+import type { Catalogue, CatalogueEntry } from '../tasks/catalogue.ts';
+import type { Absences } from './absences.ts';
 import type { ClaimBook } from './claim-book.ts';
 import type { ClaimCache } from './claim-cache.ts';
 import type { WorkLocator } from './work-locator.ts';
@@ -13,52 +15,74 @@ import type { WorkLocator } from './work-locator.ts';
 interface ReservationsDeps {
   readonly config: CoreConfig;
   readonly catalogue: Catalogue;
+  readonly absences: Absences;
   readonly claims: ClaimBook;
   readonly locator: WorkLocator;
   readonly bids: BidQueries;
 }
 
-/** The waiting tasks that this PC claims, because its side has their saved work and it lacks only a free slot (C9). */
+/** The attempt that a waiting task's claim names. */
+type Reserved = Pick<ClaimHolder, 'attempt' | 'isReservation'> & { readonly task: Task };
+
+/**
+ * The waiting tasks that this PC claims (C9): those whose saved work is on its side while it lacks only a free slot, and
+ * those that it has finished and moved to another PC.
+ */
 export class Reservations {
   readonly #deps: ReservationsDeps;
   readonly #reservedSince = new WeakMap<Task, MonoMs>();
-  #tasks: readonly Task[] = [];
+  #reserved: readonly Reserved[] = [];
 
   constructor(deps: ReservationsDeps) {
     this.#deps = deps;
   }
 
   refresh(step: Step): void {
-    const { config, catalogue, claims, locator, bids } = this.#deps;
-    const tasks = catalogue
+    const { catalogue, claims } = this.#deps;
+    this.#reserved = catalogue
       .waitingTasks()
-      .filter((entry) => locator.goesFirst(entry, step.monoMs) && claims.needsClaim(entry.task, step.monoMs))
-      .filter((entry) => bids.lacksOnlySlot(entry, step))
-      .map(({ task }) => task);
-    for (const task of tasks) if (!this.#reservedSince.has(task)) this.#reservedSince.set(task, step.monoMs);
-    this.#tasks = tasks.filter(
-      (task) => step.monoMs - (this.#reservedSince.get(task) ?? 0) < config.timing.maxReservationMs,
+      .filter(({ task }) => claims.needsClaim(task, step.monoMs))
+      .flatMap((entry) => this.#reserveMovedWork(entry, step) ?? this.#reserveSlot(entry, step) ?? []);
+  }
+
+  includes(holder: ClaimHolder): boolean {
+    return this.#reserved.some(
+      ({ task, isReservation }) => task.id === holder.task && isReservation === holder.isReservation,
     );
   }
 
-  includes({ task, isReservation }: ClaimHolder): boolean {
-    return isReservation === true && this.#tasks.some(({ id }) => id === task);
-  }
-
-  /** Returns a reservation that must be written or renewed. It replaces no other claim. */
+  /** Returns a claim that must be written or renewed. It replaces no other claim. */
   findDue(cache: ClaimCache, now: MonoMs): { readonly name: string; readonly holder: ClaimHolder } | null {
     const { config, catalogue, claims } = this.#deps;
-    for (const task of this.#tasks) {
-      const state = catalogue.get(task.id)?.state;
-      if (state?.phase.name !== 'open' || claims.cacheOf(task.body.repository) !== cache) continue;
-      const holder = { ...claims.describe({ task, attempt: state.attemptsStarted + 1 }), isReservation: true } as const;
+    for (const { task, attempt, isReservation } of this.#reserved) {
+      if (catalogue.get(task.id)?.state.phase.name !== 'open' || claims.cacheOf(task.body.repository) !== cache)
+        continue;
+      const holder = { ...claims.describe({ task, attempt }), ...(isReservation && { isReservation }) };
       const claim = claims.claimOf(task);
       const written = claims.activeHolderOf(claim);
-      if (written !== null && !(written.isReservation && written.peer === config.self)) continue;
+      if (written !== null && !(written.peer === config.self && written.isReservation === isReservation)) continue;
       const isDue =
         claim && written ? isRenewalDue(written, holder, now - claim.seenAt, config.timing) : holder.hasQuorum;
       if (isDue) return { name: claims.nameOf(task), holder };
     }
     return null;
+  }
+
+  /** A PC out of reach does not know that the work exists, so only the ended attempt's own claim binds it. */
+  #reserveMovedWork({ task, state }: CatalogueEntry, step: Step): Reserved | null {
+    const { config, absences } = this.#deps;
+    const move = workMovesOf(state).at(-1);
+    if (move?.peer !== config.self || !isMovedWork(task.body, state) || !absences.isApart(step.monoMs)) return null;
+    return step.wallMs - move.at < config.timing.workMoveTimeoutMs ? { task, attempt: move.attempt } : null;
+  }
+
+  #reserveSlot(entry: CatalogueEntry, step: Step): Reserved | null {
+    const { config, locator, bids } = this.#deps;
+    if (!locator.goesFirst(entry, step.monoMs) || !bids.lacksOnlySlot(entry, step)) return null;
+    const { task, state } = entry;
+    const since = this.#reservedSince.get(task) ?? step.monoMs;
+    this.#reservedSince.set(task, since);
+    if (step.monoMs - since >= config.timing.maxReservationMs) return null;
+    return { task, attempt: state.attemptsStarted + 1, isReservation: true };
   }
 }

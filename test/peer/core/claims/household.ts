@@ -3,6 +3,7 @@ import type { TaskSource } from '../../../../src/protocol/task/source.ts';
 import type { TaskId } from '../../../../src/protocol/values/ids.ts';
 import { addUsd } from '../../../../src/protocol/values/money.ts';
 import { issueKey } from '../../../../src/protocol/values/task-key.ts';
+import type { VirtualChecks } from '../../../sim/forge/checks.ts';
 import { VirtualClaimRefs } from '../../../sim/forge/claim-refs.ts';
 import { VirtualForge } from '../../../sim/forge/forge.ts';
 import { Wire } from '../../../sim/forge/wire.ts';
@@ -24,12 +25,17 @@ export class Household {
   readonly server: VirtualClaimRefs;
   readonly workers: Workers;
 
-  constructor(atHome: readonly (string | PeerSpec)[] = ['desktop'], traits: Partial<AgentTraits> = {}, seed = 1) {
+  constructor(
+    atHome: readonly (string | PeerSpec)[] = ['desktop'],
+    traits: Partial<AgentTraits> = {},
+    seed = 1,
+    checks?: VirtualChecks,
+  ) {
     const [queue, random] = [new EventQueue(), new Random(seed)];
     const { wire, agents } = traitsOf.calm;
     const forge = new VirtualForge(() => queue.nowMs, { see: () => {} });
     const workMs = [10 * minuteMs, 10 * minuteMs] as const;
-    this.workers = new Workers(forge, new Wire(queue, random, wire), random, { ...agents, workMs, ...traits });
+    this.workers = new Workers(forge, new Wire(queue, random, wire), random, { ...agents, workMs, ...traits }, checks);
     this.server = new VirtualClaimRefs(new Wire(queue, random, wire));
     const specs = [
       { name: 'laptop', idleCores: 64 },

@@ -120,14 +120,14 @@ describe('I33: an attempt without the work of a holder that has woken', () => {
     expect(judge('I33', ...history, assigns(60_500))).toBe('violated');
   });
 
-  it('is excused after a move only if its PC was out of reach', () => {
+  it('is excused after a move only if its PC was out of reach, and the work has waited for 30 minutes', () => {
     const moves = history
       .filter(({ type }) => type !== 'peer')
       .map((seen): Observation => (seen.type === 'agent-stopped' ? { ...seen, reason: 'moved' } : seen));
-    expect(judge('I33', ...moves)).toBe('violated');
-    expect(
-      judge('I33', { at: 2, type: 'cut', id: 1, kind: 'away', peers: ['beta'], others: ['alpha'] }, ...moves),
-    ).toBe('I33 moved-work');
+    const late = [...moves.slice(0, -1), { ...starts('beta', 1), at: 32 * 60_000 }];
+    const cut: Observation = { at: 2, type: 'cut', id: 1, kind: 'away', peers: ['beta'], others: ['alpha'] };
+    expect([judge('I33', ...late), judge('I33', cut, ...moves)]).toEqual(['violated', 'violated']);
+    expect(judge('I33', cut, ...late)).toBe('I33 moved-work');
   });
 
   it('is excused if its own PC has just woken too', () => {

@@ -1,5 +1,6 @@
 import type { ClaimHolder } from '../../../../src/protocol/coordination/claim.ts';
 import { requestOf } from '../../../../src/protocol/record.ts';
+import { defaultTiming } from '../../../../src/protocol/timing.ts';
 import { type BlobId, runIdOf, type TaskId } from '../../../../src/protocol/values/ids.ts';
 import { addUsd } from '../../../../src/protocol/values/money.ts';
 import type { Observation, ObservationOf, Observer } from '../../observers/observation.ts';
@@ -151,7 +152,8 @@ export class SalvagedWork implements Observer {
     if (at - this.#agents.awakeSince(peer) < failoverMs && peer !== stopped.peer) return 'just-started';
     const wokeAt = this.#agents.awakeSince(stopped.peer);
     const stoppedAt = this.#stoppedAt.get(stopped) ?? at;
-    if (this.#moved.has(stopped) && !this.#agents.areInReachSince(peer, stopped.peer, stoppedAt)) return 'moved-work';
+    const isMoveOverdue = this.#moved.has(stopped) && at - stoppedAt >= defaultTiming.workMoveTimeoutMs;
+    if (isMoveOverdue && !this.#agents.areInReachSince(peer, stopped.peer, stoppedAt)) return 'moved-work';
     // A PC needs a moment to reconnect. It has done so when it stops its agent.
     const backAt = Math.min(wokeAt + failoverMs, stoppedAt);
     const assignedAt = this.#assignedAt.get(`${peerIdOf(peer)} ${job.run}`) ?? Infinity;

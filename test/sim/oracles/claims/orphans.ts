@@ -1,7 +1,7 @@
 import { claimSubjectOf } from '../../../../src/protocol/coordination/claim.ts';
 import { requestOf, type Task } from '../../../../src/protocol/record.ts';
 import { authorRunOf } from '../../../../src/protocol/task/source.ts';
-import type { TaskId, TaskKey } from '../../../../src/protocol/values/ids.ts';
+import { runIdOf, type TaskId, type TaskKey } from '../../../../src/protocol/values/ids.ts';
 import type { Observation, ObservationOf, Observer } from '../../observers/observation.ts';
 import { peerIdOf } from '../../world.ts';
 import type { Exception } from '../exceptions.ts';
@@ -34,6 +34,8 @@ export class NoTaskIsLeft implements Observer {
   readonly #pendingSince = new Map<string, ReadonlyMap<TaskId, number>>();
   /** By request. */
   readonly #reservedAt = new Map<string, number>();
+  /** By peer and run. */
+  readonly #movedRuns = new Set<string>();
 
   constructor(report: Report, agents: RunningAgents) {
     this.#report = report;
@@ -44,11 +46,18 @@ export class NoTaskIsLeft implements Observer {
     if (observation.type === 'peer' || observation.type === 'agent-started')
       this.#waitingSince.delete(observation.peer);
     if (observation.type === 'peer') this.#pendingSince.delete(observation.peer);
-    if (observation.type === 'claim-written' && observation.claim.holder?.isReservation)
-      this.#reservedAt.set(requestOf(observation.claim.holder), observation.at);
+    if (observation.type === 'agent-stopped' && observation.reason === 'moved')
+      this.#movedRuns.add(`${observation.peer} ${observation.run}`);
+    if (observation.type === 'claim-written') this.#onClaim(observation);
     if (observation.type !== 'shows-open-tasks') return;
     this.#checkStarts(observation);
     this.#checkCancels(observation);
+  }
+
+  #onClaim({ at, claim: { holder } }: ObservationOf<'claim-written'>): void {
+    if (holder === null) return;
+    const isMovedWork = this.#movedRuns.has(`${holder.name} ${runIdOf(holder.task, holder.attempt)}`);
+    if (holder.isReservation || isMovedWork) this.#reservedAt.set(requestOf(holder), at);
   }
 
   #checkCancels({ at, peer, tasks }: ObservationOf<'shows-open-tasks'>): void {
