@@ -113,6 +113,7 @@ export class Proposer {
   #inFlightDeadline: Deadline | null = null;
   #leaseDeadline: Deadline | null = null;
   #renewalCount = 0;
+  #previousBallot: Ballot | null = null;
 
   constructor(register: RegisterSpec, self: Owner, leaseMs: number) {
     this.#register = register;
@@ -126,6 +127,11 @@ export class Proposer {
 
   get ballot(): Ballot | null {
     return this.#ballot;
+  }
+
+  /** The ballot of the value that this one has adopted (P3). No ballot between the two has won the lease. */
+  get previousBallot(): Ballot | null {
+    return this.#previousBallot;
   }
 
   get isIdle(): boolean {
@@ -212,8 +218,10 @@ export class Proposer {
       return noEvent;
 
     const version: Version = { ballot, seq: 0 };
-    const value = this.#highestAcceptedValue() ?? createFirstValue(this.#register.initial);
+    const highest = this.#highestAccepted();
+    const value = highest?.value ?? createFirstValue(this.#register.initial);
     if (value === null) return noEvent;
+    this.#previousBallot = highest?.version.ballot ?? null;
     // If the value is a seal (`moved` is set), the register is closed. Commit the seal again instead of becoming leader
     // (M1).
     this.#phase = value.moved === null ? 'accepting' : 'sealing';
@@ -377,14 +385,14 @@ export class Proposer {
    * Returns the highest-versioned value that the promises report, even if its writer's lease has expired (P3). Returns
    * null if they report no value, which proves that nothing was ever committed.
    */
-  #highestAcceptedValue(): TaskState | null {
+  #highestAccepted(): AcceptedValue | null {
     let highest: AcceptedValue | null = null;
     for (const accepted of this.#promises.values()) {
       if (accepted !== null && (highest === null || compareVersions(accepted.version, highest.version) > 0)) {
         highest = accepted;
       }
     }
-    return highest?.value ?? null;
+    return highest;
   }
 
   #expectLeading(now: Now): SentWrite {

@@ -69,12 +69,14 @@ export const publishingMutants: readonly Mutant[] = [
     id: 'grant-not-inherited',
     mistake: 'Grants: a new leader does not wait for the grant that the last one may have given',
     breaks: ['I9'],
-    edits: [
-      supervision(
-        "    if (activePhase.name === 'publishing') this.#grantExpiresAt = monoMs(step.monoMs + timing.publishGrantMs);\n",
-        '',
-      ),
-    ],
+    edits: [supervision("    if (activePhase.name === 'publishing') this.#awaitGrantExpiry(expiresAt);\n", '')],
+  },
+  {
+    id: 'grant-wait-restarted',
+    mistake: 'Grants: a leader that wins its own lease again waits for a whole grant again',
+    breaks: ['I35'],
+    profile: 'nights',
+    edits: [supervision('this.#tenure.inheritedGrantExpiry ?? ', '')],
   },
   {
     id: 'push-without-lease',

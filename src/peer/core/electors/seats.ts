@@ -1,11 +1,12 @@
 import { liveLease } from '../../../election/acceptor.ts';
+import type { Ballot } from '../../../protocol/coordination/ballot.ts';
 import type { BidAnswer } from '../../../protocol/coordination/bids.ts';
 import type { MessageOf } from '../../../protocol/messages.ts';
 import type { Task } from '../../../protocol/record.ts';
 import { type AttemptRecord, activePhase, isInUnknownPhase, isTerminal } from '../../../protocol/state.ts';
 import type { Timing } from '../../../protocol/timing.ts';
 import type { Note } from '../../../protocol/values/attempt/notes.ts';
-import type { MonoMs, PeerId, TaskId } from '../../../protocol/values/ids.ts';
+import type { GenerationId, MonoMs, PeerId, TaskId } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 import type { Priority } from '../../../protocol/values/names.ts';
 import type { Requests } from '../requests/requests.ts';
@@ -55,6 +56,13 @@ export interface PriorityRequest extends UserRequest {
   readonly priority: Priority;
 }
 
+/** When the worker's permission to publish (its grant) expires, as this peer last knew it as the leader. */
+interface GrantWait {
+  readonly generation: GenerationId;
+  readonly ballot: Ballot;
+  readonly expiresAt: MonoMs;
+}
+
 /** This peer's in-memory state as an elector of one task. */
 export interface Seat {
   readonly task: Task;
@@ -66,6 +74,7 @@ export interface Seat {
   readonly bidAnswers: Map<PeerId, BufferedAnswer>;
   /** An assignment that this peer wrote as leader but has not yet sent to the worker. */
   unsentAssignment: Pick<AttemptRecord, 'worker' | 'startedAt'> | null;
+  grantWait: GrantWait | null;
   cancelRequests: readonly CancelRequest[];
   noteRequests: readonly NoteRequest[];
   priorityRequests: readonly PriorityRequest[];
@@ -146,6 +155,7 @@ export class Seats {
       campaignAt: null,
       noCampaignBefore: null,
       unsentAssignment: null,
+      grantWait: null,
       failedBallots: 0,
     });
   }

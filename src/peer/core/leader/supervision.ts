@@ -75,7 +75,9 @@ export class Supervision {
       ? timing.heartbeatTimeoutMs
       : timing.workerReportTimeoutMs;
     this.#liveness = { attempt, lastContactAt: step.monoMs, awaitedMessage, timeoutMs, goneReason: null };
-    if (activePhase.name === 'publishing') this.#grantExpiresAt = monoMs(step.monoMs + timing.publishGrantMs);
+    // A stepped clock ends the lease every 30 s, so a wait that began again with each lease would never end.
+    const expiresAt = this.#tenure.inheritedGrantExpiry ?? monoMs(step.monoMs + timing.publishGrantMs);
+    if (activePhase.name === 'publishing') this.#awaitGrantExpiry(expiresAt);
     step.send(activePhase.worker, { type: 'report', task, attempt, ballot });
   }
 
@@ -266,9 +268,14 @@ export class Supervision {
     const { task, deps } = this.#tenure;
     const { publishGrantMs } = deps.config.timing;
     this.#publishRequest = null;
-    this.#grantExpiresAt = monoMs(step.monoMs + publishGrantMs);
+    this.#awaitGrantExpiry(monoMs(step.monoMs + publishGrantMs));
     step.send(activePhase.worker, { type: 'publish-grant', task, attempt, request, validMs: publishGrantMs });
     this.#scheduleLapseCheck(step);
+  }
+
+  #awaitGrantExpiry(expiresAt: MonoMs): void {
+    this.#grantExpiresAt = expiresAt;
+    this.#tenure.rememberGrantExpiry(expiresAt);
   }
 
   /** Ends the attempt with the worker's outcome. The task becomes open, done or failed. */

@@ -1,10 +1,10 @@
 import type { Proposer } from '../../../election/proposer.ts';
 import type { DeclineGroup } from '../../../protocol/causes.ts';
-import type { Ballot } from '../../../protocol/coordination/ballot.ts';
+import { type Ballot, isSameBallot } from '../../../protocol/coordination/ballot.ts';
 import { type Generation, generationOf } from '../../../protocol/coordination/generation.ts';
 import { type ActivePhase, activePhase, seal, stripNoteText, type TaskState } from '../../../protocol/state.ts';
 import type { Summary } from '../../../protocol/summary.ts';
-import type { PeerId, TaskId, WallMs } from '../../../protocol/values/ids.ts';
+import type { MonoMs, PeerId, TaskId, WallMs } from '../../../protocol/values/ids.ts';
 import type { ElectorDeps } from '../electors/deps.ts';
 import type { Seat } from '../electors/seats.ts';
 import type { Step } from '../step/step.ts';
@@ -71,6 +71,18 @@ export class Tenure {
   isCurrentAttempt(worker: PeerId, attempt: number): boolean {
     const { runningAttempt } = this;
     return runningAttempt?.worker === worker && runningAttempt.attempt === attempt;
+  }
+
+  /** When this peer's last grant expires, if its own lease has come right before this one. Otherwise null. */
+  get inheritedGrantExpiry(): MonoMs | null {
+    const { grantWait } = this.seat;
+    const { previousBallot, register } = this.#proposer;
+    if (grantWait?.generation !== register.generation || previousBallot === null) return null;
+    return isSameBallot(grantWait.ballot, previousBallot) ? grantWait.expiresAt : null;
+  }
+
+  rememberGrantExpiry(expiresAt: MonoMs): void {
+    this.seat.grantWait = { generation: this.#proposer.register.generation, ballot: this.ballot, expiresAt };
   }
 
   nameOf(peer: PeerId): string {

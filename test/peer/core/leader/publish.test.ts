@@ -156,6 +156,39 @@ describe('a publishing attempt whose worker is gone', () => {
     expect(world.nowMs - wonAt).toBeLessThan(31_500);
   });
 
+  it('lapses in time although a stepped clock makes its leader win the lease again and again', () => {
+    const world = new World(five.slice(0, 1), { publish: neverPublishes });
+    firstTask(world);
+    world.until('granted', () => world.published.length === 1);
+    world.kill('alpha');
+    world.start('alpha');
+    const attemptsAfterEachStep = [1, 2, 3].map(() => {
+      world.runFor(14_000);
+      world.leap(2_000);
+      return world.started.length;
+    });
+    expect(attemptsAfterEachStep).toEqual([1, 1, 2]);
+  });
+
+  it('lapses a full grant after its first leader is back, because the leader in between may have given one', () => {
+    const { world, task, worker, leader } = granted();
+    const cut = world.cut([leader], others(world, leader));
+    world.runFor(15_000);
+    world.report(worker, runOf(task, 1), readyToPush);
+    world.until('granted again', () => world.published.length === 2);
+    const grantedAt = world.nowMs;
+    world.kill(worker);
+    world.heal(cut);
+    const dropOtherLease = (): boolean => {
+      const holder = leaderOf(world, task);
+      if (holder !== null && holder !== leader) world.input(holder, { type: 'woke', lostMs: 2_000 });
+      return holder === leader;
+    };
+    world.until('the first leader is back', dropOtherLease, 10_000);
+    world.until('the next attempt', () => world.started.length === 2, 60_000);
+    expect(world.nowMs - grantedAt).toBeGreaterThanOrEqual(30_000);
+  });
+
   it('lapses only once its grant has expired, even if its peer restarts at once', () => {
     const { world, worker } = granted();
     const grantedAt = world.published[0]?.at ?? 0;
