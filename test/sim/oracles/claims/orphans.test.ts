@@ -2,8 +2,9 @@ import { describe, expect, it } from 'vitest';
 import type { Command, Reply } from '../../../../src/peer/core/step/io.ts';
 import type { TaskHistoryEvent } from '../../../../src/protocol/summary.ts';
 import { cancelOverruledEvent, noteOverruledEvent } from '../../../../src/protocol/task/overruled.ts';
-import { runIdOf, wallMs } from '../../../../src/protocol/values/ids.ts';
-import type { Observation } from '../../observers/observation.ts';
+import { runIdOf, type TaskId, wallMs } from '../../../../src/protocol/values/ids.ts';
+import { promptKey } from '../../../../src/protocol/values/task-key.ts';
+import type { Observation, ObservationOf } from '../../observers/observation.ts';
 import { peerIdOf } from '../../world.ts';
 import { commits, doneWith, generation, recorded, starts, task } from '../histories.ts';
 import { Judge } from '../oracles.ts';
@@ -49,6 +50,25 @@ describe('I35 (no task is left)', () => {
   it('does not count the time in which an agent is awake and works on the task', () => {
     expect(breaks('I35', starts('beta', 1), shows(1), shows(11))).toBe(false);
     expect(breaks('I35', starts('beta', 1), changes('beta', 'slept'), shows(1), shows(11))).toBe(true);
+  });
+
+  it('lets moved work wait for a busy PC, but only for 30 minutes', () => {
+    const moves: Observation = {
+      at: 0,
+      peer: 'alpha',
+      type: 'agent-stopped',
+      run: runIdOf(task.id, 1),
+      reason: 'moved',
+    };
+    const other = { ...task, id: 'f'.repeat(64) as TaskId, body: { ...task.body, key: promptKey('other') } };
+    const start = starts('beta', 1) as ObservationOf<'agent-started'>;
+    const isBusy = { ...start, job: { ...start.job, task: other, run: runIdOf(other.id, 1) } };
+    expect(breaks('I35', moves, isBusy, shows(1), shows(29), shows(31))).toBe(false);
+    expect(breaks('I35', moves, isBusy, shows(31), shows(41))).toBe(true);
+    expect([breaks('I35', moves, shows(1), shows(11)), breaks('I35', isBusy, shows(1), shows(11))]).toEqual([
+      true,
+      true,
+    ]);
   });
 
   it('is violated by a cancel that stays pending', () => {

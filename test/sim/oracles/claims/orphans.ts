@@ -1,7 +1,8 @@
 import { claimSubjectOf } from '../../../../src/protocol/coordination/claim.ts';
 import { requestOf, type Task } from '../../../../src/protocol/record.ts';
 import { authorRunOf } from '../../../../src/protocol/task/source.ts';
-import { runIdOf, type TaskId, type TaskKey } from '../../../../src/protocol/values/ids.ts';
+import { defaultTiming } from '../../../../src/protocol/timing.ts';
+import { runIdOf, type TaskId, type TaskKey, taskOfRun } from '../../../../src/protocol/values/ids.ts';
 import type { Observation, ObservationOf, Observer } from '../../observers/observation.ts';
 import { peerIdOf } from '../../world.ts';
 import type { Exception } from '../exceptions.ts';
@@ -36,6 +37,7 @@ export class NoTaskIsLeft implements Observer {
   readonly #reservedAt = new Map<string, number>();
   /** By peer and run. */
   readonly #movedRuns = new Set<string>();
+  readonly #movedAt = new Map<TaskId, number>();
 
   constructor(report: Report, agents: RunningAgents) {
     this.#report = report;
@@ -46,12 +48,16 @@ export class NoTaskIsLeft implements Observer {
     if (observation.type === 'peer' || observation.type === 'agent-started')
       this.#waitingSince.delete(observation.peer);
     if (observation.type === 'peer') this.#pendingSince.delete(observation.peer);
-    if (observation.type === 'agent-stopped' && observation.reason === 'moved')
-      this.#movedRuns.add(`${observation.peer} ${observation.run}`);
+    if (observation.type === 'agent-stopped' && observation.reason === 'moved') this.#onMoved(observation);
     if (observation.type === 'claim-written') this.#onClaim(observation);
     if (observation.type !== 'shows-open-tasks') return;
     this.#checkStarts(observation);
     this.#checkCancels(observation);
+  }
+
+  #onMoved({ at, peer, run }: ObservationOf<'agent-stopped'>): void {
+    this.#movedRuns.add(`${peer} ${run}`);
+    this.#movedAt.set(taskOfRun(run), at);
   }
 
   #onClaim({ at, claim: { holder } }: ObservationOf<'claim-written'>): void {
@@ -78,6 +84,9 @@ export class NoTaskIsLeft implements Observer {
     for (const { task } of tasks) {
       const author = authorRunOf(task.body)?.peer;
       if (author !== undefined && author !== peerIdOf(peer)) continue;
+      // W1: moved work waits for a busy PC that can test it.
+      if (awake.length > 0 && at - (this.#movedAt.get(task.id) ?? -Infinity) < defaultTiming.workMoveTimeoutMs)
+        continue;
       const isAtWork = awake.some(({ job }) => subjectOf(job.task) === subjectOf(task));
       const lacksModel = !this.#agents.hasModel(peer, task);
       if (!isIdle || isAtWork || (lacksModel && this.#agents.findPcWithModel(peer, task, at) !== undefined)) continue;
