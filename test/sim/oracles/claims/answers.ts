@@ -54,6 +54,9 @@ export class AnswersFindWork implements Observer {
     this.#begunRequests.add(request);
     if (type === 'went-on' || startedAt - (this.#requestedAt.get(request) ?? 0) >= maxBusyMs) return;
     for (const holder of this.#copies.get(savedWork.checkpoint.blob) ?? []) {
+      // The holder leaves the task to a PC with its model, which may be at a limit.
+      const lacksModel = !this.#agents.hasModel(holder, job.task);
+      if (lacksModel && this.#agents.findPcWithModel(holder, job.task, startedAt) !== undefined) continue;
       const ableMs = startedAt - Math.max(this.#agents.ableSince(holder, job.task), this.#resumedAt.get(holder) ?? 0);
       const text = `attempt ${job.attempt} of ${peer} starts from nothing, although ${holder} has the saved work`;
       const exception = ableMs < noticeMs ? 'just-started' : null;
