@@ -12,9 +12,10 @@ import {
   workMovesOf,
 } from '../../../election/placement/work-moves.ts';
 import type { Job } from '../../../protocol/agent.ts';
+import type { Cause } from '../../../protocol/causes.ts';
 import type { Decline } from '../../../protocol/coordination/bids.ts';
 import { type Advert, predatesSharedSettings } from '../../../protocol/mesh/hello.ts';
-import type { TaskBody } from '../../../protocol/record.ts';
+import type { Task, TaskBody } from '../../../protocol/record.ts';
 import { activePhase } from '../../../protocol/state.ts';
 import {
   createWorkMoved,
@@ -34,9 +35,11 @@ import type { Step } from '../step/step.ts';
 import type { Catalogue, CatalogueEntry } from '../tasks/catalogue.ts';
 import type { Watches } from '../watches/watches.ts';
 
+const briefDeclines: readonly Cause['code'][] = ['busy', 'claimed', 'work-moved'];
+
 /**
  * Moves finished work that this PC could not judge to another PC, and decides what this PC does with moved work. It
- * stores nothing: every answer comes from the tasks in the catalogue and from the adverts.
+ * persists nothing: every answer comes from the tasks in the catalogue and from the adverts.
  */
 export class WorkMover {
   readonly #config: CoreConfig;
@@ -44,6 +47,8 @@ export class WorkMover {
   readonly #membership: Membership;
   readonly #members: Members;
   readonly #watches: Watches;
+  /** The assignment clears `stalled`. Without these declines, a PC would refuse the attempt that it has just bid for. */
+  readonly #unwillingPcs = new WeakMap<Task, { readonly attempt: number; readonly peers: readonly PeerId[] }>();
   #cachedFaults: { readonly revision: number; readonly faults: readonly CheckFault[] } | null = null;
 
   constructor(config: CoreConfig, catalogue: Catalogue, membership: Membership, members: Members, watches: Watches) {
@@ -216,12 +221,22 @@ export class WorkMover {
     return faults.length === 0 ? faults : faults.filter((fault) => fault.repository === formatRepository(repository));
   }
 
-  /** The other PCs, except those that have declined the waiting task although they were not busy. */
-  #willingPcs({ task, stalled, answers }: CatalogueEntry): readonly Advert[] {
-    const unwilling = (stalled === null ? [] : answers).flatMap(({ peer, answer }) =>
-      answer.type === 'decline' && !['busy', 'work-moved'].includes(answer.why.code) ? [peer] : [],
+  /** The other PCs, except those that have declined the waiting task for a reason that will last. */
+  #willingPcs(entry: CatalogueEntry): readonly Advert[] {
+    const unwilling = this.#listUnwillingPcs(entry);
+    return this.#otherPcsFor(entry.task.body).filter(({ peer }) => !unwilling.includes(peer));
+  }
+
+  #listUnwillingPcs({ task, state, stalled, answers }: CatalogueEntry): readonly PeerId[] {
+    if (stalled === null) {
+      const known = this.#unwillingPcs.get(task);
+      return known !== undefined && known.attempt === activePhase(state)?.attempt ? known.peers : [];
+    }
+    const peers = answers.flatMap(({ peer, answer }) =>
+      answer.type === 'decline' && !briefDeclines.includes(answer.why.code) ? [peer] : [],
     );
-    return this.#otherPcsFor(task.body).filter(({ peer }) => !unwilling.includes(peer));
+    this.#unwillingPcs.set(task, { attempt: state.attemptsStarted + 1, peers });
+    return peers;
   }
 
   #toMovedWork(entry: CatalogueEntry, moves: readonly WorkMove[], now: WallMs): MovedWork {

@@ -2,6 +2,7 @@
 // @module-tag ci
 
 import { describe, expect, it } from 'vitest';
+import type { Cause } from '../../../../src/protocol/causes.ts';
 import { isTerminal } from '../../../../src/protocol/state.ts';
 import type { Draft } from '../../../../src/protocol/task/draft.ts';
 import { leftUntested } from '../../../../src/protocol/task/findings.ts';
@@ -31,6 +32,8 @@ interface TestPc extends PeerSpec {
   readonly lacks?: Lack;
   readonly commandRole?: 'author' | 'borrower';
   readonly speed?: number;
+  /** Why the PC cannot fetch the repository. Its advert does not show that. */
+  readonly noAccess?: Cause;
 }
 
 /** Each PC has fewer idle cores than the one before, so the first one wins an auction. A task takes a minute. */
@@ -47,6 +50,7 @@ class Mesh {
       { ...traitsOf.calm.agents, workMs: [minuteMs, minuteMs] },
       new VirtualChecks(described, random, { ...flawless, ...traits }),
     );
+    agents.fitness = (peer) => ({ noAccess: pcs.find(({ name }) => name === peer)?.noAccess ?? null, warm: false });
     this.world = new World(
       pcs.map((pc, index) => ({ idleCores: 128 / 2 ** index, ...pc })),
       { queue, agents },
@@ -227,6 +231,22 @@ describe('work that its PC cannot judge', () => {
     mesh.world.leap(24 * 60 * minuteMs);
     mesh.world.runFor(minuteMs);
     expect(mesh.finish().path).toBe('ada bea cid');
+  });
+});
+
+describe('moved work whose only target declines it', () => {
+  it('is published by the first PC that bids, which does not take its bid back', () => {
+    const mesh = new Mesh([studio, { ...tower, noAccess: { code: 'other' } }]);
+    const task = mesh.submit();
+    expect(mesh.finish(task, 3 * minuteMs)).toMatchObject({ path: 'studio studio', verified: false });
+    expect(stateAt(mesh.world, 'studio', task)?.attemptsStarted).toBe(2);
+  });
+
+  it('keeps waiting if the reason is a claim, which ends by itself', () => {
+    const mesh = new Mesh([studio, { ...tower, noAccess: { code: 'claimed' } }]);
+    const task = mesh.submit();
+    mesh.world.runFor(5 * minuteMs);
+    expect(stateAt(mesh.world, 'studio', task)).toMatchObject({ phase: { name: 'open' }, attemptsStarted: 1 });
   });
 });
 
