@@ -41,7 +41,7 @@ const profile = (fallback: (typeof Profiles)[number]): Option =>
 const beside = (): Option =>
   new Option(
     '--beside <version>',
-    'half of the peers have another version. released: the oldest one in use; later: one that knows more',
+    'half of the peers have another version, such as 0.10.0. released: the oldest one in use; later: one that knows more',
   ).argParser(createChoiceParser(OtherVersions));
 const minutes = (usually: string): Option =>
   new Option('--minutes <n>', `virtual minutes of tasks and faults (${usually})`).argParser(lengthIn('minutes'));
