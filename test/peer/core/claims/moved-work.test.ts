@@ -33,6 +33,15 @@ describe('finished work that waits for another PC to test it', () => {
     expect([home.resultsAt('studio'), violations(home.world)]).toEqual([['done', 'done'], []]);
   });
 
+  it('loses that claim after 30 minutes, even if no PC at home is free to publish the work', () => {
+    const home = moveToBusyPc(45);
+    home.submit('studio', 9);
+    home.wait(25);
+    expect(home.agents).toBe('studio tower studio');
+    home.wait(10);
+    expect(home.agents).toBe('studio tower studio laptop');
+  });
+
   it('loses that claim when its PC is switched off', () => {
     const home = moveToBusyPc(12);
     home.world.leave('studio');

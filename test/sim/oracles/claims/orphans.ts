@@ -63,7 +63,13 @@ export class NoTaskIsLeft implements Observer {
   #onClaim({ at, claim: { holder } }: ObservationOf<'claim-written'>): void {
     if (holder === null) return;
     const isMovedWork = this.#movedRuns.has(`${holder.name} ${runIdOf(holder.task, holder.attempt)}`);
-    if (holder.isReservation || isMovedWork) this.#reservedAt.set(requestOf(holder), at);
+    if (holder.isReservation || (isMovedWork && this.#mayWaitForTarget(holder.task, at)))
+      this.#reservedAt.set(requestOf(holder), at);
+  }
+
+  /** W1: moved work waits for a busy PC that can test it. */
+  #mayWaitForTarget(task: TaskId, at: number): boolean {
+    return at - (this.#movedAt.get(task) ?? -Infinity) < defaultTiming.workMoveTimeoutMs;
   }
 
   #checkCancels({ at, peer, tasks }: ObservationOf<'shows-open-tasks'>): void {
@@ -84,9 +90,7 @@ export class NoTaskIsLeft implements Observer {
     for (const { task } of tasks) {
       const author = authorRunOf(task.body)?.peer;
       if (author !== undefined && author !== peerIdOf(peer)) continue;
-      // W1: moved work waits for a busy PC that can test it.
-      if (awake.length > 0 && at - (this.#movedAt.get(task.id) ?? -Infinity) < defaultTiming.workMoveTimeoutMs)
-        continue;
+      if (awake.length > 0 && this.#mayWaitForTarget(task.id, at)) continue;
       const isAtWork = awake.some(({ job }) => subjectOf(job.task) === subjectOf(task));
       const lacksModel = !this.#agents.hasModel(peer, task);
       if (!isIdle || isAtWork || (lacksModel && this.#agents.findPcWithModel(peer, task, at) !== undefined)) continue;
