@@ -59,16 +59,22 @@ function withAnswer(before: CommitChecks, wait: AuthorWait, command: number, ste
 export function findLastUnconfirmed(steps: readonly TaskJson[]): TaskJson | undefined {
   let awaited: readonly number[] = [];
   let last: TaskJson | undefined;
-  for (const ofCommit of Map.groupBy(steps, ({ result }) => result?.commit).values()) {
-    // A bug ends the wait of its commit, but the repair still needs the awaited commands.
-    const withoutBugs = ofCommit.filter((step) => holdCauseOf(step) !== 'change');
-    const [first] = withoutBugs;
+  // A bug ends the wait of its commit, but the repair still needs the awaited commands, even if it changes nothing.
+  for (const run of [...Map.groupBy(steps, ({ result }) => result?.commit).values()].flatMap(splitAtBugs)) {
+    const [first] = run;
     if (first === undefined) continue;
     if (awaited.length > 0 && !passesOrAwaits(first, awaited)) last = first;
-    last = traceChecks(ofCommit).unconfirmedBy ?? last;
-    awaited = traceChecks(withoutBugs).wait?.commands ?? [];
+    const { unconfirmedBy, wait } = traceChecks(run);
+    last = unconfirmedBy ?? last;
+    awaited = wait?.commands ?? [];
   }
   return last;
+}
+
+/** Returns the steps before, between and after those that have found a bug. */
+function splitAtBugs(steps: readonly TaskJson[]): readonly (readonly TaskJson[])[] {
+  const index = steps.findIndex((step) => holdCauseOf(step) === 'change');
+  return index < 0 ? [steps] : [steps.slice(0, index), ...splitAtBugs(steps.slice(index + 1))];
 }
 
 function passesOrAwaits({ result }: TaskJson, commands: readonly number[]): boolean {

@@ -53,6 +53,17 @@ async function answer(mesh: Mesh, name: Name, findings: Findings = {}): Promise<
   mesh.endStep(findings, '', undefined, digestOfAuthor(commands[name]));
 }
 
+/** Another PC takes each of the desktop's three rechecks. Returns the comments that say so. */
+async function askInVain(mesh: Mesh): Promise<readonly string[]> {
+  setAuthor(mesh, 'desktop', true);
+  for (let count = 1; count <= 3; count += 1) {
+    await mesh.settle();
+    mesh.endStep();
+  }
+  await mesh.settle();
+  return mesh.notices().filter((text) => text.includes('three tries'));
+}
+
 /** Submits what `peer retry` does once the desktop is on. */
 async function retryInTerminal(mesh: Mesh, words?: string): Promise<void> {
   setAuthor(mesh, 'desktop', true);
@@ -168,20 +179,29 @@ describe('a pull request that waits for an author', () => {
 
   test('ignores the pass of another PC that has taken the recheck, and asks three times at most', async () => {
     await using mesh = await startNight();
-    setAuthor(mesh, 'desktop', true);
-    for (let count = 1; count <= 3; count += 1) {
-      await mesh.settle();
-      mesh.endStep();
-    }
+    expect(await askInVain(mesh)).toEqual([expect.stringContaining('To try again, comment `/peer retry`.')]);
     expect([await mesh.reason(), countRechecks(mesh)]).toEqual(['approved-awaits-author', 3]);
-    await mesh.settle();
-    expect(mesh.notices().filter((text) => text.includes('three tries'))).toEqual([
-      expect.stringContaining('`/peer retry`'),
-    ]);
     await mesh.say('/peer retry');
     await answer(mesh, 'desktop');
     await mesh.settle();
     expect([await mesh.reason(), countRechecks(mesh)]).toEqual(['merged', 4]);
+  });
+
+  test('tries again after a push to the base branch, but does not repeat its comment', async () => {
+    await using mesh = await startNight();
+    await askInVain(mesh);
+    mesh.push('main');
+    expect([await askInVain(mesh), countRechecks(mesh)]).toEqual([[expect.any(String)], 6]);
+  });
+
+  test('says that a retry lets agents work on a pull request that is only to be merged', async () => {
+    await using mesh = await startWithOthersPull(false, {}, 'anna');
+    setAuthor(mesh, 'desktop', false);
+    mesh.passCi();
+    await mesh.say('/peer merge');
+    await mesh.settle();
+    mesh.endStep(waitingFor('desktop'));
+    expect(await askInVain(mesh)).toEqual([expect.stringMatching(/Merge the pull request yourself.*lets agents/)]);
   });
 
   test.each([
@@ -252,6 +272,25 @@ describe('a pull request that waits for an author', () => {
     await mesh.settle();
     expect(mesh.openStep()?.source).toMatchObject({ why: 'checks' });
     mesh.push(branch);
+    mesh.endStep({}, '', undefined, digest);
+    await mesh.settle();
+    expect(await mesh.reason()).toBe(reason);
+  });
+
+  test.each([
+    ['its author', digestOf({ ids: [commands.desktop], isOnly: false }), 'merged'],
+    ['a PC without the command', undefined, 'unconfirmed'],
+  ])('and whose author finds a bug in a commit that then passes unchanged on %s', async (_, digest, reason) => {
+    await using mesh = await startWithOthersPull(false, {}, 'anna');
+    setAuthor(mesh, 'desktop', false);
+    mesh.passCi();
+    await mesh.say('/peer');
+    await mesh.settle();
+    mesh.endStep(waitingFor('desktop'));
+    await mesh.say('/peer merge');
+    await answer(mesh, 'desktop', { verified: false });
+    await mesh.settle();
+    expect(mesh.openStep()?.source).toMatchObject({ why: 'checks' });
     mesh.endStep({}, '', undefined, digest);
     await mesh.settle();
     expect(await mesh.reason()).toBe(reason);

@@ -148,10 +148,16 @@ function planRecheckForWait(input: PlanInput, waitStep: WaitStep): PullAction | 
 
 /** The pull request still shows that it waits for a PC, although switching that PC on no longer helps. */
 function planLastTryComment(input: PlanInput, author?: AuthorRun): PullAction | null {
-  const { pull } = input;
-  const taskKey = pullKey(pull.repository, pull.number, { kind: 'recheck', id: recheckIdOf(input, author) });
-  const text =
-    '**issue-mesh** has got no result from the test command that this pull request waits for, in three tries. `peer status` shows how they ended. To try again, comment `/peer retry`.';
+  const { pull, isMergeOnly } = input;
+  // Each push to the base branch allows new tries, but needs no new comment.
+  const taskKey = pullKey(pull.repository, pull.number, {
+    kind: 'recheck',
+    id: `${pull.head}-${author?.command ?? 0}`,
+  });
+  const advice = isMergeOnly
+    ? 'Merge the pull request yourself, or comment `/peer retry`, which also lets agents work on it.'
+    : 'To try again, comment `/peer retry`.';
+  const text = `**issue-mesh** has got no result from the test command that this pull request waits for, in three tries. \`peer status\` shows how they ended. ${advice}`;
   return commentOnce(input, { type: 'no-agent', taskKey }, text);
 }
 
