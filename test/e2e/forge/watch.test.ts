@@ -188,7 +188,8 @@ it('its pull request is looked after until it is merged, though each of three PC
   const fixed = await story.until('its failed check is fixed', () => tip() !== pull.commit && tip());
   expect(scene.parentsOf(fixed)).toEqual([pull.commit]);
 
-  const at = new Date(Date.now() - 5 * 60_000).toISOString();
+  // A poll may list the line comments without their review. It waits for the review only while they are recent.
+  const at = new Date().toISOString();
   const asked = ['Please add more.', 'And here.', 'Why this file?'].map((body) =>
     discussion.comment({ pull: pull.number, author: 'acme', body, path: 'more.txt', replyTo: null, at }),
   );
