@@ -10,6 +10,7 @@ import { LimitMonitor } from '../limits/limit-monitor.ts';
 import { hardThreadLimit, limitNewThreads, type ProcessLimits } from '../limits/limits.ts';
 import { parseCgroup, readOomCounters } from '../limits/usage.ts';
 import type { CommandExit } from './exit.ts';
+import { closeInheritedFiles } from './inherited-files.ts';
 import type { OutputMessage, OutputRequest } from './output/transport.ts';
 import { type CommandOutputWriter, openOutputWriter, openPipe } from './output/writer.ts';
 import { ProcessTree } from './process-tree.ts';
@@ -186,6 +187,7 @@ function shutDown(): void {
   current.end();
 }
 
+closeInheritedFiles();
 process.on('message', (request: SupervisorRequest) => (request.type === 'start' ? start(request) : current?.end()));
 process.once('disconnect', shutDown);
 for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) process.on(signal, shutDown);
