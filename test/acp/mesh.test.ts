@@ -141,7 +141,7 @@ test('docs/guides/agents.md names the host that opencode asks for its models, an
   // Without ripgrep, opencode tries to download it from GitHub. npm's registry is blocked where it has a private address.
   const dependsOnPc = (host = ''): boolean => ['github.com', 'registry.npmjs.org:443'].includes(host);
   expect([...new Set(blockedHosts)].filter((host) => !dependsOnPc(host))).toEqual(['models.opencode.ai']);
-  expect(page).toContain('"models.opencode.ai"');
+  expect(page).toMatch(/^peer config set allowHosts \S*models\.opencode\.ai/m);
   expect(page).toContain('install ripgrep');
   expect(talk(api)).toHaveLength(2);
 });
