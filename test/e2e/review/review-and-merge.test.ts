@@ -28,12 +28,17 @@ async function reviewTwelve(peer: PeerProcess, repository: string, person: Env):
     (await peer.status()).tasks
       .filter(({ key }) => key.includes('#'))
       .sort((a, b) => a.title.localeCompare(b.title, 'en', { numeric: true }));
-  const until = (what: string, condition: () => Promise<boolean>) =>
-    waitFor(
-      what,
-      () => delay(2_000).then(condition),
-      async () => (await peer.cli(['status'])).stdout,
+  // A row of `peer status` shows neither the merge's reason, nor whether the mesh has heard the approval.
+  const explainUnmerged = async () => {
+    const pulls = (await listResults()).flatMap(
+      ({ status, result }) => (status !== 'merged' && result?.pullRequest) || [],
     );
+    const explain = async (number: number) => (await peer.cli(['task', `${repository}#${number}`])).stdout;
+    const explanations = await Promise.all(pulls.map(({ number }) => explain(number)));
+    return { pulls, explanations, status: (await peer.cli(['status'])).stdout, log: peer.log.slice(-20_000) };
+  };
+  const until = (what: string, condition: () => Promise<boolean>) =>
+    waitFor(what, () => delay(2_000).then(condition), explainUnmerged);
   for (const number of numbers) await peer.json(['submit', `${repository}#${number}`]);
   await until('all have a result', async () => (await listResults()).every(({ result }) => result));
   await peer.json(['watch', '--repo', repository]);
