@@ -19,7 +19,8 @@ testOnLinux('a command inherits no open file of the peer’s store', async () =>
   const { done } = await supervise(
     {
       file: '/bin/sh',
-      args: ['-c', 'ls /proc/$$/fd'],
+      // Bash would replace itself with a last `ls`, which then lists the folder that it has opened.
+      args: ['-c', 'ls /proc/$$/fd; true'],
       cwd: folder.path,
       env: { PATH: process.env.PATH ?? '' },
       processTag: `supervised.${randomUUID()}`,
