@@ -3,10 +3,11 @@
 
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import type { WatchJson } from '../../../src/peer/control/watch-schemas.ts';
 import { whyNoSandbox } from '../../sandbox/support.ts';
 import { git, makeBareRepository } from '../../support/git/repository.ts';
+import { lacksGitea, onGitea, useGitea } from '../../support/gitea/server.ts';
 import { Mesh, outcomesOf, type PeerProcess, type TaskJson } from '../../support/mesh.ts';
 import { conversation, familyLimit, says, turn, usageLimit, uses } from '../../support/messages-api/script.ts';
 import { MessagesApi } from '../../support/messages-api/server.ts';
@@ -16,6 +17,7 @@ import { packAs } from '../../support/programs/packages.ts';
 import { latestRelease, releases } from '../../support/programs/releases.ts';
 import { isLongRun, leftToLongRun } from '../../support/vitest/long-run.ts';
 import { waitFor } from '../../support/wait.ts';
+import { AuthorScene } from '../mesh/absent-author.ts';
 import { beginWork, cloneIn, commitSchedules, inClone } from '../person.ts';
 import { Scene, slug } from '../support.ts';
 
@@ -412,6 +414,32 @@ it("release 0.10.0's copy of another PC's settings applies after an update, whil
     return (await beta.done(id)).result?.verified;
   };
   expect([await isVerified('Be polite'), await isVerified('Be rude')]).toEqual([true, false]);
+});
+
+describe.skipIf(lacksGitea || whyNotReleased !== null)(whyNotReleased ?? onGitea('release 0.11.0'), () => {
+  const gitea = useGitea();
+
+  it('has drafts that wait for another PC, and after an update only the one that passes there is merged', async () => {
+    const pcs = ['desktop', 'laptop'].map((name) => ({ name, program: releasedProgram('0.11.0') }));
+    await using scene = await AuthorScene.start(gitea, pcs);
+    const [desktop, laptop] = [scene.mesh.peer('desktop'), scene.mesh.peer('laptop')];
+    await desktop.end('SIGTERM');
+    const [feature, bug] = [await scene.workOn('feature1', 'laptop'), await scene.workOn('bug1', 'laptop')];
+    expect(feature.task.result?.awaitedCommands).toHaveLength(1);
+
+    await laptop.update();
+    for (const { task } of [feature, bug])
+      expect((await laptop.task(task.id)).result?.awaitedCommands).toEqual(task.result?.awaitedCommands);
+    await laptop.json(['watch', '--repo', scene.repository.slug]);
+    for (const change of [feature, bug]) {
+      expect(await scene.approve(change)).toContain('waits for');
+      expect(await scene.stateOf(change)).toBe('draft, Not verified: it waits');
+    }
+
+    await desktop.update();
+    await scene.reaches(feature, 'merged, Verified');
+    await scene.reaches(bug, 'draft, Not ready');
+  });
 });
 
 const dayMs = 24 * 3_600_000;
