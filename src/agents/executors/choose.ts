@@ -203,6 +203,9 @@ function withPersonalConfig(executor: Executor, loadPersonalConfig: () => Promis
     isCoAuthorsModel: executor.isCoAuthorsModel,
     readAttribution: executor.readAttribution,
     selfHostedModel: executor.selfHostedModel,
+    get defaultModel() {
+      return executor.defaultModel;
+    },
     get isPrepaid() {
       return executor.isPrepaid ?? false;
     },

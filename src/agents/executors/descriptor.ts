@@ -16,7 +16,7 @@ export interface ExecutorOptions {
 }
 
 /** All that the rest of the product knows about one kind of agent. `registry.ts` lists the descriptors. */
-export interface AgentDescriptor extends AgentProfile, AgentModels {
+export interface AgentDescriptor extends AgentProfile, Pick<AgentModels, 'vendor'> {
   /** Whether `--executor auto` may choose this agent. */
   readonly isAutoCandidate: boolean;
   readonly createExecutor: (options: ExecutorOptions) => Executor | UnusableReason;

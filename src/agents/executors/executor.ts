@@ -230,6 +230,8 @@ export interface Executor {
     | undefined;
   /** The server of a model that the user hosts, if the agent calls one. */
   readonly selfHostedModel?: SelfHostedModel | null | undefined;
+  /** The model for a task that names none, if it is known before the run. */
+  readonly defaultModel?: string | undefined;
   /** True if runs incur no extra cost, as with a subscription plan. */
   readonly isPrepaid?: boolean;
   /** Checks whether the executor can run on this PC now. */

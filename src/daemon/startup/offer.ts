@@ -1,12 +1,12 @@
 import { accountHashOf } from '../../agents/executors/account.ts';
 import type { ChosenAgent, ChosenAgents, ExecutorChoiceFailure, Reviewer } from '../../agents/executors/choose.ts';
-import { findAgentDescriptor } from '../../agents/executors/registry.ts';
+import { vendorOf } from '../../agents/executors/registry.ts';
 import type { SpecialistCatalogue } from '../../agents/specialists/catalogue.ts';
 import { type DailyHours, findPeriod } from '../../base/user-input/working-hours.ts';
 import { lacksModel } from '../../election/placement/choose-agent.ts';
 import type { Agent, CoreConfig } from '../../peer/core/step/io.ts';
 import type { Problem } from '../../peer/problems.ts';
-import { type AgentModels, familyOf } from '../../protocol/values/attempt/model-family.ts';
+import type { AgentModels } from '../../protocol/values/attempt/model-family.ts';
 import { wallMs } from '../../protocol/values/ids.ts';
 import type { SandboxFactory } from '../../sandbox/sandbox.ts';
 
@@ -40,11 +40,11 @@ export async function toAdvertisedAgents(
   return { ...(await toAgent(primary)), next: await Promise.all(fallbacks.map(toAgent)) };
 }
 
-function modelsOf({ name, selfHostedModel }: ChosenAgent['executor'], configuredModel: string | null): AgentModels {
-  if (selfHostedModel) return { vendor: familyOf(selfHostedModel.name)?.vendor ?? 'other' };
-  const { vendor, defaultModel } = findAgentDescriptor(name) ?? {};
+function modelsOf(executor: ChosenAgent['executor'], configuredModel: string | null): AgentModels {
+  const vendor = vendorOf(executor);
+  if (executor.selfHostedModel) return { vendor };
   const usesOwnDefault = configuredModel === null || lacksModel({ vendor }, configuredModel);
-  return { vendor, defaultModel: usesOwnDefault ? defaultModel : configuredModel };
+  return { vendor, defaultModel: usesOwnDefault ? executor.defaultModel : configuredModel };
 }
 
 export function toWorkingPeriods(hours: DailyHours | null): CoreConfig['workingPeriodAt'] {

@@ -16,6 +16,7 @@ import { makeView } from '../../peer/control/fake-service.ts';
 test.each<[Cause, advice: string]>([
   [{ code: 'model-limit', family: 'opus', said: 'private' }, '--model sonnet`'],
   [{ code: 'model-limit', family: 'fable', said: 'private', needsCredits: true }, '--model sonnet`'],
+  [{ code: 'model-limit', family: 'opus', said: 'private' }, '`peer config set model sonnet`'],
   [{ code: 'usage-limit', said: 'private' }, '`peer resume`'],
   [{ code: 'api-down', said: 'private' }, '`peer resume`'],
   [{ code: 'off-hours' }, '`peer resume`'],

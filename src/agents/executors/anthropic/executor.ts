@@ -30,7 +30,7 @@ import {
   type Usability,
 } from '../executor.ts';
 import { dropForeignModel, formatSelfHostedModel, isFreeModel, mayBeClaude } from '../self-hosted-model.ts';
-import { type AnthropicSettings, resolveModelId } from './settings.ts';
+import { type AnthropicSettings, defaultModel, resolveModelId } from './settings.ts';
 import { type AgentRequest, parseWireMessage } from './wire-protocol.ts';
 
 const agentScriptPath = fileURLToPath(
@@ -45,6 +45,7 @@ export class AnthropicExecutor implements Executor {
   readonly name = anthropicProfile.name;
   readonly sessionFormat = 'anthropic';
   readonly coAuthor = anthropicProfile.coAuthor;
+  readonly defaultModel = defaultModel;
   readonly #settings: AnthropicSettings;
   readonly #prices: PriceList;
 

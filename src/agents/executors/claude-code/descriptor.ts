@@ -4,14 +4,12 @@ import { selfHostedModelFromEnv } from '../self-hosted-model.ts';
 import { claudeCodeConversations } from './conversations.ts';
 import { ClaudeCodeExecutor } from './executor.ts';
 import { readStoredAccount } from './login.ts';
-import { defaultModel } from './model.ts';
 import { isBilled, readClaudeCodeSettings } from './settings.ts';
 
 export const claudeCodeDescriptor: AgentDescriptor = {
   ...claudeCodeProfile,
   isAutoCandidate: true,
   vendor: 'anthropic',
-  defaultModel,
   createExecutor: ({ env, prices }) => new ClaudeCodeExecutor(readClaudeCodeSettings(env), prices),
   conversations: claudeCodeConversations,
 

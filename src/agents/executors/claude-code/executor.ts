@@ -33,7 +33,7 @@ import { findSystemMessageError, formatSelfHostedModel, isFreeModel, mayBeClaude
 import { ClaudeCapabilityProbe, type CliCapabilities, claudeCode, parseUnknownOption } from './capabilities.ts';
 import { buildClaudeCommand, type ClaudeLaunchOptions, formatUserMessage, supportsStreamingInput } from './command.ts';
 import { describeClaudeLogin, describeClaudePayer, findUnusedTokenWarning, resolveClaudeLogin } from './login.ts';
-import { chooseClaudeModel, findGatewayModelWarning, resolveAlias } from './model.ts';
+import { chooseClaudeModel, defaultModelFor, findGatewayModelWarning, resolveAlias } from './model.ts';
 import { toClaudeOutcome } from './outcome.ts';
 import { ClaudeTranscript } from './output/transcript.ts';
 import { attributionOf, repositorySettingsPath, withUserPreferences } from './preferences.ts';
@@ -81,13 +81,17 @@ export class ClaudeCodeExecutor implements Executor {
   }
 
   readonly isCoAuthorsModel = (model: string | null): boolean =>
-    mayBeClaude(resolveAlias(chooseClaudeModel({ model }, this.#settings), this.#settings));
+    mayBeClaude(resolveAlias(chooseClaudeModel({ model }, this.#settings, this.#login), this.#settings));
 
   readonly readAttribution: Executor['readAttribution'] = async (readFile) =>
     attributionOf(withUserPreferences(await readFile(repositorySettingsPath), this.#settings.userCli.configDir));
 
   get selfHostedModel() {
     return this.#settings.selfHostedModel;
+  }
+
+  get defaultModel(): string {
+    return defaultModelFor(this.#login, this.#settings);
   }
 
   get isPrepaid(): boolean {
@@ -114,7 +118,7 @@ export class ClaudeCodeExecutor implements Executor {
     if ('problem' in cli) return cli;
     const { executable, capabilities, login } = cli;
     const settings = this.#settings;
-    const model = chooseClaudeModel(context.specialist, settings);
+    const model = chooseClaudeModel(context.specialist, settings, login);
     const proxy = isBilled(login) ? absentProxy : null;
     const { command, sandboxNeeds, cleanup } = await buildClaudeCommand(
       context,
@@ -189,7 +193,7 @@ export class ClaudeCodeExecutor implements Executor {
       supports: capabilities.supports,
       settings,
       proxy: metering?.proxy ?? null,
-      model: chooseClaudeModel(context.specialist, settings, await readConversationModel(context)),
+      model: chooseClaudeModel(context.specialist, settings, login, await readConversationModel(context)),
       isFree: metering !== null && this.isPrepaid,
       contextTokens:
         selfHostedModel === null ? null : (settings.contextTokens ?? metering?.contextTokens ?? minContextTokens),

@@ -4,9 +4,7 @@ import { claudeFamilies } from '../../../protocol/values/attempt/model-family.ts
 import { unknownModelWarning } from '../../specialists/known-names.ts';
 import type { Specialist } from '../../specialists/specialist.ts';
 import { dropForeignModel, type SelfHostedModel, selectModel } from '../self-hosted-model.ts';
-
-/** The user's own `model` setting is not used: it is often Opus, which would raise the bill of unattended work. */
-export const defaultModel = 'sonnet';
+import { anthropicUrl, type ClaudeLogin, isBilled } from './settings.ts';
 
 interface ModelSettings {
   readonly selfHostedModel: SelfHostedModel | null;
@@ -15,16 +13,32 @@ interface ModelSettings {
   readonly modelNames: Readonly<Record<string, string>>;
 }
 
+/** A gateway may lack Opus, or bill for it, even if it passes a subscription's login on. */
+const isDirectSubscription = (login: ClaudeLogin, { baseUrl }: ModelSettings): boolean =>
+  !isBilled(login) && URL.parse(baseUrl ?? anthropicUrl)?.origin === anthropicUrl;
+
+/**
+ * A subscriber gets Opus, as in a terminal. Billed calls get Sonnet, which keeps the bill of unattended work low. The
+ * `model` of the user's settings.json is not used, because it may need usage credits.
+ */
+export const defaultModelFor = (login: ClaudeLogin, settings: ModelSettings): string =>
+  isDirectSubscription(login, settings) ? 'opus' : 'sonnet';
+
 /** Returns the value of the CLI's `--model`. `keptModel` is the model of a conversation that was handed over. */
 export function chooseClaudeModel(
   { model, isModelBuiltIn }: Pick<Specialist, 'model' | 'isModelBuiltIn'>,
-  { selfHostedModel, modelNames, baseUrl }: ModelSettings,
+  settings: ModelSettings,
+  login: ClaudeLogin,
   keptModel: string | null = null,
 ): string {
+  const { selfHostedModel, modelNames, baseUrl } = settings;
+  const defaultModel = defaultModelFor(login, settings);
   const renamedFamily = claudeFamilies.find(
     (family) => model?.includes(family) && modelNameVariableOf(family) in modelNames,
   );
-  const requested = keptModel ?? (isModelBuiltIn ? renamedFamily : null) ?? model;
+  // A built-in specialist names a small model only to save money.
+  const builtInModel = isDirectSubscription(login, settings) ? defaultModel : renamedFamily;
+  const requested = keptModel ?? (isModelBuiltIn ? builtInModel : null) ?? model;
   const selected = selectModel(dropForeignModel(requested, baseUrl), selfHostedModel);
   return selected === null || selected === 'inherit' ? defaultModel : selected;
 }

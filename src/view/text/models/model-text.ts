@@ -32,8 +32,10 @@ function suggestOtherModel(family: string): string {
 /** Says what a person can do now about a cause that holds an agent back. `formatRetry` words the command for a model. */
 export function adviseOnAgentWait(cause: Cause, formatRetry: (model: string) => string): string | null {
   switch (cause.code) {
-    case 'model-limit':
-      return `To continue now with another model, ${formatRetry(suggestOtherModel(cause.family))}.`;
+    case 'model-limit': {
+      const model = suggestOtherModel(cause.family);
+      return `To continue now with another model, ${formatRetry(model)}. To change the model of all tasks that name none, run \`peer config set model ${model}\` on that PC, and restart its peer.`;
+    }
     case 'usage-limit':
       return 'The task continues by itself. If you have raised the limit, run `peer resume` on that PC.';
     case 'api-down':
