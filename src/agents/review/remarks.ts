@@ -4,7 +4,6 @@ import { cutMiddle } from '../../protocol/conversation/excerpt.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import type { AgentOutput } from '../description/output.ts';
-import { defaultSpecialist, type Specialist } from '../specialists/specialist.ts';
 
 const remarkPrefix = 'REMARK:';
 const noRemarksLine = 'NO REMARKS';
@@ -14,13 +13,6 @@ const noRemarksLine = 'NO REMARKS';
  */
 const maxRemarks = 20;
 const maxRemarkLength = 1_000;
-
-export const reviewerSpecialist: Specialist = {
-  ...defaultSpecialist,
-  name: 'reviewer',
-  description: 'Reads the change of another agent',
-  tools: ['Read', 'Glob', 'Grep', 'Bash'],
-};
 
 /** Builds the reviewer's prompt. `taskText` is the task description that the change's author was given. */
 export const buildReviewPrompt = (base: CommitId, taskText: string): string =>

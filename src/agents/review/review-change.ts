@@ -7,13 +7,15 @@ import type { AgentRuns } from '../attempt/agent-runs.ts';
 import type { NoExecutor, Reviewer } from '../executors/choose.ts';
 import type { Executor, ExecutorOutcome } from '../executors/executor.ts';
 import type { AskForReview } from './ports.ts';
-import { buildReviewPrompt, parseRemarks, reviewerSpecialist as specialist } from './remarks.ts';
+import { buildReviewPrompt, parseRemarks } from './remarks.ts';
 import type { Review } from './review.ts';
+import { createReviewerSpecialist, type ReviewSettings } from './specialist.ts';
 
 export const reviewTimeoutMs = 15 * 60_000;
 
 export interface ReviewChangeDeps {
   readonly reviewer: Reviewer;
+  readonly settings: ReviewSettings;
   /**
    * Opens a fresh sandbox for the reviewer. The first agent's sandbox is not reused, because its home folder still has
    * that agent's files.
@@ -104,7 +106,7 @@ const createRemoteExecutor = (
 });
 
 async function runReviewer(
-  { openSandbox, workspace, agentRuns, taskText, signal }: ReviewChangeDeps,
+  { settings, openSandbox, workspace, agentRuns, taskText, signal }: ReviewChangeDeps,
   executor: Executor,
   snapshot: Snapshot,
 ): Promise<ExecutorOutcome> {
@@ -114,7 +116,7 @@ async function runReviewer(
     return await agentRuns.run(executor, {
       ...opened.copy,
       sandbox,
-      specialist,
+      specialist: createReviewerSpecialist(executor, settings),
       prompt: buildReviewPrompt(workspace.atStart.point.remoteBase, taskText),
       followUp: null,
       timeoutMs: reviewTimeoutMs,

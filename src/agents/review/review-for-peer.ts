@@ -15,7 +15,7 @@ import { Limits } from '../../protocol/values/limits.ts';
 import { AgentRuns } from '../attempt/agent-runs.ts';
 import type { RunnerDeps } from '../attempt/deps.ts';
 import type { Executor, ExecutorOutcome } from '../executors/executor.ts';
-import { reviewerSpecialist as specialist } from './remarks.ts';
+import { createReviewerSpecialist } from './specialist.ts';
 
 export interface RemoteReviewJob {
   readonly task: Task;
@@ -27,7 +27,10 @@ export interface RemoteReviewJob {
   readonly signal: AbortSignal;
 }
 
-type RemoteReviewDeps = Pick<RunnerDeps, 'home' | 'files' | 'forgeFor' | 'sandboxes' | 'mirrors' | 'processTagPrefix'>;
+type RemoteReviewDeps = Pick<
+  RunnerDeps,
+  'home' | 'files' | 'forgeFor' | 'sandboxes' | 'mirrors' | 'processTagPrefix' | 'model' | 'effort'
+>;
 
 /** Reviews a change on behalf of another PC. Never rejects. */
 export async function reviewForPeer(deps: RemoteReviewDeps, job: RemoteReviewJob): Promise<ReviewUpdate> {
@@ -49,7 +52,7 @@ export async function reviewForPeer(deps: RemoteReviewDeps, job: RemoteReviewJob
 }
 
 async function runReview(
-  { home, files, forgeFor, sandboxes, mirrors, processTagPrefix }: RemoteReviewDeps,
+  { home, files, forgeFor, sandboxes, mirrors, processTagPrefix, model, effort }: RemoteReviewDeps,
   { task, request, requester, executor, signal }: RemoteReviewJob,
   sendUpdate: (update: Partial<ReviewUpdate>) => void,
 ): Promise<ExecutorOutcome> {
@@ -110,6 +113,7 @@ async function runReview(
         if (event.type === 'usage') sendUpdate({ costUsd: event.costUsd });
       },
     });
+    const specialist = createReviewerSpecialist(executor, { model, effort });
     return await runs.run(executor, { ...clone, specialist, prompt: request.prompt, followUp: null });
   } finally {
     await sandbox.close();

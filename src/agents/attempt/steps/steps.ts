@@ -162,7 +162,7 @@ export class Steps {
 
   async #review({ change }: Work): Promise<Review> {
     const { context, checkpointer } = this.#attempt;
-    const { reviewer, workspace, openSandbox, askForReview, reportProgress } = context;
+    const { reviewer, workspace, openSandbox, askForReview, reportProgress, model, effort } = context;
     if (reviewer === null) throw new Error('bug: a review without a reviewer');
     const { signal } = this.bench;
     await this.bench.forgetFetch();
@@ -173,7 +173,7 @@ export class Steps {
     );
     const checkpoint = checkpointer.latestCheckpoint;
     const deps = { reviewer, workspace, openSandbox, askForReview, agentRuns: this.runs, checkpoint, taskText, signal };
-    const review = await reviewChange(deps, workspace.commits.find(change));
+    const review = await reviewChange({ ...deps, settings: { model, effort } }, workspace.commits.find(change));
     reportProgress(describeReview(review));
     return review;
   }
