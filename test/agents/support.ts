@@ -20,7 +20,7 @@ import {
   wallMs,
 } from '../../src/protocol/values/ids.ts';
 import { promptKey } from '../../src/protocol/values/task-key.ts';
-import { listProcesses } from '../../src/sandbox/processes/processes.ts';
+import { findProcessTree } from '../../src/sandbox/processes/supervised.ts';
 import { git } from '../support/git/repository.ts';
 import { fromTemplate } from '../support/git/template.ts';
 import { waitFor } from '../support/wait.ts';
@@ -165,7 +165,7 @@ export class CheckpointFolderFiles implements CheckpointFiles {
 }
 
 /** Living processes whose environment has the mark. */
-export const alive = (mark: string): number => listProcesses(mark).filter(({ isTagged }) => isTagged).length;
+export const alive = (mark: string): number => findProcessTree(mark).scan().length;
 
 /** The prompt of a task in a repository that has no checks of its own and no template. */
 export const plainPromptOf = (task: Task, context: Partial<PromptContext> = {}): string =>

@@ -16,7 +16,8 @@ import { withTestShell } from '../../src/project/run/variables.ts';
 import type { TaskSource } from '../../src/protocol/task/source.ts';
 import { openTmpDir } from '../../src/sandbox/processes/environment.ts';
 import type { OutputTransport } from '../../src/sandbox/processes/output/transport.ts';
-import { listProcesses } from '../../src/sandbox/processes/processes.ts';
+import { sendSignal } from '../../src/sandbox/processes/processes.ts';
+import { findProcessTree } from '../../src/sandbox/processes/supervised.ts';
 import { noSandbox } from '../../src/sandbox/sandbox.ts';
 import { alive, taskFor, useFolder } from '../agents/support.ts';
 import { bytesIn } from '../support/system/folder-size.ts';
@@ -159,13 +160,7 @@ export function useBench(): Bench {
 
 /** Like `kill -9` for every process that carries the mark. */
 export function killAll(mark: string): void {
-  for (const { pid, isTagged } of listProcesses(mark)) {
-    try {
-      if (isTagged) process.kill(pid, 'SIGKILL');
-    } catch {
-      // It has already ended, together with another one.
-    }
-  }
+  for (const pid of findProcessTree(mark).scan()) sendSignal(pid, 'SIGKILL');
 }
 
 export const usesTestShell = 'echo "$(ruby) $(python3) $VIRTUAL_ENV" > used.txt';
@@ -254,7 +249,7 @@ export function executorContract(name: string, make: () => Promise<ExecutorWorld
     test('ends all processes of the agent when it is aborted', async () => {
       const outcome = bench.run(world.executor('startsAnother'));
       await waitFor('the other process', () => bench.read('up.txt') !== null, bench.progress);
-      expect(alive(bench.mark)).toBeGreaterThan(0);
+      await waitFor('the peer to know of it', () => alive(bench.mark) > 0);
       bench.abort.abort();
       expect(await outcome).toEqual({ type: 'interrupted' });
       expect(alive(bench.mark)).toBe(0);

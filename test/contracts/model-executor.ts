@@ -19,6 +19,7 @@ import {
   turn,
   uses,
 } from '../support/messages-api/script.ts';
+import { inNewSession } from '../support/system/new-session.ts';
 import { waitFor } from '../support/wait.ts';
 import { cannot } from './cannot.ts';
 import {
@@ -520,7 +521,7 @@ async function modelWorld(harness: ModelHarness): Promise<ExecutorWorld> {
     fallsSilent: (cwd) => (call) =>
       call.turnsSoFar === 0 ? turn([tools.write(cwd, 'b.txt', 'b\n')]) : stalledStream(),
     usesTools: () => conversation([turn([tools.bash(usesTestShell)]), turn([says('all done')])]),
-    startsAnother: () => conversation([turn([tools.bash('setsid sh -c "touch up.txt; sleep 300" & wait')])]),
+    startsAnother: () => conversation([turn([tools.bash(`${inNewSession} sh -c "touch up.txt; sleep 300" & wait`)])]),
     isInterrupted: (cwd) => interruptedScript(harness, cwd),
   };
   return {

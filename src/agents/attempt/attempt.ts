@@ -9,7 +9,7 @@ import { eventIdOf } from '../../protocol/record.ts';
 import { existingBranchOf, isPlanning } from '../../protocol/task/source.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
 import type { RepositoryNames } from '../../protocol/watching/repository-names.ts';
-import { ProcessTree } from '../../sandbox/processes/process-tree.ts';
+import { findProcessTree } from '../../sandbox/processes/supervised.ts';
 import { whileSuspended } from '../../sandbox/processes/suspend.ts';
 import type { Sandbox } from '../../sandbox/sandbox.ts';
 import {
@@ -318,7 +318,7 @@ export class Attempt {
       meshSecret: this.#deps.meshSecret,
       earlierCount: this.#checkpointer?.count ?? 0,
       acknowledgedNoteKeys: () => this.notes.acknowledgedKeys,
-      whileSuspended: (read) => whileSuspended(new ProcessTree(this.#processTagPrefix), read),
+      whileSuspended: (read) => whileSuspended(findProcessTree(this.#processTagPrefix), read),
       log: (text) => this.#reporter.log(text),
     });
   }

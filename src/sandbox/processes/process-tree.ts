@@ -9,8 +9,9 @@ const forkBombThresholdMs = 40;
 
 /**
  * Tracks all processes that one run of a command has started, called the members of the tree.
- * A process is a member if its environment contains the run's id (the process tag), or if its parent, process group or
- * session belongs to a member. Members are remembered between scans.
+ * A process is a member if it is the command itself, if its environment contains the run's id (the process tag), or if
+ * its parent, process group or session belongs to a member. Members are remembered between scans.
+ * Signals go to single members, and never to a process group, whose id may have been reused.
  * A process can escape only by clearing its environment, starting a new session and losing its parent, all between two
  * scans. Only a PID namespace prevents that.
  */
@@ -24,6 +25,9 @@ export class ProcessTree {
    * only after two such scans, because one scan can miss a newly forked child.
    */
   #unusedPids: ReadonlySet<number> = new Set();
+  /** The command, until its parent has seen it exit. Until then, no other process can get its pid. */
+  #leaderPid: number | null = null;
+  #members: ReadonlyMap<number, ProcessInfo> = new Map();
 
   /** `processTag` may be a prefix. All runs whose tags start with it then form one tree. */
   constructor(processTag: string, list = listProcesses) {
@@ -31,11 +35,25 @@ export class ProcessTree {
     this.#listProcesses = list;
   }
 
+  /** The members that the last scan has found. */
+  get members(): readonly ProcessInfo[] {
+    return [...this.#members.values()];
+  }
+
+  /**
+   * Adds a command that this process has just started, whether or not it shows its tag: on a Mac, `ps` shows no
+   * environment for `/bin/sh` or npm. Call `addExitedLeader` as soon as the command has exited.
+   */
+  addLeader(pid: number): void {
+    this.#leaderPid = pid;
+  }
+
   /**
    * Adds a command that may have exited before any scan saw it. Its session then identifies what it has left running.
    * The tag alone does not, because a process shows no environment while it is in `exec`.
    */
   addExitedLeader(pid: number): void {
+    this.#leaderPid = null;
     if (!this.#startTimes.has(pid)) this.#startTimes.set(pid, '');
   }
 
@@ -58,6 +76,7 @@ export class ProcessTree {
       }
     }
     this.#pruneUnusedPids([...processes.values()]);
+    this.#members = members;
     return members;
   }
 
@@ -96,7 +115,7 @@ export class ProcessTree {
   }
 
   #belongsToRun(info: ProcessInfo, processes: ReadonlyMap<number, ProcessInfo>): boolean {
-    if (info.isTagged || this.#startTimes.get(info.pid) === info.startTime) return true;
+    if (info.isTagged || info.pid === this.#leaderPid || this.#startTimes.get(info.pid) === info.startTime) return true;
     return (
       this.#isMember(info.ppid, processes) ||
       this.#isLedByMember(info.groupId, processes) ||

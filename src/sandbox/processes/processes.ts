@@ -19,6 +19,9 @@ export interface ProcessInfo {
   readonly isTagged: boolean;
 }
 
+/** Identifies a process, also after its pid has been reused. */
+export const processKeyOf = ({ pid, startTime }: ProcessInfo): string => `${pid} ${startTime}`;
+
 /** Lists all live processes, excluding zombies. Sets `isTagged` on each process whose tag starts with `processTag`. */
 export const listProcesses = (processTag: string): readonly ProcessInfo[] =>
   isLinux ? listFromProc(processTag) : listFromPs(processTag);
@@ -61,7 +64,10 @@ export function parseStat(stat: string): Omit<ProcessInfo, 'isTagged'> | null {
   };
 }
 
-/** Fallback for macOS. `ps` shows the environment only for the user's own processes, which is enough here. */
+/**
+ * Fallback for macOS. `ps` shows no environment, and so no tag, for Apple's own programs such as `/bin/sh`, or for a Node
+ * program that sets its title, such as npm.
+ */
 function listFromPs(processTag: string): readonly ProcessInfo[] {
   const ps = (...args: string[]): string =>
     execFileSync('ps', args, {

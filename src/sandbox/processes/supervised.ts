@@ -15,6 +15,7 @@ import { resolveNodePath } from './node-path.ts';
 import { openOutputReader } from './output/reader.ts';
 import type { OutputMessage, OutputStream, OutputTransport } from './output/transport.ts';
 import { ProcessTree } from './process-tree.ts';
+import { listProcesses, processKeyOf } from './processes.ts';
 import type { SupervisorMessage, SupervisorRequest } from './supervisor.ts';
 
 /**
@@ -42,7 +43,7 @@ export interface SupervisedCommand {
   readonly limits?: ProcessLimits;
   /**
    * Whether the command may leave servers (background processes) running after it succeeds. The caller must then kill
-   * them by process tag.
+   * them with `findProcessTree`.
    */
   readonly mayLeaveServers?: boolean;
   /** Defaults to `pipes` on Linux, and to `sockets` elsewhere. */
@@ -68,6 +69,22 @@ const maxSupervisorAgeMs = 60_000;
 
 /** Starting Node for each command would cost more than a small command itself. */
 const spareSupervisors = new Spares<Supervisor>();
+
+/** The processes of each running command, as its supervisor has last reported them. */
+const reportedRuns = new Map<Supervisor, { readonly processTag: string; readonly processKeys: readonly string[] }>();
+
+/**
+ * Returns the tree of all commands whose tags start with `tagPrefix`. It includes processes that show no tag, if a
+ * supervisor has reported them.
+ */
+export const findProcessTree = (tagPrefix: string): ProcessTree =>
+  new ProcessTree(tagPrefix, () => {
+    const runs = [...reportedRuns.values()].filter(({ processTag }) => processTag.startsWith(tagPrefix));
+    const reportedKeys = new Set(runs.flatMap(({ processKeys }) => processKeys));
+    return listProcesses(tagPrefix).map((info) =>
+      reportedKeys.has(processKeyOf(info)) ? { ...info, isTagged: true } : info,
+    );
+  });
 
 /** The peer's side of a supervisor process. */
 class Supervisor implements Spare {
@@ -121,12 +138,17 @@ class Supervisor implements Spare {
     let isOver = false;
     const onMessage = (message: SupervisorMessage): void => {
       if (message.type === 'output') return onOutput(message);
+      if (message.type === 'members') {
+        reportedRuns.set(this, { processTag: request.mark, processKeys: message.processKeys });
+        return;
+      }
       if (message.type !== 'empty') {
         exit = message;
         if (message.type === 'exited' && message.hasLeftServers) resolve(message);
         return;
       }
       isOver = true;
+      reportedRuns.delete(this);
       this.#process.off('message', onMessage);
       resolve(exit ?? { type: 'not-started', reason: 'it cannot be killed' });
       if (message.isReusable && this.isOpen) onFree();
@@ -135,7 +157,8 @@ class Supervisor implements Spare {
     this.#process.on('message', onMessage);
     const afterDeath = this.#exitReason.then(async (reason): Promise<CommandExit> => {
       // The supervisor was killed before it could clean up, so kill the remaining processes here.
-      if (!isOver) await new ProcessTree(request.mark).kill();
+      if (!isOver) await findProcessTree(request.mark).kill();
+      reportedRuns.delete(this);
       return exit ?? { type: 'not-started', reason };
     });
     this.#send(request);

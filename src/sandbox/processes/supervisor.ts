@@ -14,7 +14,7 @@ import { closeInheritedFiles } from './inherited-files.ts';
 import type { OutputMessage, OutputRequest } from './output/transport.ts';
 import { type CommandOutputWriter, openOutputWriter, openPipe } from './output/writer.ts';
 import { ProcessTree } from './process-tree.ts';
-import { listNewerProcesses, ProcessTagVariable, readOrNull } from './processes.ts';
+import { listNewerProcesses, ProcessTagVariable, processKeyOf, readOrNull } from './processes.ts';
 
 export type SupervisorRequest =
   | {
@@ -41,11 +41,16 @@ type StartRequest = Extract<SupervisorRequest, { type: 'start' }>;
 export type SupervisorMessage =
   | OutputMessage
   | CommandExit
+  /** The command's processes have changed. The peer cannot find those that show no tag by itself. */
+  | { readonly type: 'members'; readonly processKeys: readonly string[] }
   /** A command's last message: the process tree is empty, except for processes that cannot be killed. */
   | { readonly type: 'empty'; readonly isReusable: boolean };
 
 /** How often to scan for new processes, so that they are already tracked if they become orphans. */
 const scanIntervalMs = 1_000;
+
+/** Tells the peer about the command early, but spares the shortest commands a scan. */
+const firstScanDelayMs = 50;
 
 /** The exit code of a shell or sandbox whose child got SIGKILL. */
 const killedExitCode = 137;
@@ -63,6 +68,7 @@ class Run {
    */
   readonly #exitReported: Promise<void>;
   #isEnding = false;
+  #reportedKeys: readonly string[] = [];
 
   constructor(request: StartRequest) {
     const { cwd, env, mark: processTag, limits } = request;
@@ -88,12 +94,25 @@ class Run {
         detached: true,
       });
     const child = monitor === null ? launch() : monitor.launch(launch);
+    if (child.pid !== undefined) tree.addLeader(child.pid);
     const stdin = child.pid === undefined ? null : child.stdin;
     this.#relay = stdin && relayStdin(inputFd, stdin, env.PATH).once('error', this.end);
     closeSync(inputFd);
     output.onSpawned(child);
-    this.#timers.push(setInterval(() => (monitor === null ? tree.scan() : monitor.enforceLimits()), scanIntervalMs));
+    this.#timers.push(setTimeout(this.#scan, firstScanDelayMs), setInterval(this.#scan, scanIntervalMs));
     this.#exitReported = this.#reportExit(child, startedAt, () => request.mayLeaveServers && tree.scan().length > 0);
+  }
+
+  readonly #scan = (): void => {
+    if (this.#monitor === null) this.#tree.scan();
+    else this.#monitor.enforceLimits();
+    this.#reportMembers();
+  };
+
+  #reportMembers(): void {
+    const processKeys = this.#tree.members.map(processKeyOf);
+    if (processKeys.join() !== this.#reportedKeys.join()) sendToPeer({ type: 'members', processKeys });
+    this.#reportedKeys = processKeys;
   }
 
   /** Kills all processes of the command, and then tells the peer. */
@@ -142,6 +161,7 @@ class Run {
       } as const;
       const keepsServers = code === 0 && !this.#isEnding && hasServersToKeep();
       if (keepsServers) {
+        this.#reportMembers();
         this.#timers.push(setInterval(() => hasServersToKeep() || this.end(), scanIntervalMs));
         // The peer takes this exit for the command's end, so the output must arrive first.
         await this.#output.flush();

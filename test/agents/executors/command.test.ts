@@ -5,7 +5,7 @@ import { CommandExecutor } from '../../../src/agents/executors/command.ts';
 import type { ExecutorOutcome } from '../../../src/agents/executors/executor.ts';
 import { type Behaviour, type Changes, useBench, usesTestShell } from '../../contracts/executor.ts';
 import { contractOf } from '../../contracts/model-executor.ts';
-import { testOnLinux } from '../../support/system/linux.ts';
+import { inNewSession } from '../../support/system/new-session.ts';
 import { inVirtualTime } from '../../support/virtual-time.ts';
 import { waitFor } from '../../support/wait.ts';
 import { alive } from '../support.ts';
@@ -113,8 +113,8 @@ describe('a command fails', () => {
     });
   });
 
-  testOnLinux('if it is silent for too long, but not before', async () => {
-    const command = 'for i in 1 2 3; do echo $i; until [ -e $i ]; do sleep 0.1; done; done; setsid sleep 300';
+  test('if it is silent for too long, but not before', async () => {
+    const command = `for i in 1 2 3; do echo $i; until [ -e $i ]; do sleep 0.1; done; done; ${inNewSession} sleep 300`;
     const outcome = await inVirtualTime(async (pass) => {
       const outcome = run(command, { limits: { idleMs: 10_000 } });
       for (const line of ['1', '2', '3']) {
@@ -138,7 +138,7 @@ const behaviours: Readonly<Record<Behaviour, string>> = {
   fails: 'echo no such module >&2; exit 4',
   goesOnForEver: 'while :; do echo again; sleep 0.1; done',
   fallsSilent: 'echo b > b.txt; echo up; sleep 300',
-  startsAnother: 'setsid sh -c "touch up.txt; sleep 300" & wait',
+  startsAnother: `${inNewSession} sh -c "touch up.txt; sleep 300" & wait`,
   usesTools: usesTestShell,
   isInterrupted: `
     if test -e "$PEER_SESSION_DIR/first"; then echo 2 > second.txt; exit; fi

@@ -35,6 +35,19 @@ test('a server without a readable tag is found if its command has exited before 
   expect(tree.scan()).toEqual([server]);
 });
 
+test('a command without a readable tag is a member from its start, with its process group', () => {
+  const tree = new ProcessTree('mark', () => [living(shell), living(agent), serverOf(agent)]);
+  tree.addLeader(agent);
+  expect(tree.scan()).toEqual([agent, server]);
+});
+
+test('once the command has exited, a process that gets its pid is a stranger, and so is its group', () => {
+  const tree = new ProcessTree('mark', () => [living(shell), living(agent), serverOf(agent)]);
+  tree.addLeader(agent);
+  tree.addExitedLeader(agent);
+  expect([tree.scan(), tree.scan()]).toEqual([[], []]);
+});
+
 test('a stranger is left alone, although the leader of its process group had the pid of a member that has ended', () => {
   const [nothing, another] = [[living(shell)], [living(shell), serverOf(agent)]];
   expect(scans(agentRuns, nothing, nothing, another)).toEqual([[agent], [], [], []]);

@@ -11,7 +11,9 @@ import { isLinux } from '../../../src/base/systems/linux.ts';
 import type { CommandExit } from '../../../src/sandbox/processes/exit.ts';
 import type { OutputTransport } from '../../../src/sandbox/processes/output/transport.ts';
 import { ProcessTree } from '../../../src/sandbox/processes/process-tree.ts';
+import { ProcessTagVariable } from '../../../src/sandbox/processes/processes.ts';
 import {
+  findProcessTree,
   type SupervisedCommand,
   type SupervisedProcess,
   supervise,
@@ -265,6 +267,57 @@ describe.each(transports)('with %s, no process is left', (transport) => {
     process.kill(Number(line.split(' ').at(-1)), 'SIGKILL');
     expect(await supervised.done).toMatchObject({ type: 'not-started', reason: expect.stringContaining('SIGKILL') });
     expect(alive(mark)).toBe(0);
+  });
+});
+
+/** On a Mac, `ps` shows no environment for `/bin/sh`, `sleep` or npm. */
+describe('with a process list that shows no tags, no process is left', () => {
+  useTransport('sockets');
+  const family = "sleep 300 & (sleep 300 &); sh -c 'sleep 300 & sleep 300' &";
+  let tag = '';
+
+  /** The command replaces the tag that the supervisor and the peer look for with `mark`, which only this test knows. */
+  function runUntagged(script: string, more?: Partial<SupervisedCommand>): Promise<SupervisedProcess> {
+    tag = randomUUID();
+    const args = [`${ProcessTagVariable}=${mark}`, '/bin/sh', '-c', script];
+    return run('', { file: '/usr/bin/env', args, processTag: tag, ...more });
+  }
+
+  testOnLinux('after the command was killed', async () => {
+    const supervised = await runUntagged(`${family} wait`);
+    await spreadOut();
+    await supervised.kill();
+    expect(alive(mark)).toBe(0);
+  });
+
+  testOnLinux('after the command has ended', async () => {
+    const { done } = await runUntagged(`${family} until [ -e go ]; do sleep 0.1; done`);
+    await spreadOut();
+    writeFileSync(join(folder.path, 'go'), '');
+    expect(await done).toMatchObject({ type: 'exited', code: 0 });
+    expect(alive(mark)).toBe(0);
+  });
+
+  testOnLinux('after the peer has stopped the servers of a command', async () => {
+    const { done } = await runUntagged(family, { mayLeaveServers: true });
+    expect(await done).toMatchObject({ code: 0, hasLeftServers: true });
+    await findProcessTree(tag).kill();
+    expect(alive(mark)).toBe(0);
+  });
+
+  testOnLinux('after the supervisor itself was killed', async () => {
+    const { done } = await runUntagged(`${family} echo $PPID; wait`);
+    await spreadOut();
+    const line = await waitFor('its pid', () => findProcessTree(tag).scan().length > 0 && lines[0]);
+    process.kill(Number(line.split(' ').at(-1)), 'SIGKILL');
+    await done;
+    expect(alive(mark)).toBe(0);
+  });
+
+  testOnLinux('but the processes of another command stay', async () => {
+    await runUntagged(`${family} wait`);
+    await spreadOut();
+    expect(findProcessTree(randomUUID()).scan()).toEqual([]);
   });
 });
 

@@ -6,6 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import * as acp from '@agentclientprotocol/sdk';
 import { z } from 'zod';
+import { inNewSession } from '../system/new-session.ts';
 
 const [behaviour = '', text = ''] = process.argv.slice(2);
 let isLoaded = false;
@@ -94,7 +95,7 @@ async function work(prompt: string, client: acp.AgentContext): Promise<acp.StopR
       await shell('echo "$(ruby) $(python3) $VIRTUAL_ENV" > used.txt');
       break;
     case 'startsAnother':
-      await shell('setsid sh -c "touch up.txt; sleep 300" & wait');
+      await shell(`${inNewSession} sh -c "touch up.txt; sleep 300" & wait`);
       break;
     case 'isInterrupted':
       await shell(isLoaded ? 'echo 2 > second.txt' : 'echo 1 > first.txt; touch begun.txt; sleep 300');

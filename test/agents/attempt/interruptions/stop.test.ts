@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { inNewSession } from '../../../support/system/new-session.ts';
 import { waitFor } from '../../../support/wait.ts';
 import { usePc, validMs, writes } from '../../pc.ts';
 import { alive, Reports } from '../../support.ts';
@@ -13,7 +14,7 @@ const pc = usePc();
 
 describe('stopping an attempt', () => {
   test('ends all processes of the agent, and is reported once', async () => {
-    const { agents, reports, job, said } = pc.start('setsid sleep 300 & echo up; wait');
+    const { agents, reports, job, said } = pc.start(`${inNewSession} sleep 300 & echo up; wait`);
     await said('up');
     expect(alive(pc.mark)).toBeGreaterThan(1);
     agents.stop(job.run, 'cancelled');
