@@ -3,10 +3,12 @@
  * the user then learns it before an agent is paid.
  */
 import { randomUUID } from 'node:crypto';
-import { writeFile } from 'node:fs/promises';
+import { constants } from 'node:fs';
+import { type FileHandle, open, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { sanitizeLine } from '../../base/console-text.ts';
 import { messageOf } from '../../base/exit.ts';
+import { launch } from '../../base/processes/launcher.ts';
 import {
   createStderrTail,
   formatElapsed,
@@ -57,7 +59,18 @@ const steps: readonly SelfTestStep[] = [
 
 /** Printed after each step. One command runs all steps, because each start of sandbox-runtime takes half a second. */
 const stepMarker = 'self-test: step passed';
-const script = steps.map((step) => `${step.script} || exit\necho '${stepMarker}'`).join('\n');
+
+/** A named pipe that the shell and its child hold open for as long as they live. */
+const lifelineFile = 'lifeline';
+const stopMarker = 'self-test: waiting to be stopped';
+
+/** The last step passes only if the peer ends it. `$2` is its time limit in seconds. */
+const stopStep: SelfTestStep = {
+  activity: 'stopping a command',
+  script: `exec 3> ${lifelineFile} && { sleep "$2" & echo '${stopMarker}'; wait; }`,
+};
+
+const script = [...steps, stopStep].map((step) => `${step.script} || exit\necho '${stepMarker}'`).join('\n');
 
 interface SelfTestFailure {
   readonly step: SelfTestStep;
@@ -87,10 +100,12 @@ async function runSteps(
   stepTimeoutMs: number,
 ): Promise<SelfTestFailure | null> {
   await writeFile(join(paths.clone, longLine.file), `${longLine.character.repeat(longLine.bytes)}\n`);
+  await launch('mkfifo', [lifelineFile], { cwd: paths.clone });
+  await using lifeline = await open(join(paths.clone, lifelineFile), constants.O_RDONLY | constants.O_NONBLOCK);
   const command = await sandbox.confine(
     {
       file: '/bin/sh',
-      args: ['-c', script, 'sh', resolveNodePath()],
+      args: ['-c', script, 'sh', resolveNodePath(), String(stepTimeoutMs / 1_000)],
       cwd: paths.clone,
       env: buildAgentEnvironment(tmpDir),
       processTag: randomUUID(),
@@ -103,23 +118,36 @@ async function runSteps(
   let passedCount = 0;
   let receivedBytes = 0;
   let isMarker = false;
+  const stop = new AbortController();
   const exit = await runWithTimeLimits(
     command,
     { wallMs: steps.length * stepTimeoutMs, idleMs: stepTimeoutMs },
-    new AbortController().signal,
+    stop.signal,
     (line, stream) => {
       isMarker = stream === 'stdout' && line === stepMarker;
       if (isMarker) passedCount += 1;
+      else if (line === stopMarker) stop.abort();
       else if (stream === 'stderr') stderr.push(line);
       else if (line.startsWith(longLine.character)) receivedBytes += line.length;
     },
     () => isMarker,
   );
-  const step = steps[passedCount];
-  if (step !== undefined) return { step, cause: describeExit(exit, stepTimeoutMs) + formatLastOutput(stderr.lines) };
+  if (!stop.signal.aborted) {
+    const cause = describeExit(exit, stepTimeoutMs) + formatLastOutput(stderr.lines);
+    return { step: steps[passedCount] ?? stopStep, cause };
+  }
+  if (passedCount > steps.length) return { step: stopStep, cause: 'it ran on to its end' };
+  if (await hasWriter(lifeline)) return { step: stopStep, cause: 'one of its processes is still running' };
   if (receivedBytes !== longLine.bytes) return { step: outputStep, cause: `${receivedBytes} bytes arrived` };
   return null;
 }
+
+/** Reading an empty pipe without blocking fails with EAGAIN if a writer is left, and otherwise finds its end. */
+const hasWriter = (pipe: FileHandle): Promise<boolean> =>
+  pipe.read().then(
+    () => false,
+    () => true,
+  );
 
 function describeExit(exit: TimedCommandExit, stepTimeoutMs: number): string {
   if (exit.type === 'not-started') return exit.reason;

@@ -1,8 +1,15 @@
-import { existsSync } from 'node:fs';
+import { spawn } from 'node:child_process';
+import { closeSync, existsSync, openSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import { afterEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { runSelfTest, selfTestStepTimeoutMs } from '../../../src/daemon/checks/self-test.ts';
-import { noSandbox, noSandboxFactory, type SandboxFactory, withConfine } from '../../../src/sandbox/sandbox.ts';
+import {
+  noSandbox,
+  noSandboxFactory,
+  type Sandbox,
+  type SandboxFactory,
+  withConfine,
+} from '../../../src/sandbox/sandbox.ts';
 import { useFolder } from '../../agents/support.ts';
 import { sandboxesFor, whyNoSandbox } from '../../sandbox/support.ts';
 import { standIn } from '../../support/system/stand-in.ts';
@@ -79,6 +86,31 @@ describe('the self-test fails, and names the step and a way out', () => {
     const { state, detail } = await runSelfTest(noSandboxFactory);
     expect([state, detail]).toEqual(['bad', expect.stringMatching(expected)]);
     expect(detail).toContain('in a container');
+  });
+
+  it('if a process survives the stop', async () => {
+    const log = join(folder.path, 'log');
+    // Like a container engine, this sandbox runs the command out of the supervisor's reach, and only relays its output.
+    const confine: Sandbox['confine'] = async (command) => {
+      const { file, args, cwd, env } = command;
+      const output = openSync(log, 'w');
+      const { pid } = spawn(file, args, { cwd, env, stdio: ['ignore', output, output], detached: true });
+      closeSync(output);
+      onTestFinished(() => void process.kill(-Number(pid), 'SIGKILL'));
+      return { ...command, args: ['-c', `tail -n +1 -f ${log}`] };
+    };
+    const { detail } = await runSelfTest(
+      { name: 'the stand-in', open: () => withConfine(noSandbox, confine) },
+      300_000,
+    );
+    expect(detail).toContain('while stopping a command: one of its processes is still running');
+  });
+
+  it('if the stop does not keep the next line from running', async () => {
+    // The output arrives only after the command has run to its end.
+    replaceProgram('sleep', 'exit 0');
+    const { detail } = await runSelfTest(sandboxWith('output=$("$@"); echo "$output"'));
+    expect(detail).toContain('while stopping a command: it ran on to its end');
   });
 
   it('if the sandbox aborts', async () => {
