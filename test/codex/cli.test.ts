@@ -58,6 +58,7 @@ describe.each(versions)('Codex %s', (version) => {
     const baseUrl = await start(conversation([turn([bash('echo 1 > "$TMPDIR/a" && cp "$TMPDIR/a" a.txt')]), done]));
     await bench.run(realCodex(version, { baseUrl, key: keyOf('a key') }));
     expect(bench.read('a.txt'), lastCall()).toBe('1\n');
+    if (reason === null) expect(JSON.stringify(bench.events)).not.toContain('without its own sandbox');
   });
 
   test('starts anew with the whole prompt if a session cannot be read', async () => {

@@ -9,27 +9,36 @@ import { createLaunchFolder } from '../cli/launch-folder.ts';
 import type { LaunchContext } from '../executor.ts';
 import { findRepositoryRoot, readRepositoryGuidance } from '../guidance.ts';
 import type { CodexModelAccess } from './access.ts';
+import {
+  type CodexSandbox,
+  describeBuiltInSandbox,
+  noBuiltInSandbox,
+  probeBuiltInSandbox,
+} from './built-in-sandbox.ts';
 import type { ModelConfig } from './model.ts';
 import { prepareSession } from './session.ts';
 
 export interface CodexCli {
   readonly file: string;
-  /** Whether the CLI's built-in sandbox works on this PC. */
-  readonly hasBuiltInSandbox: boolean;
   readonly modelConfig: ModelConfig;
   /** Sets up the CLI's access to the model. `folder` is the CODEX_HOME of this run. */
   readonly setUpAccess: (folder: string) => Promise<CodexModelAccess>;
 }
 
-/**
- * Creates a fresh folder for the CLI. Returns the command that runs the CLI, and the hosts and login that its sandbox
- * must allow.
- */
+export interface CodexLaunch {
+  readonly command: SupervisedCommand;
+  /** The hosts and the login that the peer's sandbox must allow. */
+  readonly sandboxNeeds: CodexModelAccess['sandboxNeeds'];
+  /** Why the CLI's built-in sandbox does not work, if the peer has none either. */
+  readonly sandboxProblem: string | null;
+}
+
+/** Creates a fresh folder for the CLI, and returns the command that runs the CLI. */
 export async function buildCodexCommand(
   context: LaunchContext,
   cli: CodexCli,
   { resumedId, text }: LaunchOptions,
-): Promise<{ readonly command: SupervisedCommand; readonly sandboxNeeds: CodexModelAccess['sandboxNeeds'] }> {
+): Promise<CodexLaunch> {
   const { cwd, tmpDir, processTag, sessionDir, isConfined, toSandboxPath } = context;
   const folder = await createLaunchFolder(context.folder, 'codex');
   const codexHome = join(folder, 'home');
@@ -38,33 +47,27 @@ export async function buildCodexCommand(
   await writeFile(stdin, text);
   await symlink(toSandboxPath(await prepareSession(sessionDir, resumedId !== null)), join(codexHome, 'sessions'));
   const access = await cli.setUpAccess(codexHome);
-  const sandboxConfig = isConfined || !cli.hasBuiltInSandbox ? noSandboxConfig : await builtInSandboxConfig(context);
   await copySkills(context.personal ?? emptyPersonalConfig, join(codexHome, 'skills'));
   const isRepositoryTrusted = isConfined && access.sandboxNeeds.login === undefined;
-  const config = {
-    ...(await buildConfig(context, cli, isRepositoryTrusted)),
-    ...(await buildShellConfig(folder)),
-    ...sandboxConfig,
-    ...access.config,
-  };
+  const config = { ...(await buildConfig(context, cli, isRepositoryTrusted)), ...(await buildShellConfig(folder)) };
   const { stringify } = await import('smol-toml');
-  await writeFile(join(codexHome, 'config.toml'), stringify(config));
-  return {
-    command: {
+  const configure = async (sandbox: CodexSandbox): Promise<SupervisedCommand> => {
+    await writeFile(join(codexHome, 'config.toml'), stringify({ ...config, ...sandbox.config, ...access.config }));
+    return {
       file: cli.file,
-      args: buildCodexArgs(context.sandboxCwd, sandboxConfig.sandbox_mode, resumedId),
+      args: buildCodexArgs(sandbox.cwd, sandbox.config.sandbox_mode, resumedId),
       cwd,
-      env: {
-        ...buildAgentEnvironment(tmpDir),
-        ...cacheEnv(tmpDir, sandboxConfig !== noSandboxConfig),
-        ...access.env,
-        CODEX_HOME: toSandboxPath(codexHome),
-      },
+      env: { ...buildAgentEnvironment(tmpDir), ...sandbox.env, ...access.env, CODEX_HOME: toSandboxPath(codexHome) },
       processTag,
       stdin,
-    },
-    sandboxNeeds: access.sandboxNeeds,
+    };
   };
+  const { sandboxNeeds } = access;
+  if (isConfined) return { command: await configure(noBuiltInSandbox(context)), sandboxNeeds, sandboxProblem: null };
+  const sandboxed = await configure(await describeBuiltInSandbox(context));
+  const sandboxProblem = await probeBuiltInSandbox(sandboxed);
+  const command = sandboxProblem === null ? sandboxed : await configure(noBuiltInSandbox(context));
+  return { command, sandboxNeeds, sandboxProblem };
 }
 
 /**
@@ -150,31 +153,3 @@ const disabledFeatures = [
   // Without a connection, the CLI would retry until the run is over its time, which fails the attempt.
   'unbounded_connection_retries',
 ];
-
-/**
- * Disables the CLI's built-in sandbox. Used if the peer's sandbox confines the CLI, or if the built-in sandbox does not
- * work on this PC.
- */
-const noSandboxConfig = { sandbox_mode: 'danger-full-access' } as const;
-
-/**
- * Configures the CLI's built-in sandbox. The agent must be able to write and commit in its clone. Network access is on,
- * because even a test against a local server needs it.
- */
-async function builtInSandboxConfig({ cwd, outputDir, otherDirs = [] }: LaunchContext) {
-  const root = await findRepositoryRoot(cwd);
-  return {
-    sandbox_mode: 'workspace-write',
-    sandbox_workspace_write: {
-      network_access: true,
-      writable_roots: [root, join(root, '.git'), outputDir ?? [], otherDirs].flat(),
-      // Keep the CLI's sandbox out of the shared /tmp, where it would leave empty folders such as `.git`. The agent has
-      // a private TMPDIR instead.
-      exclude_slash_tmp: true,
-    },
-  };
-}
-
-/** Redirects caches to `tmp`, because the CLI's sandbox makes the user's caches read-only. */
-const cacheEnv = (tmp: string, usesBuiltInSandbox: boolean): Readonly<Record<string, string>> =>
-  usesBuiltInSandbox ? { npm_config_cache: join(tmp, 'npm'), XDG_CACHE_HOME: join(tmp, 'cache') } : {};

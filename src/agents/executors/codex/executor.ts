@@ -51,7 +51,6 @@ interface InstalledCli extends CodexVersion {
 interface RunState extends InstalledCli {
   /** The API proxy and its adapter for OpenAI's API. Null if the CLI calls the API directly with its stored login. */
   readonly metering: { readonly proxy: ApiProxy; readonly api: ResponsesApi } | null;
-  readonly hasBuiltInSandbox: boolean;
   readonly context: ExecutorContext;
   readonly onEvent: OnEvent;
   readonly onAnswer: () => void;
@@ -98,7 +97,7 @@ export class CodexExecutor implements Executor {
       login.type === 'own' ? setUpUserLoginAccess(this.#settings, context, folder) : codexProxyAccess(absentProxy);
     const { command, sandboxNeeds } = await buildCodexCommand(
       context,
-      { file: executable.file, hasBuiltInSandbox: false, setUpAccess, modelConfig },
+      { file: executable.file, setUpAccess, modelConfig },
       { resumedId: null, text: '' },
     );
     // Both commands read the config.toml that a task would get.
@@ -117,7 +116,6 @@ export class CodexExecutor implements Executor {
       ...specialistWarnings(context),
     ])
       onEvent(meshLogEvent(warning));
-    const hasBuiltInSandbox = !context.isConfined && (await this.#probeBuiltInSandbox(cli.executable));
     const runAgent = (metering: RunState['metering']): Promise<ExecutorOutcome> => {
       const agent: DrivableAgent = {
         name: codex.name,
@@ -125,10 +123,7 @@ export class CodexExecutor implements Executor {
         findSavedSessionId: async () =>
           findCodexSession(context.sessionDir, await readSessionFile(context.sessionDir, 'id'))?.id ?? null,
         launch: (launch, limitedContext, onLaunchEvent, onAnswer) =>
-          this.#launch(
-            { ...cli, hasBuiltInSandbox, metering, context: limitedContext, onEvent: onLaunchEvent, onAnswer },
-            launch,
-          ),
+          this.#launch({ ...cli, metering, context: limitedContext, onEvent: onLaunchEvent, onAnswer }, launch),
       };
       return driveAgent(agent, context, onEvent);
     };
@@ -164,12 +159,6 @@ export class CodexExecutor implements Executor {
     return { executable, login, ownModel: config.ownModel, ...version };
   }
 
-  /** Checks whether the CLI's built-in sandbox works on this PC. That sandbox is the fallback if the peer has none. */
-  async #probeBuiltInSandbox({ file }: AgentExecutable): Promise<boolean> {
-    const { home: cwd, env } = this.#settings.userCli;
-    return !(await runProgram(file, ['sandbox', '--', 'true'], { cwd, env })).failed;
-  }
-
   /** A handed-over conversation keeps its model, except on a self-hosted server, which has only its own. */
   async #chooseModel(context: ExecutorContext, cli: InstalledCli): Promise<ModelConfig> {
     const isSelfHosted = cli.login.type === 'api-key' && this.isPrepaid;
@@ -192,7 +181,7 @@ export class CodexExecutor implements Executor {
   }
 
   async #launch(runState: RunState, launch: LaunchOptions): Promise<LaunchOutcome> {
-    const { executable, login, metering, hasBuiltInSandbox, context, onEvent } = runState;
+    const { executable, login, metering, context, onEvent } = runState;
     const { limits, signal, confine, sandboxCwd, sessionDir } = context;
     const resumedSession = launch.resumedId === null ? null : findCodexSession(sessionDir, launch.resumedId);
     let sessionLog = resumedSession === null ? null : SessionLog.resume(resumedSession.file);
@@ -201,16 +190,13 @@ export class CodexExecutor implements Executor {
       metering === null
         ? setUpUserLoginAccess(this.#settings, context, folder)
         : Promise.resolve(codexProxyAccess(metering.proxy, hasWebSearch));
-    const { command, sandboxNeeds } = await buildCodexCommand(
+    const { command, sandboxNeeds, sandboxProblem } = await buildCodexCommand(
       context,
-      {
-        file: executable.file,
-        hasBuiltInSandbox,
-        setUpAccess,
-        modelConfig: await this.#chooseModel(context, runState),
-      },
+      { file: executable.file, setUpAccess, modelConfig: await this.#chooseModel(context, runState) },
       launch,
     );
+    if (sandboxProblem !== null)
+      onEvent(meshLogEvent(`Codex runs without its own sandbox, which does not work here: ${sandboxProblem}`));
     const transcript = new CodexTranscript(sandboxCwd);
     const stderrTail = createStderrTail();
     const abortController = new AbortController();

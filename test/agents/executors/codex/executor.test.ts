@@ -1,7 +1,8 @@
 // @module-tag slow
 
-import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import { parse } from 'smol-toml';
 import { expect, test } from 'vitest';
 import { findCodex } from '../../../../src/agents/executors/codex/executable.ts';
 import { CodexExecutor } from '../../../../src/agents/executors/codex/executor.ts';
@@ -111,6 +112,30 @@ test.each([
   logIn(folder.path);
   await bench.run(executor({ hasSandbox }));
   expect(kept('config.toml')).toMatch(mode);
+  expect(JSON.stringify(bench.events).includes('Codex runs without its own sandbox')).toBe(!hasSandbox);
+});
+
+test('the CLI’s own sandbox gets no writable folder behind a link, which it would refuse on macOS', async () => {
+  logIn(folder.path);
+  const link = join(folder.path, 'link');
+  symlinkSync(dirname(bench.cwd), link);
+  const cwd = join(link, basename(bench.cwd));
+  await bench.run(executor(), { cwd });
+  const attemptDir = dirname(bench.cwd);
+  expect(parse(kept('config.toml')).sandbox_workspace_write).toMatchObject({
+    writable_roots: [bench.cwd, join(bench.cwd, '.git'), join(attemptDir, 'tmp')],
+    exclude_tmpdir_env_var: true,
+  });
+  expect(kept('args')).toContain(`--cd ${bench.cwd} `);
+  expect(kept('env')).toMatch(/^TMPPREFIX=\/tmp\/peer-\w+\/zsh$/m);
+});
+
+test('the CLI’s own sandbox is probed with the settings and the TMPDIR of the task', async () => {
+  logIn(folder.path);
+  await bench.run(executor());
+  const probed = (name: string): string => readFileSync(join(folder.path, 'bin', `probe-${name}`), 'utf8');
+  expect(probed('config.toml')).toBe(kept('config.toml'));
+  expect(probed('env').split('\n')).toContain(/^TMPDIR=.*/m.exec(kept('env'))?.[0]);
 });
 
 test('a plan that has ended makes it unavailable until the reset', async () => {

@@ -33,7 +33,10 @@ case "$1 $2" in
   "exec --help") echo '--json --cd --skip-git-repo-check' ;;
   "login status") exit ${plan.isLoggedIn ? 0 : 1} ;;
   "debug models") exit 2 ;;
-  "sandbox --") exit ${plan.hasSandbox ? 0 : 1} ;;
+  "sandbox -c")
+    env > '${folder}'/probe-env
+    cp "$CODEX_HOME"/config.toml '${folder}'/probe-config.toml
+    exit ${plan.hasSandbox ? 0 : 1} ;;
   *)
     call='${folder}'/calls/$(ls '${folder}'/calls | wc -l)
     mkdir "$call"
