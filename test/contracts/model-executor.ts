@@ -437,6 +437,20 @@ const cases = {
     const summary = expect.stringMatching(/Round.*Count in millicents.*QUESTION: Which one\?$/s);
     expect(await bench.run(world.executor)).toEqual({ type: 'finished', summary });
   },
+  'reports what the model says beside its last tool call': async ({ start, bench, harness: { tools } }: Scene) => {
+    const world = await start(
+      conversation([
+        turn([says('I shall look.'), tools.bash('true')]),
+        turn([says('Sums round down.'), tools.bash('true')]),
+        turn([tools.bash('true')]),
+        turn([says('See above.')]),
+      ]),
+    );
+    expect(await bench.run(world.executor)).toMatchObject({
+      summary: 'See above.',
+      messageBeforeLast: 'Sums round down.',
+    });
+  },
   'resumes a session with the whole conversation, and with the interrupted call as an error': async (scene: Scene) => {
     const world = await scene.start(interruptedScript(scene.harness, scene.bench.cwd));
     await interruptAndGoOn(world);

@@ -169,6 +169,8 @@ export const maxReportedItems = 1_000;
 export interface TurnReport {
   /** The messages with which the agent has ended its turn. There are several after a note or a Stop hook. */
   readonly summary: string | null;
+  /** The agent's last words before `summary`, usually beside a tool call. `summary` may only point to them. */
+  readonly messageBeforeLast?: string;
   /** Set if `summary` is a remark about the progress, and not a final answer. */
   readonly isOnlyCommentary?: true;
   /** A plan that a program has printed before its last lines. */

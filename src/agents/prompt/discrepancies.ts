@@ -1,8 +1,10 @@
 /** The question that an agent gets if its last message and its workspace disagree. */
 import { z } from 'zod';
 import { limitList } from '../../base/console-text.ts';
+import { clip } from '../../base/lines.ts';
 import { maxNewFolderFiles } from '../../git/commit/checks/large-folders.ts';
 import { describeStrandedWork, strandedPathsSchema } from '../../git/commit/stranded-work.ts';
+import { Limits } from '../../protocol/values/limits.ts';
 import { answerPrefix, planPrefix, questionPrefix } from './last-message.ts';
 import { formatPaths } from './rules.ts';
 
@@ -13,6 +15,11 @@ export const discrepancySchema = z.discriminatedUnion('type', [
   z.object({ type: z.literal('contradiction'), other: z.enum(['question', 'plan']) }),
   /** The message has `NOTHING TO DO` below its first line, and there is a change. */
   z.object({ type: z.literal('late-marker') }),
+  /**
+   * `text` is the message before the last, which people do not see. `earlierSummary` is the summary without that turn,
+   * because the agent's answer replaces both messages.
+   */
+  z.object({ type: z.literal('unseen-message'), text: z.string(), earlierSummary: z.string().nullable() }),
   z.object({ type: z.literal('uncommitted-files'), paths: texts }),
   z.object({ type: z.literal('stranded-work'), places: z.array(strandedPathsSchema).readonly() }),
   z.object({ type: z.literal('ignored-files'), paths: texts }),
@@ -28,6 +35,7 @@ export type Discrepancy = z.infer<typeof discrepancySchema>;
 const topics: Readonly<Record<Discrepancy['type'], string>> = {
   contradiction: 'markers that contradict each other',
   'late-marker': 'its change, because its message also says that there is nothing to do',
+  'unseen-message': 'what it has written before its last message',
   'uncommitted-files': 'files that it has not committed',
   'stranded-work': 'work in a stash, a branch, a worktree or a submodule',
   'ignored-files': 'new files that git ignores',
@@ -48,11 +56,17 @@ const submoduleAdvice =
 
 const planEnding = `Write your whole plan again, and begin with \`${planPrefix}\`.`;
 const summaryEnding = 'People get your earlier message too, so say only what is new.';
+const wholeEnding = `Your answer replaces that message and your last one, so say all that the person needs. If a question is still open, end with a line that starts with \`${questionPrefix}\`. Keep any other marker that still applies.`;
 
 /** No line of the prompt starts with a marker, because a program may echo its input. */
 export function buildDiscrepancyPrompt(discrepancies: readonly Discrepancy[], subject: 'plan' | 'summary'): string {
-  const ending = subject === 'plan' ? planEnding : isOnlyScratchFiles(discrepancies) ? [] : summaryEnding;
-  return `${[discrepancies.map(formatDiscrepancy), ending].flat().join('\n\n')}\n`;
+  return `${[...discrepancies.map(formatDiscrepancy), chooseEnding(discrepancies, subject) ?? []].flat().join('\n\n')}\n`;
+}
+
+function chooseEnding(discrepancies: readonly Discrepancy[], subject: 'plan' | 'summary'): string | null {
+  if (subject === 'plan') return planEnding;
+  if (discrepancies.some(({ type }) => type === 'unseen-message')) return wholeEnding;
+  return isOnlyScratchFiles(discrepancies) ? null : summaryEnding;
 }
 
 /** If so, the agent's answer is only for the peer. */
@@ -67,6 +81,9 @@ function formatDiscrepancy(discrepancy: Discrepancy): string {
         : `Your last message has both \`${questionPrefix}\` and \`${answerPrefix}\`, which contradict each other. If you cannot go on without a person, ask your question again, with its marker. If the task needs no work at all, undo any changes, and begin your answer with \`${answerPrefix}\`. If the work is done, use no marker.`;
     case 'late-marker':
       return `A line of your last message says \`${answerPrefix}\`, but you have made a change. The change will be published. If none of it is wanted, undo it now, including your commits.`;
+    // An agent that has lost its session cannot repeat the message without the quote.
+    case 'unseen-message':
+      return `The person sees only your last message, and not this one from just before it:\n\n${clip(discrepancy.text, 2 * Limits.plan).replaceAll(/^/gm, '> ')}`;
     case 'uncommitted-files':
       return `These new files are not in your commit: ${formatPaths(discrepancy.paths)}. Commit those that belong to your change, and remove the others. What is left is not published.`;
     case 'stranded-work':

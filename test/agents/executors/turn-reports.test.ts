@@ -45,7 +45,10 @@ describe('Claude Code', () => {
   ])('joins %j and, after a Stop hook, %j', (first, reply, summary) => {
     // A hook may block, give advice without an event, or wake the agent after the result.
     for (const between of [[hook], [], [success(first)], [success(first), { ...hook, isReplay: true }]])
-      expect(reportOf([says('Let me look.'), ...usesTool, ...ends(first), ...between], reply)).toEqual({ summary });
+      expect(reportOf([says('Let me look.'), ...usesTool, ...ends(first), ...between], reply)).toEqual({
+        summary,
+        messageBeforeLast: 'Let me look.',
+      });
   });
 
   const halt = [...usesTool, success('', { terminal_reason: 'hook_stopped', stop_reason: 'tool_use' })];

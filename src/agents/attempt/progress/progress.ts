@@ -54,6 +54,7 @@ export type TurnRequest = z.infer<typeof requestSchema>;
 
 const turnSchema = z.object({
   message: z.string().nullable(),
+  messageBeforeLast: z.string().optional(),
   /** A plan that a program has printed before its last lines. */
   proposal: z.string().optional(),
   /** A question that a program has asked without the marker. */

@@ -34,7 +34,47 @@ type Reading = Pick<At<'committed'>, 'answer' | 'summary' | 'lastWords' | 'discr
 
 export function readTurn(progress: At<'turn-ended'>, clone: Clone, facts: Facts): Reading {
   const { turn, answer, summary } = progress;
-  if (turn === null) return { answer, summary, discrepancies: [] };
+  const unchanged = { answer, summary, discrepancies: [] };
+  if (turn === null) return unchanged;
+  const asked = findUnseenMessage(progress.request);
+  if (asked === undefined) return readBothMessages(progress, turn, clone, facts);
+  // The answer replaces the two messages. If it has only dropped their marker, they stay.
+  const replaced = { ...progress, answer: { type: 'done' }, summary: asked.earlierSummary } as const;
+  const reading = readBothMessages(replaced, turn, clone, facts);
+  const hasLostMarker = reading.answer.type === 'done' && answer.type !== 'done' && !hasChange(clone);
+  return hasLostMarker && !turn.isForPerson ? unchanged : reading;
+}
+
+const findUnseenMessage = (request: TurnRequest) =>
+  request.reason === 'clarify' ? request.discrepancies.find((one) => one.type === 'unseen-message') : undefined;
+
+/**
+ * An agent may write its question, plan or explanation beside its last tool call, and end with "see above". It is asked
+ * to repeat that message. Until it has, both messages count as one, so people get both if the agent cannot be asked.
+ */
+function readBothMessages(progress: At<'turn-ended'>, turn: Turn, clone: Clone, facts: Facts): Reading {
+  const { messageBeforeLast: text, message } = turn;
+  if (text === undefined || !isMoreThanNarration(text, turn, clone))
+    return readOneMessage(progress, turn, clone, facts);
+  const joined = [text, message ?? []].flat().join('\n\n');
+  const isDeclined = markersOf(turn).nothingToDo === 'first' && readLastMessage(text).question === null;
+  const whole = { ...turn, message: isDeclined ? toNothingToDo(joined) : joined };
+  const reading = readOneMessage({ ...progress, turn: whole }, whole, clone, facts);
+  const unseen = { type: 'unseen-message', text, earlierSummary: progress.summary } as const;
+  return { ...reading, discrepancies: [unseen, ...reading.discrepancies] };
+}
+
+/** Without a change, the agent's words are its whole result, so a longer message may be that result. */
+function isMoreThanNarration(text: string, turn: Turn, clone: Clone): boolean {
+  if (readLastMessage(text).question !== null && markersOf(turn).question === null) return true;
+  return !hasChange(clone) && text.length > (turn.message ?? '').length;
+}
+
+const hasChange = ({ files, hasEditedDescription }: Clone): boolean =>
+  files.type !== 'unchanged' || hasEditedDescription;
+
+function readOneMessage(progress: At<'turn-ended'>, turn: Turn, clone: Clone, facts: Facts): Reading {
+  const { summary } = progress;
   const plan = findPlan(progress, turn, clone, facts);
   if (plan !== null) return { summary, ...readPlan(plan, turn, clone, facts) };
   if (facts.isPlanning) return { answer: { type: 'nothing-to-do' }, summary: turn.message, discrepancies: [] };
@@ -59,9 +99,8 @@ function readMessage(progress: At<'turn-ended'>, turn: Turn, clone: Clone): Read
     return { answer: { type: 'question', question, message: whole }, summary: progress.summary, discrepancies };
   }
 
-  const hasChange = clone.files.type !== 'unchanged' || clone.hasEditedDescription;
   const hasDeclined = nothingToDo !== null || (asksAbout(request, 'late-marker') && !isForPerson);
-  if (callsWorkOff(turn) || (hasDeclined && !hasChange)) {
+  if (callsWorkOff(turn) || (hasDeclined && !hasChange(clone))) {
     const summary =
       isClarifying && !isForPerson ? toNothingToDo(joinMessages(earlier, text) ?? '') : joinMessages(earlier, message);
     return { answer: { type: 'nothing-to-do' }, summary, discrepancies: [] };

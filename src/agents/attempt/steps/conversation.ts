@@ -194,11 +194,12 @@ export class Conversation {
       const { question, message = question } = outcome;
       return { message, question, isForPerson, runningCommands: [], hasFinalAnswer: true, createdPaths: [] };
     }
-    const { summary, proposal, runningCommands = [], openSteps, createdPaths = [] } = outcome;
+    const { summary, messageBeforeLast, proposal, runningCommands = [], openSteps, createdPaths = [] } = outcome;
     const message = summary !== null && executor.name === 'command' ? fromProgramOutput(summary) : summary;
     const inSandbox = (path: string): string => sandbox.toSandboxPath(path, workspace.sandboxPaths);
     return {
       message,
+      messageBeforeLast,
       proposal,
       isForPerson,
       runningCommands,

@@ -265,8 +265,12 @@ export class AcpConversation {
       ...(openSteps && { openSteps }),
       ...(createdPaths.length > 0 && { createdPaths }),
     };
-    // Some agents do not report that a turn was cancelled.
-    return { stopReason: this.#isTurnCancelled ? 'cancelled' : stopReason, message: updateTracker.flushText() };
+    return {
+      // Some agents do not report that a turn was cancelled.
+      stopReason: this.#isTurnCancelled ? 'cancelled' : stopReason,
+      message: updateTracker.flushText(),
+      textBesideTool: updateTracker.textBesideTool,
+    };
   }
 }
 

@@ -45,6 +45,8 @@ const errorPattern = /\b(?:error|failed)\b[^.\n]{0,30}:|^(?:HTTP )?[45]\d\d\b|\b
 export interface PromptResult {
   readonly stopReason: StopReason;
   readonly message: string;
+  /** The last text before `message`. */
+  readonly textBesideTool?: string;
 }
 
 export const lacksEndMarker = ({ stopReason, message }: PromptResult): boolean =>
@@ -67,5 +69,6 @@ export function outcomeOfTurn(turn: PromptResult, reminded: PromptResult, isTool
   const { question, plan, nothingToDo } = readLastMessage(summary);
   if (isToolUseMissing && (question ?? plan ?? nothingToDo) === null)
     return outcomeOfError(`the agent used no tool; it said: ${excerpt || 'nothing'}`);
-  return { type: 'finished', summary: summary || null };
+  const messageBeforeLast = (reminded.textBesideTool || turn.textBesideTool)?.replaceAll(endMarker, '').trim();
+  return { type: 'finished', summary: summary || null, ...(messageBeforeLast && { messageBeforeLast }) };
 }

@@ -10,6 +10,8 @@ import { type ExecutorEvent, maxReportedItems } from '../executor.ts';
 export class SessionUpdateTracker {
   /** The agent's text since its last tool call. */
   bufferedText = '';
+  /** The latest text that a tool call has followed. */
+  textBesideTool = '';
   hasUsedTools = false;
   /** The latest title of each running tool call, by id. */
   readonly runningToolCalls = new Map<string, string>();
@@ -40,7 +42,7 @@ export class SessionUpdateTracker {
       case 'tool_call':
       case 'tool_call_update': {
         const { toolCallId: id, title, status, content } = update;
-        if (update.sessionUpdate === 'tool_call') this.flushText();
+        if (update.sessionUpdate === 'tool_call') this.textBesideTool = this.flushText() || this.textBesideTool;
         else if (!this.runningToolCalls.has(id)) return;
         this.hasUsedTools = true;
         if (update.kind === 'edit') this.#editCallIds.add(id);

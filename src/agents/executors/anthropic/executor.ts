@@ -164,6 +164,7 @@ export class AnthropicExecutor implements Executor {
  */
 class AgentOutputReader {
   outcome: ExecutorOutcome | null = null;
+  #messageBeforeLast = '';
   readonly #createdPaths: string[] = [];
   readonly #runningCommands: string[] = [];
   readonly stderrTail = createStderrTail();
@@ -187,6 +188,9 @@ class AgentOutputReader {
         return this.#onEvent(message);
       case 'heard':
         return this.#onAcknowledged(message.key);
+      case 'before-last':
+        this.#messageBeforeLast = message.text;
+        return;
       case 'wrote':
         if (this.#createdPaths.length < maxReportedItems) this.#createdPaths.push(message.path);
         return;
@@ -199,6 +203,7 @@ class AgentOutputReader {
             ? message.outcome
             : {
                 ...message.outcome,
+                ...(this.#messageBeforeLast !== '' && { messageBeforeLast: this.#messageBeforeLast }),
                 ...(this.#createdPaths.length > 0 && { createdPaths: this.#createdPaths }),
                 ...(this.#runningCommands.length > 0 && { runningCommands: this.#runningCommands }),
               };

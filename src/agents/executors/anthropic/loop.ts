@@ -50,6 +50,8 @@ export class AgentLoop {
   #lastHeartbeatMs = 0;
   /** The texts with which the model finished its work. There are several if a user's note made the model continue. */
   readonly #summaries: string[] = [];
+  /** The latest text beside a tool call, since the last note. */
+  #textBesideTool = '';
   readonly #deliveredNotes: string[] = [];
 
   constructor(deps: AgentLoopDeps) {
@@ -104,6 +106,7 @@ export class AgentLoop {
       if (content.length > 0) await conversation.add({ role: 'assistant', content });
       this.#reportReply(reply);
       if (!needsAnotherTurn(reply)) return this.#handleFinalReply(reply);
+      this.#textBesideTool = this.#readText(reply) || this.#textBesideTool;
       const results = await runner.generateToolResponse();
       if (results !== null) await conversation.add(results);
       const outcome = (results && this.#repeatedFailures.record(reply, results)) ?? this.#checkTurnLimit();
@@ -122,6 +125,7 @@ export class AgentLoop {
     const notes = pendingNotes.splice(0);
     if (notes.length === 0) return false;
     await conversation.add({ role: 'user', content: notes.map(({ text }) => text).join('\n') });
+    this.#textBesideTool = '';
     this.#deliveredNotes.push(...notes.map(({ text }) => text));
     for (const { key } of notes) send({ type: 'heard', key });
     return true;
@@ -143,15 +147,15 @@ export class AgentLoop {
 
   /** Handles a reply that calls no tool or was cut off. */
   async #handleFinalReply({ stop_reason, stop_details, content }: BetaMessage): Promise<AgentLoopOutcome | null> {
-    const { conversation } = this.#deps;
+    const { conversation, send } = this.#deps;
     const text = content.flatMap((block) => (block.type === 'text' ? [block.text] : [])).join('\n');
     switch (stop_reason) {
       case 'end_turn':
       case 'stop_sequence': {
         if (text.trim() !== '') this.#summaries.push(text.trim());
         if (await this.#deliverNotes()) return null;
-        const summary = this.#summaries.join('\n\n').replaceAll(/(?![\n\t])\p{Cc}/gu, '');
-        return { type: 'finished', summary: summary === '' ? null : clip(summary, maxSummaryLength) };
+        if (this.#textBesideTool !== '') send({ type: 'before-last', text: toWireSummary(this.#textBesideTool) });
+        return { type: 'finished', summary: toWireSummary(this.#summaries.join('\n\n')) || null };
       }
       case 'max_tokens':
         await conversation.rejectReply(
@@ -231,6 +235,15 @@ export class AgentLoop {
     }
   }
 
+  /** Thinking blocks are meant for people only if they hold the narration. */
+  #readText({ content }: BetaMessage): string {
+    const texts = content.flatMap((block) => {
+      if (block.type === 'thinking' && this.#asksForNarration) return block.thinking;
+      return block.type === 'text' ? block.text : [];
+    });
+    return texts.join('\n\n').trim();
+  }
+
   #reportReply({ content }: BetaMessage): void {
     for (const block of content) {
       if (block.type === 'text') this.#reportText(block.text.trim());
@@ -266,6 +279,8 @@ export class AgentLoop {
  */
 const blocksForHistory = ({ content, stop_reason }: BetaMessage): BetaContentBlock[] =>
   stop_reason === 'refusal' ? [] : content.filter((block) => block.type !== 'thinking' || block.signature !== '');
+
+const toWireSummary = (text: string): string => clip(text.replaceAll(/(?![\n\t])\p{Cc}/gu, ''), maxSummaryLength);
 
 const needsAnotherTurn = ({ stop_reason }: BetaMessage): boolean =>
   stop_reason === 'tool_use' || stop_reason === 'pause_turn';

@@ -67,6 +67,8 @@ export const wireMessageSchema = z.discriminatedUnion('type', [
   z.object({ type: z.literal('heard'), key: z.string().max(100) }),
   /** A line of the model's text. */
   z.object({ type: z.literal('said'), text: textSchema }),
+  /** The model's last text beside a tool call. The line of the outcome has no room for it. */
+  z.object({ type: z.literal('before-last'), text: textSchema }),
   /** The model called a tool that it is not allowed to use. */
   z.object({ type: z.literal('denied'), tool: textSchema, detail: textSchema }),
   z.object({ type: z.literal('wrote'), path: textSchema }),

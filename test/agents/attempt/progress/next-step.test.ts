@@ -215,6 +215,57 @@ describe('markers that contradict each other', () => {
   ]);
 });
 
+describe('the message before the last', () => {
+  const asks = { ...good, saysBefore: 'QUESTION: Up or down?', says: 'I wait for the answer to that.' };
+  const explanation = 'Sums round down, because the till has no half cents.';
+  const explains = { saysBefore: explanation, says: 'NOTHING TO DO: See above.' };
+  const both = { type: 'no-change', summary: `NOTHING TO DO:\n${explanation}\n\nSee above.` };
+  const asksBoth = { message: 'QUESTION: Up or down?\n\nI wait for the answer to that.' };
+  const narration = 'Now I will run all the tests, and then commit.';
+  check([
+    ['is narration beside a change', [{ ...good, saysBefore: narration }], 'task check', { summary: 'Adds b.' }],
+    [
+      'is narration if it is shorter',
+      [{ ...explains, saysBefore: 'Let me look.' }],
+      'task',
+      { summary: explains.says },
+    ],
+    ['does not revive work that is called off', [{ ...good, ...explains }], 'task', { summary: explains.says }],
+    ['needs no turn if the last one asks too', [{ ...asks, says: 'QUESTION: Up?' }], 'task', { question: 'Up?' }],
+    [
+      'is repeated if it asks',
+      [asks, { says: 'QUESTION: Up?' }],
+      'task clarify',
+      { question: 'Up?', message: 'QUESTION: Up?' },
+    ],
+    ['may be settled by now', [asks, { says: 'Rounds up.' }], 'task clarify check', { summary: 'Rounds up.' }],
+    ['is asked about once', [asks, asks], 'task clarify', asksBoth],
+    ['asks with the last one if the agent fails', [asks, fails], 'task clarify', asksBoth],
+    ['asks with the last one without budget', [asks], 'task', asksBoth, { budget: 1 }],
+    [
+      'is repeated if it is the result',
+      [explains, { says: 'NOTHING TO DO: No half cents.' }],
+      'task clarify',
+      { summary: 'NOTHING TO DO:\nNo half cents.' },
+    ],
+    ['is shown with the last one without budget', [explains], 'task', both, { budget: 1 }],
+    ['is shown with the last one if the answer drops the marker', [explains, { says: 'Done.' }], 'task clarify', both],
+    [
+      'is repeated if it is the plan',
+      [{ saysBefore: `PLAN: ${explanation}`, says: 'The plan is above.' }, { says: 'PLAN: Round down.' }],
+      'task clarify',
+      { type: 'plan', plan: 'Round down.' },
+      { isPlanning: true },
+    ],
+    [
+      'keeps what an earlier turn has said',
+      [buggy, { ...asks, files: 'good' }, { says: 'It rounds up.' }],
+      'task check repair clarify check',
+      { summary: 'Adds b.\n\nIt rounds up.' },
+    ],
+  ]);
+});
+
 describe('what is left out', () => {
   const running = { ...good, leaves: 'edits', running: ['sed'] } as const;
   const listed = { ...good, leaves: 'edits', steps: ['Test it'] } as const;

@@ -17,6 +17,8 @@ export interface ScriptedTurn {
   /** What the files are afterwards. Absent if the turn leaves them as they are. */
   readonly files?: 'good' | 'unproven' | 'buggy' | 'conflicting' | 'secret' | 'unchanged';
   readonly says?: string;
+  /** What it says beside its last tool call. */
+  readonly saysBefore?: string;
   readonly fails?: boolean;
   /** Whether the model's API refuses the turn at a usage limit. */
   readonly hitsLimit?: boolean;
@@ -215,7 +217,16 @@ export class AttemptWorld {
   #runTurn({ request }: At<'working'>, point: SavePoint | null): Awaited<ReturnType<AttemptPorts['runTurn']>> {
     const disk = this.#disk;
     const number = disk.turnCount + 1;
-    const { files, says, fails, hitsLimit, leaves, running = [], steps } = this.#scenario.turns[disk.turnCount] ?? {};
+    const {
+      files,
+      says,
+      saysBefore,
+      fails,
+      hitsLimit,
+      leaves,
+      running = [],
+      steps,
+    } = this.#scenario.turns[disk.turnCount] ?? {};
     this.#passLong(`before turn ${number}`);
     disk.heardCount = disk.noteCount;
     if (files !== undefined) disk.tree = `half of ${number}`;
@@ -232,7 +243,10 @@ export class AttemptWorld {
     if (hitsLimit) return { type: 'quota', until: null, why: { code: 'usage-limit', said: 'wait' } };
     if (fails) return { type: 'failed', reason: 'it broke' };
     const turn = { message: says ?? null, isForPerson: request.reason === 'task', hasFinalAnswer: says !== undefined };
-    return { type: 'ended', turn: { ...turn, runningCommands: running, openSteps: steps, createdPaths: [] } };
+    return {
+      type: 'ended',
+      turn: { ...turn, messageBeforeLast: saysBefore, runningCommands: running, openSteps: steps, createdPaths: [] },
+    };
   }
 
   #judge(tree: string): Verdict {

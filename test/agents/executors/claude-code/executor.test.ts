@@ -36,6 +36,7 @@ describe('a run', () => {
   test('reports progress and its result, and keeps its files in the attempt’s folder', async () => {
     const outcome = await bench.run(executorOf(), { specialist: { prompt: 'You are a tester.', model: 'haiku' } });
     expect(outcome).toEqual({
+      messageBeforeLast: 'I shall write it.',
       type: 'finished',
       summary: 'All done.\nTwo files were written.',
       createdPaths: [expect.stringMatching(/\/b\.txt$/)],

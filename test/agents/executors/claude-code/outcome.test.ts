@@ -35,6 +35,7 @@ test('a finished run has its last message as the summary', () => {
   expect(outcomeIn(recorded('finished'), exited(0))).toEqual({
     type: 'finished',
     summary: 'All done.\nTwo files were written.',
+    messageBeforeLast: 'I shall write it.',
     createdPaths: ['/clone/b.txt'],
   });
 });

@@ -50,7 +50,7 @@ test.each([
 test('the CLI gets a pass instead of the key, the prompt, and settings of its own', async () => {
   const specialist = { prompt: 'You are a tester.', model: 'sonnet' };
   const outcome = await bench.run(executor({}, key), { specialist, confine: async (command) => command });
-  expect(outcome).toEqual({ type: 'finished', summary: 'all done' });
+  expect(outcome).toEqual({ type: 'finished', summary: 'all done', messageBeforeLast: 'I shall look.' });
   expect(kept('prompt')).toBe('Please add b.txt.');
   expect(kept('env')).toMatch(/^ISSUE_MESH_PASS=[0-9a-f]{64}$/m);
   const config = kept('config.toml');

@@ -15,7 +15,7 @@ function hear(lines: readonly string[]) {
 test('a finished turn has a last message, and its log reads like a terminal', () => {
   const { transcript, progress, log } = hear(recorded('finished'));
   expect(transcript).toMatchObject({ turnEnd: { type: 'completed' }, hasStarted: true });
-  expect(transcript.report).toEqual({ summary: 'all done' });
+  expect(transcript.report).toEqual({ summary: 'all done', messageBeforeLast: 'I shall look.' });
   expect(progress).toEqual(['I shall look.', 'echo b > b.txt; ls; exit 3', 'all done']);
   expect(log).toEqual([
     expect.stringMatching(/^session [0-9a-f-]{36}$/),

@@ -28,6 +28,8 @@ export class ClaudeTurn {
   /** The text of the main agent's current message. */
   #text: string[] = [];
   #isCallingTool = false;
+  /** The latest text beside a tool call, since the peer's last message. */
+  #textBesideTool = '';
   /** The messages with which the agent has ended its turn since the peer's last message. */
   #endings: string[] = [];
   /** Whether the agent's latest message is among `#endings`. */
@@ -43,6 +45,7 @@ export class ClaudeTurn {
     const openSteps = this.#steps && [...this.#steps.values()].filter(({ status }) => isOpen(status));
     return {
       summary: this.#summary,
+      ...(this.#textBesideTool !== '' && { messageBeforeLast: this.#textBesideTool }),
       ...(openSteps && { openSteps: openSteps.map(({ subject }) => subject) }),
       ...(this.#createdPaths.length > 0 && { createdPaths: this.#createdPaths }),
     };
@@ -68,6 +71,7 @@ export class ClaudeTurn {
   /** Call this when the agent has received a note. */
   startAnswer(): void {
     this.#earlierAnswers = this.#summary;
+    this.#textBesideTool = '';
     this.#endings = [];
     this.#hasEnded = false;
     this.#hasUsedToolsSinceEnding = false;
@@ -81,6 +85,7 @@ export class ClaudeTurn {
         this.#hasEnded = false;
         this.#text.push(...event.message.content.flatMap(({ text }) => text ?? []));
         this.#isCallingTool ||= event.message.content.some(({ type }) => type === 'tool_use');
+        if (this.#isCallingTool) this.#textBesideTool = this.#text.join('\n\n').trim() || this.#textBesideTool;
         this.#hasUsedToolsSinceEnding ||= this.#isCallingTool && this.#endings.length > 0;
         this.#onStopReason(event.message.stop_reason);
         break;

@@ -25,6 +25,7 @@ export class CodexTranscript {
   madeProgress = true;
   readonly #cwd: string;
   #lastMessage: string | null = null;
+  #messageBeforeLast = '';
   #isOnlyCommentary = false;
   #hasAsked = false;
   /** Whether the agent has ended with a plan or with replies. Any other final answer may have been sent midway, by a tool. */
@@ -43,6 +44,7 @@ export class CodexTranscript {
   get report(): TurnReport {
     return {
       summary: this.#lastMessage?.trim() || null,
+      ...(this.#messageBeforeLast !== '' && { messageBeforeLast: this.#messageBeforeLast }),
       ...(this.#isOnlyCommentary && { isOnlyCommentary: true }),
       ...(this.#runningCommands.size > 0 && { runningCommands: [...this.#runningCommands.values()] }),
       ...(this.#openSteps && { openSteps: this.#openSteps }),
@@ -113,8 +115,10 @@ export class CodexTranscript {
     this.#isOnlyCommentary = phase === 'commentary';
     this.#hasEnded = phase === 'final_answer' && (plan !== null || replies.size > 0);
     this.#hasAsked ||= isQuestion && !this.#isOnlyCommentary;
+    const previous = this.#lastMessage?.trim() || this.#messageBeforeLast;
     // A question may refer to options that the model has sent with a tool. Only the log has those.
     this.#lastMessage = isQuestion ? [...this.#sentToUser, text].join('\n\n') : (text ?? null);
+    this.#messageBeforeLast = this.#lastMessage?.includes(previous) ? '' : previous;
     if (phase === 'final_answer' && text != null) this.#sentToUser.push(text);
   }
 }
