@@ -9,7 +9,7 @@ import { areOtherDigests, digestOf } from '../../protocol/task/commands-digest.t
 import type { TestCommands } from '../../protocol/task/test-commands.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import type { Files, Progress } from '../attempt/progress/progress.ts';
-import { changeOf, type Resumption, resume, withoutWork } from '../attempt/progress/resume.ts';
+import { afterPush, changeOf, isAgentDone, type Resumption, resume, withoutWork } from '../attempt/progress/resume.ts';
 import { restarted } from '../attempt/progress/transitions.ts';
 import { type CheckpointPlace, readOlderProgress } from './older-versions.ts';
 import { circumstancesOf, readProgress, type SavedProgress } from './saved-progress.ts';
@@ -30,9 +30,11 @@ export async function restoreProgress(
     const cause = job.retest ? 'move' : 'interruption';
     return resume(await readOlderProgress(place, files), { cause, files, isVerdictOutdated: false });
   }
-  // Somebody has pushed to the branch meanwhile, and the agent must look at its work on top of those commits.
-  if (!isAsSaved) return restarted(saved.progress);
   const cause = findCause(saved, place);
+  if (workspace.atStart.point.isBesidePush && cause !== 'reply' && isAgentDone(saved.progress))
+    return afterPush(saved.progress, await commitFiles());
+  // The branch has changed below the work, so the agent must look at its work again.
+  if (!isAsSaved) return restarted(saved.progress);
   const progress = resume(saved.progress, {
     cause,
     files: changeOf(saved.progress) && (await commitFiles()),

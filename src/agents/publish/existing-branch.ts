@@ -79,8 +79,8 @@ export class ExistingBranchPublisher implements Publisher {
   }
 
   /**
-   * Never overwrites a commit: if someone else has pushed, this attempt fails and the next one continues from the new
-   * tip.
+   * Never overwrites a commit: if someone else has pushed, this attempt fails, and the next one moves the work onto the
+   * new tip. It counts as a failure, so that pushes that never stop cannot keep the task running.
    */
   async publish({ snapshot: { commit, gitDir }, workspace, description }: PublishRequest): Promise<PublishOutcome> {
     const { event, forge, backoffMs, signal } = this.#deps;
@@ -118,7 +118,7 @@ export class ExistingBranchPublisher implements Publisher {
         if (endedMeanwhile !== null) return endedMeanwhile;
         if ((await forge.push({ gitDir, commit, branch, expectedTip: start })).type === 'pushed') return null;
       }
-      return failedResult(`somebody pushed to \`${branch}\` meanwhile: the next attempt continues from there`, null);
+      return failedResult(`somebody pushed to \`${branch}\` meanwhile, so the work was not pushed`, null);
     };
     const failure = await withRetries(push, backoffMs, signal);
     if (failure !== null) return failure;

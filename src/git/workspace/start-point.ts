@@ -12,6 +12,7 @@ import { mergeMessageOf, rebaseWork } from '../commit/merge.ts';
 import { markUnmodified } from '../commit/staging/unmodified.ts';
 import { listChangedWorkflows } from '../commit/workflows.ts';
 import { WorkspaceError } from '../errors.ts';
+import { changedPaths } from '../file-entries.ts';
 import { type GitOptions, git } from '../git.ts';
 import { fetchById, gitList, gitOutput, gitSucceeds, hasCommit, isAncestor } from '../git-queries.ts';
 import { findForcePushedTip, type Mirror } from '../mirror.ts';
@@ -40,6 +41,8 @@ export interface StartPoint {
   readonly target: Base | null;
   /** Whether the clone has exactly the saved work. */
   readonly isAsSaved: boolean;
+  /** Set if the saved work has moved onto new commits of its branch, which have touched none of its files. */
+  readonly isBesidePush?: true;
 }
 
 /** Whether the peer merges something into the clone's files, so that no commit describes them. */
@@ -104,12 +107,17 @@ export async function findStartPoint(request: StartRequest): Promise<StartPoint>
   if (savedWork.commit === base) return startAt(tip, base === tip && base === savedWork.base);
   const hasMoved = existingBranch === null ? isRewritten : base !== tip;
   if (!hasMoved) return resume(base, base, savedWork.commit, base === savedWork.base);
-  // A half-resolved merge cannot move to another commit.
-  if (existingBranch?.followUp?.why === 'conflict') return startAt(tip);
+  const isBesidePush =
+    existingBranch !== null && !isRewritten && !(await changeSameFile(base, [tip, savedWork.commit], options));
+  const isConflict = existingBranch?.followUp?.why === 'conflict';
+  // A half-resolved merge cannot move, and a resolution says nothing about another version of its files.
+  if (isConflict && !(isBesidePush && (await isFullyCommitted(base, savedWork.commit, options)))) return startAt(tip);
   const { parents } = await readSavedHistory(request, base, savedWork.commit);
   const context = { ...request, publishDir: savedWorkDir };
   const moved = await rebaseWork(context, { commit: savedWork.commit, parents }, base, tip);
-  if (moved !== null) return resume(tip, tip, moved.commit, false);
+  if (moved !== null)
+    return { ...(await resume(tip, tip, moved.commit, false)), ...(isBesidePush && { isBesidePush }) };
+  if (isConflict) return startAt(tip);
   return { ...(await startAt(tip)), merged: parents[1] ?? null, conflicting: { base, commit: savedWork.commit } };
 }
 
@@ -141,6 +149,14 @@ async function reopenUnfinished(base: CommitId, saved: CommitId, options: GitOpt
   const unfinished = commits.slice(commits.findLastIndex((commit) => !isUnfinishedCommit(commit)) + 1);
   const [start = saved, merged = null] = unfinished[0]?.parents ?? [];
   return { start, merged };
+}
+
+const isFullyCommitted = async (base: CommitId, saved: CommitId, options: GitOptions): Promise<boolean> =>
+  (await reopenUnfinished(base, saved, options)).start === saved;
+
+async function changeSameFile(base: CommitId, [one, other]: readonly [CommitId, CommitId], options: GitOptions) {
+  const paths = new Set(await changedPaths(base, one, options));
+  return (await changedPaths(base, other, options)).some((path) => paths.has(path));
 }
 
 const readSavedHistory = ({ mirror, savedWorkDir, signal }: StartRequest, base: CommitId, saved: CommitId) =>

@@ -202,7 +202,7 @@ function formatHint(task: TaskJson): string {
   if (endTypeOf(task) === 'pull-ended')
     return `To get the saved work, run \`peer checkout ${shortId}\` within ${keptFor}.`;
   if (keptWork?.finished)
-    return `The work is finished, and saved for ${keptFor}. To publish it, fix the cause, and then ${retry}.`;
+    return `The work is finished, and saved for ${keptFor}. Once the cause is gone, a retry publishes it: ${retry}.`;
   if (continues === undefined && kind === undefined)
     return `To try again from any saved work, ${retry}. To start from scratch, comment \`/peer stop\`, and then \`/peer\`.`;
   const alternative = kind === 'checks' || kind === 'conflict' ? 'push your own commit' : 'write another review';

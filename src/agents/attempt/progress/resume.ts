@@ -86,6 +86,19 @@ export function resume(saved: Progress, { cause, files, isVerdictOutdated }: Res
   return current.stage === 'checked' ? { ...current, isStuck: false } : current;
 }
 
+/** Whether the agent has delivered a change, and has been asked all that there is to ask about it. */
+export const isAgentDone = (progress: Progress): boolean =>
+  changeOf(progress) !== null &&
+  progress.answer.type === 'done' &&
+  !(progress.stage === 'committed' && progress.discrepancies.length > 0);
+
+/** Somebody has pushed to other files, and the change has moved onto their commits. It needs new checks, but no agent. */
+export function afterPush(saved: Progress, files: Files): Progress {
+  const excludedPaths = changeOf(saved)?.excludedPaths ?? [];
+  const memory = { ...withoutWork(saved), lost: saved.omissions, isMoved: false };
+  return recommitted(memory, files.type === 'change' ? { ...files, excludedPaths } : files);
+}
+
 /** Forgets the last checked work, so that its verdict is never published. */
 export function withoutWork(progress: Progress): Progress {
   if (progress.stage !== 'checked' && progress.stage !== 'reviewed' && progress.stage !== 'ready')

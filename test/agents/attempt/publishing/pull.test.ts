@@ -1,8 +1,9 @@
 // @module-tag slow
 // @module-tag promise (people's commits are never overwritten, on a new branch or on a pull request)
 
-import { existsSync, writeFileSync } from 'node:fs';
-import { describe, expect, test } from 'vitest';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { beforeEach, describe, expect, test } from 'vitest';
+import type { Job } from '../../../../src/protocol/agent.ts';
 import type { Task } from '../../../../src/protocol/record.ts';
 import type { TaskResult } from '../../../../src/protocol/state.ts';
 import type { TaskSource } from '../../../../src/protocol/task/source.ts';
@@ -144,24 +145,74 @@ describe('more work on a pull request', () => {
     expect([pc.forge.holds.length, pc.forge.ready]).toEqual([1, []]);
   });
 
-  test('continues from a commit that somebody pushed meanwhile, and keeps both', async () => {
-    pc.opensPullRequests();
-    pc.personPushes({ 'work.txt': 'first\n' }, branch);
-    const task = pullTask();
-    const first = pc.start('echo b > b.txt', jobFor(task));
-    await first.reports.wait('ready');
-    const theirs = pc.personPushes({ 'theirs.txt': 'by a person\n' }, branch);
-    first.agents.publish(first.job.run, 'push', validMs);
-    expect(await first.reports.wait('failed')).toMatchObject({
-      final: false,
-      reason: expect.stringMatching(/meanwhile/),
-    });
-    expect(person(pc.origin, 'rev-parse', branch)).toBe(theirs);
+  describe('that somebody has overtaken with a push', () => {
+    const counted = (command: string): string => `echo run >> ${pc.folder}/runs; ${command}`;
+    const countRuns = (): number => readFileSync(`${pc.folder}/runs`, 'utf8').trim().split('\n').length;
 
-    const saved = savedWork(task, first.reports.lastCheckpoint);
-    await pushed(pc.start('test -f b.txt && echo more >> b.txt', { ...jobFor(task, 2), saved }));
-    expect(parentsOf(`${branch}^`)).toEqual([theirs]);
-    expect(filesAt(branch)).toEqual(['a.txt', 'b.txt', 'theirs.txt', 'work.txt']);
+    /** Lets a person push just before the attempt does. Returns their commit, and the next attempt's job. */
+    async function overtake(command: string, job: Job, push: () => string) {
+      const { agents, reports } = pc.start(counted(command), job);
+      await reports.wait('ready');
+      const theirs = push();
+      agents.publish(job.run, 'push', validMs);
+      expect(await reports.wait('failed')).toMatchObject({ final: false, reason: expect.stringMatching(/meanwhile/) });
+      expect(person(pc.origin, 'rev-parse', branch)).toBe(theirs);
+      expect(reports.lastCheckpoint).toMatchObject({ finished: true });
+      const saved = savedWork(job.task, reports.lastCheckpoint);
+      return { theirs, next: { ...jobFor(job.task, job.attempt + 1), saved } };
+    }
+    const pushes = (files: Record<string, string>) => () => pc.personPushes(files, branch);
+
+    beforeEach(() => {
+      pc.opensPullRequests();
+      pc.personPushes({ 'work.txt': '1\n2\n3\n4\n5\n' }, branch);
+    });
+
+    test('moves onto each new commit without an agent, and keeps its words', async () => {
+      const first = await overtake('echo b > b.txt; echo Adds b.', jobFor(pullTask()), pushes({ 'one.txt': '1\n' }));
+      const { theirs, next } = await overtake('exit 1', first.next, pushes({ 'two.txt': '2\n' }));
+      await pushed(pc.start(counted('exit 1'), next));
+      expect([countRuns(), parentsOf(branch)]).toEqual([1, [theirs]]);
+      expect(filesAt(branch)).toEqual(['a.txt', 'b.txt', 'one.txt', 'two.txt', 'work.txt']);
+      expect(pc.forge.replies).toMatchObject([{ body: expect.stringContaining('Adds b.') }]);
+    });
+
+    test('loses its verdict', async () => {
+      const task = pc.task({ ...pullTask().body, verify: 'test ! -f b.txt || test ! -f clash.txt' });
+      const { next } = await overtake('echo b > b.txt', jobFor(task), pushes({ 'clash.txt': 'c\n' }));
+      expect(await pushed(pc.start('true', next))).toMatchObject({ verified: false });
+    });
+
+    test.each([
+      ['to one of its files', pushes({ 'work.txt': 'one\n2\n3\n4\n5\n' })],
+      [
+        'with force',
+        () => {
+          person(`${pc.folder}/checkout`, 'commit', '--quiet', '--amend', '--message', 'Reworded');
+          person(`${pc.folder}/checkout`, 'push', '--quiet', '--force', 'origin', `HEAD:${branch}`);
+          return person(pc.origin, 'rev-parse', branch);
+        },
+      ],
+    ])('%s goes to the agent again', async (_, push) => {
+      const { theirs, next } = await overtake('echo 6 >> work.txt', jobFor(pullTask()), push);
+      await pushed(pc.start(counted('grep -q 6 work.txt && echo b > b.txt'), next));
+      expect([countRuns(), parentsOf(`${branch}^`)]).toEqual([2, [theirs]]);
+    });
+
+    test.each([
+      ['keeps a resolved conflict, and its merge', { 'theirs.txt': 'new\n' }, 1],
+      ['resolves a conflict again if its file has changed', { 'a.txt': 'newer\n' }, 2],
+    ])('%s', async (_, files, runCount) => {
+      const tip = pc.personPushes({ 'a.txt': 'ours\n' }, branch);
+      person(`${pc.folder}/checkout`, 'reset', '--quiet', '--hard', 'HEAD~2');
+      const main = pc.personPushes({ 'a.txt': 'theirs\n' });
+      person(`${pc.folder}/checkout`, 'reset', '--quiet', '--hard', tip);
+      const resolve = 'grep -q "<<<<<<<" a.txt && echo both > a.txt && git add a.txt && git commit -q --no-edit';
+      const { theirs, next } = await overtake(resolve, jobFor(pullTask({ why: 'conflict' })), pushes(files));
+      await pushed(pc.start(counted(resolve), next));
+      expect([countRuns(), parentsOf(branch)]).toEqual([runCount, [theirs, main]]);
+      expect(person(pc.origin, 'show', `${branch}:a.txt`)).toBe('both');
+    });
   });
 
   test('continues a merge from several commits, although somebody pushed meanwhile', async () => {
