@@ -3,7 +3,7 @@
  * and `judge/` never look at the words of a command, and do not know where a job came from.
  */
 import type { TestSuite } from '../ecosystems/ecosystem.ts';
-import type { CheckReason } from '../protocol/checks.ts';
+import type { CheckCause } from '../protocol/check-causes.ts';
 import type { BrowserInstall } from './browser-kinds.ts';
 import type { BorrowedCommand } from './settings.ts';
 
@@ -51,7 +51,7 @@ export interface Pipeline {
   /** Set if the tests may read files in Git LFS, of which a working copy has only the pointers. */
   readonly lacksLfsFiles?: true;
   /** Why no result can verify a change: the file has a mistake, or needs a sandbox. */
-  readonly problem: Cause | null;
+  readonly problem: CheckCause | null;
 }
 
 /** An `actions/checkout` step for another repository. Paths are relative to the job's workspace. */
@@ -86,16 +86,6 @@ export interface BrowserRequest extends BrowserInstall {
   readonly isNode: boolean;
 }
 
-/** Why something cannot run here. `subject` names the host, service, variable or the like. */
-export type Cause = {
-  readonly code: CheckReason;
-  readonly subject: string;
-  /** The step at which the job has failed in an earlier run. */
-  readonly step?: string | undefined;
-  /** The error of the earlier run because of which a job is skipped. It is for the PC's owner, and never published. */
-  readonly error?: string | undefined;
-};
-
 /** The tests of one project, or of one member of its workspace. */
 export interface Suite {
   /** The same on every commit. */
@@ -125,7 +115,7 @@ export interface TestRun {
   readonly jobId: string;
   readonly stepIds: readonly string[];
   /** Set if the job cannot run them as CI does. */
-  readonly obstacle: Cause | null;
+  readonly obstacle: CheckCause | null;
 }
 
 /** Steps that run in order, in a fresh working copy with services of their own. */
@@ -151,7 +141,7 @@ export interface Job {
    */
   readonly purpose?: 'tests' | 'outputs' | 'dependencies' | undefined;
   /** What only CI can run: some of its steps, or all of it. */
-  readonly leftOut: readonly { readonly name: string; readonly cause: Cause }[];
+  readonly leftOut: readonly { readonly name: string; readonly cause: CheckCause }[];
 }
 
 /** A container that CI starts beside a job. */

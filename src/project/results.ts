@@ -1,7 +1,7 @@
 /** What happened when the jobs of a pipeline ran on one commit, as plain data. `run/` makes it, and `judge/` reads it. */
-import type { Obstacle } from '../protocol/causes.ts';
-import type { ExceededLimit } from '../sandbox/processes/exit.ts';
-import type { BrowserRequest, Cause, Pipeline, Service, Step, ToolRequest } from './pipeline.ts';
+
+import type { CheckCause } from '../protocol/check-causes.ts';
+import type { BrowserRequest, Pipeline, Service, Step, ToolRequest } from './pipeline.ts';
 
 /** By the id of their job. */
 export type Results = Readonly<Record<string, JobResult>>;
@@ -23,7 +23,7 @@ export interface JobResult {
   /** The steps whose turn has come, and then the installs and builds of the warm checkout that have failed. */
   readonly steps: readonly StepResult[];
   /** Why its last steps have not run. */
-  readonly cause: Cause | null;
+  readonly cause: CheckCause | null;
   /** The hosts that the sandbox has blocked during commands that have passed all the same. */
   readonly toleratedHosts?: readonly string[];
   readonly unlockedInstalls?: InstallTimes;
@@ -83,18 +83,18 @@ export interface CommandFailure {
   /** Exit code, or null if the command did not exit on its own. */
   readonly exitCode: number | null;
   /** Set if the peer has killed the command, or one of its processes, for using too much. */
-  readonly exceededLimit?: ExceededLimit;
+  readonly exceededLimit?: CheckCause;
   /** Set if the command has not started, because this variable is not set. */
   readonly missingVariable?: string;
   /** The last lines of the output, after the first failures if those came earlier. */
   readonly tail: string;
   readonly summary: FailureSummary;
   /** The host, service or file that the sandbox denied, if the output mentions one. */
-  readonly obstacle: Obstacle | null;
+  readonly obstacle: CheckCause | null;
   /** All hosts that the sandbox has blocked meanwhile. One that the output does not mention may be telemetry. */
   readonly blockedHosts?: readonly string[];
   /** Set if the command dialled an address by its number. In a sandbox that fails at once, and never times out. */
-  readonly missingRoute: Obstacle | null;
+  readonly missingRoute: CheckCause | null;
 }
 
 /** The output of a failed run, normalized for comparison with another run. */
@@ -172,7 +172,7 @@ export type ServiceStatus = { readonly service: Service } & (
 /** Begins the id of an install or a detected build, which is not a step of a job. */
 export const setupIdPrefix = 'setup ';
 
-export const createEmptyResult = (cause: Cause | null): JobResult => ({
+export const createEmptyResult = (cause: CheckCause | null): JobResult => ({
   tools: [],
   services: [],
   variables: [],
@@ -194,7 +194,7 @@ export const runsTests = ({ role, tests }: StepResult): boolean => role === 'tes
 /** Such a step has not run at all. */
 export const lacksInstall = (step: StepResult): boolean => step.type === 'failed' && step.failure.stage === 'install';
 
-export const exceededLimitOf = (step: StepResult | undefined): ExceededLimit | undefined =>
+export const exceededLimitOf = (step: StepResult | undefined): CheckCause | undefined =>
   step?.type === 'failed' ? step.failure.exceededLimit : undefined;
 
 export const isTimeout = (step: StepResult): boolean =>

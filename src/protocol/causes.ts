@@ -171,27 +171,14 @@ export type DeclineGroup = z.infer<typeof declineGroupSchema>;
 export const declineGroupsSchema = z.array(declineGroupSchema).max(Limits.declineGroups);
 
 /**
- * An environment problem on the worker's PC that makes tests fail and that only the user can fix. Unrelated to
- * `ConnectionObstacle`.
- */
-export type Obstacle = {
-  readonly code: 'blocked-host' | 'local-service' | 'hidden-path' | 'missing-program' | 'missing-version' | 'no-route';
-  /**
-   * What is blocked or missing, depending on `code`: a host for the `allowHosts` setting, a path for `allowPaths`, a
-   * command, or a version such as `node 24`.
-   */
-  readonly subject: string;
-};
-
-/**
  * Maximum size of a `subject`. Older peers do not know a task result's `testProblem` field, and accept at most 256
  * bytes of unknown fields per object. The result's other optional fields also need room.
  */
 export const maxSubjectBytes = 160;
 
 /**
- * Why tests did not pass although the change is not at fault. `code` is one of `CheckReasons` or
- * `CheckResults`. Later versions may add codes.
+ * Why tests did not pass although the change is not at fault. `code` has a row in `check-causes.ts`, unless a
+ * later version has added it.
  */
 export const testProblemSchema = extensible({ code: z.string().max(30), subject: z.string().max(maxSubjectBytes) });
 export type TestProblem = z.infer<typeof testProblemSchema>;

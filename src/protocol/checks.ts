@@ -23,7 +23,7 @@ export type CheckResult = (typeof CheckResults)[number];
 
 export const leftToCiResults: readonly string[] = ['not-run', 'ci-only', 'untouched'] satisfies CheckResult[];
 
-/** Why a check did not run, or why it may fail without the change. Only append to this list too. */
+/** Why a check did not run, or why it may fail without the change. Only append. Each has a row in `check-causes.ts`. */
 export const CheckReasons = [
   'blocked-host',
   'local-service',
@@ -85,10 +85,12 @@ export const maxCommandLength = 60;
  */
 export type PackedChecks = [command: string, result: number, reason?: number | undefined][];
 
-export const packCheck = (command: string, result: CheckResult, reason?: CheckReason): PackedChecks[number] =>
-  reason === undefined
-    ? [command, CheckResults.indexOf(result)]
-    : [command, CheckResults.indexOf(result), CheckReasons.indexOf(reason)];
+/** A reason that only a later version knows has no position, and is left out. */
+export function packCheck(command: string, result: CheckResult, reason?: string): PackedChecks[number] {
+  const resultIndex = CheckResults.indexOf(result);
+  const reasonIndex = (CheckReasons as readonly (string | undefined)[]).indexOf(reason);
+  return reasonIndex < 0 ? [command, resultIndex] : [command, resultIndex, reasonIndex];
+}
 
 export const maxTestNameLength = 100;
 

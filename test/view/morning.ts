@@ -49,22 +49,25 @@ const results: readonly (readonly [title: string, verdict?: Partial<Verdict>, pu
 export function morningStatus(nowMs: number): StatusJson {
   const base = { branch: 'main', commit: commit(9) };
   const tasks = results.map(([title, verdict, pull], index) =>
-    finishedWith(createVerdict('passed', { checks: [tests, lint], proof: 'fails-without', base, ...verdict }), {
-      issue: index + 1,
-      title,
-      summary: 'The shop now does what the issue asks for. I kept the public functions as they were.',
-      endedAtMs: nowMs - (22 - index) * 1_200_000,
-      costUsd: 0.4 + ((index * 37) % 90) / 100,
-      published: { commit: createHash('sha1').update(title).digest('hex') as CommitId },
-      pull: {
-        base: base.commit.slice(0, baseDigits),
-        size: { additions: 12 + ((index * 53) % 170), deletions: (index * 7) % 31 },
-        checks: 'passed',
-        merge: 'person',
-        mergeReason: 'not-approved',
-        ...pull,
+    finishedWith(
+      { ...createVerdict('passed', { checks: [tests, lint], proof: 'fails-without', base }), ...verdict },
+      {
+        issue: index + 1,
+        title,
+        summary: 'The shop now does what the issue asks for. I kept the public functions as they were.',
+        endedAtMs: nowMs - (22 - index) * 1_200_000,
+        costUsd: 0.4 + ((index * 37) % 90) / 100,
+        published: { commit: createHash('sha1').update(title).digest('hex') as CommitId },
+        pull: {
+          base: base.commit.slice(0, baseDigits),
+          size: { additions: 12 + ((index * 53) % 170), deletions: (index * 7) % 31 },
+          checks: 'passed',
+          merge: 'person',
+          mergeReason: 'not-approved',
+          ...pull,
+        },
       },
-    }),
+    ),
   );
   const status = statusJson(new FakeService());
   const peers = status.peers.map((peer) => ({ ...peer, connected: true, unavailable: null, executor: 'claude-code' }));

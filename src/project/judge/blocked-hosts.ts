@@ -1,5 +1,7 @@
 /** Many tools try to reach a telemetry host, warn, and go on. Such a host must not excuse a fault of the change. */
-import { type Cause, stepIdsOf } from '../pipeline.ts';
+
+import type { CheckCause } from '../../protocol/check-causes.ts';
+import { stepIdsOf } from '../pipeline.ts';
 import {
   blockedHostsOf,
   type Comparison,
@@ -24,7 +26,7 @@ const isTolerated = (host: string, step: StepResult, comparison: Comparison): bo
   );
 
 /** Returns a blocked host that the output names, and that the base commit does not pass without. */
-export function findNeededHost(step: FailedStep, comparison: Comparison): Cause | null {
+export function findNeededHost(step: FailedStep, comparison: Comparison): CheckCause | null {
   const { obstacle, tail } = step.failure;
   if (obstacle?.code !== 'blocked-host') return null;
   const named = [obstacle.subject, ...blockedHostsOf(step).filter((host) => tail.includes(withoutPort(host)))];
@@ -44,7 +46,7 @@ export function isIncidentalDownload(step: FailedStep, comparison: Comparison): 
 }
 
 /** A custom setup has public hosts only on the base commit. If it stops at one on the change, no step proves anything. */
-export function findBlockedSetup(comparison: Comparison): Cause | null {
+export function findBlockedSetup(comparison: Comparison): CheckCause | null {
   const setup = listSteps(comparison.change).find((step) => step.type === 'failed' && step.failure.isCustomSetup);
   return setup?.type === 'failed' && isNewFailure(setup, comparison) ? findNeededHost(setup, comparison) : null;
 }
@@ -53,7 +55,7 @@ export function findBlockedSetup(comparison: Comparison): Cause | null {
  * A change may rightly need a download that the base branch has not made, such as a newer engine of Prisma. That excuses
  * the preparation step and what follows it, but only if the tests fail too, so that the change is never verified.
  */
-export function findNewlyBlockedHost(step: FailedStep, comparison: Comparison): Cause | null {
+export function findNewlyBlockedHost(step: FailedStep, comparison: Comparison): CheckCause | null {
   const { pipeline, change } = comparison;
   const ofSetup = findBlockedSetup(comparison);
   if (ofSetup !== null) return ofSetup;

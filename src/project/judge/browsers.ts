@@ -3,9 +3,9 @@
  * only if the starting commit lacks the same browser, so that the change has not lost a test.
  */
 import { inlineCode } from '../../base/lines.ts';
-import type { TestProblem } from '../../protocol/causes.ts';
+import type { CheckCause, CheckProblem } from '../../protocol/check-causes.ts';
 import { nameBrowsers, toInstallName, toLibrariesCommand } from '../browser-kinds.ts';
-import type { Cause, Pipeline } from '../pipeline.ts';
+import type { Pipeline } from '../pipeline.ts';
 import {
   browserFaultsOf,
   type FailedStep,
@@ -27,8 +27,8 @@ interface BrowserInput {
 
 /** One missing browser, as a check's row, a problem and a sentence name it. */
 interface Lack {
-  readonly cause: Cause;
-  readonly problem: TestProblem;
+  readonly cause: CheckCause;
+  readonly problem: CheckProblem;
   /** Markdown. */
   readonly text: string;
 }
@@ -72,7 +72,7 @@ const lacksSame = (step: StepResult, before: StepResult | undefined): boolean =>
   browserFaultsOf(step).length > 0 && browserFaultsOf(step).every((fault) => browserFaultsOf(before).includes(fault));
 
 /** Returns why a step could not test the change. Null if it had its browser, or has lost tests that do without. */
-export function findBrowserCause(step: FailedStep, input: BrowserInput): Cause | null {
+export function findBrowserCause(step: FailedStep, input: BrowserInput): CheckCause | null {
   const [faults, before] = [browserFaultsOf(step), findStep(input.start, step.id)];
   const hasLostTests = lacksSame(step, before) && passedOf(step) < passedOf(before);
   return faults.length === 0 || hasLostTests ? null : describeFaults(faults, input).cause;

@@ -1,7 +1,8 @@
 /** "Verified" means: the named tests passed on the merge, no fewer than before, and nothing else newly failed. */
 import { pluralize } from '../../base/console-text.ts';
 import { inlineCode } from '../../base/lines.ts';
-import { type CheckReason, CheckResults } from '../../protocol/checks.ts';
+import { findCauseRow } from '../../protocol/check-causes.ts';
+import { CheckResults } from '../../protocol/checks.ts';
 import { isChecking, isProse, type Job, jobsOf, stepIdsOf, type ToolRequest } from '../pipeline.ts';
 import { findStep, hasPassed, listSteps, type PartialInstall, type Results, type StepResult } from '../results.ts';
 import { collectBlockedHosts, findBlockedSetup } from './blocked-hosts.ts';
@@ -105,7 +106,8 @@ function decide(suites: readonly SuiteJudgement[], input: JudgeInput): Verdict {
   const failedHold = holds.find(({ type }) => type === 'failed');
   const missing = tools.find(({ request, problem }) => problem !== null && isNew(request))?.request;
   if (missing !== undefined) {
-    const problem = { code: 'missing-version', subject: toProblemSubject(`${missing.name} ${missing.version ?? ''}`) };
+    const subject = toProblemSubject(`${missing.name} ${missing.version ?? ''}`);
+    const problem = { code: 'missing-version', subject } as const;
     return createVerdict(failures.length > 0 || failedHold ? 'failed' : 'not-run', { failures, problem });
   }
   if (failures.length > 0) return createVerdict('failed', { failures });
@@ -242,13 +244,10 @@ function listJobRows(
   return [...stepRows, { ...row, result: worst.result, ...(worst.result === 'passed' ? passed : failed) }];
 }
 
-/** Another PC might run these. */
-const causesOfThisPc: readonly CheckReason[] = ['no-sandbox', 'ci-service', 'missing-program'];
-
 const listLeftOut = ({ leftOut }: Job): readonly CheckReport[] =>
   leftOut.map(({ name, cause }) => ({
     name,
     folder: '',
     cause,
-    result: causesOfThisPc.includes(cause.code) ? 'not-run' : 'ci-only',
+    result: findCauseRow(cause.code)?.mayMove ? 'not-run' : 'ci-only',
   }));

@@ -3,7 +3,8 @@
  * docs/internals/protocol.md). Verdicts are never combined.
  */
 import { clipMiddle, oneLine } from '../../base/lines.ts';
-import { baseDigits, type CheckReason, type CheckResult, maxCommandLength } from '../../protocol/checks.ts';
+import { findCauseRow } from '../../protocol/check-causes.ts';
+import { baseDigits, type CheckResult, maxCommandLength } from '../../protocol/checks.ts';
 import {
   type Coverage,
   checkIdOf,
@@ -28,25 +29,12 @@ import {
 
 const unjudgedResults: readonly CheckResult[] = ['fails-on-base', 'not-comparable', 'not-run'];
 
-/** The other causes hold on every PC, such as a missing secret, or come from a sandbox, which work must not escape. */
-const causesOfOnePc: readonly CheckReason[] = [
-  'fails-on-base',
-  'missing-program',
-  'missing-version',
-  'ci-service',
-  // That step is only a possible cause.
-  'ci-step',
-  'no-sandbox',
-  'too-slow',
-  'download',
-  'memory-limit',
-  'process-limit',
-];
+const mayMove = ({ code }: { readonly code: string }): boolean => findCauseRow(code)?.mayMove === true;
 
 const nameOf = ({ name, folder }: CheckReport): string => clipMiddle(formatWithFolder(name, folder), maxCommandLength);
 
 const isUnjudged = ({ result, cause }: CheckReport): boolean =>
-  unjudgedResults.includes(result) && (cause === undefined || causesOfOnePc.includes(cause.code));
+  unjudgedResults.includes(result) && (cause === undefined || mayMove(cause));
 
 const hasStarted = ({ passedCount = 0, cause }: CheckReport): boolean => passedCount > 0 || cause?.code === 'too-slow';
 
@@ -121,7 +109,7 @@ export function isWeakerThan(own: Verdict, earlier: Coverage): boolean {
 }
 
 const needsAuthor = (verdict: Verdict): boolean =>
-  listAwaited(verdict).some(({ cause }) => cause !== undefined && !causesOfOnePc.some((code) => code === cause.code));
+  listAwaited(verdict).some(({ cause }) => cause !== undefined && !mayMove(cause));
 
 /** `published` is the verdict that is saved with the work. Null if the next PC would have none to compare with. */
 export function toTestReport(own: Verdict, published: Verdict | null): TestReport {
@@ -171,21 +159,6 @@ export function withCheckErrors(verdict: Verdict, { jobs }: Pick<Pipeline, 'jobs
 }
 
 function describeCause({ cause }: CheckReport): readonly string[] {
-  switch (cause?.code) {
-    case 'missing-program':
-    case 'missing-version':
-      return [`${cause.subject} is missing`];
-    case 'download':
-      return ['a download has failed'];
-    case 'too-slow':
-      return ['it takes too long'];
-    case 'memory-limit':
-      return [`it needs more than ${cause.subject} of memory`];
-    case 'process-limit':
-      return [`it needs more than ${cause.subject} processes and threads`];
-    case 'no-sandbox':
-      return ['the PC has no sandbox'];
-    default:
-      return [];
-  }
+  const error = cause && findCauseRow(cause.code)?.error?.(cause.subject);
+  return error === undefined ? [] : [error];
 }

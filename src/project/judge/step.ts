@@ -1,6 +1,8 @@
 /** One rule judges a step: a failure counts if the starting commit does not have it. */
+
+import type { CheckCause } from '../../protocol/check-causes.ts';
 import type { CheckResult } from '../../protocol/checks.ts';
-import { type Cause, isChecking, stepIdsOf } from '../pipeline.ts';
+import { isChecking, stepIdsOf } from '../pipeline.ts';
 import {
   blockedHostsOf,
   browserFaultsOf,
@@ -32,7 +34,7 @@ import { type FailureReport, toProblemSubject } from './verdict.ts';
 export interface Judgement {
   /** `failed` means that the change is at fault. */
   readonly result: CheckResult;
-  readonly cause?: Cause | undefined;
+  readonly cause?: CheckCause | undefined;
   readonly failure?: FailureReport;
 }
 
@@ -48,7 +50,7 @@ export function findMissingProgram(step: StepResult): string | undefined {
   return step.type === 'lacks-program' ? (step.program ?? undefined) : undefined;
 }
 
-const toMissingProgram = (step: StepResult): Cause => ({
+const toMissingProgram = (step: StepResult): CheckCause => ({
   code: 'missing-program',
   subject: toProblemSubject(findMissingProgram(step) ?? step.name),
 });
@@ -117,7 +119,7 @@ const failsEarlier = (step: FailedStep, before: FailedStep): boolean =>
   stageOrder.indexOf(step.failure.stage) < stageOrder.indexOf(before.failure.stage);
 
 /** Returns the variable, toolchain, host, browser or download that this PC could not give to the step. */
-function findMissingResource(step: FailedStep, comparison: Comparison): Cause | undefined {
+function findMissingResource(step: FailedStep, comparison: Comparison): CheckCause | undefined {
   const { failure } = step;
   if (failure.missingVariable) return { code: 'missing-variable', subject: toProblemSubject(failure.missingVariable) };
   const { missingRust, failedHost, hasLocation } = failure.summary;
@@ -192,7 +194,7 @@ function judgeFailureOnBoth(step: FailedStep, before: FailedStep, { pipeline }: 
  * Returns why a job cannot work on this PC, by its result on the starting commit. Returns null if it has checked
  * anything, or may have found a fault that the next commit can fix: it is silent, or names a file of the repository.
  */
-export function findWhyUnable(job: JobResult, paths: readonly string[]): Cause | null {
+export function findWhyUnable(job: JobResult, paths: readonly string[]): CheckCause | null {
   const first = job.steps.find((step) => step.type === 'failed');
   const hasChecked = job.steps.some((step) => (step.type === 'passed' && isChecking(step)) || step.tests?.passed);
   if (first === undefined || hasChecked || first.failure.exitCode === null || findFailedService(job)) return null;

@@ -4,8 +4,7 @@
 
 import { posix } from 'node:path';
 import { mayHoldTests } from '../../ecosystems/table.ts';
-import type { TestProblem } from '../../protocol/causes.ts';
-import type { CheckReason } from '../../protocol/checks.ts';
+import { type CheckProblem, findCauseRow } from '../../protocol/check-causes.ts';
 import { formatWithFolder, type Pipeline, type Suite, stepIdsOf, type TestRun } from '../pipeline.ts';
 import {
   type Comparison,
@@ -43,7 +42,7 @@ export interface SuiteJudgement {
   /** Set if it keeps the change from being verified, although the change breaks nothing. */
   readonly hold?: Pick<Verdict, 'failures' | 'missingProgram' | 'removedTests'> & {
     readonly type: 'failed' | 'not-run';
-    readonly problem: TestProblem;
+    readonly problem: CheckProblem;
   };
 }
 
@@ -156,19 +155,11 @@ export function isOrdinaryCheck({ primaryStrategy, doubt }: Suite, input: SuiteI
 const needsFallback = (suite: Suite, input: SuiteInput): boolean =>
   failsOnBoth(suite, input) || (isOrdinaryCheck(suite, input) && passes(suite.primaryStrategy, input.change));
 
-/** These say nothing about the strategy itself. */
-const causesBesideStrategy: readonly (CheckReason | undefined)[] = [
-  'download',
-  'ci-service',
-  'memory-limit',
-  'process-limit',
-];
-
 function failsOnBoth({ primaryStrategy }: Suite, input: SuiteInput): boolean {
   const fails = (results: Results): boolean =>
     stepsOf(primaryStrategy, results).length > 0 && !passes(primaryStrategy, results);
   const isExcused = (step: StepResult): boolean =>
-    isBlamed(step, input) || causesBesideStrategy.includes(judgeStep(step, input).cause?.code);
+    isBlamed(step, input) || findCauseRow(judgeStep(step, input).cause?.code)?.isTransient === true;
   return (
     primaryStrategy.length === 0 ||
     (fails(input.change) && fails(input.start) && !stepsOf(primaryStrategy, input.change).some(isExcused))
@@ -292,7 +283,7 @@ function judgeCheck(strategy: readonly TestRun[], input: SuiteInput): StrategyJu
   return { judgement: failure.result === 'not-comparable' ? { ...failure, result: 'fails-on-base' } : failure };
 }
 
-const holdFor = (problem: TestProblem) => ({ type: 'not-run', problem, failures: [] }) as const;
+const holdFor = (problem: CheckProblem) => ({ type: 'not-run', problem, failures: [] }) as const;
 
 function judgeTests(strategy: readonly TestRun[], suite: Suite, input: SuiteInput): StrategyJudgement {
   const failure = findTestFailure(strategy, input);
@@ -341,8 +332,7 @@ function explain(
   { isRequired }: Suite,
   input: SuiteInput,
 ): SuiteJudgement['hold'] {
-  const isPcAtFault =
-    cause !== undefined && !['no-route', 'ci-service', 'ci-step', 'fails-on-base'].includes(cause.code);
+  const isPcAtFault = cause !== undefined && !findCauseRow(cause.code)?.isGuess;
   const isNewHost = cause?.code === 'blocked-host' && findStep(input.start, step.id)?.type !== 'failed';
   if (!isRequired && result === 'not-run' && !isNewHost) return undefined;
   const haveTestsFailed = result !== 'not-run' && step.tests !== null;
@@ -363,7 +353,7 @@ function explain(
   if (cause?.code === 'no-route') return { ...hold, problem: { ...cause, subject } };
   if (cause?.code === 'missing-program')
     return { ...hold, problem: { ...cause, subject: toProblemSubject(step.name) } };
-  return { ...hold, problem: cause ?? { code: result, subject } };
+  return { ...hold, problem: cause ?? { code: result === 'not-comparable' ? result : 'fails-on-base', subject } };
 }
 
 function hasLostTests(strategy: readonly TestRun[], { serviceRuns }: Suite, input: SuiteInput): boolean {
@@ -424,7 +414,7 @@ export const hasLostCount = (strategy: readonly TestRun[], input: SuiteInput): b
   Boolean(countBefore(strategy, input, 'passed'));
 
 /** Skipped is not passed: every job of the project that has a service must have passed here, with all that CI gives it. */
-function findSkipGap({ serviceRuns }: Suite, { pipeline, change }: SuiteInput): TestProblem | undefined {
+function findSkipGap({ serviceRuns }: Suite, { pipeline, change }: SuiteInput): CheckProblem | undefined {
   for (const run of serviceRuns) {
     const { obstacle, jobId, stepIds } = run;
     const missing = change[jobId]?.services.find(

@@ -1,8 +1,8 @@
 import { z } from 'zod';
 import { oneLine } from '../../base/lines.ts';
 import { maxSubjectBytes } from '../../protocol/causes.ts';
+import type { CheckProblem } from '../../protocol/check-causes.ts';
 import {
-  CheckReasons,
   type CheckResult,
   CheckResults,
   needsApproval,
@@ -25,7 +25,8 @@ const checkReportSchema = z.object({
   name: z.string(),
   folder: z.string(),
   result: z.enum(CheckResults),
-  cause: z.object({ code: z.enum(CheckReasons), subject: z.string() }).optional(),
+  /** A later version may have saved a code that has no row here. */
+  cause: z.object({ code: z.string(), subject: z.string() }).optional(),
   /** How many tests have passed, if the output says so. */
   passedCount: z.int().optional(),
   skippedCount: z.int().optional(),
@@ -190,7 +191,9 @@ export const verdictSchema = z.object({
 });
 export type Verdict = z.infer<typeof verdictSchema>;
 
-export const createVerdict = (type: Verdict['type'], details: Partial<Verdict> = {}): Verdict => ({
+type VerdictDetails = Partial<Omit<Verdict, 'problem'>> & { readonly problem?: CheckProblem | null };
+
+export const createVerdict = (type: Verdict['type'], details: VerdictDetails = {}): Verdict => ({
   type,
   checks: [],
   failures: [],

@@ -2,12 +2,14 @@
  * The time for steps that do not decide, such as linters. Each job gets one allowance, and no further job starts once all
  * together have used one.
  */
-import { type Cause, hasOwnTime, type Job, jobsOf, type Pipeline, usualStrategyOf } from '../pipeline.ts';
+
+import type { CheckCause } from '../../protocol/check-causes.ts';
+import { hasOwnTime, type Job, jobsOf, type Pipeline, usualStrategyOf } from '../pipeline.ts';
 import { isTimeout, type JobResult } from '../results.ts';
 import { listCutOffFailures } from './cut-off.ts';
 import { type BaseFacts, type KnownJob, listEnded, type PlanInput } from './state.ts';
 
-export const tooSlow: Cause = { code: 'too-slow', subject: '' };
+export const tooSlow: CheckCause = { code: 'too-slow', subject: '' };
 const leftToCiMs = 24 * 60 * 60_000;
 
 /** A job that takes this many times as long as usual hangs, and the change may be the reason. */

@@ -1,6 +1,8 @@
 /** What the planner knows, and what it can ask for. */
+
+import type { CheckCause } from '../../protocol/check-causes.ts';
 import type { JudgeInput } from '../judge/judge.ts';
-import type { Cause, Job, Pipeline, TestRun } from '../pipeline.ts';
+import type { Job, Pipeline, TestRun } from '../pipeline.ts';
 import type { CheckEdits } from '../read/test-edits.ts';
 import type { Results } from '../results.ts';
 
@@ -55,7 +57,7 @@ export interface KnownJob {
   readonly durationMs?: number | undefined;
   /** When a whole allowance was last too short for those steps, unless they have finished since. */
   readonly cutOffAtMs?: number | undefined;
-  readonly whyUnable?: Cause | undefined;
+  readonly whyUnable?: CheckCause | undefined;
   /** Whether its last baseline run has passed. Absent if it needs one. */
   readonly isGreen?: boolean | undefined;
 }

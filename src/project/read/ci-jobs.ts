@@ -3,8 +3,9 @@
 import { findWorkFolder, listCommands, type ScriptCommand, withoutCommands } from '../../ecosystems/script.ts';
 import { make } from '../../ecosystems/table.ts';
 import { isInFolder } from '../../ecosystems/tree.ts';
+import type { CheckCause } from '../../protocol/check-causes.ts';
 import { checksFile } from '../../protocol/checks.ts';
-import { type Cause, isChecking, type Job, type Pipeline, type ScriptStep, type StepRole } from '../pipeline.ts';
+import { isChecking, type Job, type Pipeline, type ScriptStep, type StepRole } from '../pipeline.ts';
 import { nameService } from '../results.ts';
 import {
   ecosystemOf,
@@ -28,7 +29,7 @@ export interface RoledJob extends CiJob, Pick<Job, 'projectIds'> {
   /** Set if no command looks like tests, and only a name or the job's services suggest that its last step runs them. */
   readonly isGuess: boolean;
   /** Why none of it can run on this PC. */
-  readonly obstacle: Cause | null;
+  readonly obstacle: CheckCause | null;
 }
 
 export interface PcFacts extends Pick<Pipeline, 'servicesStartedBy'> {
@@ -168,7 +169,7 @@ function guessTestStep(job: CiJob, steps: readonly CiStep[]): readonly CiStep[] 
   ).slice(-1);
 }
 
-function findObstacle({ services, steps }: CiJob, { isConfined, servicesStartedBy }: PcFacts): Cause | null {
+function findObstacle({ services, steps }: CiJob, { isConfined, servicesStartedBy }: PcFacts): CheckCause | null {
   if (!isConfined) return { code: 'no-sandbox', subject: '' };
   if (servicesStartedBy === 'nobody' && services.length > 0)
     return { code: 'ci-service', subject: services.map((service) => nameService({ service })).join(', ') };

@@ -3,8 +3,9 @@ import { oneLine } from '../../base/lines.ts';
 import { createCommand } from '../../ecosystems/ecosystem.ts';
 import { ecosystems, isTestFile, make } from '../../ecosystems/table.ts';
 import { isInFolder, type Tree } from '../../ecosystems/tree.ts';
+import type { CheckCause } from '../../protocol/check-causes.ts';
 import { checksFile } from '../../protocol/checks.ts';
-import { type Cause, isChecking, isProse, type Job, type Pipeline } from '../pipeline.ts';
+import { isChecking, isProse, type Job, type Pipeline } from '../pipeline.ts';
 import type { ProjectSettings } from '../settings.ts';
 import { addBorrowedCommands, toBorrowedSuite } from './borrowed-commands.ts';
 import { readBrowsers } from './browsers/ci-steps.ts';
@@ -202,7 +203,7 @@ function isTestedByCi(own: OwnCommand, jobs: readonly RoledJob[]): boolean {
 }
 
 /** Where the job `test` cannot run, the projects' own commands stand in only if it has nothing else. */
-function findFileProblem(jobs: readonly RoledJob[], { tests }: OwnCommands, isConfined: boolean): Cause | null {
+function findFileProblem(jobs: readonly RoledJob[], { tests }: OwnCommands, isConfined: boolean): CheckCause | null {
   const [mistake] = jobs.find(({ id }) => id === checksFile)?.steps ?? [];
   if (mistake?.leftOut) {
     const subject = `${checksFile}, ${mistake.leftOut.subject}`.replaceAll(/[^ -~]/g, '?');

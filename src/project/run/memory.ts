@@ -26,7 +26,8 @@ const entrySchema = z.object({
       step: z.string().optional(),
       error: z.string().optional(),
     })
-    .optional(),
+    .optional()
+    .catch(undefined),
   isGreen: z.boolean().optional(),
   /** By the id of a step that runs tests. */
   baseRuns: z

@@ -1,6 +1,6 @@
 import type { ChildProcess } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
-import type { ExceededLimit } from '../processes/exit.ts';
+import type { CheckCause } from '../../protocol/check-causes.ts';
 import type { ProcessTree } from '../processes/process-tree.ts';
 import { sendSignal } from '../processes/processes.ts';
 import { findViolation, isCausingShortage, isLowOnMemory, type ProcessLimits } from './limits.ts';
@@ -17,7 +17,7 @@ const agentOomScore = '500';
 
 export class LimitMonitor {
   /** The limit for which a process was last killed. */
-  exceededLimit: ExceededLimit | null = null;
+  exceededLimit: CheckCause | null = null;
   readonly #tree: ProcessTree;
   readonly #limits: ProcessLimits;
   readonly #killAll: () => void;

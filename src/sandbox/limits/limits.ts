@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { availableParallelism } from 'node:os';
 import { isLinux } from '../../base/systems/linux.ts';
-import type { ExceededLimit } from '../processes/exit.ts';
+import type { CheckCause } from '../../protocol/check-causes.ts';
 import { countUserThreads, type ProcessUsage, readProportionalMemory, type SystemMemory } from './usage.ts';
 
 /** Resource limits for the whole process tree of one command. */
@@ -29,7 +29,7 @@ export const hardThreadLimit = ({ tasks }: ProcessLimits): number => 2 * tasks;
 export interface LimitViolation {
   /** The process to kill, or null to kill the whole process tree. */
   readonly pid: number | null;
-  readonly limit: ExceededLimit;
+  readonly limit: CheckCause;
   readonly explanation: string;
 }
 
@@ -80,7 +80,7 @@ export function findViolation(
   };
 }
 
-const toMemoryLimit = (bytes: number): ExceededLimit => ({ code: 'memory-limit', subject: formatGib(bytes) });
+const toMemoryLimit = (bytes: number): CheckCause => ({ code: 'memory-limit', subject: formatGib(bytes) });
 
 /**
  * Picks the process that uses more than half of the tree's memory, or else the largest process without children.

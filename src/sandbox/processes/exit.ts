@@ -1,5 +1,6 @@
-/** A limit for which the supervisor has killed a process. `subject` is the amount, such as `0.5 GiB` or `4096`. */
-export type ExceededLimit = { readonly code: 'memory-limit' | 'process-limit'; readonly subject: string };
+import type { CheckCause } from '../../protocol/check-causes.ts';
+
+export type ExceededLimit = CheckCause;
 
 /** How a command ended. The supervisor, a helper process that runs the command, reports this to the peer. */
 export type CommandExit =
@@ -12,7 +13,7 @@ export type CommandExit =
       /** True if the command was a casualty of the OOM killer: other processes had used up the PC's memory. */
       readonly isCasualty?: boolean;
       /** Set if the supervisor has killed the command, or one of its processes, for using too much. */
-      readonly exceededLimit?: ExceededLimit;
+      readonly exceededLimit?: CheckCause;
       /**
        * Set if the command left background processes running, such as servers. Only a command started with
        * `mayLeaveServers` can do so.

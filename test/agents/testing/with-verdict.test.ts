@@ -47,7 +47,8 @@ test('a result with any checks is one that the first release accepts, and it kee
         verified: false,
         secondLook: { by: 'codex', remarks: 1 },
       };
-      const problem = subjectBytes % 2 === 0 ? null : { code: 'hidden-path', subject: 'x'.repeat(subjectBytes) };
+      const problem =
+        subjectBytes % 2 === 0 ? null : { code: 'hidden-path' as const, subject: 'x'.repeat(subjectBytes) };
       const done = withVerdict({ type: 'done', result, costUsd: null }, createVerdict('failed', { checks, problem }));
       const sent = decodeCbor(encodeCbor(done.type === 'done' && done.result));
       expect(firstReleaseSchema.safeParse(sent).error).toBeUndefined();
@@ -63,7 +64,7 @@ test('a result with any checks is one that the first release accepts, and it kee
 test.each(['x', '😀'])('what the old tests say fits beside the longest other fields, made of %s', (letter) => {
   const secondLook = { by: 'b'.repeat(50), remarks: 99 };
   const result = { branch: 'b', commit, forkPoint: commit, pullRequest: null, verified: false, secondLook };
-  const problem = { code: 'hidden-path', subject: letter.repeat(maxSubjectBytes / Buffer.byteLength(letter)) };
+  const problem = { code: 'hidden-path' as const, subject: letter.repeat(maxSubjectBytes / Buffer.byteLength(letter)) };
   const verdict = createVerdict('failed', { problem, oldTests: { result: 'unknown', paths: [], failureLines: [] } });
   const done = withVerdict({ type: 'done', result, costUsd: null }, verdict);
   expect(firstReleaseSchema.parse(done.type === 'done' && done.result)).toMatchObject({
@@ -156,7 +157,10 @@ test.each<[string, boolean, Partial<Verdict>, Partial<Verdict>]>([
     { checks: [{ name: 'lint: ruff check', folder: '', ...tooSlow }], isUpdateBuilt: true },
   ],
 ])('if %s, the packed results block the merge: %s', (_, isBlocked, before, after) => {
-  const steps = [createVerdict('failed', before), createVerdict('not-run', after)].map(
+  const steps = [
+    { ...createVerdict('failed'), ...before },
+    { ...createVerdict('not-run'), ...after },
+  ].map(
     (verdict, index): TaskJson => ({
       ...finishedWith(verdict, { endedAtMs: 1e12 + index }),
       key: `github:acme/shop!101:recheck:${index}`,

@@ -64,7 +64,7 @@ export class VirtualChecks {
     const tests: CheckReport = areTestsBroken
       ? { name: 'pytest', folder: '', result: 'fails-on-base' }
       : { name: 'pytest', folder: '', result: 'passed', passedCount: testCount - (lacks === 'some tests' ? 2 : 0) };
-    const problem = areTestsBroken ? { code: 'fails-on-base', subject: 'pytest' } : null;
+    const problem = areTestsBroken ? ({ code: 'fails-on-base', subject: 'pytest' } as const) : null;
     if (lacks === 'all but its command') {
       const testCommands = { ids: [ownCommandId], isOnly: true };
       return createVerdict(problem ? 'failed' : 'passed', { checks: [tests], base, problem, testCommands });

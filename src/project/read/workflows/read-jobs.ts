@@ -1,7 +1,7 @@
 import { posix } from 'node:path';
 import { clip } from '../../../base/lines.ts';
+import type { CheckCause } from '../../../protocol/check-causes.ts';
 import { checksFile, isMisnamedChecksFile } from '../../../protocol/checks.ts';
-import type { Cause } from '../../pipeline.ts';
 import { preparingActionPattern } from '../commands/commands.ts';
 import { findMistake } from './checks-file.ts';
 import { findRuns, withForgeValues } from './events.ts';
@@ -25,7 +25,7 @@ const toCiOnlyJob = ({ id, name }: Label, steps: readonly CiStep[]): CiJob => ({
   setupActions: [],
   steps,
 });
-const leaveToCi = (label: Label, code: Cause['code'], subject: string): readonly CiJob[] => [
+const leaveToCi = (label: Label, code: CheckCause['code'], subject: string): readonly CiJob[] => [
   toCiOnlyJob(label, [ciOnly('', code, subject)]),
 ];
 

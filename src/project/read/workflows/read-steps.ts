@@ -3,9 +3,10 @@
 import { posix } from 'node:path';
 import { oneLine } from '../../../base/lines.ts';
 import { listCommands, toOpaqueCommand, withoutCommands } from '../../../ecosystems/script.ts';
+import type { CheckCause } from '../../../protocol/check-causes.ts';
 import { checksFile } from '../../../protocol/checks.ts';
 import { formatRepository } from '../../../protocol/task/repository.ts';
-import { type Cause, laterRunner, type OtherCheckout, type Service, type Variables } from '../../pipeline.ts';
+import { laterRunner, type OtherCheckout, type Service, type Variables } from '../../pipeline.ts';
 import { findPublishingCommand, findRole, preparingActionPattern, seemsToBuild } from '../commands/commands.ts';
 import { managesServices, readJobServices, readStartedServices } from './containers.ts';
 import { withForgeValues, withoutUnknowns, withRunner } from './events.ts';
@@ -199,7 +200,7 @@ async function addAction(
   name: string,
   action: string,
   step: Step,
-  secret: Cause | null,
+  secret: CheckCause | null,
   scope: StepScope,
 ): Promise<Values> {
   const outcome = secret === null ? await readLocalAction(action, step, scope) : null;
@@ -211,7 +212,7 @@ async function addAction(
 }
 
 /** Adds a `run` step, without the commands that only start services. */
-async function addScript(name: string, step: Step, secret: Cause | null, scope: StepScope): Promise<unknown> {
+async function addScript(name: string, step: Step, secret: CheckCause | null, scope: StepScope): Promise<unknown> {
   const { job } = scope;
   const read = { ...readScript(name, step, scope), ...(secret !== null && { leftOut: secret }) };
   const rest = read.leftOut ? read : await takeServices(read, scope);
@@ -269,7 +270,7 @@ const shells = new Map([
   ['python', 'python {0}'],
 ]);
 
-const toCause = ({ reason, subject }: Unknown): Cause => ({
+const toCause = ({ reason, subject }: Unknown): CheckCause => ({
   code: reason === 'secret' ? 'secret' : 'expression',
   subject,
 });
@@ -289,7 +290,7 @@ function readScript(title: string, step: Step, scope: StepScope): CiStep {
   const shell = shells.get(shellName) ?? shellName;
   const code = script.replace(/(?:^|\s)#.*/g, '');
   const publishing = scope.callers[0] === checksFile ? undefined : findPublishingCommand(code);
-  const causes: readonly (Cause | false)[] = [
+  const causes: readonly (CheckCause | false)[] = [
     publishing !== undefined && { code: 'publishes', subject: publishing },
     ...texts.map((text) => text instanceof Unknown && toCause(text)),
     /(?:^|[\s;&|(])sudo\s/.test(code) && { code: 'sudo', subject: 'sudo' },

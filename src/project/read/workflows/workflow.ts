@@ -1,6 +1,7 @@
 import type { ScriptCommand } from '../../../ecosystems/script.ts';
+import type { CheckCause } from '../../../protocol/check-causes.ts';
 import type { Repository } from '../../../protocol/task/repository.ts';
-import type { Cause, Job, OtherCheckout, ScriptStep, Variables } from '../../pipeline.ts';
+import type { Job, OtherCheckout, ScriptStep, Variables } from '../../pipeline.ts';
 
 /** A commit, as far as its workflows depend on it. */
 export interface WorkflowSource {
@@ -39,7 +40,7 @@ export interface CiStep extends Omit<ScriptStep, 'role' | 'builds'> {
   /** The variables that it lacks, because their value is a secret or unknown. */
   readonly missingEnv: readonly string[];
   /** Set if only CI can run it. */
-  readonly leftOut: Cause | null;
+  readonly leftOut: CheckCause | null;
 }
 
 /** A step such as `actions/setup-node`. */
@@ -50,7 +51,7 @@ export interface SetupAction {
 }
 
 /** A step without a script. An empty name stands for its whole job. */
-export const ciOnly = (name: string, code: Cause['code'], subject: string): CiStep => ({
+export const ciOnly = (name: string, code: CheckCause['code'], subject: string): CiStep => ({
   type: 'script',
   id: '',
   name,

@@ -2,7 +2,8 @@ import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
-import { maxSubjectBytes, type Obstacle } from '../../../protocol/causes.ts';
+import { maxSubjectBytes } from '../../../protocol/causes.ts';
+import type { CheckCause } from '../../../protocol/check-causes.ts';
 import { findUnsharedHomePath } from '../../../sandbox/sharing.ts';
 
 const localPortPattern = /(?:localhost|127\.0\.0\.1|::1\]?|\bport|PGSQL)\W{1,3}(\d{2,5})\b/gi;
@@ -37,7 +38,7 @@ export class ObstacleFinder {
    * Returns the first confirmed obstacle. `visiblePaths` are the paths that the sandbox exposes, and `sandboxHome` is
    * the folder that replaces the user's home.
    */
-  async find(visiblePaths: readonly string[], sandboxHome: string): Promise<Obstacle | null> {
+  async find(visiblePaths: readonly string[], sandboxHome: string): Promise<CheckCause | null> {
     const [host] = this.#mentionedHosts;
     const listeningPorts = this.#mentionedPorts.size === 0 ? [] : await readListeningPorts();
     const port = [...this.#mentionedPorts].find((candidate) => listeningPorts.includes(candidate));
@@ -45,14 +46,14 @@ export class ObstacleFinder {
     // A path that also exists in the sandbox's home is not hidden. For example, compilers print cache paths that exist
     // in both homes.
     const isHidden = path !== null && !existsSync(join(sandboxHome, path.slice(this.#home.length)));
-    const candidates: readonly (Obstacle | false)[] = [
+    const candidates: readonly (CheckCause | false)[] = [
       host !== undefined && { code: 'blocked-host', subject: host },
       port !== undefined && { code: 'local-service', subject: `localhost:${port}` },
       isHidden && { code: 'hidden-path', subject: `~${path.slice(this.#home.length)}` },
     ];
     return (
       candidates.find(
-        (candidate): candidate is Obstacle =>
+        (candidate): candidate is CheckCause =>
           candidate !== false && Buffer.byteLength(candidate.subject) <= maxSubjectBytes,
       ) ?? null
     );

@@ -1,7 +1,7 @@
 import { limitList } from '../../../base/console-text.ts';
 import { inlineCode } from '../../../base/lines.ts';
+import { findCauseRow } from '../../../protocol/check-causes.ts';
 import {
-  type CheckReason,
   type CheckResult,
   CheckResults,
   type CheckRow,
@@ -25,36 +25,10 @@ const resultTexts: Readonly<Record<string, string>> = {
   waiting: 'waits for the PC that has this test command',
 } satisfies Record<CheckResult, string>;
 
-const reasonTexts: Readonly<Record<string, string>> = {
-  'blocked-host': 'the sandbox blocks a host',
-  'local-service': 'the sandbox hides a service',
-  'hidden-path': 'the sandbox hides a file',
-  'missing-program': 'a program is missing',
-  'missing-version': 'a version is missing',
-  'missing-variable': 'a variable is not set',
-  'no-route': 'the sandbox cannot reach an IP address',
-  'ci-service': 'a service is missing',
-  'ci-variable': 'CI provides a variable',
-  'ci-step': 'a preparation step is missing',
-  'fails-on-base': 'it also fails on the base commit',
-  'no-sandbox': 'jobs of CI need a sandbox',
-  secret: 'it needs a secret',
-  sudo: 'it needs sudo',
-  expression: 'it needs a value that only CI knows',
-  action: 'it is an action',
-  publishes: 'it may publish or deploy something',
-  'other-system': 'it needs another system',
-  unreadable: 'the peer does not understand it',
-  'too-slow': 'it takes too long',
-  download: 'a download has failed',
-  'memory-limit': 'it exceeds the memory limit',
-  'process-limit': 'it exceeds the limit of processes',
-} satisfies Record<CheckReason, string>;
-
 export const checkTitle = ({ command, step }: CheckRow): string => (step ? `${command}: ${step}` : command);
 
 export const checkReasonText = (row: Pick<CheckRow, 'reason' | 'missingProgram'>): string | undefined =>
-  row.missingProgram === undefined ? reasonTexts[row.reason ?? ''] : `${inlineCode(row.missingProgram)} is missing`;
+  row.missingProgram === undefined ? findCauseRow(row.reason)?.brief : `${inlineCode(row.missingProgram)} is missing`;
 
 /** Says how a check ended, in the same words wherever it is shown. */
 export function checkResultText(row: Omit<CheckRow, 'command'>): string {
@@ -139,14 +113,6 @@ export const oldTestsPassText = 'No old test starts to fail on the new code.';
 
 const maxShownRows = 9;
 
-/** People can act on a step that was stopped for one of these reasons, so its row is not folded away. */
-const shownReasons: readonly (string | null)[] = [
-  'blocked-host',
-  'download',
-  'memory-limit',
-  'process-limit',
-] satisfies CheckReason[];
-
 /** The worst result comes first, so that no failure is folded away behind a lesser problem. */
 const rankOf = ({ result }: CheckRow): number => {
   const rank = (CheckResults as readonly string[]).indexOf(result);
@@ -158,7 +124,7 @@ const rankOf = ({ result }: CheckRow): number => {
  * the text of that line, or null if there is none. Together they are ten rows at most.
  */
 export function foldChecks(checks: readonly CheckRow[], omittedCount = 0) {
-  const ran = checks.filter(({ result, reason }) => !leftToCiResults.includes(result) || shownReasons.includes(reason));
+  const ran = checks.filter(({ result, reason }) => !leftToCiResults.includes(result) || findCauseRow(reason)?.isShown);
   const shown = ran.toSorted((a, b) => rankOf(a) - rankOf(b)).slice(0, maxShownRows);
   const folded = checks.filter((check) => !shown.includes(check));
   const count = folded.length + omittedCount;

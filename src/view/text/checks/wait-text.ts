@@ -2,6 +2,7 @@
 import { quoteIfNeeded, sanitizeName } from '../../../base/console-text.ts';
 import { inlineCode } from '../../../base/lines.ts';
 import { configSetCommand } from '../../../base/user-input/config-command.ts';
+import { findCauseRow } from '../../../protocol/check-causes.ts';
 import type { SettingsNotes } from '../../../protocol/result-details.ts';
 import { joinWords } from '../cause-text.ts';
 import { type Audience, onPcText } from './settings-text.ts';
@@ -13,36 +14,9 @@ const listNames = ({ awaited = [] }: SettingsNotes): readonly string[] => awaite
 /** Names the PCs that the work waits for. This PC may have missed the details that have their names. */
 export const awaitedPcsText = (notes: SettingsNotes): string => joinWords(listNames(notes), 'and') || 'another PC';
 
-function describeCause({ cause }: Awaited): string {
-  const subject = inlineCode(cause?.subject ?? '', 120);
-  switch (cause?.code) {
-    case 'missing-program':
-    case 'missing-version':
-      return `${subject} is missing there`;
-    case 'missing-variable':
-      return `the variable ${subject} is not set there`;
-    case 'blocked-host':
-    case 'local-service':
-    case 'hidden-path':
-      return `the sandbox blocks ${subject} there`;
-    case 'no-route':
-      return 'the sandbox blocks an IP address there';
-    case 'ci-service':
-      return `the service ${subject} does not run there`;
-    case 'skipped-tests':
-      return 'it skips tests there, where a lent file is missing';
-    case 'download':
-      return 'a download did not work there';
-    case 'memory-limit':
-      return 'it exceeds the memory limit there';
-    case 'process-limit':
-      return 'it exceeds the limit of processes there';
-    case 'too-slow':
-      return 'it takes too long there';
-    default:
-      return 'it does not work there, even without the change';
-  }
-}
+const describeCause = ({ cause }: Awaited): string =>
+  findCauseRow(cause?.code)?.wait?.(inlineCode(cause?.subject ?? '', 120)) ??
+  'it does not work there, even without the change';
 
 /** Says for each awaited command why the PC that ran the checks has no result. */
 export const listWaitCauses = ({ pc, awaited = [] }: SettingsNotes, audience: Audience = 'owner'): readonly string[] =>
