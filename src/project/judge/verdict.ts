@@ -14,7 +14,13 @@ import { changedFilesSchema, notableChangesSchema } from '../../protocol/result-
 import type { OldFailures } from '../../protocol/task/old-failures.ts';
 import { testCommandsSchema } from '../../protocol/task/test-commands.ts';
 import { commitIdSchema, peerIdSchema } from '../../protocol/values/ids.ts';
-import { findHoldCause, type HoldCause } from '../../protocol/watching/merging.ts';
+import {
+  classifyResult,
+  findHoldCause,
+  type HoldCause,
+  isChangeBlamed,
+  type ResultClass,
+} from '../../protocol/watching/merging.ts';
 
 const texts = z.array(z.string()).readonly();
 
@@ -215,13 +221,17 @@ export function failedTestsOf({ failures }: Verdict): { count: number; name: str
   return count >= 1 ? { count: Math.min(Math.floor(count), 2 ** 31), name: name || null } : undefined;
 }
 
-export const isChangeAtFault = ({ type, problem }: Verdict): boolean => type === 'failed' && problem === null;
+const toFindings = (verdict: Verdict) => ({
+  verified: toVerifiedFlag(verdict),
+  testProblem: verdict.problem,
+  checks: verdict.checks,
+});
 
-/** Removed tests count too: another PC could only hide them. */
-export const blamesChange = (verdict: Verdict): boolean =>
-  isChangeAtFault(verdict) ||
-  verdict.problem?.code === 'removed' ||
-  verdict.checks.some(({ result }) => result === 'removed');
+export const classifyVerdict = (verdict: Verdict): ResultClass => classifyResult(toFindings(verdict));
+
+export const isChangeAtFault = (verdict: Verdict): boolean => classifyVerdict(verdict) === 'failed';
+
+export const blamesChange = (verdict: Verdict): boolean => isChangeBlamed(classifyVerdict(verdict));
 
 /** Returns the test commands whose authors the verdict waits for. */
 export const listWaitingChecks = ({ borrowedChecks = [] }: Verdict): readonly BorrowedCheck[] =>
@@ -237,8 +247,7 @@ export function skipsOldTests({ testCounts, problem, oldTests }: Verdict): boole
 export const toVerifiedFlag = (verdict: Verdict): boolean | null =>
   verdict.type === 'not-run' ? null : verdict.type === 'passed';
 
-export const holdCauseOfVerdict = (verdict: Verdict): HoldCause | null =>
-  findHoldCause({ verified: toVerifiedFlag(verdict), testProblem: verdict.problem, checks: verdict.checks });
+export const holdCauseOfVerdict = (verdict: Verdict): HoldCause | null => findHoldCause(toFindings(verdict));
 
 /** Truncates a name so that it fits the `subject` of a `TestProblem`. Assumes up to four bytes per character. */
 export const toProblemSubject = (command: string): string => oneLine(command, maxSubjectBytes / 4);

@@ -45,12 +45,42 @@ interface Findings {
   readonly checks?: readonly { readonly result: string; readonly reason?: string | null }[];
 }
 
-export function findHoldCause({ verified, testProblem, checks = [] }: Findings): HoldCause | null {
-  if (verified === false && !testProblem) return 'change';
-  if (testProblem?.code === awaitsAuthorCode) return 'author';
+/**
+ * What a result says about its commit.
+ *
+ * - `failed`: a check fails because of the change.
+ * - `red-base`: the checks fail without the change too.
+ * - `removed`: fewer tests pass than without the change.
+ * - `waiting`: another PC must run its test command.
+ * - `no-result`: the tests could not run, or prove nothing. `check-causes.ts` has the causes.
+ * - `no-tests`: there are no tests for the change, or no check has run.
+ */
+export type ResultClass = 'passed' | 'failed' | 'red-base' | 'removed' | 'waiting' | 'no-result' | 'no-tests';
+
+export function classifyResult(findings: Findings | null | undefined): ResultClass {
+  const { verified, testProblem, checks = [] } = findings ?? {};
+  if (verified === false && !testProblem) return 'failed';
+  if (testProblem?.code === awaitsAuthorCode) return 'waiting';
   if (testProblem?.code === 'removed' || checks.some(({ result }) => result === 'removed')) return 'removed';
-  return verified === false ? 'base' : null;
+  if (typeof verified === 'boolean') return verified ? 'passed' : 'red-base';
+  return !testProblem || testProblem.code === 'no-tests' ? 'no-tests' : 'no-result';
 }
+
+/** Removed tests count too: another PC could only hide them. */
+export const isChangeBlamed = (type: ResultClass): boolean => type === 'failed' || type === 'removed';
+
+const holdCauses: Readonly<Record<ResultClass, HoldCause | null>> = {
+  passed: null,
+  failed: 'change',
+  'red-base': 'base',
+  removed: 'removed',
+  waiting: 'author',
+  'no-result': null,
+  'no-tests': null,
+};
+
+/** The name that the markers on the forge have for a result that blocks the merge. */
+export const findHoldCause = (findings: Findings): HoldCause | null => holdCauses[classifyResult(findings)];
 
 /** Whether the check that the problem is about has this result. A problem such as `blocked-host` is that check's reason. */
 const hasProblemWith = ({ testProblem, checks = [] }: Findings, result: string): boolean =>
@@ -63,7 +93,7 @@ export const hasOldFailures = (findings: Findings): boolean =>
 
 /** Whether the tests fail, and the base commit is known to have each failure of each check too. */
 export const addsNoFailure = (findings: Findings): boolean =>
-  findHoldCause(findings) === 'base' &&
+  classifyResult(findings) === 'red-base' &&
   hasProblemWith(findings, 'fails-on-base') &&
   !findings.checks?.some(({ result }) => result === 'failed' || result === 'not-comparable');
 

@@ -4,7 +4,7 @@
  * and `decideMerge` says when a warning counts as accepted.
  */
 import { needsApproval } from '../../protocol/checks.ts';
-import { addsNoFailure, findHoldCause, hasOldFailures } from '../../protocol/watching/merging.ts';
+import { addsNoFailure, classifyResult, findHoldCause, hasOldFailures } from '../../protocol/watching/merging.ts';
 import type { ResultWarningType } from '../merge-reason.ts';
 import {
   describeEditedTests,
@@ -50,9 +50,9 @@ export function listConcerns(input: ConcernInput): readonly Concern[] {
   const { head, results, hasUnfixedFailure, mayHideFailure, mustPass, reliesOnMesh } = input;
   const removesTests = head?.removedTests !== undefined && !mayHideFailure;
   const isAcceptable = removesTests || (head !== null && addsNoFailure(head) && !mustPass);
-  const cause = findHoldCause(head ?? {});
+  const type = classifyResult(head);
   // The author's result will also show whether an earlier failure is fixed.
-  const fails = (cause !== null || hasUnfixedFailure) && cause !== 'author' && !isAcceptable;
+  const fails = (findHoldCause(head ?? {}) !== null || hasUnfixedFailure) && type !== 'waiting' && !isAcceptable;
   const incomplete = results.filter(({ incomplete }) => incomplete);
   // Not every task runs the old tests, so the last result that has them counts.
   const withOldTests = results.findLast(({ oldTests }) => oldTests);
@@ -63,7 +63,7 @@ export function listConcerns(input: ConcernInput): readonly Concern[] {
     ['edited-tests', withOldTests && needsApproval(withOldTests.oldTests) && describeEditedTests(withOldTests)],
     ['old-failures', head && hasOldFailures(head) && describeOldFailures(head)],
     ['entry-in-release', head?.hasEntryInRelease && describeEntryInRelease(head)],
-    ['tests-not-run', reliesOnMesh && couldNotRunTests(head) && untestedText],
+    ['tests-not-run', reliesOnMesh && type === 'no-result' && untestedText],
   ] as const;
   return [
     ...(fails ? [{ level: 'failure', key: 'tests-failed', text: describeFailure(head) } as const] : []),
@@ -71,11 +71,6 @@ export function listConcerns(input: ConcernInput): readonly Concern[] {
     ...listNoteTexts(head, results).flatMap(([key, text]): Concern | [] => (text ? { level: 'note', key, text } : [])),
   ];
 }
-
-export const couldNotRunTests = (result: ResultFindings | null): boolean =>
-  result?.verified === null &&
-  result.testProblem !== undefined &&
-  !['no-tests', 'removed'].includes(result.testProblem.code);
 
 export const hasConcern = (concerns: readonly Concern[], key: Concern['key']): boolean =>
   concerns.some((concern) => concern.key === key);

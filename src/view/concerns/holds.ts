@@ -1,7 +1,7 @@
 /** What the results of a piece of work, also those of its earlier commits, have against a merge. */
 import { isRowOf } from '../../protocol/checks.ts';
 import { isRecheck, parsePullKey } from '../../protocol/values/task-key.ts';
-import { harmlessResults } from '../../protocol/watching/merging.ts';
+import { classifyResult, harmlessResults, isChangeBlamed } from '../../protocol/watching/merging.ts';
 import { type Head, hasRunChecks, holdCauseOf } from '../head.ts';
 import type { TaskJson } from '../task-json.ts';
 
@@ -21,12 +21,13 @@ export function isHeld(work: History | null): boolean {
   return listSinceVerified(work).some((step) => blamesChange(step) && !isFixedOnHead(step, work));
 }
 
-const blamesChange = (step: TaskJson): boolean => holdCauseOf(step) === 'change' || holdCauseOf(step) === 'removed';
+const blamesChange = (step: TaskJson): boolean => isChangeBlamed(classifyResult(step.result));
 
 /** Whether each check that failed in `step` passes on the head. Only a check without tests, such as lint, qualifies. */
 function isFixedOnHead(step: TaskJson, { head, steps }: History): boolean {
   const failed = step.result?.checks?.filter(({ result }) => result === 'failed') ?? [];
-  if (holdCauseOf(step) !== 'change' || step.result?.failedTests !== undefined || failed.length === 0) return false;
+  if (classifyResult(step.result) !== 'failed' || step.result?.failedTests !== undefined || failed.length === 0)
+    return false;
   if (mayOmitFailures(step)) return false;
   const { checks = [], omittedChecks, isUpdateBuilt } = head?.checkedBy?.result ?? {};
   // A command that failed earlier may be missing from `checks`. Either it is an install command, which is listed only

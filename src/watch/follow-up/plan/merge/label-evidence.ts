@@ -1,9 +1,8 @@
 /** The merge label lets a bot's dependency update merge without a person's review, so extra conditions apply. */
 
 import type { RelatedUpdate } from '../../../../forge/updates/history.ts';
-import { isBuiltWithoutTests } from '../../../../protocol/watching/merging.ts';
+import { classifyResult, isBuiltWithoutTests } from '../../../../protocol/watching/merging.ts';
 import type { MergeReason } from '../../../../view/merge-reason.ts';
-import type { TaskJson } from '../../../../view/task-json.ts';
 import type { Rule } from '../../facts/fact.ts';
 import { facts } from '../../facts/table.ts';
 import type { PlanInput } from '../input.ts';
@@ -46,10 +45,6 @@ function findMissingEvidence({ work, baseTip }: PlanInput): MergeReason | null {
   const result = work?.head?.checkedBy?.result;
   if (!result || result.verified || isBuiltWithoutTests(result)) return null;
   // An outdated test result does not block, as a recheck may pass. Without tests, a recheck cannot help, so block now.
-  return isVerdictCurrent(work, baseTip) || lacksTests(result) ? { type: 'update-unverified' } : null;
+  const lacksTests = classifyResult(result) === 'no-tests';
+  return isVerdictCurrent(work, baseTip) || lacksTests ? { type: 'update-unverified' } : null;
 }
-
-type Result = NonNullable<TaskJson['result']>;
-
-const lacksTests = ({ verified, testProblem }: Result): boolean =>
-  verified === null && (testProblem?.code ?? 'no-tests') === 'no-tests';

@@ -4,8 +4,8 @@
  */
 
 import { needsApproval } from '../../../../protocol/checks.ts';
-import { hasOldFailures } from '../../../../protocol/watching/merging.ts';
-import { couldNotRunTests, findAcceptableHold, hasConcern } from '../../../../view/concerns/concerns.ts';
+import { classifyResult, hasOldFailures } from '../../../../protocol/watching/merging.ts';
+import { findAcceptableHold, hasConcern } from '../../../../view/concerns/concerns.ts';
 import { removedTestsOf } from '../../../../view/concerns/holds.ts';
 import { hasRunChecks, holdCauseOf, isBad } from '../../../../view/head.ts';
 import type { ResultWarningType } from '../../../../view/merge-reason.ts';
@@ -151,5 +151,5 @@ function isEntryInReleaseUnseen({ work, baseTip }: PlanInput, state: ApprovalSta
 function isUntestedUnseen({ work, pull }: PlanInput, state: ApprovalState): boolean {
   // A workflow run without a result, such as one that waits for approval, does not count as CI.
   if (state.type !== 'given' || pull.checks.some(({ hasNoResult }) => !hasNoResult)) return false;
-  return state.approval.at < endOf(work?.steps.find(({ result }) => couldNotRunTests(result)));
+  return state.approval.at < endOf(work?.steps.find(({ result }) => classifyResult(result) === 'no-result'));
 }
