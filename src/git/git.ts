@@ -89,10 +89,10 @@ export function setGitProcessTag(value: string): void {
 const defaultTimeoutMs = 15 * 60_000;
 
 /**
- * The first git version that supports GIT_CONFIG_COUNT. Older versions would silently ignore our settings and
- * credentials.
+ * The first git version that supports both GIT_CONFIG_COUNT and GIT_CONFIG_GLOBAL. Older versions would silently ignore
+ * our settings and credentials, or obey the user's config.
  */
-const minGitVersion = [2, 31] as const;
+const minGitVersion = [2, 32] as const;
 let versionCheck: Promise<string | null> | null = null;
 
 /** Tasks and checkpoints that start from the same commit ask the same questions about it. */
@@ -248,6 +248,8 @@ const baseSettings: readonly (readonly [key: string, value: string])[] = [
   ['core.untrackedCache', 'false'],
   ['core.pager', 'cat'],
   ['commit.gpgSign', 'false'],
+  // It would add lines to the output of every `--format`.
+  ['log.showSignature', 'false'],
   ['gc.auto', '0'],
   ['maintenance.auto', 'false'],
   ['submodule.recurse', 'false'],

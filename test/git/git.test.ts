@@ -247,9 +247,9 @@ function restore(variables: Readonly<Record<string, string | undefined>>): void 
 test('a git that would ignore the settings and the login is refused by name', () => {
   const old = join(folder.path, 'old');
   mkdirSync(old);
-  writeFileSync(join(old, 'git'), '#!/bin/sh\necho git version 2.25.1\n', { mode: 0o755 });
+  writeFileSync(join(old, 'git'), '#!/bin/sh\necho git version 2.31.8\n', { mode: 0o755 });
   const module = new URL('../../src/git/git.ts', import.meta.url).href;
   const script = `import('${module}').then(({ git }) => git(['status'])).catch((error) => console.log(error.message))`;
   const said = execFileSync(process.execPath, ['-e', script], { env: { PATH: old }, encoding: 'utf8' });
-  expect(said.trim()).toBe('git 2.25.1 is too old: install 2.31 or later');
+  expect(said.trim()).toBe('git 2.31.8 is too old: install 2.32 or later');
 });

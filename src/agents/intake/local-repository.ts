@@ -37,7 +37,7 @@ export async function originUrlOf(folder: string): Promise<string> {
 export const expandGitUrl = async (name: string, cwd: string): Promise<string> =>
   (await tryGit(['ls-remote', '--get-url', '--', name], cwd)) ?? name;
 
-const noGitMessage = 'there is no `git` 2.31 or later on this PC: install it';
+const noGitMessage = 'there is no `git` 2.32 or later on this PC: install it';
 
 /** Returns git's trimmed stdout, or null if git fails. */
 async function tryGit(args: readonly string[], cwd: string): Promise<string | null> {

@@ -259,7 +259,7 @@ function describeCause(
       return { summary, ...(check.error !== '' && { detail: check.error }) };
     }
     case 'no-git':
-      return { summary: `${name} ${has} no git 2.31 or later`, fix: `install it${locationSuffix}` };
+      return { summary: `${name} ${has} no git 2.32 or later`, fix: `install it${locationSuffix}` };
     case 'no-ssh':
       return {
         summary: `${name} ${has} no ssh, which git needs for the repository`,

@@ -66,7 +66,8 @@ describe('a task can be done in a person’s checkout', () => {
     git(pc.folder, 'clone', '--quiet', pc.origin, clone);
     const belongsTo = (user: number): void => void execFileSync('chown', ['-R', `${user}:${user}`, clone]);
     belongsTo(4321);
-    await expect(new GitForge(clone).fetchTip('main')).rejects.toThrow(/dubious ownership/);
+    // Since git 2.48, a fetch from the clone is allowed. Working in it, as a push does, is still refused.
+    expect(() => git(clone, 'status')).toThrow(/dubious ownership/);
     setting('safe.directory', clone);
     const { branch } = await startAt(clone).published();
     belongsTo(0);

@@ -88,6 +88,11 @@ function diverge(): void {
   commit(laptop, { 'mine.ts': 'mine\n' });
 }
 
+/** The signature is not valid, and git says so between the lines of the log. */
+const signLastCommit = `git reset -q $(git cat-file commit HEAD |
+  awk '{ print } /^committer / { print "gpgsig -----BEGIN SSH SIGNATURE-----"; print " -----END SSH SIGNATURE-----" }' |
+  git hash-object -t commit -w --stdin)`;
+
 it.each<[string, string, string | null]>([
   ['a branch that tracks develop', 'git switch -qc mine --track origin/develop', 'develop'],
   [
@@ -97,6 +102,11 @@ it.each<[string, string, string | null]>([
   ],
   ['develop itself', 'git switch -q develop', 'develop'],
   ['their own pushed branch', 'git switch -qc mine; work; git push -qu origin mine', null],
+  [
+    'their own pushed branch with signed commits and `log.showSignature`',
+    `git config log.showSignature true; git switch -qc mine; work; ${signLastCommit}; git push -qu origin mine`,
+    null,
+  ],
   [
     'a branch that a colleague builds on',
     'git switch -qc mine; work; git push -q origin $(git commit-tree HEAD: -p HEAD -m x):refs/heads/theirs',
