@@ -4,6 +4,7 @@ import { lastLine, oneLine } from '../../base/lines.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { type RunResult, run } from '../../base/processes/run.ts';
 import { isMac } from '../../base/systems/macos.ts';
+import { createProxyAwareFetch } from '../../forge/http/http.ts';
 import type { Notice } from './notice.ts';
 
 export const deliveryTimeoutMs = 10_000;
@@ -64,13 +65,16 @@ export const noticeVariables = ({ event, title, text, url, page }: Notice): Read
   PEER_PAGE: page ?? '',
 });
 
+/** A webhook is often on the local network, so it uses no proxy. */
+const directFetch = createProxyAwareFetch({});
+
 /** POSTs the notification as JSON. Errors name only the host, because the full URL often contains a token. */
 const createWebhookChannel =
   (url: string): Channel =>
   async (notice, signal) => {
     const { host } = new URL(url);
     try {
-      const response = await fetch(stripCredentials(url), {
+      const response = await directFetch(stripCredentials(url).href, {
         method: 'POST',
         headers: { ...basicAuthHeaders(url), 'content-type': 'application/json', 'user-agent': 'issue-mesh' },
         body: JSON.stringify(notice),

@@ -3,24 +3,27 @@ import type { Environment } from '../../base/process-context.ts';
 export type Fetch = (url: string, init: RequestInit) => Promise<Response>;
 
 /**
- * Returns a `fetch` that honors `http_proxy`, `https_proxy` and `no_proxy`, as git and `gh` do. Node's own `fetch`
- * ignores these variables.
+ * Returns a `fetch` that honors `http_proxy`, `https_proxy` and `no_proxy`, as git and `gh` do, and speaks only HTTP/1.1.
+ *
+ * Node's own `fetch` ignores these variables. Since Node 26, it also speaks HTTP/2 over TLS, and keeps such a connection
+ * after a timeout. After a sleep or a change of the network, each repetition would then use the same dead connection.
  */
 export function createProxyAwareFetch(env: Environment): Fetch {
   const readVariable = (name: string): string => env[name] || env[name.toUpperCase()] || '';
   const [httpProxy = '', httpsProxy = ''] = ['http_proxy', 'https_proxy'].map((name) => withScheme(readVariable(name)));
-  if (httpProxy === '' && httpsProxy === '') return (url, init) => fetch(url, init);
-  let proxiedFetch: Promise<Fetch> | undefined;
-  const loadProxiedFetch = async (): Promise<Fetch> => {
+  let undiciFetch: Promise<Fetch> | undefined;
+  const loadUndiciFetch = async (): Promise<Fetch> => {
     // Import undici lazily, because it is slow to load. Its proxy agent works only with undici's own `fetch`. The casts
     // are safe: undici's types are equivalent to Node's.
     const undici = await import('undici');
-    const dispatcher = new undici.EnvHttpProxyAgent({ httpProxy, httpsProxy, noProxy: readVariable('no_proxy') });
+    const noProxy = readVariable('no_proxy');
+    const dispatcher = new undici.EnvHttpProxyAgent({ httpProxy, httpsProxy, noProxy, allowH2: false });
     return (url, init) => undici.fetch(url, { ...(init as object), dispatcher }) as Promise<Response>;
   };
   return async (url, init) => {
-    proxiedFetch ??= loadProxiedFetch();
-    return (await proxiedFetch)(url, init);
+    if (httpProxy === '' && httpsProxy === '' && url.startsWith('http:')) return fetch(url, init);
+    undiciFetch ??= loadUndiciFetch();
+    return (await undiciFetch)(url, init);
   };
 }
 

@@ -1,10 +1,8 @@
-import { execFileSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, request, type ServerResponse } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import type { AddressInfo, Socket } from 'node:net';
-import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
+import { issueCertificate } from '../system/certificate.ts';
 
 const hosts = ['api.anthropic.com', 'platform.claude.com', 'chatgpt.com', 'us.chatgpt.com', 'auth.openai.com'];
 
@@ -40,7 +38,7 @@ export const renewedLogin = {
  * opens no tunnel. It renews logins, and passes model calls on to the scripted API at `apiUrl`.
  */
 export async function startVendors(folder: string, apiUrl: string) {
-  const { authority, key, cert } = issueCertificate(folder);
+  const { authority, key, cert } = issueCertificate(folder, hosts);
   const paths: string[] = [];
   let renewalCount = 0;
 
@@ -92,21 +90,4 @@ export async function startVendors(folder: string, apiUrl: string) {
       await proxy[Symbol.asyncDispose]();
     },
   };
-}
-
-/** Codex refuses a server whose certificate is its own authority. */
-function issueCertificate(folder: string) {
-  const create = (name: string, ...args: readonly string[]): void => {
-    const files = ['-keyout', `${name}.key`, '-out', `${name}.pem`, '-subj', `/CN=${name}`];
-    const options = { cwd: folder, stdio: 'ignore' } as const;
-    execFileSync('openssl', ['req', '-x509', '-newkey', 'rsa:2048', '-nodes', ...files, ...args], options);
-  };
-  create('authority');
-  create(
-    'server',
-    ...['-CA', 'authority.pem', '-CAkey', 'authority.key', '-addext', 'basicConstraints=CA:FALSE'],
-    ...['-addext', `subjectAltName=${hosts.map((host) => `DNS:${host}`)}`],
-  );
-  const [key, cert] = ['server.key', 'server.pem'].map((name) => readFileSync(join(folder, name), 'utf8'));
-  return { authority: join(folder, 'authority.pem'), key, cert };
 }
