@@ -14,7 +14,8 @@ RUN apt-get update \
 # A version such as "latest". Without it, agents use the Anthropic API or your own command.
 ARG CLAUDE_CODE=
 RUN if [ -n "$CLAUDE_CODE" ]; then \
-    npm install --global "@anthropic-ai/claude-code@$CLAUDE_CODE" && npm cache clean --force; \
+    npm install --global --allow-scripts=@anthropic-ai/claude-code "@anthropic-ai/claude-code@$CLAUDE_CODE" \
+    && npm cache clean --force; \
   fi
 COPY --from=build /installed /usr/local
 COPY scripts/container-entrypoint.sh /usr/local/bin/container-entrypoint

@@ -17,7 +17,8 @@ export const claudeCode: CliProduct = {
   name: 'Claude Code',
   executableName: 'claude',
   pathVariable: 'CLAUDE_CODE_PATH',
-  installCommand: 'npm install -g @anthropic-ai/claude-code',
+  // npm 12 would skip the script that puts the program in place.
+  installCommand: 'npm install -g --allow-scripts=@anthropic-ai/claude-code @anthropic-ai/claude-code',
   updateCommand: 'claude update',
   minVersion: '2.1.290',
   maxTestedVersion: [2, 1],

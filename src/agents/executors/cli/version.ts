@@ -16,14 +16,18 @@ export interface CliProduct {
 }
 
 export function parseCliVersion(product: CliProduct, file: string, result: RunResult): string | UnusableReason {
-  const { name, minVersion } = product;
+  const { name, minVersion, installCommand } = product;
   const [version] = /\d+\.\d+\.\d+\S*/.exec(result.stdout) ?? [];
   if (!result.failed && version !== undefined) {
     const isTooOld = version.localeCompare(minVersion, 'en', { numeric: true }) < 0;
     return isTooOld ? unsupportedVersionReason(product, `${name} ${version} is older than ${minVersion}`) : version;
   }
   const lastLine = (result.stderr || result.stdout).trim().split('\n').at(-1) ?? '';
-  return { problem: `\`${file} --version\` fails (${lastLine.slice(0, 200)})`, fixes: [`reinstall ${name}`] };
+  return {
+    problem: `\`${file} --version\` fails (${lastLine.slice(0, 200)})`,
+    fixes: [`reinstall ${name}`],
+    fixCommand: installCommand,
+  };
 }
 
 export const unsupportedVersionReason = ({ name, updateCommand }: CliProduct, problem: string): UnusableReason => ({

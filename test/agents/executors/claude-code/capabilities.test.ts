@@ -58,7 +58,12 @@ test('a version that is too old is reported in one sentence, with the fix', asyn
 test('a program that does not run is reported with its error and the fix', async () => {
   const broken = script('echo "native binary missing" >&2; exit 1');
   const problem = expect.stringContaining('native binary missing');
-  expect(await ask().get(broken)).toEqual({ problem, fixes: ['reinstall Claude Code'] });
+  expect(await ask().get(broken)).toEqual({
+    problem,
+    fixes: ['reinstall Claude Code'],
+    // With npm 12, the program does not start unless its install script was allowed.
+    fixCommand: 'npm install -g --allow-scripts=@anthropic-ai/claude-code @anthropic-ai/claude-code',
+  });
 });
 
 test('only a new minor version is worth a warning, because patches come out daily', () => {
