@@ -46,7 +46,22 @@ it.each([
   expect(JSON.stringify(settings)).not.toContain('SECRET');
 });
 
-it('so do variables', async () => {
+it('the sandbox gets what the user allows npm 12, and no other setting', async () => {
+  const permissions = [
+    'allow-scripts=esbuild,sharp',
+    'allow-scripts[]=bcrypt',
+    'allow-git = all',
+    'dangerously-allow-all-scripts',
+  ];
+  writeFileSync(join(folder.path, '.npmrc'), [...permissions, 'allow-same-version=true', '_auth=SECRET'].join('\n'));
+  const { files, variables } = await readRegistrySettings(folder.path, {
+    npm_config_allow_remote: 'all',
+    npm_config__auth: 'SECRET',
+  });
+  expect([files['.npmrc'], variables]).toEqual([`${permissions.join('\n')}\n`, { npm_config_allow_remote: 'all' }]);
+});
+
+it('variables also give the address of a registry, and no token', async () => {
   const { variables } = await readRegistrySettings(folder.path, {
     npm_config_registry: withLogin,
     NPM_TOKEN: 'SECRET',

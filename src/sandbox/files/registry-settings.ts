@@ -93,7 +93,9 @@ const pipFilter: ConfigFilter = (text, netrcHosts) => {
   return lineFilter(/^\s*(?:\[|(?:extra[-_])?index[-_]url\b|trusted[-_]host\b)/)(textWithJoinedLines, netrcHosts);
 };
 
-const npmFilter = lineFilter(/^\s*(?:@[^\s:]+:)?registry\s*=/);
+/** Without these permissions, npm 12 skips the install scripts of dependencies, and refuses those from git or a URL. */
+const npmPermissions = 'allow[-_](?:scripts|git|remote|file|directory)|dangerously[-_]allow[-_]all[-_]scripts';
+const npmFilter = lineFilter(new RegExp(`^\\s*(?:(?:@[^\\s:]+:)?registry|${npmPermissions})(?:\\[\\])?\\s*(?:=|$)`));
 const cargoFilter = tomlFilter('registries.*.index', 'registry.default', 'source.*.registry', 'source.*.replace-with');
 const goVariables = ['GOPROXY', 'GOPRIVATE', 'GONOPROXY', 'GONOSUMDB', 'GOSUMDB'];
 const composerFilter = jsonFilter('repositories.*.type', 'repositories.*.url');
@@ -132,7 +134,7 @@ const installedSettings = [
 ] as const;
 
 export const registryVariablePattern = new RegExp(
-  `^(?:npm_config_registry|COREPACK_(?:DEFAULT_TO_LATEST|INTEGRITY_KEYS)|(?:COREPACK_NPM|YARN|BUN_CONFIG)_REGISTRY|YARN_NPM_REGISTRY_SERVER|(?:PIP|UV)_(?:EXTRA_)?INDEX_URL|UV_(?:DEFAULT_)?INDEX|CARGO_REGISTRIES_\\w+_INDEX|HEX_MIRROR|${goVariables.join('|')})$`,
+  `^(?:npm_config_(?:registry|${npmPermissions})|COREPACK_(?:DEFAULT_TO_LATEST|INTEGRITY_KEYS)|(?:COREPACK_NPM|YARN|BUN_CONFIG)_REGISTRY|YARN_NPM_REGISTRY_SERVER|(?:PIP|UV)_(?:EXTRA_)?INDEX_URL|UV_(?:DEFAULT_)?INDEX|CARGO_REGISTRIES_\\w+_INDEX|HEX_MIRROR|${goVariables.join('|')})$`,
   'i',
 );
 
@@ -189,6 +191,13 @@ export async function readRegistrySettings(home: string, env: Environment): Prom
   }
   const variables = registryVariables(env, netrcHosts);
   return { files, variables, hosts: extractHosts([...Object.values(files), ...Object.values(variables)].join('\n')) };
+}
+
+/** Returns the user's settings that allow npm to run install scripts, or to fetch from elsewhere than a registry. */
+export async function readNpmPermissions(home: string, env: Environment): Promise<readonly string[]> {
+  const { files, variables } = await readRegistrySettings(home, env);
+  const lines = [...(files['.npmrc'] ?? '').split('\n'), ...Object.entries(variables).map((entry) => entry.join('='))];
+  return lines.filter((line) => new RegExp(npmPermissions, 'i').test(line));
 }
 
 function registryVariables(env: Environment, netrcHosts: readonly string[]): Readonly<Record<string, string>> {
