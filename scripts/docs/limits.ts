@@ -117,7 +117,7 @@ limit only if its row names a setting.
 | Time for each test command | [${duration(testTimeoutMs)}](../guides/tests.md#give-slow-tests-more-time) | \`timeout-minutes\`, up to [${duration(maxTestTimeoutMs)}](../guides/tests.md#give-slow-tests-more-time) |
 | Time for all other checks together, such as linters. Builds before the tests, a package's \`build\` script and browser tests do not count. | As long as the tests took, and at least [${duration(allowanceMsFor(0))}](../guides/tests.md#give-slow-tests-more-time) | |
 | Time for which the peer remembers that the base commit has passed its tests | ${duration(maxPassAgeMs)} | |
-| Processes and threads | [4,096, or 512 per core](sandbox.md#memory-process-and-disk-limits) if that is more | \`agentLimits\` |
+| Processes and threads (Linux only) | [4,096, or 512 per core](sandbox.md#memory-process-and-disk-limits) if that is more | \`agentLimits\` |
 | Free memory below which the peer stops the largest program | [${size(minFreeMemoryBytes)}](sandbox.md#memory-process-and-disk-limits), or less on a small PC | \`agentLimits\` |
 | Free disk space below which the peer stops a running attempt | [${size(minFreeBytesToRun)}](sandbox.md#memory-process-and-disk-limits) | \`agentLimits\` |
 | Free disk space needed to start an attempt | [${size(minFreeBytesToStart)}](sandbox.md#memory-process-and-disk-limits), or more for a large repository | |

@@ -45,10 +45,14 @@ const minFreeBytes = 1024 ** 3;
 /** Minimum number of free inodes: enough for one clone with its dependencies. */
 const minFreeInodes = 50_000;
 const problemsWithOwnRow = ['store-lost', 'undeletable-files'];
-/** The mesh works in spite of someone else's mesh on the network, a PC that cannot test, a failed claim, or a small skew. */
+/**
+ * A PC works in spite of someone else's mesh on the network, a local network that it may not use, a PC that cannot test,
+ * a failed claim, or a small skew.
+ */
 const harmlessProblems = [
   'other-mesh',
   'mdns-port-taken',
+  'sending-refused',
   'unfit',
   'claim-failed',
   'forge-clock-differs',

@@ -86,6 +86,12 @@ export interface LoginNeeds {
   readonly names: { readonly program: string; readonly key: string; readonly tokenFix?: string };
 }
 
+/** Says why a sandbox with `isInPlace` refuses an agent's stored login, and what the user can do. */
+export function explainRefusedLogin(sandboxName: string, { program, key, tokenFix }: LoginNeeds['names']) {
+  const fixes = [tokenFix ?? [], `set ${key}, which is billed`, 'start its peer with `--sandbox off`'].flat();
+  return { fixes, message: `${sandboxName} cannot lend the login of ${program}: ${fixes.join(', or ')}` };
+}
+
 /**
  * The sandbox of one attempt. Confines every process that the agent starts to the attempt's own files and the allowed
  * hosts.

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { Socket } from 'node:dgram';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { dirname, join, relative } from 'node:path';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -95,7 +95,7 @@ describe('in the sandbox', () => {
   const home = () => join(folder.path, 'home');
 
   /** Returns the settings for sandbox-runtime, and a function that runs the command as the runtime would. */
-  async function confine(script: string) {
+  async function confine(script: string, PATH = '/usr/bin:/bin') {
     const homes = { userHome: home(), peerHome: join(folder.path, 'peer') };
     const deps = { ...homes, runtimePath: process.execPath, allowHosts: [], lookup: async () => [] };
     const sandbox = new RuntimeSandbox({ ...deps, allowsServers: true, isMac: true }, () => {});
@@ -103,7 +103,7 @@ describe('in the sandbox', () => {
     const places = placesIn(homes.peerHome);
     const command = { file: '/bin/sh', args: ['-c', script], cwd: places.clone, processTag: '', stdin: '/dev/null' };
     const needs = { readablePaths: [], writablePaths: [], hosts: [] };
-    const { args, env } = await sandbox.confine({ ...command, env: { PATH: '/usr/bin:/bin' } }, needs, places);
+    const { args, env } = await sandbox.confine({ ...command, env: { PATH } }, needs, places);
     return {
       settings: JSON.parse(readFileSync(args[2] ?? '', 'utf8')) as ReturnType<typeof toRuntimeSettings>,
       run: () =>
@@ -123,6 +123,26 @@ describe('in the sandbox', () => {
       'own.X',
       expect.stringMatching(/srt\/bin\/mktemp$/),
     ]);
+  });
+
+  it('folders can be watched', async () => {
+    expect((await confine('true')).settings.network.allowMachLookup).toEqual(['com.apple.FSEvents']);
+  });
+
+  it.for([
+    ['21.2.4', 'unset'],
+    ['24.0', 'unset'],
+    ['24.2', 'legacy-certs'],
+    ['25.1.1', 'legacy-certs'],
+  ])('pip %s finds PIP_USE_DEPRECATED %s', async ([version, expected], { skip }) => {
+    skip(!existsSync('/usr/bin/python3'), 'it needs Python');
+    const fakeModule = `import sys, types; sys.modules["ensurepip"] = types.SimpleNamespace(version=lambda: "${version}")`;
+    standIn(join(folder.path, 'bin'), 'python3', `exec /usr/bin/python3 -c '${fakeModule}'"$3"`);
+    const { run } = await confine(
+      'printenv PIP_USE_DEPRECATED || echo unset',
+      `${join(folder.path, 'bin')}:/usr/bin:/bin`,
+    );
+    expect(run()).toEqual([expected]);
   });
 
   it('the cache of xcrun is readable, and not writable', async () => {
@@ -159,6 +179,8 @@ describe('in the sandbox', () => {
   });
 });
 
-it('the hint about the Local Network names the app of a terminal, and node only for the service', () => {
-  expect(localNetworkPermissionHint).toMatch(/allow the app .* iTerm or VS Code, or node if the peer is a service/);
+it('the hint about the Local Network names the app of a terminal, and a way out for the service', () => {
+  expect(localNetworkPermissionHint).toMatch(
+    /allow the app .* iTerm or VS Code.* service .* start the peer in Terminal/,
+  );
 });

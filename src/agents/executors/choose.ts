@@ -1,5 +1,5 @@
 import { type AgentName, modelNameVariables } from '../../base/agents/profiles.ts';
-import type { Confine } from '../../sandbox/sandbox.ts';
+import type { Confine, LoginNeeds } from '../../sandbox/sandbox.ts';
 import { type PersonalConfig, readPersonalConfig } from '../specialists/personal.ts';
 import type { AgentDescriptor, ExecutorOptions } from './descriptor.ts';
 import type { Executor, LaunchContext, UnusableReason } from './executor.ts';
@@ -35,6 +35,7 @@ export interface ChosenExecutor {
   readonly paidBy?: string;
   /** A setup that works, but probably not as the user intends. */
   readonly warning?: string;
+  readonly storedLogin?: LoginNeeds['names'];
   /** Why this executor was chosen, for display. */
   readonly choiceReason: string;
 }

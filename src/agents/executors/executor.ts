@@ -5,7 +5,7 @@ import type { AttemptDetails } from '../../protocol/values/attempt/attempt-detai
 import type { WallMs } from '../../protocol/values/ids.ts';
 import { remainingUsd } from '../../protocol/values/money.ts';
 import type { TimeLimits } from '../../sandbox/limits/time-limits.ts';
-import type { Confine } from '../../sandbox/sandbox.ts';
+import type { Confine, LoginNeeds } from '../../sandbox/sandbox.ts';
 import type { PersonalConfig } from '../specialists/personal.ts';
 import type { Specialist } from '../specialists/specialist.ts';
 import type { SelfHostedModel } from './self-hosted-model.ts';
@@ -213,8 +213,15 @@ export interface UnusableReason {
 
 /** Whether an executor can run. `description` gives the agent's version and login, for display. */
 export type Usability =
-  /** `paidBy` says who pays for the agent's calls, such as `your Claude subscription`. Absent if unknown or free. */
-  | { readonly isUsable: true; readonly description?: string; readonly paidBy?: string; readonly warning?: string }
+  | {
+      readonly isUsable: true;
+      readonly description?: string;
+      /** Who pays for the agent's calls, such as `your Claude subscription`. Absent if unknown or free. */
+      readonly paidBy?: string;
+      readonly warning?: string;
+      /** Set if the agent's CLI uses a login that it has stored in a folder, which not every sandbox can lend. */
+      readonly storedLogin?: LoginNeeds['names'];
+    }
   | ({ readonly isUsable: false } & UnusableReason);
 
 /** Runs an agent on a task. The result is whatever the agent leaves in its clone, committed or not. */

@@ -8,7 +8,8 @@ export const launchdLogPath = (home = homedir()): string => join(home, 'Library'
 
 /**
  * Tells the user how to grant the Local Network permission of macOS 15 and later. The permission belongs to the app that
- * has started the peer, or to Node if the peer is a service. Only Terminal and SSH need none: see Apple's TN3179.
+ * has started the peer. Only Terminal and SSH need none: see Apple's TN3179. Users report that a job of launchd gets
+ * neither a prompt nor an entry in the settings.
  */
 export const localNetworkPermissionHint =
-  'in System Settings > Privacy & Security > Local Network, allow the app that runs the peer, such as iTerm or VS Code, or node if the peer is a service; then restart the peer';
+  'in System Settings > Privacy & Security > Local Network, allow the app that runs the peer, such as iTerm or VS Code, and restart the peer. A service may have no entry there: then start the peer in Terminal';

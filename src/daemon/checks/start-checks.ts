@@ -38,7 +38,7 @@ import { formatProblem as problemLine } from '../../peer/problems.ts';
 import { indexSpecialists } from '../../protocol/mesh/shared-settings.ts';
 import { anyPublicHost } from '../../sandbox/network/allow-list.ts';
 import { openSandboxes } from '../../sandbox/open-sandboxes.ts';
-import { noSandboxFactory, type SandboxFactory } from '../../sandbox/sandbox.ts';
+import { explainRefusedLogin, noSandboxFactory, type SandboxFactory } from '../../sandbox/sandbox.ts';
 import { withSharedAccess } from '../../sandbox/sharing.ts';
 import { loadOtherPcs } from '../settings/records.ts';
 import { loadNormalizedConfig } from '../startup/config.ts';
@@ -136,6 +136,7 @@ async function checkOffer(
   const reviewerChoice = await runCheck('review', () => checkReviewer(resolvedContext));
   const sandboxSetup = await runCheck('sandbox', () => checkSandbox(resolvedContext));
   if (agentChoice === null || sandboxSetup === null) return null;
+  await runCheck('sandbox', async () => [findRefusedLogins(agentChoice, sandboxSetup.sandboxes), null]);
   if (sandboxSetup.problems.length > 0)
     return { agentChoice: lostSandboxFailure, reviewerChoice: null, ...sandboxSetup };
   return { agentChoice, reviewerChoice, ...sandboxSetup };
@@ -238,6 +239,19 @@ async function checkReviewer({ context, options, prices }: ResolvedContext): Pro
     ],
     selection,
   ];
+}
+
+/** Otherwise the user would learn of it only from a task, after its setup. */
+export function findRefusedLogins(
+  agentChoice: ChosenAgents | ExecutorChoiceFailure,
+  { name, isInPlace }: SandboxFactory,
+): readonly Finding[] {
+  if ('reason' in agentChoice || name === null || isInPlace !== true) return [];
+  return agentChoice.agents.flatMap(({ executor, storedLogin }) =>
+    storedLogin
+      ? [warningFinding(`${executor.name} cannot work on tasks: ${explainRefusedLogin(name, storedLogin).message}`)]
+      : [],
+  );
 }
 
 const publicHostsWarning =

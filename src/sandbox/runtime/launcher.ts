@@ -19,11 +19,13 @@ const envPrefix = 'PEER_INNER_';
  * apply to that process. The command's variables pass through the runtime under prefixed names, and the script restores
  * the real names. Passing the variables in a file or in arguments would expose secrets to other processes.
  *
- * `forwardedTargets` lists the host services to expose on the sandbox's loopback interface.
+ * `forwardedTargets` lists the host services to expose on the sandbox's loopback interface. `setupLines` run in the
+ * command's folder and environment, just before the command.
  */
 export function createLauncher(
   { file, args, cwd, env }: SupervisedCommand,
   forwardedTargets: readonly NetworkTarget[],
+  setupLines: readonly string[],
 ): Launcher {
   const variables = Object.entries(env).filter(([name]) => /^[A-Za-z_]\w*$/.test(name));
   const lines = [
@@ -32,6 +34,7 @@ export function createLauncher(
     'export YARN_HTTP_PROXY="$HTTP_PROXY" YARN_HTTPS_PROXY="$HTTP_PROXY"',
     ...variables.map(([name]) => `export ${name}="$${envPrefix}${name}"; unset ${envPrefix}${name}`),
     `cd ${shellQuote(cwd)} || exit`,
+    ...setupLines,
     // The runtime reports success if its child dies of SIGINT or SIGTERM. Trap both, so that this shell returns a real
     // exit code.
     'trap : INT TERM',

@@ -1,4 +1,4 @@
-/** Programs of macOS that use temporary folders other than TMPDIR. The sandbox hides those folders. */
+/** Helps programs of macOS that need a temporary folder or a service which the sandbox hides. */
 import { mkdir, writeFile } from 'node:fs/promises';
 import { delimiter, isAbsolute, join } from 'node:path';
 import { run } from '../../base/processes/run.ts';
@@ -19,6 +19,15 @@ done
 [ "$OPTIND" -gt $# ] && [ -n "$TMPDIR" ] || exec /usr/bin/mktemp "$@"
 exec /usr/bin/mktemp $flags "\${TMPDIR%/}/$prefix.XXXXXXXXXX"
 `;
+
+/**
+ * Since version 24.2, pip asks the system's certificate service, unless it gets this option. Older versions, such as
+ * Apple's, refuse to start with the option. So this line checks which pip a new virtual environment would get.
+ */
+export const pipCertificatesLine = `PATH="$PWD/.venv/bin:$PATH" python3 -I -c '
+import ensurepip
+assert [int(part) for part in ensurepip.version().split(".")[:2]] >= [24, 2]
+' < /dev/null > /dev/null 2>&1 && export PIP_USE_DEPRECATED="\${PIP_USE_DEPRECATED:-legacy-certs}"`;
 
 export interface MacosAdditions {
   readonly readablePaths: readonly string[];

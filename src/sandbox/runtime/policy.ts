@@ -69,6 +69,8 @@ export const toRuntimeSettings = ({
     socksProxyPort: proxyPort,
     allowLocalBinding: allowsServers,
     allowUnixSockets: writablePaths,
+    // Without this service of macOS, watching a folder fails with EMFILE.
+    allowMachLookup: ['com.apple.FSEvents'],
   },
   filesystem: {
     denyRead: hiddenPaths,

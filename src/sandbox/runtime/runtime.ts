@@ -22,6 +22,7 @@ import { defaultRegistryHosts } from '../network/registries.ts';
 import { assertExecutableExists, type SupervisedCommand } from '../processes/supervised.ts';
 import {
   type AttemptPaths,
+  explainRefusedLogin,
   type LoginNeeds,
   type OnDenied,
   type Sandbox,
@@ -29,7 +30,7 @@ import {
   sandboxHomeOf,
 } from '../sandbox.ts';
 import { createLauncher } from './launcher.ts';
-import { type MacosAdditions, prepareMacos } from './macos.ts';
+import { type MacosAdditions, pipCertificatesLine, prepareMacos } from './macos.ts';
 import { existingRealPaths, findHiddenPaths, toRuntimeSettings } from './policy.ts';
 
 /** Dependencies shared by all attempts of a peer. */
@@ -151,7 +152,7 @@ export class RuntimeSandbox implements Sandbox {
     if (env.HOME === userHome) env.HOME = sandboxHomeOf(attemptPaths);
     // No forwarding is needed on macOS, where commands share the host's loopback interface.
     const forwardedTargets = isMac ? [] : this.#allowList.literalTargets().filter(({ host }) => isLoopback(host));
-    const launcher = createLauncher({ ...command, env }, forwardedTargets);
+    const launcher = createLauncher({ ...command, env }, forwardedTargets, isMac ? [pipCertificatesLine] : []);
     const basePath = join(controlDir, randomUUID());
     const settings = toRuntimeSettings({
       hiddenPaths: [...setup.hiddenPaths, ...(await exceptWithin(tools, needs.readablePaths)).hiddenPaths],
@@ -206,12 +207,7 @@ export class RuntimeSandbox implements Sandbox {
       );
       return;
     }
-    const fixes = [
-      names.tokenFix ?? [],
-      `set ${names.key}, which is billed`,
-      'start its peer with `--sandbox off`',
-    ].flat();
-    const message = `${this.name} cannot lend the login of ${names.program}: ${fixes.join(', or ')}`;
+    const { fixes, message } = explainRefusedLogin(this.name, names);
     throw new HostFaultError({ code: 'no-executor', fixes }, message);
   }
 

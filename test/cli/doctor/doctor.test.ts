@@ -309,6 +309,14 @@ describe('peer doctor', () => {
     expect(world.stdout.join('\n')).toMatch(/^! +peer +alpha takes no work: it is paused .*`peer resume`/m);
   });
 
+  it('only warns if this PC may not use the local network, because it can still work alone', async () => {
+    await using world = new CliWorld();
+    const problems = () => [{ type: 'sending-refused', code: 'EHOSTUNREACH' }];
+    await world.serve(Object.assign(new FakeService(), { problems }));
+    expect(await world.run(['doctor'])).toBe(0);
+    expect(world.stdout.join('\n')).toMatch(/^! +peer +this PC refuses to send to the local network/m);
+  });
+
   it('asks the running peer which agent it uses', async () => {
     await using world = new CliWorld();
     await world.serve(new FakeService(makeView('x')));

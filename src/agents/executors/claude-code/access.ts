@@ -55,7 +55,7 @@ export async function setUpProxyAccess(
 }
 
 /** Tells the sandbox which file and variables hold the subscription login. */
-const sandboxLogin = {
+export const sandboxLogin = {
   credentialsFileName: claudeCodeProfile.cli.credentialsFile,
   variables: ['CLAUDE_CODE_OAUTH_TOKEN', 'ANTHROPIC_CUSTOM_HEADERS'],
   names: {

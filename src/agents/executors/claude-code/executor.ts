@@ -30,6 +30,7 @@ import {
 } from '../executor.ts';
 import { minContextTokens } from '../model-server.ts';
 import { findSystemMessageError, formatSelfHostedModel, isFreeModel, mayBeClaude } from '../self-hosted-model.ts';
+import { sandboxLogin } from './access.ts';
 import { ClaudeCapabilityProbe, type CliCapabilities, claudeCode, parseUnknownOption } from './capabilities.ts';
 import { buildClaudeCommand, type ClaudeLaunchOptions, formatUserMessage, supportsStreamingInput } from './command.ts';
 import { describeClaudeLogin, describeClaudePayer, findUnusedTokenWarning, resolveClaudeLogin } from './login.ts';
@@ -108,6 +109,7 @@ export class ClaudeCodeExecutor implements Executor {
     return {
       isUsable: true,
       ...(warning && { warning }),
+      ...(cli.login.type === 'plan' && { storedLogin: sandboxLogin.names }),
       description: `Claude Code ${cli.capabilities.version}, ${loginDescription}`,
       ...(selfHostedModel === null && { paidBy: await describeClaudePayer(cli.login, this.#settings.userCli) }),
     };

@@ -46,6 +46,8 @@ export const codexProxyAccess = (
 /** The hosts on which the CLI calls the model and refreshes its login. A regional account uses one like `us.chatgpt.com`. */
 const openAiHosts = ['chatgpt.com', '*.chatgpt.com', 'auth.openai.com'];
 
+export const codexLoginNames = { program: 'Codex', key: 'CODEX_API_KEY' };
+
 /** The CLI needs nothing else of the user's folder, so the sandbox shows the login apart from it. */
 const loginMountPath = '/run/issue-mesh/login';
 
@@ -63,7 +65,6 @@ export async function setUpUserLoginAccess(
   if (isConfined) await assertFolderIsForLogin(file, userCli.configDir);
   if (isConfined) await reserveSettingsFile(join(userCli.configDir, 'config.toml'), '');
   await symlink(isConfined && !isInPlace ? join(loginMountPath, basename(file)) : file, join(codexHome, loginFile));
-  const names = { program: 'Codex', key: 'CODEX_API_KEY' };
   const login = {
     folder: dirname(file),
     mountPath: loginMountPath,
@@ -71,7 +72,7 @@ export async function setUpUserLoginAccess(
     variables: [],
     mountOverrides: {},
     usesUserShell: true,
-    names,
+    names: codexLoginNames,
   };
   if (chatGptUrl === null) return { env: {}, config: {}, sandboxNeeds: { hosts: openAiHosts, login } };
   return {

@@ -25,7 +25,7 @@ import type {
 } from '../executor.ts';
 import { turnLimitOutcome } from '../executor.ts';
 import { isFreeModel, type SelfHostedModel } from '../self-hosted-model.ts';
-import { codexProxyAccess, setUpUserLoginAccess } from './access.ts';
+import { codexLoginNames, codexProxyAccess, setUpUserLoginAccess } from './access.ts';
 import { type CodexVersion, codex, probeCodexVersion } from './capabilities.ts';
 import { buildCodexCommand } from './command.ts';
 import { findCodex } from './executable.ts';
@@ -83,7 +83,8 @@ export class CodexExecutor implements Executor {
     if ('problem' in cli) return { isUsable: false, ...cli };
     const { version, login } = cli;
     const description = `Codex ${version}, ${describeCodexLogin(login)}`;
-    if (login.type !== 'api-key') return { isUsable: true, description, paidBy: 'your ChatGPT subscription' };
+    if (login.type !== 'api-key')
+      return { isUsable: true, description, paidBy: 'your ChatGPT subscription', storedLogin: codexLoginNames };
     const isFree = login.key === placeholderKey;
     return { isUsable: true, description, ...(!isFree && { paidBy: `${login.origin}, for each API call` }) };
   }

@@ -296,7 +296,10 @@ describe('Claude Code is usable', () => {
       description: `Claude Code 2.1.356, with ${login}`,
     });
     expect(await executorOf({ isLoggedIn: false }).checkUsability()).toEqual(about('ANTHROPIC_API_KEY'));
-    expect(await executorOf({}, {}).checkUsability()).toEqual(about('the plan that `claude` is logged in to'));
+    expect(await executorOf({}, {}).checkUsability()).toEqual({
+      ...about('the plan that `claude` is logged in to'),
+      storedLogin: expect.objectContaining({ program: 'Claude Code' }),
+    });
     expect(await executorOf({ isLoggedIn: false }, {}).checkUsability()).toMatchObject({
       fixes: ['run `claude` and /login', 'set ANTHROPIC_API_KEY'],
     });

@@ -33,6 +33,7 @@ test.each([
     isUsable: true,
     description: text,
     paidBy: expect.stringMatching(/API_KEY, for each|ChatGPT subscription/),
+    ...(String(about).includes('login') && { storedLogin: { program: 'Codex', key: 'CODEX_API_KEY' } }),
   });
 });
 
