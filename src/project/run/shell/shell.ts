@@ -14,8 +14,9 @@ import {
 } from '../../../sandbox/limits/time-limits.ts';
 import { buildAgentEnvironment } from '../../../sandbox/processes/environment.ts';
 import type { ExceededLimit } from '../../../sandbox/processes/exit.ts';
-import { ProcessTree } from '../../../sandbox/processes/process-tree.ts';
+import type { ProcessTree } from '../../../sandbox/processes/process-tree.ts';
 import { findExecutable, listUsableFolders } from '../../../sandbox/processes/search-path.ts';
+import { findProcessTree } from '../../../sandbox/processes/supervised.ts';
 import { suspend } from '../../../sandbox/processes/suspend.ts';
 import { type AttemptPaths, noSandbox, type Sandbox, sandboxHomeOf } from '../../../sandbox/sandbox.ts';
 import type { CommandFailure, CommandStage, TestCount } from '../../results.ts';
@@ -206,7 +207,7 @@ export class Shell {
     });
     hasEnded = true;
     const hasLeftServers = exit.type === 'exited' && exit.hasLeftServers === true;
-    if (hasLeftServers) this.#servers.push({ tree: new ProcessTree(processTag), resume: async () => {} });
+    if (hasLeftServers) this.#servers.push({ tree: findProcessTree(processTag), resume: async () => {} });
     if (exit.type === 'interrupted') throw signal.reason;
     const { tests, endsInFailure, summary, excerpt, outputs } = reader.end();
     // A pipe or `|| true` loses the runner's exit code.
