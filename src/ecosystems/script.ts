@@ -1,6 +1,7 @@
 /** The commands of a shell script. The shell runs the script; the peer only finds its parts, and leaves some out. */
 import { posix } from 'node:path';
 import { type Command, type PipelineNode, parse, type Statement } from 'unbash';
+import { print } from 'unbash/printer';
 
 /** A command that runs whenever all before it have passed. A loop, an `if` or an `a || b` is one command. */
 export interface ScriptCommand {
@@ -138,3 +139,17 @@ export const replaceCommands = <Replaced extends ScriptCommand>(
 /** Puts the shell's empty command in the place of each of `commands`. */
 export const withoutCommands = (script: string, commands: readonly ScriptCommand[]): string =>
   replaceCommands(script, commands, () => ':');
+
+/** Each comment costs one more parse of the whole script. */
+const maxComments = 100;
+
+/** A `#` may also stand in quotes or in a here-document. It begins a comment only if the commands stay the same without it. */
+export function withoutComments(script: string): string {
+  const candidates = [...script.matchAll(/^[ \t]*#.*\n?|[ \t]+#.*/gm)].slice(0, maxComments);
+  if (candidates.length === 0) return script;
+  const commands = print(parse(script));
+  return candidates.reduceRight((rest, { index, 0: comment }) => {
+    const shorter = rest.slice(0, index) + rest.slice(index + comment.length);
+    return print(parse(shorter)) === commands ? shorter : rest;
+  }, script);
+}

@@ -194,6 +194,10 @@ export const runsTests = ({ role, tests }: StepResult): boolean => role === 'tes
 /** Such a step has not run at all. */
 export const lacksInstall = (step: StepResult): boolean => step.type === 'failed' && step.failure.stage === 'install';
 
+/** The failure of such a step is that of the install or the build before it. */
+export const hasNotStarted = (step: StepResult): boolean =>
+  step.type === 'failed' && (step.failure.stage === 'install' || step.failure.stage === 'build');
+
 export const exceededLimitOf = (step: StepResult | undefined): CheckCause | undefined =>
   step?.type === 'failed' ? step.failure.exceededLimit : undefined;
 

@@ -37,6 +37,8 @@ export interface PromptContext {
   readonly mayHaveParts: boolean;
   /** The commands that will check the work. */
   readonly checkCommands: readonly string[];
+  /** Those of them that are known to fail on the base commit. */
+  readonly redCommands?: readonly string[];
   /** Facts about the clone, one bullet point each. */
   readonly hints: readonly string[];
 }
@@ -118,7 +120,7 @@ const placeRules = ({ body }: Task, { isConfined, hints }: PromptContext): Rules
 
 const workRules = (
   { body }: Task,
-  { checkCommands, merge, mayHaveParts, keepsStandingRules }: PromptContext,
+  { checkCommands, redCommands = [], merge, mayHaveParts, keepsStandingRules }: PromptContext,
 ): Rules => [
   merge && formatMerge(merge),
   formatRole(body),
@@ -127,7 +129,7 @@ const workRules = (
       'Do what the task asks for, in the conventions of the code that is there. Add or change tests where the repository has tests.',
   },
   mayHaveParts && proposalRule,
-  formatChecks(checkCommands, body.verify !== null),
+  formatChecks(checkCommands, redCommands, body.verify !== null),
   !keepsStandingRules && { standing: gitRules.commit },
   existingBranchOf(body) === null
     ? 'To correct your work later, amend your own commit.'
@@ -142,15 +144,17 @@ const workRules = (
 ];
 
 /** Only the user's own command must pass whatever it did before. The specialists' prompts excuse other old failures. */
-function formatChecks(commands: readonly string[], mustPass: boolean): string | null {
+function formatChecks(commands: readonly string[], redCommands: readonly string[], mustPass: boolean): string | null {
   if (commands.length === 0) return null;
+  const markIfRed = (command = ''): string =>
+    redCommands.includes(command) ? ' (it fails without your change too, so only new errors count)' : '';
   if (commands.length === 1)
     return mustPass
       ? `This command must pass when you are done, even if it failed before you came: \`${commands[0]}\`. It runs again on your commit.`
-      : `This command checks your commit afterwards: \`${commands[0]}\`. Do not break what works.`;
+      : `This command checks your commit afterwards: \`${commands[0]}\`${markIfRed(commands[0])}. Do not break what works.`;
   return [
     "These are the repository's checks, and they run on your commit afterwards. Do not break one that works.",
-    ...commands.map((command) => `  - \`${command.replaceAll('\n', '\n    ')}\``),
+    ...commands.map((command) => `  - \`${command.replaceAll('\n', '\n    ')}\`${markIfRed(command)}`),
   ].join('\n');
 }
 

@@ -2,9 +2,11 @@ import { realpath } from 'node:fs/promises';
 import { delimiter } from 'node:path';
 import { shellQuote } from '../../base/console-text.ts';
 import { readFileHead } from '../../base/files/inspect.ts';
+import { isTestFile } from '../../ecosystems/table.ts';
 import { isSystemPath } from '../../sandbox/files/system-files.ts';
 import { findExecutable } from '../../sandbox/processes/search-path.ts';
 import { noSandbox, type Sandbox } from '../../sandbox/sandbox.ts';
+import type { Specialist } from '../specialists/specialist.ts';
 
 const browsers = [
   'chromium',
@@ -13,6 +15,16 @@ const browsers = [
   'microsoft-edge',
   '/Applications/Google Chrome.app/Contents/MacOS/Google Chrome',
 ];
+
+const pageFilePattern =
+  /\.(?:html?|[jt]sx|vue|svelte|astro|s?css|less|erb|haml|hbs|ejs|pug|njk|j2|jinja2?|twig|heex|templ|tmpl|gohtml|cshtml|razor|jsp|blade\.php)$/;
+
+/** A library has no page to show, so advice on screenshots would only lengthen its prompt. */
+export const mayChangePages = (
+  specialist: Pick<Specialist, 'name'>,
+  files: readonly { readonly path: string }[],
+): boolean =>
+  specialist.name === 'frontend' || files.some(({ path }) => pageFilePattern.test(path) && !isTestFile(path));
 
 /** Returns a command that takes a screenshot of the address after it, or null if no browser runs in this sandbox. */
 export async function findScreenshotCommand(

@@ -330,7 +330,7 @@ function formatFailures(failures: readonly FailureReport[]): readonly string[] {
       ...(newFailures === undefined
         ? []
         : ['It fails without the change too. These failures are new:', toCodeBlock(newFailures.join('\n'), 4_000)]),
-      ...(output === '' ? [] : [toCodeBlock(shortOutput)]),
+      ...(output === '' || output === newFailures?.join('\n') ? [] : [toCodeBlock(shortOutput)]),
     ];
   });
 }

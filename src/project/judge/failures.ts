@@ -72,7 +72,36 @@ export function toFailureReport(failure: CommandFailure, folder: string, tail = 
   const shownText = tail.replaceAll(/\s+/g, ' ');
   const earlierLines = failureLinesOf(failure).filter((line) => !shownText.includes(line));
   const output = earlierLines.length === 0 ? tail : [...earlierLines.slice(0, maxEarlierLines), '…', tail].join('\n');
-  return { command, folder, exitDescription, output };
+  return { command, folder, exitDescription, output: withFirstError(failure, output) };
+}
+
+const collapseSpaces = (text: string): string => text.replaceAll(/\s+/g, ' ').trim();
+
+/** The last lines of a failed build are often only the consequences of its first error. */
+export function withFirstError(
+  {
+    summary: {
+      errors: [first],
+    },
+  }: CommandFailure,
+  excerpt: string,
+): string {
+  // The message of an error may have been joined to its location, so only its end is looked for.
+  const isShown = first === undefined || collapseSpaces(excerpt).includes(first.split(' ').slice(-3).join(' '));
+  return isShown ? excerpt : `${first}\n…\n${excerpt}`;
+}
+
+/** Leaves out the failures that are not `added`, each with the indented lines below it. They would bury the new ones. */
+export function withoutOldFailures(failure: CommandFailure, output: string, added: readonly string[]): string {
+  const oldLines = new Set(failureLinesOf(failure).filter((line) => !added.includes(line)));
+  let oldIndent = Infinity;
+  const kept = output.split('\n').filter((line) => {
+    const [text, indent] = [collapseSpaces(line), line.search(/\S/)];
+    if (oldLines.has(text)) oldIndent = Math.min(indent, oldIndent);
+    else if (added.includes(text) || (text !== '' && indent <= oldIndent)) oldIndent = Infinity;
+    return oldIndent === Infinity;
+  });
+  return kept.join('\n').trim();
 }
 
 /** `same`: the change adds no failure. `worse`: it adds the lines in `added`. `unclear`: the outputs do not tell. */

@@ -28,6 +28,7 @@ import {
   listTestNames,
   namesFailedTest,
   toFailureReport,
+  withoutOldFailures,
 } from './failures.ts';
 import { type FailureReport, toProblemSubject } from './verdict.ts';
 
@@ -172,7 +173,11 @@ function judgeFailureOnBoth(step: FailedStep, before: FailedStep, { pipeline }: 
   const isBrokenOnBoth = namesNothing && before.tests === null;
   if (difference.type === 'worse' && !isBrokenOnBoth) {
     const { added } = difference;
-    return { result: 'failed', failure: { ...report, newFailures: added, failedTests: failedTestsOf(step, added) } };
+    const output = withoutOldFailures(failure, report.output, added);
+    return {
+      result: 'failed',
+      failure: { ...report, output, newFailures: added, failedTests: failedTestsOf(step, added) },
+    };
   }
 
   const obstacle = failure.obstacle ?? before.failure.obstacle ?? (isProgramMissing ? toMissingProgram(step) : null);

@@ -29,6 +29,8 @@ const entrySchema = z.object({
     .optional()
     .catch(undefined),
   isGreen: z.boolean().optional(),
+  /** The steps that have run and failed on the last base commit. Only the agent's prompt reads this. */
+  redStepIds: z.array(z.string()).readonly().optional(),
   /** By the id of a step that runs tests. */
   baseRuns: z
     .record(

@@ -12,6 +12,7 @@ import { mergeResults } from '../plan/job-parts.ts';
 import type { BaseFacts } from '../plan/state.ts';
 import {
   browserFaultsOf,
+  hasNotStarted,
   hasPassed,
   type InstallTimes,
   isTimeout,
@@ -46,6 +47,9 @@ const listTestSteps = (result: JobResult): readonly StepResult[] =>
     : result.steps.filter((step) => runsTests(step) && !isTimeout(step) && browserFaultsOf(step).length === 0);
 
 const isSuccess = (step: StepResult): boolean => hasPassed(step) || step.type === 'no-tests';
+
+const hasFoundErrors = (step: StepResult): boolean =>
+  step.type === 'failed' && step.failure.exitCode !== null && !hasNotStarted(step);
 
 /** A linter that this PC lacks fails in the same way on an idle PC. */
 const lacksOwnProgram = (step: StepResult): boolean =>
@@ -129,7 +133,8 @@ export class StartingCommit {
   forgetRuns(jobs: readonly Job[]): void {
     for (const id of Object.keys(this.results)) delete this.results[id];
     this.proofs.clear();
-    for (const job of jobs) this.remember(job, { baseRuns: {}, whyUnable: undefined, isGreen: undefined });
+    for (const job of jobs)
+      this.remember(job, { baseRuns: {}, whyUnable: undefined, isGreen: undefined, redStepIds: [] });
   }
 
   /** Takes over the jobs that have passed in a run that has its own memory. Nothing of a failed job is kept. */
@@ -138,7 +143,7 @@ export class StartingCommit {
       const { isGreen, durationMs, baseRuns } = other.recall(job);
       if (!isGreen || !Object.values(baseRuns).every((run) => run.hasPassed)) continue;
       const allRuns = { ...this.recall(job).baseRuns, ...baseRuns };
-      this.remember(job, { isGreen, durationMs, whyUnable: undefined, baseRuns: allRuns });
+      this.remember(job, { isGreen, durationMs, whyUnable: undefined, redStepIds: [], baseRuns: allRuns });
       this.memory.setCounts(this.#toCountKey(job), { ...this.#recallCounts(job), ...other.#recallCounts(job) });
     }
   }
@@ -232,7 +237,9 @@ export class StartingCommit {
       baseRuns[step.id] = { ...ending, hasPassed: isSuccess(step), durationMs: run.durationsMs[step.id] };
     const isWhole = part.steps.length === job.steps.length && result.cause === null;
     const whyUnable = (isWhole && findWhyUnable(result, target.tree.paths)) || undefined;
-    this.remember(job, { baseRuns, whyUnable });
+    const untried = (this.recall(job).redStepIds ?? []).filter((id) => result.steps.every((step) => step.id !== id));
+    const redStepIds = [...untried, ...result.steps.filter(hasFoundErrors).map(({ id }) => id)];
+    this.remember(job, { baseRuns, whyUnable, redStepIds });
     this.rememberCounts(job, result);
     return run;
   }

@@ -60,6 +60,20 @@ describe.skipIf(reason !== null)('in a sandbox', () => {
     expect(body).toContain('Checks left to CI: `test: npm publish`.');
   });
 
+  test('the agent is told the tests of CI beside its own, without comments, and which check is red', async () => {
+    const commented = `# ${'Why we lint. '.repeat(40)}\n${lint} # no debugger`;
+    pc.personPushes({
+      ...suite,
+      'old.c': 'debugger\n',
+      ...workflow({ style: job([commented]), test: job(['make test V=1']) }),
+    });
+    await work('echo "int a;" > a.c');
+    const { log } = await work('echo "int b;" > b.c');
+    expect(log).toContain(`  - \`${lint}\` (it fails without your change too, so only new errors count)\n`);
+    expect(log).toContain('  - `make test V=1`\n');
+    expect(log).not.toContain('Why we lint');
+  });
+
   test('the warm checkout keeps the downloads of the rehearsal, and nothing else of it', async () => {
     const check =
       'ls -d litter .tox/* ~/.cache/{uv,tool} 2> /dev/null | xargs -n 1 basename; mkdir -p .tox ~/.cache; touch .tox/env ~/.cache/{uv,tool} litter';

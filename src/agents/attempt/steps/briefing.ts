@@ -14,7 +14,7 @@ import { CommandExecutor } from '../../executors/command.ts';
 import { attachmentsFolderName } from '../../executors/executor.ts';
 import { findPullTemplate } from '../../prompt/pull-template.ts';
 import type { PromptContext, TextDuty } from '../../prompt/rules.ts';
-import { findScreenshotCommand } from '../../prompt/screenshot.ts';
+import { findScreenshotCommand, mayChangePages } from '../../prompt/screenshot.ts';
 import { chooseSpecialist } from '../../specialists/catalogue.ts';
 import { hasFailedBefore } from '../../specialists/model.ts';
 import type { Specialist } from '../../specialists/specialist.ts';
@@ -49,16 +49,21 @@ export async function prepareBriefing(attempt: OpenAttempt, bench: Workbench, re
   attempt.notes.completeWith((note) => completeNote(attempt, attachments, note));
   const heardFile = await HeardFile.open(workspace.sessionDir);
   const setup = await bench.getAgentSetup();
-  const { hints, checkCommands } = setup.describe(executor instanceof CommandExecutor ? executor.command : undefined);
+  const { hints, checkCommands, redCommands } = setup.describe(
+    executor instanceof CommandExecutor ? executor.command : undefined,
+  );
   const promptContext = {
     keepsStandingRules: findAgentProfile(executor.name)?.keepsStandingRules === true,
     isConfined: sandbox.name !== noSandbox.name,
     outputDir: sandbox.toSandboxPath(workspace.outputDir, workspace.sandboxPaths),
     textDuty: await prepareTextDuty(attempt),
-    screenshotCommand: await findScreenshotCommand(sandbox),
+    screenshotCommand: mayChangePages(specialist, workspace.atStart.files)
+      ? await findScreenshotCommand(sandbox)
+      : null,
     merge: await workspace.target.describeMerge(signal),
     mayHaveParts: context.mayHaveParts(job.task.body),
     checkCommands: task.body.writesChecks ? [] : checkCommands,
+    redCommands,
     hints: [
       ...describeOthers(context),
       ...workspace.agentHints,

@@ -1,3 +1,4 @@
+import { withoutComments } from '../../../ecosystems/script.ts';
 import {
   isBuildStep,
   isChecking,
@@ -23,22 +24,18 @@ const maxScriptLength = 400;
 export interface AgentSteps {
   readonly strategy: readonly TestRun[];
   readonly testSteps: readonly Step[];
-  /** The tests of the fallback strategies, until one strategy is known to work. */
-  readonly spareTestSteps: readonly Step[];
   /** The jobs whose services and variables the agent gets. */
   readonly jobs: readonly Job[];
   /** The other steps that can fail the agent's commit, such as linters and builds. */
   readonly checkSteps: readonly Step[];
+  /** Those of them that are known to fail on the base commit. */
+  readonly redSteps: readonly Step[];
   /** The files that declare more such steps, which the agent cannot run as they are written. */
   readonly otherCheckFiles: readonly string[];
 }
 
 export function selectAgentSteps(pipeline: Pipeline, start: StartingCommit | null): AgentSteps {
-  const chosen = pipeline.suites.map((suite) => ({ suite, strategy: start?.recallStrategy(pipeline, suite) }));
-  const strategy = chosen.flatMap(({ suite, strategy }) => strategy ?? usualStrategyOf(suite));
-  const spareStrategy = chosen.flatMap(({ suite, strategy }) =>
-    strategy || suite.primaryStrategy.length === 0 ? [] : suite.fallbackStrategy,
-  );
+  const strategy = pipeline.suites.flatMap((suite) => start?.recallStrategy(pipeline, suite) ?? usualStrategyOf(suite));
   const testSteps = checkingStepsOf(pipeline, strategy);
   const declared = jobsOf(pipeline, strategy)
     .filter(({ declaredIn }) => declaredIn !== '')
@@ -49,8 +46,7 @@ export function selectAgentSteps(pipeline: Pipeline, start: StartingCommit | nul
     preparationOf(earlier) === preparationOf(job) ||
     earlier.services.some((a) => job.services.some((b) => collide(a, b)));
   const jobs = declared.filter((job, index) => !declared.slice(0, index).some((earlier) => excludes(earlier, job)));
-  const spareTestSteps = checkingStepsOf(pipeline, spareStrategy);
-  const listed = [...testSteps, ...spareTestSteps, ...jobs.flatMap((job) => preparingStepsOf(job, testSteps))];
+  const listed = [...testSteps, ...jobs.flatMap((job) => preparingStepsOf(job, testSteps))];
   const checks = listRunningJobs(pipeline, start)
     .filter(({ purpose }) => purpose !== 'outputs' && purpose !== 'dependencies')
     .flatMap((job) =>
@@ -61,7 +57,10 @@ export function selectAgentSteps(pipeline: Pipeline, start: StartingCommit | nul
     .slice(0, maxCheckSteps);
   const otherFiles = checks.filter((one) => !typed.includes(one)).flatMap(({ job }) => job.declaredIn || []);
   const checkSteps = typed.map(({ step }) => step);
-  return { strategy, testSteps, spareTestSteps, jobs, checkSteps, otherCheckFiles: [...new Set(otherFiles)] };
+  const redSteps = typed
+    .filter(({ job, step }) => start?.recall(job).redStepIds?.includes(step.id))
+    .map(({ step }) => step);
+  return { strategy, testSteps, jobs, checkSteps, redSteps, otherCheckFiles: [...new Set(otherFiles)] };
 }
 
 /** A detected test command counts only as one of the strategies. */
@@ -69,13 +68,15 @@ const canFailChange = (step: Step): boolean =>
   step.type === 'command' ? step.role === 'check' : !step.mayFail && (isChecking(step) || isBuildStep(step));
 
 /** CI's machine is thrown away, so its steps may delete or overwrite what in the agent's clone is the work. */
-const worksAsTyped = (step: Step): boolean =>
-  step.type === 'command' ||
-  (/^(?:ba)?sh$/.test(step.shell[0] ?? '') &&
-    step.conditions.length === 0 &&
-    !step.usesGit &&
-    step.script.length <= maxScriptLength &&
-    !/\$\{\{|\$\{?(?:GITHUB|RUNNER)_|(?:^|[\s;&|(])(?:rm|mv|cp|sed|find|exit)\s/.test(step.script));
+function worksAsTyped(step: Step): boolean {
+  if (step.type === 'command') return true;
+  if (!/^(?:ba)?sh$/.test(step.shell[0] ?? '') || step.conditions.length > 0 || step.usesGit) return false;
+  const script = withoutComments(step.script);
+  return (
+    script.length <= maxScriptLength &&
+    !/\$\{\{|\$\{?(?:GITHUB|RUNNER)_|(?:^|[\s;&|(])(?:rm|mv|cp|sed|find|exit)\s/.test(script)
+  );
+}
 
 function listRunningJobs(pipeline: Pipeline, start: StartingCommit | null): readonly Job[] {
   const facts = start?.factsFor(pipeline);

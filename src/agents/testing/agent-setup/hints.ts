@@ -1,7 +1,7 @@
 import { join, relative } from 'node:path';
 import { quoteIfNeeded } from '../../../base/console-text.ts';
 import { clip, inlineCode } from '../../../base/lines.ts';
-import { listCommands, withoutCommands } from '../../../ecosystems/script.ts';
+import { listCommands, withoutCommands, withoutComments } from '../../../ecosystems/script.ts';
 import { nameBrowsers } from '../../../project/browser-kinds.ts';
 import { laterRunner, type ScriptStep, type Step } from '../../../project/pipeline.ts';
 import type { ProvidedBrowsers } from '../../../project/results.ts';
@@ -29,7 +29,7 @@ export function listHints(
   { description, hasServices, stopFile }: EnvironmentFacts,
 ): readonly string[] {
   const { context, checkout } = project;
-  const { jobs, checkSteps, otherCheckFiles, testSteps, spareTestSteps } = project.agentSteps;
+  const { jobs, checkSteps, otherCheckFiles, testSteps } = project.agentSteps;
   const advice = hasServices
     ? ' The servers are yours alone. The checks get empty ones, so put changes of the schema into a migration.'
     : '';
@@ -40,7 +40,6 @@ export function listHints(
   const preparing = list(jobs.flatMap((job) => preparingStepsOf(job, testSteps)));
   // The task that writes the checks file is judged by that file alone.
   const keepsChecks = !context.task.body.writesChecks;
-  const spare = keepsChecks && list(spareTestSteps);
   const files =
     keepsChecks &&
     otherCheckFiles
@@ -53,7 +52,6 @@ export function listHints(
     ...new Set(checkout.browsers.provided.map(describeBrowsers)),
     preparing &&
       `These steps have run here, and run before the checks: ${preparing}. Repeat them after a migration or a merge.${describeRestart(stopFile)}`,
-    spare && `If the test command below fails without your change too, the tests of CI count: ${spare}.`,
     files && `More steps of the repository's CI run on your commit. They are in ${files}.`,
     hasCi && 'If the repository has a formatter, run it.',
   ].flatMap((note) => note || []);
@@ -75,6 +73,10 @@ export function listCheckCommands(project: Project, shell: AgentShell): readonly
   const { checkSteps, testSteps } = project.agentSteps;
   return toShellLines(project, shell, [...checkSteps, ...testSteps]);
 }
+
+/** Those of the check commands that are known to fail on the base commit. */
+export const listRedCommands = (project: Project, shell: AgentShell): readonly string[] =>
+  toShellLines(project, shell, project.agentSteps.redSteps);
 
 /** Returns lines that work as typed in the agent's shell. */
 function toShellLines(
@@ -108,7 +110,7 @@ function withoutRunnerFiles({ script, folder }: ScriptStep): string {
     ({ words, text }) =>
       /^(?:echo|printf)$/.test(words[0] ?? '') && />> *"?\$\{?GITHUB_(?:ENV|PATH|OUTPUT|STEP_SUMMARY)\b/.test(text),
   );
-  return withoutCommands(script, writers)
+  return withoutComments(withoutCommands(script, writers))
     .replaceAll(/^[ \t]*:[ \t]*(?:\n|$)/gm, '')
     .trim();
 }

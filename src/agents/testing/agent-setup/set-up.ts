@@ -10,14 +10,14 @@ import type { Project } from '../project.ts';
 import { formatSetupLogLines, formatSetupNotes } from '../setup-text.ts';
 import { logEnvironmentFaults, openAgentShell, prepareJobs, watchStopFile } from './environment.ts';
 import { type ForeignLines, readForeignLines } from './foreign-lines.ts';
-import { listCheckCommands, listHints, toShellOfAgent } from './hints.ts';
+import { listCheckCommands, listHints, listRedCommands, toShellOfAgent } from './hints.ts';
 
 /** A clone that is ready for an agent. */
 export interface AgentSetup {
   /** Has the shell of the tests. */
   readonly sandbox: Sandbox;
   /** Returns what the prompt says about the clone. `agentCommand` is the user's `--command`, if that is the agent. */
-  readonly describe: (agentCommand?: string) => Record<'checkCommands' | 'hints', readonly string[]>;
+  readonly describe: (agentCommand?: string) => Record<'checkCommands' | 'redCommands' | 'hints', readonly string[]>;
   readonly foreignLines: readonly ForeignLines[];
 }
 
@@ -39,7 +39,11 @@ export async function setUpForAgent(project: Project): Promise<AgentSetup> {
       ...formatSetupNotes(workspace.clone, lendResult, [...steps, ...builds]),
       ...listHints(project, ownShell, { description, hasServices, stopFile }),
     ];
-    return { hints, checkCommands: listCheckCommands(project, ownShell) };
+    return {
+      hints,
+      checkCommands: listCheckCommands(project, ownShell),
+      redCommands: listRedCommands(project, ownShell),
+    };
   };
   await project.verifier.startRehearsal();
   if (listCheckCommands(project, shell).length > 0) checkouts.warmUpBesideAgent();

@@ -1,4 +1,6 @@
 import { expect, test } from 'vitest';
+import { toFailureReport, withoutOldFailures } from '../../../../src/project/judge/failures.ts';
+import type { CommandFailure } from '../../../../src/project/results.ts';
 import { OutputReader } from '../../../../src/project/run/shell/output-reader.ts';
 
 function read(lines: readonly string[]) {
@@ -47,4 +49,24 @@ test("an error in TAP's YAML block has its message", () => {
 test('short output stays as it is', () => {
   const lines = ['FAIL cart.test.js', ...failure('adds'), '', total];
   expect(read(lines).excerpt).toBe(lines.join('\n'));
+});
+
+function failureOf(lines: readonly string[]): CommandFailure {
+  const { excerpt: tail, summary } = read(lines);
+  const ending = { exitDescription: 'failed', exitCode: 1, obstacle: null, missingRoute: null };
+  return { stage: 'build', command: 'npm run build', tail, summary, ...ending };
+}
+
+test('a report has the first error of a build, and has it once', () => {
+  const error = "Error: Cannot find module 'shared'";
+  expect(toFailureReport(failureOf([error, ...many('skipping the page with the number')]), '').output).toContain(error);
+  expect(toFailureReport(failureOf([error, 'done']), '').output).toBe(`${error}\ndone`);
+});
+
+test('old failures are left out with their details, and new ones keep theirs', () => {
+  const [old, added] = [failure('was red'), failure('is new')];
+  const failed = failureOf([...old, ...added, ...failure('was red too'), total]);
+  expect(withoutOldFailures(failed, `\n  ${failed.tail}`, ['● Cart › is new'])).toBe(
+    [...added, total].join('\n').trim(),
+  );
 });
