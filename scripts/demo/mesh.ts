@@ -54,12 +54,7 @@ export async function openSampleForge(opened: DisposeStack): Promise<Omit<DemoMe
 async function openInto(opened: DisposeStack, stepMs: number): Promise<DemoMesh> {
   const forge = await openSampleForge(opened);
   const { mesh, gitHubEnv } = forge;
-  // Node 22.17 runs TypeScript only with this option.
-  const node = [
-    `"${process.execPath}"`,
-    ...process.execArgv.filter((option) => option === '--experimental-strip-types'),
-  ];
-  const command = ['--executor', 'command', '--command', `${node.join(' ')} "${agentPath}" ${stepMs}`];
+  const command = ['--executor', 'command', '--command', `"${process.execPath}" "${agentPath}" ${stepMs}`];
   for (const specialty of specialties) {
     mesh.add({ name: `${specialty}-pc`, args: ['--specialties', specialty, ...command] }, gitHubEnv);
   }
