@@ -104,7 +104,7 @@ it.each<[string, string, string | null]>([
   ['their own pushed branch', 'git switch -qc mine; work; git push -qu origin mine', null],
   [
     'their own pushed branch with signed commits and `log.showSignature`',
-    `git config log.showSignature true; git switch -qc mine; work; ${signLastCommit}; git push -qu origin mine`,
+    `git config log.showSignature true; git switch -qc mine; work; ${signLastCommit}; git commit --allow-empty -qm b; ${signLastCommit}; git push -qu origin mine`,
     null,
   ],
   [
