@@ -4,8 +4,9 @@ import type { Now } from '../protocol/values/ids.ts';
 const minJumpMs = 1_000;
 
 /**
- * Detects jumps of the wall clock against the monotonic clock. During system sleep, the wall clock advances while the
- * monotonic clock stands still. A clock that is set looks the same, so the core decides by the size of the jump.
+ * Detects jumps of the wall clock against the monotonic clock. On Linux, the wall clock advances during a sleep while
+ * the monotonic clock stands still. A clock that is set looks the same, so the core decides by the size of the jump.
+ * On macOS, both clocks run on, so nothing jumps, and leases and grants expire by themselves.
  */
 export class SleepDetector {
   #offsetMs: number | null = null;

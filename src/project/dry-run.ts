@@ -14,6 +14,7 @@ import { fetchOtherRepositories, type OtherRemote, type OtherRepository } from '
 import { WorkingCopies } from '../git/workspace/working-copies.ts';
 import { Workspaces } from '../git/workspace/workspaces.ts';
 import type { Repository } from '../protocol/task/repository.ts';
+import { awakeTime } from '../sandbox/limits/awake-clock.ts';
 import type { TimeLimits } from '../sandbox/limits/time-limits.ts';
 import { composeProjectName, removeComposeProject } from '../sandbox/processes/containers.ts';
 import type { Sandbox } from '../sandbox/sandbox.ts';
@@ -91,12 +92,12 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
   const { bases } = workspaces;
   const tagPrefix = `rehearsal.${randomUUID()}.`;
   try {
-    const startedAt = performance.now();
+    const startedAt = awakeTime.now();
     const mirror = await mirrors.refresh(remote, null, signal);
     const { dir: mirrorDir, base } = mirror;
     const { commit, branch } = base;
     const files = await listTreeFiles(commit, { gitDir: mirrorDir, signal });
-    request.onCloned(branch, performance.now() - startedAt);
+    request.onCloned(branch, awakeTime.now() - startedAt);
     const others = await fetchOtherRepositories(request.otherRemotes ?? [], mirrors, signal);
     const readFile = ({ path }: { path: string }) => readCommitFile(commit, path, { gitDir: mirrorDir, signal });
     const tree = Tree.of(join(tempFolder, 'view'), files, readFile);

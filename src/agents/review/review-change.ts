@@ -2,6 +2,7 @@ import { messageOf } from '../../base/exit.ts';
 import type { Snapshot } from '../../git/commit/work.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
 import type { ReviewRequest, ReviewUpdate } from '../../protocol/values/attempt/review.ts';
+import { awakeTime } from '../../sandbox/limits/awake-clock.ts';
 import type { Sandbox } from '../../sandbox/sandbox.ts';
 import type { AgentRuns } from '../attempt/agent-runs.ts';
 import type { NoExecutor, Reviewer } from '../executors/choose.ts';
@@ -94,9 +95,11 @@ const createRemoteExecutor = (
       limits: { wallMs: Math.ceil(limits.wallMs), idleMs, costUsd },
     };
     // PCs are asked one after another, and all of them share this deadline.
-    const deadlineSignal = AbortSignal.any([signal, AbortSignal.timeout(request.limits.wallMs)]);
-    const finalUpdate =
-      checkpoint === null ? null : await askForReview({ ...request, work: checkpoint }, onUpdate, deadlineSignal);
+    const deadline = new AbortController();
+    const cancelTimeout = awakeTime.after(request.limits.wallMs, () => deadline.abort());
+    const deadlineSignal = AbortSignal.any([signal, deadline.signal]);
+    const asking = checkpoint && askForReview({ ...request, work: checkpoint }, onUpdate, deadlineSignal);
+    const finalUpdate = await Promise.resolve(asking).finally(cancelTimeout);
     if (finalUpdate?.end === undefined)
       return { type: 'failed', reason: `no free PC has it, and the one that did the work cannot run it: ${reason}` };
     onUpdate(finalUpdate);

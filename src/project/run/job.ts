@@ -1,3 +1,4 @@
+import { awakeTime } from '../../sandbox/limits/awake-clock.ts';
 import {
   hasOwnTime,
   isBuildStep,
@@ -105,9 +106,9 @@ async function runInCheckout(target: Target, job: Job, request: JobRequest, isCo
   const openedJob = { job, request, checkout, runStep, durationsMs };
 
   const testSteps = stepsThrough(job, testIds);
-  const startedAt = performance.now();
+  const startedAt = awakeTime.now();
   const tests = await runTests(openedJob, testSteps);
-  const testsMs = performance.now() - startedAt;
+  const testsMs = awakeTime.now() - startedAt;
   const lacksTests = request.lastCall?.signal.aborted === true && tests.length < testSteps.length;
 
   const haveFailed = target.commit !== base && tests.some(({ id, type }) => type === 'failed' && testIds.includes(id));
@@ -140,9 +141,9 @@ function timeSteps(
       remainingLimits: () => deadline.remainingLimits(timeoutMs),
       awaitedFailures: awaitedFailures?.[step.id],
     };
-    const startedAt = performance.now();
+    const startedAt = awakeTime.now();
     const result = await runner.run(step, stepDeadline, throughTests.includes(step));
-    durationsMs[step.id] = performance.now() - startedAt;
+    durationsMs[step.id] = awakeTime.now() - startedAt;
     return result;
   };
   return { runStep, durationsMs };
@@ -179,8 +180,8 @@ async function runRest(
   // Every job builds from the start, which must not cost it the time for its checks.
   const buildMs = () =>
     steps.filter(isTimedApart).reduce((sum, { id }) => sum + (durationsMs[id] ?? 0), checkout.buildMs);
-  const startedAt = performance.now() - buildMs();
-  const usedMs = (): number => performance.now() - buildMs() - startedAt;
+  const startedAt = awakeTime.now() - buildMs();
+  const usedMs = (): number => awakeTime.now() - buildMs() - startedAt;
   const untilLastCall = { ...deadline, signal: AbortSignal.any([deadline.signal, ...(lastCall ? [lastCall] : [])]) };
   const limited: Deadline = {
     ...untilLastCall,

@@ -2,6 +2,7 @@
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { messageOf } from '../../base/exit.ts';
+import { awakeTime } from '../../sandbox/limits/awake-clock.ts';
 import { type JudgeInput, judge } from '../judge/judge.ts';
 import type { Verdict } from '../judge/verdict.ts';
 import { hasOwnTime, type Job, type Pipeline, stepIdsOf, usualStrategyOf } from '../pipeline.ts';
@@ -125,7 +126,7 @@ export class Rehearsal {
   }
 
   stopAfter(delayMs: number): void {
-    setTimeout(() => this.#stop.abort(), delayMs).unref();
+    awakeTime.after(delayMs, () => this.#stop.abort());
   }
 
   stop(): Promise<void> {

@@ -5,6 +5,7 @@ import { memoize } from '../../base/memoize.ts';
 import type { IdleCoresMeter } from '../../base/systems/idle-cores.ts';
 import { findInstallInputs } from '../../ecosystems/install-inputs.ts';
 import { ecosystems, isTestFile, mayHoldTests } from '../../ecosystems/table.ts';
+import { awakeTime } from '../../sandbox/limits/awake-clock.ts';
 import { blamesChange, type Verdict } from '../judge/verdict.ts';
 import { jobsOf, withDependencyJobs } from '../pipeline.ts';
 import { learnDuration } from '../plan/allowance.ts';
@@ -203,7 +204,7 @@ class Verification {
       await rehearsal?.stop();
       start.remember(job, { whyUnable: undefined });
     }
-    const startedAt = performance.now();
+    const startedAt = awakeTime.now();
     const run = await runJob(change, part, {
       ...this.#runner,
       testIds,
@@ -219,7 +220,7 @@ class Verification {
       },
     });
     // It may hang, or have started with all projects of the repository. So it gets only as long as a new count would take.
-    if (hasAnyStep(job, testIds)) rehearsal?.stopAfter(performance.now() - startedAt);
+    if (hasAnyStep(job, testIds)) rehearsal?.stopAfter(awakeTime.now() - startedAt);
     // Failed tests need a comparison, and no count. After any other failure, such as a linter's, the count is still due.
     const breaksTests = (step: StepResult) => testIds.includes(step.id) && !hasPassed(step) && step.type !== 'skipped';
     if (run.result.steps.some(breaksTests)) await rehearsal?.stop();

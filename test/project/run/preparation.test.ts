@@ -3,6 +3,7 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
+import { awakeTime } from '../../../src/sandbox/limits/awake-clock.ts';
 import { $, job, workflow } from '../support.ts';
 import { lint, suite, useRepository } from './repository.ts';
 
@@ -215,8 +216,8 @@ test.each(['report --fail-under=90', 'coverage:check'])(
 
 test('the build of a job does not count against the time that the job gets', async ({ onTestFinished }) => {
   const builtFile = join(folder.path, 'built');
-  const now = performance.now.bind(performance);
-  const clock = vi.spyOn(performance, 'now').mockImplementation(() => now() + (existsSync(builtFile) ? 600_000 : 0));
+  const { now } = awakeTime;
+  const clock = vi.spyOn(awakeTime, 'now').mockImplementation(() => now() + (existsSync(builtFile) ? 600_000 : 0));
   onTestFinished(() => clock.mockRestore());
   const files = { ...suite, 'build.sh': `touch '${builtFile}'`, 'test.sh': 'echo ok 1' };
   const jobs = { unit: job(['make test']), other: job(['sh build.sh', 'sh test.sh']) };

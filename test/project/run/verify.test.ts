@@ -5,6 +5,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { awakeTime } from '../../../src/sandbox/limits/awake-clock.ts';
 import { $, job, workflow } from '../support.ts';
 import { lint, suite, useRepository } from './repository.ts';
 
@@ -230,15 +231,24 @@ describe('the peer remembers', () => {
   /** Returns a step that takes `coldS` seconds the first time, and `warmS` later, without waiting for them. */
   function useSlowSteps() {
     const file = join(folder.path, 'seconds');
-    const now = performance.now.bind(performance);
+    const { now } = awakeTime;
     const spentS = () => (existsSync(file) ? readFileSync(file, 'utf8').split('\n') : []).map(Number);
-    const clock = vi
-      .spyOn(performance, 'now')
-      .mockImplementation(() => spentS().reduce((ms, s) => ms + s * 1000, now()));
+    const clock = vi.spyOn(awakeTime, 'now').mockImplementation(() => spentS().reduce((ms, s) => ms + s * 1000, now()));
     onTestFinished(() => clock.mockRestore());
     return (name: string, coldS: number, warmS: number) =>
       `if mkdir "$HOME/${name}"; then echo ${coldS}; else echo ${warmS}; fi >> "$HOME/seconds"`;
   }
+
+  test('nothing of the time in which a Mac sleeps, although its monotonic clock runs on', async () => {
+    const closedLid = join(folder.path, 'closed');
+    const now = performance.now.bind(performance);
+    const clock = vi
+      .spyOn(performance, 'now')
+      .mockImplementation(() => now() + (existsSync(closedLid) ? 31 * 60_000 : 0));
+    onTestFinished(() => clock.mockRestore());
+    const files = withJob([`touch '${closedLid}'`, lint]);
+    expect((await verify(files, withLintError)).type).toBe('failed');
+  });
 
   test('a job as fitting if it repeats slow tests for their coverage', async () => {
     const files = {

@@ -4,6 +4,7 @@ import { parseJsonAs } from '../../../base/parse-json.ts';
 import { createCommand, type ProjectCommand } from '../../../ecosystems/ecosystem.ts';
 import { Tree } from '../../../ecosystems/tree.ts';
 import { type GitFileEntry, isGitlink } from '../../../git/file-entries.ts';
+import { awakeTime } from '../../../sandbox/limits/awake-clock.ts';
 import { withOtherRepositories } from '../../../sandbox/other-repositories.ts';
 import { noSandbox, type Sandbox, sandboxHomeOf } from '../../../sandbox/sandbox.ts';
 import { jobsOf, type Pipeline, type Step, usualStrategyOf } from '../../pipeline.ts';
@@ -178,9 +179,9 @@ export abstract class Checkout implements AsyncDisposable {
   protected async installForChecks(deadline: Deadline, needs: InstallNeeds): Promise<LendResult> {
     await this.clean('checks', needs);
     const lendResult = await this.provideFiles(deadline);
-    const startedAt = performance.now();
+    const startedAt = awakeTime.now();
     await this.withPublicAccess(() => this.install(deadline), this.options.programs.installHosts);
-    await this.saveSetup([], 0, needs.isLastJob ? performance.now() - startedAt : undefined);
+    await this.saveSetup([], 0, needs.isLastJob ? awakeTime.now() - startedAt : undefined);
     return lendResult;
   }
 
@@ -282,9 +283,9 @@ export abstract class Checkout implements AsyncDisposable {
   async #buildOnce(command: ProjectCommand, activate: (command: ProjectCommand) => ProjectCommand, deadline: Deadline) {
     const key = toBuildKey(command);
     if (key === this.#lastStepKey) return null;
-    const startedAt = performance.now();
+    const startedAt = awakeTime.now();
     if (!this.#builds.has(key)) this.#builds.set(key, await this.shell.run('build', activate(command), deadline));
-    this.buildMs += performance.now() - startedAt;
+    this.buildMs += awakeTime.now() - startedAt;
     const failure = this.#builds.get(key) ?? null;
     if (failure !== null) this.setupFailures.set(failure, command);
     return failure;

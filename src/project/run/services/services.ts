@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { delimiter } from 'node:path';
 import { awaitAll } from '../../../base/await-all.ts';
 import type { Tree } from '../../../ecosystems/tree.ts';
+import { awakeTime } from '../../../sandbox/limits/awake-clock.ts';
 import { formatElapsed } from '../../../sandbox/limits/time-limits.ts';
 import { type Sandbox, withConfine } from '../../../sandbox/sandbox.ts';
 import type { Pipeline, Service } from '../../pipeline.ts';
@@ -97,7 +98,7 @@ export class Services {
     if (program !== null && 'message' in program) entry.status = { service, type: 'failed', problem: program };
     if (program === null || 'message' in program) return;
     const { kind, version, fits } = program;
-    const startedAt = performance.now();
+    const startedAt = awakeTime.now();
     const launch = async (options: readonly string[]): Promise<Problem | null> => {
       await entry.server?.stop();
       entry.server = await startServer(service, options, program, { ...this.#options, sandbox: this.sandbox });
@@ -120,7 +121,7 @@ export class Services {
     if (!isHonoured && options.length > 0) ignored.push(service.command.join(' '));
     const title = `${kind.title} ${version}`;
     entry.status = { service, type: 'running', title, port: portOf(service, kind), fits, ignored };
-    onNotice(entry.server?.problem?.message ?? `started ${title} in ${formatElapsed(performance.now() - startedAt)}`);
+    onNotice(entry.server?.problem?.message ?? `started ${title} in ${formatElapsed(awakeTime.now() - startedAt)}`);
   }
 
   /** How the services are now. `hasServer` says whether the PC's own `setup` has left one running. */

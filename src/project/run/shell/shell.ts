@@ -6,6 +6,7 @@ import { cleanUp } from '../../../base/files/remove.ts';
 import { stripControlCharacters } from '../../../base/lines.ts';
 import { run } from '../../../base/processes/run.ts';
 import type { ProjectCommand } from '../../../ecosystems/ecosystem.ts';
+import { awakeTime } from '../../../sandbox/limits/awake-clock.ts';
 import {
   formatElapsed,
   runWithTimeLimits,
@@ -94,10 +95,10 @@ export const setupTimeoutMs = 30 * 60_000;
 
 /** Returns a deadline that ends `limitMs` from now at the latest. It leaves at least 1 ms, even after its end. */
 export function limitDeadline(deadline: Deadline, limitMs: number): Deadline {
-  const endsAt = performance.now() + limitMs;
+  const endsAt = awakeTime.now() + limitMs;
   const remainingLimits = (timeoutMs?: number): TimeLimits => {
     const { wallMs, idleMs } = deadline.remainingLimits(timeoutMs);
-    return { wallMs: Math.max(1, Math.min(wallMs, endsAt - performance.now())), idleMs };
+    return { wallMs: Math.max(1, Math.min(wallMs, endsAt - awakeTime.now())), idleMs };
   };
   return { ...deadline, remainingLimits };
 }
@@ -177,7 +178,7 @@ export class Shell {
     const renice = hasLowPriority ? lowerPriorityScript : '';
     const processTag = `${tagPrefix}${randomUUID()}`;
     const limits = { ...getRemainingLimits() };
-    const startedAt = performance.now();
+    const startedAt = awakeTime.now();
     onEvent({ type: 'started', stage, command });
     const confinedCommand = await sandbox.confine(
       {
@@ -203,7 +204,7 @@ export class Shell {
       if (hasEnded) return;
       reader.push(line);
       if (awaitedFailures?.every((key) => reader.hasFailure(key)))
-        limits.wallMs = Math.min(limits.wallMs, performance.now() - startedAt);
+        limits.wallMs = Math.min(limits.wallMs, awakeTime.now() - startedAt);
     });
     hasEnded = true;
     const hasLeftServers = exit.type === 'exited' && exit.hasLeftServers === true;
@@ -240,7 +241,7 @@ export class Shell {
       type: 'ended',
       stage,
       command,
-      durationMs: performance.now() - startedAt,
+      durationMs: awakeTime.now() - startedAt,
       failure,
       tests,
       hasLeftServers,
