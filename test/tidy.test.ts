@@ -252,6 +252,12 @@ const supervised: Rule = ({ code }) =>
     return isStatement || isAsync || /\.(?:then|catch|finally)\(/.test(rest) ? [`does not await ${name}`] : [];
   });
 
+/** Without `withFileTypes`, Node follows the links in the folder, also in circles. */
+const walksNoLinks: Rule = ({ code }) =>
+  (code.match(/\breaddir(?:Sync)?\((?:[^();]|\([^()]*\))*?\{[^{}]*\brecursive: true[^{}]*\}/g) ?? [])
+    .filter((call) => !call.includes('withFileTypes: true'))
+    .map(() => 'has a recursive readdir without withFileTypes: see src/base/files/inside.ts');
+
 /** Finds import cycles. In a cycle, the first import decides which module is ready first. */
 function importCycles(sources: readonly Source[]): readonly string[] {
   const loads = new Map(
@@ -293,6 +299,7 @@ const rules = {
   timeless,
   exportsByName,
   supervised,
+  walksNoLinks,
 } satisfies Record<string, Rule>;
 
 const violations = (rule: Rule, sources: readonly Source[]): readonly string[] =>
@@ -387,6 +394,10 @@ describe('the source', () => {
     expect(violations(rules.supervised, sources)).toEqual([]);
   });
 
+  it('walks through no links', () => {
+    expect(violations(rules.walksNoLinks, sources)).toEqual([]);
+  });
+
   it('has no default exports and no barrel files', () => {
     expect(violations(rules.exportsByName, sources)).toEqual([]);
   });
@@ -462,6 +473,7 @@ describe('the rules', () => {
     ['supervised', 'src/cli/a.ts', 'if (a) void this.#tell();'],
     ['supervised', 'src/cli/a.ts', 'const save = async () => {};\nsetTimeout(() => void save());'],
     ['supervised', 'src/cli/a.ts', 'on(() => void run().catch(log));'],
+    ['walksNoLinks', 'src/git/a.ts', "readdir(join(a, 'b'), { recursive: true });"],
     ['exportsByName', 'src/cli/a.ts', 'export default 1;'],
     ['exportsByName', 'src/cli/a.ts', "export * from './b.ts';"],
   ])('%s reports %s with %s', (rule, path, text) => {
@@ -483,6 +495,7 @@ describe('the rules', () => {
     ],
     ['libp2pOnlyInTheNetwork', 'src/peer/home/identity.ts', "import { keys } from '@libp2p/crypto/keys';"],
     ['forgeNeutral', 'src/view/a.ts', "const text = noGitHub ? 'GitHub wants GITHUB_TOKEN' : 'github';"],
+    ['walksNoLinks', 'src/git/a.ts', 'readdir(a, { recursive: true, withFileTypes: true });'],
     ['supervised', 'src/cli/a.ts', 'const add = (): void => void list.push(1);'],
     ['timeless', 'test/a.test.ts', 'expect(until).toBeLessThan(Date.now() + 1);'],
   ])('%s accepts %s with %s', (rule, path, text) => {

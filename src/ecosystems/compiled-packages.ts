@@ -2,19 +2,21 @@
  * Some tools put third-party packages and the repository's own output into one folder. These functions list the
  * third-party part, relative to the project. A layout that they do not know only costs a new build.
  */
-import { globSync } from 'node:fs';
+
 import { basename, dirname, join } from 'node:path';
+import { globInside } from '../base/files/glob.ts';
 import { readRegularFile } from '../base/files/regular-file.ts';
 import type { Tree } from './tree.ts';
 
 const maxLockFileBytes = 64 * 1024 ** 2;
 
 export const globInProject = (project: Tree, patterns: readonly string[]): readonly string[] =>
-  globSync(patterns, { cwd: join(project.clone, project.folder) });
+  globInside(project.clone, project.folder, patterns);
 
 /** A package of `Cargo.lock` without a `source` is a member of the workspace, or a path dependency. */
 async function readThirdPartyCrates(project: Tree): Promise<ReadonlySet<string>> {
-  const lock = (await readRegularFile(join(project.clone, project.folder, 'Cargo.lock'), maxLockFileBytes)) ?? '';
+  const { clone, folder } = project;
+  const lock = (await readRegularFile(join(clone, folder, 'Cargo.lock'), maxLockFileBytes, clone)) ?? '';
   const { thirdParty = [], own = [] } = Object.groupBy(lock.split(/^\[\[package\]\]/m).slice(1), (entry) =>
     /^source = /m.test(entry.split(/^\[/m)[0] ?? '') ? 'thirdParty' : 'own',
   );

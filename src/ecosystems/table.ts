@@ -1,7 +1,7 @@
-import { globSync } from 'node:fs';
 import { posix } from 'node:path';
 import { z } from 'zod';
 import { shellQuote } from '../base/console-text.ts';
+import { globInside } from '../base/files/glob.ts';
 import { lstatOrNull, readFileOrEmpty } from '../base/files/inspect.ts';
 import { parseJsonAs } from '../base/parse-json.ts';
 import { listCompiledCrates, listCompiledMixDependencies, listFetchedCMakeSources } from './compiled-packages.ts';
@@ -125,8 +125,8 @@ const maven: Ecosystem = {
   testFiles: jvmTestPattern,
   homeCaches: ['.m2/repository', '.m2/wrapper'],
   // `mvn install` writes this file. A download writes one with the name of its remote repository.
-  findOwnHomeFiles: (cwd) =>
-    globSync('.m2/repository/**/maven-metadata-local.xml', { cwd }).map((path) => posix.dirname(path)),
+  findOwnHomeFiles: (home) =>
+    globInside(home, '', ['.m2/repository/**/maven-metadata-local.xml']).map((path) => posix.dirname(path)),
   summaryLines: [
     /Tests run: (?<tests>\d+), Failures: (?<failed>\d+), Errors: (?<errors>\d+), Skipped: (?<skipped>\d+)(?:, Flakes: \d+)?$/,
   ],
@@ -148,7 +148,7 @@ const gradle: Ecosystem = {
   testFiles: jvmTestPattern,
   ignored: ['.gradle'],
   homeCaches: ['.gradle/caches', '.gradle/jdks', '.gradle/wrapper'],
-  findOwnHomeFiles: (cwd) => globSync('.gradle/caches/build-cache-*', { cwd }),
+  findOwnHomeFiles: (home) => globInside(home, '', ['.gradle/caches/build-cache-*']),
   uncountedLine: /^(?:> Task )?\S*:test(?: FAILED| UP-TO-DATE| FROM-CACHE)?$/,
   failedRunLine: /^BUILD FAILED in /,
   caches: ['.gradle'],
@@ -300,12 +300,12 @@ const dotnet: Ecosystem = {
   testFiles: /Tests?(?:\/.*)?\.[cf]s$/,
   homeCaches: ['.nuget/packages'],
   // A package from a local feed may have been packed from the repository.
-  findOwnHomeFiles: (cwd) =>
-    globSync('.nuget/packages/*/*/.nupkg.metadata', { cwd })
+  findOwnHomeFiles: (home) =>
+    globInside(home, '', ['.nuget/packages/*/*/.nupkg.metadata'])
       .filter(
         (path) =>
-          lstatOrNull(posix.join(cwd, path))?.isFile() &&
-          /"source":\s*"\//.test(readFileOrEmpty(posix.join(cwd, path))),
+          lstatOrNull(posix.join(home, path))?.isFile() &&
+          /"source":\s*"\//.test(readFileOrEmpty(posix.join(home, path))),
       )
       .map((path) => posix.dirname(path)),
   summaryLines: [/! +- Failed: +\d+, Passed: +(?<tests>\d+)/],

@@ -1,6 +1,5 @@
 import { join, posix } from 'node:path';
 import { parse as parseToml } from 'smol-toml';
-import { isInsideClone } from '../base/files/inspect.ts';
 import { readRegularFile } from '../base/files/regular-file.ts';
 import { FileList, type PathFilter, type TrackedFile } from './file-list.ts';
 
@@ -10,10 +9,8 @@ const maxFileBytes = 1024 * 1024;
 /** Returns null if the file cannot be read. */
 export type FileReader = (file: TrackedFile) => Promise<string | null>;
 
-export async function readCloneFile(clone: string, path: string): Promise<string | null> {
-  const file = join(clone, path);
-  return (await isInsideClone(clone, file)) ? readRegularFile(file, maxFileBytes) : null;
-}
+export const readCloneFile = (clone: string, path: string): Promise<string | null> =>
+  readRegularFile(join(clone, path), maxFileBytes, clone);
 
 /** The tracked files of a clone, or of one of its folders. Paths are relative to that folder. */
 export class Tree {

@@ -273,8 +273,8 @@ export class Mirrors {
    */
   async #removeStaleFiles(dir: string): Promise<void> {
     if (this.#cleanedDirs.has(dir)) return;
-    for (const path of await readdir(dir, { recursive: true })) {
-      if (/\.lock$|(^|\/)tmp_(pack|idx|obj|rev)_[^/]*$/.test(path)) await rm(join(dir, path), { force: true });
+    for (const { parentPath, name } of await readdir(dir, { recursive: true, withFileTypes: true })) {
+      if (/\.lock$|^tmp_(pack|idx|obj|rev)_/.test(name)) await rm(join(parentPath, name), { force: true });
     }
     this.#cleanedDirs.add(dir);
   }

@@ -15,7 +15,14 @@ import { populateHome } from './files/private-home.ts';
 import { readRegistrySettings } from './files/registry-settings.ts';
 import { systemMounts } from './files/system-files.ts';
 import { findTools } from './files/tools.ts';
-import { isWithin, type Mount, mountArgs, mountSources, visibleFileMounts } from './files/visible-files.ts';
+import {
+  clearMountPoints,
+  isWithin,
+  type Mount,
+  mountArgs,
+  mountSources,
+  visibleFileMounts,
+} from './files/visible-files.ts';
 import {
   buildInnerShellScript,
   buildPasswdFile,
@@ -144,6 +151,7 @@ export class Bubblewrap implements Sandbox {
         ? []
         : await this.#createCredentialMounts(needs.login, fileMounts, paths.stateDir, childProxyEnv)),
     ];
+    clearMountPoints(mounts, paths.stateDir);
     const bwrapArgs = [
       ...isolationFlags,
       ...(needs.isNobody === true ? ['--uid', '65534', '--gid', '65534'] : []),

@@ -125,6 +125,7 @@ export function useBench(): Bench {
     confine: confine ?? (async (command) => ({ ...command, ...(outputTransport && { outputTransport }) })),
     isConfined: confine !== undefined,
     isInPlace,
+    clone: cwd === undefined || cwd.startsWith(`${path('clone')}/`) ? path('clone') : cwd,
     cwd: cwd ?? path('clone'),
     sandboxCwd: cwd ?? path('clone'),
     toSandboxPath: (hostPath) => hostPath,

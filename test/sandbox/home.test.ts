@@ -2,7 +2,16 @@
 
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
-import { copyFileSync, existsSync, mkdirSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  copyFileSync,
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  realpathSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { createServer } from 'node:net';
 import { userInfo } from 'node:os';
 import { delimiter, dirname, join, relative } from 'node:path';
@@ -181,10 +190,22 @@ describe.skipIf(reason !== null)('a home full of tools', () => {
   it("shows the downloads of tools and the person's git name", async () => {
     const tools = ['node/corepack/v1/pnpm', 'node-gyp', 'ms-playwright', 'puppeteer/chrome', 'Cypress'];
     for (const tool of tools) writeFileSync(place(`.cache/${tool}/1/a`), `${tool}\n`);
+    writeFileSync(place('.cache/ms-playwright/1/INSTALLATION_COMPLETE'), '');
+    secret('.cache/ms-playwright/mcp-chrome-1/Default/Cookies');
     writeFileSync(place('.gitconfig'), `[user]\nname = Ann\n[github]\ntoken = ${marker}\n`);
     secret('.cache/other/a');
     const script = `cd ~/.cache; for tool in ${tools.join(' ')}; do cat $tool/1/a; done; git config user.name`;
     expect(await run([], [script])).toEqual([...tools, 'Ann']);
+  });
+
+  it('replaces the links that a command has left on the way to a mount point, and keeps all else', async () => {
+    writeFileSync(place('.cache/node-gyp/1/a'), 'header\n');
+    const [outside, ownHome] = [join(root, 'outside'), join(root, 'peer/work/one/sandbox/home')];
+    mkdirSync(outside);
+    const plant = `echo kept > ~/.cache/own; ln -s own ~/.cache/link; mv ~/.cache/node-gyp ~/old; ln -s ${outside} ~/.cache/node-gyp`;
+    expect(await run([], [plant, 'cat ~/.cache/node-gyp/1/a ~/.cache/link'])).toEqual(['header', 'kept']);
+    expect(lstatSync(join(ownHome, '.cache/node-gyp')).isDirectory()).toBe(true);
+    expect(readdirSync(outside)).toEqual([]);
   });
 
   async function find(name: string, skip: Skip, folders = searchPath): Promise<string> {

@@ -103,6 +103,7 @@ export class AgentRuns {
       signal,
       confine,
       limits: this.#limitsForExecutor(executor, timeoutMs, isReview),
+      clone: attemptPaths.clone,
       sandboxCwd: toSandboxPath(runOptions.cwd),
       toSandboxPath,
       otherDirs: (attemptPaths.others ?? []).map(({ dir }) => toSandboxPath(dir)),

@@ -96,7 +96,7 @@ async function readInside(folder: string, name: string, maxBytes: number): Promi
   if (stats === null) throw new Error('it is not in the agent’s output folder');
   if ((await realpath(path).catch(() => null)) !== path) throw new Error('it is a symbolic link');
   if (stats.size > maxBytes) throw new Error(`it is larger than ${maxBytes / 1024 ** 2} MB`);
-  const bytes = await readRegularBytes(path, maxBytes);
+  const bytes = await readRegularBytes(path, maxBytes, folder);
   if (bytes === null) throw new Error('it is not a regular file');
   return bytes;
 }

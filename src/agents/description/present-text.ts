@@ -1,8 +1,10 @@
 /** Gives the agent of a follow-up the present text of its pull request, and finds out what it has changed. */
-import { readdir, rm } from 'node:fs/promises';
+
+import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { writeFreshFile } from '../../base/files/fresh-file.ts';
+import { listFilesInside } from '../../base/files/inside.ts';
 import { readRegularFile } from '../../base/files/regular-file.ts';
 import { parseJsonAs } from '../../base/parse-json.ts';
 import { stripInvisible } from '../../base/text/invisible.ts';
@@ -36,7 +38,7 @@ export async function writePresentText(folder: string, pull: PullText | null, is
   if (isResumed && (await readGiven(folder))?.version === version) return;
   const pictures = findShownPictures(section.text);
   // A picture gets its file name back, so that the agent can look at it, and take it again.
-  for (const name of await readdir(folder, { recursive: true })) {
+  for (const name of listFilesInside(folder, folder)) {
     const picture = await readPicture(folder, name).catch(() => null);
     const url = picture && section.uploads.get(hashOf(picture.bytes));
     if (url) pictures.set(url, encodeURI(name));

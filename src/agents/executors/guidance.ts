@@ -1,7 +1,7 @@
-import { lstat, realpath } from 'node:fs/promises';
-import { dirname, join, sep } from 'node:path';
-import { exists } from '../../base/files/inspect.ts';
-import { readText } from '../../base/user-input/text-file.ts';
+import { join, relative } from 'node:path';
+import { resolveInside } from '../../base/files/inside.ts';
+import { readRegularBytes } from '../../base/files/regular-file.ts';
+import { decodeText, maxInputBytesPerTextByte } from '../../base/user-input/text-file.ts';
 
 export const maxGuidanceBytes = 64 * 1024;
 
@@ -15,52 +15,34 @@ export interface Guidance {
  * Reads a repository's instruction files for agents, from the repository root down to `cwd`. Takes at most one file per
  * folder: the first of `fileNames` that exists.
  */
-export async function readRepositoryGuidance(cwd: string, fileNames: readonly string[]): Promise<readonly Guidance[]> {
-  const folders = await listFoldersFromRoot(await realpath(cwd));
-  const [root = cwd] = folders;
+export async function readRepositoryGuidance(
+  clone: string,
+  cwd: string,
+  fileNames: readonly string[],
+): Promise<readonly Guidance[]> {
   const guidancePerFolder = await Promise.all(
-    folders.map(async (folder) => {
-      const candidates = await Promise.all(fileNames.map((name) => readGuidanceFile(root, join(folder, name))));
+    listFoldersDownTo(clone, cwd).map(async (folder) => {
+      const candidates = await Promise.all(fileNames.map((name) => readGuidanceFile(clone, join(folder, name))));
       return candidates.find((guidance) => guidance !== null);
     }),
   );
   return guidancePerFolder.filter((guidance) => guidance !== undefined);
 }
 
-/** Returns the root of the repository that contains `cwd`, or `cwd` itself outside a repository. */
-export async function findRepositoryRoot(cwd: string): Promise<string> {
-  const [root = cwd] = await listFoldersFromRoot(await realpath(cwd));
-  return root;
+/** Returns the clone, `cwd`, and the folders between them. */
+export function listFoldersDownTo(clone: string, cwd: string): readonly string[] {
+  const names = relative(clone, cwd).split('/').filter(Boolean);
+  return [clone, ...names.map((_, index) => join(clone, ...names.slice(0, index + 1)))];
 }
 
-export async function listFoldersFromRoot(cwd: string): Promise<readonly string[]> {
-  const folders = [cwd];
-  for (let folder = cwd; ; ) {
-    if (await isRepositoryRoot(folder)) return folders;
-    const parent = dirname(folder);
-    // Outside a repository, parent folders hold no relevant guidance.
-    if (parent === folder) return [cwd];
-    folder = parent;
-    folders.unshift(folder);
-  }
-}
-
-/** Whether the folder has a `.git` directory, or a `.git` file as in a linked worktree or a submodule. */
-async function isRepositoryRoot(folder: string): Promise<boolean> {
-  const gitStats = await lstat(join(folder, '.git')).catch(() => null);
-  return gitStats?.isFile() === true || exists(join(folder, '.git', 'HEAD'));
-}
-
-/**
- * Reads a guidance file. Returns null for a symlink that points outside `root`, because following it would expose a
- * file of this PC to the model.
- */
-export async function readGuidanceFile(root: string, path: string): Promise<Guidance | null> {
+/** Returns null for a link that leads out of the clone, because the model would get a file of this PC. */
+export async function readGuidanceFile(clone: string, path: string): Promise<Guidance | null> {
+  const realPath = resolveInside(clone, path);
+  const bytes =
+    realPath === null ? null : await readRegularBytes(realPath, maxInputBytesPerTextByte * maxGuidanceBytes, clone);
   try {
-    const realPath = await realpath(path);
-    if (!realPath.startsWith(root + sep)) return null;
-    const text = (await readText(realPath, { maxBytes: maxGuidanceBytes })).text.trim();
-    return text === '' ? null : { path: path.slice(root.length + 1), text };
+    const text = bytes && decodeText(bytes, maxGuidanceBytes).text.trim();
+    return text ? { path: relative(clone, path), text } : null;
   } catch {
     return null;
   }

@@ -16,7 +16,7 @@ const toHookCommand = (line: string) => createCommand({ folder: '' }, 'git hook 
 
 export async function hasCommitHook(clone: string): Promise<boolean> {
   const gitDir = join(clone, '.git');
-  const config = (await readRegularFile(join(gitDir, 'config'), 1024 * 1024)) ?? '';
+  const config = (await readRegularFile(join(gitDir, 'config'), 1024 * 1024, clone)) ?? '';
   return /hooksPath/i.test(config) || exists(join(gitDir, 'hooks', 'pre-commit'));
 }
 

@@ -27,7 +27,8 @@ export async function openProject(context: TestContext): Promise<Project> {
     pipeline: await reader.readPipeline(tree, null),
     folder: reader.folder,
     sandbox,
-    paths: workspace.sandboxPaths,
+    // A server of the setup runs while the peer prepares the agent's folders, and could swap their files for links.
+    paths: { ...workspace.sandboxPaths, writableDirs: [] },
     workingCopy: workspace.atStart.workingCopy,
     baselineFiles: (await reader.readStart()).files,
   });

@@ -1,24 +1,23 @@
-import { closeSync, constants, fstatSync, openSync, readFile, readFileSync, type Stats } from 'node:fs';
+import { closeSync, fstatSync, readFile, readFileSync, type Stats } from 'node:fs';
 import { utimes, writeFile } from 'node:fs/promises';
 import { promisify } from 'node:util';
-import { lstatOrNull } from './inspect.ts';
+import { openRegularFile } from './inside.ts';
 
 /**
  * Reads a file that an untrusted process may have created. Returns null unless it is a regular file of at most
  * `maxBytes`: reading a pipe could block forever, and a symlink could point to any other file.
+ *
+ * If that process could also replace a folder above the file, pass the outermost folder that it can write to as `root`.
  */
-export const readRegularFile = async (path: string, maxBytes: number): Promise<string | null> =>
-  (await read(path, maxBytes))?.bytes.toString() ?? null;
+export const readRegularFile = async (path: string, maxBytes: number, root?: string): Promise<string | null> =>
+  (await read(path, maxBytes, root))?.bytes.toString() ?? null;
 
-export const readRegularBytes = async (path: string, maxBytes: number): Promise<Buffer | null> =>
-  (await read(path, maxBytes))?.bytes ?? null;
+export const readRegularBytes = async (path: string, maxBytes: number, root?: string): Promise<Buffer | null> =>
+  (await read(path, maxBytes, root))?.bytes ?? null;
 
-/**
- * Copies an untrusted file and preserves its timestamps. Returns false unless it is a regular file of at most
- * `maxBytes`.
- */
-export async function copyRegularFile(from: string, to: string, maxBytes: number): Promise<boolean> {
-  const file = await read(from, maxBytes);
+/** Copies an untrusted file and preserves its timestamps. Returns false where `readRegularFile` returns null. */
+export async function copyRegularFile(from: string, to: string, maxBytes: number, root?: string): Promise<boolean> {
+  const file = await read(from, maxBytes, root);
   if (file === null) return false;
   await writeFile(to, file.bytes);
   await utimes(to, file.stats.atime, file.stats.mtime);
@@ -28,23 +27,14 @@ export async function copyRegularFile(from: string, to: string, maxBytes: number
 /** A file up to this size is read at once, which is quicker than five trips through the thread pool. */
 const maxSyncBytes = 64 * 1024;
 
-async function read(path: string, maxBytes: number): Promise<{ readonly bytes: Buffer; readonly stats: Stats } | null> {
-  const fd = lstatOrNull(path)?.isFile() ? openOrNull(path) : null;
+async function read(path: string, maxBytes: number, root?: string): Promise<{ bytes: Buffer; stats: Stats } | null> {
+  const fd = openRegularFile(path, root);
   if (fd === null) return null;
   try {
-    // The file may have been replaced since the first look.
     const stats = fstatSync(fd);
-    if (!stats.isFile() || stats.size > maxBytes) return null;
+    if (stats.size > maxBytes) return null;
     return { stats, bytes: stats.size <= maxSyncBytes ? readFileSync(fd) : await promisify(readFile)(fd) };
   } finally {
     closeSync(fd);
-  }
-}
-
-function openOrNull(path: string): number | null {
-  try {
-    return openSync(path, constants.O_RDONLY | constants.O_NONBLOCK | constants.O_NOFOLLOW);
-  } catch {
-    return null;
   }
 }

@@ -101,7 +101,7 @@ const tooLargeError = (maxBytes: number): TextError =>
   );
 
 /** Worst-case ratio of input size to decoded UTF-8 size: a CRLF takes 4 bytes in UTF-16, and becomes a 1-byte LF. */
-const maxInputBytesPerTextByte = 4;
+export const maxInputBytesPerTextByte = 4;
 
 /**
  * Reads and decodes a stream. Stops early once the text is certain to exceed `maxBytes`.

@@ -48,6 +48,7 @@ async function probeCli(
     confine: (command, needs) => sandbox.confine(command, needs, paths),
     isConfined,
     isInPlace: sandbox.isInPlace === true,
+    clone: paths.clone,
     cwd: paths.clone,
     sandboxCwd: sandbox.toSandboxPath(paths.clone, paths),
     toSandboxPath: (path) => sandbox.toSandboxPath(path, paths),

@@ -1,6 +1,6 @@
-import { globSync } from 'node:fs';
 import { posix } from 'node:path';
 import { quoteIfNeeded } from '../../base/console-text.ts';
+import { globInside } from '../../base/files/glob.ts';
 import { createCommand, type Ecosystem, type ProjectCommand, type TestSuite } from '../ecosystem.ts';
 import { findMakeTestCommand } from '../makefile.ts';
 import { folderOf, isInFolder, type Tree } from '../tree.ts';
@@ -51,7 +51,7 @@ export const python: Ecosystem = {
   homeCaches: ['.local/share/uv/python'],
   sharedCaches: ['pip', 'uv', 'pypoetry', 'pdm', 'pre-commit', 'prek'],
   // uv keys the wheel of a local package by its manifest.
-  findOwnHomeFiles: (cwd) => globSync('{.cache,Library/Caches}/uv/sdists-*/{path,editable}', { cwd }),
+  findOwnHomeFiles: (home) => globInside(home, '', ['{.cache,Library/Caches}/uv/sdists-*/{path,editable}']),
   summaryLines: [
     // pytest; unittest, which reports the tests that did not pass on a second line
     /^[= ]*(?:\d+ \w+, )*?(?:(?<tests>\d+) passed.*|\d+ (?:x?failed|skipped|deselected)(?:, \d+ warnings?)?) in [\d.]+s/,

@@ -1,6 +1,7 @@
-import { readdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { exists, lstatOrNull } from '../../base/files/inspect.ts';
+import { globInside } from '../../base/files/glob.ts';
+import { listFilesInside } from '../../base/files/inside.ts';
+import { exists, lstatOrNull, realpathOrNull } from '../../base/files/inspect.ts';
 import { readRegularFile } from '../../base/files/regular-file.ts';
 import { type CommitId, commitIdSchema } from '../../protocol/values/ids.ts';
 
@@ -34,13 +35,14 @@ export async function hasGitFolder(clone: string): Promise<boolean> {
 export async function readHead(clone: string): Promise<Head> {
   if (!(await hasGitFolder(clone))) return noHead;
   const gitDir = join(clone, '.git');
-  return resolveHead(await readOrEmpty(join(gitDir, 'HEAD')), gitDir);
+  return resolveHead(await readOrEmpty(gitDir, 'HEAD'), gitDir);
 }
 
-/** Like `readHead`, but the repository may also be bare. */
-export async function readRepositoryHead(folder: string): Promise<Head> {
+/** Like `readHead`, but for a repository of the user's, which may also be bare or behind a link. */
+export async function readRepositoryHead(path: string): Promise<Head> {
+  const folder = realpathOrNull(path) ?? path;
   if (await exists(join(folder, '.git'))) return readHead(folder);
-  return resolveHead(await readOrEmpty(join(folder, 'HEAD')), folder);
+  return resolveHead(await readOrEmpty(folder, 'HEAD'), folder);
 }
 
 async function resolveHead(text: string, gitDir: string): Promise<Head> {
@@ -48,7 +50,7 @@ async function resolveHead(text: string, gitDir: string): Promise<Head> {
   const branch = /^ref: refs\/heads\/([^\0-\x20~^:?*[\\\x7f]+)$/.exec(head)?.[1];
   if (branch === undefined) return { branch: null, commit: commitOrNull(head) };
   if (branch.split('/').includes('..')) return noHead;
-  const looseRefCommit = commitOrNull((await readOrEmpty(join(gitDir, 'refs', 'heads', branch))).trim());
+  const looseRefCommit = commitOrNull((await readOrEmpty(gitDir, 'refs', 'heads', branch)).trim());
   return { branch, commit: looseRefCommit ?? (await readPackedRefs(gitDir)).get(`refs/heads/${branch}`) ?? null };
 }
 
@@ -71,7 +73,7 @@ export async function readTips(clone: string): Promise<readonly CommitTip[]> {
 /** Only the latest stash has a ref. The earlier ones are entries of its reflog. */
 async function readStashes(gitDir: string, latest: CommitId | undefined): Promise<readonly CommitTip[]> {
   if (latest === undefined) return [];
-  const reflog = await readOrEmpty(join(gitDir, 'logs', 'refs', 'stash'));
+  const reflog = await readOrEmpty(gitDir, 'logs', 'refs', 'stash');
   const logged = [...reflog.matchAll(/^\w+ (\w+) /gm)].flatMap(([, id = '']) => commitOrNull(id) ?? []).reverse();
   const commits = [latest, ...logged.slice(1)];
   return commits.map((commit, index) => ({
@@ -86,7 +88,7 @@ async function readStashes(gitDir: string, latest: CommitId | undefined): Promis
  * commit id if HEAD was detached.
  */
 async function readAbandonedCommits(gitDir: string): Promise<readonly CommitTip[]> {
-  const reflog = await readOrEmpty(join(gitDir, 'logs', 'HEAD'));
+  const reflog = await readOrEmpty(gitDir, 'logs', 'HEAD');
   const checkouts = [...reflog.matchAll(/\tcheckout: moving from ([0-9a-f]{40,64}) to /g)].slice(-maxAbandonedCommits);
   return checkouts.flatMap(([, id = '']) => {
     const commit = commitOrNull(id);
@@ -101,7 +103,7 @@ const maxAbandonedCommits = 20;
  * so, no checkout or reset has replaced the index in between.
  */
 export async function hasMovedOnlyByCommits(clone: string, from: CommitId, to: CommitId): Promise<boolean> {
-  const reflog = await readOrEmpty(join(clone, '.git', 'logs', 'HEAD'));
+  const reflog = await readOrEmpty(clone, '.git', 'logs', 'HEAD');
   let current: string = to;
   for (const [, before, after, action] of [...reflog.matchAll(/^(\w+) (\w+) .*\t(\w+)/gm)].reverse()) {
     if (current === from) return true;
@@ -119,16 +121,19 @@ export interface Worktree extends Head {
   readonly exists: boolean;
 }
 
+/** Each one costs several git processes. */
+const maxWorktrees = 100;
+
 /** Lists the worktrees from `git worktree add`. */
 export async function readWorktrees(clone: string): Promise<readonly Worktree[]> {
   if (!(await hasGitFolder(clone))) return [];
   const gitDir = join(clone, '.git');
-  const names = await readdir(join(gitDir, 'worktrees')).catch(() => []);
+  const names = globInside(gitDir, 'worktrees', ['*']).slice(0, maxWorktrees);
   const worktrees = await Promise.all(
     names.map(async (name) => {
-      const gitFilePath = (await readOrEmpty(join(gitDir, 'worktrees', name, 'gitdir'))).trim();
+      const gitFilePath = (await readOrEmpty(gitDir, 'worktrees', name, 'gitdir')).trim();
       if (gitFilePath === '') return [];
-      const head = await resolveHead(await readOrEmpty(join(gitDir, 'worktrees', name, 'HEAD')), gitDir);
+      const head = await resolveHead(await readOrEmpty(gitDir, 'worktrees', name, 'HEAD'), gitDir);
       const folder = (await findInClone(clone, dirname(gitFilePath), name)) ?? dirname(gitFilePath);
       return [{ ...head, folder, exists: await exists(join(folder, '.git')) }];
     }),
@@ -151,7 +156,7 @@ async function findInClone(clone: string, recordedFolder: string, name: string):
 
 /** Returns null unless the folder has the `.git` file of a worktree. The path in that file need not exist. */
 export const readWorktreeName = async (folder: string): Promise<string | null> =>
-  /^gitdir: .*\/worktrees\/([^/\n]+)\n?$/.exec(await readOrEmpty(join(folder, '.git')))?.[1] ?? null;
+  /^gitdir: .*\/worktrees\/([^/\n]+)\n?$/.exec(await readOrEmpty(folder, '.git'))?.[1] ?? null;
 
 /** Whether a repository is a clone without local commits: its HEAD equals a remote-tracking ref. */
 export async function isPristineClone(folder: string): Promise<boolean> {
@@ -200,15 +205,15 @@ async function findOperation<Name>(
 
 async function readRefs(gitDir: string): Promise<ReadonlyMap<string, CommitId>> {
   const refs = new Map(await readPackedRefs(gitDir));
-  for (const name of await readdir(join(gitDir, 'refs'), { recursive: true }).catch(() => [])) {
-    const commit = commitOrNull((await readOrEmpty(join(gitDir, 'refs', name))).trim());
+  for (const name of listFilesInside(gitDir, join(gitDir, 'refs'))) {
+    const commit = commitOrNull((await readOrEmpty(gitDir, 'refs', name)).trim());
     if (commit !== null) refs.set(`refs/${name}`, commit);
   }
   return refs;
 }
 
 async function readPackedRefs(gitDir: string): Promise<ReadonlyMap<string, CommitId>> {
-  const lines = (await readOrEmpty(join(gitDir, 'packed-refs'))).split('\n');
+  const lines = (await readOrEmpty(gitDir, 'packed-refs')).split('\n');
   return new Map(
     lines.flatMap((line) => {
       const space = line.indexOf(' ');
@@ -221,6 +226,7 @@ async function readPackedRefs(gitDir: string): Promise<ReadonlyMap<string, Commi
 /** Maximum size of a file to read from `.git`. Far larger than any legitimate ref file. */
 const maxRefBytes = 4 * 1024 * 1024;
 
-const readOrEmpty = async (path: string): Promise<string> => (await readRegularFile(path, maxRefBytes)) ?? '';
+const readOrEmpty = async (root: string, ...names: readonly string[]): Promise<string> =>
+  (await readRegularFile(join(root, ...names), maxRefBytes, root)) ?? '';
 
 const commitOrNull = (text: string): CommitId | null => commitIdSchema.safeParse(text).data ?? null;

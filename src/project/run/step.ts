@@ -4,7 +4,6 @@ import { randomUUID } from 'node:crypto';
 import { join, posix } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { shellQuote } from '../../base/console-text.ts';
-import { isInsideClone } from '../../base/files/inspect.ts';
 import { readRegularFile } from '../../base/files/regular-file.ts';
 import { createCommand, type TestSuite } from '../../ecosystems/ecosystem.ts';
 import type { CommandStep, Job, RunnerValues, ScriptStep, Step, Variables } from '../pipeline.ts';
@@ -295,6 +294,5 @@ const withNoTestsCheck = (suite: TestSuite): TestSuite =>
       };
 
 async function readStepFile(clone: string, path: string): Promise<string> {
-  const file = join(clone, path);
-  return ((await isInsideClone(clone, join(file, '..'))) && (await readRegularFile(file, maxCommandFileBytes))) || '';
+  return (await readRegularFile(join(clone, path), maxCommandFileBytes, clone)) ?? '';
 }

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import { expandBraces, globThroughLinks } from '../../base/files/glob.ts';
 import { listEntries } from '../../base/files/inspect.ts';
 import { isWithin, tryRealpath } from './visible-files.ts';
 
@@ -59,8 +60,7 @@ const settingsFiles = [
 const downloadGlobs = [
   '.cache/node/corepack/v1/*/*',
   '.cache/node/corepack/lastKnownGood.json',
-  '.cache/{node-gyp,ms-playwright,Cypress}/*',
-  'Library/Caches/ms-playwright/*',
+  '.cache/{node-gyp,Cypress}/*',
   '.cache/puppeteer/*/*',
   '{.local/share,Library}/pnpm/.tools/*/*',
   '.gradle/wrapper/dists/*/*/gradle-*{[0-9],.ok}',
@@ -68,27 +68,18 @@ const downloadGlobs = [
   '.mix/archives/*',
 ];
 
-async function findAll(folder: string, globs: readonly string[]): Promise<readonly string[]> {
-  const find = (glob: string): readonly string[] =>
-    glob.split('/').reduce((parents, name) => parents.flatMap((parent) => findEntries(parent, name)), [folder]);
-  return [...new Set(globs.flatMap(expandBraces).flatMap(find))];
-}
+/** All that the sandbox may share from the home, whatever the PATH has. */
+export const sharedHomeGlobs: readonly string[] = [...managedGlobs, ...downloadGlobs].flatMap(expandBraces);
 
-function expandBraces(glob: string): readonly string[] {
-  const [, before, choices, after] = /^(.*)\{([^{}]*)\}(.*)$/.exec(glob) ?? [];
-  if (choices === undefined) return [glob];
-  return [...new Set(choices.split(',').flatMap((choice) => expandBraces(`${before}${choice}${after}`)))];
-}
+export const findManagedTools = (home: string) => globThroughLinks(home, managedGlobs);
+export const findDownloads = (home: string): readonly string[] => [
+  ...globThroughLinks(home, downloadGlobs),
+  ...globThroughLinks(home, ['{.cache,Library/Caches}/ms-playwright']).flatMap(findPlaywrightBuilds),
+];
 
-/** Supports only `*` and `[0-9]`. This runs for every command, and Node's `glob` takes five times as long. */
-function findEntries(folder: string, glob: string): readonly string[] {
-  const pattern = /[*[]/.test(glob) && `^(?!\\.)${glob.replaceAll('.', '\\.').replaceAll('*', '.*')}$`;
-  const names = pattern ? listEntries(folder).flatMap(({ name }) => (name.match(pattern) ? name : [])) : [glob];
-  return names.map((name) => join(folder, name)).filter((path) => existsSync(path));
-}
-
-export const findManagedTools = (home: string) => findAll(home, managedGlobs);
-export const findDownloads = (home: string) => findAll(home, downloadGlobs);
+/** Playwright marks each download. Beside them, its MCP server and its CLI keep browser profiles, with the user's logins. */
+export const findPlaywrightBuilds = (folder: string): readonly string[] =>
+  globThroughLinks(folder, ['*/INSTALLATION_COMPLETE']).map((marker) => dirname(marker));
 
 /** Searches two levels, and the `envs` of each version. This runs for every command, and a glob takes ten times as long. */
 export async function findSettingsFiles(folder: string): Promise<readonly string[]> {
@@ -108,7 +99,7 @@ function listSubfolders(folders: readonly string[]): readonly string[] {
 export async function findInInstallation(program: string, file: string): Promise<readonly string[]> {
   const prefixes = new Set([program, await tryRealpath(program)].map((path) => dirname(dirname(path))));
   const globs = [`{,versions/[0-9]*/,{installs,tools/image}/*/*/}${file}`];
-  return (await Promise.all([...prefixes].map((prefix) => findAll(prefix, globs)))).flat();
+  return [...prefixes].flatMap((prefix) => globThroughLinks(prefix, globs));
 }
 
 /** Whether a real path is or contains the home, or the folders in which all programs keep the user's data. */
@@ -134,7 +125,7 @@ export async function findInstallationParts(folder: string, isTooBroad: IsTooBro
   const isSurelyInstalled = isVersionManager || ['pyvenv.cfg', 'conda-meta', 'Library/Homebrew'].some(has);
   if (!isSurelyInstalled && isInCheckout(prefix, isTooBroad)) return [];
   const parts = Object.entries(partsByMarker).flatMap(([marker, part]) => (has(marker) ? part : []));
-  return findAll(prefix, [standardParts, ...parts]);
+  return globThroughLinks(prefix, [standardParts, ...parts]);
 }
 
 const isInCheckout = (folder: string, isTooBroad: IsTooBroad): boolean =>

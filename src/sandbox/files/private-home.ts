@@ -1,5 +1,6 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
+import { clearWayInside } from '../../base/files/inside.ts';
 import { launch } from '../../base/processes/launcher.ts';
 import { type RegistrySettings, toMacosPath } from './registry-settings.ts';
 
@@ -24,12 +25,11 @@ export async function populateHome(
     '.config/ccache/ccache.conf': 'max_size = 1G\n',
     '.gitconfig': await buildGitConfig(),
   };
+  mkdirSync(sandboxHome, { recursive: true, mode: 0o700 });
   for (const [path, text] of Object.entries(files)) {
     // Some tools, such as uv, use `.config` on macOS too.
-    for (const file of new Set([path, isMac ? toMacosPath(path) : path])) {
-      mkdirSync(dirname(join(sandboxHome, file)), { recursive: true, mode: 0o700 });
-      writeFileSync(join(sandboxHome, file), text);
-    }
+    for (const file of new Set([path, isMac ? toMacosPath(path) : path]))
+      writeFileSync(clearWayInside(sandboxHome, file), text);
   }
 }
 

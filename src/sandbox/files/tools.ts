@@ -10,6 +10,7 @@ import {
   findDownloads,
   findInstallationParts,
   findManagedTools,
+  findPlaywrightBuilds,
   findSettingsFiles,
   type IsTooBroad,
   isBinFolder,
@@ -34,8 +35,8 @@ export async function findTools(
 ): Promise<Tools> {
   const isTooBroad = await createBreadthCheck(home);
   const files = new ToolFiles((path) => isTooBroad(path) || isWindowsPath(path));
-  for (const path of await findManagedTools(home)) await files.addManaged(path);
-  await files.add(await findDownloads(home));
+  for (const path of findManagedTools(home)) await files.addManaged(path);
+  await files.add(findDownloads(home));
   const expandedPath = await Promise.all(
     listUsableFolders(env.PATH, true).map((entry) => expandMiseShims(entry, home)),
   );
@@ -49,7 +50,7 @@ export async function findTools(
     const folder = await resolveFolder(env[name] ?? '');
     if (folder === null || !isAbsolute(folder) || isTooBroad(folder)) continue;
     variables[name] = folder;
-    await (toolVariables.includes(name) ? files.addInstallation(folder) : files.add([folder]));
+    await (toolVariables.includes(name) ? files.addInstallation(folder) : files.add(findPlaywrightBuilds(folder)));
   }
   return { ...files.list(), variables: { ...variables, PATH: pathFolders.join(delimiter) } };
 }

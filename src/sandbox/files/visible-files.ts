@@ -1,5 +1,6 @@
 import { readdir, readlink, realpath } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { dirname, join, relative } from 'node:path';
+import { clearWayInside } from '../../base/files/inside.ts';
 import { realpathOrNull } from '../../base/files/inspect.ts';
 import { SandboxError } from '../sandbox.ts';
 
@@ -97,6 +98,20 @@ function isVisibleSymlink(mount: Mount, sortedMounts: readonly Mount[]): boolean
   if (!('isLinked' in mount)) return false;
   const parentMount = sortedMounts.findLast(({ path }) => mount.path.startsWith(path === '/' ? path : `${path}/`));
   return parentMount !== undefined && 'source' in parentMount && parentMount.source === parentMount.path;
+}
+
+/**
+ * Removes the links that earlier commands have left on the way to a mount point, in the folders below `stateDir`.
+ * Bubblewrap before 0.12, also Ubuntu's, follows such a link while it can still see the host's files, and creates the mount
+ * point there (CVE-2026-87766).
+ */
+export function clearMountPoints(mounts: readonly Mount[], stateDir: string): void {
+  const sortedMounts = mounts.toSorted((a, b) => depthOf(a.path) - depthOf(b.path));
+  for (const { path } of sortedMounts) {
+    const parent = sortedMounts.findLast((other) => path.startsWith(`${other.path}/`));
+    if (parent?.type === 'writable' && isWithin(parent.source, stateDir))
+      clearWayInside(parent.source, relative(parent.path, path));
+  }
 }
 
 const depthOf = (path: string): number => path.split('/').filter((part) => part !== '').length;

@@ -1,6 +1,6 @@
 import { constants, openSync } from 'node:fs';
-import { rm } from 'node:fs/promises';
 import { Socket } from 'node:net';
+import { removeFolder } from '../../base/files/remove.ts';
 import { launch } from '../../base/processes/launcher.ts';
 
 /** A named pipe that serves as the stdin of a supervised command, so that the peer can write to it while it runs. */
@@ -16,11 +16,12 @@ export interface InputPipe {
 }
 
 export async function openInputPipe(path: string): Promise<InputPipe> {
-  await rm(path, { force: true });
+  await removeFolder(path);
   const { failed, stderr, reason } = await launch('mkfifo', ['-m', '600', path]);
   if (failed) throw new Error(`no pipe for the agent's input: ${stderr || reason}`);
   // Open read-write: a write-only open would not succeed until the command opens the pipe for reading.
-  const pipe = new Socket({ fd: openSync(path, constants.O_RDWR | constants.O_NONBLOCK), readable: false });
+  const fd = openSync(path, constants.O_RDWR | constants.O_NONBLOCK | constants.O_NOFOLLOW);
+  const pipe = new Socket({ fd, readable: false });
   pipe.on('error', () => {});
   return {
     path,

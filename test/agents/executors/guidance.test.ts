@@ -1,9 +1,9 @@
-import { mkdirSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { RepositoryInstructions } from '../../../src/agents/executors/anthropic/instructions.ts';
 import { buildSystemPrompt } from '../../../src/agents/executors/anthropic/system-prompt.ts';
-import { findRepositoryRoot } from '../../../src/agents/executors/guidance.ts';
+import { readRepositoryGuidance } from '../../../src/agents/executors/guidance.ts';
 import { writeFiles } from '../specialists/files.ts';
 import { useFolder } from '../support.ts';
 
@@ -16,7 +16,7 @@ const clone = (): string => {
   return path;
 };
 const promptIn = async (specialist: string, cwd: string): Promise<string> =>
-  buildSystemPrompt(specialist, await RepositoryInstructions.open(cwd));
+  buildSystemPrompt(specialist, await RepositoryInstructions.open(join(folder.path, 'clone'), cwd));
 
 test('the system prompt starts with the specialist, then has each CLAUDE.md from the repository’s root to the task’s folder', async () => {
   const root = clone();
@@ -41,20 +41,22 @@ test('a CLAUDE.md that links out of the clone is not read', async () => {
   expect(text).toContain('Use tabs.');
 });
 
-test('outside a repository, the CLAUDE.md of a parent folder is not read', async () => {
-  const inner = join(folder.path, 'a', 'b');
-  mkdirSync(inner, { recursive: true });
-  writeFileSync(join(folder.path, 'a', 'CLAUDE.md'), 'Use tabs.');
-  // Sandboxes of other tools create such folders, for example in /tmp.
-  mkdirSync(join(folder.path, '.git'));
-  expect(await promptIn('', inner)).not.toContain('Use tabs.');
+test('a clone without a .git gets no file of a repository above it, such as the home', async () => {
+  const root = join(folder.path, 'clone');
+  writeFiles(folder.path, { '.git/HEAD': '', 'AGENTS.md': 'Private.', secret: 's3cret', 'clone/a/AGENTS.md': 'Tabs.' });
+  symlinkSync('../secret', join(root, 'AGENTS.md'));
+  const guidance = await readRepositoryGuidance(root, join(root, 'a'), ['AGENTS.md']);
+  expect(guidance).toEqual([{ path: 'a/AGENTS.md', text: 'Tabs.' }]);
+  expect(await promptIn('', join(root, 'a'))).not.toMatch(/s3cret|Private/);
 });
 
-test('the root of a clone is the folder with its git data, and not one with an empty .git', async () => {
+test('CLAUDE.md and a folder of rules may be links within the clone', async () => {
   const root = clone();
-  mkdirSync(join(root, 'packages', '.git'));
-  expect(await findRepositoryRoot(join(root, 'packages', 'one'))).toBe(realpathSync(root));
-  expect(await findRepositoryRoot(folder.path)).toBe(realpathSync(folder.path));
+  writeFiles(root, { 'AGENTS.md': 'Use tabs.', 'docs/rules/a.md': 'Be brief.', '.claude/rules/b.md': 'Be kind.' });
+  symlinkSync('AGENTS.md', join(root, 'CLAUDE.md'));
+  symlinkSync('../../docs/rules', join(root, '.claude/rules/shared'));
+  expect(await readRepositoryGuidance(root, root, ['CLAUDE.md'])).toEqual([{ path: 'CLAUDE.md', text: 'Use tabs.' }]);
+  expect(await promptIn('', root)).toMatch(/Use tabs[\s\S]*Be kind[\s\S]*Be brief/);
 });
 
 const filesOf = (...names: readonly string[]) => Object.fromEntries(names.map((name) => [name, 'Some text.']));
@@ -103,7 +105,7 @@ test.each([
 ])('the instructions are $title', async ({ files, initial, later }) => {
   const root = clone();
   writeFiles(root, { ...files, 'a/b/c.ts': '' });
-  const instructions = await RepositoryInstructions.open(root);
+  const instructions = await RepositoryInstructions.open(root, root);
   expect(namesIn(await instructions.takeInitial())).toEqual(initial);
   expect(namesIn(await instructions.takeFor('a/b/c.ts'))).toEqual(later);
 });

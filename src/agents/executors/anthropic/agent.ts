@@ -27,7 +27,7 @@ const stdoutFd = 1;
 const send = (line: WireMessage): void => void writeSync(stdoutFd, `${JSON.stringify(line)}\n`);
 
 async function runAgent(request: AgentRequest): Promise<AgentLoopOutcome> {
-  const instructions = await RepositoryInstructions.open(request.cwd);
+  const instructions = await RepositoryInstructions.open(request.clone, request.cwd);
   const toolset = createToolset(request, instructions);
   const system = await buildSystemPrompt(request.specialist, instructions);
   const conversation = await Conversation.open(request.sessionDir, { ...request, system, tools: toolset.tools });

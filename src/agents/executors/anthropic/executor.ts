@@ -148,6 +148,7 @@ export class AnthropicExecutor implements Executor {
       disallowedTools: [...specialist.disallowedTools],
       prompt,
       followUp,
+      clone: context.toSandboxPath(context.clone),
       cwd: sandboxCwd,
       extraDirs: [...new Set([...ownDirs, ...ownDirs.map(context.toSandboxPath)]), ...(context.otherDirs ?? [])],
       sessionDir,

@@ -1,9 +1,10 @@
-import { readdir, realpath } from 'node:fs/promises';
+import { realpath } from 'node:fs/promises';
 import { dirname, join, matchesGlob, relative, resolve, sep } from 'node:path';
 import MarkdownIt from 'markdown-it';
+import { listFilesInside, resolveInside } from '../../../base/files/inside.ts';
 import { exists } from '../../../base/files/inspect.ts';
 import { readFrontMatter } from '../../../base/user-input/front-matter.ts';
-import { type Guidance, listFoldersFromRoot, readGuidanceFile } from '../guidance.ts';
+import { type Guidance, listFoldersDownTo, readGuidanceFile } from '../guidance.ts';
 
 const claudeFiles = ['CLAUDE.md', '.claude/CLAUDE.md', 'CLAUDE.local.md'];
 const agentsFiles = ['AGENTS.md', '.claude/AGENTS.md'];
@@ -23,10 +24,10 @@ export class RepositoryInstructions {
     this.#usesClaudeFiles = usesClaudeFiles;
   }
 
-  static async open(cwd: string): Promise<RepositoryInstructions> {
-    const realCwd = await realpath(cwd);
-    const folders = await listFoldersFromRoot(realCwd);
-    return new RepositoryInstructions(folders[0] ?? realCwd, realCwd, await hasClaudeFile(folders));
+  static async open(clone: string, cwd: string): Promise<RepositoryInstructions> {
+    const root = await realpath(clone);
+    const realCwd = resolveInside(root, cwd) ?? root;
+    return new RepositoryInstructions(root, realCwd, await hasClaudeFile(listFoldersDownTo(root, realCwd)));
   }
 
   /** Returns the sections that apply from the start. */
@@ -51,7 +52,7 @@ export class RepositoryInstructions {
   /** Returns the folder's rules that have no `paths`, or whose `paths` match the file. */
   async #findRules(folder: string, file: string | null): Promise<string[]> {
     const rulesDir = join(folder, '.claude', 'rules');
-    const names = await readdir(rulesDir, { recursive: true }).catch(() => []);
+    const names = listFilesInside(this.#root, rulesDir);
     const matchesFile = (glob: string): boolean => file !== null && matchesRule(relative(folder, file), glob);
     const paths: string[] = [];
     for (const name of names.filter((name) => name.endsWith('.md')).sort()) {

@@ -19,6 +19,7 @@ export const agentRequestSchema = z.object({
   prompt: z.string(),
   /** The message that continues the session in `sessionDir`. Null starts a new session. */
   followUp: z.string().nullable(),
+  clone: z.string(),
   cwd: z.string(),
   /** The folders outside the clone that the file tools reach. */
   extraDirs: z.array(z.string()),

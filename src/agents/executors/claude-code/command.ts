@@ -1,6 +1,7 @@
-import { writeFile } from 'node:fs/promises';
+import { realpath } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
+import { writeFreshFile } from '../../../base/files/fresh-file.ts';
 import { readRegularFile } from '../../../base/files/regular-file.ts';
 import { parseJsonAs } from '../../../base/parse-json.ts';
 import { innerShellPath } from '../../../sandbox/inner-shell.ts';
@@ -16,7 +17,6 @@ import {
   type LaunchContext,
   type RunLimits,
 } from '../executor.ts';
-import { findRepositoryRoot } from '../guidance.ts';
 import { type ClaudeModelAccess, setUpProxyAccess, setUpSubscriptionAccess } from './access.ts';
 import type { CliCapabilities } from './capabilities.ts';
 import { modelAliasEnv } from './model.ts';
@@ -103,9 +103,9 @@ export async function buildClaudeCommand(
   const folder = await createLaunchFolder(context.folder, 'claude');
   const promptFile = join(folder, 'prompt.txt');
   const systemPromptFile = join(folder, 'system.txt');
-  await writeFile(promptFile, launch.text);
+  await writeFreshFile(promptFile, launch.text);
   const systemPrompt = `${specialist.prompt}\n\n${standingRules}`.trim();
-  await writeFile(systemPromptFile, systemPrompt);
+  await writeFreshFile(systemPromptFile, systemPrompt);
   const paths = {
     folder,
     cwd,
@@ -119,7 +119,7 @@ export async function buildClaudeCommand(
       ? await setUpProxyAccess(proxy, paths)
       : await setUpSubscriptionAccess(settings.login.type === 'plan' ? 'plan' : 'oauth-token', settings, paths);
   if (launch.isResumed) await repairToolResultPaths(context, launch.id, access.projectsAlias);
-  const root = await findRepositoryRoot(cwd);
+  const root = await realpath(context.clone);
   const mcpServerNames = [...(await readMcpServerNames(root, cwd)), ...Object.keys(context.personal?.mcpServers ?? {})];
   const tools = specialist.tools ?? [
     ...defaultTools,
@@ -201,8 +201,10 @@ const mcpFileSchema = z.object({ mcpServers: z.record(z.string(), z.unknown()) }
  * Returns the names of the repository's MCP servers. Each server needs an allow rule, or the CLI prompts before every
  * use of its tools.
  */
-async function readMcpServerNames(...folders: readonly string[]): Promise<readonly string[]> {
-  const texts = await Promise.all(folders.map((folder) => readRegularFile(join(folder, '.mcp.json'), 1024 * 1024)));
+async function readMcpServerNames(clone: string, cwd: string): Promise<readonly string[]> {
+  const texts = await Promise.all(
+    [clone, cwd].map((folder) => readRegularFile(join(folder, '.mcp.json'), 1024 ** 2, clone)),
+  );
   return [...new Set(texts.flatMap((text) => Object.keys(parseJsonAs(mcpFileSchema, text ?? '')?.mcpServers ?? {})))];
 }
 
@@ -218,7 +220,7 @@ async function preparePersonalOptions(
   const mcpFile = join(folder, 'mcp.json');
   await copySkills(personal, join(extraDir, '.claude', 'skills'));
   const hasServers = Object.keys(personal.mcpServers).length > 0;
-  if (hasServers) await writeFile(mcpFile, JSON.stringify({ mcpServers: personal.mcpServers }), { mode: 0o600 });
+  if (hasServers) await writeFreshFile(mcpFile, JSON.stringify({ mcpServers: personal.mcpServers }), 0o600);
   return [
     ...(personal.skillDirs.length > 0 ? [['--add-dir', toSandboxPath(extraDir)] as const] : []),
     ...(hasServers ? [['--mcp-config', mcpFile] as const] : []),

@@ -1,5 +1,6 @@
 import { lstat, mkdir, readdir, realpath, stat, symlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { clearWayInside, listFilesInside } from '../../../base/files/inside.ts';
 import { cleanUp } from '../../../base/files/remove.ts';
 
 /**
@@ -25,11 +26,11 @@ export async function linkConversations(
  * because the CLI names it after the clone's path, which may have been different on another PC.
  */
 async function findConversationFolder(sessionProjectsDir: string): Promise<string> {
-  const names = await readdir(sessionProjectsDir, { recursive: true });
+  const names = listFilesInside(sessionProjectsDir, sessionProjectsDir);
   const conversationFile = names.find((name) => name.endsWith('.jsonl'));
   const folder =
     conversationFile === undefined
-      ? join(sessionProjectsDir, 'clone')
+      ? clearWayInside(sessionProjectsDir, 'clone')
       : join(sessionProjectsDir, dirname(conversationFile));
   await mkdir(folder, { recursive: true });
   return folder;

@@ -34,7 +34,7 @@ export function withUserPreferences(repositoryText: string | null, configDir: st
 }
 
 export const readPreferences = async (clone: string, configDir: string): Promise<Preferences> =>
-  withUserPreferences(await readRegularFile(join(clone, repositorySettingsPath), 1024 ** 2), configDir);
+  withUserPreferences(await readRegularFile(join(clone, repositorySettingsPath), 1024 ** 2, clone), configDir);
 
 /** Returns whether Claude Code would name a co-author, or else the trailers that it would write instead. */
 export function attributionOf({ attribution, includeCoAuthoredBy = true }: Preferences): boolean | readonly string[] {

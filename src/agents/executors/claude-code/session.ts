@@ -1,6 +1,7 @@
-import { lstat, mkdir, readdir, rm } from 'node:fs/promises';
-import { join } from 'node:path';
+import { lstat, mkdir, rm } from 'node:fs/promises';
+import { basename, join } from 'node:path';
 import { writeFreshFile } from '../../../base/files/fresh-file.ts';
+import { listFilesInside } from '../../../base/files/inside.ts';
 import { isFolder } from '../../../base/files/inspect.ts';
 import { readRegularFile } from '../../../base/files/regular-file.ts';
 import { readSessionFile, SessionFiles } from '../cli/session-files.ts';
@@ -20,13 +21,13 @@ const maxTranscriptBytes = 256 * 1024 ** 2;
 /** Returns the id of the conversation to resume, or null if there is none or its file is missing. */
 export async function findClaudeSessionId(sessionDir: string): Promise<string | null> {
   const id = await readSessionFile(sessionDir, 'id');
-  return uuidPattern.test(id) && (await findTranscript(sessionDir, id)) !== null ? id : null;
+  return uuidPattern.test(id) && findTranscript(sessionDir, id) !== null ? id : null;
 }
 
-async function findTranscript(sessionDir: string, id: string): Promise<string | null> {
-  const entries = await readdir(projectsDirOf(sessionDir), { recursive: true, withFileTypes: true }).catch(() => []);
-  const entry = entries.find((candidate) => candidate.isFile() && candidate.name === `${id}.jsonl`);
-  return entry === undefined ? null : join(entry.parentPath, entry.name);
+function findTranscript(sessionDir: string, id: string): string | null {
+  const folder = projectsDirOf(sessionDir);
+  const path = listFilesInside(folder, folder).find((candidate) => basename(candidate) === `${id}.jsonl`);
+  return path === undefined ? null : join(folder, path);
 }
 
 /**
@@ -38,7 +39,7 @@ export async function repairToolResultPaths(
   id: string,
   projectsAlias: string | null,
 ): Promise<void> {
-  const file = await findTranscript(sessionDir, id);
+  const file = findTranscript(sessionDir, id);
   const transcript = file && (await readRegularFile(file, maxTranscriptBytes));
   if (file === null || transcript === null) return;
   const projectsDir = projectsDirOf(sessionDir);

@@ -6,7 +6,6 @@ import { oneLine } from '../../../base/lines.ts';
 import { run } from '../../../base/processes/run.ts';
 import type { SupervisedCommand } from '../../../sandbox/processes/supervised.ts';
 import type { LaunchContext } from '../executor.ts';
-import { findRepositoryRoot } from '../guidance.ts';
 
 export interface CodexSandbox {
   /** The working folder to pass to the CLI. */
@@ -35,7 +34,7 @@ export const noBuiltInSandbox = ({ sandboxCwd }: LaunchContext): CodexSandbox =>
 export async function describeBuiltInSandbox(context: LaunchContext): Promise<CodexSandbox> {
   const { tmpDir, outputDir, otherDirs = [] } = context;
   const cwd = await realpath(context.cwd);
-  const root = await findRepositoryRoot(cwd);
+  const root = await realpath(context.clone);
   const otherRoots = await Promise.all([tmpDir, outputDir ?? [], otherDirs].flat().map((path) => realpath(path)));
   return {
     cwd,

@@ -1,13 +1,14 @@
-import { mkdir, realpath, symlink, writeFile } from 'node:fs/promises';
+import { mkdir, realpath, symlink } from 'node:fs/promises';
 import { join, relative } from 'node:path';
 import type { TomlValue } from 'smol-toml';
+import { writeFreshFile } from '../../../base/files/fresh-file.ts';
 import { buildAgentEnvironment } from '../../../sandbox/processes/environment.ts';
 import type { SupervisedCommand } from '../../../sandbox/processes/supervised.ts';
 import { copySkills, emptyPersonalConfig, type McpServer } from '../../specialists/personal.ts';
 import type { LaunchOptions } from '../cli/driver.ts';
 import { createLaunchFolder } from '../cli/launch-folder.ts';
 import type { LaunchContext } from '../executor.ts';
-import { findRepositoryRoot, readRepositoryGuidance } from '../guidance.ts';
+import { readRepositoryGuidance } from '../guidance.ts';
 import type { CodexModelAccess } from './access.ts';
 import {
   type CodexSandbox,
@@ -44,7 +45,7 @@ export async function buildCodexCommand(
   const codexHome = join(folder, 'home');
   const stdin = join(folder, 'prompt.txt');
   await mkdir(codexHome);
-  await writeFile(stdin, text);
+  await writeFreshFile(stdin, text);
   await symlink(toSandboxPath(await prepareSession(sessionDir, resumedId !== null)), join(codexHome, 'sessions'));
   const access = await cli.setUpAccess(codexHome);
   await copySkills(context.personal ?? emptyPersonalConfig, join(codexHome, 'skills'));
@@ -52,7 +53,7 @@ export async function buildCodexCommand(
   const config = { ...(await buildConfig(context, cli, isRepositoryTrusted)), ...(await buildShellConfig(folder)) };
   const { stringify } = await import('smol-toml');
   const configure = async (sandbox: CodexSandbox): Promise<SupervisedCommand> => {
-    await writeFile(join(codexHome, 'config.toml'), stringify({ ...config, ...sandbox.config, ...access.config }));
+    await writeFreshFile(join(codexHome, 'config.toml'), stringify({ ...config, ...sandbox.config, ...access.config }));
     return {
       file: cli.file,
       args: buildCodexArgs(sandbox.cwd, sandbox.config.sandbox_mode, resumedId),
@@ -89,18 +90,18 @@ export const buildCodexArgs = (cwd: string, sandboxMode: string, resumedId: stri
  * The CLI ignores AGENTS.md in an untrusted repository, so this function adds that file to the instructions.
  */
 async function buildConfig(
-  { specialist, standingRules = '', cwd, sandboxCwd, personal = emptyPersonalConfig }: LaunchContext,
+  { specialist, standingRules = '', clone, cwd, sandboxCwd, personal = emptyPersonalConfig }: LaunchContext,
   { modelConfig }: CodexCli,
   isRepositoryTrusted: boolean,
 ): Promise<Readonly<Record<string, TomlValue>>> {
   const guidance = isRepositoryTrusted
     ? []
-    : await readRepositoryGuidance(cwd, ['AGENTS.override.md', 'AGENTS.md', 'CLAUDE.md']);
+    : await readRepositoryGuidance(clone, cwd, ['AGENTS.override.md', 'AGENTS.md', 'CLAUDE.md']);
   const guidanceSections = guidance.map(({ path, text }) => `## The repository's own guidance (${path})\n\n${text}`);
   const instructions = [specialist.prompt.trim(), standingRules, ...guidanceSections]
     .filter((part) => part !== '')
     .join('\n\n');
-  const rootInSandbox = join(sandboxCwd, relative(await realpath(cwd), await findRepositoryRoot(cwd)));
+  const rootInSandbox = join(sandboxCwd, relative(cwd, clone));
   const trust = { trust_level: isRepositoryTrusted ? 'trusted' : 'untrusted' };
   return {
     ...Object.fromEntries(
@@ -117,9 +118,7 @@ async function buildConfig(
     check_for_update_on_startup: false,
     analytics: { enabled: false },
     features: Object.fromEntries(disabledFeatures.map((name) => [name, false])),
-    projects: Object.fromEntries(
-      [sandboxCwd, rootInSandbox, await findRepositoryRoot(cwd)].map((path) => [path, trust]),
-    ),
+    projects: Object.fromEntries([sandboxCwd, rootInSandbox, await realpath(clone)].map((path) => [path, trust])),
   };
 }
 
@@ -131,7 +130,10 @@ async function buildConfig(
  */
 async function buildShellConfig(folder: string): Promise<Readonly<Record<string, TomlValue>>> {
   const startFile = join(folder, '.zshenv');
-  await writeFile(startFile, 'unset BASH_ENV ZDOTDIR\nif [ -n "$CLAUDE_ENV_FILE" ]; then . "$CLAUDE_ENV_FILE"; fi\n');
+  await writeFreshFile(
+    startFile,
+    'unset BASH_ENV ZDOTDIR\nif [ -n "$CLAUDE_ENV_FILE" ]; then . "$CLAUDE_ENV_FILE"; fi\n',
+  );
   return { allow_login_shell: false, shell_environment_policy: { set: { BASH_ENV: startFile, ZDOTDIR: folder } } };
 }
 

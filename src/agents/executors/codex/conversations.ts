@@ -96,9 +96,9 @@ async function readWithParents(folder: string, transcript: Buffer): Promise<read
 
 async function findTranscript(sessionsFolder: string, id: string): Promise<string | null> {
   for (const folder of [sessionsFolder, join(dirname(sessionsFolder), 'archived_sessions')]) {
-    const paths = await readdir(folder, { recursive: true }).catch(() => []);
-    const path = paths.find((candidate) => candidate.endsWith(`${id}.jsonl`));
-    if (path !== undefined) return join(folder, path);
+    const entries = await readdir(folder, { recursive: true, withFileTypes: true }).catch(() => []);
+    const entry = entries.find(({ name }) => name.endsWith(`${id}.jsonl`));
+    if (entry !== undefined) return join(entry.parentPath, entry.name);
   }
   return null;
 }

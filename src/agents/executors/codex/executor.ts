@@ -185,7 +185,7 @@ export class CodexExecutor implements Executor {
     const { executable, login, metering, context, onEvent } = runState;
     const { limits, signal, confine, sandboxCwd, sessionDir } = context;
     const resumedSession = launch.resumedId === null ? null : findCodexSession(sessionDir, launch.resumedId);
-    let sessionLog = resumedSession === null ? null : SessionLog.resume(resumedSession.file);
+    let sessionLog = resumedSession === null ? null : SessionLog.resume(resumedSession.file, sessionDir);
     const hasWebSearch = login.type === 'api-key' && canSearchWeb(login, this.#settings);
     const setUpAccess = (folder: string) =>
       metering === null
@@ -206,7 +206,7 @@ export class CodexExecutor implements Executor {
       if (apiError !== null && toQuotaOutcome(apiError, wallMs(Date.now())) !== null) abortController.abort();
       // Keep looking for the session log: the CLI creates it shortly after a new conversation starts.
       const newSession = sessionLog === null ? findCodexSession(sessionDir) : null;
-      sessionLog ??= newSession === null ? null : new SessionLog(newSession.file);
+      sessionLog ??= newSession === null ? null : new SessionLog(newSession.file, sessionDir);
       if (sessionLog?.poll() !== true) return false;
       if (sessionLog.model !== null) onEvent({ type: 'model', name: sessionLog.model });
       if (metering === null) for (const event of usageEvents(sessionLog)) onEvent(event);

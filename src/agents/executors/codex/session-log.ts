@@ -1,5 +1,6 @@
-import { closeSync, constants, fstatSync, openSync, readSync } from 'node:fs';
+import { closeSync, fstatSync, readSync } from 'node:fs';
 import { z } from 'zod';
+import { openRegularFile } from '../../../base/files/inside.ts';
 import { parseJsonAs } from '../../../base/parse-json.ts';
 import { maxQuotaReadings } from '../../../protocol/mesh/quota.ts';
 import { setBounded } from '../../../protocol/values/set-bounded.ts';
@@ -76,18 +77,20 @@ export class SessionLog {
   limitFamily: string | null = null;
   model: string | null = null;
   readonly #file: string;
+  readonly #sessionDir: string;
   #offset = 0;
   #partialLine = Buffer.alloc(0);
   #totalTokens: CodexTokenCounts = { input: 0, output: 0 };
   #tokensAtResume: CodexTokenCounts = { input: 0, output: 0 };
 
-  constructor(file: string) {
+  constructor(file: string, sessionDir: string) {
+    this.#sessionDir = sessionDir;
     this.#file = file;
   }
 
   /** Opens the log of a resumed conversation, and skips its existing content. */
-  static resume(file: string): SessionLog {
-    const log = new SessionLog(file);
+  static resume(file: string, sessionDir: string): SessionLog {
+    const log = new SessionLog(file, sessionDir);
     while (log.poll());
     log.#tokensAtResume = log.#totalTokens;
     log.callCount = 0;
@@ -125,14 +128,13 @@ export class SessionLog {
   }
 
   /**
-   * Reads the next chunk. The agent can replace this file, so accept only a regular file and do not follow symlinks.
+   * Reads the next chunk. The agent can replace this file, and the folders above it.
    */
   #readChunk(): Buffer | null {
-    let fd: number | null = null;
+    const fd = openRegularFile(this.#file, this.#sessionDir);
+    if (fd === null) return null;
     try {
-      fd = openSync(this.#file, constants.O_RDONLY | constants.O_NONBLOCK | constants.O_NOFOLLOW);
       const stats = fstatSync(fd);
-      if (!stats.isFile()) return null;
       const chunk = Buffer.alloc(Math.min(maxChunkBytes, Math.max(0, stats.size - this.#offset)));
       const length = readSync(fd, chunk, 0, chunk.length, this.#offset);
       this.#offset += length;
@@ -140,7 +142,7 @@ export class SessionLog {
     } catch {
       return null;
     } finally {
-      if (fd !== null) closeSync(fd);
+      closeSync(fd);
     }
   }
 

@@ -1,6 +1,6 @@
-import { globSync } from 'node:fs';
 import { lstat, mkdir, rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
+import { globInside } from '../../../base/files/glob.ts';
 import { SessionFiles } from '../cli/session-files.ts';
 
 /**
@@ -26,7 +26,7 @@ export interface CodexSession {
  */
 export function findCodexSession(sessionDir: string, knownId = ''): CodexSession | null {
   const folder = conversationsFolderOf(sessionDir);
-  const names = globSync('*/*/*/*.jsonl', { cwd: folder });
+  const names = globInside(folder, '', ['*/*/*/*.jsonl']);
   const [oldest] = names
     .filter((name) => conversationFilePattern.test(basename(name)) && name.includes(knownId))
     .toSorted((a, b) => (basename(a) < basename(b) ? -1 : 1));

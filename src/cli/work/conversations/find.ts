@@ -1,11 +1,11 @@
-import { readdir, stat } from 'node:fs/promises';
-import { join } from 'node:path';
+import { readdir, realpath, stat } from 'node:fs/promises';
+import { dirname, join, relative } from 'node:path';
 import type { ConversationStore, ShellContext } from '../../../agents/executors/cli/conversation-store.ts';
-import { findRepositoryRoot } from '../../../agents/executors/guidance.ts';
 import { agentDescriptors } from '../../../agents/executors/registry.ts';
 import { formatCliNames } from '../../../base/agents/profiles.ts';
 import { sanitizeLine } from '../../../base/console-text.ts';
 import { usageError } from '../../../base/exit.ts';
+import { exists, lstatOrNull } from '../../../base/files/inspect.ts';
 import { gitOutput } from '../../../git/git-queries.ts';
 
 const stores = agentDescriptors.flatMap(({ conversations }) => conversations ?? []);
@@ -23,7 +23,8 @@ export async function listConversations(shell: ShellContext): Promise<readonly L
   const conversations: LocalConversation[] = [];
   for (const store of stores) {
     const folder = store.folderOf(shell);
-    for (const path of await readdir(folder, { recursive: true }).catch(() => [])) {
+    for (const entry of await readdir(folder, { recursive: true, withFileTypes: true }).catch(() => [])) {
+      const path = relative(folder, join(entry.parentPath, entry.name));
       const id = store.transcriptPattern.exec(path)?.[1];
       if (id === undefined) continue;
       const { mtimeMs: modifiedAtMs } = await stat(join(folder, path));
@@ -80,7 +81,13 @@ async function findNewestInClone(
     const { cwd, parentId } = await store.readOrigin(join(folder, path), [currentFolder, ...worktrees]);
     if (cwd === null || parentId !== null) continue;
     // Comparing paths is not enough: a subfolder may be another repository.
-    if (worktrees.includes(await findRepositoryRoot(cwd).catch(() => ''))) return conversation;
+    if (worktrees.includes(await realpath(cwd).then(findRepositoryRoot, () => ''))) return conversation;
   }
   return null;
+}
+
+/** A root has a `.git` folder, or a `.git` file as in a worktree or a submodule. Returns `/` outside a repository. */
+async function findRepositoryRoot(folder: string): Promise<string> {
+  const isRoot = lstatOrNull(join(folder, '.git'))?.isFile() || (await exists(join(folder, '.git', 'HEAD')));
+  return isRoot || dirname(folder) === folder ? folder : findRepositoryRoot(dirname(folder));
 }

@@ -61,7 +61,7 @@ export async function copyIndex(
   indexOptions: GitOptions,
 ): Promise<readonly StagedFile[] | null> {
   const copy = join(scratch, 'index');
-  if (!(await copyRegularFile(join(clone, '.git', 'index'), copy, maxIndexBytes))) return null;
+  if (!(await copyRegularFile(join(clone, '.git', 'index'), copy, maxIndexBytes, clone))) return null;
   try {
     const files = await listIndexFiles(indexOptions);
     return files.some(({ path }) => unsafePathPattern.test(path)) ? null : files;

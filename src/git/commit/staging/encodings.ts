@@ -32,7 +32,7 @@ export async function storeUtf8Files(
   const files: GitFileEntry[] = [];
   for (const [path, encoding] of await readAttribute('working-tree-encoding', paths, indexOptions)) {
     if (['unspecified', 'unset'].includes(encoding)) continue;
-    const text = await readRegularFile(join(request.clone, path), maxTextBytes);
+    const text = await readRegularFile(join(request.clone, path), maxTextBytes, request.clone);
     // NUL bytes or invalid UTF-8 mean that the file really has another encoding.
     if (text === null || /[\0\uFFFD]/.test(text)) continue;
     const id = await gitOutput(['hash-object', '-w', '--no-filters', '--stdin'], { ...options, input: text });

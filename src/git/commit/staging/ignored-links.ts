@@ -21,7 +21,8 @@ export async function findIgnoredSymlinks(request: ReadWorkRequest, entries: rea
   const root = join(scratch, 'links');
   for (const folder of new Set(['.', ...symlinks.flatMap(parentFoldersOf)])) {
     await mkdir(join(root, folder), { recursive: true });
-    await copyRegularFile(join(clone, folder, '.gitignore'), join(root, folder, '.gitignore'), maxGitignoreBytes);
+    const path = join(folder, '.gitignore');
+    await copyRegularFile(join(clone, path), join(root, path), maxGitignoreBytes, clone);
   }
   for (const symlink of symlinks) await mkdir(join(root, symlink), { recursive: true });
   const options = { ...publishGitOptions(request), cwd: root, env: { GIT_WORK_TREE: root }, input: joinNul(symlinks) };

@@ -43,7 +43,7 @@ export async function stageClone(
   const { clone, scratch, base } = request;
   const indexOptions = withWorkTree({ ...publishGitOptions(request), env }, clone, join(scratch, 'index'));
   const baseFiles = request.baseFiles ?? (await listTreeFiles(base, publishGitOptions(request)));
-  const agentExcludes = await readRegularFile(join(clone, '.git', 'info', 'exclude'), maxExcludeBytes);
+  const agentExcludes = await readRegularFile(join(clone, '.git', 'info', 'exclude'), maxExcludeBytes, clone);
   const { paths: trackedPaths, modeAndIdByPath: baseVersions } = FileList.of(baseFiles);
   await writeDefaultExcludes(request.publishDir, baseFiles, agentExcludes ?? '');
   const initialEntries = await stageCaseRenames(

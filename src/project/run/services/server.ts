@@ -1,7 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { mkdir, mkdtemp } from 'node:fs/promises';
 import { basename, delimiter, join } from 'node:path';
-import { isInsideClone } from '../../../base/files/inspect.ts';
 import { copyRegularFile } from '../../../base/files/regular-file.ts';
 import { cleanUp } from '../../../base/files/remove.ts';
 import { folderOf, type Tree } from '../../../ecosystems/tree.ts';
@@ -99,10 +98,8 @@ export const listInitFiles = ({ initFiles }: Service, tree: Tree): Service['init
 
 async function copyInitFiles(service: Service, tree: Tree, folder: string): Promise<void> {
   await mkdir(folder, { recursive: true });
-  for (const { path, name } of listInitFiles(service, tree)) {
-    const file = join(tree.clone, path);
-    if (await isInsideClone(tree.clone, file)) await copyRegularFile(file, join(folder, name), maxInitFileBytes);
-  }
+  for (const { path, name } of listInitFiles(service, tree))
+    await copyRegularFile(join(tree.clone, path), join(folder, name), maxInitFileBytes, tree.clone);
 }
 
 const toScript = (kind: ServiceKind, { env }: Service, readyLine: string): string => `set -e

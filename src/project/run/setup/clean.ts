@@ -2,8 +2,9 @@
  * The rule behind "Verified": third-party code stays, and everything that was made from the repository's own code is
  * made again. So this module lists what stays, and all else is removed.
  */
-import { globSync } from 'node:fs';
+
 import { join, posix } from 'node:path';
+import { globInside } from '../../../base/files/glob.ts';
 import { listEntries } from '../../../base/files/inspect.ts';
 import { ecosystems, sharedCacheFolders } from '../../../ecosystems/table.ts';
 import type { Tree } from '../../../ecosystems/tree.ts';
@@ -65,11 +66,9 @@ async function listCompiledPackages({ ecosystem, tree }: Project): Promise<reado
 export async function removeGeneratedFiles({ ecosystem, tree }: Project, packagePaths: readonly string[]) {
   const { ownInstalledFiles } = ecosystem;
   if (ownInstalledFiles === undefined) return;
-  const generated = packagePaths
-    .filter((folder) => listEntries(join(tree.clone, folder)).length > 0)
-    .flatMap((folder) =>
-      globSync(ownInstalledFiles, { cwd: join(tree.clone, folder) }).map((path) => `${folder}/${path}`),
-    );
+  const generated = packagePaths.flatMap((folder) =>
+    globInside(tree.clone, folder, ownInstalledFiles).map((path) => `${folder}/${path}`),
+  );
   await removePaths(tree.clone, generated);
 }
 

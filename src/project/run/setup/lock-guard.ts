@@ -1,6 +1,5 @@
 import { rm, writeFile } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
-import { isInsideClone } from '../../../base/files/inspect.ts';
+import { join } from 'node:path';
 import { readRegularFile } from '../../../base/files/regular-file.ts';
 import type { ProjectCommand } from '../../../ecosystems/ecosystem.ts';
 import type { Project } from '../../read/projects.ts';
@@ -17,8 +16,7 @@ const maxLockFileBytes = 64 * 1024 ** 2;
  */
 export async function guardLockFiles({ tree, ecosystem }: Project, install: () => Promise<CommandFailure | null>) {
   const fileOf = (path: string): string => join(tree.clone, tree.folder, path);
-  const read = async (path: string) =>
-    (await isInsideClone(tree.clone, dirname(fileOf(path)))) ? readRegularFile(fileOf(path), maxLockFileBytes) : null;
+  const read = (path: string) => readRegularFile(fileOf(path), maxLockFileBytes, tree.clone);
   const originals = new Map<string, string | null>();
   for (const path of tree.pathsMatching(lockFilePattern))
     if (ecosystem.inputs.test(path)) originals.set(path, await read(path));

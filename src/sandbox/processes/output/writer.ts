@@ -21,10 +21,13 @@ type Send = (message: OutputMessage, onSent?: () => void) => void;
 export const openOutputWriter = (request: OutputRequest, send: Send): CommandOutputWriter =>
   request.transport === 'pipes' ? openPipes(request.folder) : new SocketRelay(send);
 
-/** Opens it read-write first: with one mode alone, a named pipe would block for ever if the peer had died. */
+/**
+ * Opens it read-write first: with one mode alone, a named pipe would block for ever if the peer had died. Refuses a link,
+ * because a command can reopen its standard input for writing.
+ */
 export function openPipe(path: string, mode: number): number {
-  const readWriteFd = openSync(path, constants.O_RDWR);
-  const fd = openSync(path, mode);
+  const readWriteFd = openSync(path, constants.O_RDWR | constants.O_NOFOLLOW);
+  const fd = openSync(path, mode | constants.O_NOFOLLOW);
   closeSync(readWriteFd);
   return fd;
 }

@@ -15,7 +15,7 @@ afterEach(() => vi.unstubAllEnvs());
 function read(lines: readonly string[]): SessionLog {
   const file = join(folder.path, 'session.jsonl');
   writeFileSync(file, `${lines.join('\n')}\n`);
-  const log = new SessionLog(file);
+  const log = new SessionLog(file, folder.path);
   log.poll();
   return log;
 }

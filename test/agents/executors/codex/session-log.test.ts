@@ -13,7 +13,7 @@ const keep = (lines: readonly string[]): string => {
 };
 
 test('each call of the model counts once, and a finished turn has no reason to fail', () => {
-  const log = new SessionLog(keep(recorded('finished-session')));
+  const log = new SessionLog(keep(recorded('finished-session')), folder.path);
   expect(log.poll()).toBe(true);
   expect(log).toMatchObject({
     callCount: 2,
@@ -25,7 +25,7 @@ test('each call of the model counts once, and a finished turn has no reason to f
 });
 
 test('the end of a plan has a reason and a time', () => {
-  const log = new SessionLog(keep(recorded('limit-midway-session')));
+  const log = new SessionLog(keep(recorded('limit-midway-session')), folder.path);
   log.poll();
   expect(log).toMatchObject({
     callCount: 1,
@@ -35,14 +35,14 @@ test('the end of a plan has a reason and a time', () => {
 });
 
 test('a rejected login has its status', () => {
-  const log = new SessionLog(keep(recorded('rejected-session')));
+  const log = new SessionLog(keep(recorded('rejected-session')), folder.path);
   log.poll();
   expect(log.failureReason).toEqual({ name: 'http_connection_failed', status: 401 });
 });
 
 test('a conversation that goes on tells only what is new, also if a line comes in two parts', () => {
   const file = keep(recorded('limit-midway-session'));
-  const log = SessionLog.resume(file);
+  const log = SessionLog.resume(file, folder.path);
   expect(log).toMatchObject({
     callCount: 0,
     tokens: { input: 0, output: 0 },
@@ -61,9 +61,11 @@ test('a conversation that goes on tells only what is new, also if a line comes i
 test('what an agent puts in its place is not read', () => {
   const link = join(folder.path, 'link');
   symlinkSync(keep(recorded('finished-session')), link);
-  expect(new SessionLog(link).poll()).toBe(false);
-  expect(new SessionLog(folder.path).poll()).toBe(false);
-  expect(new SessionLog(keep(['{"type":"event_msg","payload":{"type":"token_count","info":{}}', '{']))).toMatchObject({
+  expect(new SessionLog(link, folder.path).poll()).toBe(false);
+  expect(new SessionLog(folder.path, folder.path).poll()).toBe(false);
+  expect(
+    new SessionLog(keep(['{"type":"event_msg","payload":{"type":"token_count","info":{}}', '{']), folder.path),
+  ).toMatchObject({
     callCount: 0,
   });
 });
