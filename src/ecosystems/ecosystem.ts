@@ -14,6 +14,8 @@ export interface ProjectCommand {
    * the clone.
    */
   readonly substituteCheck?: string;
+  /** Set for a build of workspace members that the peer has composed, because the root has no `build` script. */
+  readonly isMadeUp?: true;
 }
 
 export interface InstallFallback extends ProjectCommand, Pick<InstallCommand, 'isUnlocked'> {
@@ -166,9 +168,19 @@ export interface Ecosystem {
     unbuiltPaths?: readonly string[] | null,
   ) => Promise<readonly TestSuite[]>;
   /** Returns the other checks that the project declares under their usual names, such as `lint`. */
-  readonly findLints?: (project: Tree) => Promise<readonly ProjectCommand[]>;
+  readonly findLints?: (project: Tree) => Promise<readonly TestSuite[]>;
   /** Returns the folders of the project, relative to the clone, that none of its suites tests. */
   readonly findUntestedFolders?: (project: Tree) => Promise<readonly string[]>;
+}
+
+/** Adds options to an install and to its fallbacks. */
+export function withInstallOptions(install: InstallCommand, options: readonly string[]): InstallCommand {
+  const extend = <Command extends ProjectCommand>(command: Command): Command => ({
+    ...command,
+    name: [command.name, ...options].join(' '),
+    line: [command.line, ...options].join(' '),
+  });
+  return { ...extend(install), ...(install.fallbacks && { fallbacks: install.fallbacks.map(extend) }) };
 }
 
 /** Creates a command. Assumes that the first word of `name` is the required executable. */

@@ -32,6 +32,9 @@ export interface Pipeline {
   readonly tools: readonly ToolRequest[];
   /** By project id, the line that replaces that of its install, so that it compiles what the tests can use. */
   readonly installLines?: Readonly<Record<string, string>>;
+  readonly installOptions?: readonly InstallOptions[];
+  /** The projects whose tests CI runs too. CI does without the build that the peer has made up, so its failure stops no test. */
+  readonly optionalBuildIds?: readonly string[];
   /** Absent if no project depends on Playwright. */
   readonly browsers?: readonly BrowserRequest[];
   /** Without a private network, the port of a service would be that of the person's own database. */
@@ -52,6 +55,15 @@ export interface Pipeline {
   readonly lacksLfsFiles?: true;
   /** Why no result can verify a change: the file has a mistake, or needs a sandbox. */
   readonly problem: CheckCause | null;
+}
+
+/** What CI adds to the detected install of a project, such as `--legacy-peer-deps` to `npm ci`. */
+export interface InstallOptions {
+  readonly projectId: string;
+  readonly folder: string;
+  /** The install without them. */
+  readonly name: string;
+  readonly options: readonly string[];
 }
 
 /** An `actions/checkout` step for another repository. Paths are relative to the job's workspace. */

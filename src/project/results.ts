@@ -76,6 +76,8 @@ export type CommandStage = 'install' | 'prepare' | 'build' | 'check' | 'test';
 export interface CommandFailure {
   readonly stage: CommandStage;
   readonly command: string;
+  /** Set for an install or a build, which may run in another folder than the step that needs it. */
+  readonly folder?: string;
   /** Set for the setup command of the user or of the repository. The steps of a job run even if it fails. */
   readonly isCustomSetup?: true;
   /** Describes the exit, as a phrase that follows the command name: "ended with exit code 1". */

@@ -1,20 +1,12 @@
 import { posix } from 'node:path';
-import { escapeRegExp } from '../../base/lines.ts';
-import {
-  createCommand,
-  type Ecosystem,
-  type InstallCommand,
-  type ProjectCommand,
-  type TestSuite,
-} from '../ecosystem.ts';
+import { createCommand, type Ecosystem, type InstallCommand, type TestSuite } from '../ecosystem.ts';
 import { lacksBuildOutput, needsBuild, testFilePattern } from './build.ts';
-import { findInstallScripts, findOwnInstallParts, inPackage, readInstallParts } from './install.ts';
+import { findInstallScripts, findOwnInstallParts, readInstallParts } from './install.ts';
 import {
   dependenciesOf,
   findAffectedMembers,
   findMemberFolders,
   findTestScript,
-  inDependencyOrder,
   isYarnClassic,
   type NodePackage,
   readMembers,
@@ -23,6 +15,7 @@ import {
 import { followScript, listRuns, type ScriptRun, withHooks } from './scripts.ts';
 import { findImpliedSuites, hasTestsWithoutManifest } from './test-files.ts';
 import { expandWatchingScript, findSingleRunOption } from './watch.ts';
+import { buildsBeforeTests, findBuildCheck, findTestBuild, findUntestedMembers } from './workspace-builds.ts';
 
 const lockFiles = {
   npm: ['package-lock.json', 'npm-shrinkwrap.json'],
@@ -94,7 +87,10 @@ export const javascript: Ecosystem = {
   },
   isImplicitRootProject: hasTestsWithoutManifest,
   findLints: async (project) => findLints(await readPackage(project)),
-  findUntestedFolders: async (project) => findUntestedMembers(await readPackage(project)),
+  findUntestedFolders: async (project) => {
+    const root = await readPackage(project);
+    return (await findUntestedMembers(root, await readMembers(root))).map(({ tree }) => tree.folder);
+  },
   findInstallCommand: async (project) => findInstallCommand(await readPackage(project)),
   readInstallParts,
   findSuites: async (project, changedPaths, unbuiltPaths) => {
@@ -166,7 +162,7 @@ async function toTestLine(root: NodePackage, { manifest }: NodePackage, script: 
 const lintScripts = ['format:check', 'lint', 'typecheck', 'type-check', 'build'];
 
 /** Leaves out a script that the tests run anyway, and a build that comes before them. */
-async function findLints(root: NodePackage): Promise<readonly ProjectCommand[]> {
+async function findLints(root: NodePackage): Promise<readonly TestSuite[]> {
   const { scripts } = root.manifest;
   const manager = detectPackageManager(root);
   const members = await readMembers(root);
@@ -179,26 +175,10 @@ async function findLints(root: NodePackage): Promise<readonly ProjectCommand[]> 
     withHooks(run).every(({ commands }) => commands.every(({ runs }) => runs.length > 0 && runs.every(isDone)));
   const isBuilt = scripts.build !== undefined && (await needsBuild(root, members));
   const lints = await Promise.all(lintScripts.filter((name) => scripts[name]).map(follow));
-  return lints
+  const declared = lints
     .filter((run) => !isDone(run) && !(run.name === 'build' && isBuilt))
     .map(({ name }) => createCommand(root.tree, `${manager} run ${name}`));
-}
-
-/** A member is tested if it or a member that depends on it has tests, or if the root's tests name it. */
-async function findUntestedMembers(root: NodePackage): Promise<readonly string[]> {
-  const members = await readMembers(root);
-  const hasTests = (member: NodePackage): boolean =>
-    findTestScript(member) !== undefined || member.tree.pathsMatching(testFilePattern).length > 0;
-  const candidates = members.filter(({ tree }) => !findAffectedMembers(members, [`${tree.folder}/`]).some(hasTests));
-  const rootTestFiles = candidates.length === 0 ? [] : root.tree.pathsMatching(testFilePattern).slice(0, 100);
-  const rootTests = (await Promise.all(rootTestFiles.map((path) => root.tree.read(path)))).join('\n');
-  return candidates
-    .filter(
-      ({ tree, manifest }) =>
-        !rootTests.includes(`/${posix.basename(tree.folder)}`) &&
-        !new RegExp(`['"]${escapeRegExp(manifest.name)}['"/]`).test(rootTests),
-    )
-    .map(({ tree }) => tree.folder);
+  return [declared, (await findBuildCheck({ root, members, manager })) ?? []].flat();
 }
 
 /** Unlike `test:types` or `test:e2e`, these scripts run a package's usual tests. */
@@ -228,19 +208,21 @@ async function findSuites(
   const affectedMembers = (changedPaths === null ? members : findAffectedMembers(members, changedPaths)).filter(
     (member) => !testedByRoot.has(member.tree.folder),
   );
-  const fullBuild = await findBuildCommand(root, manager, members);
+  const workspace = { root, members, manager };
+  const hasSharedBuild = await buildsBeforeTests(workspace);
   const affectedSinceBuild = unbuiltPaths === null ? members : findAffectedMembers(members, unbuiltPaths);
   const outdatedMembers = members.filter((member) => affectedSinceBuild.includes(member) || lacksBuildOutput(member));
-  const isPartial = fullBuild !== null && outdatedMembers.length < members.length && buildsOnlyMembers(root);
-  const sharedBuild = isPartial ? createMembersBuild(root, manager, inDependencyOrder(outdatedMembers)) : fullBuild;
-  const findOwnBuild = (member: NodePackage) =>
-    outdatedMembers.includes(member) ? findBuildCommand(member, manager, []) : null;
+  const sharedBuild = hasSharedBuild ? await findTestBuild(workspace, outdatedMembers) : null;
+  const findOwnBuild = async (member: NodePackage) => {
+    const alone = { root: member, members: [], manager };
+    return outdatedMembers.includes(member) && (await buildsBeforeTests(alone)) ? findTestBuild(alone, []) : null;
+  };
   const suites: TestSuite[] = [];
   for (const pkg of [root, ...affectedMembers]) {
     const script = findTestScript(pkg);
     const implied = (script ?? findTestScript(root)) === undefined ? await findImpliedSuites(pkg, root, manager) : [];
     if (script === undefined && implied.length === 0) continue;
-    const build = fullBuild !== null || pkg === root ? sharedBuild : await findOwnBuild(pkg);
+    const build = hasSharedBuild || pkg === root ? sharedBuild : await findOwnBuild(pkg);
     const ownSuites = script === undefined ? implied : [await createScriptSuite(root, members, pkg, script)];
     suites.push(...ownSuites.map((suite) => ({ ...suite, ...(build !== null && { build }) })));
   }
@@ -268,44 +250,6 @@ async function createScriptSuite(
     ...(option !== undefined && { promptLine: singleRun }),
     ...(failsWithoutTests && { noTestsCheck: createNoTestsCheck(singleRun) }),
   };
-}
-
-/** Commands that build all workspace members in dependency order. npm uses the order of `workspaces`. */
-const workspaceBuildCommands: Readonly<Record<PackageManager, string>> = {
-  npm: 'npm run build --workspaces --if-present',
-  pnpm: 'pnpm --recursive run build',
-  yarn: 'npm run build --workspaces --if-present',
-  bun: "bun run --filter '*' build",
-};
-
-/** Whether building the root means only building each member. Tools such as turbo skip unchanged members themselves. */
-const buildsOnlyMembers = ({ manifest: { scripts } }: NodePackage): boolean =>
-  scripts.build === undefined ||
-  (scripts.prebuild === undefined &&
-    scripts.postbuild === undefined &&
-    /^(?:npm run build (?:--workspaces|-ws)(?: --if-present)?|pnpm (?:-r|--recursive)(?: run)? build)$/.test(
-      scripts.build,
-    ));
-
-function createMembersBuild(root: NodePackage, manager: PackageManager, members: readonly NodePackage[]) {
-  const built = members.filter(({ manifest }) => manifest.scripts.build !== undefined);
-  if (built[0] === undefined) return null;
-  const line = built.map((member) => inPackage(root, member, `${manager} run build`)).join(' && ');
-  const first = posix.relative(root.tree.folder, built[0].tree.folder);
-  const others = built.length > 1 ? ` and ${built.length - 1} more` : '';
-  return createCommand(root.tree, `${manager} run build, for ${first}${others}`, line);
-}
-
-async function findBuildCommand(
-  pkg: NodePackage,
-  manager: PackageManager,
-  members: readonly NodePackage[],
-): Promise<ProjectCommand | null> {
-  const hasBuildScript = ({ manifest }: NodePackage): boolean => manifest.scripts.build !== undefined;
-  const isNeeded = [pkg, ...members].some(hasBuildScript) && (await needsBuild(pkg, members));
-  return isNeeded
-    ? createCommand(pkg.tree, hasBuildScript(pkg) ? `${manager} run build` : workspaceBuildCommands[manager])
-    : null;
 }
 
 /** `find` expressions for the default test file names of jest and vitest. */

@@ -129,13 +129,34 @@ export function findAffectedMembers(
   return members.filter((member) => affected.has(member));
 }
 
-/** Sorts workspace members so that each comes after those that it depends on. */
+/** Returns `packages`, and the members that they depend on, also through others. */
+export function withDependencies(
+  packages: readonly NodePackage[],
+  members: readonly NodePackage[],
+  isEdge = dependsOn,
+): ReadonlySet<NodePackage> {
+  const found = new Set(packages);
+  // A Set iterator also visits elements added during the loop.
+  for (const pkg of found) for (const member of members) if (isEdge(pkg, member)) found.add(member);
+  return found;
+}
+
+const runsWith = (member: NodePackage, other: NodePackage): boolean =>
+  other.manifest.name in member.manifest.dependencies;
+
+/**
+ * Sorts workspace members so that each comes after those that it depends on. In a cycle, `dependencies` win: `core` may
+ * need `test-utils` for its tests, but `test-utils` needs `core` for its build.
+ */
 export function inDependencyOrder(members: readonly NodePackage[]): readonly NodePackage[] {
   const seen = new Set<NodePackage>();
+  const listNeeded = memoize((member: NodePackage) => withDependencies([member], members, runsWith));
+  const comesAfter = (member: NodePackage, other: NodePackage): boolean =>
+    dependsOn(member, other) && (runsWith(member, other) || !listNeeded(other).has(member));
   const visit = (member: NodePackage): readonly NodePackage[] => {
     if (seen.has(member)) return [];
     seen.add(member);
-    return [...members.filter((other) => dependsOn(member, other)).flatMap(visit), member];
+    return [...members.filter((other) => comesAfter(member, other)).flatMap(visit), member];
   };
   return members.flatMap(visit);
 }

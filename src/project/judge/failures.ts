@@ -67,8 +67,8 @@ export function listErrors(failure: CommandFailure): readonly string[] {
 const maxEarlierLines = 20;
 
 /** A table of coverage can push the failing test out of the end of the output. */
-export function toFailureReport(failure: CommandFailure, folder: string, tail = failure.tail): FailureReport {
-  const { command, exitDescription } = failure;
+export function toFailureReport(failure: CommandFailure, stepFolder: string, tail = failure.tail): FailureReport {
+  const { command, folder = stepFolder, exitDescription } = failure;
   const shownText = tail.replaceAll(/\s+/g, ' ');
   const earlierLines = failureLinesOf(failure).filter((line) => !shownText.includes(line));
   const output = earlierLines.length === 0 ? tail : [...earlierLines.slice(0, maxEarlierLines), '…', tail].join('\n');

@@ -4,7 +4,15 @@ import { inlineCode } from '../../base/lines.ts';
 import { findCauseRow } from '../../protocol/check-causes.ts';
 import { CheckResults } from '../../protocol/checks.ts';
 import { isChecking, isProse, type Job, jobsOf, stepIdsOf, type ToolRequest } from '../pipeline.ts';
-import { findStep, hasPassed, listSteps, type PartialInstall, type Results, type StepResult } from '../results.ts';
+import {
+  findStep,
+  hasNotStarted,
+  hasPassed,
+  listSteps,
+  type PartialInstall,
+  type Results,
+  type StepResult,
+} from '../results.ts';
 import { collectBlockedHosts, findBlockedSetup } from './blocked-hosts.ts';
 import { excuseUnstartedSuites, withBorrowedChecks } from './borrowed.ts';
 import { listDownloadRows, withBrowserLacks } from './browsers.ts';
@@ -20,6 +28,7 @@ import {
   type SuiteInput,
   type SuiteJudgement,
   toRowCounts,
+  toSetupFields,
 } from './suite.ts';
 import { type CheckReport, createVerdict, type FailureReport, toProblemSubject, type Verdict } from './verdict.ts';
 
@@ -60,14 +69,27 @@ export function judge(input: JudgeInput): Verdict {
     ...verdict,
     ...(uncounted && { uncountedTestFiles: uncounted.paths }),
     ...(oldFailure && { oldFailures: collectOldFailures(suites, oldFailure, input) }),
-    // Jobs share their setup, and the entries of a matrix leave the same steps to CI.
-    checks: [...new Map(checks.map((row) => [JSON.stringify([row.name, row.folder, row.result]), row])).values()],
+    checks: withoutRepeats(checks),
     ...collectBlockedHosts(input),
     ...(testCounts && { testCounts }),
     ...(environment.length > 0 && { environment }),
     ...(hasDatabase && { hasEmptyDatabase: true }),
   };
   return withBorrowedChecks(detailed, suites, input);
+}
+
+const rankOf = ({ result }: Pick<Judgement, 'result'>): number => CheckResults.indexOf(result);
+
+/** Jobs share their setup, and the entries of a matrix leave the same steps to CI. A failed setup keeps its worst row. */
+function withoutRepeats(rows: readonly CheckReport[]): readonly CheckReport[] {
+  const groups = Map.groupBy(rows, ({ setupCommand, name, folder, result }) =>
+    JSON.stringify(setupCommand === undefined ? [name, folder, result] : [setupCommand, folder]),
+  );
+  return [...groups.values()].flatMap((group) =>
+    group[0]?.setupCommand === undefined
+      ? group.slice(-1)
+      : group.toSorted((a, b) => rankOf(a) - rankOf(b)).slice(0, 1),
+  );
 }
 
 const listPartialInstalls = (results: Results): readonly PartialInstall[] =>
@@ -192,9 +214,14 @@ function judgeUnrunFiles({ pipeline, change, changedPaths }: JudgeInput): Verdic
 const toRowResult = ({ result, cause }: Judgement): Pick<CheckReport, 'result' | 'cause'> =>
   cause?.code === 'fails-on-base' ? { result: cause.code } : { result, cause };
 
+function nameStep(step: StepResult): Pick<CheckReport, 'name' | 'folder' | 'setupCommand'> {
+  const setup = toSetupFields(step);
+  return { name: setup?.setupCommand ?? step.name, folder: step.folder, ...setup };
+}
+
 /**
  * A job has the result of its worst step. What prepares the tests, or sets up a working copy, gets its own row if it
- * fails.
+ * fails. The steps that have not started because of that get none.
  */
 function listJobRows(
   job: Job,
@@ -206,16 +233,17 @@ function listJobRows(
   if (ended === undefined) return [];
   const hasTests = job.steps.some(({ id }) => testIds.includes(id));
   const own = job.steps.filter((step) => !testIds.includes(step.id) && (isChecking(step) || !hasTests));
-  const isOwn = (step: StepResult): boolean => own.some(({ id }) => id === step.id);
+  // The install of a job with only CI's packages is a step of that job.
+  const isBehindSetup = (step: StepResult): boolean => hasNotStarted(step) && job.purpose !== 'dependencies';
+  const isOwn = (step: StepResult): boolean => own.some(({ id }) => id === step.id) && !isBehindSetup(step);
   const judged = ended.steps
     .filter(({ id }) => !testIds.includes(id))
     .map((step) => ({ step, ...judgeStep(step, input) }));
   const stepRows = judged
     .filter(({ step, result }) => !isOwn(step) && result !== 'passed')
-    .map((one): CheckReport => ({ name: one.step.name, folder: one.step.folder, ...toRowResult(one) }));
-  const rank = ({ result }: Judgement): number => CheckResults.indexOf(result);
+    .map((one): CheckReport => ({ ...nameStep(one.step), ...toRowResult(one) }));
   const ran = judged.filter(({ step }) => isOwn(step) && step.type !== 'skipped');
-  const [worst] = ran.toSorted((a, b) => rank(a) - rank(b));
+  const [worst] = ran.toSorted((a, b) => rankOf(a) - rankOf(b));
   const row = { name: job.name, folder: '' };
   // The steps of a job with only CI's packages repeat its long name.
   const withStep = (step = '') => job.purpose !== 'dependencies' && !job.name.startsWith(step) && { step };
@@ -230,7 +258,9 @@ function listJobRows(
   }
   // A job whose tests fail has not passed, whatever its other steps do.
   const haveTestsFailed = ended.steps.some(({ id, type }) => type === 'failed' && testIds.includes(id));
-  const mayPass = !haveTestsFailed && job.purpose !== 'outputs' && ran.some(({ step }) => isChecking(step));
+  const lacksSteps = ended.steps.some((step) => isBehindSetup(step) && own.some(({ id }) => id === step.id));
+  const mayPass =
+    !haveTestsFailed && !lacksSteps && job.purpose !== 'outputs' && ran.some(({ step }) => isChecking(step));
   if (worst === undefined || (worst.result === 'passed' && !mayPass)) return stepRows;
   const steps = ran.map(({ step }) => step);
   const checkNames = steps.filter(isChecking).map(({ name }) => name);

@@ -15,7 +15,7 @@ import {
 } from '../../protocol/task/findings.ts';
 import { includesCommands } from '../../protocol/task/test-commands.ts';
 import { formatWithFolder, type Pipeline } from '../pipeline.ts';
-import { browserFaultsOf, type Results } from '../results.ts';
+import { browserFaultsOf, type Results, type StepResult } from '../results.ts';
 import { describeTool } from './environment.ts';
 import { listErrors } from './failures.ts';
 import {
@@ -137,13 +137,18 @@ export function toRecheckReport(own: Verdict): TestReport {
   return coverage.checks.length > maxCoveredChecks ? toTestReport(own, null) : { ...toTestReport(own, own), coverage };
 }
 
+function isShownBy({ name, setupCommand }: CheckReport, step: StepResult): boolean {
+  if (setupCommand !== undefined) return step.type === 'failed' && step.failure.command === setupCommand;
+  return name.split(' && ').some((one) => one === step.name || one === formatWithFolder(step.name, step.folder));
+}
+
 /** Adds the likely cause of each unjudged check, for the person who will fix the PC. */
 export function withCheckErrors(verdict: Verdict, { jobs }: Pick<Pipeline, 'jobs'>, results: Results): Verdict {
   const errors = verdict.checks.filter(isUnjudged).flatMap((check) => {
     const ofJobs = jobs.flatMap(({ id, name }) => {
       const { steps = [], tools = [], services = [], cause } = results[id] ?? {};
       if (name === check.name && cause?.error !== undefined) return [cause.error];
-      const own = steps.filter((step) => name === check.name || check.name.split(' && ').includes(step.name));
+      const own = steps.filter((step) => name === check.name || isShownBy(check, step));
       if (own.length === 0) return [];
       return [
         ...tools.filter(({ fits }) => !fits).map((tool) => describeTool(tool).text),

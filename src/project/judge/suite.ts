@@ -10,6 +10,7 @@ import {
   type Comparison,
   type FailedStep,
   findStep,
+  hasNotStarted,
   hasPassed,
   lacksInstall,
   nameService,
@@ -232,11 +233,17 @@ function toRow(
   const tests = step && step.role !== 'test' ? [step] : steps.filter(runsTests);
   const { folder } = tests[0] ?? {};
   if (folder === undefined) return [];
-  const name = [...new Set(tests.map((step) => step.name))].join(' && ');
-  const failure = step?.type === 'failed' ? step.failure : null;
-  const setup = (failure?.stage === 'install' || failure?.stage === 'build') && { setupCommand: failure.command };
-  return [{ name, folder, result, cause, ...toRowCounts(steps), ...setup }];
+  const hasOneFolder = tests.every((one) => one.folder === folder);
+  const names = tests.map((one) => (hasOneFolder ? one.name : formatWithFolder(one.name, one.folder)));
+  const place = { name: [...new Set(names)].join(' && '), folder: hasOneFolder ? folder : '' };
+  return [{ ...place, result, cause, ...toRowCounts(steps), ...(step && toSetupFields(step)) }];
 }
+
+/** The row of a step that has not started shows the install or the build that has failed. */
+export const toSetupFields = (step: StepResult): Pick<CheckReport, 'setupCommand' | 'folder'> | null =>
+  step.type === 'failed' && hasNotStarted(step)
+    ? { setupCommand: step.failure.command, folder: step.failure.folder ?? step.folder }
+    : null;
 
 interface JudgedStep extends Judgement {
   readonly step: StepResult;

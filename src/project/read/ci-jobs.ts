@@ -16,6 +16,7 @@ import {
   plainInstallPattern,
   toolInstallPattern,
 } from './commands/commands.ts';
+import { hasOnlyKnownOptions } from './install-options.ts';
 import type { Project } from './projects.ts';
 import { adaptPythonSteps } from './python/python-steps.ts';
 import type { CiJob, CiStep } from './workflows/workflow.ts';
@@ -46,11 +47,12 @@ const hasRole = ({ commands }: CiStep, ...roles: readonly string[]): boolean =>
   commands.some((command) => roles.includes(findRole(command)));
 
 export function assignRoles(ciJob: CiJob, projects: readonly Project[], pc: PcFacts): RoledJob {
-  const installed = ciJob.steps.flatMap(({ commands }) =>
-    commands.flatMap((one) => findInstalled(one, projects) ?? []),
-  );
+  // The file is written for the mesh, so an option that the peer's own install would lose is meant.
+  const findReplaced = (command: ScriptCommand) =>
+    ciJob.declaredIn === checksFile && !hasOnlyKnownOptions(command) ? undefined : findInstalled(command, projects);
+  const installed = ciJob.steps.flatMap(({ commands }) => commands.flatMap((one) => findReplaced(one) ?? []));
   const remaining = ciJob.steps
-    .flatMap((step) => withoutInstalls(step, projects))
+    .flatMap((step) => withoutInstalls(step, findReplaced))
     .filter((step, index, all) => !waitsForServices(step, all.slice(0, index), ciJob));
   const usedBy = ({ commands }: CiStep) => commands.flatMap((command) => findUsedProjects(command, projects));
   const used = remaining.filter(canRun).flatMap(usedBy);
@@ -115,8 +117,11 @@ function findUsedProjects(command: ScriptCommand, projects: readonly Project[]):
   return [...new Map(enclosing.map((project) => [project.ecosystem, project])).values()];
 }
 
-function withoutInstalls(step: CiStep, projects: readonly Project[]): readonly CiStep[] {
-  const installs = step.commands.filter((one) => findInstalled(one, projects) || toolInstallPattern.test(one.text));
+function withoutInstalls(
+  step: CiStep,
+  findReplaced: (command: ScriptCommand) => Project | undefined,
+): readonly CiStep[] {
+  const installs = step.commands.filter((one) => findReplaced(one) || toolInstallPattern.test(one.text));
   if (installs.length === 0 || !canRun(step)) return [step];
   const script = withoutCommands(step.script, installs);
   const commands = listCommands(script, step.folder);

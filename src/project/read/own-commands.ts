@@ -70,7 +70,7 @@ export function withRemovedCommands(
     projects.before.flatMap((project) => {
       const remaining = projects.after.flatMap((one) => (one.ecosystem === project.ecosystem ? one[kind] : []));
       return project[kind]
-        .filter((command) => isTouched(command) && !remaining.map(keyOf).includes(keyOf(command)))
+        .filter((command) => !command.isMadeUp && isTouched(command) && !remaining.map(keyOf).includes(keyOf(command)))
         .map((command) => ({ command, project: null, isRequired: true }));
     });
   return {

@@ -4,6 +4,7 @@ import { stringify } from 'yaml';
 import { shellQuote } from '../../base/console-text.ts';
 import { toInstallName } from '../browser-kinds.ts';
 import {
+  type CommandStep,
   isChecking,
   type Job,
   jobsOf,
@@ -49,6 +50,9 @@ const printServices = (services: readonly Service[]) =>
 /** Stands for tests with a service that only CI can run. Without it, skipped tests would no longer hold a change back. */
 const testsOfCi = { uses: 'left-to/ci', with: { run: 'tests' } };
 
+/** The name of a made-up command only describes it. */
+const toTypedLine = ({ name, command }: CommandStep): string => (command.isMadeUp && command.promptLine) || name;
+
 function printStep(job: Job, step: Step, env: Variables = {}, mayFail = false) {
   const signs = signsOfCi(job);
   const own = Object.fromEntries(Object.entries(step.env).filter(([name, value]) => signs[name] !== value));
@@ -58,7 +62,8 @@ function printStep(job: Job, step: Step, env: Variables = {}, mayFail = false) {
     'timeout-minutes': step.timeoutMs && step.timeoutMs / 60_000,
   };
   const dir = posix.join(job.checkoutPath, step.folder);
-  if (step.type === 'command') return { run: step.name, 'working-directory': dir === '.' ? undefined : dir, ...shared };
+  if (step.type === 'command')
+    return { run: toTypedLine(step), 'working-directory': dir === '.' ? undefined : dir, ...shared };
   const shell = step.shell.map((word) => (word.includes(' ') ? `"${word}"` : word)).join(' ');
   const conditions = step.conditions.map((text) => text.replaceAll(/^\$\{\{ | \}\}$/g, ''));
   return {
@@ -80,6 +85,13 @@ const printTools = ({ tools: requests }: Pipeline) =>
     if (uses === undefined || !/\.ya?ml$/.test(declaredIn) || declaredIn.includes('lock')) return [];
     return [{ uses, with: version === null ? undefined : { [input]: version.replaceAll(' or ', ' || ') } }];
   });
+
+/** The setup does these steps, and reads their options. */
+const printInstalls = ({ installOptions = [] }: Pipeline) =>
+  installOptions.map(({ name, options, folder }) => ({
+    run: [name, ...options].join(' '),
+    'working-directory': folder || undefined,
+  }));
 
 /** The setup does this step, and reads from it which browsers to download. */
 const printBrowsers = ({ browsers = [] }: Pipeline) =>
@@ -124,7 +136,12 @@ export function printChecksFile({ pipeline, strategy, failingIds, unableJobIds =
     test: {
       services: printServices(testJobs.flatMap(({ services }) => services)),
       env: second ? undefined : unlessEmpty(envOf(first)),
-      steps: [...printActions(testJobs, printTools(pipeline)), ...printBrowsers(pipeline), ...testSteps],
+      steps: [
+        ...printActions(testJobs, printTools(pipeline)),
+        ...printInstalls(pipeline),
+        ...printBrowsers(pipeline),
+        ...testSteps,
+      ],
     },
   };
   const replacedJobs = jobsOf(

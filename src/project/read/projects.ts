@@ -1,7 +1,7 @@
 import { posix } from 'node:path';
 import { escapeRegExp } from '../../base/lines.ts';
 import { memoize } from '../../base/memoize.ts';
-import type { Ecosystem, InstallCommand, ProjectCommand, TestSuite } from '../../ecosystems/ecosystem.ts';
+import type { Ecosystem, InstallCommand, TestSuite } from '../../ecosystems/ecosystem.ts';
 import { isInForeignFolder, isInSideFolder } from '../../ecosystems/folders.ts';
 import { ecosystems, make } from '../../ecosystems/table.ts';
 import { folderOf, isInFolder, type Tree } from '../../ecosystems/tree.ts';
@@ -21,7 +21,7 @@ export interface Project {
   readonly install: InstallCommand | null;
   /** All suites of the project. A change may affect only some of them. */
   readonly suites: readonly TestSuite[];
-  readonly lints: readonly ProjectCommand[];
+  readonly lints: readonly TestSuite[];
 }
 
 /** Bounds the work in a repository with thousands of packages. */

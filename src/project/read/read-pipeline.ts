@@ -16,6 +16,7 @@ import { ecosystemOf } from './commands/commands.ts';
 import { markIndependentSteps } from './commands/independent-steps.ts';
 import { markLintSteps } from './commands/linters.ts';
 import { withOwnSpellings } from './commands/spellings.ts';
+import { findInstallOptions } from './install-options.ts';
 import { findOwnCommands, type OwnCommand, type OwnCommands, withRemovedCommands } from './own-commands.ts';
 import { markPackageBuilds } from './package-builds.ts';
 import { findProjects, findProjectsForFolder, type Project } from './projects.ts';
@@ -35,7 +36,7 @@ import {
 import { findTestStep, listTestSteps, toTestRuns } from './test-job.ts';
 import { findToolRequests } from './tools/requests.ts';
 import { readWorkflows } from './workflows/read-workflows.ts';
-import type { WorkflowSource } from './workflows/workflow.ts';
+import type { CiJob, WorkflowSource } from './workflows/workflow.ts';
 
 export interface PipelineRequest
   extends Pick<WorkflowSource, 'repository' | 'otherSlugs' | 'baseBranch' | 'defaultBranch'> {
@@ -91,7 +92,9 @@ export async function readPipeline(request: PipelineRequest): Promise<Pipeline> 
     (steps.length + leftOut.length > 0 && started.some((one) => one.id === id));
   const runsCi = isConfined && ciJobs.some(({ steps }) => steps.some(canRun));
   // A step of CI that only builds gives no result of its own.
-  const lints = own.lints.filter((lint) => !runsCi || (!hasOwnTests && isBuildCheck(lint)));
+  const isBesideCi = (lint: OwnCommand): boolean =>
+    (!hasOwnTests && isBuildCheck(lint)) || (lint.command.isMadeUp === true && !ciJobs.some(isFileTestJob));
+  const lints = own.lints.filter((lint) => !runsCi || isBesideCi(lint));
   const updateBuildIds = listUpdateBuildIds(lints, projects, changedPaths);
   const withLinters = await addToxLinters(strategies.jobs.filter(isWanted), start, tree);
   const startedJobs = ciJobs.filter(({ id }) => started.some((one) => one.id === id));
@@ -109,6 +112,8 @@ export async function readPipeline(request: PipelineRequest): Promise<Pipeline> 
     ...((await mayNeedLfs(tree, ciJobs)) && { lacksLfsFiles: true }),
     tools: await readTools(request, projects, ciJobs),
     ...readInstallLines(request, projects, ciJobs),
+    ...readInstallOptions(projects, written, ciJobs),
+    ...readOptionalBuilds(projects, ciJobs),
     ...(browsers.length > 0 && { browsers }),
     servicesStartedBy,
     suites: strategies.suites.map(({ projectIds: _, ...suite }) => suite),
@@ -245,6 +250,31 @@ function readInstallLines(request: PipelineRequest, projects: readonly Project[]
   const rules = { usesSteps: usesCiSteps(request, jobs), isOnlyStrategy: request.settings.verify !== null };
   const lines = findInstallLines(jobs, listAllTests(projects), rules);
   return lines.length > 0 && { installLines: Object.fromEntries(lines) };
+}
+
+const findTestJobs = (project: Project, jobs: readonly RoledJob[]): readonly RoledJob[] =>
+  listAllTests([project]).flatMap((own) => findTestStep(jobs, toSubject(own))?.job ?? []);
+
+/** The job that runs a project's tests comes first. `written` still have the installs that `jobs` have lost. */
+function readInstallOptions(projects: readonly Project[], written: readonly CiJob[], jobs: readonly RoledJob[]) {
+  const withTests = jobs.filter(({ steps }) => steps.some(({ role }) => role === 'test'));
+  const installOptions = projects.flatMap((project) => {
+    const ids = [...findTestJobs(project, jobs), ...withTests, ...jobs].map(({ id }) => id);
+    return (
+      findInstallOptions(
+        project,
+        written.toSorted((a, b) => ids.indexOf(a.id) - ids.indexOf(b.id)),
+      ) ?? []
+    );
+  });
+  return installOptions.length > 0 && { installOptions };
+}
+
+function readOptionalBuilds(projects: readonly Project[], jobs: readonly RoledJob[]) {
+  const optionalBuildIds = projects
+    .filter((project) => project.suites.some(({ build }) => build?.isMadeUp) && findTestJobs(project, jobs).length > 0)
+    .map(({ id }) => id);
+  return optionalBuildIds.length > 0 && { optionalBuildIds };
 }
 
 /** Files that ship or deploy a project, and the programs that run them. Passing tests say nothing about them. */

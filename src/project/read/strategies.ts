@@ -19,7 +19,7 @@ import {
   type Variables,
 } from '../pipeline.ts';
 import { canRun, isFileTestJob, type RoledJob, type RoledStep, toJob, toScriptStep } from './ci-jobs.ts';
-import { changesScheduling, findRole, isSameCommand } from './commands/commands.ts';
+import { changesScheduling, findRole, isSameCommand, plainInstallPattern } from './commands/commands.ts';
 import { commandIdOf, type OwnCommand } from './own-commands.ts';
 import type { Project } from './projects.ts';
 import {
@@ -120,12 +120,16 @@ export function readFileStrategies(
   };
   const toTestJob = (ciJob: RoledJob): Job => {
     const job = toJob(ciJob);
+    // A project's own command needs the peer's install, which may fail where the job's own works.
+    const hasOwnInstall = ciJob.steps.some(({ commands }) =>
+      commands.some(({ text }) => plainInstallPattern.test(text)),
+    );
     const steps = ciJob.steps
       .filter((step) => canRun(step) && job.steps.length > 0)
       .map((step): Step => {
         const [command] = step.commands;
         const own = all.find((one) => command && step.name === one.command.name && isOnly({ step, command }, one));
-        if (own === undefined) return { ...toScriptStep(step), builds: buildsBefore(step) };
+        if (own === undefined || hasOwnInstall) return { ...toScriptStep(step), builds: buildsBefore(step) };
         return {
           ...toCommandStep(own, 'test', { ...signsOfCi(job), ...step.env }, step.timeoutMs),
           id: step.id,

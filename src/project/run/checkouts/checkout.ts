@@ -1,14 +1,14 @@
 import { z } from 'zod';
 import { oneLine } from '../../../base/lines.ts';
 import { parseJsonAs } from '../../../base/parse-json.ts';
-import { createCommand, type ProjectCommand } from '../../../ecosystems/ecosystem.ts';
+import { createCommand, type ProjectCommand, withInstallOptions } from '../../../ecosystems/ecosystem.ts';
 import { Tree } from '../../../ecosystems/tree.ts';
 import { type GitFileEntry, isGitlink } from '../../../git/file-entries.ts';
 import { awakeTime } from '../../../sandbox/limits/awake-clock.ts';
 import { withOtherRepositories } from '../../../sandbox/other-repositories.ts';
 import { noSandbox, type Sandbox, sandboxHomeOf } from '../../../sandbox/sandbox.ts';
 import { jobsOf, type Pipeline, type Step, usualStrategyOf } from '../../pipeline.ts';
-import { findProjects } from '../../read/projects.ts';
+import { findProjects, type Project } from '../../read/projects.ts';
 import type { CommandFailure } from '../../results.ts';
 import type { ProjectSettings } from '../../settings.ts';
 import type { Programs } from '../programs.ts';
@@ -70,10 +70,7 @@ export async function inspectWorkingCopy(options: CheckoutOptions) {
     findProjects(tree, options.folder, options.changedPaths),
     findCustomSetup(tree, options),
   ]);
-  const projects = detected.map((project) => {
-    const line = pipeline.installLines?.[project.id];
-    return line && project.install ? { ...project, install: { ...project.install, line } } : project;
-  });
+  const projects = detected.map((project) => withInstallOfCi(project, pipeline));
   const isConfined = options.sandbox.name !== noSandbox.name;
   const installOptions = { signal: options.signal, onProgress: options.onNotice, isConfined };
   const tools = await programs.provideTools(pipeline.tools, installOptions);
@@ -85,6 +82,13 @@ export async function inspectWorkingCopy(options: CheckoutOptions) {
     ...projects.map((one) => one.ecosystem.findCacheVariables?.(one.tree)),
   );
   return { ...options, projects, customSetup, toolchain: { ...toolchain, variables } };
+}
+
+function withInstallOfCi(project: Project, { installLines, installOptions }: Pipeline): Project {
+  const { id, install } = project;
+  if (install === null) return project;
+  const options = installOptions?.find(({ projectId }) => projectId === id)?.options ?? [];
+  return { ...project, install: withInstallOptions({ ...install, line: installLines?.[id] ?? install.line }, options) };
 }
 
 /**
@@ -265,7 +269,8 @@ export abstract class Checkout implements AsyncDisposable {
       const suite = project.suites.find((one) => one.folder === folder);
       if (suite?.build === undefined || isWrapper(project, this.options.projects)) continue;
       const failure = await this.#buildOnce(suite.build, activate, deadline);
-      if (failure !== null && !suite.runsAfterFailedBuild) return failure;
+      const isOptional = suite.runsAfterFailedBuild || this.pipeline.optionalBuildIds?.includes(projectId);
+      if (failure !== null && !isOptional) return failure;
     }
     return null;
   }

@@ -222,6 +222,7 @@ export class Shell {
         : {
             stage,
             command: command.name,
+            ...((stage === 'install' || stage === 'build') && { folder: command.folder }),
             exitDescription,
             exitCode: exit.type === 'exited' ? exit.code : null,
             ...(exit.type === 'exited' && exit.exceededLimit && { exceededLimit: exit.exceededLimit }),

@@ -1,0 +1,113 @@
+/**
+ * Chooses the builds of a package and its workspace. A root without a `build` script gets made-up ones. The package
+ * managers' own commands for that will not do: npm and Yarn go by the names of the folders, Bun ignores `devDependencies`,
+ * and all of them stop the tests for an application that no test needs.
+ */
+import { posix } from 'node:path';
+import { shellQuote } from '../../base/console-text.ts';
+import { escapeRegExp } from '../../base/lines.ts';
+import { createCommand, type ProjectCommand, type TestSuite } from '../ecosystem.ts';
+import { needsBuild, testFilePattern } from './build.ts';
+import { inPackage, type Workspace } from './install.ts';
+import {
+  findAffectedMembers,
+  findTestScript,
+  inDependencyOrder,
+  type NodePackage,
+  withDependencies,
+} from './package.ts';
+
+type BuiltWorkspace = Pick<Workspace, 'root' | 'members' | 'manager'>;
+
+const hasBuildScript = ({ manifest }: NodePackage): boolean => manifest.scripts.build !== undefined;
+
+/** A member is tested if it or a member that depends on it has tests, or if the root's tests name it. */
+export async function findUntestedMembers(
+  root: NodePackage,
+  members: readonly NodePackage[],
+): Promise<readonly NodePackage[]> {
+  const hasTests = (member: NodePackage): boolean =>
+    findTestScript(member) !== undefined || member.tree.pathsMatching(testFilePattern).length > 0;
+  const candidates = members.filter(({ tree }) => !findAffectedMembers(members, [`${tree.folder}/`]).some(hasTests));
+  const rootTestFiles = candidates.length === 0 ? [] : root.tree.pathsMatching(testFilePattern).slice(0, 100);
+  const rootTests = (await Promise.all(rootTestFiles.map((path) => root.tree.read(path)))).join('\n');
+  return candidates.filter(
+    ({ tree, manifest }) =>
+      !rootTests.includes(`/${posix.basename(tree.folder)}`) &&
+      !new RegExp(`['"]${escapeRegExp(manifest.name)}['"/]`).test(rootTests),
+  );
+}
+
+/** Returns the members with a `build` script: those that a test may need, and the others. */
+async function splitMembers({ root, members }: BuiltWorkspace) {
+  const untested = await findUntestedMembers(root, members);
+  const needed = withDependencies([root, ...members.filter((member) => !untested.includes(member))], members);
+  const built = inDependencyOrder(members).filter(hasBuildScript);
+  return {
+    tested: built.filter((member) => needed.has(member)),
+    others: built.filter((member) => !needed.has(member)),
+  };
+}
+
+const toBuildLine = ({ root, manager }: BuiltWorkspace, member: NodePackage): string =>
+  inPackage(root, member, `${manager} run build`);
+
+/** The name is part of the id by which two commits' results are compared, so it does not list the members. */
+const createMadeUpBuild = ({ root, manager }: BuiltWorkspace, subject: string, line: string): ProjectCommand => ({
+  ...createCommand(root.tree, `${manager} run build for the ${subject}`, line),
+  isMadeUp: true,
+});
+
+/** Whether the package, or a member of its workspace, must be built before the tests. */
+export const buildsBeforeTests = async ({ root, members }: BuiltWorkspace): Promise<boolean> =>
+  [root, ...members].some(hasBuildScript) && needsBuild(root, members);
+
+/** Returns the build before the tests, given that only the `outdated` members need one. */
+export async function findTestBuild(
+  workspace: BuiltWorkspace,
+  outdated: readonly NodePackage[],
+): Promise<ProjectCommand | null> {
+  const { root, members, manager } = workspace;
+  const isPartial = outdated.length < members.length;
+  if (hasBuildScript(root) && !(isPartial && buildsOnlyMembers(root)))
+    return createCommand(root.tree, `${manager} run build`);
+  const candidates = hasBuildScript(root)
+    ? inDependencyOrder(members).filter(hasBuildScript)
+    : (await splitMembers(workspace)).tested;
+  const [first, ...others] = candidates.filter((member) => outdated.includes(member));
+  if (first === undefined) return null;
+  const line = [first, ...others].map((member) => toBuildLine(workspace, member)).join(' && ');
+  if (!isPartial) return createMadeUpBuild(workspace, 'tested packages', line);
+  const folder = posix.relative(root.tree.folder, first.tree.folder);
+  const more = others.length > 0 ? ` and ${others.length} more` : '';
+  return createCommand(root.tree, `${manager} run build, for ${folder}${more}`, line);
+}
+
+/** Whether building the root means only building each member. Tools such as turbo skip unchanged members themselves. */
+const buildsOnlyMembers = ({ manifest: { scripts } }: NodePackage): boolean =>
+  scripts.prebuild === undefined &&
+  scripts.postbuild === undefined &&
+  /^(?:npm run build (?:--workspaces|-ws)(?: --if-present)?|pnpm (?:-r|--recursive)(?: run)? build)$/.test(
+    scripts.build ?? '',
+  );
+
+/**
+ * Returns the check that builds the members which no test needs. It goes on after a failure, so that a member that never
+ * builds on this PC hides no other.
+ */
+export async function findBuildCheck(workspace: BuiltWorkspace): Promise<TestSuite | null> {
+  const { root, members } = workspace;
+  if (hasBuildScript(root) || !(await buildsBeforeTests(workspace))) return null;
+  const { tested, others } = await splitMembers(workspace);
+  if (others.length === 0) return null;
+  const lines = others.map((member) => {
+    const error = shellQuote(`error: the build of ${member.tree.folder} has failed`);
+    return `${toBuildLine(workspace, member)} || { echo ${error}; code=1; }`;
+  });
+  const needed = withDependencies(others, members);
+  const byHand = [...tested.filter((member) => needed.has(member)), ...others];
+  return {
+    ...createMadeUpBuild(workspace, 'untested packages', ['code=0', ...lines, 'exit $code'].join('\n')),
+    promptLine: byHand.map((member) => toBuildLine(workspace, member)).join(' && '),
+  };
+}

@@ -1,0 +1,118 @@
+/** A command that the peer has made up never stops tests that work in CI. */
+import { describe, expect, test } from 'vitest';
+import { parse } from 'yaml';
+import { usualStrategyOf } from '../../../src/project/pipeline.ts';
+import { printChecksFile } from '../../../src/project/read/print-checks-file.ts';
+import { findProjects } from '../../../src/project/read/projects.ts';
+import { applyEdits, job, pipelineOf, type Texts, treeOf, workflow } from '../support.ts';
+
+const checksFile = (...steps: readonly string[]): Texts => ({
+  '.peer/checks.yml': JSON.stringify({ jobs: { test: { steps: steps.map((run) => ({ run })) } } }),
+});
+
+describe('the options of an install', () => {
+  const app = { 'package.json': '{"scripts":{"test":"node --test"}}', 'package-lock.json': '{}', 'a.test.js': '' };
+  const optionsOf = async (files: Texts, isConfined = true) =>
+    (await pipelineOf(treeOf({ ...app, ...files }), { isConfined })).installOptions?.flatMap(({ options }) => options);
+
+  test.each([
+    ['npm ci --legacy-peer-deps', ['--legacy-peer-deps']],
+    ['npm install --no-audit -f', ['--force']],
+    ['npm ci --loglevel error --legacy-peer-deps=true', ['--legacy-peer-deps']],
+    ['npm ci --omit=dev --force', ['--force']],
+    ['npm ci --omit=dev', undefined],
+    ['npm install --force typescript@next', undefined],
+    ['npm install --force --global corepack', undefined],
+    ['npm ci --prefix docs --force', undefined],
+    ['yarn install --ignore-engines', undefined],
+  ])('in `%s` give %j, also without a sandbox', async (install, expected) => {
+    const files = workflow({ test: job([install, 'npm test']) });
+    expect([await optionsOf(files), await optionsOf(files, false)]).toEqual([expected, expected]);
+  });
+
+  test('come from the job that runs the tests', async () => {
+    const build = job(['npm ci --omit=dev --force', 'npm run build']);
+    expect(await optionsOf(workflow({ build, test: job(['npm ci', 'npm test']) }))).toBeUndefined();
+  });
+
+  test('are in the printed checks file', async () => {
+    const ci = workflow({ test: job(['npm ci --legacy-peer-deps', 'npm test']) });
+    const pipeline = await pipelineOf(treeOf({ ...app, ...ci }));
+    const file =
+      printChecksFile({ pipeline, strategy: pipeline.suites.flatMap(usualStrategyOf), failingIds: [] }) ?? '';
+    expect(parse(file).jobs.test.steps).toEqual([{ run: 'npm ci --legacy-peer-deps' }, { run: 'npm test' }]);
+    expect(await optionsOf({ '.peer/checks.yml': file })).toEqual(['--legacy-peer-deps']);
+  });
+
+  test.each([
+    ['npm ci --legacy-peer-deps --no-audit', ['command npm test']],
+    ['npm ci --ignore-scripts', ['script npm ci --ignore-scripts', 'script npm test']],
+  ])('in the checks file keep `%s` as a step only if one is unknown', async (install, expected) => {
+    const { jobs } = await pipelineOf(treeOf({ ...app, ...checksFile(install, 'npm test') }));
+    expect(jobs.flatMap(({ steps }) => steps.map(({ type, name }) => `${type} ${name}`))).toEqual(expected);
+  });
+});
+
+describe('a workspace without a build script', () => {
+  const member = (name: string, fields: object = {}): Texts => ({
+    [`packages/${name}/package.json`]: JSON.stringify({
+      name,
+      main: 'dist/a.js',
+      scripts: { build: 'tsc' },
+      ...fields,
+    }),
+  });
+  const shop = {
+    'package.json': JSON.stringify({ workspaces: ['packages/*'], scripts: { test: 'node --test' } }),
+    ...member('api', { devDependencies: { shared: '*' } }),
+    'packages/api/a.test.js': '',
+    ...member('docs', { dependencies: { shared: '*', theme: '*' } }),
+    ...member('shared'),
+    ...member('theme'),
+  };
+  const listBuilt = (line = ''): string =>
+    [...line.matchAll(/cd '?\.\/packages\/([\w-]+)/g)].map(([, name]) => name).join(' ');
+  async function readBuilds(files: Texts) {
+    const [project] = await findProjects(treeOf(files));
+    return [project?.suites[0]?.build?.line, project?.lints[0]?.line].map(listBuilt);
+  }
+  const listJobs = async (files: Texts, start = files) =>
+    (await pipelineOf(treeOf(files), { start: treeOf(start), changedPaths: ['packages/shared/a.js'] })).jobs.map(
+      ({ name }) => name,
+    );
+  const buildCheck = 'npm run build for the untested packages';
+
+  test('builds what the tests need in the order of dependencies, and checks the rest', async () => {
+    expect(await readBuilds(shop)).toEqual(['shared api', 'theme docs']);
+  });
+
+  test('builds what a test of the root names, with its dependencies', async () => {
+    expect(await readBuilds({ ...shop, 'test/a.test.js': "require('docs')" })).toEqual(['shared api theme docs', '']);
+  });
+
+  test('builds a package before the helper that only its tests need', async () => {
+    const cycle = {
+      ...member('shared', { devDependencies: { theme: '*' } }),
+      ...member('theme', { dependencies: { shared: '*' } }),
+    };
+    expect(await readBuilds({ ...shop, ...cycle })).toEqual(['shared api theme', 'docs']);
+  });
+
+  test('keeps that check beside CI, but not beside a checks file', async () => {
+    expect(await listJobs({ ...shop, ...workflow({ test: job(['npm test']) }) })).toContain(buildCheck);
+    expect(await listJobs({ ...shop, ...checksFile('npm test') })).not.toContain(buildCheck);
+  });
+
+  test('loses that check with its last untested member', async () => {
+    const without = applyEdits(shop, { 'packages/docs/package.json': null, 'packages/theme/package.json': null });
+    expect(await listJobs(without, shop)).not.toContain(buildCheck);
+  });
+
+  test('runs the tests after a failed build only if CI shows that they do without it', async () => {
+    const isOptional = async (files: Texts) => (await pipelineOf(treeOf(files))).optionalBuildIds !== undefined;
+    expect([await isOptional(shop), await isOptional({ ...shop, ...workflow({ test: job(['npm test']) }) })]).toEqual([
+      false,
+      true,
+    ]);
+  });
+});
