@@ -1,6 +1,6 @@
 /** Gives a verdict the form in which `view/concerns/` reads a result, with the names that its texts quote. */
 
-import { clipMiddle } from '../../base/lines.ts';
+import { clip, clipMiddle } from '../../base/lines.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
 import { listTestNames } from '../../project/judge/failures.ts';
 import { type BorrowedCheck, listWaitingChecks, toVerifiedFlag, type Verdict } from '../../project/judge/verdict.ts';
@@ -15,6 +15,9 @@ const maxNameLength = 120;
 /** JSON would spell a control character with six, and the details of a result have little room. */
 export const toDetailedName = (text: string): string =>
   clipMiddle(secrets.redact(text), maxNameLength).replaceAll(/[\p{Cc}\p{Cs}]/gu, ' ');
+
+/** Unlike a path, an error says most at its start. */
+export const toDetailedError = (text: string): string => toDetailedName(clip(secrets.redact(text), maxNameLength));
 
 /** Returns a shortened list under each key that has any names. */
 export const toNameLists = <Key extends string>(

@@ -43,7 +43,7 @@ import {
 import { allowHostsText, hasWayOut, testProblemText, wayOutText } from '../../view/text/checks/test-problem-text.ts';
 import { listWaitCauses, waitAdviceText } from '../../view/text/checks/wait-text.ts';
 import { questionPrefix } from '../prompt/last-message.ts';
-import { toDetailedName, toFindings, toSettingsNotes } from './concern-details.ts';
+import { toDetailedError, toFindings, toSettingsNotes } from './concern-details.ts';
 
 const maxShownFailures = 5;
 /** Characters of output for all failures together: enough to show them, and small enough for an agent's context. */
@@ -191,7 +191,7 @@ const describeSettings = (verdict: Verdict, audience: Audience): readonly string
 const toProofFacts = ({ proof, whyNoProof, proofError }: Verdict): ProofFacts => ({
   proof,
   whyNoProof,
-  proofError: proofError && toDetailedName(proofError),
+  proofError: proofError && toDetailedError(proofError),
 });
 
 /** Returns the lines for the log. Each check gets one, unless the verdict itself names the only check. */

@@ -36,7 +36,7 @@ import { maxAwaitedCommands } from '../../protocol/task/test-commands.ts';
 import { encodeCbor } from '../../protocol/values/cbor.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { type AttemptResult, cannotTestCause } from '../attempt-result.ts';
-import { collectConcernDetails, toDetailedName, toSettingsNotes } from './concern-details.ts';
+import { collectConcernDetails, toDetailedError, toDetailedName, toSettingsNotes } from './concern-details.ts';
 import { listHostsToAllow, nameCheck, toCheckRows } from './verdict-text.ts';
 
 /**
@@ -69,7 +69,7 @@ function toSharedForm({ passed, failed, names, omittedNames, firstError }: OldFa
     failed: toCount(failed),
     names: shared.map((name) => clipMiddle(secrets.redact(name), maxOldFailureNameLength)),
     omittedNames: omittedNames + names.length - shared.length,
-    firstError: firstError && clipMiddle(secrets.redact(firstError), Limits.line),
+    firstError: firstError && clip(secrets.redact(firstError), Limits.line),
   };
 }
 
@@ -213,7 +213,7 @@ function collectDetails(result: TaskResult, verdict: Verdict): ResultDetails {
     ...(settings && { settings }),
     ...(notableChanges && { notableChanges: Object.fromEntries(changes) }),
     ...(changedFiles && { changedFiles: { ...changedFiles, paths: changedFiles.paths.map(toDetailedName) } }),
-    ...(verdict.proofError && { proofError: toDetailedName(verdict.proofError) }),
+    ...(verdict.proofError && { proofError: toDetailedError(verdict.proofError) }),
     ...(verdict.lastWords && { lastWords: verdict.lastWords }),
     ...(!isDeepStrictEqual(checks, unpackChecks(result)) && {
       checks,

@@ -71,6 +71,10 @@ export interface JobRun {
   readonly durationsMs: Readonly<Record<string, number>>;
 }
 
+/** These only say that CI runs the tests, or how to print their output. */
+const unremarkableVariablePattern =
+  /^(?:CI$|SHELL$|TERM$|GITHUB_|RUST_BACKTRACE$)|(?:^|_)(?:CLI)?COLORS?(?:_FORCE)?$|TELEMETRY/;
+
 const isTimedApart = (step: Step): boolean => isBuildStep(step) || hasOwnTime(step);
 
 export async function runJob(target: Target, job: Job, request: JobRequest): Promise<JobRun> {
@@ -243,7 +247,7 @@ export async function describeJob(checkout: Checkout, runner: StepRunner, job: J
     partialInstalls: await checkout.setup.listPartialInstalls(job.projectIds),
     browsers: checkout.browsers.provided,
     services: checkout.services.statusesOf(job.services, checkout.shell.hasServers),
-    variables: names.filter((name) => !/^(?:CI$|SHELL$|GITHUB_)/.test(name)),
+    variables: names.filter((name) => !unremarkableVariablePattern.test(name)),
   };
 }
 

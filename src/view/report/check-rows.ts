@@ -56,7 +56,7 @@ export function listCheckRows(facts: CheckFacts, quote = (name: string) => name)
 
 const maxNamedChecks = 5;
 
-/** As in "left to CI: `deploy`, 2 more". A check that the change does not touch is no gap, and is only counted. */
+/** As in "left to CI: `deploy` · 2 more". A check that the change does not touch is no gap, and is only counted. */
 export function nameUnrunChecks({ checks = [], omittedChecks = 0 }: CheckFacts): string | null {
   const { folded } = foldChecks(checks, omittedChecks);
   const unrun = folded.filter(({ result }) => result === 'not-run' || result === 'ci-only');
@@ -65,9 +65,15 @@ export function nameUnrunChecks({ checks = [], omittedChecks = 0 }: CheckFacts):
     const cause = check.result === 'not-run' && checkReasonText(check);
     return `${inlineCode(checkTitle(check), 60)}${cause ? ` (${cause})` : ''}`;
   });
-  const otherCount = folded.length + omittedChecks - names.length;
+  const untouchedCount = folded.filter(({ result }) => result === 'untouched').length;
+  const moreCount = folded.length + omittedChecks - names.length - untouchedCount;
   const word = unrun.every(({ result }) => result === 'ci-only') ? 'left to CI' : 'not run';
-  return `${word}: ${names.join(', ')}${otherCount > 0 ? ` · ${pluralize(otherCount, 'other check')}` : ''}`;
+  const parts = [
+    `${word}: ${names.join(', ')}`,
+    moreCount > 0 && `${moreCount} more`,
+    untouchedCount > 0 && `${untouchedCount} unaffected by the change`,
+  ];
+  return parts.filter(Boolean).join(' · ');
 }
 
 /** Whether the row only backs up or repeats what the verdict says. Such rows are folded behind one line. */

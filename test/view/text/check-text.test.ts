@@ -22,7 +22,7 @@ test('the table has the tests with their number, each job that ran, and one fold
     '| `npm test` | 212 tests pass |',
     '| `docs` | passes, and some steps are left to CI |',
     '',
-    'Checks not run: `fuzz` (it takes too long) · 2 other checks.',
+    'Checks not run: `fuzz` (it takes too long) · 2 more.',
     '',
     '<details><summary>Details</summary>',
     '',
