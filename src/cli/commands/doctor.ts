@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { ExitCodes, usageError } from '../../base/exit.ts';
+import { secrets } from '../../base/secrets/secrets.ts';
 import { type Check, skippedFinding } from '../../daemon/checks/finding.ts';
 import { type Context, clientOf } from '../context.ts';
 import { withOption } from '../option-parsers.ts';
@@ -38,7 +39,7 @@ export function addDoctorCommand(program: Command, context: Context): void {
       const startsTask = fix && repo !== undefined && fixPrompt !== null;
       // Pass `columns: null` to skip wrapping: the table already fits the terminal.
       print<'doctor'>(
-        { ...context, columns: null, ...(startsTask && { out: context.err }) },
+        { ...context, columns: null, out: startsTask ? context.err : printWithChecksFile(context, checksFile) },
         json && !startsTask,
         { ok: isHealthy, checks, ...(settings && { settings }), ...(checksFile && { checksFile }) },
         formatChecks(context, checks) + advice,
@@ -97,6 +98,19 @@ async function runChecks(context: Context, { json, repo, with: others, fix }: Do
     advice: advice.map((text) => (text ? `\n\n${text}` : '')).join(''),
   };
 }
+
+/**
+ * The checks file repeats the repository's workflows, and must work as printed. So a password that only looks secret, as
+ * in `postgres://app:app@localhost`, stays in that file.
+ */
+const printWithChecksFile =
+  ({ printUnredacted }: Context, checksFile: string | null) =>
+  (text: string): void => {
+    const forms = checksFile === null ? [] : [checksFile.trimEnd(), JSON.stringify(checksFile)];
+    const file = forms.find((form) => text.includes(form));
+    const parts = file === undefined ? [text] : text.split(file);
+    printUnredacted(parts.map((part) => secrets.redact(part)).join(secrets.redactRegistered(file ?? '')));
+  };
 
 const formatChecks = ({ columns }: Context, checks: readonly Check[]): string =>
   formatTable(['', 'CHECK', 'FOUND'], checks.map(toRow), { terminalWidth: columns, overflow: 'wrap' });
