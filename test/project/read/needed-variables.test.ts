@@ -16,6 +16,11 @@ test.each<[string, readonly string[]]>([
   ['KEY=$KEY LD_LIBRARY_PATH=lib:$LD_LIBRARY_PATH make check', ['KEY']],
   ['for name in a b; do make -C $name; done', []],
   ['ls | while read -r first name; do make -C $name; done', []],
+  ['env PYTHONPATH=src:$PYTHONPATH pytest', []],
+  ['make check # needs $KEY', []],
+  [`make check NOW="$(date -d "$DAY" '+%s $F')"`, ['DAY']],
+  ["cat > settings <<'END'\n$NAME\nEND\ncat > key <<END\n$KEY\nEND", ['KEY']],
+  ['echo KEY=unset; make check "$KEY"', ['KEY']],
   ['set -a; . ./.env; API_KEY=$KEY make check', []],
   ['eval "$(cat .env)" && API_KEY=$KEY make check', []],
 ])('`%s` needs the variables %j', (line, expected) => {
