@@ -4,6 +4,7 @@ import { basename, delimiter, join } from 'node:path';
 import { copyRegularFile } from '../../../base/files/regular-file.ts';
 import { cleanUp } from '../../../base/files/remove.ts';
 import { folderOf, type Tree } from '../../../ecosystems/tree.ts';
+import { awakeTime } from '../../../sandbox/limits/awake-clock.ts';
 import { formatElapsed } from '../../../sandbox/limits/time-limits.ts';
 import { resolveNodePath } from '../../../sandbox/processes/node-path.ts';
 import { supervise } from '../../../sandbox/processes/supervised.ts';
@@ -63,10 +64,8 @@ export async function startServer(
   const log = new Tail(maxLogLength);
   const { promise, resolve } = Promise.withResolvers<string | null>();
   const child = await supervise(command, (line) => (line === readyLine ? resolve(null) : log.push(line)));
-  const timer = setTimeout(
-    resolve,
-    startTimeoutMs,
-    `${kind.title} did not start within ${formatElapsed(startTimeoutMs)}`,
+  const cancelTimeout = awakeTime.after(startTimeoutMs, () =>
+    resolve(`${kind.title} did not start within ${formatElapsed(startTimeoutMs)}`),
   );
   let isReady = false;
   const fail = (message: string): void => {
@@ -76,7 +75,7 @@ export async function startServer(
   const server: Server = {
     problem: null,
     started: Promise.race([promise, ended]).then((message) => {
-      clearTimeout(timer);
+      cancelTimeout();
       isReady = true;
       if (message) fail(message);
     }),
