@@ -78,17 +78,22 @@ describe('a copy', () => {
     await expect(uploadFile(await open(), 'a/b', chunked(some(10)))).rejects.toThrow('too large');
   });
 
-  it('that the other peer refuses or already has is not sent completely', async () => {
+  it.each([
+    ['already has', () => Promise.resolve(), 'done'],
+    ['refuses', () => Promise.reject(new Error('too large')), 'too large'],
+  ])('that the other peer %s is not sent completely', async (_, onPut, expected) => {
     const content = some(1_000_000);
-    for (const answer of [() => Promise.resolve(), () => Promise.reject(new Error('too large'))]) {
-      handler = { ...handler, onPut: answer };
-      let made = 0;
-      const source = async function* (): AsyncGenerator<Uint8Array> {
-        for (; made < 200; made += 1) yield content;
-      };
-      await uploadFile(await open(), 'a/b', source()).catch((error: Error) => expect(error.message).toBe('too large'));
-      expect(made).toBeLessThan(100);
-    }
+    handler = { ...handler, onPut };
+    let made = 0;
+    const source = async function* (): AsyncGenerator<Uint8Array> {
+      for (; made < 200; made += 1) yield content;
+    };
+    const outcome = await uploadFile(await open(), 'a/b', source()).then(
+      () => 'done',
+      (error: Error) => error.message,
+    );
+    expect(outcome).toBe(expected);
+    expect(made).toBeLessThan(100);
   });
 
   it('that is interrupted is an error on both sides, and is not kept', async () => {

@@ -55,59 +55,59 @@ describe('a runner that waits for changes', () => {
   );
 });
 
-test.each<[boolean, Scripts]>([
-  [true, { test: 'npm run unit', unit: 'node --test dist/' }],
-  [true, { 'test:ci': 'node --test dist/' }],
-  [true, { test: 'echo "run npm run build first" && node --test dist/' }],
-  [false, { test: 'npm run unit', preunit: 'npm run build', unit: 'node --test dist/' }],
-  [false, { test: 'run-s build unit', unit: 'node --test dist/' }],
-  [false, { test: 'npm run clean && node --test', clean: 'rm -rf dist/' }],
-])('it is %s that the peer builds before the tests of %j', async (expected, scripts) => {
+test.each<[string, Scripts]>([
+  ['builds', { test: 'npm run unit', unit: 'node --test dist/' }],
+  ['builds', { 'test:ci': 'node --test dist/' }],
+  ['builds', { test: 'echo "run npm run build first" && node --test dist/' }],
+  ['does not build', { test: 'npm run unit', preunit: 'npm run build', unit: 'node --test dist/' }],
+  ['does not build', { test: 'run-s build unit', unit: 'node --test dist/' }],
+  ['does not build', { test: 'npm run clean && node --test', clean: 'rm -rf dist/' }],
+])('the peer %s before the tests of %j', async (expected, scripts) => {
   const { suite } = await readProject(filesOf({ ...scripts, build: 'tsc' }));
-  expect(suite?.build !== undefined).toBe(expected);
+  expect(suite?.build !== undefined).toBe(expected === 'builds');
 });
 
-test.each<[boolean, string, Record<string, string>]>([
-  [true, 'a test starts it', { 'cli.test.js': 'execFileSync("node", [join(__dirname, "bin", "shop.js")])' }],
-  [true, 'a test imports it', { 'test/cli.js': "require('../bin/shop')" }],
-  [false, 'no test names it', { 'cli.test.js': "require('./workshop.js')" }],
-  [false, 'it is committed', { 'cli.test.js': "require('./bin/shop.js')", 'bin/shop.js': '' }],
-])('it is %s that the peer builds a `bin` before the tests if %s', async (expected, _, files) => {
+test.each<[string, string, Record<string, string>]>([
+  ['builds', 'a test starts it', { 'cli.test.js': 'execFileSync("node", [join(__dirname, "bin", "shop.js")])' }],
+  ['builds', 'a test imports it', { 'test/cli.js': "require('../bin/shop')" }],
+  ['does not build', 'no test names it', { 'cli.test.js': "require('./workshop.js')" }],
+  ['does not build', 'it is committed', { 'cli.test.js': "require('./bin/shop.js')", 'bin/shop.js': '' }],
+])('the peer %s a `bin` before the tests if %s', async (expected, _, files) => {
   const manifest = JSON.stringify({ bin: './bin/shop.js', scripts: { test: 'node --test', build: 'tsc' } });
   const { suite } = await readProject({ 'package.json': manifest, ...files });
-  expect(suite?.build !== undefined).toBe(expected);
+  expect(suite?.build !== undefined).toBe(expected === 'builds');
 });
 
-test.each<[boolean, Scripts, object?]>([
-  [false, { test: 'npm run all', all: 'npm run lint && node --test' }],
-  [false, { test: 'npm-run-all l* && node --test' }],
-  [false, { test: 'npm run style && node --test', lint: 'npm run style', style: 'eslint .' }],
-  [false, { test: 'yarn unit', preunit: 'yarn lint', unit: 'node --test' }],
-  [true, { test: 'yarn unit', preunit: 'yarn lint', unit: 'node --test' }, { packageManager: 'yarn@4.1.0' }],
-  [true, { test: 'echo no lint here && node --test' }],
-  [true, { test: 'npm run lint; node --test' }],
-  [true, { test: 'npm run lint || true && node --test' }],
-  [true, { test: 'npm run lint -- --fix && node --test' }],
-])('it is %s that the linter runs apart from the tests of %j', async (expected, scripts, fields) => {
+test.each<[string, Scripts, object?]>([
+  ['only within', { test: 'npm run all', all: 'npm run lint && node --test' }],
+  ['only within', { test: 'npm-run-all l* && node --test' }],
+  ['only within', { test: 'npm run style && node --test', lint: 'npm run style', style: 'eslint .' }],
+  ['only within', { test: 'yarn unit', preunit: 'yarn lint', unit: 'node --test' }],
+  ['apart from', { test: 'yarn unit', preunit: 'yarn lint', unit: 'node --test' }, { packageManager: 'yarn@4.1.0' }],
+  ['apart from', { test: 'echo no lint here && node --test' }],
+  ['apart from', { test: 'npm run lint; node --test' }],
+  ['apart from', { test: 'npm run lint || true && node --test' }],
+  ['apart from', { test: 'npm run lint -- --fix && node --test' }],
+])('the linter runs %s the tests of %j', async (expected, scripts, fields) => {
   const { lints } = await readProject(filesOf({ lint: 'eslint .', ...scripts }, fields));
-  expect(lints).toHaveLength(Number(expected));
+  expect(lints).toHaveLength(expected === 'apart from' ? 1 : 0);
 });
 
-test.each<[boolean, Scripts]>([
-  [false, { test: 'npm run all', all: 'npm test --workspaces' }],
-  [false, { test: '(cd cart && npm test -- --run)' }],
-  [false, { test: 'npx turbo test' }],
-  [true, { test: 'echo "use npm test --workspaces"' }],
-  [true, { test: 'echo use turbo test' }],
-  [true, { test: 'npm test --workspaces || true' }],
-  [true, { test: 'npm test --workspaces; echo done' }],
-  [true, { test: 'npm test --workspaces | tee log' }],
-  [true, { test: 'cd cart && npm test -- smoke' }],
-])("it is %s that a member's tests run apart from the root's %j", async (expected, scripts) => {
+test.each<[string, Scripts]>([
+  ['only within', { test: 'npm run all', all: 'npm test --workspaces' }],
+  ['only within', { test: '(cd cart && npm test -- --run)' }],
+  ['only within', { test: 'npx turbo test' }],
+  ['apart from', { test: 'echo "use npm test --workspaces"' }],
+  ['apart from', { test: 'echo use turbo test' }],
+  ['apart from', { test: 'npm test --workspaces || true' }],
+  ['apart from', { test: 'npm test --workspaces; echo done' }],
+  ['apart from', { test: 'npm test --workspaces | tee log' }],
+  ['apart from', { test: 'cd cart && npm test -- smoke' }],
+])("a member's tests run %s the root's %j", async (expected, scripts) => {
   const cart = { 'cart/package.json': JSON.stringify({ name: 'cart', scripts: { test: 'vitest' } }) };
   const projects = await findProjects(treeOf({ ...filesOf(scripts, { workspaces: ['cart'] }), ...cart }));
   const { tests } = await findOwnCommands(projects, ['cart/a.js']);
-  expect(tests.map(({ command }) => command.folder)).toEqual(expected ? ['', 'cart'] : ['']);
+  expect(tests.map(({ command }) => command.folder)).toEqual(expected === 'apart from' ? ['', 'cart'] : ['']);
 });
 
 test('scripts that call each other very often are read to an end', async () => {
