@@ -123,8 +123,10 @@ const causeTable: Readonly<Record<CheckProblem['code'], CauseRow>> = {
   },
   'no-sandbox': {
     ...ofPc,
+    advice: 'none',
     brief: 'jobs of CI need a sandbox',
-    problem: (_, pc) => `the steps of \`.peer/checks.yml\` need a sandbox, and ${pc} has none`,
+    problem: (need, pc) =>
+      `the steps of \`.peer/checks.yml\` need a sandbox${/\w/.test(need) ? ` for ${need}` : ''}, and ${pc} has none: install one there, or set its test command with \`verify\``,
     error: () => 'the PC has no sandbox',
   },
   'too-slow': {

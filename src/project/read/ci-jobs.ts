@@ -17,6 +17,7 @@ import {
   toolInstallPattern,
 } from './commands/commands.ts';
 import { hasOnlyKnownOptions } from './install-options.ts';
+import { findSandboxNeed } from './plain-job.ts';
 import type { Project } from './projects.ts';
 import { adaptPythonSteps } from './python/python-steps.ts';
 import type { CiJob, CiStep } from './workflows/workflow.ts';
@@ -34,7 +35,7 @@ export interface RoledJob extends CiJob, Pick<Job, 'projectIds'> {
 }
 
 export interface PcFacts extends Pick<Pipeline, 'servicesStartedBy'> {
-  /** The steps of CI assume a machine that is thrown away, so they run only in a sandbox. */
+  /** The steps of CI assume a machine that is thrown away, so they need a sandbox. `plain-job.ts` has the exception. */
   readonly isConfined: boolean;
 }
 
@@ -87,7 +88,7 @@ export function assignRoles(ciJob: CiJob, projects: readonly Project[], pc: PcFa
     })),
     projectIds: [...new Set([...installed, ...(isBare ? [] : used), ...repeated].map(({ id }) => id))],
     isGuess: byWords.length === 0,
-    obstacle: findObstacle(ciJob, pc),
+    obstacle: pc.isConfined ? findObstacle(ciJob, pc) : findLackOfSandbox({ ...ciJob, steps: remaining }),
   };
 }
 
@@ -174,8 +175,12 @@ function guessTestStep(job: CiJob, steps: readonly CiStep[]): readonly CiStep[] 
   ).slice(-1);
 }
 
-function findObstacle({ services, steps }: CiJob, { isConfined, servicesStartedBy }: PcFacts): CheckCause | null {
-  if (!isConfined) return { code: 'no-sandbox', subject: '' };
+function findLackOfSandbox(job: CiJob): CheckCause | null {
+  const subject = isFileTestJob(job) ? findSandboxNeed(job) : '';
+  return subject === null ? null : { code: 'no-sandbox', subject };
+}
+
+function findObstacle({ services, steps }: CiJob, { servicesStartedBy }: PcFacts): CheckCause | null {
   if (servicesStartedBy === 'nobody' && services.length > 0)
     return { code: 'ci-service', subject: services.map((service) => nameService({ service })).join(', ') };
   const needsDocker = steps.some((step) => !canRun(step) && hasRole(step, 'docker'));

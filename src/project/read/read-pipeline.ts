@@ -128,7 +128,7 @@ export async function readPipeline(request: PipelineRequest): Promise<Pipeline> 
         .map(({ id }) => id),
     })),
     deploymentFiles: changedPaths.flatMap((path) => findDeploymentFile(path, jobs)),
-    problem: settings.verify === null ? findFileProblem(ciJobs, own, isConfined) : null,
+    problem: settings.verify === null ? findFileProblem(ciJobs, own) : null,
   };
 }
 
@@ -171,6 +171,9 @@ function usesCiSteps({ settings: { setup, lend }, isConfined }: PipelineRequest,
   return isConfined && (jobs.some(isFileTestJob) || !isOwnEnvironment);
 }
 
+const isBeyondPc = ({ obstacle }: RoledJob): boolean =>
+  obstacle?.code === 'no-sandbox' || obstacle?.code === 'ci-service';
+
 function chooseStrategies(
   request: PipelineRequest,
   jobs: readonly RoledJob[],
@@ -179,8 +182,7 @@ function chooseStrategies(
   changedPaths: readonly string[],
 ): Strategies {
   const { verify } = request.settings;
-  const { isConfined } = request;
-  if (verify === null && isConfined && jobs.some((job) => isFileTestJob(job) && job.obstacle?.code !== 'ci-service'))
+  if (verify === null && jobs.some((job) => isFileTestJob(job) && !isBeyondPc(job)))
     return readFileStrategies(jobs, own.tests, listAllTests(projects));
   const usesSteps = usesCiSteps(request, jobs);
   const tests = own.tests.filter((one) => !(usesSteps && one.command.isImplied && isTestedByCi(one, jobs)));
@@ -208,7 +210,7 @@ function isTestedByCi(own: OwnCommand, jobs: readonly RoledJob[]): boolean {
 }
 
 /** Where the job `test` cannot run, the projects' own commands stand in only if it has nothing else. */
-function findFileProblem(jobs: readonly RoledJob[], { tests }: OwnCommands, isConfined: boolean): CheckCause | null {
+function findFileProblem(jobs: readonly RoledJob[], { tests }: OwnCommands): CheckCause | null {
   const [mistake] = jobs.find(({ id }) => id === checksFile)?.steps ?? [];
   if (mistake?.leftOut) {
     const subject = `${checksFile}, ${mistake.leftOut.subject}`.replaceAll(/[^ -~]/g, '?');
@@ -216,8 +218,11 @@ function findFileProblem(jobs: readonly RoledJob[], { tests }: OwnCommands, isCo
   }
   const isOwn = ({ name, commands }: RoledStep): boolean =>
     commands.length === 1 && tests.some(({ command }) => command.name === name);
-  const cannotRun = jobs.filter((job) => isFileTestJob(job) && (!isConfined || job.obstacle?.code === 'ci-service'));
-  return cannotRun.find(({ services, steps }) => services.length > 0 || !steps.every(isOwn))?.obstacle ?? null;
+  const needsServer = ({ services, env, steps }: RoledJob): boolean =>
+    services.length > 0 ||
+    [env, ...steps.map((step) => step.env)].flatMap(Object.values).some((value) => value.includes('://'));
+  const cannotRun = jobs.filter((job) => isFileTestJob(job) && isBeyondPc(job));
+  return cannotRun.find((job) => needsServer(job) || !job.steps.every(isOwn))?.obstacle ?? null;
 }
 
 /** The same for every change, so that all working copies can share the warm checkout. */
