@@ -57,6 +57,9 @@ jobs:
         run: node scripts/check-doctor.ts self-test ${{ matrix.sandbox == 'sandbox-runtime' && 'sandbox' || '' }}
       - run: npm run demo
         if: ${{ !cancelled() }}
+      - name: Take a task to its end with the real Codex and Claude Code
+        run: npm run test:codex -- without-sandbox
+        if: ${{ !cancelled() && matrix.sandbox == 'none' }}
       - run: npm test
         if: ${{ !cancelled() && matrix.sandbox == 'none' }}
       - run: npm run test:sandbox-runtime
