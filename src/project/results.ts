@@ -26,6 +26,8 @@ export interface JobResult {
   readonly cause: CheckCause | null;
   /** The hosts that the sandbox has blocked during commands that have passed all the same. */
   readonly toleratedHosts?: readonly string[];
+  /** The dependencies whose install scripts npm has skipped. */
+  readonly skippedScripts?: readonly string[];
   readonly unlockedInstalls?: InstallTimes;
   /** Whether the job has used packages that an earlier attempt has installed. */
   readonly hasEarlierInstall?: boolean;
@@ -212,6 +214,9 @@ export const isOutage = ({ summary, obstacle, blockedHosts = [] }: CommandFailur
 
 export const blockedHostsOf = (step: StepResult): readonly string[] =>
   (step.type === 'failed' && step.failure.blockedHosts) || [];
+
+/** The words of npm 12. */
+export const skippedScriptsWarning = 'install scripts blocked because they are not covered by allowScripts';
 
 export const missingLibraries = 'system libraries';
 

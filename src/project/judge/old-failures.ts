@@ -1,5 +1,6 @@
 /** Collects what a person needs to know about tests that fail without the change too. None of it decides anything. */
-import { findStep, listSteps, type StepResult } from '../results.ts';
+import { clip } from '../../base/lines.ts';
+import { findStep, listSteps, type Results, type StepResult, skippedScriptsWarning } from '../results.ts';
 import { findNewlyBlockedHost } from './blocked-hosts.ts';
 import { failureLinesOf, listErrors, listTestNames } from './failures.ts';
 import { type SuiteInput, type SuiteJudgement, stepsOf, sumCounts } from './suite.ts';
@@ -22,6 +23,18 @@ function haveSameTests(a: StepResult, b: StepResult): boolean {
     listFailedTests(b).some((name) => failedNames.has(name)),
   ];
   return signs.filter(Boolean).length >= 2;
+}
+
+/**
+ * People see only the first error, so it also quotes the install's warning. Most such scripts only print a message, so
+ * the warning is worth nothing unless tests fail.
+ */
+function withSkippedScripts(errors: readonly string[], results: Results): string[] {
+  const packages = new Set(Object.values(results).flatMap(({ skippedScripts = [] }) => skippedScripts));
+  if (packages.size === 0) return [...errors];
+  const [first, ...others] = errors;
+  const warning = `npm warn ${skippedScriptsWarning}: ${[...packages].join(', ')}`;
+  return [first === undefined ? warning : `${clip(first, 150)} (${warning})`, ...others];
 }
 
 /** `named` is the failure that the verdict names. It may be that of a step before the tests. */
@@ -63,6 +76,6 @@ export function collectOldFailures(
     failed: sumCounts(counts, 'failed'),
     names: [...names].slice(0, maxNames),
     omittedNames: Math.max(0, names.size - maxNames),
-    errors: [...new Set(errors)],
+    errors: withSkippedScripts([...new Set(errors)], change),
   };
 }

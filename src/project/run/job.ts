@@ -239,9 +239,11 @@ export async function openJob(
 export async function describeJob(checkout: Checkout, runner: StepRunner, job: Job, testIds: readonly string[]) {
   const test = job.steps.find(({ id, role }) => role === 'test' && testIds.includes(id));
   const names = test === undefined ? [] : Object.keys((await runner.shellOf(test)).variables);
+  const cachedSkips = Object.values(checkout.setup.record.installs).flatMap((one) => one.skippedScripts ?? []);
   return {
     tools: checkout.toolchain.tools,
     toleratedHosts: [...checkout.shell.toleratedHosts],
+    skippedScripts: [...cachedSkips, ...checkout.shell.skippedScripts],
     unlockedInstalls: checkout.setup.unlockedInstalls,
     hasEarlierInstall: checkout.setup.hasEarlierInstall,
     partialInstalls: await checkout.setup.listPartialInstalls(job.projectIds),

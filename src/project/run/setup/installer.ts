@@ -150,6 +150,8 @@ export class Installer {
     const submodulesBefore = stampSubmodules();
     const listCaches = () => (project.ecosystem.installsOnlyPackages ? listUnknownCaches(this.#options.home) : []);
     const cachesBefore = listCaches();
+    const { skippedScripts } = this.#options.shell;
+    const skippedBefore = skippedScripts.length;
     const manifests = command.ownScripts?.inertManifests ?? {};
     const { result, outputs } = await recordOutputs(root, () =>
       withInertManifests({ clone, scratchDir: this.#options.scratchDir }, manifests, () =>
@@ -172,6 +174,7 @@ export class Installer {
       ...(command.mayGenerate && (paths.length > 0 || treeHash === '') && { generated: { paths, treeHash } }),
       ...((fallback ?? command).isUnlocked && { unlockedAtMs: startedAtMs }),
       ...(fallback && { fallback: fallback.name }),
+      ...(skippedScripts.length > skippedBefore && { skippedScripts: skippedScripts.slice(skippedBefore) }),
       key,
       atMs: startedAtMs,
       outdatedLocks,

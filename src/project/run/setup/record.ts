@@ -13,6 +13,8 @@ const installSchema = z.object({
   unlockedAtMs: z.number().optional(),
   /** The name of the fallback that it has needed. */
   fallback: z.string().optional(),
+  /** The dependencies whose install scripts npm has skipped. */
+  skippedScripts: pathsSchema.optional(),
   /** The lock files that the install would rewrite. */
   outdatedLocks: pathsSchema,
   /** The files and folders that hold its third-party packages. */

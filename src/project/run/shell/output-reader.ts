@@ -7,6 +7,7 @@ import { GoEvents } from './go-events.ts';
 import { LineOrigins, type OutputLine } from './line-origins.ts';
 import { PrefixStripper } from './prefixes.ts';
 import type { LineOrigin } from './runner-blocks.ts';
+import { SkippedScriptCollector } from './skipped-scripts.ts';
 import { TestCounter } from './test-count.ts';
 
 /** Playwright fills the heading of a failed test with a rule, whose length depends on the line number. */
@@ -22,6 +23,7 @@ export class OutputReader {
   readonly #failures = new FailureCollector();
   readonly #errors = new ErrorCollector();
   readonly #causes = new CauseCollector();
+  readonly #skippedScripts = new SkippedScriptCollector();
   readonly #excerpt = new Excerpt();
   readonly #counter = new TestCounter();
   readonly #goEvents = new GoEvents(this.#counter);
@@ -53,7 +55,8 @@ export class OutputReader {
     const tests = this.#counter.end();
     const { endsInFailure } = this.#counter;
     const summary = { ...this.#failures.end(), ...this.#causes.end(), errors: this.#errors.end() };
-    return { tests, endsInFailure, summary, excerpt: this.#excerpt.end(), outputs: Object.fromEntries(this.#outputs) };
+    const [outputs, skippedScripts] = [Object.fromEntries(this.#outputs), [...this.#skippedScripts.packages]];
+    return { tests, endsInFailure, summary, excerpt: this.#excerpt.end(), outputs, skippedScripts };
   }
 
   /** Returns the line without colours, padding and prefix. */
@@ -72,5 +75,6 @@ export class OutputReader {
     this.#excerpt.push(raw, kind === 'failure');
     if (origin !== 'passed') this.#errors.push(bare, kind === 'failure', origin);
     this.#causes.push(bare);
+    this.#skippedScripts.push(bare);
   }
 }

@@ -120,6 +120,8 @@ export class Shell {
   hasRunCommands = false;
   /** The hosts that the sandbox has blocked during commands that have passed. */
   readonly toleratedHosts = new Set<string>();
+  /** The dependencies whose install scripts npm has skipped, in the order of its warnings. */
+  readonly skippedScripts: string[] = [];
   readonly #options: ShellOptions;
   /**
    * Background processes, such as a database, that a setup or a job has left running. These servers are suspended while no
@@ -210,7 +212,8 @@ export class Shell {
     const hasLeftServers = exit.type === 'exited' && exit.hasLeftServers === true;
     if (hasLeftServers) this.#servers.push({ tree: findProcessTree(processTag), resume: async () => {} });
     if (exit.type === 'interrupted') throw signal.reason;
-    const { tests, endsInFailure, summary, excerpt, outputs } = reader.end();
+    const { tests, endsInFailure, summary, excerpt, outputs, skippedScripts } = reader.end();
+    this.skippedScripts.push(...skippedScripts);
     // A pipe or `|| true` loses the runner's exit code.
     const reportsFailures = (stage === 'test' || stage === 'check') && endsInFailure;
     const exitDescription =
