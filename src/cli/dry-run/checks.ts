@@ -93,13 +93,13 @@ function failureOf(step: SetupStep): CommandFailure | undefined {
   return step.type === 'ran' ? step.installFailure : undefined;
 }
 
-function describeFailedInstall({ steps }: DryRunResult['setup']): string | undefined {
-  const step = steps.find(failureOf);
-  const failure = step && failureOf(step);
-  return (
-    failure &&
-    `${inlineCode(formatWithFolder(failure.command, step.command.folder), 80)} (it ${failure.exitDescription})`
-  );
+/** Names the installs that are to blame if no change can be verified. Nothing else works without the packages. */
+export function listFaultyInstalls({ setup, verdict }: DryRunResult): readonly string[] {
+  if (verdict?.type === 'passed') return [];
+  return setup.steps.flatMap((step) => {
+    const failure = verdict === null && step.type !== 'failed' ? undefined : failureOf(step);
+    return failure ? formatWithFolder(failure.command, step.command.folder) : [];
+  });
 }
 
 /** Whether this PC lacks something for each command that waits. One that merely fails may be mistyped. */
@@ -108,10 +108,11 @@ function isExplainedWait(verdict: Verdict): boolean {
   return waiting.length > 0 && waiting.every(({ cause }) => cause !== undefined && !isUnexplained({ problem: cause }));
 }
 
-/** Puts the environment between the clone and the commands. A strategy that the other one has replaced is not bad. */
+/** Puts the environment between the clone and the commands. A strategy that the other one has replaced is not bad, but `faults` are. */
 export function orderChecks(
   checks: readonly Check[],
   { others, environment, verdict }: DryRunResult,
+  faults: readonly (Check | undefined)[],
 ): readonly Check[] {
   const copies = others.map(
     ({ slug, folder, commit }): Check => ({
@@ -124,12 +125,11 @@ export function orderChecks(
     return { name: kind, ...(state === 'works' ? goodFinding(detail) : warningFinding(detail)) };
   });
   return checks
-    .map(
-      (check): Check =>
-        check.state === 'bad' && verdict && (verdict.type === 'passed' || isExplainedWait(verdict))
-          ? { ...check, state: 'warning' }
-          : check,
-    )
+    .map((check): Check => {
+      if (faults.includes(check)) return { ...check, state: 'bad' };
+      const isExcused = verdict !== null && (verdict.type === 'passed' || isExplainedWait(verdict));
+      return check.state === 'bad' && isExcused ? { ...check, state: 'warning' } : check;
+    })
     .toSpliced(checks.findIndex(({ name }) => name === 'clone') + 1, 0, ...copies, ...rows);
 }
 
@@ -172,7 +172,6 @@ function listSetupFindings(result: DryRunResult): readonly Check[] {
     ...(verdict?.missingBrowsers ?? []).map((text) => warn('browser', `the checks ran without ${text}`)),
     ...(installHosts.length === 0 ? [] : [warn('install', describeInstallHosts(installHosts))]),
     ...(gap === null ? [] : [warn('test', `${gap}, so a change there cannot be verified`)]),
-    ...(hasSetupFailed(result) ? [{ name: 'setup', ...badFinding('it has failed') }] : []),
   ];
 }
 
@@ -206,11 +205,12 @@ const compareWithoutSandboxText =
 
 /** Says whether a harmless change would be verified, and why not. */
 function describeVerdict(result: DryRunResult, isSandboxed: boolean, hasOwnCommand: boolean): readonly Check[] {
-  const { setup, environment, verdict } = result;
+  const { environment, verdict } = result;
   if (verdict === null) return [{ name: 'test', ...goodFinding('switched off in config.json') }];
   if (verdict.type === 'passed') return [{ name: 'verdict', ...goodFinding('a harmless change would be verified') }];
-  // Nothing else works without the packages.
-  const fault = describeFailedInstall(setup) ?? environment.find(({ state }) => state === 'broken')?.text;
+  // A failed install has its own row, and explains all that breaks after it.
+  const fault =
+    listFaultyInstalls(result).length > 0 ? undefined : environment.find(({ state }) => state === 'broken')?.text;
   const advice = describeNeededRepositories(verdict);
   // If no test has failed by name, a typo in the setting is the likelier cause.
   const suspectsCommand = hasOwnCommand && !oldFailuresOf(verdict)?.names.length;

@@ -19,7 +19,7 @@ import { createVisibleFolder, removeVisibleFolderIfEmpty } from '../../git/works
 import { locateHome } from '../../peer/home/home.ts';
 import { commandScratchOf } from '../../peer/home/scratch.ts';
 import { dryRun } from '../../project/dry-run.ts';
-import { toFailureReport } from '../../project/judge/failures.ts';
+import { listErrors, toFailureReport } from '../../project/judge/failures.ts';
 import { listWaitingChecks } from '../../project/judge/verdict.ts';
 import { formatWithFolder } from '../../project/pipeline.ts';
 import { Programs } from '../../project/run/programs.ts';
@@ -36,7 +36,14 @@ import { type Context, clientOf } from '../context.ts';
 import { findWatchJson, parseOtherRepositories, requireOnForge } from '../forge/other-repositories.ts';
 import { fetchNames } from '../forge/repository-names.ts';
 import { rememberCloneOrWarn } from '../work/local-work.ts';
-import { adviseOnOwnCommand, describePipeline, findErrorLine, orderChecks, summarizeDryRun } from './checks.ts';
+import {
+  adviseOnOwnCommand,
+  describePipeline,
+  findErrorLine,
+  listFaultyInstalls,
+  orderChecks,
+  summarizeDryRun,
+} from './checks.ts';
 import { buildFixPrompt } from './fix-prompt.ts';
 import { compareWithMesh } from './mesh-findings.ts';
 
@@ -92,7 +99,8 @@ export async function dryRunRepository(
     err('stopping, and deleting the temporary clone …');
     abortController.abort(usageError('the test run was stopped'));
   };
-  const listener = createCommandListener(context, checks);
+  const checkByCommand = new Map<string, Check>();
+  const listener = createCommandListener(context, checks, checkByCommand);
   let isWarmingUp = false;
   process.once('SIGINT', onSignal).once('SIGTERM', onSignal);
   try {
@@ -136,7 +144,8 @@ export async function dryRunRepository(
     if (broken?.tail)
       err([sanitizeLine(broken.text), ...broken.tail.split('\n').slice(-maxTailLines).map(sanitizeLine)].join('\n  '));
     const ownFaults = await compareWithMesh(clientOf(context), formatRepository(repository), dryRunResult.verdict);
-    const allChecks = [...orderChecks(checks, dryRunResult), ...otherPcRows, ...summary.checks, ...ownFaults];
+    const faults = listFaultyInstalls(dryRunResult).map((name) => checkByCommand.get(sanitizeLine(name)));
+    const allChecks = [...orderChecks(checks, dryRunResult, faults), ...otherPcRows, ...summary.checks, ...ownFaults];
     const { verdict, environment, checksFile } = dryRunResult;
     const awaitsOtherPc = verdict !== null && listWaitingChecks(verdict).length > 0;
     const [verifyKey = '', ownCommand] = entryFor(names, options.verify.commands) ?? [];
@@ -194,9 +203,13 @@ async function findOtherIds(context: Context, repository: Repository, texts?: re
  * Creates a listener for the dry run's commands. The listener prints progress, and appends each command's result to
  * `checks`.
  */
-function createCommandListener({ err, isTerminal }: Context, checks: Check[]): (event: ShellEvent) => void {
+function createCommandListener(
+  { err, isTerminal }: Context,
+  checks: Check[],
+  checkByCommand: Map<string, Check>,
+): (event: ShellEvent) => void {
   let lastPrintedAt = 0;
-  const listedNames = new Set<string>();
+  const installErrors = new Set<string>();
   return (event) => {
     const name = sanitizeLine(formatWithFolder(event.command.name, event.command.folder));
     if (event.type === 'output') {
@@ -209,8 +222,12 @@ function createCommandListener({ err, isTerminal }: Context, checks: Check[]): (
       const check = toCheck(name, event);
       err(`  ${check.state === 'good' ? 'passed: ' : ''}${check.detail}`);
       // Each job has a setup of its own. The preparing steps are listed with the environment.
-      if (listedNames.has(name) || stage === 'prepare') return;
-      listedNames.add(name);
+      if (checkByCommand.has(name) || stage === 'prepare') return;
+      // The fallback of an install often fails for the same reason.
+      const installError = stage === 'install' && failure && `${event.command.folder} ${listErrors(failure)[0]}`;
+      if (installError && installErrors.has(installError)) return;
+      if (installError) installErrors.add(installError);
+      checkByCommand.set(name, check);
       checks.push(check);
       if (failure !== null && !hasNoTests(event)) {
         const { output } = toFailureReport(failure, '', failure.tail.split('\n').slice(-maxTailLines).join('\n'));

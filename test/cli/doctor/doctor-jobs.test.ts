@@ -89,7 +89,8 @@ it('names a failed install first, with both versions, and starts no step that ne
     PEER_HOME: world.home,
     PATH: `${bin}:${process.env.PATH}`,
   });
-  expect(stdout).toMatch(/^BAD +first fault +`npm install --no-package-lock` \(it ended with exit code 1\)/m);
+  expect(stdout.match(/^BAD +\w+/gm)?.map((row) => row.split(/ +/)[1])).toEqual(['install', 'cause']);
+  expect(stdout).toMatch(/^BAD +install +npm install --no-package-lock ended with exit code 1/m);
   expect(stdout).toMatch(/^BAD +cause .*`npm install --no-package-lock` fails.*"8\.1\.0"\. Got "8\.9\.0"/m);
   expect(stdout).not.toMatch(/some tests may not have run|codegen` \(it/);
   expect(stderr).not.toMatch(/^npx .* …$/m);
