@@ -264,11 +264,17 @@ const baseSettings: readonly (readonly [key: string, value: string])[] = [
  */
 const userRepoSettings: readonly (readonly [string, string])[] = [['safe.bareRepository', 'all']];
 
+/** git reads the user's `ignore` and `attributes` files even without their config. They must not shape an agent's commit. */
+const peerRepoSettings: readonly (readonly [string, string])[] = [
+  ['core.excludesFile', '/dev/null'],
+  ['core.attributesFile', '/dev/null'],
+];
+
 function buildEnv(options: GitOptions): Record<string, string> {
   const { gitDir, remote, loadsUserConfig = remote !== undefined, env } = options;
   const settings = [
     ...baseSettings,
-    ...(loadsUserConfig && remote === undefined ? userRepoSettings : []),
+    ...(loadsUserConfig && remote === undefined ? userRepoSettings : peerRepoSettings),
     ...(options.settings ?? []),
     ...authSettings(remote),
   ];

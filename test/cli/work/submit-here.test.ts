@@ -3,7 +3,7 @@
 import { generateKeyPairSync, randomBytes } from 'node:crypto';
 import { readFileSync, rmSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { ControlError } from '../../../src/peer/control/errors.ts';
 import { runAgent } from '../../git/support.ts';
 import { endedAs } from '../../peer/control/fake-service.ts';
@@ -31,6 +31,16 @@ async function arrived(id: string): Promise<{ readonly clone: string; readonly c
     ),
   };
 }
+
+it('leaves out what the user’s own ignore file lists', async () => {
+  const configHome = join(laptop, '..', 'config');
+  write(configHome, { 'git/ignore': '*.sql\n' });
+  vi.stubEnv('XDG_CONFIG_HOME', configHome);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  write(laptop, { 'parser.ts': 'two\n', 'dump.sql': 'private\n' });
+  const { id } = await desk.handOver(laptop);
+  expect((await arrived(id)).changes).toEqual(['M\tparser.ts']);
+});
 
 it('sends commits, staged and unstaged changes, deletions and binary files, but nothing that is ignored or secret', async () => {
   const picture = randomBytes(5_000);
