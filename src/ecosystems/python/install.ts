@@ -100,6 +100,23 @@ const withoutProject = <T extends ProjectCommand>(command: T): T & InstallFallba
 /** Lets Python import the project's modules, as an editable install would. */
 const addToPathScript = `uv run --no-sync python -c 'import os, sysconfig; print(os.getcwd(), os.path.abspath("src"), sep="\\n", file=open(sysconfig.get_path("purelib") + "/application.pth", "a"))'`;
 
+const hasOwnIndexTest =
+  '[ -n "$UV_DEFAULT_INDEX$UV_INDEX_URL" ] || grep -qs :// "$UV_CONFIG_FILE" "$XDG_CONFIG_HOME/uv/uv.toml" "$HOME/.config/uv/uv.toml"';
+
+/**
+ * Returns the shell word that makes `uv sync` reject an outdated lock file. With a mirror in this PC's settings, `--locked`
+ * rejects every lock file that names the usual index. So the lock file is first checked against that index.
+ */
+async function findStrictLockOption(uvProjects: readonly Tree[]): Promise<string> {
+  const lock = (await uvProjects[0]?.read('uv.lock')) ?? '';
+  const manifests = (await Promise.all(uvProjects.map((one) => one.read('pyproject.toml')))).join('\n');
+  const indexes = new Set(lock.match(/(?<=^source = \{ registry = ")https?:[^"]+/gm));
+  const [usual, other] = [...indexes].filter((url) => !manifests.includes(url.replace(/\/$/, '')));
+  if (usual === undefined || other !== undefined) return '--locked';
+  const check = `uv lock --locked --default-index ${shellQuote(usual)} > /dev/null 2>&1`;
+  return `"$({ ${hasOwnIndexTest}; } && ${check} && echo --frozen || echo --locked)"`;
+}
+
 /** `uv sync` removes the packages that it was not asked for, so each member of a workspace asks for those of all. */
 async function createUvInstall(project: Tree, uvProjects: readonly Tree[]): Promise<InstallCommand> {
   const selection = new Set(uvProjects.length > 1 ? [' --all-packages'] : []);
@@ -115,10 +132,11 @@ async function createUvInstall(project: Tree, uvProjects: readonly Tree[]): Prom
     withoutProject(
       createCommand(project, name, `uv sync ${lockOption} --no-install-project${options} && ${addToPathScript}`),
     );
+  const strictOption = await findStrictLockOption(uvProjects);
   return {
-    ...createCommand(project, 'uv sync', `uv sync --locked${options}`),
+    ...createCommand(project, 'uv sync', `uv sync ${strictOption}${options}`),
     fallbacks: [
-      createApplicationCommand('uv sync', '--locked'),
+      createApplicationCommand('uv sync', strictOption),
       createCommand(project, 'uv sync --frozen', `uv sync --frozen${options}`),
       createApplicationCommand('uv sync --frozen', '--frozen'),
     ],

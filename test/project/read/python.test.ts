@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { beforeEach, describe, expect, test, vi } from 'vitest';
 import type { ScriptStep } from '../../../src/project/pipeline.ts';
 import { findProjects } from '../../../src/project/read/projects.ts';
@@ -32,6 +33,26 @@ describe('the install', () => {
       expect([await canOmit(pyproject), await canOmit(`${pyproject}[tool.maturin]`)]).toEqual([true, false]);
     },
   );
+
+  test('with a mirror on this PC checks the lock file against the index that the project does not declare', async () => {
+    const sources = ['https://pypi.org/simple', 'https://own.example/simple'].map(
+      (url) => `source = { registry = "${url}" }`,
+    );
+    const files = {
+      'pyproject.toml': `${pyproject}[[tool.uv.index]]\nurl = "https://own.example/simple"`,
+      'uv.lock': sources.join('\n'),
+    };
+    const { line = '' } = (await installOf(files)) ?? {};
+    /** This `uv` finds the lock file current only with PyPI, and prints how it is asked to install. */
+    const uv =
+      'uv() { case $1 in lock) [ "$4" = https://pypi.org/simple ] && [ -z "$IS_OUTDATED" ];; *) echo "$2";; esac; }';
+    const run = (env: object): string =>
+      execFileSync('/bin/sh', ['-c', `${uv}; ${line}`], { env: { PATH: process.env.PATH, ...env } })
+        .toString()
+        .trim();
+    const mirror = { UV_DEFAULT_INDEX: 'https://mirror.example/simple' };
+    expect([run(mirror), run({ ...mirror, IS_OUTDATED: '1' }), run({})]).toEqual(['--frozen', '--locked', '--locked']);
+  });
 
   test('uses Poetry for its own tables, also without a lock file', async () => {
     const install = await installOf({ 'pyproject.toml': '[tool.poetry.dependencies]\ncents = "*"' });
