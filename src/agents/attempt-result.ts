@@ -1,6 +1,7 @@
 import { messageOf } from '../base/exit.ts';
 import { clip, oneLine } from '../base/lines.ts';
 import { codeOf } from '../base/retry.ts';
+import { createPathShortener } from '../base/text/local-paths.ts';
 import { ForgeError, type ForgeErrorCode } from '../forge/errors.ts';
 import { formatRefusal, remedyFor } from '../forge/git/refusal.ts';
 import { GrantError } from '../forge/other-repositories.ts';
@@ -129,7 +130,7 @@ export function errorToAttemptResult(error: unknown, costUsd: number | null, can
     return failedResult(formatRefusal(error, remedy), costUsd, remedy.by !== 'agent');
   const cause = error instanceof HostFaultError ? error.faultCause : canRetryAtNoCost ? refusalCauseOf(error) : null;
   if (cause !== null) return refusedResult(cause);
-  const message = messageOf(error);
+  const message = createPathShortener([])(messageOf(error));
   return failedResult(message, costUsd, isPermanentError(error));
 }
 

@@ -22,7 +22,7 @@ const listBlockedHosts = (ending: Ending): readonly string[] =>
 
 function toStepResult({ id, name, folder, role }: Step, ending: Ending): StepResult {
   const { exit, output, blocked } = typeof ending === 'string' ? { exit: 0, output: ending, blocked: '' } : ending;
-  const reader = new OutputReader('/code/widgets', () => {});
+  const reader = new OutputReader(['/code/widgets'], () => {});
   for (const line of output.split('\n')) reader.push(line);
   const { tests, summary } = reader.end();
   const step = { id, name, folder, role, tests };

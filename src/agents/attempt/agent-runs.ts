@@ -20,6 +20,7 @@ import {
 import { registerLoginSecrets } from '../executors/login-secrets.ts';
 import { UsageTotals } from '../executors/usage-totals.ts';
 import type { StepDeps } from './deps.ts';
+import { createAgentPathShortener, withShortPaths } from './steps/short-paths.ts';
 
 /** Maximum number of model turns in one agent run. High enough for any issue, but stops an agent that loops. */
 export const defaultMaxTurns = 200;
@@ -122,10 +123,11 @@ export class AgentRuns {
         if (forwarded !== null) this.#onEvent(forwarded);
       });
       this.hasAgentStarted = true;
-      if (outcome.type !== 'finished' && outcome.type !== 'asked') return outcome;
-      onAnswer?.();
-      if (!isReview) this.#onEvent({ type: 'turn-finished' });
-      return outcome;
+      if (outcome.type === 'finished' || outcome.type === 'asked') {
+        onAnswer?.();
+        if (!isReview) this.#onEvent({ type: 'turn-finished' });
+      }
+      return withShortPaths(outcome, createAgentPathShortener(sandbox, attemptPaths, runOptions.outputDir));
     } finally {
       clearInterval(clockTimer);
       this.#spentMs += clock.tick();

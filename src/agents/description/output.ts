@@ -14,7 +14,7 @@ import { findLinks } from '../../forge/text/markdown/rewrite.ts';
 export const textFileName = 'pull-request.md';
 export const maxPictures = 6;
 export const maxPictureBytes = 5 * 1024 ** 2;
-const maxTextBytes = 1024 ** 2;
+export const maxTextBytes = 1024 ** 2;
 
 export interface AgentOutput {
   /** Null if the first line is not a title. */

@@ -30,7 +30,7 @@ const without = (build: string, rest = '1 failed'): Run => ({
 });
 
 function readOutput(name: string, output: string) {
-  const reader = new OutputReader('/code/shop', () => {});
+  const reader = new OutputReader(['/code/shop'], () => {});
   for (const line of output.split('\n')) reader.push(line);
   const { tests, summary } = reader.end();
   const exit = { exitDescription: 'ended with exit code 1', exitCode: 1, obstacle: null, missingRoute: null };

@@ -28,6 +28,7 @@ import type { Notes } from '../notes.ts';
 import type { At, Progress, Turn, TurnRequest, Work } from '../progress/progress.ts';
 import type { SavePoint } from '../progress/resume.ts';
 import type { Briefing } from './briefing.ts';
+import { createAgentPathShortener, withShortDescription } from './short-paths.ts';
 import { TurnLimit } from './turn-limit.ts';
 import type { Workbench } from './workbench.ts';
 
@@ -106,7 +107,7 @@ export class Conversation {
     const prompts = await this.#takePrompts(progress, briefing);
     if (this.startedAtMs === null) await this.#turnLimit.recordStart();
     this.startedAtMs ??= performance.now();
-    const run = (): Promise<ExecutorOutcome> =>
+    const runAgent = (): Promise<ExecutorOutcome> =>
       runs.run(executor, {
         ...prompts,
         standingRules,
@@ -126,6 +127,8 @@ export class Conversation {
         sessionDir: workspace.sessionDir,
         outputDir: workspace.outputDir,
       });
+    const shorten = createAgentPathShortener(sandbox, workspace.sandboxPaths, workspace.outputDir);
+    const run = () => withShortDescription(workspace.outputDir, shorten, runAgent);
     // A checkpoint resumes all processes when it ends, so the last one must end before the servers are suspended again.
     const outcome = await checkout.shell
       .withServersResumed(() => (point === null ? run() : checkpointer.saveDuring(run, point)))

@@ -1,4 +1,5 @@
 import { oneLine } from '../../../base/lines.ts';
+import { createPathShortener } from '../../../base/text/local-paths.ts';
 import { CauseCollector } from './causes.ts';
 import { ErrorCollector } from './errors.ts';
 import { Excerpt } from './excerpt.ts';
@@ -28,12 +29,12 @@ export class OutputReader {
   readonly #counter = new TestCounter();
   readonly #goEvents = new GoEvents(this.#counter);
   readonly #outputs = new Map<string, string>();
-  readonly #clone: string;
+  readonly #shortenPaths: (text: string) => string;
   readonly #show: (line: string) => void;
 
-  /** `show` gets the output as people read it. */
-  constructor(clone: string, show: (line: string) => void) {
-    this.#clone = clone;
+  /** `clones` are the paths by which a command may know its clone. `show` gets the output as people read it. */
+  constructor(clones: readonly string[], show: (line: string) => void) {
+    this.#shortenPaths = createPathShortener(clones);
     this.#show = show;
   }
 
@@ -62,10 +63,11 @@ export class OutputReader {
   /** Returns the line without colours, padding and prefix. */
   #read(line: string): string {
     this.#show(line);
-    // Without a sandbox, the starting commit is tested in another folder.
-    const text = oneLine(line.replaceAll(this.#clone, ''), 500).replaceAll(/ +/g, ' ').replace(rulePattern, '');
+    // The output is published, and compared with that of the base commit, which is tested in another folder.
+    const raw = this.#shortenPaths(line);
+    const text = oneLine(raw, 500).replaceAll(/ +/g, ' ').replace(rulePattern, '');
     const bare = this.#prefixes.strip(text);
-    this.#origins.push({ raw: line, text, bare });
+    this.#origins.push({ raw, text, bare });
     return bare;
   }
 

@@ -196,7 +196,7 @@ export class Shell {
       paths,
     );
     const obstacleFinder = new ObstacleFinder(() => sandbox.blockedHosts());
-    const reader = new OutputReader(paths.clone, (line) => {
+    const reader = new OutputReader([paths.clone, sandbox.toSandboxPath(paths.clone, paths)], (line) => {
       obstacleFinder.push(stripControlCharacters(line).replaceAll(paths.clone, ''));
       onEvent({ type: 'output', stage, command, line });
     });

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { OutputReader } from '../../../../src/project/run/shell/output-reader.ts';
 
 function read(output: string) {
-  const reader = new OutputReader('/code/shop', () => {});
+  const reader = new OutputReader(['/code/shop'], () => {});
   for (const line of output.split('\n')) reader.push(line);
   return reader.end().summary;
 }
@@ -108,7 +108,7 @@ test.each([
   ],
   [false, 'Looking in indexes: https://registry.test/simple'],
 ])('it is %s that pip has found no version because of its connection, after: %s', (expected, line) => {
-  const reader = new OutputReader('/code/shop', () => {});
+  const reader = new OutputReader(['/code/shop'], () => {});
   reader.push(line);
   reader.push('ERROR: Could not find a version that satisfies the requirement tax (from versions: none)');
   expect(reader.end().summary.hasFailedDownload).toBe(expected);

@@ -4,7 +4,7 @@ import type { CommandFailure } from '../../../../src/project/results.ts';
 import { OutputReader } from '../../../../src/project/run/shell/output-reader.ts';
 
 function read(lines: readonly string[]) {
-  const reader = new OutputReader('/code/shop', () => {});
+  const reader = new OutputReader(['/code/shop'], () => {});
   for (const line of lines) reader.push(line);
   return reader.end();
 }

@@ -25,7 +25,7 @@ test('a failed result counts the failed tests, and names the first', async () =>
 });
 
 test('a report names a repeated failure once', () => {
-  const reader = new OutputReader('/code/shop', () => {});
+  const reader = new OutputReader(['/code/shop'], () => {});
   for (const line of ['FAIL a', 'error: no URL', 'FAIL b', 'error: no URL']) reader.push(line);
   const failure = { summary: reader.end().summary, tail: 'Done' } as CommandFailure;
   expect(toFailureReport(failure, '').output).toBe('FAIL a\nerror: no URL\nFAIL b\n…\nDone');

@@ -12,7 +12,7 @@ const recorded = (name: string): readonly string[] =>
   readFileSync(new URL(`recorded/${name}.txt`, import.meta.url), 'utf8').split('\n');
 
 function read(lines: readonly string[]): CommandFailure {
-  const reader = new OutputReader('/code/shop', () => {});
+  const reader = new OutputReader(['/code/shop'], () => {});
   for (const line of lines) reader.push(line);
   const { summary, excerpt } = reader.end();
   return { summary, tail: excerpt } as CommandFailure;

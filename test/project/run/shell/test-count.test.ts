@@ -3,7 +3,7 @@ import { compareSummaries } from '../../../../src/project/judge/failures.ts';
 import { OutputReader } from '../../../../src/project/run/shell/output-reader.ts';
 
 function read(output: string) {
-  const reader = new OutputReader('/code/widgets', () => {});
+  const reader = new OutputReader(['/code/widgets'], () => {});
   for (const line of output.split('\n')) reader.push(line);
   return reader.end();
 }
