@@ -24,6 +24,7 @@ export const discrepancySchema = z.discriminatedUnion('type', [
   z.object({ type: z.literal('stranded-work'), places: z.array(strandedPathsSchema).readonly() }),
   z.object({ type: z.literal('ignored-files'), paths: texts }),
   z.object({ type: z.literal('large-folders'), paths: texts }),
+  z.object({ type: z.literal('own-registry'), paths: texts }),
   z.object({ type: z.literal('open-items'), items: texts }),
   /** New text files beside a plan. */
   z.object({ type: z.literal('plan-files'), paths: texts }),
@@ -40,6 +41,7 @@ const topics: Readonly<Record<Discrepancy['type'], string>> = {
   'stranded-work': 'work in a stash, a branch, a worktree or a submodule',
   'ignored-files': 'new files that git ignores',
   'large-folders': 'new folders with many files',
+  'own-registry': "the address of this PC's package registry in its change",
   'open-items': 'commands or steps that it has not finished',
   'plan-files': 'files that it has written beside its plan',
   'invalid-plan': 'mistakes in its plan',
@@ -71,7 +73,7 @@ function chooseEnding(discrepancies: readonly Discrepancy[], subject: 'plan' | '
 
 /** If so, the agent's answer is only for the peer. */
 export const isOnlyScratchFiles = (discrepancies: readonly Discrepancy[]): boolean =>
-  discrepancies.every(({ type }) => type === 'uncommitted-files' || type === 'large-folders');
+  discrepancies.every(({ type }) => ['uncommitted-files', 'large-folders', 'own-registry'].includes(type));
 
 function formatDiscrepancy(discrepancy: Discrepancy): string {
   switch (discrepancy.type) {
@@ -96,6 +98,8 @@ function formatDiscrepancy(discrepancy: Discrepancy): string {
       return `You have created these files, but git ignores them, so they would not be published: ${formatPaths(discrepancy.paths)}. If one belongs to your change, narrow the rule that ignores it or use \`git add --force\`, and commit it. Write it again if an interruption has lost it. Remove the others. People are told the names of those that stay.`;
     case 'large-folders':
       return `Each of these new folders has more than ${maxNewFolderFiles} files, and all would be published: ${formatPaths(discrepancy.paths)}. Keep the files that belong to your change. Delete those that a tool has left, such as caches, downloaded packages and reports, and commit. People are told about the large folders that stay.`;
+    case 'own-registry':
+      return `Your change writes the address of this PC's own package registry into ${formatPaths(discrepancy.paths)}. Others may not reach it. Unless the task needs that registry, remove it from the project's settings, and edit the addresses in lock files so that they name the project's usual registry, with the same versions and checksums. Then commit. People are told about the files that still name it.`;
     case 'open-items':
       return [
         'Your turn ended while these were not finished. Running commands have been stopped, perhaps half-way:',

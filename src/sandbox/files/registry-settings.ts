@@ -17,6 +17,7 @@ export interface RegistrySettings {
   /** File contents, keyed by path relative to the home folder. */
   readonly files: Readonly<Record<string, string>>;
   readonly variables: Readonly<Record<string, string>>;
+  readonly urls: readonly string[];
   /** The registries' `host:port` entries for the sandbox's network allow-list. */
   readonly hosts: readonly string[];
 }
@@ -190,7 +191,13 @@ export async function readRegistrySettings(home: string, env: Environment): Prom
     }
   }
   const variables = registryVariables(env, netrcHosts);
-  return { files, variables, hosts: extractHosts([...Object.values(files), ...Object.values(variables)].join('\n')) };
+  const urls = extractUrls([...Object.values(files), ...Object.values(variables)].join('\n'));
+  return {
+    files,
+    variables,
+    urls: [...new Set(urls.map(({ href }) => href))],
+    hosts: [...new Set(urls.map(toHostEntry))],
+  };
 }
 
 /** Returns the user's settings that allow npm to run install scripts, or to fetch from elsewhere than a registry. */
@@ -232,17 +239,13 @@ const redactTokens = (text: string): string =>
       ),
     );
 
-/**
- * Returns `host:port` for each URL in the text. The allow-list permits a host on the user's local network only if the
- * entry has an explicit port.
- */
-function extractHosts(text: string): readonly string[] {
-  const urls = (text.match(urlPattern) ?? [])
+const extractUrls = (text: string): readonly URL[] =>
+  (text.match(urlPattern) ?? [])
     .flatMap((url) => URL.parse(url) ?? [])
     // Skip 0.0.0.0, which would connect to this PC. Maven's default settings use that address as a dummy mirror to
     // block plain HTTP.
     .filter(({ hostname }) => hostname !== '0.0.0.0');
-  return [
-    ...new Set(urls.map(({ hostname, port, protocol }) => `${hostname}:${port || (protocol === 'http:' ? 80 : 443)}`)),
-  ];
-}
+
+/** The allow-list permits a host on the user's local network only if the entry has an explicit port. */
+const toHostEntry = ({ hostname, port, protocol }: URL): string =>
+  `${hostname}:${port || (protocol === 'http:' ? 80 : 443)}`;

@@ -50,10 +50,19 @@ export function listLeftOut(
   return found.flatMap(subjectsOf).every((subject) => askedAbout.includes(subject)) ? [] : found;
 }
 
-/** The opposite mistake: `git add -A` has swept in a tool's output. */
-export function listSweptIn({ askedAbout }: At<'turn-ended'>, { largeFolders }: Clone): readonly Discrepancy[] {
+/** The agent is asked about this PC's registry once, whichever files name it. */
+export const registrySubject = 'the registry of this PC';
+
+/** The opposite mistake: a tool's output, or the registry that a tool has written down, has got into the change. */
+export function listSweptIn(
+  { askedAbout }: At<'turn-ended'>,
+  { largeFolders, registryPaths }: Clone,
+): readonly Discrepancy[] {
   const paths = largeFolders.filter((folder) => !askedAbout.includes(folder));
-  return paths.length === 0 ? [] : [{ type: 'large-folders', paths }];
+  const found: Discrepancy[] = paths.length === 0 ? [] : [{ type: 'large-folders', paths }];
+  if (registryPaths.length > 0 && !askedAbout.includes(registrySubject))
+    found.push({ type: 'own-registry', paths: registryPaths });
+  return found;
 }
 
 export function subjectsOf(discrepancy: Discrepancy): readonly string[] {
@@ -64,6 +73,8 @@ export function subjectsOf(discrepancy: Discrepancy): readonly string[] {
       return discrepancy.paths;
     case 'stranded-work':
       return discrepancy.places.map(({ location }) => location);
+    case 'own-registry':
+      return [registrySubject];
     case 'open-items':
       return discrepancy.items;
     default:

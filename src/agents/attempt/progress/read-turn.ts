@@ -22,6 +22,8 @@ export interface Clone extends Pick<Omissions, 'strandedWork' | 'ignoredPaths'> 
   readonly uncommittedPaths: readonly string[];
   /** New folders with many files, if the agent can be asked about them. They are published. */
   readonly largeFolders: readonly string[];
+  /** The files in which the change names a package registry of this PC's settings. */
+  readonly registryPaths: readonly string[];
   /** The stranded work of earlier clones that the agent has not brought in or written again. */
   readonly stillLost: Omissions['strandedWork'];
   readonly hasUncommittedChanges: boolean;

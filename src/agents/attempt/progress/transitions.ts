@@ -2,7 +2,7 @@
 import { chooseVerdict } from '../../../project/judge/retest.ts';
 import { isChangeAtFault } from '../../../project/judge/verdict.ts';
 import type { Review } from '../../review/review.ts';
-import { findOmissions, listLeftOut, listSweptIn, subjectsOf } from './left-out.ts';
+import { findOmissions, listLeftOut, listSweptIn, registrySubject, subjectsOf } from './left-out.ts';
 import type { Ending } from './next-step.ts';
 import {
   type At,
@@ -21,9 +21,13 @@ import {
 } from './progress.ts';
 import { asksAbout, type Clone, readTurn } from './read-turn.ts';
 
+function listSubjects(request: TurnRequest): readonly string[] {
+  if (request.reason === 'clarify') return request.discrepancies.flatMap(subjectsOf);
+  return request.reason === 'repair' && request.problem?.code === 'registry-mirror' ? [registrySubject] : [];
+}
+
 /** → working. A repair or a question counts from here, so an interruption earns no further one. */
 export function turnStarted(progress: Progress, request: TurnRequest, instruction: string): At<'working'> {
-  const subjects = request.reason === 'clarify' ? request.discrepancies.flatMap(subjectsOf) : [];
   // A review without remarks does not cover what a person has asked for meanwhile.
   const isReviewOutdated = progress.stage === 'reviewed' && request.reason === 'notes';
   return {
@@ -33,7 +37,7 @@ export function turnStarted(progress: Progress, request: TurnRequest, instructio
     instruction,
     repairCount: progress.repairCount + (request.reason === 'repair' ? 1 : 0),
     ...(request.reason === 'proof' && { proofTurn: 'open' }),
-    askedAbout: [...progress.askedAbout, ...subjects],
+    askedAbout: [...progress.askedAbout, ...listSubjects(request)],
     review: isReviewOutdated ? null : progress.review,
   };
 }

@@ -1,4 +1,5 @@
 import { addAbortListener } from 'node:events';
+import { findFilesWithMirror } from '../../../git/commit/checks/registry-mirrors.ts';
 import type { WorkSnapshot } from '../../../git/commit/snapshot.ts';
 import { describeStrandedWork, type StrandedPaths } from '../../../git/commit/stranded-work.ts';
 import { listTreeFiles } from '../../../git/file-entries.ts';
@@ -84,6 +85,7 @@ async function readClone(
     uncommittedPaths,
     // A program cannot weigh the question, and would only do its work twice.
     largeFolders: executor.name === 'command' ? [] : (committed?.largeFolders ?? []),
+    registryPaths: committed ? await findFilesWithMirror(committed, { gitDir: committed.gitDir, signal }) : [],
     hasUncommittedChanges,
     strandedWork: strandedWork.map(({ patch: _, ...place }) => {
       const paths = place.paths.slice(0, maxListedPaths);

@@ -1,15 +1,28 @@
+/**
+ * A package manager writes the registry of this PC's settings into lock files, and sometimes into the manifest. Others may
+ * not reach that registry. One that the repository named before the change is the project's own.
+ */
 import { homedir } from 'node:os';
 import { basename } from 'node:path';
+import { escapeRegExp } from '../../../base/lines.ts';
 import { defaultRegistryHosts } from '../../../sandbox/network/registries.ts';
+import { pathsChangedFromAllParents } from '../../file-entries.ts';
 import type { GitOptions } from '../../git.ts';
 import { gitOutputOrNull, splitNul } from '../../git-queries.ts';
 import { lockFileNames } from '../staging/lock-files.ts';
-import type { Work } from '../work.ts';
+import type { CommittedWork, Work } from '../work.ts';
 
-/**
- * Finds the lock files into which a package manager has written a registry of this PC's settings. Others may not reach
- * it. A registry that the repository itself names is the project's own.
- */
+/** A search of more files than this reads the whole tree, because a command line has a limit. */
+const maxSearchedPaths = 200;
+
+async function listOwnRegistries(): Promise<readonly URL[]> {
+  // Its parsers are slow to load.
+  const { readRegistrySettings } = await import('../../../sandbox/files/registry-settings.ts');
+  const { urls } = await readRegistrySettings(homedir(), process.env);
+  return urls.map((url) => new URL(url)).filter(({ host }) => !defaultRegistryHosts.includes(host));
+}
+
+/** Finds the changed lock files that are alone in naming a registry. Any address on its host counts, such as an archive's. */
 export async function findLocksWithMirror(
   { tree, baseTree }: Pick<Work, 'tree' | 'baseTree'>,
   changedPaths: readonly string[],
@@ -17,21 +30,41 @@ export async function findLocksWithMirror(
 ): Promise<readonly string[]> {
   const lockFiles = changedPaths.filter((path) => lockFileNames.has(basename(path)));
   if (lockFiles.length === 0) return [];
-  // Its parsers are slow to load.
-  const { readRegistrySettings } = await import('../../../sandbox/files/registry-settings.ts');
-  const hosts = (await readRegistrySettings(homedir(), process.env)).hosts.map((host) =>
-    host.replace(/:(?:80|443)$/, ''),
-  );
   const found: string[] = [];
-  for (const host of hosts.filter((one) => !defaultRegistryHosts.includes(one))) {
-    const paths = await findFilesWith(`//${host}`, tree, options);
+  for (const host of new Set((await listOwnRegistries()).map((url) => url.host))) {
+    const paths = await findFilesWith(host, tree, options);
     const isOnlyInLocks = paths.length > 0 && paths.every((path) => lockFiles.includes(path));
-    if (isOnlyInLocks && (await findFilesWith(`//${host}`, baseTree, options)).length === 0) found.push(...paths);
+    if (isOnlyInLocks && (await findFilesWith(host, baseTree, options)).length === 0) found.push(...paths);
   }
   return [...new Set(found)];
 }
 
-async function findFilesWith(text: string, tree: string, options: GitOptions): Promise<readonly string[]> {
-  const output = await gitOutputOrNull(['grep', '-l', '-z', '-F', '-e', text, tree], options);
-  return splitNul(output ?? '').map((name) => name.slice(`${tree}:`.length));
+/** Finds the files in which a change is the first to name a registry's URL. Its host may have other uses, as `github.com` has. */
+export async function findFilesWithMirror(
+  { commit, parents }: CommittedWork,
+  options: GitOptions,
+): Promise<readonly string[]> {
+  const addresses = (await listOwnRegistries()).map(({ host, pathname }) => host + pathname.replace(/\/$/, ''));
+  const changedPaths = addresses.length === 0 ? [] : await pathsChangedFromAllParents(parents, commit, options);
+  if (changedPaths.length === 0) return [];
+  const found: string[] = [];
+  for (const address of new Set(addresses)) {
+    const paths = await findFilesWith(
+      address,
+      commit,
+      options,
+      changedPaths.length > maxSearchedPaths ? [] : changedPaths,
+    );
+    let isNew = paths.length > 0;
+    for (const parent of parents) isNew &&= (await findFilesWith(address, parent, options)).length === 0;
+    if (isNew) found.push(...paths);
+  }
+  return [...new Set(found)];
+}
+
+/** `address` is a URL without its scheme. Without `paths`, all files are searched. */
+async function findFilesWith(address: string, tree: string, options: GitOptions, paths: readonly string[] = []) {
+  const pattern = `//${escapeRegExp(address)}([^[:alnum:].-]|\\.[^[:alnum:]]|\\.?$)`;
+  const args = ['--literal-pathspecs', 'grep', '-l', '-z', '-E', '-e', pattern, tree, '--', ...paths];
+  return splitNul((await gitOutputOrNull(args, options)) ?? '').map((name) => name.slice(`${tree}:`.length));
 }

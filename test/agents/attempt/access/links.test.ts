@@ -78,7 +78,7 @@ describe('the peer does not follow a link that an agent has left', () => {
   it('in place of the settings of its home', async () => {
     writeFiles(user, { 'pnpm/rc': 'private' });
     linkOut('.config');
-    await populateHome(own, user, { files: {}, variables: {}, hosts: [] });
+    await populateHome(own, user, { files: {}, variables: {}, urls: [], hosts: [] });
     expect(readFileSync(join(user, 'pnpm/rc'), 'utf8')).toBe('private');
   });
 

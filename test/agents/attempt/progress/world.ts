@@ -275,6 +275,7 @@ export class AttemptWorld {
         newTextFiles: leftover === 'plan-file' ? [{ path: 'plan.md', text: 'Use cents.' }] : [],
         hasUncommittedChanges: leftover === 'edits',
         largeFolders: [],
+        registryPaths: [],
         hasEditedDescription: false,
         stillLost: lost.strandedWork,
       };
