@@ -1,3 +1,4 @@
+import type { SharedFile } from './file-parts.ts';
 import type { Tree } from './tree.ts';
 
 export interface ProjectCommand {
@@ -89,8 +90,19 @@ export interface Ecosystem {
   readonly isLookalike?: (root: Tree, path: string) => Promise<boolean>;
   /** Matches only paths with `test` or `spec` in them, in any case: `isTestFile` relies on that. */
   readonly testFiles: RegExp;
-  /** Set if tests usually stand inside the sources too. */
-  readonly hasInlineTests?: true;
+  /**
+   * A global pattern for the tests that stand inside the sources, so that an edit of one is noticed and can be undone. It
+   * matches whole tests, and its first group is a test's name. Null if tests always have files of their own.
+   */
+  readonly inlineTests: RegExp | null;
+  /** Matches the programs that run only its tests. Null if any language may drive them, as with C. */
+  readonly runners: RegExp | null;
+  /** Each matches whole names of files that configure its tests. */
+  readonly testSettings?: readonly RegExp[];
+  /** The same for its linters. */
+  readonly lintSettings?: readonly RegExp[];
+  /** The files that configure its tests or linters among other things, such as a manifest. */
+  readonly sharedFiles?: readonly SharedFile[];
   /**
    * The summary lines of its test runners, which share no machine-readable format. The group `tests` counts tests. Of
    * those, `failed` and `errors` have failed, and each other group was skipped. An empty group is one test.

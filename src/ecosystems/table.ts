@@ -6,6 +6,7 @@ import { lstatOrNull, readFileOrEmpty } from '../base/files/inspect.ts';
 import { parseJsonAs } from '../base/parse-json.ts';
 import { listCompiledCrates, listCompiledMixDependencies, listFetchedCMakeSources } from './compiled-packages.ts';
 import { createCommand, type Ecosystem, type InstallCommand, type ProjectCommand } from './ecosystem.ts';
+import { differsIn, fileNamed, jsonManifest, parts, rules, sections } from './file-parts.ts';
 import { findMakeLints, findMakeSuite } from './makefile.ts';
 import { javascript } from './node/javascript.ts';
 import { python } from './python/python.ts';
@@ -23,11 +24,21 @@ const readCargoWorkspace = async (project: Tree) =>
 
 const rust: Ecosystem = {
   name: 'Rust',
-  hasInlineTests: true,
   markerFilePattern: /^Cargo\.toml$/,
   sources: /\.rs$/,
   inputs: /(?:^|\/)(?:Cargo\.(?:toml|lock)|rust-toolchain(?:\.toml)?|\.cargo\/config(?:\.toml)?)$/,
   testFiles: /(?:^|\/)tests(?:\/.*)?\.rs$/,
+  inlineTests: /^#\[(?:cfg\(test\)|test)\][^{;]*?\b(?:mod|fn) (\w+)[^{;]*\{$.*?^\}/gms,
+  runners: /^(?:cargo|cross)$/,
+  testSettings: [/nextest\.toml/],
+  lintSettings: [/\.?(?:clippy|rustfmt)\.toml/],
+  sharedFiles: [
+    {
+      files: fileNamed(/Cargo\.toml/),
+      tests: sections(/test|profile\.test/),
+      lints: differsIn(sections(/(?:workspace\.)?lints/)),
+    },
+  ],
   lockFiles: { 'Cargo.lock': { manifest: 'Cargo.toml', manager: 'cargo' } },
   homeCaches: ['.cargo/registry', '.cargo/git'],
   summaryLines: [/(?:^test result: \w+\.|\d+ tests? run:) (?<tests>\d+) passed/],
@@ -59,6 +70,9 @@ const go: Ecosystem = {
   sources: /\.go$/,
   inputs: /(?:^|\/)go\.(?:mod|sum|work)$/,
   testFiles: /_test\.go$|(?:^|\/)testdata\//,
+  inlineTests: null,
+  runners: /^(?:go|gotestsum)$/,
+  lintSettings: [/\.golangci\.\w+/],
   homeCaches: ['go/pkg/mod'],
   // The keys of the build cache are the content. That of a test's result misses the programs that the test starts.
   sharedCaches: ['go-build'],
@@ -115,6 +129,7 @@ const createJvmCommand = (
 
 const jvmSourcePattern = /\.(?:java|kt|scala|groovy)$/;
 const jvmTestPattern = /(?:^|\/)(?:src\/\w*[tT]est\w*|tests?)\/.*\.(?:java|kt|scala|groovy)$/;
+const jvmLintSettings = /(?:checkstyle|detekt)[\w-]*\.(?:xml|yml)/;
 const hasJvmTests = (project: Tree): boolean => project.pathsMatching(jvmTestPattern).length > 0;
 
 const maven: Ecosystem = {
@@ -123,6 +138,15 @@ const maven: Ecosystem = {
   sources: jvmSourcePattern,
   inputs: /(?:^|\/)(?:pom\.xml$|\.mvn\/)/,
   testFiles: jvmTestPattern,
+  inlineTests: null,
+  runners: /^mvnw?$/,
+  lintSettings: [jvmLintSettings],
+  sharedFiles: [
+    {
+      files: fileNamed(/pom\.xml/),
+      tests: parts(/<plugin>\s*(?:<groupId>[^<]*<\/groupId>\s*)?<artifactId>(maven-surefire).*?<\/plugin>/gs),
+    },
+  ],
   homeCaches: ['.m2/repository', '.m2/wrapper'],
   // `mvn install` writes this file. A download writes one with the name of its remote repository.
   findOwnHomeFiles: (home) =>
@@ -146,6 +170,10 @@ const gradle: Ecosystem = {
   sources: jvmSourcePattern,
   inputs: /\.gradle(?:\.kts)?$|(?:^|\/)gradle(?:\.properties$|\/)/,
   testFiles: jvmTestPattern,
+  inlineTests: null,
+  runners: /^gradlew?$/,
+  lintSettings: [jvmLintSettings],
+  sharedFiles: [{ files: /\.gradle(?:\.kts)?$/, tests: parts(/^((?:tasks\b.*)?\b[tT]est\b.*)\{$[\s\S]*?^\}/gm) }],
   ignored: ['.gradle'],
   homeCaches: ['.gradle/caches', '.gradle/jdks', '.gradle/wrapper'],
   findOwnHomeFiles: (home) => globInside(home, '', ['.gradle/caches/build-cache-*']),
@@ -178,6 +206,15 @@ const cmake: Ecosystem = {
   sources: /\.(?:c|cc|cpp|cxx|h|hh|hpp)$/,
   inputs: /(?:^|\/)CMakeLists\.txt$|\.cmake$/,
   testFiles: /(?:^|[/_])(?:unit)?tests?\.(?:c|cc|cpp|cxx)$/,
+  inlineTests: null,
+  runners: null,
+  lintSettings: [/\.clang-(?:tidy|format)/],
+  sharedFiles: [
+    {
+      files: fileNamed(/CMakeLists\.txt/),
+      tests: parts(/^[\t ]*(?=.*test)(\w+ ?\(\s*(?:NAME\s+)?[^\s)]*)[^()]*\)/gim),
+    },
+  ],
   // The total includes the skipped tests, but not the disabled ones.
   summaryLines: [
     /^\d+% tests passed(?:, (?<failed>\d+) tests? failed)? out of (?<tests>\d+)/,
@@ -213,6 +250,10 @@ const ruby: Ecosystem = {
   includePattern:
     /\b(?:eval_gemfile|instance_eval|require_relative|load|read|file:)\b[^\n"']{0,80}["']([^\n"']+)|\brequire ["']([^\n"']*version)["']/g,
   testFiles: /(?:_spec|_test|\btest_[^/]*)\.rb$/,
+  inlineTests: null,
+  runners: /^(?:bundle|rake|rails|rspec|ruby)$/,
+  testSettings: [/\.rspec|Rakefile/],
+  lintSettings: [/\.rubocop\w*\.yml/],
   lockFiles: { 'Gemfile.lock': { manifest: 'Gemfile', manager: 'bundle' } },
   ignored: ['.bundle', 'vendor/bundle'],
   homeCaches: ['.bundle/cache'],
@@ -259,6 +300,11 @@ const php: Ecosystem = {
   inputs: /(?:^|\/)(?:composer(?:\.[\w-]+)?\.(?:json|lock)|auth\.json)$/,
   includePattern: /\b([\w.-]{1,200}\.(?:patch|diff|json|zip))"/g,
   testFiles: /Test\.php$/,
+  inlineTests: null,
+  runners: /^(?:php|composer|phpunit|pest)$/,
+  testSettings: [/phpunit[\w.]*/],
+  lintSettings: [/(?:phpstan|psalm|phpcs)[\w-]*\.(?:neon|xml|yml)(?:\.dist)?/],
+  sharedFiles: [jsonManifest(/composer\.json/)],
   lockFiles: { 'composer.lock': { manifest: 'composer.json', manager: 'composer' } },
   summaryLines: [
     /^OK \((?<tests>\d+) tests?,/,
@@ -298,6 +344,9 @@ const dotnet: Ecosystem = {
   sources: /\.[cf]s$/,
   inputs: /\.(?:slnx?|[cf]sproj|props|targets)$|(?:^|\/)(?:global\.json|packages\.lock\.json|nuget\.config)$/i,
   testFiles: /Tests?(?:\/.*)?\.[cf]s$/,
+  inlineTests: null,
+  runners: /^dotnet$/,
+  testSettings: [/[\w.-]*\.runsettings/],
   homeCaches: ['.nuget/packages'],
   // A package from a local feed may have been packed from the repository.
   findOwnHomeFiles: (home) =>
@@ -330,6 +379,9 @@ const elixir: Ecosystem = {
   sources: /\.exs?$/,
   inputs: /(?:^|\/)mix\.(?:exs|lock)$/,
   testFiles: /_test\.exs$/,
+  inlineTests: null,
+  runners: /^mix$/,
+  lintSettings: [/\.credo\.exs/],
   homeCaches: ['.mix', '.hex/packages'],
   installed: ['deps', 'mix.lock'],
   caches: ['_build'],
@@ -362,6 +414,14 @@ export const make: Ecosystem = {
   inputs: matchNothing,
   // The customs that all languages share.
   testFiles: /(?:^|\/)(?:(?:tests?|__tests__|spec)\/|test_[^/]*$)|[._-](?:test|spec)s?\.[^/]*$|Tests?\.\w+$/,
+  inlineTests: null,
+  runners: null,
+  // The scripts that a test command usually calls.
+  testSettings: [/(?:run|all|ci|check|verify|(?:run)?tests?(?:[_-][\w-]+)?)\.sh|(?:scripts?|bin)\/test/],
+  lintSettings: [/\.pre-commit-config\.yaml|\.shellcheckrc/],
+  sharedFiles: [
+    { files: fileNamed(/(?:GNUm|m|M)akefile/), tests: rules(/test|check/), lints: differsIn(rules(/lint|typecheck/)) },
+  ],
   ignored: ['.*cache'],
   // The keys of ccache are the content.
   sharedCaches: ['ccache'],
@@ -408,4 +468,4 @@ export function isTestFile(path: string): boolean {
 
 /** Also true for a source file of a language that keeps tests beside the code. */
 export const mayHoldTests = (path: string): boolean =>
-  isTestFile(path) || ecosystems.some(({ hasInlineTests, sources }) => hasInlineTests && sources.test(path));
+  isTestFile(path) || ecosystems.some(({ inlineTests, sources }) => inlineTests !== null && sources.test(path));

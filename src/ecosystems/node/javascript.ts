@@ -1,5 +1,6 @@
 import { posix } from 'node:path';
 import { createCommand, type Ecosystem, type InstallCommand, type TestSuite } from '../ecosystem.ts';
+import { jsonManifest } from '../file-parts.ts';
 import { lacksBuildOutput, needsBuild, testFilePattern } from './build.ts';
 import { findInstallScripts, findOwnInstallParts, readInstallParts } from './install.ts';
 import {
@@ -37,6 +38,17 @@ export const javascript: Ecosystem = {
   includePattern:
     /(?:\byarn-?[pP]ath|\b[pP]npmfile|- path)"?[:= ]+["']?([^\s"']+)|^[^"\n]{0,200}\b(?:require\(|from )["'](\.[^\s"']+)|\b([\w.@+%-]{1,200}\.(?:diff|tar|tar\.gz))["'\s]/gm,
   testFiles: testFilePattern,
+  inlineTests: null,
+  runners: /^(?:p?np[mx]|yarn|bunx?|node|deno|jest|vitest|mocha)$/,
+  testSettings: [
+    /(?:jest|vite|vitest|ava|karma|playwright)[.-](?:[\w-]+\.)?(?:config|conf|setup|workspace)\.\w+/,
+    /\.(?:mocha|nyc|c8|tap)rc(?:\.\w+)?|(?:turbo|nx|jasmine)\.json|bunfig\.toml/,
+  ],
+  lintSettings: [
+    /\.?(?:eslint|prettier|stylelint|oxlint|markdownlint)(?:rc|ignore|\.config|-suppressions)(?:\.\w+)?/,
+    /biome\.jsonc?|tsconfig[\w.-]*\.json/,
+  ],
+  sharedFiles: [jsonManifest(/package\.json/)],
   lockFiles: Object.fromEntries(
     packageManagers.flatMap((manager) =>
       lockFiles[manager].map((name) => [name, { manifest: 'package.json', manager }]),

@@ -2,6 +2,7 @@ import { posix } from 'node:path';
 import { quoteIfNeeded } from '../../base/console-text.ts';
 import { globInside } from '../../base/files/glob.ts';
 import { createCommand, type Ecosystem, type ProjectCommand, type TestSuite } from '../ecosystem.ts';
+import { differsIn, fileNamed, sections } from '../file-parts.ts';
 import { findMakeTestCommand } from '../makefile.ts';
 import { folderOf, isInFolder, type Tree } from '../tree.ts';
 import { canCreateVenvCheck, findInstallCommand } from './install.ts';
@@ -30,6 +31,17 @@ export const python: Ecosystem = {
     /^[ \t]*(?:-[rc]|--requirement|--constraint)[ =]*(\S+)|\b([\w.+-]{1,200}\.(?:txt|in|pip|lock|tar\.gz|zip))\b/gm,
   isLookalike: isSetupModule,
   testFiles: testFilePattern,
+  inlineTests: null,
+  runners: /^(?:python[\d.]*|py\.?test|uvx?|poetry|pdm|pipenv|hatch|[tn]ox|coverage|manage\.py)$/,
+  testSettings: [/conftest\.py|noxfile\.py|runtests\.py|\.?pytest\.(?:ini|toml)|\.coveragerc(?:\.\w+)?/],
+  lintSettings: [/\.?(?:ruff\.toml|flake8|pylintrc|mypy\.ini|pyrightconfig\.json)/],
+  sharedFiles: [
+    {
+      files: fileNamed(/pyproject\.toml|setup\.cfg|tox\.ini/),
+      tests: sections(/pytest|coverage|testenv|tox/),
+      lints: differsIn(sections(/ruff|flake8|mypy|pylint|pyright|black|isort/)),
+    },
+  ],
   lockFiles: {
     'poetry.lock': { manifest: 'pyproject.toml', manager: 'poetry' },
     'uv.lock': { manifest: 'pyproject.toml', manager: 'uv' },

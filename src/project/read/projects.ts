@@ -6,7 +6,7 @@ import { isInForeignFolder, isInSideFolder } from '../../ecosystems/folders.ts';
 import { ecosystems, make } from '../../ecosystems/table.ts';
 import { folderOf, isInFolder, type Tree } from '../../ecosystems/tree.ts';
 import type { GitFileEntry } from '../../git/file-entries.ts';
-import { ecosystemOf, hasOwnRunners } from './commands/commands.ts';
+import { ecosystemOf } from './commands/commands.ts';
 import { expandCommand } from './commands/expand-command.ts';
 import { isNeutral } from './commands/linters.ts';
 
@@ -206,7 +206,7 @@ async function findTouchedProjects(
 
 /** A Makefile whose tests only start `pytest` does not test a Go file. */
 async function mayTest(makefile: Project, { isSource, owner }: ChangedFile, index: ProjectIndex): Promise<boolean> {
-  if (!isSource || owner === undefined || !hasOwnRunners(owner.ecosystem.name)) return true;
+  if (!isSource || owner === undefined || owner.ecosystem.runners === null) return true;
   const wrapped = await index.wrappedProjectsOf(makefile);
   return wrapped.length === 0 || wrapped.some(({ ecosystem }) => ecosystem === owner.ecosystem);
 }

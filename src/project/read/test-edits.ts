@@ -1,10 +1,10 @@
 import {
-  differsInSettings,
   lintSettingsPattern,
   sharedFiles,
   snapshotPattern,
   testSettingsPattern,
 } from '../../ecosystems/check-settings.ts';
+import { differsInSettings } from '../../ecosystems/file-parts.ts';
 import { isTestFile, mayHoldTests } from '../../ecosystems/table.ts';
 import { folderOf, type Tree } from '../../ecosystems/tree.ts';
 import { findFocusedFiles } from './focused-tests.ts';

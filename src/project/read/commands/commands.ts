@@ -3,6 +3,7 @@
 import { posix } from 'node:path';
 import type { ProjectCommand } from '../../../ecosystems/ecosystem.ts';
 import type { ScriptCommand } from '../../../ecosystems/script.ts';
+import { ecosystems } from '../../../ecosystems/table.ts';
 
 /**
  * Tools and scripts name the act: `npm publish`, `./deploy.sh`, `semantic-release`, `docker build --push`. A script can
@@ -100,24 +101,9 @@ export const mayPrepare = (command: ScriptCommand): boolean =>
   (/build|compile|generate|codegen|\b(?:gen|sync|tsc)\b/.test(command.text) && !command.text.includes('--noEmit')) ||
   command.words.some((word) => !word.startsWith('-') && preparingWordPattern.test(word));
 
-/** The programs that run the tests of only one ecosystem. A script or `make` may run those of any. */
-const runners: Readonly<Record<string, RegExp>> = {
-  JavaScript: /^(?:p?np[mx]|yarn|bunx?|node|deno|jest|vitest|mocha)$/,
-  Python: /^(?:python[\d.]*|py\.?test|uvx?|poetry|pdm|pipenv|hatch|[tn]ox|coverage|manage\.py)$/,
-  Go: /^(?:go|gotestsum)$/,
-  Rust: /^(?:cargo|cross)$/,
-  Maven: /^mvnw?$/,
-  Gradle: /^gradlew?$/,
-  Ruby: /^(?:bundle|rake|rails|rspec|ruby)$/,
-  PHP: /^(?:php|composer|phpunit|pest)$/,
-  Elixir: /^mix$/,
-};
-
-/** False for C, whose tests any language may drive. */
-export const hasOwnRunners = (ecosystem: string): boolean => ecosystem in runners;
-
+/** Undefined for a script or `make`, which may run the tests of any ecosystem. */
 export const ecosystemOf = ({ words: [program = ''] }: ScriptCommand): string | undefined =>
-  Object.keys(runners).find((name) => runners[name]?.test(posix.basename(program)));
+  ecosystems.find(({ runners }) => runners?.test(posix.basename(program)))?.name;
 
 export const normalizeCommand = (line: string): string =>
   line

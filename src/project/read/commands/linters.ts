@@ -8,7 +8,7 @@ import type { ScriptCommand } from '../../../ecosystems/script.ts';
 import { ecosystems, mayHoldTests } from '../../../ecosystems/table.ts';
 import { folderOf, isInFolder, type Tree } from '../../../ecosystems/tree.ts';
 import { type Doubt, isProse, type Job, type Step } from '../../pipeline.ts';
-import { findRole, hasOwnRunners } from './commands.ts';
+import { findRole } from './commands.ts';
 import { expandCommand } from './expand-command.ts';
 
 /** What starts a program of the project's packages. */
@@ -75,7 +75,7 @@ const hasTestFiles = (paths: readonly string[]): boolean =>
 
 function withoutSubprojects({ paths }: Tree): readonly string[] {
   const isManifest = (path: string): boolean =>
-    ecosystems.some((one) => hasOwnRunners(one.name) && one.markerFilePattern.test(posix.basename(path)));
+    ecosystems.some((one) => one.runners !== null && one.markerFilePattern.test(posix.basename(path)));
   const folders = new Set(paths.filter(isManifest).map(folderOf));
   const subprojects = [...folders].filter((folder) => folder !== '' && !mayHoldTests(`${folder}/`));
   return paths.filter((path) => !subprojects.some((folder) => isInFolder(path, folder)));
