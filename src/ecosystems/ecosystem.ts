@@ -70,6 +70,8 @@ export interface TestSuite extends ProjectCommand {
    * A shell check that runs after the tests and succeeds if no tests exist. `$code` holds the exit code of the tests.
    */
   readonly noTestsCheck?: string;
+  /** Arguments that select the same tests whether or not they are given, such as `--workspace` for a single crate. */
+  readonly redundantArguments?: readonly string[];
   /** The variables without which it gives no result. */
   readonly neededVariables?: readonly string[];
   /** Set if only the test files suggest this command. A job of CI that runs them knows better. */
@@ -117,6 +119,8 @@ export interface Ecosystem {
   readonly failLines?: readonly RegExp[];
   /** Set if its other lines are about single tests, so that only this one says that the run has failed. */
   readonly failedRunLine?: RegExp;
+  /** Matches a compiler's error about a source file. No second run can end differently. */
+  readonly compileErrorLine?: RegExp;
   /** Its group has a mark for each test, as in `..F.s`. The marks count only if the runner prints no summary. */
   readonly progressLine?: RegExp;
   /** Its group is a file that has reported no test, and that the runner counts as one passed test all the same. */

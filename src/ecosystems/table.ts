@@ -19,8 +19,16 @@ const noInstall = async (): Promise<null> => null;
 const compiling = (command: ProjectCommand): InstallCommand => ({ ...command, isCompiling: true });
 
 const cargoSchema = z.object({ workspace: z.object({ exclude: z.array(z.string()).catch([]) }) });
+const cargoDefaultsSchema = z.object({ package: z.unknown().optional(), workspace: z.looseObject({}).optional() });
 const readCargoWorkspace = async (project: Tree) =>
   cargoSchema.safeParse(await project.readToml('Cargo.toml')).data?.workspace;
+
+/** Without `--workspace`, Cargo tests only the default members, or else the root's own package if there is one. */
+async function testsAllCratesByDefault(project: Tree): Promise<boolean> {
+  const manifest = cargoDefaultsSchema.safeParse(await project.readToml('Cargo.toml')).data;
+  if (manifest?.workspace === undefined) return manifest?.package !== undefined;
+  return manifest.package === undefined && !('default-members' in manifest.workspace);
+}
 
 const rust: Ecosystem = {
   name: 'Rust',
@@ -30,6 +38,7 @@ const rust: Ecosystem = {
   testFiles: /(?:^|\/)tests(?:\/.*)?\.rs$/,
   inlineTests: /^#\[(?:cfg\(test\)|test)\][^{;]*?\b(?:mod|fn) (\w+)[^{;]*\{$.*?^\}/gms,
   runners: /^(?:cargo|cross)$/,
+  compileErrorLine: /^error\[E\d{4}\]: /,
   testSettings: [/nextest\.toml/],
   lintSettings: [/\.?(?:clippy|rustfmt)\.toml/],
   sharedFiles: [
@@ -58,7 +67,10 @@ const rust: Ecosystem = {
     outputPath: 'target',
   }),
   findSuites: async (project) => [
-    createCommand(project, 'cargo test --workspace', 'cargo test --workspace --no-fail-fast'),
+    {
+      ...createCommand(project, 'cargo test --workspace', 'cargo test --workspace --no-fail-fast'),
+      ...((await testsAllCratesByDefault(project)) && { redundantArguments: ['--workspace', '--all'] }),
+    },
   ],
 };
 
@@ -72,6 +84,7 @@ const go: Ecosystem = {
   testFiles: /_test\.go$|(?:^|\/)testdata\//,
   inlineTests: null,
   runners: /^(?:go|gotestsum)$/,
+  compileErrorLine: /^\S+\.go:\d+:\d+: /,
   lintSettings: [/\.golangci\.\w+/],
   homeCaches: ['go/pkg/mod'],
   // The keys of the build cache are the content. That of a test's result misses the programs that the test starts.
@@ -140,6 +153,7 @@ const maven: Ecosystem = {
   testFiles: jvmTestPattern,
   inlineTests: null,
   runners: /^mvnw?$/,
+  compileErrorLine: /^\[ERROR\] COMPILATION ERROR/,
   lintSettings: [jvmLintSettings],
   sharedFiles: [
     {
@@ -172,6 +186,7 @@ const gradle: Ecosystem = {
   testFiles: jvmTestPattern,
   inlineTests: null,
   runners: /^gradlew?$/,
+  compileErrorLine: /^\S+\.java:\d+: error: |^e: \S+\.kt:/,
   lintSettings: [jvmLintSettings],
   sharedFiles: [{ files: /\.gradle(?:\.kts)?$/, tests: parts(/^((?:tasks\b.*)?\b[tT]est\b.*)\{$[\s\S]*?^\}/gm) }],
   ignored: ['.gradle'],
@@ -346,6 +361,7 @@ const dotnet: Ecosystem = {
   testFiles: /Tests?(?:\/.*)?\.[cf]s$/,
   inlineTests: null,
   runners: /^dotnet$/,
+  compileErrorLine: /: error [CF]S\d{4}: /,
   testSettings: [/[\w.-]*\.runsettings/],
   homeCaches: ['.nuget/packages'],
   // A package from a local feed may have been packed from the repository.
@@ -381,6 +397,7 @@ const elixir: Ecosystem = {
   testFiles: /_test\.exs$/,
   inlineTests: null,
   runners: /^mix$/,
+  compileErrorLine: /^== Compilation error in file /,
   lintSettings: [/\.credo\.exs/],
   homeCaches: ['.mix', '.hex/packages'],
   installed: ['deps', 'mix.lock'],
@@ -456,12 +473,16 @@ export const isManifestOf = ({ inputs }: Ecosystem, path: string): boolean =>
 /** As in `src/spec/parser.ts`, the folder holds a specification, unless the file has Jasmine's name, `parserSpec.js`. */
 const specificationFolderPattern = /((?:^|\/)(?:src|lib|docs?)\/(?:.*\/)?)spec\/(?!.*Specs?\.\w+$)/;
 const documentPattern = /\.(?:mdx?|rst|adoc|pdf)$|(?:^|[/._-])specs?\.(?:json|ya?ml|txt|html)$/;
+/** Notes for agents and people are no data of a test, even in its folder. */
+const notesPattern = /(?:^|\/)(?:(?:CLAUDE|AGENTS)(?:\.\w+)?|(?:tests?|__tests__)\/README)\.md$/;
+const fixturesPattern = /(?:^|\/)(?:testdata|_*fixtures_*)\//;
 const testDataPattern = /(?:^|\/)(?:tests?|__tests__|testdata|fixtures)\//;
 
 export function isTestFile(path: string): boolean {
   // Every `testFiles` pattern has one of these words. Trying all patterns would block a peer in a large repository.
   if (!/test|spec/i.test(path)) return false;
   if (documentPattern.test(path) && !testDataPattern.test(path)) return false;
+  if (notesPattern.test(path) && !fixturesPattern.test(path)) return false;
   const name = path.replace(specificationFolderPattern, '$1');
   return ecosystems.some(({ testFiles }) => testFiles.test(name));
 }

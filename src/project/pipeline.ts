@@ -108,6 +108,8 @@ export interface Suite {
   readonly borrowed?: BorrowedCommand;
   /** Why the primary strategy may run no tests. Unless it prints a test count, it is then an ordinary check. */
   readonly doubt?: Doubt | undefined;
+  /** The changed tests, snapshots and settings of other suites that cannot affect this one. */
+  readonly foreignTests?: readonly string[] | undefined;
   /** Empty if the project has no command of its own. */
   readonly primaryStrategy: readonly TestRun[];
   /** A step of CI that is the command of the primary strategy with coverage or reporters, and may run in its place. */
@@ -290,6 +292,10 @@ export const withDependencyJobs = (base: Pipeline, change: Pipeline): Pipeline =
 /** The strategy that a suite is tested with unless it fails. */
 export const usualStrategyOf = ({ primaryStrategy, fallbackStrategy }: Suite): readonly TestRun[] =>
   primaryStrategy.length > 0 ? primaryStrategy : fallbackStrategy;
+
+/** Whether all these edits belong to other suites, so that this one would only repeat an earlier run without them. */
+export const isUnaffectedBy = ({ foreignTests = [] }: Suite, paths: readonly string[]): boolean =>
+  paths.length > 0 && paths.every((path) => foreignTests.includes(path));
 
 export const formatWithFolder = (name: string, folder: string): string =>
   folder === '' ? name : `${name} in ${folder}`;

@@ -113,6 +113,8 @@ export interface FailureSummary {
   readonly unloadedFiles?: readonly string[];
   /** The last program that the output calls missing. `docker` also stands for its daemon. For people to read. */
   readonly missingProgram?: string | null;
+  /** Whether a compiler has rejected a source file. */
+  readonly hasCompileError?: boolean;
   /** Whether the output says that a package could not be imported. */
   readonly lacksModule?: boolean;
   /** Why Playwright could not start a browser: the builds and channels that it has not found, or `missingLibraries`. */

@@ -40,6 +40,7 @@ export const javascript: Ecosystem = {
   testFiles: testFilePattern,
   inlineTests: null,
   runners: /^(?:p?np[mx]|yarn|bunx?|node|deno|jest|vitest|mocha)$/,
+  compileErrorLine: /\berror TS\d{4,5}: /,
   testSettings: [
     /(?:jest|vite|vitest|ava|karma|playwright)[.-](?:[\w-]+\.)?(?:config|conf|setup|workspace)\.\w+/,
     /\.(?:mocha|nyc|c8|tap)rc(?:\.\w+)?|(?:turbo|nx|jasmine)\.json|bunfig\.toml/,

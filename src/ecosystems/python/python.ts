@@ -158,6 +158,21 @@ async function findOwnTestFiles(project: Tree): Promise<readonly string[]> {
   return testFiles;
 }
 
+/** Returns the spellings of the folder that has all tests, if `pytest` without it is sure to collect the same. */
+async function spellTestFolder(project: Tree, testFiles: readonly string[]): Promise<readonly string[]> {
+  const folder = ['tests', 'test'].find((name) => testFiles.every((path) => isInFolder(path, name)));
+  if (folder === undefined || testFiles.length === 0) return [];
+  const onlyFolder = String.raw`(?:\[\s*["']${folder}/?["'],?\s*\]|${folder}/?[ \t\r]*(?:\n(?![ \t]+\S)|$))`;
+  const selectsOthers = new RegExp(
+    String.raw`doctest|python_files|norecursedirs|--pyargs|testpaths\s*=(?!\s*${onlyFolder})`,
+  );
+  const settingsFiles = [...manifestNames, ...project.pathsMatching(/^(?:\.?pytest\.(?:ini|toml)|tox\.ini)$/)];
+  // With the folder as an argument, pytest would prefer the settings in that folder.
+  const hasOwnSettings = await configuresPytest(project.subtree(folder));
+  if (hasOwnSettings || (await project.anyContentMatches(settingsFiles, selectsOthers))) return [];
+  return [folder, `${folder}/`, `./${folder}`, `./${folder}/`];
+}
+
 async function findSuite(project: Tree): Promise<TestSuite | null> {
   const testFiles = await findOwnTestFiles(project);
   const owner = await findManifestOwner(project);
@@ -167,6 +182,7 @@ async function findSuite(project: Tree): Promise<TestSuite | null> {
   const runner = customRunner ?? { ...createCommand(project, 'pytest'), substituteCheck: canCreateVenvCheck };
   // pytest, and unittest since Python 3.12, exit with code 5 if they find no tests.
   const noTestsCheck = '[ $code = 5 ]';
+  const redundantArguments = customRunner === null ? await spellTestFolder(project, testFiles) : [];
   const pathScript = await createPythonPathScript(project, owner, testFiles);
   if (await usesUv(owner)) {
     const uvRun =
@@ -178,7 +194,8 @@ async function findSuite(project: Tree): Promise<TestSuite | null> {
     return {
       ...createCommand(project, prefixEach(uvRun, runner.name), (owner === project ? '' : pathScript) + line),
       noTestsCheck,
+      redundantArguments,
     };
   }
-  return { ...runner, line: pathScript + runner.line, noTestsCheck };
+  return { ...runner, line: pathScript + runner.line, noTestsCheck, redundantArguments };
 }

@@ -1,9 +1,10 @@
 /** When the base commit's tests run on the change. `judge/old-tests.ts` says why. */
 import { judgeOldTests, noResult, requireCount, seemsWeakened } from '../judge/old-tests.ts';
-import { chooseStrategies, chooseStrategy, findNeededRuns } from '../judge/suite.ts';
+import { chooseStrategies, chooseStrategy, findNeededRuns, stepsOf } from '../judge/suite.ts';
 import type { Verdict } from '../judge/verdict.ts';
-import { type Suite, stepIdsOf, type TestRun, usualStrategyOf } from '../pipeline.ts';
+import { isUnaffectedBy, type Suite, stepIdsOf, type TestRun, usualStrategyOf } from '../pipeline.ts';
 import { listEditedPaths } from '../read/test-edits.ts';
+import { hasPassed, type StepResult } from '../results.ts';
 import { withoutFailedInstalls } from './job-parts.ts';
 import { findEnded, type PlannedStrategy, type PlanState, toKey } from './state.ts';
 
@@ -25,8 +26,17 @@ function chooseOldStrategy(suite: Suite, state: PlanState): readonly TestRun[] {
   return [...chosen, ...withServices.filter((run) => chosen.every(({ jobId }) => jobId !== run.jobId))];
 }
 
-const chooseOldStrategies = (state: PlanState): readonly TestRun[] =>
-  state.oldTestsPipeline?.suites.flatMap((suite) => chooseOldStrategy(suite, state)) ?? [];
+/** Leaves out the suites whose tests are the same as in their run on the change, unless no other is left. */
+function chooseOldStrategies(state: PlanState): readonly TestRun[] {
+  const editedPaths = listEditedPaths(state.edits);
+  const sparedIds = state.pipeline.suites
+    .filter((suite) => isUnaffectedBy(suite, editedPaths) && !seemsWeakened(chooseStrategy(suite, state), state))
+    .map(({ id }) => id);
+  const all = state.oldTestsPipeline?.suites ?? [];
+  const toStrategy = (suites: readonly Suite[]) => suites.flatMap((suite) => chooseOldStrategy(suite, state));
+  const affected = toStrategy(all.filter(({ id }) => !sparedIds.includes(id)));
+  return affected.length > 0 ? affected : toStrategy(all);
+}
 
 export function planOldTests(state: PlanState): readonly PlannedStrategy[] {
   if (state.oldTestsPipeline === null || chooseStrategies(state).length === 0 || !needsOldTests(state)) return [];
@@ -34,11 +44,18 @@ export function planOldTests(state: PlanState): readonly PlannedStrategy[] {
   return [{ type: 'old-tests', key: toKey('old-tests', stepIdsOf(strategy)), strategy, limitMs: Infinity }];
 }
 
+const failsToCompile = (step: StepResult): boolean =>
+  step.type === 'failed' && step.failure.summary.hasCompileError === true && !step.tests?.failed;
+
 /** A flaky test would otherwise be reported as an edited one. Only the jobs that have failed run again. */
 export function planOldTestsRetry(state: PlanState): readonly PlannedStrategy[] {
   return planOldTests(state).flatMap((run) => {
     const results = findEnded(state, run)?.results ?? {};
     const strategy = run.strategy.filter((one) => judgeOldTests([one], results, state).result === 'fail');
+    // All failures would have to pass the second time, and tests that compile only in their new form cannot.
+    const isSure = (one: TestRun): boolean =>
+      stepsOf([one], results).some(failsToCompile) && stepsOf([one], state.change).every(hasPassed);
+    if (strategy.some(isSure)) return [];
     return strategy.length === 0 ? [] : [{ ...run, key: toKey('retry', run.key), strategy, isRetry: true }];
   });
 }

@@ -7,7 +7,7 @@ import { listErrors } from '../judge/failures.ts';
 import { isOwnFailure } from '../judge/old-tests.ts';
 import { chooseStrategies, countBefore, countOf, stepsOf } from '../judge/suite.ts';
 import type { Verdict } from '../judge/verdict.ts';
-import { jobsOf, stepIdsOf } from '../pipeline.ts';
+import { isUnaffectedBy, jobsOf, stepIdsOf } from '../pipeline.ts';
 import { findStep, isTimeout, type Results, type StepResult } from '../results.ts';
 import { allowanceMsOf } from './allowance.ts';
 import { withoutFailedInstalls } from './job-parts.ts';
@@ -30,11 +30,19 @@ const countNewTests = (state: PlanState): number =>
   (countOf(listPassedTests(state), 'passed') ?? Number.NaN) -
   (countBefore(chooseStrategies(state), state, 'passed') ?? Number.NaN);
 
+/** A suite without a changed test would only repeat its run on the base commit. */
+function withoutUnaffectedSuites(state: PlanState): PlanState {
+  const paths = listKeptTestPaths(state);
+  const suites = state.pipeline.suites.filter((suite) => !isUnaffectedBy(suite, paths));
+  return { ...state, pipeline: { ...state.pipeline, suites } };
+}
+
 /** One such step is enough, so the proof ends there. */
 export const provesChange = (step: StepResult): boolean => step.role === 'test' && isOwnFailure(step);
 
 /** Returns what is known so far, and the runs that would tell more. `mayPass` is false once the tests have not passed. */
-export function planProof(state: PlanState, mayPass: boolean): Finding & { readonly runs?: readonly Run[] } {
+export function planProof(whole: PlanState, mayPass: boolean): Finding & { readonly runs?: readonly Run[] } {
+  const state = withoutUnaffectedSuites(whole);
   const { basePipeline, baseEndings, changedPaths, edits } = state;
   const testIds = listPassedTests(state).map(({ id }) => id);
   const failsOnBase = testIds.some((id) => baseEndings[id] === 'failed');

@@ -17,9 +17,9 @@ import {
   toolInstallPattern,
 } from './commands/commands.ts';
 import { hasOnlyKnownOptions } from './install-options.ts';
-import { findSandboxNeed } from './plain-job.ts';
 import type { Project } from './projects.ts';
 import { adaptPythonSteps } from './python/python-steps.ts';
+import { findSandboxNeed } from './workflows/plain-job.ts';
 import type { CiJob, CiStep } from './workflows/workflow.ts';
 
 export interface RoledStep extends CiStep {
@@ -35,7 +35,7 @@ export interface RoledJob extends CiJob, Pick<Job, 'projectIds'> {
 }
 
 export interface PcFacts extends Pick<Pipeline, 'servicesStartedBy'> {
-  /** The steps of CI assume a machine that is thrown away, so they need a sandbox. `plain-job.ts` has the exception. */
+  /** The steps of CI assume a machine that is thrown away, so they need a sandbox. A plain job `test` does not. */
   readonly isConfined: boolean;
 }
 

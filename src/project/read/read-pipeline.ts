@@ -16,6 +16,7 @@ import { ecosystemOf } from './commands/commands.ts';
 import { markIndependentSteps } from './commands/independent-steps.ts';
 import { markLintSteps } from './commands/linters.ts';
 import { withOwnSpellings } from './commands/spellings.ts';
+import { findForeignTests } from './foreign-tests.ts';
 import { findInstallOptions } from './install-options.ts';
 import { findOwnCommands, type OwnCommand, type OwnCommands, withRemovedCommands } from './own-commands.ts';
 import { markPackageBuilds } from './package-builds.ts';
@@ -64,7 +65,9 @@ export async function readPipeline(request: PipelineRequest): Promise<Pipeline> 
   const before = start === tree ? projects : await findProjects(start, folder);
   const workflows = await readWorkflows({ ...source, changedPaths: null });
   const { browsers, jobs: written } = await readBrowsers(
-    typeof settings.verify === 'string' ? workflows : await withOwnSpellings(workflows, before, request),
+    typeof settings.verify === 'string'
+      ? workflows
+      : await withOwnSpellings(workflows, { before, after: projects }, request),
     projects,
     tree,
   );
@@ -103,6 +106,7 @@ export async function readPipeline(request: PipelineRequest): Promise<Pipeline> 
   const withDownloads = await addHookDownloads(withLinters, start);
   const marked = await markIndependentSteps(await markLintSteps(withDownloads, tree), tree);
   const jobs = markPackageBuilds([...marked, ...dependencyJobs, ...lints.map(toLintJob)]);
+  const foreignTests = await findForeignTests(own.tests, projects, request.changedPaths ?? [], tree);
   const otherCheckouts = ciJobs
     .filter(({ steps }) => isConfined && steps.some(isChecking))
     .flatMap((job) => job.otherCheckouts ?? []);
@@ -116,7 +120,10 @@ export async function readPipeline(request: PipelineRequest): Promise<Pipeline> 
     ...readOptionalBuilds(projects, ciJobs),
     ...(browsers.length > 0 && { browsers }),
     servicesStartedBy,
-    suites: strategies.suites.map(({ projectIds: _, ...suite }) => suite),
+    suites: strategies.suites.map(({ projectIds: _, ...suite }) => ({
+      ...suite,
+      foreignTests: foreignTests.get(suite.id),
+    })),
     jobs,
     untouched: strategies.suites.some(({ projectIds }) => projectIds === null)
       ? []

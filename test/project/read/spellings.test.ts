@@ -114,3 +114,46 @@ describe('`make test` in a Python project', () => {
     expect(names).toEqual(['pytest', 'make test']);
   });
 });
+
+describe('an argument that selects no other tests', () => {
+  const crate = { 'Cargo.toml': '[package]', 'src/lib.rs': '' };
+  const python = { 'requirements.txt': 'pytest', 'tests/test_a.py': '' };
+  const withSettings = (text: string) => ({ ...python, 'pytest.ini': `[pytest]\n${text}\n` });
+
+  async function listTestNames(files: RepositoryCase['files'], step: string, edits: RepositoryCase['change'] = {}) {
+    const change = { ['Cargo.toml' in files ? 'src/a.rs' : 'a.py']: '', ...edits };
+    const { pipeline } = await readCase({ files, ci: { ci: { steps: [step] } }, change });
+    return pipeline.jobs.flatMap(({ steps }) => steps.flatMap(({ role, name }) => (role === 'test' ? [name] : [])));
+  }
+
+  test.each([
+    ['cargo test', crate],
+    ['cargo test --all --verbose', crate],
+    ['cargo test --locked', { ...crate, 'Cargo.toml': '[workspace]\nmembers = ["a"]' }],
+    ['pytest tests/', python],
+    ['python -m pytest -v ./tests', withSettings('testpaths = tests')],
+    ['pytest tests --cov=shop', { ...python, 'pyproject.toml': '[tool.pytest.ini_options]\ntestpaths = ["tests"]' }],
+  ])('does not make `%s` repeat the tests', async (step, files) => {
+    expect(await listTestNames(files, step)).toHaveLength(1);
+  });
+
+  test.each([
+    ['cargo test', { ...crate, 'Cargo.toml': '[package]\n[workspace]\nmembers = ["a"]' }],
+    ['cargo test', { ...crate, 'Cargo.toml': '[workspace]\ndefault-members = ["a"]' }],
+    ['cargo test --all-features', crate],
+    ['cargo test --', crate],
+    ['pytest tests/', { ...python, 'examples/test_b.py': '' }],
+    ['pytest tests/', withSettings('testpaths = tests/unit')],
+    ['pytest tests/', withSettings('testpaths = tests\n  docs')],
+    ['pytest tests/', withSettings('addopts = --doctest-modules')],
+    ['pytest tests/', { ...python, 'tests/pytest.ini': '' }],
+    ['pytest -k tests', python],
+  ])('is not assumed for `%s` in %j', async (step, files) => {
+    expect(await listTestNames(files, step)).toEqual([expect.any(String), step]);
+  });
+
+  test('counts again if the change makes it select others', async () => {
+    const names = await listTestNames(python, 'pytest tests/', { 'pytest.ini': '[pytest]\ntestpaths = tests/unit' });
+    expect(names).toEqual(['pytest', 'pytest tests/']);
+  });
+});

@@ -42,7 +42,7 @@ test('a script that the change edits does not stand in', async () => {
 test.each([
   [true, 'pytest --cov shop', 'tests/test_b.py'],
   [true, 'coverage run -m pytest\ncoverage report', 'shop/test_b.py'],
-  [false, 'pytest --cov shop tests', 'shop/test_b.py'],
+  [false, 'pytest --cov shop tests/test_a.py', 'shop/test_b.py'],
   [false, 'pytest -m "not slow"', 'a.py'],
   [false, 'pytest --cov shop $OPTIONS', 'a.py'],
   [false, 'pytest --cov shop | tee log', 'a.py'],

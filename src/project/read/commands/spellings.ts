@@ -1,5 +1,6 @@
 /**
- * CI often spells a project's test command in another way, such as `npm test -- --run` or `npx vitest run` for `npm test`.
+ * CI often spells a project's test command in another way, such as `npm test -- --run` or `npx vitest run` for `npm test`,
+ * or `pytest tests/` for `pytest`.
  * Such a step gets the project's own spelling, so that the tests run once, and are counted once. For the same reason,
  * `make test` is replaced by its recipe, if that is nothing but the project's test command.
  *
@@ -25,12 +26,17 @@ interface Commits {
   readonly tree: Tree;
 }
 
-/** `projects` are those of the base commit. The repository's checks file runs as it is written. */
-export async function withOwnSpellings(jobs: readonly CiJob[], projects: readonly Project[], commits: Commits) {
-  const suites = projects.flatMap(({ ecosystem, suites }) => (ecosystem === javascript ? suites : []));
-  const otherSuites = projects.flatMap(({ ecosystem, suites }) => (ecosystem === make ? [] : suites));
+/** The projects of the base commit, and those of the change. */
+type Projects = Readonly<Record<'before' | 'after', readonly Project[]>>;
+
+/** The repository's checks file runs as it is written. */
+export async function withOwnSpellings(jobs: readonly CiJob[], { before, after }: Projects, commits: Commits) {
+  const suites = before.flatMap(({ ecosystem, suites }) => (ecosystem === javascript ? suites : []));
+  const otherSuites = before.flatMap(({ ecosystem, suites }) => (ecosystem === make ? [] : suites));
+  const changedSuites = after.flatMap((project) => project.suites);
   const toSteps = async (step: CiStep, job: CiJob): Promise<readonly CiStep[]> =>
     (await inlineRecipe(step, job, otherSuites, commits)) ??
+    respellArguments(step, otherSuites, changedSuites, commits.start) ??
     (runsAsCi(step, job) ? respell(step, suites, commits) : [step]);
   const toJob = async (job: CiJob): Promise<CiJob> => {
     const steps = job.steps.map((step) => toSteps(step, job));
@@ -68,6 +74,37 @@ async function respell(step: CiStep, suites: readonly TestSuite[], { start, tree
   return [step];
 }
 
+/** Returns the command with the redundant arguments of `own`, if it then runs the same tests as `own`. */
+function withOwnArguments(command: ScriptCommand, own: TestSuite, start: Tree): string | undefined {
+  const { redundantArguments = [] } = own;
+  // In `--cov tests`, the folder is the value of an option.
+  const isValue = (word: string, previous = ''): boolean =>
+    !word.startsWith('-') && /^-(?![vq]+$)[^=]*$/.test(previous);
+  const words = [
+    ...command.words.filter((word, at) => !redundantArguments.includes(word) || isValue(word, command.words[at - 1])),
+    ...own.name.split(' ').filter((word) => redundantArguments.includes(word)),
+  ];
+  const respelled = { ...command, words };
+  if (own.folder !== command.folder || words.includes('--') || coversCommand(command, own)) return undefined;
+  const runsOwn = coversCommand(respelled, own) || addsOnlyReportsTo(own, respelled, start.subtree(own.folder));
+  return runsOwn && words.join() !== command.words.join() ? words.join(' ') : undefined;
+}
+
+/** Returns null unless the step's one test command differs from one of `before` in a redundant argument. */
+function respellArguments(step: CiStep, before: readonly TestSuite[], after: readonly TestSuite[], start: Tree) {
+  const [command, ...otherTests] = step.commands.filter((one) => findRole(one) === 'test');
+  const call = command && findPlainCall(command);
+  if (command === undefined || call === undefined || otherTests.length > 0 || step.leftOut) return null;
+  const [line, lineOfChange] = [before, after].map((suites) =>
+    suites.map((own) => withOwnArguments(command, own, start)).find(Boolean),
+  );
+  if (line === undefined) return null;
+  const toOwn = (text: string): string => text.replace(call, () => line);
+  const script = replaceCommands(step.script, [command], ({ text }) => toOwn(text));
+  const respelled = { ...withScript(step, script), name: toOwn(step.name) };
+  return line === lineOfChange ? [respelled] : [respelled, toWrittenStep(step, command)];
+}
+
 /** Returns null unless the step's one test command is a Make target that only runs one of `suites`. */
 async function inlineRecipe(step: CiStep, job: CiJob, suites: readonly TestSuite[], { start, tree }: Commits) {
   const [command, ...otherTests] = step.commands.filter((one) => findRole(one) === 'test');
@@ -93,7 +130,7 @@ const withScript = (step: CiStep, script: string): CiStep => ({
   commands: listCommands(script, step.folder),
 });
 
-/** The change has edited a script, so that the two commands may now differ. Both must pass. */
+/** The change has edited a script or a setting, so that the two commands may now differ. Both must pass. */
 function toWrittenStep(step: CiStep, command: ScriptCommand): CiStep {
   const done = step.commands.filter(
     (one) => one !== command && !/^(?:cd|set|export|source|\.)$/.test(one.words[0] ?? ''),

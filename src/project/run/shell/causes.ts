@@ -1,3 +1,4 @@
+import { ecosystems } from '../../../ecosystems/table.ts';
 import type { FailureSummary } from '../../results.ts';
 import { findBrowserFault } from './browser-faults.ts';
 
@@ -30,6 +31,8 @@ const rustToolchainPattern =
   /^(?:info: syncing channel updates for|error: (?:override )?toolchain) '?([\d.]{3,12}|(?:stable|beta|nightly)(?:-[\d-]{10})?)/;
 const rustupErrorPattern = /^error: (?:could not (?:create|download) |.*toolchain .* is not installed)/;
 
+const compileErrorPatterns = ecosystems.flatMap(({ compileErrorLine }) => compileErrorLine ?? []);
+
 const maxUnloadedFiles = 200;
 const maxBrowserFaults = 10;
 
@@ -42,6 +45,7 @@ export class CauseCollector {
   #currentFile: string | undefined;
   #missingProgram: string | null = null;
   #lacksModule = false;
+  #hasCompileError = false;
   #rustToolchain: string | undefined;
   #missingRust: string | undefined;
 
@@ -54,17 +58,22 @@ export class CauseCollector {
       this.#missingProgram = pattern.exec(line)?.[1] ?? this.#missingProgram;
     if (missingDockerPattern.test(line)) this.#missingProgram = 'docker';
     this.#lacksModule ||= missingModulePattern.test(line);
+    this.#hasCompileError ||= compileErrorPatterns.some((pattern) => pattern.test(line));
     this.#rustToolchain = findGroup(rustToolchainPattern, line) ?? this.#rustToolchain;
     if (rustupErrorPattern.test(line)) this.#missingRust = this.#rustToolchain;
     const browserFault = findBrowserFault(line);
     if (browserFault && this.#browserFaults.size < maxBrowserFaults) this.#browserFaults.add(browserFault);
   }
 
-  end(): Pick<FailureSummary, 'unloadedFiles' | 'missingProgram' | 'lacksModule' | 'missingRust' | 'browserFaults'> {
+  end(): Pick<
+    FailureSummary,
+    'unloadedFiles' | 'missingProgram' | 'lacksModule' | 'hasCompileError' | 'missingRust' | 'browserFaults'
+  > {
     return {
       unloadedFiles: [...this.#unloadedFiles],
       missingProgram: this.#missingProgram,
       ...(this.#lacksModule && { lacksModule: true }),
+      ...(this.#hasCompileError && { hasCompileError: true }),
       missingRust: this.#missingRust,
       ...(this.#browserFaults.size > 0 && { browserFaults: [...this.#browserFaults] }),
     };

@@ -4,7 +4,7 @@ files:
   api/test_a.py: ''
   web/package.json: { scripts: { test: jest } }
   web/b.test.js: ''
-change: { api/a.py: '', api/test_a.py: new, web/b.js: '' }
+change: { api/a.py: '', api/test_a.py: new, web/b.js: '', web/b.test.js: new }
 onStart:
   pytest: 5 passed in 0.1s
   npm test: { install: npm ci, exit: 1, output: cannot reach engines.test, blocked: engines.test }

@@ -5,9 +5,9 @@
  */
 
 import { posix } from 'node:path';
-import { oneLine } from '../../base/lines.ts';
-import { listSimpleCommands, type SimpleCommand } from '../../ecosystems/script.ts';
-import { nameService } from '../results.ts';
+import { oneLine } from '../../../base/lines.ts';
+import { listSimpleCommands, type SimpleCommand } from '../../../ecosystems/script.ts';
+import { nameService } from '../../results.ts';
 import {
   ecosystemOf,
   findPublishingCommand,
@@ -15,9 +15,9 @@ import {
   isBuild,
   plainInstallPattern,
   seemsToBuild,
-} from './commands/commands.ts';
-import { isLinter } from './commands/linters.ts';
-import type { CiJob, CiStep } from './workflows/workflow.ts';
+} from '../commands/commands.ts';
+import { isLinter } from '../commands/linters.ts';
+import type { CiJob, CiStep } from './workflow.ts';
 
 /** Installs that write only to the clone and to a download cache. A step's `pip` is that of the clone's `.venv`. */
 const projectInstallPatterns = [

@@ -1,0 +1,58 @@
+/**
+ * Finds the changed tests that cannot affect a suite, so that the old tests and the proof need not run it. Such a test lies
+ * in the folder of another suite, beside this one's, and this suite neither depends on that folder nor refers to it.
+ * Whatever lies elsewhere, such as a helper or a setting at the root, counts for all suites.
+ */
+import { posix } from 'node:path';
+import { escapeRegExp } from '../../base/lines.ts';
+import { snapshotPattern, testSettingsPattern } from '../../ecosystems/check-settings.ts';
+import { mayHoldTests } from '../../ecosystems/table.ts';
+import { isInFolder, type Tree } from '../../ecosystems/tree.ts';
+import { commandIdOf, findOwnCommands, type OwnCommand } from './own-commands.ts';
+import type { Project } from './projects.ts';
+
+/** A suite with more files to search is taken to refer to every folder. */
+const maxSearchedFiles = 2_000;
+
+const isAboutTests = (path: string): boolean =>
+  mayHoldTests(path) || snapshotPattern.test(path) || testSettingsPattern.test(path);
+
+const areApart = (a: string, b: string): boolean => !isInFolder(`${a}/`, b) && !isInFolder(`${b}/`, a);
+
+/** Searches the tests and the top-level files for `../web/helper`, `join('..', 'web')`, `'apps/web/…'` or `import web`. */
+async function refersTo(suite: Tree, folder: string): Promise<boolean> {
+  const name = escapeRegExp(posix.basename(folder));
+  const references = [
+    String.raw`\.\./(?:[\w.@-]+/)*${name}(?![\w-])`,
+    String.raw`["'\x60](?:${escapeRegExp(folder)}|${name})["'\x60/]`,
+    String.raw`\b(?:from|import) (?:\w+\.)*${name}\b`,
+  ];
+  const paths = suite.paths.filter((path) => isAboutTests(path) || !/\/|\.md$|[.-]lock\b/.test(path));
+  return paths.length > maxSearchedFiles || suite.anyContentMatches(paths, new RegExp(references.join('|')), Infinity);
+}
+
+/** Returns the paths by the id of the suite that they cannot affect. */
+export async function findForeignTests(
+  tests: readonly OwnCommand[],
+  projects: readonly Project[],
+  changedPaths: readonly string[],
+  tree: Tree,
+): Promise<ReadonlyMap<string, readonly string[]>> {
+  const folders = tests.map(({ command }) => command.folder).toSorted((a, b) => b.length - a.length);
+  const byFolder = Map.groupBy(changedPaths.filter(isAboutTests), (path) =>
+    folders.find((one) => isInFolder(path, one)),
+  );
+  const found = new Map<string, readonly string[]>();
+  for (const [folder, paths] of byFolder) {
+    if (folder === undefined) continue;
+    const others = tests.filter(({ command }) => areApart(command.folder, folder));
+    if (others.length === 0) continue;
+    const affectedIds = (await findOwnCommands(projects, paths)).tests.map(({ command }) => commandIdOf(command));
+    for (const { command } of others) {
+      const id = commandIdOf(command);
+      if (affectedIds.includes(id) || (await refersTo(tree.subtree(command.folder), folder))) continue;
+      found.set(id, [...(found.get(id) ?? []), ...paths]);
+    }
+  }
+  return found;
+}
