@@ -79,7 +79,7 @@ limit only if its row names a setting.
 | Cost per day | No limit | \`dailyBudgetUsd\`, \`meshDailyBudgetUsd\` |
 | Chances for an agent to fix failing checks, in each attempt | [${settings.maxFixes.default}](../guides/tests.md#what-verified-means) | \`maxFixes\` |
 | Time for a review by a second agent | [${duration(reviewTimeoutMs)}](../guides/agents.md#have-a-second-agent-review-each-change) | |
-| Time that finished work waits for another PC to test it | [${duration(defaultTiming.workMoveTimeoutMs)}](../guides/placement.md#if-a-pc-cannot-run-your-tests) | |
+| Time that finished work waits for another PC to test it, before it is published | [${duration(defaultTiming.workMoveTimeoutMs)}](../guides/placement.md#if-a-pc-cannot-run-your-tests). A draft can then [wait for days](../guides/placement.md#if-only-one-pc-can-run-your-test-command) for the only PC that can run its tests. | |
 | Time after which the claim of a silent PC expires | ${duration(defaultTiming.claimTtlMs)} | |
 | Time after which a PC takes over a task whose PCs are off | ${duration(defaultTiming.orphanDelayMs)} | |
 | Age up to which a PC takes over such a task to start it | ${duration(defaultTiming.orphanMaxAgeMs)} | |
