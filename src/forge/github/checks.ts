@@ -114,7 +114,7 @@ export function toChecks(checkRuns: readonly CheckRun[], workflowRuns: readonly 
 }
 
 const withOutage = (check: PullCheck, outage: PullCheck['outage']): PullCheck =>
-  outage && check.state === 'failed'
+  outage && (check.state === 'failed' || check.isCancelled)
     ? { ...check, state: 'stopped', obstacle: 'outage', outage, hasNoResult: true }
     : check;
 

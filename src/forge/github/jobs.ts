@@ -23,6 +23,9 @@ function failsInFirstStep({ steps = [] }: Job): boolean {
   return first?.conclusion === 'failure';
 }
 
+/** Actions names the jobs of a matrix like `test (20, ubuntu-latest)`. */
+const matrixOf = (jobName: string): string => jobName.replace(/ \(.*/, '');
+
 /** Reads the failed jobs of GitHub Actions. They never change: a rerun makes new jobs. */
 export class FailedJobs {
   readonly #client: RepositoryClient;
@@ -41,9 +44,8 @@ export class FailedJobs {
   async findOutages(checkRuns: readonly CheckRun[], runs: readonly WorkflowRun[]) {
     const outages = new Map<number, NonNullable<PullCheck['outage']>>();
     for (const run of runs) {
-      const failed = checkRuns.filter(
-        ({ check_suite: suite, conclusion }) => conclusion === 'failure' && suite?.id === (run.check_suite_id ?? null),
-      );
+      const ofRun = checkRuns.filter(({ check_suite: suite }) => suite?.id === (run.check_suite_id ?? null));
+      const failed = ofRun.filter(({ conclusion }) => conclusion === 'failure');
       if (failed.some(({ id }) => !this.#jobs.has(id))) await this.#readRun(run, failed);
       const jobs = failed.flatMap(({ id }) => this.#jobs.get(id) ?? []);
       const endTimes = jobs.filter(hasMetOutage).map(({ completed_at: at }) => at ?? Infinity);
@@ -52,6 +54,12 @@ export class FailedJobs {
         job.started_at !== null && job.started_at >= Math.min(...endTimes) && failsInFirstStep(job);
       for (const job of jobs.filter((one) => hasMetOutage(one) || followsOutage(one)))
         outages.set(job.id, { attempt: job.run_attempt ?? 1, endedAt: wallMs(job.completed_at ?? run.updated_at) });
+      // With `fail-fast`, which is the default, the first failed job of a matrix cancels its siblings.
+      for (const { id, name } of failed.filter((one) => outages.has(one.id))) {
+        const outage = outages.get(id);
+        const siblings = ofRun.filter((one) => one.conclusion === 'cancelled' && matrixOf(one.name) === matrixOf(name));
+        if (outage) for (const sibling of siblings) outages.set(sibling.id, outage);
+      }
     }
     return outages;
   }

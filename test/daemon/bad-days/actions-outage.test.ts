@@ -90,6 +90,16 @@ test('a job is rerun only once its whole run has ended', async () => {
 });
 
 describe('the merge', () => {
+  test.each([
+    ['test (22)', 'ci-outage'],
+    ['lint', 'check-failed'],
+  ])('beside the outage of `test (20)` and the cancelled job `%s` has the reason %s', async (name, reason) => {
+    await using mesh = await start();
+    report(mesh, { ...notSetUp, name: 'test (20)' }, { ...failed, name, conclusion: 'cancelled' });
+    await mesh.say('/peer merge');
+    expect(await mesh.reason()).toBe(reason);
+  });
+
   test.each(['passes', 'is accepted'])('warns although main fails alike, until the job %s', async (end) => {
     await using mesh = await start();
     reportOnMain(mesh, notSetUp);
