@@ -8,7 +8,7 @@ import type { CommitId } from '../protocol/values/ids.ts';
 import type { ForgeIdentity } from '../protocol/watching/repository-names.ts';
 import type { Picture, RepositoryInfo } from './code-host.ts';
 import { ensureSection, MeshComments } from './comments.ts';
-import { ForgeError, nullIfFailed, nullIfInaccessible, nullIfNotFound, nullOn } from './errors.ts';
+import { ForgeError, nullIfFailed, nullIfInaccessible, nullIfNotFound, nullIfUnconfirmed, nullOn } from './errors.ts';
 import type {
   AttachedImage,
   BranchTip,
@@ -267,8 +267,10 @@ export class PullRequestForge implements Forge {
       const isInThread = lineComments.some((posted) => posted.thread === threadId && posted.body.includes(marker));
       if (isInThread || (await comments.filter(conversation, fallback.marker)).length > 0) continue;
       try {
-        // A reviewer may have deleted the comment while the agent was working.
-        await nullIfNotFound(current.reviews.replyInThread(pull, threadId, body));
+        // A reviewer may have deleted the comment while the agent was working. If the list lacks its thread too, the
+        // 404 needs no further confirmation.
+        const sending = nullIfNotFound(current.reviews.replyInThread(pull, threadId, body));
+        await (lineComments.some(({ thread }) => thread === threadId) ? sending : nullIfUnconfirmed(sending));
       } catch (error) {
         if (workaroundFor(error) !== 'conversation') throw error;
         await say(fallback);

@@ -340,7 +340,9 @@ test('a reply to a comment that was deleted meanwhile is skipped, and the other 
   const pull = setup.github.openPull({ title: 'Work', head, base: 'main' });
   const { id } = setup.github.discussion().comment({ pull, author: 'ann', body: 'Why?', path: 'a.txt', replyTo: null });
   const replies = [999, id].map((comment) => ({ threadId: comment, marker: '<!-- 1 -->', body: 'So. <!-- 1 -->' }));
-  await setup.forge().postReplies(pull, replies);
+  // A peer waits a minute before it believes any other 404.
+  const repository = openForge(setup.env(), { isUnattended: true }).repository(name);
+  await new PullRequestForge(repository).postReplies(pull, replies);
   expect(setup.github.discussion().comments.map(({ replyTo }) => replyTo)).toEqual([null, id]);
 });
 
