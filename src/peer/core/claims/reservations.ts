@@ -60,7 +60,9 @@ export class Reservations {
       const holder = { ...claims.describe({ task, attempt }), ...(isReservation && { isReservation }) };
       const claim = claims.claimOf(task);
       const written = claims.activeHolderOf(claim);
-      if (written !== null && !(written.peer === config.self && written.isReservation === isReservation)) continue;
+      const isOwn =
+        written?.peer === config.self && written.task === task.id && written.isReservation === isReservation;
+      if (written !== null && !isOwn) continue;
       const isDue =
         claim && written ? isRenewalDue(written, holder, now - claim.seenAt, config.timing) : holder.hasQuorum;
       if (isDue) return { name: claims.nameOf(task), holder };
