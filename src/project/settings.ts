@@ -14,6 +14,8 @@ export interface BorrowedCommand {
   readonly lacksLentFile?: true;
   /** Set if this PC has a sandbox, and that PC has none. */
   readonly isAuthorUnsandboxed?: true;
+  /** Set if the repository is a folder of this PC. */
+  readonly isInFolder?: true;
 }
 
 /**

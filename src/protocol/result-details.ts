@@ -68,7 +68,10 @@ const settingsNotesSchema = z.object({
       command: z.string(),
       from: z.string(),
       hasPassed: z.boolean(),
-      /** Why the work does not wait for that PC: it has `no-sandbox`, or the command fails `only-with-change`. */
+      /**
+       * Why the work does not wait for that PC: it has `no-sandbox`, the work is in a `folder`, or the command
+       * fails `only-with-change`.
+       */
       whyNoWait: z.string().exactOptional(),
     })
     .exactOptional(),

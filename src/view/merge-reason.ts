@@ -41,6 +41,7 @@ export type EndOfApproval =
 
 /** The warnings about the mesh's own results. `concerns/` finds them. */
 export type ResultWarningType =
+  | 'open-objection'
   | 'old-failures'
   | 'entry-in-release'
   | 'removed-tests'

@@ -204,6 +204,8 @@ export const taskJsonSchema = z.object({
   continues: z.object({ branch: z.string(), pullRequest: z.int().nullable() }).exactOptional(),
   /** Set if only the PC `peer` may take the task, to run its test command with the id `command`. */
   author: z.object({ peer: peerIdSchema, command: z.int() }).exactOptional(),
+  /** Set on a retry that only runs the tests, unless they blame the change. */
+  isRetest: z.literal(true).exactOptional(),
   /** Set if the task was submitted with `--verify`. */
   hasVerifyCommand: z.literal(true).exactOptional(),
   requires: z.array(z.string()),
@@ -268,6 +270,8 @@ export const taskJsonSchema = z.object({
       nothingToDo: z.literal(true).exactOptional(),
       /** Whether the repository's checks passed, or null if they prove nothing. */
       verified: z.boolean().nullable(),
+      /** The PC that has run the checks, if that is not `worker`. */
+      tester: peerIdSchema.exactOptional(),
       /** The first digits of the base branch's commit that the checks ran with. Absent if unknown. */
       base: z.string().exactOptional(),
       /**

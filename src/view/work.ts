@@ -6,10 +6,11 @@
 import { addUsd } from '../protocol/values/money.ts';
 import { isRecheck, parseIssueKey, parsePullKey } from '../protocol/values/task-key.ts';
 import { findCurrentRefusal } from './api-refusals.ts';
-import { type Concern, findAcceptableHold, listConcerns } from './concerns/concerns.ts';
+import { type Concern, findAcceptableHold, hasConcern, listConcerns } from './concerns/concerns.ts';
 import { isHeld, mayHideFailure } from './concerns/holds.ts';
+import { withKeptRemovals } from './concerns/kept-removals.ts';
 import { endTypeOf } from './end-type.ts';
-import { addsToBranch, type Head, headOf, isBad } from './head.ts';
+import { addsToBranch, type Head, hasWaitedInVain, headOf, isBad, removesTests } from './head.ts';
 import type { MergeReasonType } from './merge-reason.ts';
 import { findParts, isInParts, type PartWith } from './parts.ts';
 import type { Status } from './statuses.ts';
@@ -76,7 +77,7 @@ export function piecesOfWork(tasks: Iterable<TaskJson>): readonly Work[] {
   });
   const pieces = new Set<Work>();
   const latestByKey = new Map<string | undefined, Work>();
-  for (const group of groups.values()) {
+  for (const group of [...groups.values()].map(withKeptRemovals)) {
     // Work that was given up and started afresh is history of the new work.
     const previous = latestByKey.get(group[0]?.key);
     const isGivenUp = previous?.status === 'closed' || previous?.status === 'continued';
@@ -192,13 +193,14 @@ function stateOf(allSteps: readonly TaskJson[]): Omit<Work, 'id' | 'steps' | 'co
   // On somebody else's pull request, only a recheck may have a result.
   const published = steps.findLast(hasPublished) ?? allSteps.findLast(hasPublished) ?? null;
   const polled = published && pullOf(published, steps);
-  const head = published && headOf(allSteps, published);
+  const head = published && withoutWaitIfFailing(allSteps, headOf(allSteps, published));
   const changedAt = steps.map(lastChangeTimeOf).toSorted().at(-1) ?? last.createdAt;
   const concerns = listConcerns({
     head: head?.checkedBy?.result ?? null,
     results: allSteps.flatMap(({ result }) => result ?? []),
     hasUnfixedFailure: isHeld({ steps: allSteps, head }),
     mayHideFailure: mayHideFailure({ steps: allSteps, head }),
+    objections: head === null || (head.wait && !hasWaitedInVain(head)) ? [] : head.objections,
     mustPass: allSteps.some(({ hasVerifyCommand }) => hasVerifyCommand),
     reliesOnMesh: addsToBranch(origin) && polled?.checks === null,
   });
@@ -222,6 +224,13 @@ function stateOf(allSteps: readonly TaskJson[]): Omit<Work, 'id' | 'steps' | 'co
   return { ...facts, failures, current, status, waitsFor: needOf(status, current, headFails) };
 }
 
+/** Removing a test that has failed stays a failure, which no author's pass could end. */
+function withoutWaitIfFailing(steps: readonly TaskJson[], head: Head | null): Head | null {
+  if (!head?.wait || !removesTests(head) || !mayHideFailure({ steps, head })) return head;
+  const { wait: _, ...failing } = head;
+  return { ...failing, verdict: 'failed' };
+}
+
 /** The last poll may be from before a repair's push. A repair keeps the approval, and with it the place in line. */
 function pullOf(published: TaskJson, steps: readonly TaskJson[]): PullJson | null {
   const pull = published.result?.pullRequest ?? null;
@@ -242,6 +251,10 @@ function withReasonForDraft(pull: PullJson, origin: TaskJson, concerns: readonly
 export const needsFix = ({ head, concerns }: Pick<Work, 'head' | 'concerns'>): boolean =>
   isBad(head) && findAcceptableHold(concerns) === undefined;
 
+/** Whether the head has no failure, and is not verified because a particular PC has not tested it. */
+export const awaitsOtherPc = ({ head, concerns }: Pick<Work, 'head' | 'concerns'>): boolean =>
+  head?.wait !== undefined || hasConcern(concerns, 'open-objection');
+
 /** Returns the step that has opened the pull request. Null if somebody else has. */
 export const findOpeningStep = (work: Work | null): TaskJson | null =>
   work === null || addsToBranch(work.origin) ? null : work.origin;
@@ -251,12 +264,14 @@ export const findOpeningStep = (work: Work | null): TaskJson | null =>
  * may be missing, as in an unwatched repository, so the facts that every PC has count too. A base
  * branch that has moved is no such fact: each merge moves it, and the mesh checks again before it merges.
  */
-export function findMergeReason({ pull, head }: Work): MergeReasonType | null {
+export function findMergeReason(work: Work): MergeReasonType | null {
+  const { pull, head } = work;
   if (pull === null) return null;
   const { review, checks, unknownSince } = pull;
   const polled = polledReasonOf(pull);
-  // An older poller takes the wait for a failure.
-  if (head?.wait && [null, 'draft', 'tests-failed'].includes(polled)) return 'awaits-author';
+  // An older poller takes a wait for a failure, and overlooks the objections to earlier commits.
+  const isOverlooked = polled === null || polled === 'draft' || polled === 'tests-failed' || rowOf(polled).isReady;
+  if (awaitsOtherPc(work) && isOverlooked) return 'awaits-author';
   if (polled !== null && !rowOf(polled).isReady) return polled;
   if (head?.verdict === 'unchecked') return polled === null ? 'rechecking' : 'unapproved-untested';
   if (unknownSince !== undefined) return 'forge-pending';

@@ -70,6 +70,7 @@ export function createRunnerDeps(options: AgentRunnerOptions) {
     effort: null,
     planReservePercent: null,
     pcName: null,
+    pcId: null,
     otherPcs: [],
     liveSettings: { current: {}, update: async () => {} },
     identityFor: readGitIdentity,

@@ -74,7 +74,10 @@ export class ExistingBranchPublisher implements Publisher {
     return endedPull === null ? null : failAsTooLate(this.#deps, endedPull);
   }
 
-  adoptCommit({ commit, checks }: PublishedWork, findings: Findings): Promise<PublishOutcome> {
+  async adoptCommit({ commit, checks }: PublishedWork, findings: Findings): Promise<PublishOutcome> {
+    // As in `publish`, the answer may be that another PC tests the commit.
+    if (findings.isRetest && listUnjudged(findings.verdict).length > 0)
+      await acquireGrant(this.#deps, 'push', commit, commit);
     return this.#finish(commit, findings, checks !== null);
   }
 

@@ -11,7 +11,13 @@ import { hasNothingToDo, readLastMessage } from '../prompt/last-message.ts';
 import { listWarnings } from '../testing/verdict-text.ts';
 import { isIncomplete } from './omissions.ts';
 import { acquireGrant, type PublisherDeps } from './publisher.ts';
-import { findHoldReason, formatOmissions, toVerdictSection, type WorkDescription } from './pull-request-text.ts';
+import {
+  findHoldReason,
+  formatOmissions,
+  isPassContested,
+  toVerdictSection,
+  type WorkDescription,
+} from './pull-request-text.ts';
 
 export interface ReportedWork extends WorkDescription {
   readonly isUnchanged?: boolean;
@@ -109,7 +115,8 @@ async function send(
   const { job, forge } = deps;
   const { pull, isAdopted } = target;
   const { commit, description, hasVerdict } = work;
-  const isVerified = hasVerdict && toVerifiedFlag(description.verdict) === true;
+  const isVerified =
+    hasVerdict && toVerifiedFlag(description.verdict) === true && !isPassContested(job.task, description.verdict);
   const isReady = isVerified && !isAdopted && findHoldReason(description) === null;
   // What only describes a pushed commit is true even if this attempt has lost the task.
   if (replies.length > 0 || isReady) await acquireGrant(deps, 'open', commit, commit);

@@ -7,7 +7,7 @@ import type { FilteredFile } from '../../git/commit/checks/filters.ts';
 import type { ExcludedChanges } from '../../git/commit/workflows.ts';
 import { holdCauseOfVerdict, isChangeAtFault, type Verdict } from '../../project/judge/verdict.ts';
 import type { Task } from '../../protocol/record.ts';
-import { existingBranchOf } from '../../protocol/task/source.ts';
+import { existingBranchOf, rejectingPcOf } from '../../protocol/task/source.ts';
 import { type CommitId, shortTaskId } from '../../protocol/values/ids.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { formatIssueLine, takePartOf } from '../description/issue-line.ts';
@@ -130,13 +130,22 @@ function shortenToFit(parts: readonly string[], room: number): readonly string[]
   return kept;
 }
 
+/** Whether the checks pass here, but another PC has found a bug and has not confirmed its fix (W7). */
+export function isPassContested({ body }: Task, { type, tester }: Verdict): boolean {
+  const rejectingPc = rejectingPcOf(body);
+  return type === 'passed' && tester !== undefined && rejectingPc !== undefined && rejectingPc !== tester;
+}
+
 /** Says what holds only for this commit. */
-export function toVerdictSection({ body }: Task, commit: CommitId, description: WorkDescription): VerdictSection {
+export function toVerdictSection(task: Task, commit: CommitId, description: WorkDescription): VerdictSection {
+  const { body } = task;
   const { verdict, rebasedOntoBranch, mergedBaseBranch, lacksSignature, lacksSignOff } = description;
+  const isContested = isPassContested(task, verdict);
   const paragraphs = [
     formatVerdictSection(verdict, commit, body.repository, {
       omissions: toOmissionFindings(description.omissions),
       hasEarlierResults: existingBranchOf(body) !== null,
+      isContested,
     }) ?? 'Not verified.',
     isChangeAtFault(verdict) &&
       `To ask the agent for a fix, comment \`/peer\` followed by a hint.${formatWatchCondition(body)}`,
@@ -152,7 +161,7 @@ export function toVerdictSection({ body }: Task, commit: CommitId, description: 
   ).join('\n\n');
   return {
     commit,
-    verdict: verdict.type === 'not-run' || cause === 'author' ? 'unverified' : verdict.type,
+    verdict: verdict.type === 'not-run' || cause === 'author' || isContested ? 'unverified' : verdict.type,
     cause,
     text,
   };

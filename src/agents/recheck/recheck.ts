@@ -35,17 +35,22 @@ export async function runRecheck(
     const head = workspace.tipAtStart;
     const verdict = await checkMerge({ ...context, workspace, checkouts, sandbox }, head, job.mustTest);
     if (verdict.base === undefined) return toConflictResult(job.task, head, verdict);
-    const testReport = toRecheckReport(verdict);
-    // The PC that has moved the recheck can prove more, so the recheck goes on to a third PC, or back to that PC.
-    if (job.retest?.coverage && isWeakerThan(verdict, job.retest.coverage))
-      return refusedResult(createWorkMoved({ base: testReport.base }, testReport.unjudged));
-    if (verdict.checks.length > 0) report({ type: 'tested', report: testReport });
+    const refusal = refuseIfWeaker(verdict, job);
+    if (refusal !== null) return refusal;
+    if (verdict.checks.length > 0) report({ type: 'tested', report: toRecheckReport(verdict) });
     return toRecheckResult(job.task, head, verdict);
   } finally {
     await sandbox.close();
     // If the folder cannot be removed now, the peer removes it at its next start.
     await workspace.close(true, { inBackground: true }).catch(() => {});
   }
+}
+
+/** If the PC that has moved the task can prove more, the task goes on to a third PC, or back to that PC. */
+export function refuseIfWeaker(verdict: Verdict, { retest }: Job): AttemptResult | null {
+  if (!retest?.coverage || !isWeakerThan(verdict, retest.coverage)) return null;
+  const { base, unjudged } = toRecheckReport(verdict);
+  return refusedResult(createWorkMoved({ base }, unjudged));
 }
 
 async function openHead(context: RunnerDeps & WorkingCopyContext, { task, attempt }: Job, forge: Forge) {

@@ -1,5 +1,6 @@
 import type { SetupSettings, VerifySettings } from '../../project/settings.ts';
 import { findHighestReserve, type SettingsDocument } from '../../protocol/mesh/shared-settings.ts';
+import type { PeerId } from '../../protocol/values/ids.ts';
 
 /** The settings of config.json that change without a restart. */
 export interface OwnAttemptSettings {
@@ -15,6 +16,8 @@ export interface OwnAttemptSettings {
 export interface AttemptSettings extends OwnAttemptSettings {
   /** Tells people where to change a setting. Null in `peer run`, which prints its hints on that very PC. */
   readonly pcName: string | null;
+  /** Says in a verdict which PC has run the checks. Null in `peer run`, whose work no other PC continues. */
+  readonly pcId: PeerId | null;
   /** The shared settings of the other PCs. They can make this PC stricter. */
   readonly otherPcs: readonly SettingsDocument[];
 }

@@ -3,7 +3,13 @@
 import { clip, clipMiddle } from '../../base/lines.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
 import { listTestNames } from '../../project/judge/failures.ts';
-import { type BorrowedCheck, listWaitingChecks, toVerifiedFlag, type Verdict } from '../../project/judge/verdict.ts';
+import {
+  type BorrowedCheck,
+  isChangeAtFault,
+  listWaitingChecks,
+  toVerifiedFlag,
+  type Verdict,
+} from '../../project/judge/verdict.ts';
 import type { NameList, ResultDetails, SettingsNotes } from '../../protocol/result-details.ts';
 import { maxAwaitedCommands } from '../../protocol/task/test-commands.ts';
 import type { ResultFindings } from '../../view/concerns/concern-text.ts';
@@ -49,7 +55,7 @@ export function collectConcernDetails(verdict: Verdict): ResultDetails {
   return {
     ...toNameLists({ editedTestFiles: edited?.paths, failingOldTests, lintSettings, uncountedTestFiles, largeFolders }),
     ...(entry && { entryInRelease: { path: toDetailedName(entry.path), heading: toDetailedName(entry.heading) } }),
-    ...(problem?.code === 'removed' &&
+    ...((problem?.code === 'removed' || verdict.removedTests !== undefined) &&
       before &&
       after && { passingTests: { before: before.passed, after: after.passed } }),
   };
@@ -62,6 +68,11 @@ export const toFindings = (verdict: Verdict): ResultFindings => ({
   details: collectConcernDetails(verdict),
 });
 
+function whyNoWaitOf({ isInFolder, isAuthorUnsandboxed }: BorrowedCheck): string {
+  if (isInFolder) return 'folder';
+  return isAuthorUnsandboxed ? 'no-sandbox' : 'only-with-change';
+}
+
 /** Returns the borrowed command that explains a problem, or that offers a way out of it. */
 function toBorrowedNote({ problem, borrowedChecks = [], checks }: Verdict): SettingsNotes['borrowed'] {
   if (problem === null || !hasWayOut(problem)) return undefined;
@@ -70,7 +81,7 @@ function toBorrowedNote({ problem, borrowedChecks = [], checks }: Verdict): Sett
     outcome ? outcome === 'passed' : checks.some((check) => check.name === name && check.result === 'passed');
   const check = borrowedChecks.find((one) => !hasPassed(one)) ?? borrowedChecks[0];
   if (check === undefined) return undefined;
-  const whyNoWait = check.outcome === 'failed' && (check.isAuthorUnsandboxed ? 'no-sandbox' : 'only-with-change');
+  const whyNoWait = check.outcome === 'failed' && whyNoWaitOf(check);
   return {
     command: toDetailedName(check.name),
     from: check.pc,
@@ -103,6 +114,8 @@ export function toSettingsNotes(verdict: Verdict): SettingsNotes | undefined {
     ...(from && { unlent: { paths: paths.slice(0, maxNames), from } }),
     ...(olderPc && { olderPc }),
   };
-  const needsHosts = pcName !== undefined && problem !== null && verdict.blockedHosts !== undefined;
-  return Object.keys(notes).length > 0 || needsHosts ? { ...(pcName && { pc: pcName }), ...notes } : undefined;
+  const needsHosts = problem !== null && verdict.blockedHosts !== undefined;
+  // Only the PC that has found a bug can confirm its fix, so people must know which PC that is.
+  const needsName = pcName !== undefined && (needsHosts || isChangeAtFault(verdict));
+  return Object.keys(notes).length > 0 || needsName ? { ...(pcName && { pc: pcName }), ...notes } : undefined;
 }

@@ -14,6 +14,7 @@ export function describeSettings(verdict: Verdict, context: WorkingCopyContext):
   );
   return {
     ...(context.pcName !== null && { pcName: context.pcName }),
+    ...(context.pcId !== null && { tester: context.pcId }),
     ...(testCommands && { testCommands }),
     ...(replacedCommands.length > 0 && {
       replacedCommands: replacedCommands.map(({ command, pc }) => ({ command, pc })),

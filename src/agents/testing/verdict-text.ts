@@ -12,6 +12,7 @@ import {
   failedTestsOf,
   holdCauseOfVerdict,
   isChangeAtFault,
+  listWaitingChecks,
   oldFailuresOf,
   shownCountsOf,
   shownResultOfCheck,
@@ -23,7 +24,7 @@ import { formatWithFolder } from '../../project/pipeline.ts';
 import { type CheckRow, isNamedWithStep } from '../../protocol/checks.ts';
 import { formatRepository, type Repository } from '../../protocol/task/repository.ts';
 import { addsNoFailure } from '../../protocol/watching/merging.ts';
-import type { ResultFindings } from '../../view/concerns/concern-text.ts';
+import { describeRemovedTests, openRejectionText, type ResultFindings } from '../../view/concerns/concern-text.ts';
 import { listAlertTexts, listConcerns } from '../../view/concerns/concerns.ts';
 import { formatCheckTable } from '../../view/report/check-table.ts';
 import {
@@ -263,6 +264,8 @@ interface MergeFacts {
   readonly mustPass?: boolean;
   /** Set if the branch may have had failing tests before this task. Nobody can then accept a loss of tests. */
   readonly hasEarlierResults?: boolean;
+  /** Set if a pass does not verify the commit, because another PC has found a bug. */
+  readonly isContested?: boolean;
 }
 
 /**
@@ -273,7 +276,7 @@ export function formatVerdictSection(
   verdict: Verdict,
   commit: string,
   repository: Repository,
-  { omissions, mustPass, hasEarlierResults }: MergeFacts = {},
+  { omissions, mustPass, hasEarlierResults, isContested }: MergeFacts = {},
 ): string | null {
   const { type, base, oldTests, environment = [], hasEmptyDatabase } = verdict;
   const reason = type === 'passed' ? '' : unverifiedReasonOf(verdict);
@@ -282,9 +285,9 @@ export function formatVerdictSection(
   const commits = base && rows.length > 0 && `${commit.slice(0, 10)} together with ${describeBase(base)}`;
   const unverified = isChangeAtFault(verdict) ? `**Not ready: ${reason}.**` : `Not verified: ${reason}.`;
   const heading =
-    type === 'passed'
+    type === 'passed' && !isContested
       ? [commits ? `Verified: ${commits}.` : 'Verified.']
-      : [unverified, commits && `Checked: ${commits}.`];
+      : [isContested ? `Not verified yet. ${openRejectionText}` : unverified, commits && `Checked: ${commits}.`];
   const notes = [
     describeEnvironment(environment),
     ...describeOthers(verdict),
@@ -312,6 +315,7 @@ export function formatVerdictSection(
     ...describeSettings(verdict, 'forge'),
     ...(output.length === 0 ? [] : ['<details><summary>Output</summary>', ...output, '</details>']),
     !mustPass && addsNoFailure(findings) && acceptFailuresText,
+    verdict.removedTests && listWaitingChecks(verdict).length > 0 && describeRemovedTests(toFindings(verdict)),
     verdict.removedTests && !hasEarlierResults && acceptRemovalText,
     ...describeWayOut(verdict, repository, 'forge'),
   ];

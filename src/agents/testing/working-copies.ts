@@ -26,7 +26,7 @@ export interface WorkingCopyContext
   extends Omit<StepDeps, 'workspace' | 'checkouts' | 'sandbox'>,
     Pick<
       RunnerDeps,
-      'home' | 'setup' | 'verify' | 'otherPcs' | 'pcName' | 'sandboxes' | 'watchedBranchOf' | 'workspaces'
+      'home' | 'setup' | 'verify' | 'otherPcs' | 'pcName' | 'pcId' | 'sandboxes' | 'watchedBranchOf' | 'workspaces'
     > {
   readonly task: Task;
   /** The names under which the repository's settings may stand. */
@@ -109,10 +109,10 @@ function toHost(context: WorkingCopyContext, { logPrefix, label, isBackground }:
 
 export function settingsOf(context: WorkingCopyContext): ProjectSettings {
   const settings = resolveRepositorySettings(context.names, context, context.task.body.verify);
-  const borrowedCommands = (settings.borrowedCommands ?? []).map(
-    (one): BorrowedCommand =>
-      context.unsandboxedPcs?.includes(one.peer) ? { ...one, isAuthorUnsandboxed: true } : one,
-  );
+  const borrowedCommands = (settings.borrowedCommands ?? []).map((one): BorrowedCommand => {
+    if (context.task.body.repository.type === 'path') return { ...one, isInFolder: true };
+    return context.unsandboxedPcs?.includes(one.peer) ? { ...one, isAuthorUnsandboxed: true } : one;
+  });
   return { ...settings, borrowedCommands };
 }
 

@@ -10,12 +10,13 @@ import { visibleText } from '../../forge/text/issue-text.ts';
 import { parsePullMarker } from '../../forge/text/pull-marker.ts';
 import { listWarningsOf } from '../../forge/text/warning.ts';
 import { parseIssueKey } from '../../protocol/values/task-key.ts';
+import { hasConcern } from '../../view/concerns/concerns.ts';
 import { listLateNotes, listUnsettledSteps, type UnsettledStep } from '../../view/concerns/unsettled-steps.ts';
 import { endTypeOf } from '../../view/end-type.ts';
 import { workTitleOf } from '../../view/follow-ups.ts';
 import { hasRunChecks, settingsNotesOf } from '../../view/head.ts';
 import type { MergeReasonType } from '../../view/merge-reason.ts';
-import { awaitedPcsText } from '../../view/text/checks/wait-text.ts';
+import { awaitedPcsText, objectingPcsText } from '../../view/text/checks/wait-text.ts';
 import { rowOf } from '../../view/text/merge/merge-table.ts';
 import { describeWait, polledReasonOf } from '../../view/text/merge/merge-text.ts';
 import { isEnded } from '../../view/text/task-text.ts';
@@ -27,7 +28,7 @@ import { groupWarnings, type KeyedWarning } from '../../watch/follow-up/plan/mer
 import { isFailing, listEvidentWarnings } from '../../watch/follow-up/plan/merge/ci.ts';
 import { explain } from '../../watch/follow-up/plan/merge/comments.ts';
 import { findBotVerdict, toRemovedCommitWarning } from '../../watch/follow-up/plan/merge/forge-warnings.ts';
-import { toIgnoredRequestWarning } from '../../watch/follow-up/plan/merge/result-warnings.ts';
+import { toIgnoredRequestWarning, toObjectionWarnings } from '../../watch/follow-up/plan/merge/result-warnings.ts';
 import type { Overlap } from './overlaps.ts';
 import type { PullState } from './pull-state.ts';
 
@@ -278,7 +279,11 @@ function listWarnings(state: ReviewState): readonly Finding[] {
       }),
     ),
     ...work.concerns.flatMap(({ level, key, text }): Finding | [] => {
-      const isUnlisted = key === 'request-ignored' && !isListed(toIgnoredRequestWarning(text));
+      const keyed = {
+        'request-ignored': () => [toIgnoredRequestWarning(text)],
+        'open-objection': () => toObjectionWarnings(work, pull.head),
+      };
+      const isUnlisted = (key === 'request-ignored' || key === 'open-objection') && !keyed[key]().every(isListed);
       return level === 'failure' ? [] : { label: level, text, ...(isUnlisted && { needsSecondApproval: true }) };
     }),
     ...listWarningsOf(pull.body).map(toWarning),
@@ -300,6 +305,7 @@ const reasonsFoundAnew: readonly MergeReasonType[] = [
   'awaits-author',
   'approved-awaits-author',
   'tests-failed',
+  'open-objection',
   'work-left-out',
   'request-ignored',
   'entry-in-release',
@@ -316,11 +322,18 @@ const reasonsFoundAnew: readonly MergeReasonType[] = [
   'merging',
 ];
 
-function listPolledReason({ work: { pull, head }, lacksReview }: ReviewState): readonly Finding[] {
-  const known = [
-    lacksReview && 'for an approving review',
-    head?.wait && `for ${awaitedPcsText(settingsNotesOf(head))} to test the change`,
-  ].flatMap((text): Finding | [] => (text ? { label: 'waits', text, isPassing: true } : []));
+function describeWaitForPc({ head, concerns }: Work): string | undefined {
+  if (head === null || !hasConcern(concerns, 'open-objection'))
+    return head?.wait && `for ${awaitedPcsText(settingsNotesOf(head))} to test the change`;
+  const pcs = objectingPcsText(head.objections);
+  return `for ${pcs} to test the change. If ${pcs} is off or gives no result, accepting the warning merges without that test`;
+}
+
+function listPolledReason({ work, lacksReview }: ReviewState): readonly Finding[] {
+  const { pull } = work;
+  const known = [lacksReview && 'for an approving review', describeWaitForPc(work)].flatMap((text): Finding | [] =>
+    text ? { label: 'waits', text, isPassing: true } : [],
+  );
   const type = pull && polledReasonOf(pull);
   if (!pull || type === null || rowOf(type).isReady || reasonsFoundAnew.includes(type)) return known;
   const { kind } = rowOf(type);

@@ -8,7 +8,15 @@ import { isBad } from '../../view/head.ts';
 import type { MergeReasonType } from '../../view/merge-reason.ts';
 import { verdictText } from '../../view/text/checks/verdict-text.ts';
 import { polledReasonOf } from '../../view/text/merge/merge-text.ts';
-import { findOpeningStep, hadNoAgent, isMerging, isRepair, isRequested, type Work } from '../../view/work.ts';
+import {
+  awaitsOtherPc,
+  findOpeningStep,
+  hadNoAgent,
+  isMerging,
+  isRepair,
+  isRequested,
+  type Work,
+} from '../../view/work.ts';
 import { isNonActionable } from '../../watch/commands/syntax/courtesy.ts';
 import { hasPeerCommand, isMergeCommand } from '../../watch/commands/syntax/grammar.ts';
 import { type Post, passageOfPost } from '../../watch/conversation/posts.ts';
@@ -42,7 +50,7 @@ export function findObstacle(state: ReviewState): string | null {
       : 'its checks failed on an earlier commit, and no result shows a fix';
   if (listOwnFailures(state).length > 0) return 'CI fails';
   const isOwnHold = isBad(head) && findOpeningStep(work) !== null && findAcceptableHold(concerns) !== undefined;
-  const waitsAsOwnDraft = head?.wait !== undefined && findOpeningStep(work) !== null;
+  const waitsAsOwnDraft = awaitsOtherPc(work) && findOpeningStep(work) !== null;
   if (pull.isDraft && !isOwnHold && !waitsAsOwnDraft) return 'it is a draft';
   if (editsChecksFile) return 'it changes `.peer/checks.yml`, so you must merge it yourself';
   const needsHand = pull.fork !== null || reasonsForMergeByHand.includes(work.pull && polledReasonOf(work.pull));

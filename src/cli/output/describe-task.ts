@@ -16,6 +16,7 @@ import { messageTitles, type ReportRow, rowText, withoutRepeatedLabels } from '.
 import type { BidJson, TaskJson } from '../../view/task-json.ts';
 import { fixLabelOf, verdictText } from '../../view/text/checks/verdict-text.ts';
 import { rowOf } from '../../view/text/merge/merge-table.ts';
+import { toLowerLabel } from '../../view/text/merge/merge-text.ts';
 import { bidText, rankOf, specialtyLabel, specialtyText } from '../../view/text/placement/auction-text.ts';
 import { priorityText } from '../../view/text/placement/queue-text.ts';
 import { rowLabel } from '../../view/text/status-label.ts';
@@ -159,7 +160,7 @@ function headingOf(task: TaskJson, work: Work | null): string {
   }
   const wait = waitsFor === 'review' ? findMergeReason(work) : null;
   if (wait === null && isMerging(work)) return 'merging';
-  return wait === null ? headingOf({ ...current, status }, null) : rowOf(wait).label.toLowerCase();
+  return wait === null ? headingOf({ ...current, status }, null) : toLowerLabel(rowOf(wait));
 }
 
 /** Marks the lines of a plan, so that none can pass for this program's own. */

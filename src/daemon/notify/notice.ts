@@ -9,12 +9,12 @@ import { holdCauseOf, isBad } from '../../view/head.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { verdictText } from '../../view/text/checks/verdict-text.ts';
 import { rowOf } from '../../view/text/merge/merge-table.ts';
-import { polledReasonOf } from '../../view/text/merge/merge-text.ts';
+import { polledReasonOf, toLowerLabel } from '../../view/text/merge/merge-text.ts';
 import { findEndedPart } from '../../view/text/parts-text.ts';
 import { needsPermission, permissionHint } from '../../view/text/permission-text.ts';
 import { adviseOnSpecialties } from '../../view/text/placement/specialty-hint.ts';
 import { formatWaitReason } from '../../view/text/placement/wait-reason.ts';
-import { findIssueAnswer, findMergeReason, isMerging, isRequested, type Work } from '../../view/work.ts';
+import { awaitsOtherPc, findIssueAnswer, findMergeReason, isMerging, isRequested, type Work } from '../../view/work.ts';
 
 /**
  * The events that trigger a notification. Each is sent at most once per topic, and only in this order. `failed` also
@@ -144,6 +144,8 @@ function newsOfResult(work: Work): News | null {
   }
   // Somebody may have to switch on the PC that an approved pull request waits for.
   if (isMerging(work) && !hasBaseTurnedRed(work) && !head?.wait) return null;
+  // The PC that has found a bug is asked at once, and its answer is the news.
+  if (awaitsOtherPc(work) && !head?.wait && pull !== null && findMergeReason(work) === 'awaits-author') return null;
   const subject = pull === null ? 'A branch' : 'A pull request';
   const step = lastResultOfNote(work);
   const topic = isRecheck(step) ? `${step.result?.commit} ${holdCauseOf(step)}` : step.id;
@@ -194,10 +196,11 @@ function awaitsPoll({ pull }: Work, step: TaskJson): boolean {
 /** A notification is sent once, so it leaves out the waits that end by themselves. */
 function readinessOf(work: Work): string {
   if (work.head?.wait) return verdictText(work.head);
+  if (work.head && awaitsOtherPc(work)) return `is not verified: ${verdictText(work.head)}`;
   // Only checks that pass end a hold, and they then say so.
   if (work.head?.verdict !== 'passed' && wasLastVerdictBad(work.steps)) return 'waits for its checks';
   const wait = findMergeReason(work);
-  if (wait !== null && rowOf(wait).actor === 'you') return `waits for you: ${rowOf(wait).label.toLowerCase()}`;
+  if (wait !== null && rowOf(wait).actor === 'you') return `waits for you: ${toLowerLabel(rowOf(wait))}`;
   if (hasConcern(work.concerns, 'work-left-out')) return 'waits for you: incomplete';
   return hasConcern(work.concerns, 'edited-tests') ? 'is ready, and changes tests' : 'is ready';
 }

@@ -28,11 +28,11 @@ const errorCodes: Partial<Record<ReplyRefusal['type'], ControlError['code']>> = 
 };
 
 /** Says whether the retry of a draft pays an agent. */
-function explainRetry({ branch, pull, testsFirst, author }: ContinuedBranch, service: PeerService): string {
+function explainRetry({ branch, pull, testsFirst, onlyTests, author }: ContinuedBranch, service: PeerService): string {
   const place = pull === null ? `the branch ${branch}` : `pull request #${pull.number}`;
-  if (author !== undefined) {
-    const name = new Map(service.view().names()).get(author.peer) ?? service.name;
-    return `${name} tests ${place}. An agent starts only if the tests find a fault in the change`;
+  if (onlyTests) {
+    const name = author && (new Map(service.view().names()).get(author.peer) ?? service.name);
+    return `${name ?? 'the mesh'} tests ${place}. An agent starts only if the tests find a fault in the change`;
   }
   if (testsFirst) return `the mesh tests ${place} again. An agent starts only if the checks still fail`;
   return `an agent will continue the work on ${place}${pull === null ? '' : `. ${recheckHint}`}`;

@@ -91,7 +91,8 @@ export class LiveSettings implements FileHandler {
   }
 
   get current(): AttemptSettings {
-    return { ...this.#own, otherPcs: this.#exchange.otherPcs, pcName: this.#service?.name ?? null };
+    const { name: pcName = null, self: pcId = null } = this.#service ?? {};
+    return { ...this.#own, otherPcs: this.#exchange.otherPcs, pcName, pcId };
   }
 
   listProblems(): readonly Problem[] {

@@ -9,8 +9,8 @@ import type { PeerService } from '../../peer/service.ts';
 import { namesOf } from '../../protocol/watching/repository-names.ts';
 import type { CommandResult, LocalPc, Mesh } from '../../watch/mesh/mesh.ts';
 import { buildDraft, type SubmissionContext } from '../requests/draft.ts';
-import { listAuthors } from '../settings/authors.ts';
 import type { LiveSettings } from '../settings/live-settings.ts';
+import { listTesters } from '../settings/testers.ts';
 import { withBorrowedSpecialist } from '../settings/with-specialist.ts';
 import { ClaimedWork } from './claimed-work.ts';
 import type { KnownPulls } from './known-pulls.ts';
@@ -46,7 +46,7 @@ export function connectMesh(env: Environment, service: PeerService, log: Log, fa
         : taskJson(view);
     },
     listPullStatuses: () => knownPulls?.list() ?? [],
-    listAuthors: (repository) => (settings ? listAuthors(repository, settings.current, service) : []),
+    listTesters: (repository) => listTesters(repository, settings?.current, service),
     buildDraft: async (content, options) => {
       const draft = await buildDraft(context, options, content);
       return settings === undefined ? draft : withBorrowedSpecialist(draft, env, settings);

@@ -1,4 +1,4 @@
-/** Work that waits for the PC that has configured a test command (rule W6 in docs/internals/protocol.md). */
+/** Work that waits for the result of one particular PC (rules W6 and W7 in docs/internals/protocol.md). */
 
 import type { Decline } from '../../protocol/coordination/bids.ts';
 import type { Advert } from '../../protocol/mesh/hello.ts';
@@ -9,9 +9,24 @@ import { authorRunOf } from '../../protocol/task/source.ts';
 import type { PeerId } from '../../protocol/values/ids.ts';
 import { decline, type Requirement, seemsAble } from './eligibility.ts';
 
-/** Returns the only PC that may take the task, or null. Once an agent has begun a repair, any PC may continue it. */
-export const reservedPcOf = (draft: Draft, { checkpoint }: Pick<TaskState, 'checkpoint'>): PeerId | null =>
-  checkpoint === null ? (authorRunOf(draft)?.peer ?? null) : null;
+/**
+ * Returns the only PC that may take the task, or null. Once an agent has begun a repair, any PC may continue it. A
+ * reservation ends with the removal of its PC.
+ */
+export function reservedPcOf(
+  draft: Draft,
+  { checkpoint }: Pick<TaskState, 'checkpoint'>,
+  members: { statusOf(peer: PeerId): string },
+): PeerId | null {
+  const peer = checkpoint === null ? authorRunOf(draft)?.peer : undefined;
+  return peer === undefined || members.statusOf(peer) === 'removed' ? null : peer;
+}
+
+/** W7: returns the PC to which the others leave the first attempt of a repair, as long as that PC can take it. */
+export function preferredPcOf({ source }: Draft, state: Pick<TaskState, 'attemptsStarted'>): PeerId | null {
+  const isRepeated = source.type === 'pull' && source.isRejectedAgain === true;
+  return isRepeated && state.attemptsStarted === 0 ? (source.rejectedBy ?? null) : null;
+}
 
 export const declineForAuthor = (author: string | undefined): Decline =>
   decline({ code: 'awaits-author', ...(author !== undefined && { author }) });

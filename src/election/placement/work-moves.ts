@@ -3,6 +3,7 @@ import type { Advert } from '../../protocol/mesh/hello.ts';
 import type { TaskBody } from '../../protocol/record.ts';
 import type { TaskState } from '../../protocol/state.ts';
 import type { WorkMoved } from '../../protocol/task/findings.ts';
+import { isRetest } from '../../protocol/task/source.ts';
 import type { PeerId, WallMs } from '../../protocol/values/ids.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
 import { seemsAble } from './eligibility.ts';
@@ -25,15 +26,20 @@ export const workMovesOf = ({ attempts }: Pick<TaskState, 'attempts'>): readonly
       : [],
   );
 
+/** Whether the task only tests a published commit. It has no saved verdict, so its moves say what it has proven. */
+export const testsPublishedWork = (body: TaskBody, { checkpoint }: Pick<TaskState, 'checkpoint'>): boolean =>
+  isRecheck(body) || (isRetest(body) && checkpoint === null);
+
 /** Whether the task has been moved, and only needs testing and publishing. */
 export const isMovedWork = (body: TaskBody, state: TaskState): boolean =>
   state.attemptsStarted > 0 &&
-  (isRecheck(body) || state.checkpoint?.finished === true) &&
+  (testsPublishedWork(body, state) || state.checkpoint?.finished === true) &&
   workMovesOf(state).length > 0;
 
 export interface MovedWork {
   readonly body: TaskBody;
   readonly moves: readonly WorkMove[];
+  readonly hasSavedVerdict: boolean;
   /** Whether the PC is known to have the fault that the work has been moved for. */
   readonly hasSameFault: (peer: PeerId, cause: WorkMoved) => boolean;
   /** Set while the PC that has configured the unjudged command can test the work. No other PC is then a target (W5). */
@@ -75,7 +81,7 @@ export const findTargets = (work: MovedWork, adverts: readonly Advert[]): readon
  */
 export function findAwaitedPcs(work: MovedWork, adverts: readonly Advert[], isOverdue: boolean): readonly PeerId[] {
   const targets = isOverdue ? [] : findTargets(work, adverts);
-  if (targets.length > 0 || !isRecheck(work.body)) return targets;
+  if (targets.length > 0 || work.hasSavedVerdict) return targets;
   const firstPeer = work.moves[0]?.peer;
   return adverts.flatMap((advert) =>
     advert.peer === firstPeer && seemsAble(advert, work.body, false) ? [advert.peer] : [],

@@ -9,7 +9,7 @@ import { onceMarker, parseOnceMarker } from './marker.ts';
 export type PullMarker =
   | { readonly type: 'budget-spent' | 'follow-up-limit' | 'no-push-access' | 'fails-on-base' | 'auto-merge-off' }
   | { readonly type: 'untrusted-head' | 'repair-limit' | 'waits-for-rebase' | 'left-queue'; readonly commit: string }
-  | { readonly type: 'update-refused' | 'ci-outage' | 'ci-outage-lasts'; readonly commit: string }
+  | { readonly type: 'update-refused' | 'ci-outage' | 'ci-outage-lasts' | 'failed-after-wait'; readonly commit: string }
   | { readonly type: 'repairs-paused' | 'waits-for-listed-account' | 'ignored-merge'; readonly commentId: number }
   | { readonly type: 'dropped-requests' | 'unfollowed'; readonly at: number | null }
   | { readonly type: 'work-stopped'; readonly taskCount: number }
@@ -64,6 +64,8 @@ export function markerIdOf(marker: PullMarker): string {
       return `outage of CI at ${marker.commit}`;
     case 'ci-outage-lasts':
       return `no more reruns at ${marker.commit}`;
+    case 'failed-after-wait':
+      return `failed after a wait at ${marker.commit}`;
     case 'left-queue':
       return `removed from the queue ${marker.commit}`;
     case 'repairs-paused':

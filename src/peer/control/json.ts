@@ -8,7 +8,7 @@ import type { RankedAnswer, TaskHistoryEvent } from '../../protocol/summary.ts';
 import { discardedUsdOf, listDiscardedCosts } from '../../protocol/task/discarded-costs.ts';
 import { withInterruptions } from '../../protocol/task/interruptions.ts';
 import { formatRepository } from '../../protocol/task/repository.ts';
-import { authorRunOf, existingBranchOf, type TaskSource } from '../../protocol/task/source.ts';
+import { authorRunOf, existingBranchOf, isRetest, type TaskSource } from '../../protocol/task/source.ts';
 import { questionOf } from '../../protocol/task-end.ts';
 import type { Tombstone } from '../../protocol/tombstone.ts';
 import { type AttemptDetails, pickAttemptDetails } from '../../protocol/values/attempt/attempt-details.ts';
@@ -71,6 +71,7 @@ function requestFieldsOf({ task: { body }, state }: TaskView) {
     issueUrl: body.source.type === 'prompt' ? null : body.source.url,
     ...(existing && { continues: { branch: existing.branch, pullRequest: existing.pull?.number ?? null } }),
     ...(author && { author: { peer: author.peer, command: author.command } }),
+    ...(isRetest(body) && { isRetest: true }),
     ...(body.verify !== null && { hasVerifyCommand: true }),
     requires: body.requires.specialties,
     requiresReason: body.requires.reason,

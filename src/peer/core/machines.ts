@@ -96,7 +96,7 @@ export function createMachines(config: CoreConfig, stored: StoredState, tasks: r
   const catalogue = new Catalogue(stored, tasks, membership, config.openTasks);
   const registers = new Registers(config, catalogue, stored, now);
   const healer = new ElectorateHealer(config.timing, membership, config.random);
-  const deps: ElectorDeps = { config, catalogue, membership, registers, healer };
+  const deps: ElectorDeps = { config, catalogue, membership, members, registers, healer };
   const seats = new Seats(deps);
   const overruling = new Overruling(config.self, catalogue);
   const requests = new Requests(config, catalogue, membership, overruling);

@@ -18,7 +18,7 @@ function findOutcome(
   borrowed: BorrowedCommand,
   input: SuiteInput,
 ): Outcome {
-  if (row?.result === 'failed' || row?.result === 'removed') return { outcome: 'failed' };
+  if (row?.result === 'failed') return { outcome: 'failed' };
   const steps = stepsOf(strategy, input.change);
   const failedSteps = steps.filter(({ type }) => type === 'failed');
   // A change that calls a new host must not get to a PC that allows the host.
@@ -26,6 +26,7 @@ function findOutcome(
   if (row?.cause?.code === 'blocked-host' && isNewFailure) return { outcome: 'failed' };
   if (borrowed.lacksLentFile && failedSteps.length === 0 && countOf(steps, 'skipped'))
     return { outcome: 'waiting', cause: { code: skippedTestsCode, subject: '' } };
+  if (row?.result === 'removed') return { outcome: 'failed' };
   if (row?.result === 'passed') return { outcome: 'passed' };
   const program = hold?.missingProgram;
   const cause = row?.cause ?? (program && { code: 'missing-program', subject: toProblemSubject(program) });
@@ -40,20 +41,39 @@ interface BorrowedRun {
 function judgeBorrowed(judgement: SuiteJudgement, input: SuiteInput): readonly BorrowedRun[] {
   const { borrowed } = judgement.suite;
   if (borrowed === undefined) return [];
-  const { command: name, pc, peer, isAuthorUnsandboxed } = borrowed;
+  const { command: name, pc, peer, isAuthorUnsandboxed, isInFolder } = borrowed;
   const check = { name, id: testCommandIdOf(name), pc, peer, ...findOutcome(judgement, borrowed, input) };
-  const mayNotWait = check.outcome === 'waiting' && isAuthorUnsandboxed;
-  return [{ check: mayNotWait ? { ...check, outcome: 'failed', isAuthorUnsandboxed } : check, row: judgement.rows[0] }];
+  const whyNoWait = (isInFolder && { isInFolder }) ?? (isAuthorUnsandboxed && { isAuthorUnsandboxed });
+  const mayNotWait = check.outcome === 'waiting' && whyNoWait;
+  return [{ check: mayNotWait ? { ...check, outcome: 'failed', ...whyNoWait } : check, row: judgement.rows[0] }];
 }
 
-/** Adds the outcomes of the borrowed commands. Unless a check blames the change, one that waits makes the verdict wait. */
-export function withBorrowedChecks(verdict: Verdict, suites: readonly SuiteJudgement[], input: SuiteInput): Verdict {
+/** Returns the suites as they would be if each waiting command had passed, apart from the tests that it has lost. */
+export const withoutWaits = (suites: readonly SuiteJudgement[], input: SuiteInput): readonly SuiteJudgement[] =>
+  suites.map((judgement) => {
+    const { hold, ...withoutHold } = judgement;
+    const isWaiting = judgeBorrowed(judgement, input).some(({ check }) => check.outcome === 'waiting');
+    return isWaiting && hold?.problem.code !== 'removed' ? { ...withoutHold, hasPassed: true } : judgement;
+  });
+
+/**
+ * Adds the outcomes of the borrowed commands. One that waits makes the verdict wait, unless a check blames the change.
+ * `removedTests` is set if that blame is only a loss of tests that a person may accept. Such a change waits too.
+ */
+export function withBorrowedChecks(
+  verdict: Verdict,
+  suites: readonly SuiteJudgement[],
+  input: SuiteInput,
+  removedTests: number | undefined,
+): Verdict {
   const runs = suites.flatMap((suite) => judgeBorrowed(suite, input));
   if (runs.length === 0) return verdict;
   const borrowedChecks = runs.map(({ check }) => check);
+  const waiting = runs.filter(({ check }) => check.outcome === 'waiting');
+  if (waiting.length > 0 && removedTests !== undefined)
+    return { ...toWaitingVerdict({ ...verdict, borrowedChecks }, waiting), removedTests };
   if (blamesChange(verdict))
     return { ...verdict, borrowedChecks: borrowedChecks.filter(({ outcome }) => outcome !== 'waiting') };
-  const waiting = runs.filter(({ check }) => check.outcome === 'waiting');
   if (waiting.length > 0) return toWaitingVerdict({ ...verdict, borrowedChecks }, waiting);
   // Tests that have skipped themselves leave a pass, which proves nothing.
   const unproven = borrowedChecks.find(({ outcome }) => outcome !== 'passed');

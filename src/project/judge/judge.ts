@@ -14,7 +14,7 @@ import {
   type StepResult,
 } from '../results.ts';
 import { collectBlockedHosts, findBlockedSetup } from './blocked-hosts.ts';
-import { excuseUnstartedSuites, withBorrowedChecks } from './borrowed.ts';
+import { excuseUnstartedSuites, withBorrowedChecks, withoutWaits } from './borrowed.ts';
 import { listDownloadRows, withBrowserLacks } from './browsers.ts';
 import { listEnvironment } from './environment.ts';
 import { findUncountedTestFiles } from './new-tests.ts';
@@ -45,7 +45,9 @@ export function judge(input: JudgeInput): Verdict {
   const { pipeline, change, focusedFiles = [] } = input;
   const suites = pipeline.suites.map((suite) => judgeSuite(suite, input));
   const strategies = suites.flatMap(({ suite, strategy }) => [...suite.primaryStrategy, ...strategy]);
-  const verdict = withBrowserLacks(decide(excuseUnstartedSuites(suites, input), input), stepIdsOf(strategies), input);
+  const decideOn = (some: readonly SuiteJudgement[]): Verdict =>
+    withBrowserLacks(decide(some, input), stepIdsOf(strategies), input);
+  const verdict = decideOn(excuseUnstartedSuites(suites, input));
   const uncounted = verdict.type === 'passed' ? findUncountedTestFiles(suites, input) : null;
   const checks = [
     ...suites.flatMap(({ rows }) => rows),
@@ -75,7 +77,8 @@ export function judge(input: JudgeInput): Verdict {
     ...(environment.length > 0 && { environment }),
     ...(hasDatabase && { hasEmptyDatabase: true }),
   };
-  return withBorrowedChecks(detailed, suites, input);
+  const afterWaits = pipeline.suites.some(({ borrowed }) => borrowed) ? decideOn(withoutWaits(suites, input)) : verdict;
+  return withBorrowedChecks(detailed, suites, input, afterWaits.removedTests);
 }
 
 const rankOf = ({ result }: Pick<Judgement, 'result'>): number => CheckResults.indexOf(result);

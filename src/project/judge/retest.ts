@@ -23,6 +23,7 @@ import {
   blamesChange,
   type CheckReport,
   isChangeAtFault,
+  isVerdictConclusive,
   listWaitingChecks,
   type Verdict,
 } from './verdict.ts';
@@ -47,7 +48,8 @@ function listAwaited(verdict: Verdict): readonly BorrowedCheck[] {
 
 /** Returns the checks that another PC may be able to judge. None if any check blames the change. */
 export function listUnjudged(verdict: Verdict): readonly UnjudgedCheck[] {
-  if (blamesChange(verdict)) return [];
+  // The author's verdict would replace this one, and with it the count of the removed tests.
+  if (blamesChange(verdict) || verdict.removedTests !== undefined) return [];
   // W6: each author runs only its own command, so no single PC could end this wait.
   if (listAwaited(verdict).length > 1) return [];
   const { checks, checkErrors = {}, problem, type, borrowedChecks = [] } = verdict;
@@ -71,9 +73,11 @@ function commandsUsedBy(verdict: Verdict): Pick<Coverage, 'commands'> {
   return { commands: { ...testCommands, ...awaited } };
 }
 
-/** W6: the verdict of the awaited author is final, although that PC runs nothing but its own command. */
-const isByAwaitedAuthor = ({ testCommands }: Verdict, earlier: Coverage): boolean =>
-  testCommands?.isOnly === true && testCommands.ids.some((id) => id === earlier.commands?.awaited?.id);
+/** W6: the result of the awaited author is final, although that PC runs nothing but its own command. */
+const isByAwaitedAuthor = (verdict: Verdict, earlier: Coverage): boolean =>
+  verdict.testCommands?.isOnly === true &&
+  verdict.testCommands.ids.some((id) => id === earlier.commands?.awaited?.id) &&
+  isVerdictConclusive(verdict);
 
 export const coverageOf = (verdict: Verdict): Coverage => ({
   isPass: verdict.type === 'passed',

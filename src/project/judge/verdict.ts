@@ -19,6 +19,7 @@ import {
   findHoldCause,
   type HoldCause,
   isChangeBlamed,
+  isConclusive,
   type ResultClass,
 } from '../../protocol/watching/merging.ts';
 
@@ -93,6 +94,8 @@ const borrowedCheckSchema = z.object({
   cause: z.object({ code: z.string(), subject: z.string() }).optional(),
   /** Set if the command would be `waiting`, but the work must not leave its sandbox. */
   isAuthorUnsandboxed: z.literal(true).optional(),
+  /** Set if it would be `waiting`, but the repository is a folder, which no other PC can reach. */
+  isInFolder: z.literal(true).optional(),
 });
 export type BorrowedCheck = z.infer<typeof borrowedCheckSchema>;
 
@@ -139,7 +142,7 @@ export const verdictSchema = z.object({
   whyNoProof: z.enum(ProofObstacles).optional().catch(undefined),
   /** Set if tests have passed, and the change is not verified because none of them covers these files. */
   untestedPaths: texts.optional(),
-  /** Set if a person may accept the problem `removed`: how many tests are gone, or test files if nothing counts tests. */
+  /** Set if a person may accept the loss of tests, also beside a wait: how many tests are gone, or test files if nothing counts tests. */
   removedTests: z.int().optional(),
   /** Of the suites that lose tests or skip more: the counts without and with the change. */
   testCounts: z.object({ before: tallySchema, after: tallySchema }).optional(),
@@ -178,6 +181,8 @@ export const verdictSchema = z.object({
   isFromUnfitPc: z.literal(true).optional(),
   /** The name of the PC that has run the checks, for hints about its settings. */
   pcName: z.string().optional(),
+  /** The id of that PC. Absent in the verdict of an older release. */
+  tester: peerIdSchema.optional(),
   /** Absent with `--verify`, which is the same on every PC, and in the verdict of an older release. */
   testCommands: testCommandsSchema.optional(),
   /** The checks that come from the setting `verify` of another PC, each with that PC. */
@@ -228,6 +233,8 @@ const toFindings = (verdict: Verdict) => ({
 });
 
 export const classifyVerdict = (verdict: Verdict): ResultClass => classifyResult(toFindings(verdict));
+
+export const isVerdictConclusive = (verdict: Verdict): boolean => isConclusive(toFindings(verdict));
 
 export const isChangeAtFault = (verdict: Verdict): boolean => classifyVerdict(verdict) === 'failed';
 

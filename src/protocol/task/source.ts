@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { type Checkpoint, checkpointSchema } from '../checkpoint.ts';
 import { extensible } from '../values/bounds.ts';
-import { wallMsSchema } from '../values/ids.ts';
+import { type PeerId, peerIdSchema, wallMsSchema } from '../values/ids.ts';
 import { Limits } from '../values/limits.ts';
 import { TriggerEvents } from '../values/names.ts';
 import { openEnum, openUnion } from '../values/newer.ts';
@@ -45,8 +45,12 @@ export const continuedBranchSchema = z.object({
   adopted: z.literal(true).optional(),
   /** Set if the branch is a draft through no fault of the change. No agent starts if its checks pass now. */
   testsFirst: z.literal(true).optional(),
-  /** Set beside `testsFirst` if the branch waits for this PC. */
+  /** Set beside `testsFirst` if the branch has an open objection (W7). Only a failure then starts an agent. */
+  onlyTests: z.literal(true).optional(),
+  /** Set beside `onlyTests` if the branch waits for this PC. */
   author: authorRunSchema.optional(),
+  /** The PC whose rejection is open (W7). The pass of another PC does not verify the branch. */
+  rejectedBy: peerIdSchema.optional(),
   /** Set if the agent must also resolve a conflict with the task's `base`. An older peer leaves that to a repair. */
   hasConflict: z.literal(true).optional(),
 });
@@ -110,6 +114,10 @@ export const knownSourceSchema = z.discriminatedUnion('type', [
     hasConflict: z.literal(true).optional(),
     /** Set on the recheck of a pull request that waits for this PC. */
     author: authorRunSchema.optional(),
+    /** As in `continuedBranchSchema`. */
+    rejectedBy: peerIdSchema.optional(),
+    /** Set on a repair if that PC has rejected the work more than once. It may be the only PC that shows the bug. */
+    isRejectedAgain: z.literal(true).optional(),
     /** Set if a review bot's threads have started the follow-up. */
     isFromBot: z.literal(true).optional(),
     /** The failed checks whose whole logs the worker downloads. */
@@ -167,6 +175,15 @@ export function authorRunOf(draft: { readonly source: TaskSource; readonly answe
   if (source.type === 'pull') return source.author ?? null;
   return answers === undefined ? (source.continues?.author ?? null) : null;
 }
+
+/** Whether the task is a retry that only runs the tests, unless they blame the change. 0.11.0 sets only `author`. */
+export function isRetest({ source, answers }: { readonly source: TaskSource; readonly answers?: unknown }): boolean {
+  const { onlyTests, author } = (source.type !== 'pull' && source.continues) || {};
+  return answers === undefined && (onlyTests ?? author) !== undefined;
+}
+
+export const rejectingPcOf = ({ source }: { readonly source: TaskSource }): PeerId | undefined =>
+  source.type === 'pull' ? source.rejectedBy : source.continues?.rejectedBy;
 
 /** A branch that exists before the task does, and gets the task's commits. */
 export interface ExistingBranch extends Pick<ContinuedBranch, 'branch' | 'pull'> {

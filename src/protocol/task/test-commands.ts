@@ -16,11 +16,14 @@ export type TestCommands = z.infer<typeof testCommandsSchema>;
 /** A result has room for this many ids. */
 export const maxAwaitedCommands = 8;
 
-/** Reserves a task for the PC that has configured the test command with the id `command` (W6). */
+/**
+ * Reserves a task for the PC that has configured the test command with the id `command` (W6). It is 0 for a PC
+ * that has no command, and is asked because of its rejection (W7).
+ */
 export const authorRunSchema = z.object({
   peer: peerIdSchema,
   command: z.int().nonnegative(),
-  /** Set if the result of another author counts too, so that this result alone must not change the pull request. */
+  /** Set if more than this PC's result is open, so that this result alone must not change the pull request. */
   isPartial: z.literal(true).exactOptional(),
 });
 export type AuthorRun = z.infer<typeof authorRunSchema>;

@@ -91,6 +91,14 @@ const hasProblemWith = ({ testProblem, checks = [] }: Findings, result: string):
 export const hasOldFailures = (findings: Findings): boolean =>
   hasProblemWith(findings, 'fails-on-base') || hasProblemWith(findings, 'not-comparable');
 
+/** Whether the test command has run and has said something about the commit, for better or worse. */
+export function isConclusive(findings: Findings): boolean {
+  const type = classifyResult(findings);
+  if (type === 'red-base') return hasOldFailures(findings);
+  // A command that passes may still leave a changed file without tests.
+  return type === 'no-tests' ? !findings.testProblem : type !== 'no-result' && type !== 'waiting';
+}
+
 /** Whether the tests fail, and the base commit is known to have each failure of each check too. */
 export const addsNoFailure = (findings: Findings): boolean =>
   classifyResult(findings) === 'red-base' &&

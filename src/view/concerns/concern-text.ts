@@ -7,6 +7,7 @@ import { inlineCode } from '../../base/lines.ts';
 import type { NameList, OmissionKind } from '../../protocol/result-details.ts';
 import { addsNoFailure, findHoldCause } from '../../protocol/watching/merging.ts';
 import type { TaskJson } from '../task-json.ts';
+import type { Objection } from './objections.ts';
 
 /** What concerns are made from. A worker has the same before its result exists. */
 export type ResultFindings = Pick<
@@ -38,6 +39,15 @@ export function describeFailure(head: ResultFindings | null): string {
     removed: 'Fewer tests pass than before, and the missing tests may hide a failure.',
   }[cause];
 }
+
+export const openRejectionText =
+  'The checks have failed on one PC, and have not passed there since. A pass on another PC does not show a fix, because that PC may run fewer tests.';
+
+const openWaitText = 'The test command that the pull request has waited for has given no result.';
+
+/** A forge may be public, so the text names no PC. */
+export const describeObjections = (objections: readonly Pick<Objection, 'type'>[]): string =>
+  joinOnce(objections.map(({ type }) => (type === 'rejection' ? openRejectionText : openWaitText)));
 
 export function describeRemovedTests({ details }: ResultFindings): string {
   const { before, after } = details?.passingTests ?? {};

@@ -11,6 +11,7 @@ import {
   describeEntryInRelease,
   describeFailure,
   describeLeftOut,
+  describeObjections,
   describeOldFailures,
   describeOverruled,
   describeRemovedTests,
@@ -18,6 +19,7 @@ import {
   type ResultFindings,
   untestedText,
 } from './concern-text.ts';
+import type { Objection } from './objections.ts';
 
 /**
  * - `failure`: no approval can accept it.
@@ -39,6 +41,8 @@ export interface ConcernInput {
   readonly hasUnfixedFailure?: boolean;
   /** A test may have been removed because it had failed. */
   readonly mayHideFailure?: boolean;
+  /** The open objections. Empty while the head waits for an author that may still give a result. */
+  readonly objections?: readonly Pick<Objection, 'type'>[];
   /** The user gave the test command with `--verify`, so even an old failure cannot be accepted. */
   readonly mustPass?: boolean;
   /** The pull request is somebody else's and has no CI, so nothing but the mesh tests it. */
@@ -47,16 +51,19 @@ export interface ConcernInput {
 
 /** The gravest comes first. */
 export function listConcerns(input: ConcernInput): readonly Concern[] {
-  const { head, results, hasUnfixedFailure, mayHideFailure, mustPass, reliesOnMesh } = input;
+  const { head, results, hasUnfixedFailure, mayHideFailure, objections = [], mustPass, reliesOnMesh } = input;
   const removesTests = head?.removedTests !== undefined && !mayHideFailure;
   const isAcceptable = removesTests || (head !== null && addsNoFailure(head) && !mustPass);
   const type = classifyResult(head);
   // The author's result will also show whether an earlier failure is fixed.
-  const fails = (findHoldCause(head ?? {}) !== null || hasUnfixedFailure) && type !== 'waiting' && !isAcceptable;
+  const mayWait = type === 'waiting' && head?.removedTests === undefined;
+  const fails = (findHoldCause(head ?? {}) !== null || hasUnfixedFailure) && !mayWait && !isAcceptable;
+  const isContested = head !== null && !fails && objections.length > 0;
   const incomplete = results.filter(({ incomplete }) => incomplete);
   // Not every task runs the old tests, so the last result that has them counts.
   const withOldTests = results.findLast(({ oldTests }) => oldTests);
   const warnings = [
+    ['open-objection', isContested && describeObjections(objections)],
     ['request-ignored', describeOverruled(results)],
     ['removed-tests', removesTests && describeRemovedTests(head)],
     ['work-left-out', incomplete.length > 0 && describeLeftOut(incomplete)],
@@ -81,7 +88,13 @@ export const findAcceptableHold = (concerns: readonly Concern[]): Concern | unde
     ? undefined
     : concerns.find(({ key }) => key === 'removed-tests' || key === 'old-failures');
 
-const verdictKeys: readonly Concern['key'][] = ['tests-failed', 'removed-tests', 'old-failures', 'tests-not-run'];
+const verdictKeys: readonly Concern['key'][] = [
+  'tests-failed',
+  'open-objection',
+  'removed-tests',
+  'old-failures',
+  'tests-not-run',
+];
 
 /** Whether the concern says why the commit is not verified. On the forge, the verdict's headline says that. */
 export const explainsVerdict = ({ key }: Concern): boolean => verdictKeys.includes(key);

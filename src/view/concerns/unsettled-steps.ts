@@ -13,9 +13,9 @@ export interface UnsettledStep {
   readonly cause: 'question' | 'late-note' | 'no-commit';
 }
 
-/** Whether the step is a recheck, or a `peer retry` without a message that runs on an awaited author. */
+/** Whether the step is a recheck, or a `peer retry` without a message of work with an open objection. */
 export const asksOnlyForTests = (step: TaskJson): boolean =>
-  isRecheck(step) || (step.author !== undefined && step.status !== 'needs-answer' && listNoteTimes(step).length === 0);
+  isRecheck(step) || (step.isRetest === true && step.status !== 'needs-answer' && listNoteTimes(step).length === 0);
 
 /** Lists those since the last request that has led to a commit, oldest first. */
 export function listUnsettledSteps(allSteps: readonly TaskJson[]): readonly UnsettledStep[] {

@@ -107,7 +107,7 @@ function listHeadRows(work: Work, head: Head, checks: readonly ReportRow[], fact
   const { testProblem } = shownResultOf(head.checkedBy) ?? {};
   const isVerified = head.verdict === 'passed' && !isBad(head);
   const folded = checks.filter((row) => isDetail(row, facts, isVerified));
-  const hold = findAcceptableHold(work.concerns);
+  const hold = head.wait ? undefined : findAcceptableHold(work.concerns);
   const isCauseInWarning = hold && (testProblem?.code === 'removed' || testProblem?.code === 'fails-on-base');
   const byCommand = isCauseInWarning && testProblem.subject ? ` by ${inlineCode(testProblem.subject)}` : '';
   const verdict = [head.commit?.slice(0, 10), hold ? `not verified${byCommand}` : verdictText(head)]

@@ -2,11 +2,13 @@ import { formatElapsed, formatLocalTime, sanitizeName } from '../../base/console
 import { formatUsd } from '../../protocol/values/money.ts';
 import { parsePullKey } from '../../protocol/values/task-key.ts';
 import { currentProgressOf } from '../attempts.ts';
-import { holdCauseOf, settingsNotesOf } from '../head.ts';
+import { hasConcern } from '../concerns/concerns.ts';
+import { type Head, holdCauseOf, settingsNotesOf } from '../head.ts';
 import { totalCostOf } from '../parts.ts';
 import type { TaskJson } from '../task-json.ts';
-import { waitAdviceText } from '../text/checks/wait-text.ts';
+import { objectionAdviceText, waitAdviceText } from '../text/checks/wait-text.ts';
 import { describeMergeByHand } from '../text/merge/by-hand.ts';
+import { rowOf } from '../text/merge/merge-table.ts';
 import { mergeWaitText } from '../text/merge/merge-text.ts';
 import { modelsText } from '../text/models/model-text.ts';
 import { describeProposal, parentTexts, steeringHint } from '../text/parts-text.ts';
@@ -25,7 +27,7 @@ import {
   resultText,
   statusWord,
 } from '../text/task-text.ts';
-import { isMerging, needsFix, type Work } from '../work.ts';
+import { awaitsOtherPc, findMergeReason, isMerging, needsFix, type Work } from '../work.ts';
 import { type ReportRow, rowMakerFor } from './row.ts';
 import { shownResultOf } from './shown-result.ts';
 
@@ -100,19 +102,24 @@ function latestStepText({ id }: TaskJson, work: Work, nameOf: PeerNameLookup, no
 
 function reviewHint({ id }: TaskJson, work: Work | null): string | null {
   if (work?.current.id !== id || work.waitsFor !== 'review' || work.pull?.unknownSince !== undefined) return null;
-  if (work.head?.wait) {
-    const isWatched = work.pull?.mergeReason !== undefined;
-    const advice = waitAdviceText(settingsNotesOf(work.head), work.current.repository, {
-      isWatched,
-      task: id.slice(0, 8),
-    });
-    return isMerging(work) ? `The merge is approved. ${advice}` : advice;
-  }
+  if (work.head && awaitsOtherPc(work)) return adviseOnOtherPc(work, work.head, id.slice(0, 8));
   if (work.pull === null)
     return `Review the branch. To merge it, ${describeMergeByHand(work.published ?? work.current)}.`;
   return (
     mergeWaitText(work.pull) ?? (isMerging(work) ? 'The merge is approved.' : 'Review the pull request, and merge it.')
   );
+}
+
+function adviseOnOtherPc(work: Work, head: Head, task: string): string {
+  const { pull, concerns, current } = work;
+  const isWatched = pull?.mergeReason !== undefined;
+  const advice = hasConcern(concerns, 'open-objection')
+    ? objectionAdviceText(head.objections, task, isWatched)
+    : waitAdviceText(settingsNotesOf(head), current.repository, { isWatched, task });
+  if (isMerging(work)) return `The merge is approved. ${advice}`;
+  const reason = findMergeReason(work);
+  const hasLostApproval = pull !== null && reason !== null && rowOf(reason).kind === 'approval';
+  return hasLostApproval ? `The merge ${mergeWaitText(pull)}. ${advice}` : advice;
 }
 
 function describeCost(task: TaskJson, work: Work | null): string | null {

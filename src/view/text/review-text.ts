@@ -10,7 +10,7 @@ import type { ChangeSize, PullJson } from '../task-json.ts';
 import { findMergeReason, findOpeningStep, isMerging, type Work } from '../work.ts';
 import { findingText, findUnverifiedReason, notVerifiedText, verdictToneOf } from './checks/verdict-text.ts';
 import { rowOf } from './merge/merge-table.ts';
-import { polledReasonOf } from './merge/merge-text.ts';
+import { polledReasonOf, toLowerLabel } from './merge/merge-text.ts';
 import type { StatusLabel, Tone } from './tone.ts';
 
 type Fact = StatusLabel | false | null | undefined;
@@ -79,7 +79,7 @@ export function listReviewFacts(work: Work): readonly StatusLabel[] {
   const agentReview = results[0]?.secondLook;
   const isOthers = findOpeningStep(work) === null && !published?.result?.branch.startsWith('peer/');
   const candidates: readonly Fact[] = [
-    row?.inRow === 'first' && warn(row.brief ?? row.label.toLowerCase()),
+    row?.inRow === 'first' && warn(row.brief ?? toLowerLabel(row)),
     pull?.checks === 'failed' && { text: 'CI failed', tone: 'act' },
     // Removed tests are changed tests too.
     ...work.concerns.map(({ key }) => !(key === 'edited-tests' && head && removesTests(head)) && concernLabels[key]),
@@ -102,7 +102,8 @@ export const isSpecial = ({ tone }: StatusLabel): boolean => toneRanks[tone] < t
 function listResultFacts(head: Head, work: Work, hasConflict: boolean): readonly Fact[] {
   if (head.verdict !== 'passed' || isBad(head)) {
     const text = findingText(head);
-    const reason = text === notVerifiedText && findUnverifiedReason(head);
+    const reason =
+      text === notVerifiedText ? findUnverifiedReason(head) : head.wait && removesTests(head) && 'removes tests';
     return [{ text, tone: verdictToneOf(work) }, reason ? plain(reason) : null];
   }
   if (!head.isOld) return [{ text: 'verified', tone: 'good' }];
@@ -130,5 +131,5 @@ function reasonFactOf(type: MergeReasonType | null, waitsFor: string | undefined
   const isUpToForge = ['ci', 'forge', 'rules'].includes(row.wire);
   if (waitsFor !== undefined && !row.phrase && (row.needs || !isUpToForge))
     return plain(`needs ${sanitizeLine(waitsFor)}`);
-  return row.inRow === 'last' && plain(row.label.toLowerCase());
+  return row.inRow === 'last' && plain(toLowerLabel(row));
 }

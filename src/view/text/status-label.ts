@@ -82,7 +82,9 @@ export function stateTexts(work: Work, nameOf: PeerNameLookup, nowMs: number): r
   if (waitsFor === null) return [];
   // Name only the verdicts that call for a closer look.
   const verdictTexts =
-    head && (isBad(head) || head.wait || head.isOld || head.verdict === 'unchecked') ? [verdictText(head)] : [];
+    head && (isBad(head) || head.objections.length > 0 || head.isOld || head.verdict === 'unchecked')
+      ? [verdictText(head)]
+      : [];
   if (waitsFor === 'request') return ['a request is waiting', ...verdictTexts];
   if (waitsFor !== 'review' && waitsFor !== 'fix') {
     const texts = [

@@ -26,7 +26,7 @@ import type { PullSnapshot } from './plan/input.ts';
 import { schedulerOf } from './plan/merge/actions.ts';
 import { toStatus } from './plan/merge/status.ts';
 import { isConflictRepair } from './plan/merge-line/repairs.ts';
-import { findOpenRecheck, recheckStateOf } from './plan/recheck.ts';
+import { answerStateOf, findOpenRecheck, recheckStateOf } from './plan/recheck.ts';
 import type { ActionResult, PullAction } from './plan/steps.ts';
 import { describeWaitingRepair } from './plan/verdict.ts';
 import { PullPlanner, type PullReading } from './pull-planner.ts';
@@ -190,9 +190,11 @@ export class Follower {
     state.lastError = null;
     const prefix = pullKeyPrefix(repository, tracked.number);
     const tasks = pullTasks.listFollowUps(prefix);
+    // A task may end, or a PC come on, while the poll goes on. The digest must be of the state that the rules have seen.
+    let judged: Pick<PullSnapshot, 'work' | 'testers'> | null = null;
     return {
       ownState: ({ head, baseTip }) => {
-        const work = pullTasks.findWork(repository, tracked.number, head);
+        const work = judged === null ? pullTasks.findWork(repository, tracked.number, head) : judged.work;
         return [
           tasks.map(({ key, hasEnded, commit }) => `${key} ${hasEnded} ${commit}`).sort(),
           commands.versionOf(tracked),
@@ -202,12 +204,13 @@ export class Follower {
           ...this.#listExemptChecks(),
           ...this.#rewrites.stateOf(tracked.number),
           ...[describeWaitingRepair(work) ?? []].flat(),
-          ...[pullTasks.findWaitStep(work) ?? []].flat(),
+          ...answerStateOf(work, judged?.testers ?? pullTasks.listTesters(work)),
         ];
       },
       onOpen: async (read, fingerprint) => {
         const reading = await this.#read(tracked, read, tasks, fingerprint, repository);
         const { pull, bot } = reading.snapshot;
+        judged = reading.snapshot;
         const times = [...pull.conversation, ...pull.comments].map(({ at }) => at);
         this.activeAt = Math.max(this.activeAt, read.openedAt, pull.reviewedAt ?? 0, ...times);
         state.base = pull.base;

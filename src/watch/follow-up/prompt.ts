@@ -115,7 +115,10 @@ function describeRepair(
       : []),
     ...(need.recheckReport === undefined
       ? []
-      : [`The checks fail on the merge with the newest \`${pull.base}\`.`, need.recheckReport]),
+      : [
+          `The checks fail. They ran on the merge with the newest \`${pull.base}\`, so the cause is in the change, or in how it fits that branch.`,
+          need.recheckReport,
+        ]),
     ...failedChecks.map(formatFailedCheck),
     ...(need.baseFailureNames.length === 0
       ? []

@@ -103,7 +103,7 @@ export class PullReader {
       ...desired,
       pull,
       work,
-      waitStep: pullTasks.findWaitStep(work),
+      testers: pullTasks.listTesters(work),
       writers,
       queueState: (await forge.reviews.mergeQueue?.fetchState(pull.number)) ?? ({ type: 'none' } as const),
       baseTip,

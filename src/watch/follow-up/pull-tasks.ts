@@ -9,7 +9,7 @@ import type { Note } from '../../protocol/values/attempt/notes.ts';
 import { type CommitId, type TaskId, type TaskKey, wallMs } from '../../protocol/values/ids.ts';
 import { isRecheck, pullKeyPrefix } from '../../protocol/values/task-key.ts';
 import { type PullRequestStatus, watchKeyOf } from '../../protocol/watching/watch.ts';
-import { chooseWaitStep, type WaitStep } from '../../view/author-wait.ts';
+import type { Tester } from '../../view/concerns/answers.ts';
 import { piecesOfWork, type Work, workWithStep } from '../../view/work.ts';
 import type { ModelChoice } from '../commands/command.ts';
 import { contentFromPrompt } from '../conversation/content.ts';
@@ -57,12 +57,11 @@ export class PullTasks {
     return isFull(this.#mesh);
   }
 
-  /** Returns what comes next for a head that waits for an author, or null if the head does not wait. */
-  findWaitStep(work: Work | null): WaitStep | null {
-    const wait = work?.head?.wait;
-    if (!work || !wait) return null;
+  /** Returns the PCs that might answer an objection. Empty if none is open. */
+  listTesters(work: Work | null): readonly Tester[] {
+    if (!work?.head?.objections.length) return [];
     const repository = lookupOf(this.#mesh).task(work.current.id)?.task.body.repository;
-    return chooseWaitStep(wait, repository ? this.#mesh.listAuthors(repository) : []);
+    return repository ? this.#mesh.listTesters(repository) : [];
   }
 
   /** Returns the pull requests that the mesh opened in a repository and that may still be open. */

@@ -10,7 +10,7 @@ import type { Note } from '../../protocol/values/attempt/notes.ts';
 import type { PeerId, TaskId } from '../../protocol/values/ids.ts';
 import type { Priority } from '../../protocol/values/names.ts';
 import type { PullRequestStatus, Watch, WatchKey } from '../../protocol/watching/watch.ts';
-import type { Author } from '../../view/author-wait.ts';
+import type { Tester } from '../../view/concerns/answers.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import type { OtherSide } from '../other-side.ts';
 import type { KnownRound, KnownTask, TaskLookup } from '../tasks/known-task.ts';
@@ -23,8 +23,8 @@ export interface Mesh {
   toJson(task: KnownTask, rounds?: readonly KnownRound[]): TaskJson;
   /** Returns the last known statuses of all pull requests, also from before this peer's start. */
   listPullStatuses(): readonly PullRequestStatus[];
-  /** Returns the members that have a test command for the repository. Empty in a command without a running peer. */
-  listAuthors(repository: Repository): readonly Author[];
+  /** Returns the members that take work now, and those that have a test command for the repository. */
+  listTesters(repository: Repository): readonly Tester[];
   /** Completes a task with this PC's settings and specialists. */
   buildDraft(content: TaskContent, options: DraftOptions): Promise<Draft>;
   send(command: MeshCommand): Promise<CommandResult>;

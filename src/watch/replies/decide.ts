@@ -19,11 +19,10 @@
 
 import { findPlan, isApproval } from '../../protocol/conversation/plan.ts';
 import { orderOf } from '../../protocol/parts/orders.ts';
-import { isTerminal } from '../../protocol/state.ts';
+import { isTerminal, type TaskResult } from '../../protocol/state.ts';
 import { type ContinuedBranch, existingBranchOf, handoverOf } from '../../protocol/task/source.ts';
 import { endOf, isResumable, questionOf } from '../../protocol/task-end.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
-import type { WaitStep } from '../../view/author-wait.ts';
 import { isAboutPlan } from '../tasks/issue-rounds.ts';
 import type { KnownTask } from '../tasks/known-task.ts';
 import type { PlainRefusal, ReplyRefusal } from './refusals.ts';
@@ -139,10 +138,10 @@ function findTarget(work: WorkState, reply: PersonReply): KnownTask {
 }
 
 /** `peer answer` adds to published work. So does `peer retry` of a draft, whose checks fail or wait. */
-function addsToBranch({ last, openBranch, waitStep }: WorkState, { intent, text }: PersonReply): boolean {
+function addsToBranch({ last, openBranch, objection }: WorkState, { intent, text }: PersonReply): boolean {
   // A recheck has no agent, so words for it go to the work that it checks.
   if (isRecheck(last.task.body)) return text !== '';
-  if (waitStep && openBranch !== null) return true;
+  if (objection && text === '' && openBranch !== null) return true;
   const { phase } = last.state;
   return intent === 'request' || (phase.name === 'done' && phase.result.verified === false && openBranch !== null);
 }
@@ -218,24 +217,22 @@ function decideForBranch(
   if (phase.name !== 'done') return null;
   if (addsToBranch(work, reply) && !phase.result.nothingToDo) {
     if (work.openBranch === null) return refuse('no-branch');
-    if (work.waitStep) return decideForWait(work, work.openBranch, work.waitStep);
-    const { testProblem } = phase.result;
-    const testsFirst = reply.text === '' && testProblem !== undefined && testProblem.code !== 'removed';
-    return { type: 'branch', work, continues: { ...work.openBranch, ...(testsFirst && { testsFirst }) } };
+    return { type: 'branch', work, continues: { ...work.openBranch, ...chooseTests(work, phase.result, reply) } };
   }
   // Repeating the task would leave a person's commits behind.
   const leavesCommits = task.body.source.type !== 'pull' && work.hasPersonsCommits;
   return leavesCommits ? { type: 'refusal', refusal: { type: 'persons-commits', task: task.id } } : null;
 }
 
-/** A retry of work that waits for an author only runs the tests, and only there. */
-function decideForWait(work: WorkState, branch: ContinuedBranch, step: WaitStep): ReplyDecision {
-  if (step.type === 'away') return { type: 'refusal', refusal: { type: 'author-away', names: step.names } };
-  return {
-    type: 'branch',
-    work,
-    continues: { ...branch, testsFirst: true, ...(step.type === 'ask' && { author: step.run }) },
-  };
+/** A retry without a message runs the tests first, if they had no result or have an open objection (W7). */
+function chooseTests(
+  { objection }: WorkState,
+  { testProblem }: TaskResult,
+  reply: PersonReply,
+): Partial<ContinuedBranch> {
+  if (reply.text !== '') return objection?.rejectedBy ? { rejectedBy: objection.rejectedBy } : {};
+  if (objection) return { ...objection, testsFirst: true, onlyTests: true };
+  return testProblem !== undefined && testProblem.code !== 'removed' ? { testsFirst: true } : {};
 }
 
 /** The words of a bare command, such as `/peer continue`, count only as an answer. `/peer approve` then says yes. */

@@ -1,9 +1,7 @@
 /** Why a reply reaches no agent, and what to do instead. This file is pure. */
 
-import { sanitizeName } from '../../base/console-text.ts';
 import { shortTaskId, type TaskId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
-import { joinWords } from '../../view/text/cause-text.ts';
 import type { LoneCommand } from '../commands/syntax/grammar.ts';
 
 const reasons = {
@@ -35,12 +33,10 @@ export type PlainRefusal = keyof typeof reasons;
 
 export type ReplyRefusal =
   | { readonly type: PlainRefusal }
-  | { readonly type: 'author-away'; readonly names: readonly string[] }
   | { readonly type: 'lone-command'; readonly command: LoneCommand; readonly task: TaskId }
   | { readonly type: 'persons-commits' | 'same-request'; readonly task: TaskId };
 
 export function formatReplyRefusal(refusal: ReplyRefusal): string {
-  if (refusal.type === 'author-away') return formatAbsentAuthors(refusal.names);
   if (!('task' in refusal)) return reasons[refusal.type];
   const id = shortTaskId(refusal.task);
   switch (refusal.type) {
@@ -51,11 +47,6 @@ export function formatReplyRefusal(refusal: ReplyRefusal): string {
     case 'same-request':
       return `task ${id} works on the same request: answer that task`;
   }
-}
-
-function formatAbsentAuthors(names: readonly string[]): string {
-  const authors = joinWords(names.map(sanitizeName), 'and');
-  return `nothing was started, because the work waits for ${authors} to test it, and ${names.length === 1 ? 'that PC takes' : 'these PCs take'} no work now: switch on or resume ${authors}, and retry. To remove a retired PC, run \`peer remove NAME\``;
 }
 
 /** Says which command does what a `/peer` line in a terminal or on the web page was meant to do. */

@@ -16,7 +16,7 @@ import { endOf, interruptionOf, storedReasons } from '../../protocol/task-end.ts
 import type { TaskId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { promptKey } from '../../protocol/values/task-key.ts';
-import { chooseWaitStep, type WaitStep } from '../../view/author-wait.ts';
+import { findOpenRejection, findRetryRun } from '../../view/concerns/answers.ts';
 import { piecesOfWork, workWithStep } from '../../view/work.ts';
 import { historyOf, passagesWithNotes } from '../conversation/history.ts';
 import { withQuote } from '../conversation/notes.ts';
@@ -65,22 +65,22 @@ export class Replies {
     const view = this.#mesh.view();
     const named = task && view.task(task);
     if (!named) return decideReply(null, reply);
-    const isBareRetry = reply.channel === 'terminal' && reply.text === '';
-    return decideReply(
-      { ...describeWork(view, named), waitStep: isBareRetry ? this.#findWaitStep(named) : null },
-      reply,
-    );
+    const objection = reply.channel === 'terminal' ? this.#findObjection(named) : undefined;
+    return decideReply({ ...describeWork(view, named), objection }, reply);
   }
 
-  #findWaitStep(named: KnownTask): WaitStep | null {
+  #findObjection(named: KnownTask): WorkState['objection'] {
     const id = workIdOf(named.task.body, named.state);
-    if (id === null) return null;
+    if (id === null) return undefined;
     const tasks = this.#mesh
       .view()
       .tasks()
       .filter(({ task, state }) => workIdOf(task.body, state) === id);
-    const wait = workWithStep(piecesOfWork(tasks.map((task) => this.#mesh.toJson(task))), named.task.id)?.head?.wait;
-    return wait ? chooseWaitStep(wait, this.#mesh.listAuthors(named.task.body.repository)) : null;
+    const work = workWithStep(piecesOfWork(tasks.map((task) => this.#mesh.toJson(task))), named.task.id);
+    if (!work?.head?.objections.length) return undefined;
+    const author = findRetryRun(work, this.#mesh.listTesters(named.task.body.repository));
+    const rejectedBy = findOpenRejection(work)?.peer;
+    return { ...(author && { author }), ...(rejectedBy && { rejectedBy }) };
   }
 
   send(task: TaskId | null, reply: PersonReply): Promise<ReplyOutcome> {

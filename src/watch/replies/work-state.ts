@@ -4,11 +4,10 @@ import { conversationOf } from '../../protocol/conversation/conversation.ts';
 import { findPlan } from '../../protocol/conversation/plan.ts';
 import { makesParts } from '../../protocol/parts/orders.ts';
 import { isDuplicate } from '../../protocol/state.ts';
-import { handoverOf } from '../../protocol/task/source.ts';
+import { type ContinuedBranch, handoverOf } from '../../protocol/task/source.ts';
 import { endOf, questionOf } from '../../protocol/task-end.ts';
 import type { TaskId } from '../../protocol/values/ids.ts';
 import { findWatchOf, type Watch } from '../../protocol/watching/watch.ts';
-import type { WaitStep } from '../../view/author-wait.ts';
 import { findLineage, findRoundToRetry, followOrder, type Lineage } from '../../view/lineage.ts';
 import type { EditedPlan } from '../conversation/read/edited-plan.ts';
 import type { MeshView } from '../mesh/mesh.ts';
@@ -31,8 +30,8 @@ export interface WorkState extends Lineage<KnownTask> {
   readonly hasPersonsCommits: boolean;
   /** Set if an older PC would delete the saved work of a task that is ended while it waits. */
   readonly losesWorkOnCancel?: boolean;
-  /** Set while the published work waits for another PC to run its test command. */
-  readonly waitStep?: WaitStep | null;
+  /** Set while the published work has an open objection. `author` is the PC that a retry goes to, if that PC takes work. */
+  readonly objection?: Pick<ContinuedBranch, 'author' | 'rejectedBy'> | undefined;
   readonly watch: Watch | null;
   /** Known once the forge has been read. */
   readonly issue?: IssueState | undefined;

@@ -21,7 +21,7 @@ import { needsPermission, permissionHint, permissionReason } from '../../view/te
 import { findAgentWait, isTakenOverSoon, needsUserAction } from '../../view/text/placement/wait-reason.ts';
 import { isEnded, unchangedText } from '../../view/text/task-text.ts';
 import type { Work } from '../../view/work.ts';
-import { lastMessageOf, needsFix } from '../../view/work.ts';
+import { awaitsOtherPc, lastMessageOf, needsFix } from '../../view/work.ts';
 import { planHint, planIntro, planSeparator } from '../conversation/read/edited-plan.ts';
 
 /** A task, with what the comments need from its record. */
@@ -100,7 +100,8 @@ function formatEnd(work: Work, otherBase: string | null): string {
 function formatResult(work: Work): string {
   const { head, pull, current, failures, waitsFor } = work;
   const reference = referenceOf(work);
-  const state = isEnded(current) && failures.length === 0 && waitsFor !== 'request' ? 'is done' : 'has pushed changes';
+  const isDone = isEnded(current) && failures.length === 0 && waitsFor !== 'request' && !awaitsOtherPc(work);
+  const state = isDone ? 'is done' : 'has pushed changes';
   const problem =
     head && needsFix(work)
       ? `, but ${removesTests(head) ? 'the change removes tests' : 'the checks fail'}`
@@ -108,6 +109,7 @@ function formatResult(work: Work): string {
   return [
     `${state}${problem || ''}: ${reference}`,
     head?.verdict === 'unchecked' && 'The latest commit has not been tested by issue-mesh.',
+    awaitsOtherPc(work) && 'The latest commit is not verified, because another PC has not tested it yet.',
     pull?.requestWaiting && 'A requested change is waiting for an agent.',
     waitsFor === 'review' && pull && formatMergeWait(pull),
     pull?.stopped && `The work on ${reference} was stopped. To continue it, comment \`/peer\` or re-add the label.`,

@@ -5,8 +5,10 @@ import { beforeEach, describe, expect, it, vi } from 'vitest';
 import type { AgentRunnerOptions } from '../../../src/agents/attempt/runner-options.ts';
 import type { Job } from '../../../src/protocol/agent.ts';
 import type { SharedSettings } from '../../../src/protocol/mesh/shared-settings.ts';
+import type { TaskBody } from '../../../src/protocol/record.ts';
 import { documentOf } from '../../daemon/settings/documents.ts';
 import { barePath } from '../../project/support.ts';
+import { peerIdOf } from '../../sim/world.ts';
 import { jobFor, savedWork } from '../support.ts';
 import { useVerify } from './support.ts';
 
@@ -25,6 +27,10 @@ beforeEach(() => {
   });
 });
 
+/** Work in a folder never waits, so these tasks name the repository by its URL. */
+const taskOnServer = (changes: Partial<TaskBody> = {}) =>
+  pc.task({ repository: { type: 'git', url: pc.origin }, ...changes });
+
 type Options = Partial<AgentRunnerOptions>;
 
 const withOwn = (command?: string | false): Options => ({
@@ -40,7 +46,7 @@ const borrowing = (...commands: readonly (string | false)[]): Options => ({
   ),
 });
 
-async function work(agent: string, options: Options, job: Job = jobFor(pc.task())) {
+async function work(agent: string, options: Options, job: Job = jobFor(taskOnServer())) {
   const attempt = pc.start(agent, job, options);
   const { verified } = await attempt.answered();
   const log = await attempt.log();
@@ -88,7 +94,7 @@ describe("another PC's test command", () => {
 
   it("gives way to this PC's own command, and to that of the task", async () => {
     const own = await work(breaksOrder, { ...borrowing('sh order.sh'), ...withOwn('true') });
-    const job = jobFor(pc.task({ verify: 'true', title: 'Another task' }));
+    const job = jobFor(taskOnServer({ verify: 'true', title: 'Another task' }));
     const ofTask = await work(breaksOrder, borrowing('sh order.sh'), job);
     expect([own, ofTask]).toMatchObject(Array(2).fill({ verified: true, commands: ['true'] }));
   });
@@ -101,7 +107,7 @@ describe("another PC's test command", () => {
       { commands: { awaited: { author: documentOf('desktop').peer } }, isConfigured: true },
     ]);
     expect(log).toMatch(
-      /the test command of desktop, gave no result on laptop, because `only-on-desktop` is missing there\..*Switch on or resume desktop\..*`peer retry TASK`.*`peer remove desktop`.*`peer config set verify COMMAND --repo \S+` on laptop/s,
+      /the test command of desktop, gave no result on laptop, because `only-on-desktop` is missing there\..*Switch on or resume desktop\..*`peer retry` for this task.*`peer remove desktop`.*`peer config set verify COMMAND --repo \S+` on laptop/s,
     );
     expect(body).toContain('Not verified: it waits for another PC to run `only-on-desktop --all`.');
     expect(body?.replaceAll('only-on-desktop', '')).not.toMatch(/desktop|laptop|fail/i);
@@ -127,7 +133,7 @@ describe("another PC's test command", () => {
   });
 
   it('does not wait for an author without a sandbox, and the result says why', async () => {
-    const job = { ...jobFor(pc.task()), unsandboxedPcs: [documentOf('desktop').peer] };
+    const job = { ...jobFor(taskOnServer()), unsandboxedPcs: [documentOf('desktop').peer] };
     const { verified, details, body, report } = await work(explains, borrowing('only-on-desktop'), job);
     expect([verified, details?.settings?.awaited, report?.commands?.awaited]).toEqual([
       undefined,
@@ -139,7 +145,7 @@ describe("another PC's test command", () => {
 
   it('says which older member keeps the work from moving', async () => {
     const { log, body } = await work(explains, borrowing('only-on-desktop'), {
-      ...jobFor(pc.task()),
+      ...jobFor(taskOnServer()),
       olderPc: 'attic',
     });
     expect(log).toContain('did not move to another PC for testing, because attic was last seen with a version before');
@@ -148,7 +154,7 @@ describe("another PC's test command", () => {
 
   it('is named in a note if an own command has replaced it, unless both are the same', async () => {
     const other = await work(explains, { ...borrowing('sh order.sh'), ...withOwn('true') });
-    const job = jobFor(pc.task({ title: 'Another task' }));
+    const job = jobFor(taskOnServer({ title: 'Another task' }));
     const same = await work(explains, { ...borrowing('true'), ...withOwn('true') }, job);
     expect(other.log).toContain(
       '`sh order.sh`, the test command of desktop, did not run, because the setting `verify` on laptop',
@@ -193,17 +199,34 @@ describe("another PC's test command", () => {
     });
   });
 
-  it('that has no result keeps a person from accepting removed tests', async () => {
-    pc.personPushes({ 'test.sh': 'sh tests/a.test.sh', 'tests/a.test.sh': tap('ok 1 - adds', 'ok 2 - pays') });
-    const agent = `echo "${tap('ok 1 - adds')}" > tests/a.test.sh`;
-    const { isDraft, body, details } = await work(agent, borrowing('only-on-desktop'));
-    expect([isDraft, details?.passingTests, details?.settings?.awaited]).toEqual([
-      true,
-      { before: 2, after: 1 },
-      undefined,
-    ]);
-    expect(body).toContain('only-on-desktop');
-    expect(body).not.toContain('accepts the loss');
+  it('does not make work in a folder wait, and that work is not verified', async () => {
+    const { verified, details, body } = await work(explains, borrowing('only-on-desktop'), jobFor(pc.task()));
+    expect([verified, details?.settings?.awaited]).toEqual([undefined, undefined]);
+    expect(body).toContain('No other PC can test work in a folder.');
+  });
+
+  describe('beside a change that removes a test', () => {
+    const removesTest = `echo "${tap('ok 1 - adds')}" > tests/a.test.sh`;
+
+    beforeEach(() => {
+      pc.personPushes({ 'test.sh': 'sh tests/a.test.sh', 'tests/a.test.sh': tap('ok 1 - adds', 'ok 2 - pays') });
+    });
+
+    it.each(['only-on-desktop', 'test -e .env'])('makes it wait for `%s` too, and keeps the count', async (command) => {
+      const { isDraft, body, details, report } = await work(removesTest, borrowing(command));
+      expect([isDraft, details?.passingTests, report?.pending]).toEqual([true, { before: 2, after: 1 }, []]);
+      expect(details?.settings?.awaited).toMatchObject([{ command }]);
+      expect(body).toMatch(/it waits for another PC.*1 test passes, instead of 2.*accepts the loss/s);
+    });
+
+    it('does not make it wait if no person could accept the loss', async () => {
+      const { details, body } = await work(
+        `echo "${tap('ok 1 - adds')}" > run; sed -i s/test.sh/run/ Makefile`,
+        borrowing('only-on-desktop'),
+      );
+      expect([details?.passingTests, details?.settings?.awaited]).toEqual([{ before: 2, after: 1 }, undefined]);
+      expect(body).not.toContain('accepts the loss');
+    });
   });
 
   it('is offered as the way out if tests of the repository run, and fail without the change too', async () => {
@@ -218,7 +241,7 @@ describe("another PC's test command", () => {
 
 describe('saved work that has passed', () => {
   async function save(agent: string, options: Options): Promise<Job> {
-    const first = pc.start(agent, jobFor(pc.task()), options);
+    const first = pc.start(agent, jobFor(taskOnServer()), options);
     await first.reports.wait('ready');
     await first.agents.close();
     return { ...first.job, attempt: 2, saved: savedWork(first.job.task, first.reports.lastCheckpoint) };
@@ -227,6 +250,15 @@ describe('saved work that has passed', () => {
   it('is tested again by a PC with other test commands', async () => {
     const job = await save(breaksOrder, withOwn());
     expect(await work('exit 1', withOwn('sh order.sh'), job)).toMatchObject({ verified: false });
+  });
+
+  it.each([
+    ['tower', peerIdOf('laptop')],
+    ['laptop', undefined],
+  ])('names the PC that has tested it, if %s publishes it', async (publisher, tester) => {
+    const job = await save(explains, { ...withOwn(), pcId: peerIdOf('laptop') });
+    const attempt = pc.start('exit 1', job, { ...withOwn(), pcId: peerIdOf(publisher) });
+    expect((await attempt.answered()).tester).toBe(tester);
   });
 
   it('is published without another run by a PC with the same command', async () => {
@@ -267,7 +299,7 @@ describe('a file that only another PC lends', () => {
 
     it('leaves the work unverified if it may not wait for that PC', async () => {
       pc.personPushes(skips);
-      const job = { ...jobFor(pc.task()), unsandboxedPcs: [documentOf('desktop').peer] };
+      const job = { ...jobFor(taskOnServer()), unsandboxedPcs: [documentOf('desktop').peer] };
       const { verified, body } = await work(explains, lendingAuthor(), job);
       expect([verified, body]).toEqual([undefined, expect.stringContaining('`sh live.sh` skips tests')]);
     });

@@ -15,6 +15,7 @@ import { mergeReasonTypes, rowOf } from '../../../src/view/text/merge/merge-tabl
 import { piecesOfWork } from '../../../src/view/work.ts';
 import { type Post, passageOfPost } from '../../../src/watch/conversation/posts.ts';
 import type { OpenPull } from '../../../src/watch/follow-up/open-pull.ts';
+import { peerIdOf } from '../../sim/world.ts';
 import { at, commit, followUp, pushed, step } from '../../view/steps.ts';
 import { PullWorld } from '../../watch/follow-up/plan/world.ts';
 
@@ -57,6 +58,8 @@ function stateOf({ result, polled, pull, isOthers, followUps = [], ...rest }: Si
     ...rest,
   };
 }
+
+const passOnOtherPc = followUp(`recheck:${commit(1)}-8`, 3, { ...pushed(1, true), worker: peerIdOf('laptop') });
 
 const summaryOf = (situation: Situation): string => formatSummary(stateOf(situation), () => 'pc', null);
 
@@ -127,6 +130,10 @@ const cases: Readonly<Partial<Record<MergeReasonType, Case>>> = {
   'work-left-out': [
     { result: { incomplete: true, details: { omissions: { workflows: { names: ['ci.yml'], count: 1 } } } } },
     { prints: 'change to `ci.yml` was withheld' },
+  ],
+  'open-objection': [
+    { result: { verified: false, details: { settings: { pc: 'desktop' } } }, followUps: [passOnOtherPc] },
+    { prints: 'for desktop to test the change. If desktop is off or gives no result, accepting the warning' },
   ],
   'request-ignored': [{ result: { overruled: { cancel: true, notes: [] } } }, { prints: 'was cancelled on one PC' }],
   'entry-in-release': [{ result: { hasEntryInRelease: true } }, { prints: 'under a released version' }],

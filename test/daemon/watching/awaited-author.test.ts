@@ -4,6 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { OldTestResults, packCheck } from '../../../src/protocol/checks.ts';
 import type { TaskResult } from '../../../src/protocol/state.ts';
 import { digestOf, digestOfAuthor } from '../../../src/protocol/task/commands-digest.ts';
+import { checkIdOf } from '../../../src/protocol/task/findings.ts';
 import { authorRunOf } from '../../../src/protocol/task/source.ts';
 import { isRecheck } from '../../../src/protocol/values/task-key.ts';
 import { awaitsAuthorCode } from '../../../src/protocol/watching/merging.ts';
@@ -14,7 +15,7 @@ import { branch, startWithOthersPull, startWithPull } from './open-pull.ts';
 type Mesh = Awaited<ReturnType<typeof startWithPull>>;
 type Findings = Partial<TaskResult>;
 
-const commands = { desktop: 1, server: 2 };
+const commands = { desktop: checkIdOf('make check'), server: checkIdOf('make e2e') };
 type Name = keyof typeof commands;
 
 const waitingFor = (...names: readonly Name[]): Findings => ({
@@ -29,7 +30,7 @@ const redOnBase: Findings = {
 };
 
 const setAuthor = (mesh: Mesh, name: Name, isAvailable: boolean, command = commands[name]) =>
-  mesh.authors.set(name, { peer: peerIdOf(name), name, command, isAvailable });
+  mesh.testers.set(name, { peer: peerIdOf(name), command, isAvailable });
 
 /** A follow-up has pushed a commit that waits for these PCs, which are off, and a person has approved the merge. */
 async function startNight(names: readonly Name[] = ['desktop'], findings: Findings = {}): Promise<Mesh> {
@@ -50,10 +51,10 @@ async function answer(mesh: Mesh, name: Name, findings: Findings = {}): Promise<
   setAuthor(mesh, name, true);
   await mesh.settle();
   expect(authorRunOf(mesh.openStep() ?? expect.unreachable())?.peer).toBe(peerIdOf(name));
-  mesh.endStep(findings, '', undefined, digestOfAuthor(commands[name]));
+  mesh.endStep(findings, '', undefined, digestOfAuthor(commands[name]), peerIdOf(name));
 }
 
-/** Another PC takes each of the desktop's three rechecks. Returns the comments that say so. */
+/** Another PC takes each of the desktop's three rechecks. Returns the comments with the warning. */
 async function askInVain(mesh: Mesh): Promise<readonly string[]> {
   setAuthor(mesh, 'desktop', true);
   for (let count = 1; count <= 3; count += 1) {
@@ -61,7 +62,7 @@ async function askInVain(mesh: Mesh): Promise<readonly string[]> {
     mesh.endStep();
   }
   await mesh.settle();
-  return mesh.notices().filter((text) => text.includes('three tries'));
+  return mesh.notices().filter((text) => text.includes('cannot get a result from that PC'));
 }
 
 /** Submits what `peer retry` does once the desktop is on. */
@@ -84,7 +85,6 @@ describe('a pull request that waits for an author', () => {
     await using mesh = await startNight();
     mesh.push('main');
     mesh.passCi();
-    await mesh.say('/peer retry');
     expect(await mesh.reason()).toBe('approved-awaits-author');
     expect([countRechecks(mesh), mesh.pull().draft, mesh.service.tasks()[0]?.pull?.place]).toEqual([
       0,
@@ -94,22 +94,66 @@ describe('a pull request that waits for an author', () => {
     expect(mesh.notices().join('\n')).not.toMatch(/fail|desktop/);
   });
 
-  test('no longer counts as approved after a newer comment', async () => {
+  test('says at once that a newer comment has ended its approval', async () => {
     await using mesh = await startNight();
     await mesh.say('Wait, do not merge yet.');
-    expect(await mesh.reason()).toBe('awaits-author');
+    expect([await mesh.reason(), mesh.notices().at(-1)]).toEqual([
+      'newer-comment',
+      expect.stringContaining('`/peer merge`'),
+    ]);
   });
 
-  test('answers a `/peer retry` once while that PC is off', async () => {
+  test('is tested by any PC at a `/peer retry` while that PC is off, and merges if the command passes there', async () => {
     await using mesh = await startNight();
-    const countAnswers = () => mesh.notices().filter((text) => text.includes('has started nothing')).length;
-    expect(countAnswers()).toBe(0);
     await mesh.say('/peer retry');
     await mesh.settle();
-    mesh.push('main');
+    expect(authorRunOf(mesh.openStep() ?? expect.unreachable())).toBeNull();
+    mesh.endStep({}, '', undefined, digestOf({ ids: [commands.desktop], isOnly: false }));
     await mesh.settle();
-    expect(countAnswers()).toBe(1);
+    expect(await mesh.reason()).toBe('merged');
   });
+
+  test('keeps its place among the approved ones from the moment that PC is on', async () => {
+    await using mesh = await startNight();
+    const sent = mesh.service.commands.length;
+    await answer(mesh, 'desktop');
+    await mesh.settle();
+    const statuses = mesh.service.commands.slice(sent).flatMap((one) => (one.type === 'pulls' ? one.pulls : []));
+    const open = statuses.filter(
+      ({ number, state, waiting }) => number === mesh.number && state === 'open' && !waiting,
+    );
+    expect([await mesh.reason(), open.map(({ place }) => place)]).toEqual(['merged', open.map(() => 1)]);
+  });
+
+  test('has its conflict repaired in its turn once that PC is on', async () => {
+    await using mesh = await startNight();
+    await mesh.say('/peer retry');
+    await mesh.settle();
+    mesh.endStep({ verified: undefined, base: undefined, conflicts: true });
+    setAuthor(mesh, 'desktop', true);
+    await mesh.settle();
+    expect([mesh.openStep()?.source, mesh.lastStatus()?.place]).toMatchObject([{ why: 'conflict' }, 1]);
+  });
+
+  test.each([
+    ['after', 'merged'],
+    ['before', 'removed-tests'],
+  ])(
+    "keeps its removal of tests despite the author's pass, and an approval %s the draft leaves it %s",
+    async (order, reason) => {
+      await using mesh = await startWithOthersPull(false, {}, 'anna');
+      setAuthor(mesh, 'desktop', false);
+      mesh.passCi();
+      await mesh.say('/peer merge');
+      await mesh.settle();
+      mesh.endStep({ ...waitingFor('desktop'), removed: 2 });
+      if (order === 'after') await mesh.say('/peer merge');
+      expect(await mesh.reason()).toMatch(/awaits-author/);
+      await answer(mesh, 'desktop');
+      await mesh.settle();
+      expect(await mesh.reason()).toBe(reason);
+    },
+  );
 
   test("merges with its earlier approval after the author's pass", async () => {
     await using mesh = await startNight();
@@ -144,17 +188,23 @@ describe('a pull request that waits for an author', () => {
     expect([await mesh.reason(), countRechecks(mesh)]).toEqual(['merged', 1]);
   });
 
-  test.each<[string, Findings]>([
-    ['fails there without the change too', redOnBase],
-    [
-      'gives no result there either',
-      { verified: null, testProblem: { code: 'missing-program', subject: 'make check' } },
-    ],
-  ])('needs a new approval, and no second recheck, if the command %s', async (_, findings) => {
+  test('needs a new approval, and no second recheck, if the command fails there without the change too', async () => {
     await using mesh = await startNight();
-    await answer(mesh, 'desktop', findings);
+    await answer(mesh, 'desktop', redOnBase);
     await mesh.settle();
-    expect([await mesh.reason(), countRechecks(mesh)]).toEqual([expect.stringMatching(/old-failures|unconfirmed/), 1]);
+    expect([await mesh.reason(), countRechecks(mesh)]).toEqual(['old-failures', 1]);
+    await mesh.say('/peer merge');
+    await mesh.settle();
+    expect(await mesh.reason()).toBe('merged');
+  });
+
+  test('is up to a person after the command has given no result there three times', async () => {
+    await using mesh = await startNight();
+    const noResult = { verified: null, testProblem: { code: 'missing-program', subject: 'make check' } };
+    for (const _ of [1, 2, 3]) await answer(mesh, 'desktop', noResult);
+    await mesh.settle();
+    expect([await mesh.reason(), countRechecks(mesh), mesh.pull().draft]).toEqual(['open-objection', 3, true]);
+    expect(mesh.pull().body).toContain('has given no result');
     await mesh.say('/peer merge');
     await mesh.settle();
     expect(await mesh.reason()).toBe('merged');
@@ -162,9 +212,10 @@ describe('a pull request that waits for an author', () => {
 
   test('gets a repair if the author finds a bug', async () => {
     await using mesh = await startNight();
-    await answer(mesh, 'desktop', { verified: false });
+    await answer(mesh, 'desktop', { verified: false, checks: [packCheck('make check', 'failed')] });
     expect([await mesh.reason(), mesh.openStep()?.source]).toMatchObject(['agent-working', { why: 'checks' }]);
     expect(authorRunOf(mesh.openStep() ?? expect.unreachable())).toBeNull();
+    expect(mesh.notices().at(-1)).toContain('its checks fail (`make check`).');
   });
 
   test.each([
@@ -179,35 +230,25 @@ describe('a pull request that waits for an author', () => {
 
   test('ignores the pass of another PC that has taken the recheck, and asks three times at most', async () => {
     await using mesh = await startNight();
-    expect(await askInVain(mesh)).toEqual([expect.stringContaining('To try again, comment `/peer retry`.')]);
-    expect([await mesh.reason(), countRechecks(mesh)]).toEqual(['approved-awaits-author', 3]);
+    expect(await askInVain(mesh)).toEqual([expect.stringContaining('To accept this warning')]);
+    expect([await mesh.reason(), countRechecks(mesh)]).toEqual(['open-objection', 3]);
     await mesh.say('/peer retry');
     await answer(mesh, 'desktop');
     await mesh.settle();
     expect([await mesh.reason(), countRechecks(mesh)]).toEqual(['merged', 4]);
   });
 
-  test('tries again after a push to the base branch, but does not repeat its comment', async () => {
+  test('does not try again after a push to the base branch', async () => {
     await using mesh = await startNight();
     await askInVain(mesh);
     mesh.push('main');
-    expect([await askInVain(mesh), countRechecks(mesh)]).toEqual([[expect.any(String)], 6]);
-  });
-
-  test('says that a retry lets agents work on a pull request that is only to be merged', async () => {
-    await using mesh = await startWithOthersPull(false, {}, 'anna');
-    setAuthor(mesh, 'desktop', false);
-    mesh.passCi();
-    await mesh.say('/peer merge');
-    await mesh.settle();
-    mesh.endStep(waitingFor('desktop'));
-    expect(await askInVain(mesh)).toEqual([expect.stringMatching(/Merge the pull request yourself.*lets agents/)]);
+    expect([await mesh.reason(), countRechecks(mesh)]).toEqual(['open-objection', 3]);
   });
 
   test.each([
-    ['gone', (mesh: Mesh) => mesh.authors.clear()],
+    ['gone', (mesh: Mesh) => mesh.testers.clear()],
     ['replaced', (mesh: Mesh) => setAuthor(mesh, 'desktop', false, 9)],
-  ])('is rechecked by any PC if the command is %s, and its approval lapses', async (_, change) => {
+  ])('is rechecked by any PC if the command is %s, and a person then decides', async (_, change) => {
     await using mesh = await startNight();
     setAuthor(mesh, 'desktop', true);
     await mesh.settle();
@@ -216,7 +257,7 @@ describe('a pull request that waits for an author', () => {
     expect(authorRunOf(mesh.openStep() ?? expect.unreachable())).toBeNull();
     mesh.endStep();
     await mesh.settle();
-    expect([await mesh.reason(), mesh.pull().draft]).toEqual(['unconfirmed', false]);
+    expect([await mesh.reason(), mesh.pull().draft]).toEqual(['open-objection', true]);
   });
 
   test("needs a new approval after a recheck without the command, although it has a person's merge label", async () => {
@@ -226,31 +267,31 @@ describe('a pull request that waits for an author', () => {
     await mesh.settle();
     mesh.endStep(waitingFor('desktop'));
     expect(await mesh.reason()).toBe('approved-awaits-author');
-    mesh.authors.clear();
+    mesh.testers.clear();
     await mesh.settle();
     mesh.endStep();
-    expect(await mesh.reason()).toBe('unconfirmed');
+    expect(await mesh.reason()).toBe('open-objection');
     await mesh.say('/peer merge');
     expect(await mesh.reason()).toBe('merged');
   });
 
-  test('is merged by `--auto-merge` only after a recheck, if the command is gone', async () => {
+  test('is not merged by `--auto-merge` after a recheck, if the command is gone', async () => {
     await using mesh = await startWithPull();
     setAuthor(mesh, 'desktop', false);
     mesh.push('main');
     mesh.passCi();
     await mesh.settle();
     mesh.endStep(waitingFor('desktop'));
-    mesh.authors.clear();
+    mesh.testers.clear();
     expect(await mesh.reason()).toBe('approved-awaits-author');
     mesh.endStep();
-    expect(await mesh.reason()).toBe('merged');
+    expect(await mesh.reason()).toBe('open-objection');
   });
 
   test.each([
     ['its author', digestOfAuthor(commands.desktop), 'merged'],
     ['a PC that can run the command', digestOf({ ids: [commands.desktop], isOnly: false }), 'merged'],
-    ['a PC without the command', undefined, 'unconfirmed'],
+    ['a PC without the command', undefined, 'open-objection'],
   ])('and whose repair passes on %s', async (_, digest, reason) => {
     await using mesh = await startNight();
     mesh.github.discussion().check(mesh.head(), [{ name: 'test', step: 'Test', log: 'no', conclusion: 'failure' }]);
@@ -259,39 +300,6 @@ describe('a pull request that waits for an author', () => {
     mesh.push(branch);
     mesh.endStep({}, '', undefined, digest);
     mesh.passCi();
-    await mesh.settle();
-    expect(await mesh.reason()).toBe(reason);
-  });
-
-  test.each([
-    ['its author', digestOfAuthor(commands.desktop), 'merged'],
-    ['a PC without the command', undefined, 'unconfirmed'],
-  ])('and whose author finds a bug, whose repair passes on %s', async (_, digest, reason) => {
-    await using mesh = await startNight();
-    await answer(mesh, 'desktop', { verified: false });
-    await mesh.settle();
-    expect(mesh.openStep()?.source).toMatchObject({ why: 'checks' });
-    mesh.push(branch);
-    mesh.endStep({}, '', undefined, digest);
-    await mesh.settle();
-    expect(await mesh.reason()).toBe(reason);
-  });
-
-  test.each([
-    ['its author', digestOf({ ids: [commands.desktop], isOnly: false }), 'merged'],
-    ['a PC without the command', undefined, 'unconfirmed'],
-  ])('and whose author finds a bug in a commit that then passes unchanged on %s', async (_, digest, reason) => {
-    await using mesh = await startWithOthersPull(false, {}, 'anna');
-    setAuthor(mesh, 'desktop', false);
-    mesh.passCi();
-    await mesh.say('/peer');
-    await mesh.settle();
-    mesh.endStep(waitingFor('desktop'));
-    await mesh.say('/peer merge');
-    await answer(mesh, 'desktop', { verified: false });
-    await mesh.settle();
-    expect(mesh.openStep()?.source).toMatchObject({ why: 'checks' });
-    mesh.endStep({}, '', undefined, digest);
     await mesh.settle();
     expect(await mesh.reason()).toBe(reason);
   });

@@ -88,11 +88,21 @@ async function follow(mesh: Awaited<ReturnType<typeof watchedMesh>>, number: num
       return pull().state === 'merged' ? 'merged' : lastStatus()?.merge;
     },
     /** Ends the open task. By default, it has checked the head with the tip of main. `digest` is that of its test commands. */
-    endStep(findings: Partial<TaskResult> = {}, summary = '', notes?: TaskState['notes'], digest?: number) {
+    endStep(
+      findings: Partial<TaskResult> = {},
+      summary = '',
+      notes?: TaskState['notes'],
+      digest?: number,
+      worker = alpha,
+    ) {
       const pullRequest = { number, url: 'u', state: 'open' } as const;
       const result = { branch, commit: head(), pullRequest, verified: true, base: mesh.tip(), ...findings };
-      const state = endAttempt(assign(initialState, alpha, clock.now()), { type: 'done', result, digest }, clock.now());
-      const story = splitPlan(summary, { at: clock.now(), by: alpha, attempt: 1 });
+      const state = endAttempt(
+        assign(initialState, worker, clock.now()),
+        { type: 'done', result, digest },
+        clock.now(),
+      );
+      const story = splitPlan(summary, { at: clock.now(), by: worker, attempt: 1 });
       service.change({ ...(openTask() ?? expect.unreachable()), state: { ...state, ...(notes && { notes }) }, story });
     },
   };

@@ -7,7 +7,7 @@ import { assign, endAttempt, initialState } from '../../../src/protocol/state.ts
 import { type CommitId, wallMs } from '../../../src/protocol/values/ids.ts';
 import { issueKey } from '../../../src/protocol/values/task-key.ts';
 import { type Watch, watchKeyOf } from '../../../src/protocol/watching/watch.ts';
-import type { Author } from '../../../src/view/author-wait.ts';
+import type { Tester } from '../../../src/view/concerns/answers.ts';
 import { RepositoryWatcher } from '../../../src/watch/intake/poll/repository-watcher.ts';
 import { ProgressComments } from '../../../src/watch/report/progress-comments.ts';
 import { CliWorld } from '../../cli/world.ts';
@@ -48,8 +48,8 @@ export async function watchedMesh(
   const commit = git(setup.bare, 'commit-tree', 'main^{tree}', '-p', 'main', '-m', 'work') as CommitId;
   const service = new ScriptedMesh(clock.now);
   service.watched = [{ key: watchKeyOf(watch), watch, poller: null, isOurs: true }];
-  /** The members that have a test command, by their names. */
-  const authors = new Map<string, Author>();
+  /** The members that take work or have a test command, by their names. */
+  const testers = new Map<string, Tester>();
   const tip = (): string => git(setup.bare, 'rev-parse', base ?? 'main').slice(0, baseDigits);
 
   /** The task of this issue ends with a pull request. Returns its number. */
@@ -71,7 +71,7 @@ export async function watchedMesh(
   const start = (pc: string, updatedAt = 0, knownPulls?: KnownPulls) => {
     const env = setup.env();
     const connected = connectMesh(world.context(env).env, service, () => {}, { updatedAt, knownPulls });
-    const mesh = { ...connected, listAuthors: () => [...authors.values()] };
+    const mesh = { ...connected, listTesters: () => [...testers.values()] };
     const watcher = new RepositoryWatcher(
       watch,
       pollingForge(env, clock.now).repository(watch),
@@ -107,7 +107,7 @@ export async function watchedMesh(
     forge: setup.repository(),
     bare: setup.bare,
     service,
-    authors,
+    testers,
     clock,
     commit,
     tip,

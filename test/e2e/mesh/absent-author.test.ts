@@ -110,7 +110,7 @@ describe.skipIf(lacksGitea)(onGitea('work for a test command whose PC is off'), 
     expect((await scene.workOf(change)).steps.map(isRecheck)).toEqual([false, true]);
   });
 
-  it('is tested by any PC once its author is removed, and needs a new approval', async () => {
+  it('is tested by any PC once its author is removed, and a person then decides', async () => {
     await using scene = await startNight('laptop');
     const laptop = scene.mesh.peer('laptop');
     const change = await scene.workOn('feature1', 'laptop');
@@ -119,10 +119,12 @@ describe.skipIf(lacksGitea)(onGitea('work for a test command whose PC is off'), 
 
     await laptop.json(['remove', 'desktop']);
 
-    await scene.reaches(change, 'ready, Verified');
-    await scene.until('the lapse of the approval', async () => {
-      return (await scene.workOf(change)).pull?.mergeReason === 'unconfirmed';
-    });
+    await scene.until('the warning', async () =>
+      (await scene.repository.comments(change.pull)).some(({ body }) => body.includes('To accept this warning')),
+    );
+    expect(await scene.stateOf(change)).toBe('draft, Not verified');
+    await scene.repository.comment(change.pull, '/peer merge');
+    await scene.reaches(change, 'merged, Not verified');
   });
 
   it('becomes ready at a `/peer retry` after its author has corrected a typo', async () => {
@@ -141,16 +143,13 @@ describe.skipIf(lacksGitea)(onGitea('work for a test command whose PC is off'), 
     expect((await scene.repository.pull(change.pull)).body).not.toContain('Not verified');
   });
 
-  it('is retried only on that PC, without an agent, and after a corrected command on any PC', async () => {
+  it('is retried on that PC if it is on, and otherwise on any PC, without an agent', async () => {
     await using scene = await startNight('laptop');
     const [laptop, desktop] = [scene.mesh.peer('laptop'), scene.mesh.peer('desktop')];
     const [first, second] = [await scene.workOn('feature1', 'laptop'), await scene.workOn('feature2', 'laptop')];
     const retry = async ({ task }: Change) => laptop.done((await laptop.json<TaskJson>(['retry', task.id])).id);
-    expect(await laptop.cli(['retry', first.task.id])).toMatchObject({
-      code: 1,
-      stderr: expect.stringContaining('desktop'),
-    });
-    expect((await laptop.status()).tasks).toHaveLength(2);
+    expect(await retry(first)).toMatchObject({ worker: laptop.id, attempts: [{ noTurn: true }] });
+    expect(await scene.stateOf(first)).toBe(waiting);
 
     await scene.mesh.makeWhole();
     const { stdout, stderr } = await laptop.cli(['retry', first.task.id, '--json']);

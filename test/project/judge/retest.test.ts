@@ -153,6 +153,12 @@ describe('a verdict that was made with other test commands', () => {
       true,
     ],
     [
+      'is that of its author, which has no result either',
+      { ...excused(tests(3), lacks), ...borrowed },
+      { ...createVerdict('not-run', { checks: [lacks], problem: { code: 'missing-program', subject: 'x' } }), ...own },
+      false,
+    ],
+    [
       'is that of one of two awaited authors',
       { ...excused(lacks, lint), ...borrowedTwice },
       { ...passed(works), ...own },

@@ -5,8 +5,8 @@ import { isTerminal } from '../../../src/protocol/state.ts';
 import { type TaskId, type TaskKey, wallMs } from '../../../src/protocol/values/ids.ts';
 import { addTimestampToKey, pullKey, recheckedHeadOf } from '../../../src/protocol/values/task-key.ts';
 import type { WatchKey } from '../../../src/protocol/watching/watch.ts';
-import { chooseWaitStep, traceChecks } from '../../../src/view/author-wait.ts';
-import { hasRunChecks } from '../../../src/view/head.ts';
+import { chooseNextAnswer } from '../../../src/view/concerns/answers.ts';
+import { piecesOfWork } from '../../../src/view/work.ts';
 import type { OpenPull } from '../../../src/watch/follow-up/open-pull.ts';
 import { findNeed, toPullSource } from '../../../src/watch/follow-up/pull-to-task.ts';
 import type { Observation, ObservationOf, Observer } from '../observers/observation.ts';
@@ -105,18 +105,16 @@ export class FollowUps implements Observer {
     if (author === null || first === null) return;
     const tasks = this.#world.tasks(name).toSorted((a, b) => a.task.body.createdAt - b.task.body.createdAt);
     const steps = tasks.filter(({ state: { phase } }) => phase.name === 'done' && phase.result.commit === pull.head);
-    const { wait } = traceChecks(steps.map((step) => taskJson(step)).filter(hasRunChecks));
-    if (wait === undefined) return;
+    const work = piecesOfWork(steps.map((step) => taskJson(step))).find(({ head }) => head?.wait);
+    if (work === undefined) return;
     const peerView = this.#world.peerView(name, author);
     const isAvailable =
       peerView !== undefined &&
       (peerView.self || peerView.connected) &&
       canRunTests(peerView.advert, first.task.body.repository);
-    const step = chooseWaitStep(wait, [
-      { peer: peerIdOf(author), name: author, command: authorCommand.id, isAvailable },
-    ]);
+    const step = chooseNextAnswer(work, [{ peer: peerIdOf(author), command: authorCommand.id, isAvailable }]);
     const tries = tasks.filter(({ task }) => isRecheckTask(task) && recheckedHeadOf(task.body) === pull.head);
-    if (step.type !== 'ask' || !tries.every(({ state }) => isTerminal(state))) return;
+    if (step?.type !== 'ask' || !tries.every(({ state }) => isTerminal(state))) return;
     const facts = this.#factsOf(pull, first.task);
     const firstKey = pullKey(facts.repository, pull.number, { kind: 'recheck', id: pull.head });
     const draft = {

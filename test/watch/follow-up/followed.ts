@@ -66,7 +66,7 @@ export class Followed implements AsyncDisposable {
         listPullStatuses: () => [],
         otherSide: noOtherSide,
         isFull: () => false,
-        findWaitStep: () => null,
+        listTesters: () => [],
         listMeshPulls: () => [{ number: this.pull, task: 'first' as TaskId, issue: null }],
         findWork: (_, __, head) => this.#verifiedWork(head),
         listFollowUps: () => this.tasks,

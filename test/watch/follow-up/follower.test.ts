@@ -69,7 +69,7 @@ beforeEach(async () => {
     listPullStatuses: () => [],
     otherSide: noOtherSide,
     isFull: () => false,
-    findWaitStep: () => null,
+    listTesters: () => [],
     findWork: () => null,
     listFollowUps: () => tasks,
     listMeshPulls: () =>

@@ -83,7 +83,7 @@ function followerOf(tasks: (FollowUpTask & FollowUpDraft)[], askedAt: () => Wall
       listPullStatuses: () => [],
       otherSide: noOtherSide,
       isFull: () => false,
-      findWaitStep: () => null,
+      listTesters: () => [],
 
       listMeshPulls: () => [],
       findWork: () => null,

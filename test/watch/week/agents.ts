@@ -13,6 +13,7 @@ import { ForgeError } from '../../../src/forge/errors.ts';
 import { PullRequestForge } from '../../../src/forge/pull-request-forge.ts';
 import type { ForgeServer } from '../../../src/forge/server.ts';
 import { WorkspaceError } from '../../../src/git/errors.ts';
+import type { Verdict } from '../../../src/project/judge/verdict.ts';
 import type { AgentReport, Job } from '../../../src/protocol/agent.ts';
 import type { Task } from '../../../src/protocol/record.ts';
 import { existingBranchOf, isPlanning } from '../../../src/protocol/task/source.ts';
@@ -20,7 +21,7 @@ import { planQuestion } from '../../../src/protocol/task-end.ts';
 import { isRecheck, recheckedHeadOf } from '../../../src/protocol/values/task-key.ts';
 import { isRequested } from '../../../src/view/work.ts';
 import type { Random } from '../../sim/random.ts';
-import { type MemoryForge, repository, type Tip, testFile } from './forge.ts';
+import { type Commit, type MemoryForge, repository, type Tip, testFile } from './forge.ts';
 
 const fateWeights = { passed: 10, failed: 4, 'not-run': 1, crashes: 2, quits: 2, asks: 1, declines: 1 };
 /** An agent `removes` a test. A repair `drops` a part of the change, and its checks pass all the same. */
@@ -45,6 +46,8 @@ export interface AgentWorld {
   readonly tell: (line: string) => void;
   /** Returns the plan with parts that the task's agent proposes, if any. */
   readonly propose: (task: Task) => string | null;
+  /** Turns the verdict that all PCs agree on into that of one PC. */
+  readonly check?: (job: Job, commit: Commit, common: Verdict, report: (report: AgentReport) => void) => Verdict;
   /** Replaces the dice for an agent's turn. */
   readonly takeTurn?: (job: Job, notes: Notes, report: (report: AgentReport) => void) => Promise<Fate>;
 }
@@ -103,6 +106,11 @@ export class Attempt {
     return this.#world.forge.tipOf(this.#job.task.body.base);
   }
 
+  #check(commit: Commit, tip: Tip): Verdict {
+    const common = this.#world.forge.check(commit, tip);
+    return this.#world.check?.(this.#job, commit, common, this.#report) ?? common;
+  }
+
   #read(text: string): void {
     for (const wish of wishesIn(text)) this.#world.heard.add(wish);
     this.#tell(`reads ${wishesIn(text).join(', ') || 'its task'}`);
@@ -118,7 +126,7 @@ export class Attempt {
     if (random.chance(0.05)) return failedResult('the PC has a problem', null);
     if (forge.overlap && head.buildsOn !== tip.id)
       return toRecheckResult(task, head.id, createConflictVerdict({ branch: 'main', commit: tip.id }, ['a.ts']));
-    return toRecheckResult(task, head.id, forge.check(head, tip));
+    return toRecheckResult(task, head.id, this.#check(head, tip));
   }
 
   async #takeTurn(): Promise<Fate> {
@@ -144,7 +152,7 @@ export class Attempt {
     const earlier = await publisher.findEarlierPush();
     const pushed = earlier && forge.branches.get(earlier.branch);
     if (earlier && pushed) {
-      const verdict = forge.check(pushed, this.#baseTip());
+      const verdict = this.#check(pushed, this.#baseTip());
       return withVerdict(
         { ...(await publisher.adoptCommit(earlier, { verdict, summary: null })), costUsd: null } as AttemptResult,
         verdict,
@@ -183,7 +191,7 @@ export class Attempt {
     }
     if (fate === 'removes') commit.removedTests = (commit.removedTests ?? 0) + 1;
     commit.buildsOn = tipAtStart.id;
-    const verdict = forge.check(commit, forge.overlap ? tipAtStart : this.#baseTip());
+    const verdict = this.#check(commit, forge.overlap ? tipAtStart : this.#baseTip());
     const outcome = await publisher.publish({
       snapshot: { commit: commit.id, gitDir: '' } as PublishRequest['snapshot'],
       workspace: { tipAtStart: start?.id } as PublishRequest['workspace'],

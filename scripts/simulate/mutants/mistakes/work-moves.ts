@@ -69,14 +69,16 @@ export const workMoveMutants: readonly Mutant[] = [
     mistake: 'W6: a draft that waits for an author gets no recheck when that PC is back',
     breaks: ['I44'],
     profile: 'nights',
-    edits: [editOf('src/view/author-wait.ts')('awaited.find(({ isAvailable }) => isAvailable)', 'undefined')],
+    edits: [
+      editOf('src/view/concerns/answers.ts')('testers.filter(({ isAvailable }) => isAvailable)', 'testers.slice(0, 0)'),
+    ],
   },
   {
     id: 'author-not-reserved',
     mistake: 'W6: any PC takes the recheck that is meant for the author',
     breaks: ['I44'],
     profile: 'nights',
-    edits: [editOf('src/election/placement/authors.ts')('(authorRunOf(draft)?.peer ?? null)', 'null')],
+    edits: [editOf('src/election/placement/authors.ts')('authorRunOf(draft)?.peer', 'undefined')],
   },
   {
     id: 'authors-pass-discarded',

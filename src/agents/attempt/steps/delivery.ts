@@ -1,7 +1,7 @@
 import { clip } from '../../../base/lines.ts';
 import { secrets } from '../../../base/secrets/secrets.ts';
 import type { FetchResult } from '../../../git/workspace/workspace-context.ts';
-import { toTestReport } from '../../../project/judge/retest.ts';
+import { toRecheckReport, toTestReport } from '../../../project/judge/retest.ts';
 import {
   createVerdict,
   isChangeAtFault,
@@ -11,6 +11,7 @@ import {
 } from '../../../project/judge/verdict.ts';
 import type { ResultDetails } from '../../../protocol/result-details.ts';
 import { leftUnfunded } from '../../../protocol/task/findings.ts';
+import { isRetest } from '../../../protocol/task/source.ts';
 import { planQuestion } from '../../../protocol/task-end.ts';
 import { type AttemptResult, askedResult, failedResult, refusedResult, withSummary } from '../../attempt-result.ts';
 import { restoreFindings } from '../../checkpoint/restore-progress.ts';
@@ -19,6 +20,7 @@ import { readTextChange } from '../../description/present-text.ts';
 import { toOmissionFindings } from '../../publish/omissions.ts';
 import { publishWork } from '../../publish/publish-work.ts';
 import type { Findings, PublishedWork, PublishOutcome } from '../../publish/publisher.ts';
+import { refuseIfWeaker } from '../../recheck/recheck.ts';
 import type { Review } from '../../review/review.ts';
 import { checkMerge } from '../../testing/check-merge.ts';
 import { buildFixTestsPrompt, describeVerdict } from '../../testing/verdict-text.ts';
@@ -104,7 +106,7 @@ export class Delivery {
 
   /**
    * A retry first tests a draft that an earlier PC could not judge. If the checks blame the change, the agent gets their
-   * `failures`. No agent can help if the checks pass or wait, and the result of an awaited author is final (W6).
+   * `failures`. No agent can help if the checks pass or wait. A retest starts none for anything but a failure (W7).
    */
   async testDraft(): Promise<AttemptResult | { readonly type: 'needs-agent'; readonly failures?: string }> {
     const { context, job, publisher } = this.#attempt;
@@ -115,17 +117,21 @@ export class Delivery {
     const commit = context.workspace.tipAtStart;
     const verdict = await checkMerge(context, commit);
     if (isChangeAtFault(verdict)) return { type: 'needs-agent', failures: buildFixTestsPrompt(verdict) };
-    const isSettled = verdict.type === 'passed' || draft.author !== undefined || listWaitingChecks(verdict).length > 0;
+    const movesLikeRecheck = isRetest(job.task.body);
+    const isSettled = verdict.type === 'passed' || movesLikeRecheck || listWaitingChecks(verdict).length > 0;
     if (!isSettled) return { type: 'needs-agent' };
+    const refusal = refuseIfWeaker(verdict, job);
+    if (refusal !== null) return refusal;
     this.#attempt.reporter.usage.reportDetails({ noTurn: true });
-    this.reportTests(verdict, null);
+    if (movesLikeRecheck) this.#attempt.report({ type: 'tested', report: toRecheckReport(verdict) });
+    else this.reportTests(verdict, null);
     const summary =
       verdict.type === 'passed'
         ? 'The checks pass now, so no change was needed.'
         : `Tested again, and ${describeVerdict(verdict)}.`;
     const findings = { verdict, summary, isRetest: true };
     const checks = { verified: toVerifiedFlag(verdict), review: null };
-    // The pull request still waits for another author.
+    // The pull request has another objection, or removes tests that this PC does not run.
     const pushed = { branch: draft.branch, commit, checks: draft.author?.isPartial ? null : checks };
     return this.#toResult(await publisher.adoptCommit(pushed, findings), findings);
   }
@@ -151,7 +157,9 @@ export class Delivery {
     const { workspace } = this.#attempt.context;
     if (outcome.type !== 'done') return this.#withCost(outcome);
     const { incomplete, details } = toOmissionFindings(omissions);
-    const result = { ...outcome.result, ...(incomplete && { incomplete }) };
+    const { tester } = verdict;
+    const isOthersVerdict = tester !== undefined && tester !== this.#attempt.context.pcId;
+    const result = { ...outcome.result, ...(incomplete && { incomplete }), ...(isOthersVerdict && { tester }) };
     const output = await readOutput(workspace.outputDir);
     // If no pull request shows the agent's description, the summary does.
     const { title, body } = result.pullRequest === null ? output : noOutput;

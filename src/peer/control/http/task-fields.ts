@@ -30,8 +30,11 @@ export const taskFieldDescriptions: Readonly<Record<string, string>> = {
   order:
     'Set on an internal task that runs no agent, and that scripts can ignore. The task tells other PCs that you have approved, stopped or resumed an issue that is split into parts.',
   'result.verified':
-    'True if the tests pass and no check has a new failure. False if a check fails, or waits for another PC: see `awaitedCommands`. Null if the checks prove nothing, for example because there are no tests. The value applies to `commit`: if `pullRequest.head` is another commit, someone has pushed since the test run.',
-  author: 'Set if only the PC `peer` may take the task, to run its test command with the id `command`.',
+    'True if the tests pass and no check has a new failure. False if a check fails, or waits for another PC: see `awaitedCommands`. Null if the checks prove nothing, for example because there are no tests. The value applies to `commit`: if `pullRequest.head` is another commit, someone has pushed since the test run. A pass does not answer an earlier failure on another PC: see `pullRequest.mergeReason`.',
+  author:
+    'Set if only the PC `peer` may take the task, to run its test command with the id `command`. The id is 0 if that PC has no such command, and is asked because the change has failed there.',
+  isRetest: 'Set on a retry that only runs the tests. An agent starts only if they find a fault in the change.',
+  'result.tester': 'The PC that has run the checks, if that is not `worker`.',
   'result.awaitedCommands':
     "Set if the code of `testProblem` is `awaits-author`: the ids of other PCs' test commands that gave no result. That is no failure, but it blocks the merge until those PCs have run them. `details.settings.awaited` has the names.",
   'result.commandsDigest': 'Stands for the configured test commands of the PC that has ended the task.',

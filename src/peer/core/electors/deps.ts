@@ -1,3 +1,4 @@
+import type { Members } from '../mesh/members.ts';
 import type { Membership } from '../mesh/membership.ts';
 import type { CoreConfig } from '../step/io.ts';
 import type { Catalogue } from '../tasks/catalogue.ts';
@@ -12,6 +13,7 @@ export interface ElectorDeps {
   readonly config: CoreConfig;
   readonly catalogue: Catalogue;
   readonly membership: Membership;
+  readonly members: Members;
   readonly registers: Registers;
   /** Decides when a task moves to new electors, and chooses them. */
   readonly healer: ElectorateHealer;

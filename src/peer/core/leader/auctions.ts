@@ -135,7 +135,7 @@ export class Auctions {
 
   /** W6: an older PC also bids for a task that is reserved for an author. */
   #withoutOtherBids(answers: ReadonlyMap<PeerId, BidAnswer>, state: TaskState): ReadonlyMap<PeerId, BidAnswer> {
-    const reservedPc = reservedPcOf(this.#tenure.seat.task.body, state);
+    const reservedPc = reservedPcOf(this.#tenure.seat.task.body, state, this.#tenure.deps.members);
     if (reservedPc === null) return answers;
     const refusal = declineForAuthor(this.#tenure.deps.membership.knownPeers.nameOf(reservedPc));
     return new Map([...answers].map(([peer, answer]) => [peer, peer === reservedPc ? answer : refusal]));

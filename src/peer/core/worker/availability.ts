@@ -8,7 +8,7 @@ import type { Advert } from '../../../protocol/mesh/hello.ts';
 import type { Task } from '../../../protocol/record.ts';
 import { onlyResolvesConflict } from '../../../protocol/task/conflict.ts';
 import { formatRepository } from '../../../protocol/task/repository.ts';
-import { authorRunOf } from '../../../protocol/task/source.ts';
+import { authorRunOf, isRetest } from '../../../protocol/task/source.ts';
 import { type PeerId, type TaskId, type WallMs, wallMs } from '../../../protocol/values/ids.ts';
 import { isRecheck } from '../../../protocol/values/task-key.ts';
 import type { Membership } from '../mesh/membership.ts';
@@ -213,9 +213,9 @@ type TaskAndState = Pick<CatalogueEntry, 'task' | 'state'>;
 export const needsAgent = (entry: TaskAndState): boolean =>
   !isOnlyTested(entry) && !awaitsChecks(entry) && !mayNeedNoAgent(entry);
 
-/** Only the merge itself shows whether a conflict needs an agent, and only the author's tests whether a draft does. */
+/** Only the merge itself shows whether a conflict needs an agent, and only the tests whether a draft does. */
 const mayNeedNoAgent = ({ task, state }: TaskAndState): boolean =>
-  (onlyResolvesConflict(task.body) || authorRunOf(task.body) !== null) &&
+  (onlyResolvesConflict(task.body) || isRetest(task.body)) &&
   state.checkpoint === null &&
   !state.attempts.some(({ outcome }) => outcome?.type === 'quota');
 

@@ -1,4 +1,4 @@
-import { requirementOf, reservedPcOf } from '../../../election/placement/authors.ts';
+import { preferredPcOf, requirementOf } from '../../../election/placement/authors.ts';
 import { decline, findDecline, seemsAble } from '../../../election/placement/eligibility.ts';
 import { shortlist } from '../../../election/placement/queue.ts';
 import { createBid } from '../../../election/placement/score.ts';
@@ -250,12 +250,10 @@ export class Bidder implements BidQueries {
     const { config, catalogue, availability } = this.#deps;
     this.#correctDeclines(step);
     // These tasks wait only as long as another PC may take them.
+    const isLeftToOtherPc = ({ task: { body }, state }: CatalogueEntry): boolean =>
+      isMovedWork(body, state) || wantedModelOf(body) !== null || preferredPcOf(body, state) !== null;
     const waitsForOtherPc =
-      availability.hasUntestableRepository ||
-      (this.#freeSlots > 0 &&
-        catalogue
-          .waitingTasks()
-          .some(({ task, state }) => isMovedWork(task.body, state) || wantedModelOf(task.body) !== null));
+      availability.hasUntestableRepository || (this.#freeSlots > 0 && catalogue.waitingTasks().some(isLeftToOtherPc));
     const isDue =
       step.monoMs - this.#refreshedAt >= (waitsForOtherPc ? config.timing.stallThresholdMs : recheckIntervalMs);
     const haveWatchesChanged = this.#seenWatches !== this.#deps.watches.entries;
@@ -391,7 +389,7 @@ export class Bidder implements BidQueries {
       mayBid: ({ entry, needsTakeover }) => this.#computeAnswer(entry, step, needsTakeover).type === 'bid',
       mayOtherBid: ({ advert }, { entry, isMoved }) =>
         !isMoved &&
-        reservedPcOf(entry.task.body, entry.state) === null &&
+        this.#deps.mover.findDesignatedPc(entry, step.wallMs) === null &&
         seemsAble(advert, entry.task.body) &&
         this.#deps.watches.findDecline(entry.task.body.repository, advert) === null,
       isStuck: (task) => this.#waiting.isStuck(task, step),

@@ -1,4 +1,4 @@
-import { declineForAuthor, reservedPcOf } from '../../../election/placement/authors.ts';
+import { declineForAuthor, preferredPcOf, reservedPcOf } from '../../../election/placement/authors.ts';
 import { type CheckFault, findCheckFaults } from '../../../election/placement/check-faults.ts';
 import { decline, seemsAble } from '../../../election/placement/eligibility.ts';
 import {
@@ -8,6 +8,7 @@ import {
   isMovedWork,
   isTarget,
   type MovedWork,
+  testsPublishedWork,
   type WorkMove,
   workMovesOf,
 } from '../../../election/placement/work-moves.ts';
@@ -110,11 +111,21 @@ export class WorkMover {
     return hasTarget && now < this.#deadlineOf(moves) ? cause : null;
   }
 
-  /** Returns a decline while the task waits for another PC to test its work (W3, W6). */
+  /** Returns the PC to which all others leave the task (W6, W7), or null. */
+  findDesignatedPc(entry: CatalogueEntry, now: WallMs): PeerId | null {
+    const { body } = entry.task;
+    const preferredPc = preferredPcOf(body, entry.state);
+    if (preferredPc === null) return reservedPcOf(body, entry.state, this.#members);
+    if (now >= body.createdAt + this.#config.timing.workMoveTimeoutMs) return null;
+    const isWilling = (advert: Advert): boolean => advert.peer === preferredPc && seemsAble(advert, body);
+    return preferredPc === this.#config.self || this.#willingPcs(entry).some(isWilling) ? preferredPc : null;
+  }
+
+  /** Returns a decline while the task waits for another PC to test or repair its work (W3, W6, W7). */
   findDecline(entry: CatalogueEntry, now: WallMs): Decline | null {
-    const reservedPc = reservedPcOf(entry.task.body, entry.state);
-    if (reservedPc !== null && reservedPc !== this.#config.self)
-      return declineForAuthor(this.#membership.knownPeers.nameOf(reservedPc));
+    const designatedPc = this.findDesignatedPc(entry, now);
+    if (designatedPc !== null && designatedPc !== this.#config.self)
+      return declineForAuthor(this.#membership.knownPeers.nameOf(designatedPc));
     if (!isMovedWork(entry.task.body, entry.state)) return null;
     const moves = workMovesOf(entry.state);
     const work = this.#toMovedWork(entry, moves, now);
@@ -186,7 +197,7 @@ export class WorkMover {
     return { peer: this.#config.self, sandbox: this.#config.sandbox ?? null };
   }
 
-  /** W6: the result of the PC that the work has waited for is final. */
+  /** W6: no third PC can do better than the PC that the work has waited for. */
   #isAwaitedAuthor({ task, state }: CatalogueEntry): boolean {
     const awaitedPcs = workMovesOf(state).map(({ cause }) => cause.commands?.awaited?.author);
     return [authorRunOf(task.body)?.peer, ...awaitedPcs].includes(this.#config.self);
@@ -250,7 +261,7 @@ export class WorkMover {
             move.peer === peer && check.name === name && (blame.type === 'pc' || move.cause.base === base),
         ),
       );
-    const work = { body, moves, hasSameFault };
+    const work = { body, moves, hasSameFault, hasSavedVerdict: !testsPublishedWork(body, entry.state) };
     const author = moves.at(-1)?.cause.commands?.awaited?.author;
     const isAuthorTarget = author !== undefined && findTargets(work, this.#willingPcs(entry)).includes(author);
     return isAuthorTarget ? { ...work, author } : work;

@@ -1,3 +1,4 @@
+import { testsPublishedWork } from '../../../election/placement/work-moves.ts';
 import type { AgentReport, Job, StopReason } from '../../../protocol/agent.ts';
 import type { Cause } from '../../../protocol/causes.ts';
 import type { MessageOf } from '../../../protocol/messages.ts';
@@ -365,7 +366,8 @@ export class Worker implements RunQueries {
     const { replicator, task, phase } = run;
     const checkpoint = replicator.savedCheckpoint ?? this.#catalogue.get(task.id)?.state.checkpoint;
     const isSaved = replicator.isUpToDate && checkpoint?.finished === true;
-    const mayMove = isSaved && phase.name === 'saving' && phase.request.step === 'push';
+    const needsNoCheckpoint = testsPublishedWork(task.body, { checkpoint: checkpoint ?? null });
+    const mayMove = (isSaved || needsNoCheckpoint) && phase.name === 'saving' && phase.request.step === 'push';
     const outcome = mayMove ? this.#findMoveOutcome(run, step) : null;
     this.#apply(run, outcome === null ? { type: 'saved' } : { type: 'moved', outcome }, step);
   }

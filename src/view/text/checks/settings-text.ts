@@ -31,6 +31,8 @@ export function borrowedCommandText(
   const fix = `run ${inlineCode(configSetCommand('verify', isWhole ? command : 'COMMAND', { repository }), 1_000)}`;
   const here = onPcText(pc, audience);
   if (hasPassed) return `${fact} passes. To test with only that command, ${fix}${here}`;
+  if (whyNoWait === 'folder')
+    return `${fact} gives no result${here}. No other PC can test work in a folder. To have it tested there, give \`--repo\` the repository's name or URL`;
   if (whyNoWait !== 'no-sandbox') return `${fact} gives no result${here}`;
   const name = audience === 'forge' ? 'that PC' : from;
   return `${fact} gives no result${here}. Work from a sandbox does not go to ${name}, which has none. Turn on the sandbox on ${name}, or correct the command there. As a last resort, ${fix}${here}`;

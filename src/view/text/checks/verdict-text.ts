@@ -1,16 +1,18 @@
 import { addsNoFailure, hasOldFailures } from '../../../protocol/watching/merging.ts';
-import { type Head, holdCauseOf, isBad, removesTests, settingsNotesOf } from '../../head.ts';
+import { type Head, hasWaitedInVain, holdCauseOf, isBad, removesTests, settingsNotesOf } from '../../head.ts';
 import { shownResultOf } from '../../report/shown-result.ts';
 import { needsFix, type Work } from '../../work.ts';
 import { untestedText } from '../task-text.ts';
 import type { Tone } from '../tone.ts';
 import { passText } from './check-text.ts';
 import { testProblemText } from './test-problem-text.ts';
-import { awaitedPcsText } from './wait-text.ts';
+import { awaitedPcsText, objectionsText } from './wait-text.ts';
 
 /** A result stays true when the base branch moves, but only for the two commits that it was about. */
 export const verdictText = (head: Head): string =>
-  head.isOld && !isBad(head) && !head.wait ? `${findingText(head)} (checked with an older base)` : findingText(head);
+  head.isOld && !isBad(head) && head.objections.length === 0
+    ? `${findingText(head)} (checked with an older base)`
+    : findingText(head);
 
 /** Each merge moves the base branch, and the mesh checks again before its own merge. So that is no cause for alarm. */
 export function verdictToneOf(work: Work): Tone {
@@ -32,11 +34,16 @@ export function findUnverifiedReason({ checkedBy }: Head): string | undefined {
   return testProblem ? testProblemText(testProblem) : untestedFile && untestedText(untestedFile);
 }
 
+/** Whether the head's own result has nothing against a merge, but an objection is open. */
+const isContested = (head: Head): boolean => head.verdict === 'unverified' && head.objections.length > 0;
+
 export function findingText(head: Head): string {
   const { verdict, checkedBy } = head;
   const result = checkedBy?.result;
+  if (hasWaitedInVain(head)) return objectionsText(head.objections);
   if (head.wait) return `waits for ${awaitedPcsText(settingsNotesOf(head))} to test it`;
   if (removesTests(head)) return 'it removes tests';
+  if (isContested(head)) return objectionsText(head.objections);
   if (verdict === 'passed') return `its ${passText(shownResultOf(checkedBy)?.checks)}`;
   if (verdict !== 'failed') return { unverified: notVerifiedText, unchecked: 'not checked by the mesh' }[verdict];
   if (addsNoFailure(result ?? {})) return 'some tests already fail';

@@ -4,6 +4,7 @@ import { inlineCode } from '../../../base/lines.ts';
 import { configSetCommand } from '../../../base/user-input/config-command.ts';
 import { findCauseRow } from '../../../protocol/check-causes.ts';
 import type { SettingsNotes } from '../../../protocol/result-details.ts';
+import { maxVainTries, type Objection } from '../../concerns/objections.ts';
 import { joinWords } from '../cause-text.ts';
 import { type Audience, onPcText } from './settings-text.ts';
 
@@ -18,6 +19,36 @@ const describeCause = ({ cause }: Awaited): string =>
   findCauseRow(cause?.code)?.wait?.(inlineCode(cause?.subject ?? '', 120)) ??
   'it does not work there, even without the change';
 
+function nameOf(objection: Objection): string {
+  const { pc, awaited = [] } = objection.step.result?.details?.settings ?? {};
+  const name = objection.type === 'rejection' ? pc : awaited.find(({ id }) => id === objection.command)?.from;
+  return name === undefined ? 'another PC' : sanitizeName(name);
+}
+
+export const objectingPcsText = (objections: readonly Objection[]): string =>
+  joinWords([...new Set(objections.map(nameOf))], 'and');
+
+/** Says in a few words why a head that passes elsewhere is not verified. */
+export function objectionsText(objections: readonly Objection[]): string {
+  const rejections = objections.filter(({ type }) => type === 'rejection');
+  return rejections.length > 0
+    ? `failed on ${objectingPcsText(rejections)}, and has not passed there since`
+    : `the test command of ${objectingPcsText(objections)} has given no result`;
+}
+
+/** Says what a person can do about a head that other PCs would let merge. */
+export function objectionAdviceText(objections: readonly Objection[], task: string, isWatched: boolean): string {
+  const pcs = objectingPcsText(objections);
+  const retry = inlineCode(`peer retry ${task}`);
+  const accept = isWatched
+    ? `To merge without that result, run ${inlineCode(`peer merge ${task}`)}, which asks you to accept a warning.`
+    : 'To merge without that result, merge the change yourself.';
+  if (objections.some(({ vainTries }) => vainTries >= maxVainTries))
+    return `The checks have given no result on ${pcs} in ${maxVainTries} tries. Fix the cause there, and run ${retry}. ${accept}`;
+  const next = isWatched ? 'The mesh then tests the change there' : `Then run ${retry}`;
+  return `If ${pcs} is off or paused, switch it on or resume it. ${next}. ${accept}`;
+}
+
 /** Says for each awaited command why the PC that ran the checks has no result. */
 export const listWaitCauses = ({ pc, awaited = [] }: SettingsNotes, audience: Audience = 'owner'): readonly string[] =>
   awaited.map((one) => {
@@ -30,12 +61,12 @@ export const listWaitCauses = ({ pc, awaited = [] }: SettingsNotes, audience: Au
 export function waitAdviceText(
   notes: SettingsNotes,
   repository: string,
-  { audience = 'owner', isWatched = false, task = 'TASK' }: { audience?: Audience; isWatched?: boolean; task?: string },
+  { audience = 'owner', isWatched = false, task }: { audience?: Audience; isWatched?: boolean; task?: string },
 ): string {
   const names = audience === 'forge' ? [] : listNames(notes);
   const authors = joinWords(names, 'and') || 'the PC that has this test command';
   const [name] = names.length === 1 ? names : [];
-  const retry = inlineCode(`peer retry ${task}`);
+  const retry = task === undefined ? '`peer retry` for this task' : inlineCode(`peer retry ${task}`);
   const remove = inlineCode(`peer remove ${name === undefined ? 'NAME' : quoteIfNeeded(name)}`);
   const ownCommand = inlineCode(configSetCommand('verify', 'COMMAND', { repository }), 1_000);
   return [

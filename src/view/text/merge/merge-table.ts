@@ -143,6 +143,7 @@ export const mergeTable: MergeTable = {
     text: 'closing the pull request has cancelled the approval, so comment `/peer merge` again (or run `peer merge`)',
     needs: () => 'a new `/peer merge`, because it was closed and reopened',
   },
+  /** Only a poller with 0.11.0 gives this reason. */
   unconfirmed: {
     ...cancelled,
     text: 'the test command that the approval waited for has not passed, so read the new result and comment `/peer merge` again (or run `peer merge`)',
@@ -254,10 +255,10 @@ export const mergeTable: MergeTable = {
     actor: 'another PC',
     wire: 'recheck',
     label: 'Waits for a PC',
-    text: 'that PC must run its own test command, so switch it on or resume it',
+    text: 'that PC must test the change, so switch it on or resume it if it is off or paused',
     comment: 'on-command',
     explain: () =>
-      'The merge waits for another PC, whose test command has no result yet. Once that PC is on and the command passes there, the merge continues without a new approval. `peer status` names the PC.',
+      'The merge waits for another PC, whose test command has no result yet. Once that PC is on and the command passes there, the merge continues without a new approval. If the command finds a bug, the mesh tries to repair it, and merges the repair once that PC has passed it. `peer status` names the PC.',
     inRow: 'no',
   },
   'approved-awaits-author': {
@@ -265,7 +266,7 @@ export const mergeTable: MergeTable = {
     actor: 'another PC',
     wire: 'recheck',
     label: 'Waits for a PC',
-    text: 'the merge is approved, and that PC must run its own test command, so switch it on or resume it',
+    text: 'the merge is approved, and that PC must test the change, so switch it on or resume it if it is off or paused',
     inRow: 'no',
   },
   'claims-unread': {
@@ -307,6 +308,14 @@ export const mergeTable: MergeTable = {
     text: 'comment `/peer merge` (or run `peer merge`) to merge although the change removes tests',
     needs: () => 'a new `/peer merge`, because the change removes tests',
     explain: ({ text }) => text,
+  },
+  'open-objection': {
+    ...warning,
+    label: 'Not verified',
+    text: 'the PC that must test the change is off, is gone or has given no result, so get that PC running, or accept the warning with `/peer merge` (or `peer merge`)',
+    explain: ({ text }) =>
+      `${text} The mesh cannot get a result from that PC now. This warning ends when the checks pass there. \`peer status\` names the PC.`,
+    brief: 'get that PC running, or accept that with `peer merge`',
   },
   'tests-not-run': {
     ...warning,
@@ -426,7 +435,7 @@ export const mergeTable: MergeTable = {
     ...repairable,
     wire: 'draft',
     label: 'Draft',
-    text: 'the pull request is a draft, so fix the cause or mark it as ready for review',
+    text: 'the pull request is a draft, so fix the cause, or mark it as ready for review if you have made it a draft',
   },
   conflict: {
     ...repairable,

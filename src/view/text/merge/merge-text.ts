@@ -1,7 +1,7 @@
 import { sanitizeLine } from '../../../base/console-text.ts';
 import type { MergeReasonType } from '../../merge-reason.ts';
 import type { PullJson } from '../../task-json.ts';
-import { mergeReasonTypes, rowOf } from './merge-table.ts';
+import { type MergeRow, mergeReasonTypes, rowOf } from './merge-table.ts';
 
 /** Says in one sentence, without its subject, who must act and what the merge waits for. */
 export const describeMergeReason = (type: MergeReasonType, needs: string | undefined): string =>
@@ -14,6 +14,10 @@ export function describeWait(type: MergeReasonType, needs: string | undefined): 
   const hasDetails = needs !== undefined && row.needs !== undefined;
   return `for ${row.actor}: ${hasDetails ? (row.phrase?.(needs) ?? `the pull request needs ${needs}`) : row.text}`;
 }
+
+/** Returns the label for the middle of a line. An abbreviation such as CI or PC keeps its capitals. */
+export const toLowerLabel = ({ label }: MergeRow): string =>
+  label.replace(/^[A-Z](?![A-Z])/, (first) => first.toLowerCase());
 
 /** An older PC sends no reason, and a newer one may send one that this version does not know. */
 function readReason({ mergeReason, merge, waitsFor, checks }: PullJson): MergeReasonType | null {

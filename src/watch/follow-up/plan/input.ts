@@ -5,7 +5,7 @@ import type { MergeRules, QueueState, ThreadStatus } from '../../../forge/review
 import { isSameMarker, type PostedMarker, type PullMarker } from '../../../forge/text/pull-marker.ts';
 import type { Comment } from '../../../forge/tracker.ts';
 import { type CommitId, type TaskId, type WallMs, wallMs } from '../../../protocol/values/ids.ts';
-import type { WaitStep } from '../../../view/author-wait.ts';
+import { chooseNextAnswer, type NextAnswer, type Tester } from '../../../view/concerns/answers.ts';
 import type { Work } from '../../../view/work.ts';
 import type { Rule } from '../facts/fact.ts';
 import { facts } from '../facts/table.ts';
@@ -30,8 +30,8 @@ export interface PullSnapshot extends DesiredPullState {
   readonly tasks: readonly FollowUpTask[];
   /** All tasks of the pull request, with the test result of its head commit. Null if there is no task. */
   readonly work: Work | null;
-  /** Set while the head waits for another PC to run its test command. */
-  readonly waitStep?: WaitStep | null;
+  /** The PCs that might answer an open objection. */
+  readonly testers?: readonly Tester[];
   /** The newest commit of the base branch. Null if that branch was deleted. */
   readonly baseTip: CommitId | null;
   readonly holds: PastHolds;
@@ -118,5 +118,9 @@ export function* withThreads(input: PollInput, age: 'recent' | 'current' = 'rece
 
 export const findNotice = ({ notices }: PullSnapshot, marker: PullMarker): Notice | undefined =>
   notices.find((notice) => isSameMarker(notice.marker, marker));
+
+/** Null if no objection is open. */
+export const nextAnswerOf = ({ work, testers = [] }: PullSnapshot): NextAnswer | null =>
+  chooseNextAnswer(work, testers);
 
 export const hasOpenTask = ({ tasks }: PullSnapshot): boolean => tasks.some(({ hasEnded }) => !hasEnded);

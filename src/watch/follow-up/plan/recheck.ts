@@ -13,18 +13,18 @@ import {
   recheckedHeadOf,
 } from '../../../protocol/values/task-key.ts';
 import { addsNoFailure } from '../../../protocol/watching/merging.ts';
-import type { WaitStep } from '../../../view/author-wait.ts';
+import { chooseNextAnswer, findRetryRun, type Tester } from '../../../view/concerns/answers.ts';
 import { hasRunChecks, holdCauseOf } from '../../../view/head.ts';
 import type { TaskJson } from '../../../view/task-json.ts';
-import { isWaitingForUser } from '../../../view/text/placement/wait-reason.ts';
+import { isWaitingForUser, needsUserAction } from '../../../view/text/placement/wait-reason.ts';
 import { isEnded } from '../../../view/text/task-text.ts';
 import type { Work } from '../../../view/work.ts';
 import { describeHead } from '../../report/head-text.ts';
 import { followUpTitle } from '../prompt.ts';
 import { type ChecksNeed, type FollowUpContext, findMergeChecksNeed, toPullSource } from '../pull-to-task.ts';
 import { findWaitingRequest, isHeadTrusted } from './context.ts';
-import { hasOpenTask, type PlanInput } from './input.ts';
-import { commentOnce, type PullAction, unlessPerformed } from './steps.ts';
+import { hasOpenTask, nextAnswerOf, type PlanInput } from './input.ts';
+import { type PullAction, unlessPerformed } from './steps.ts';
 
 /** How long an approval or a recheck counts as recent. */
 const recentMs = 3_600_000;
@@ -40,8 +40,6 @@ export function hasRecheckLostTests(work: Work | null): boolean {
   const step = work?.head?.checkedBy;
   if (!step || !isRecheck(step) || step.result?.verified !== null || !step.result.testProblem || holdCauseOf(step))
     return false;
-  // The result of an awaited author is final.
-  if (step.author !== undefined) return false;
   const lastPush = work.steps.findLastIndex((one) => !isRecheck(one) && hasRunChecks(one));
   const sinceLastPush = work.steps.slice(Math.max(0, lastPush));
   return sinceLastPush.some((one) => typeof one.result?.verified === 'boolean' && holdCauseOf(one) !== 'author');
@@ -114,15 +112,19 @@ export function recheckStateOf(work: Work | null, baseTip: string | null): unkno
 
 /** Starts a recheck if someone is waiting for its result. An approved pull request waits until it is next to merge. */
 export function planRecheck(input: PlanInput, hasTurn: boolean, isApproved: boolean): PullAction | null {
-  const { pull, work, baseTip, isMergeOnly, trackedPull, waitStep } = input;
+  const { pull, work, baseTip, isMergeOnly, trackedPull, testers = [] } = input;
   if (!mayRecheck(input)) return null;
+  const next = nextAnswerOf(input);
   const open = findOpenRecheck(work);
   if (open !== undefined) {
-    const isAuthorGone = open.author !== undefined && (waitStep?.type ?? 'gone') === 'gone';
-    if (recheckedHeadOf(open) === pull.head && !isAuthorGone) return null;
+    if (recheckedHeadOf(open) === pull.head && !isReservedInVain(open, work, testers)) return null;
     return { type: 'cancel', id: 'cancel', key: open.key, reason: 'a newer recheck replaces it' };
   }
-  if (waitStep) return planRecheckForWait(input, waitStep);
+  if (work !== null && next !== null && isAsked(input)) return submitRecheck(input, findRetryRun(work, testers));
+  if (next?.type === 'ask') return submitRecheck(input, next.run);
+  // While a head waits for an author, no other PC could end the wait, unless the command is gone (W6).
+  if (next?.type === 'away') return null;
+  if (next?.type === 'any-pc') return canRecheck(input) ? submitRecheck(input) : null;
   const waitsForBase = pull.isDraft && holdCauseOf(work?.head?.checkedBy) === 'base';
   // A draft that the mesh has opened needs a test result, or it would never be marked as ready for review.
   const isOwnDraft = pull.isDraft && trackedPull.task !== null;
@@ -130,44 +132,31 @@ export function planRecheck(input: PlanInput, hasTurn: boolean, isApproved: bool
   const isAwaited = hasTurn || waitsForBase || isUntested || (!isApproved && isJustApproved(input));
   const isDue = isAwaited && !isVerdictCurrent(work, baseTip) && canRecheck(input);
   // If the branch is about to be updated, the recheck runs after the update.
-  return (isAsked(input) || isDue) && !(hasTurn && pull.isBehind) ? submitRecheck(input) : null;
+  if (!(isAsked(input) || isDue) || (hasTurn && pull.isBehind)) return null;
+  return submitRecheck(input, next?.type === 'later' ? next.run : undefined);
 }
 
 const isAsked = ({ work, askedAt, isMergeOnly }: PlanInput): boolean =>
   !isMergeOnly && (askedAt ?? 0) > endOf(work?.steps.at(-1));
 
-/** While a head waits for an author, no other PC could end the wait, unless the command is gone (W6). */
-function planRecheckForWait(input: PlanInput, waitStep: WaitStep): PullAction | null {
-  if (waitStep.type === 'away') return isAsked(input) ? planAbsenceComment(input) : null;
-  const author = waitStep.type === 'ask' ? waitStep.run : undefined;
-  // An author's result ends the wait, so only the tries since it began have been in vain.
-  const waitingSince = author ? endOf(input.work?.head?.checkedBy ?? undefined) : 0;
-  const tries = listTries(input, author).filter((step) => endOf(step) >= waitingSince);
-  return isAsked(input) || tries.length < maxTries ? submitRecheck(input, author) : planLastTryComment(input, author);
+/** Whether a queued recheck is reserved for a PC that cannot be asked. It may wait only for an author that is away. */
+function isReservedInVain(
+  { author, state, waiting }: TaskJson,
+  work: Work | null,
+  testers: readonly Tester[],
+): boolean {
+  if (author === undefined || state !== 'open' || chooseNextAnswer(work, testers)?.type === 'away') return false;
+  const isSame = ({ peer, command }: Tester): boolean => peer === author.peer && command === author.command;
+  // A PC may decline for a cause that it does not advertise, such as a token that cannot read the repository.
+  const isDeclined = waiting?.type === 'declined' && waiting.declined.some(({ why }) => needsUserAction(why));
+  return isDeclined || !testers.some((tester) => tester.isAvailable && isSame(tester));
 }
 
-/** The pull request still shows that it waits for a PC, although switching that PC on no longer helps. */
-function planLastTryComment(input: PlanInput, author?: AuthorRun): PullAction | null {
-  const { pull, isMergeOnly } = input;
-  // Each push to the base branch allows new tries, but needs no new comment.
-  const taskKey = pullKey(pull.repository, pull.number, {
-    kind: 'recheck',
-    id: `${pull.head}-${author?.command ?? 0}`,
-  });
-  const advice = isMergeOnly
-    ? 'Merge the pull request yourself, or comment `/peer retry`, which also lets agents work on it.'
-    : 'To try again, comment `/peer retry`.';
-  const text = `**issue-mesh** has got no result from the test command that this pull request waits for, in three tries. \`peer status\` shows how they ended. ${advice}`;
-  return commentOnce(input, { type: 'no-agent', taskKey }, text);
-}
-
-/** Answers a `/peer retry` that can start nothing. A forge may be public, so the text names no PC. */
-function planAbsenceComment(input: PlanInput): PullAction | null {
-  const { pull, askedAt } = input;
-  const key = pullKey(pull.repository, pull.number, { kind: 'recheck', id: pull.head });
-  const text =
-    '**issue-mesh** has started nothing, because another PC must run its test command, and that PC is off or paused. The tests start when that PC is back. `peer status` names the PC.';
-  return commentOnce(input, { type: 'no-agent', taskKey: addTimestampToKey(key, askedAt ?? 0) }, text);
+/** Like `recheckStateOf`, for the PCs that must answer an objection. Empty if the pull request waits for none. */
+export function answerStateOf(work: Work | null, testers: readonly Tester[]): readonly unknown[] {
+  const [next, open] = [chooseNextAnswer(work, testers), findOpenRecheck(work)];
+  const mustCancel = open !== undefined && isReservedInVain(open, work, testers);
+  return [...(next === null || next.type === 'later' ? [] : [next]), ...(mustCancel ? ['cancel'] : [])];
 }
 
 function submitRecheck(input: PlanInput, author?: AuthorRun): PullAction | null {

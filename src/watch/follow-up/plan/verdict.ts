@@ -4,6 +4,8 @@ import { hasSection, type VerdictSection, withSection } from '../../../forge/tex
 import { resultMarker } from '../../../forge/text/marker.ts';
 import { needsApproval } from '../../../protocol/checks.ts';
 import { isRecheck } from '../../../protocol/values/task-key.ts';
+import { hasConcern } from '../../../view/concerns/concerns.ts';
+import { listFailedRows } from '../../../view/concerns/fixed-checks.ts';
 import { isHeld } from '../../../view/concerns/holds.ts';
 import { awaitsAgent } from '../../../view/follow-ups.ts';
 import { hasRunChecks, holdCauseOf } from '../../../view/head.ts';
@@ -11,22 +13,23 @@ import type { TaskJson } from '../../../view/task-json.ts';
 import { testProblemText } from '../../../view/text/checks/test-problem-text.ts';
 import { findAgentWait } from '../../../view/text/placement/wait-reason.ts';
 import { isEnded } from '../../../view/text/task-text.ts';
-import type { Work } from '../../../view/work.ts';
+import { awaitsOtherPc, type Work } from '../../../view/work.ts';
 import { describeHead } from '../../report/head-text.ts';
 import { describeAgentWait } from '../../report/progress-text.ts';
 import type { Rule } from '../facts/fact.ts';
-import { hasOpenTask, type PollInput, withThreads } from './input.ts';
+import { hasOpenTask, nextAnswerOf, type PollInput, withThreads } from './input.ts';
+import { judgeMergeCommand } from './merge/approval.ts';
 import { findRepairDelay, findSufficientApproval } from './merge/decide.ts';
 import { findMissingChecks } from './merge/requirements.ts';
-import { isHoldAccepted, mayAcceptHold } from './merge/result-warnings.ts';
+import { areObjectionsAccepted, isHoldAccepted, mayAcceptHold } from './merge/result-warnings.ts';
 import { quietBaseMs } from './merge-line/arrange.ts';
 import { isConflictRepair, maxUnattendedRepairs } from './merge-line/repairs.ts';
 import { hasRecheckLostTests } from './recheck.ts';
-import { formatCodeSpans, type PullAction, unlessPerformed } from './steps.ts';
+import { commentOnce, formatCodeSpans, type PullAction, unlessPerformed } from './steps.ts';
 
 /** Updates the draft state and the shown test result, if a crash, a recheck or a push has left them outdated. */
 export function* planVerdict(input: PollInput): Rule<PullAction | null> {
-  const hold = planHold(input);
+  const hold = planHold(input) ?? planFailedWaitComment(input);
   if (hold !== null) return hold;
   const section = yield* withConflictNote(toSection(input), input);
   if (input.trackedPull.task === null) return section && planResultComment(input, section);
@@ -66,8 +69,8 @@ function* withConflictNote(section: VerdictSection | null, polled: PollInput): R
 
 /** A note can come and go on one commit, so only the last action of the type counts as performed. */
 function unlessShown(input: PollInput, type: 'describe' | 'show-result', section: VerdictSection): PullAction | null {
-  const { commit, costUsd, conflictNote } = section;
-  const id = [type, commit, input.work?.head?.checkedBy?.id, costUsd, conflictNote].join(' ');
+  const { commit, verdict, recheck, costUsd, conflictNote } = section;
+  const id = [type, commit, input.work?.head?.checkedBy?.id, verdict, recheck, costUsd, conflictNote].join(' ');
   return input.performedActions.findLast((one) => one.id.startsWith(type))?.id === id ? null : { type, id, section };
 }
 
@@ -93,26 +96,44 @@ function planHold(input: PollInput): PullAction | null {
   });
 }
 
-function describeHold({ pull }: PollInput, step: TaskJson): string {
+/** A repair replaces the result in the description, so only this comment records what the awaited PC has found. */
+function planFailedWaitComment(input: PollInput): PullAction | null {
+  const { pull, work, trackedPull } = input;
+  const checkedBy = work?.head?.checkedBy;
+  if (!checkedBy || trackedPull.task === null || !pull.isDraft || holdCauseOf(checkedBy) !== 'change') return null;
+  if (!work.steps.some((step) => step.result?.commit === pull.head && holdCauseOf(step) === 'author')) return null;
+  const text = `**issue-mesh** has tested commit ${pull.head.slice(0, 7)} again, and ${describeHold(input, checkedBy)}`;
+  return commentOnce(input, { type: 'failed-after-wait', commit: pull.head }, text);
+}
+
+function describeHold({ pull, work }: PollInput, step: TaskJson): string {
   const problem = step.result?.testProblem;
   if (holdCauseOf(step) === 'removed') return 'it removes or skips tests.';
   if (holdCauseOf(step) === 'author' && problem) return `${testProblemText(problem)}.`;
-  return `its checks fail${isRecheck(step) ? ` when it is merged with ${formatCodeSpans([pull.base])}` : ''}.`;
+  const failed = listFailedRows(step).flatMap(({ command }) => command || []);
+  const names = failed.length === 0 ? '' : ` (${formatCodeSpans(failed)})`;
+  // Only the same PC's earlier pass shows that the base branch has brought the failure.
+  const hasPassedBefore = work?.steps.some(
+    ({ result, worker }) => result?.commit === pull.head && result.verified && worker === step.worker,
+  );
+  return `its checks fail${names}${hasPassedBefore ? ` when it is merged with ${formatCodeSpans([pull.base])}` : ''}.`;
 }
 
 const hasOnlyTested = (step: TaskJson): boolean =>
-  isRecheck(step) || (step.author !== undefined && step.attempts.at(-1)?.noTurn === true);
+  isRecheck(step) || (step.isRetest === true && step.attempts.at(-1)?.noTurn === true);
 
 function toSection({ pull, work }: PollInput): VerdictSection | null {
   // While a task is publishing, the head may be its new commit, whose test result has not arrived yet.
   if (!work?.head || work.current.state === 'publishing') return null;
   const { verdict, checkedBy } = work.head;
+  const recheck = checkedBy && hasOnlyTested(checkedBy) ? checkedBy.id.slice(0, 8) : undefined;
   return {
     commit: pull.head,
     verdict,
     text: describeHead(work.head, work.concerns),
     cause: holdCauseOf(checkedBy),
-    recheck: checkedBy && hasOnlyTested(checkedBy) ? checkedBy.id.slice(0, 8) : undefined,
+    // The PC that has run the checks may not have known of the objection, so its text is replaced too.
+    recheck: hasConcern(work.concerns, 'open-objection') ? `contested-${checkedBy?.id.slice(0, 8)}` : recheck,
     // Show the cost only once the agent has ended. If the issue was split into parts, their list shows the cost.
     costUsd: isEnded(work.current) && !work.origin.afterParts ? work.costUsd : null,
   };
@@ -146,6 +167,11 @@ function* planReady(input: PollInput): Rule<PullAction | null> {
   const { pull, work, holds } = input;
   const checkedBy = work?.head?.checkedBy;
   if (!pull.isDraft || !checkedBy || hasOpenTask(input)) return null;
+  if (work !== null && awaitsOtherPc(work)) {
+    if (input.isStopped || nextAnswerOf(input)?.type !== 'person') return null;
+    const planInput = yield* withThreads(input);
+    return areObjectionsAccepted(planInput, yield* judgeMergeCommand(planInput)) ? toReadyAction(input) : null;
+  }
   // If the mesh made the pull request a draft at this commit, require a recheck. The result of an agent's task is not
   // enough, because it omits some reasons for a draft, such as deleted tests.
   const { verified, oldTests } = checkedBy.result ?? {};
@@ -160,6 +186,8 @@ function* planReady(input: PollInput): Rule<PullAction | null> {
     isCleared ||
     (holdCauseOf(checkedBy) === 'base' && hasCiPassed) ||
     (!input.isStopped && mayAcceptHold(input) && (yield* isHoldAccepted(yield* withThreads(input))));
-  if (!isReady) return null;
-  return unlessPerformed(input, { type: 'ready', id: `ready ${checkedBy.id} ${holds.draftedAt}` });
+  return isReady ? toReadyAction(input) : null;
 }
+
+const toReadyAction = (input: PollInput): PullAction | null =>
+  unlessPerformed(input, { type: 'ready', id: `ready ${input.work?.head?.checkedBy?.id} ${input.holds.draftedAt}` });

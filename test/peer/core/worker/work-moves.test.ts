@@ -470,9 +470,54 @@ describe('PCs with different test commands', () => {
     expect(mesh.finish(task)).toMatchObject({ path: 'desktop', verified: true });
   });
 
+  it('give such a recheck to any PC once its author is removed', () => {
+    const mesh = new Mesh([borrower, { ...tower, ...current }, author]);
+    mesh.world.kill('desktop');
+    const task = mesh.submit(reservedRecheck);
+    mesh.world.runFor(minuteMs);
+    mesh.world.command('studio', { type: 'remove-member', peer: peerIdOf('desktop'), key: new Uint8Array(32).fill(1) });
+    expect(mesh.finish(task).path).toMatch(/^studio/);
+  });
+
   it.skipIf(whyNotReleased !== null)(whyNotReleased ?? 'ignore a better bid of 0.10.0 for such a recheck', async () => {
     await load('0.10.0');
     const mesh = new Mesh([borrower, { ...tower, ...current, program: programOf('0.10.0') }, author]);
     expect(mesh.finish(mesh.submit(reservedRecheck)).path).toBe('desktop');
+  });
+});
+
+describe('the repair of a bug that one PC has found again', () => {
+  const source = { type: 'pull', number: 2, url: 'u', branch: 'a', why: 'checks', threads: [] as number[] } as const;
+  const repairOf = (isRejectedAgain?: true): Partial<Draft> => ({
+    key: pullKey({ owner: 'acme', name: 'widgets' }, 2, { kind: 'checks', id: 'a'.repeat(40) }),
+    source: { ...source, rejectedBy: peerIdOf('tower'), ...(isRejectedAgain && { isRejectedAgain }) },
+  });
+  const firstWorkerOf = (mesh: Mesh, task: TaskId): string | undefined => {
+    const find = () => mesh.world.started.find(({ job }) => job.task.id === task)?.peer;
+    mesh.world.until('its start', () => find() !== undefined, 5 * minuteMs);
+    return find();
+  };
+
+  it('waits for that PC while it is busy, unlike the first repair', () => {
+    const workers = [repairOf(), repairOf(true)].map((repair) => {
+      const mesh = new Mesh([{ name: 'ada' }, { ...tower, specialties: ['mobile'] }]);
+      firstWorkerOf(mesh, mesh.submit(only('mobile')));
+      return firstWorkerOf(mesh, mesh.submit(repair));
+    });
+    expect(workers).toEqual(['ada', 'tower']);
+  });
+
+  it('goes to another PC if that PC goes off', () => {
+    const mesh = new Mesh([{ name: 'ada' }, { name: 'bea', capacity: 0 }, { ...tower, specialties: ['mobile'] }]);
+    firstWorkerOf(mesh, mesh.submit(only('mobile')));
+    const repair = mesh.submit(repairOf(true));
+    mesh.world.runFor(10_000);
+    mesh.world.kill('tower');
+    expect(firstWorkerOf(mesh, repair)).toBe('ada');
+  });
+
+  it('goes to another PC if that PC cannot fetch the repository', () => {
+    const mesh = new Mesh([{ name: 'ada' }, { ...tower, noAccess: { code: 'no-token' } }]);
+    expect(firstWorkerOf(mesh, mesh.submit(repairOf(true)))).toBe('ada');
   });
 });

@@ -17,7 +17,7 @@ interface WaitingResult {
 
 /**
  * I44: a pull request that waits for an author gets its result before that PC has been on and idle for ten minutes. The
- * recheck runs only there, and without an agent. No other PC verifies the work.
+ * recheck runs only there, and without an agent. No other PC verifies the work, and a recheck without a result ends no wait.
  */
 export class AuthorsAnswer implements Observer {
   readonly #report: Report;
@@ -77,7 +77,7 @@ export class AuthorsAnswer implements Observer {
     if (verified && !this.#passedOnAuthor.has(task.body.key))
       this.#wrong(at, id, `is verified, although its tests have not passed on ${this.#author}`);
     if (peer !== this.#author || commit === null) return;
-    if (isRecheckTask(task)) this.#settled.add(commit);
+    if (isRecheckTask(task) && typeof verified === 'boolean') this.#settled.add(commit);
     else if (awaits && pullRequest && !this.#waiting.has(commit))
       this.#waiting.set(commit, { task: id, pull: pullRequest.number, idleSince: at });
   }

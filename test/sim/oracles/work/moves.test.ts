@@ -73,6 +73,14 @@ it("I28 lets an author's result replace a verdict that waits for it, and no othe
   expect(found(checked('beta', pass, { saved }))).toEqual([]);
   expect(found(checked('beta', pass, { saved, chosen: waiting }))).toEqual(['I28']);
   expect(found(checked('gamma', pass, { saved }))).toContain('I28');
+  const noResult: Verdict = {
+    ...pass,
+    type: 'not-run',
+    checks: [],
+    problem: { code: 'missing-program', subject: 'make' },
+  };
+  expect(found(checked('beta', noResult, { saved }))).toEqual(['I28']);
+  expect(found(checked('beta', noResult, { saved, chosen: waiting }))).toEqual([]);
 });
 
 it('I29 (bounded moves) is violated by a third move, and by one without finished work', () => {

@@ -56,7 +56,8 @@ export class TestedElsewhere implements Observer {
 
 /**
  * I28: the mesh never looks for a PC on which a bug passes, or which has no sandbox. An author's pass may prove less than
- * the saved verdict, but only if no check has blamed the change, and no other author is awaited.
+ * the saved verdict, but only if no check has blamed the change, and no other author is awaited. Without a
+ * result, the author ends no wait.
  */
 export class NoVerdictShopping implements Observer {
   readonly #report: Report;
@@ -86,6 +87,8 @@ export class NoVerdictShopping implements Observer {
     if (hasResult(own, 'failed'))
       return chosen === own ? undefined : wrong('keeps the saved verdict, although it has found a bug');
     const awaited = saved.verdict.borrowedChecks?.filter(({ outcome }) => outcome === 'waiting') ?? [];
+    if (awaited.length > 0 && own.type === 'not-run' && own.problem !== null)
+      return chosen === own ? wrong('ends a wait without a result') : undefined;
     if (awaited.length > 0 && awaited.every(({ pc }) => pc === peer))
       return chosen === own ? undefined : wrong('keeps a verdict that waits for its own command');
     const isLost = ({ name, result, passedCount = 0 }: Verdict['checks'][number]): boolean =>

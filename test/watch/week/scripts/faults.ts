@@ -1,4 +1,6 @@
 /** Faults in what a poller reads from the forge. They do not depend on the method with which it reads that. */
+import { vi } from 'vitest';
+import * as merging from '../../../../src/protocol/watching/merging.ts';
 import { repository } from '../forge.ts';
 import type { Tampering } from '../world.ts';
 
@@ -39,3 +41,16 @@ export const answering = <Result>(result: Result) =>
     yield* [];
     return result;
   };
+
+/** No result of the mesh's checks blocks a merge. */
+export function overlookResults(): { mockRestore: () => void } {
+  const spies = [
+    vi.spyOn(merging, 'findHoldCause').mockReturnValue(null),
+    vi.spyOn(merging, 'classifyResult').mockReturnValue('no-tests'),
+  ];
+  return {
+    mockRestore() {
+      for (const spy of spies) spy.mockRestore();
+    },
+  };
+}

@@ -6,7 +6,6 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import * as comments from '../../../../src/forge/comments.ts';
 import type { Command } from '../../../../src/peer/core/step/io.ts';
 import { draftOf } from '../../../../src/protocol/record.ts';
-import * as merging from '../../../../src/protocol/watching/merging.ts';
 import * as droppedRequests from '../../../../src/watch/follow-up/plan/dropped-requests.ts';
 import * as ci from '../../../../src/watch/follow-up/plan/merge/ci.ts';
 import * as mergeComments from '../../../../src/watch/follow-up/plan/merge/comments.ts';
@@ -15,7 +14,7 @@ import * as posts from '../../../../src/watch/follow-up/plan/posts.ts';
 import * as recheck from '../../../../src/watch/follow-up/plan/recheck.ts';
 import { anna, mallory, type StoredPull } from '../forge.ts';
 import type { Tampering } from '../world.ts';
-import { answering, changeAnswers, changeRecords, forgetsStops, hidesStops } from './faults.ts';
+import { answering, changeAnswers, changeRecords, forgetsStops, hidesStops, overlookResults } from './faults.ts';
 import { playScript, runScript, type Script, until } from './script.ts';
 
 const startsAfresh: Tampering = {
@@ -110,7 +109,7 @@ const approveWhileLintRuns: Script = async (world) => {
 type Plant = () => { mockRestore: () => void };
 
 test.each<readonly [rule: number, fault: string, plant: Plant, script: Script]>([
-  [1, 'a failing commit is not held', () => vi.spyOn(merging, 'findHoldCause').mockReturnValue(null), failing(approve)],
+  [1, 'a failing commit is not held', overlookResults, failing(approve)],
   [
     2,
     'a merge drops requests in silence',

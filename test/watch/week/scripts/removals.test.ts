@@ -2,11 +2,11 @@
 // @module-tag promise (a label becomes a merged pull request)
 
 import { expect, onTestFinished, test, vi } from 'vitest';
-import * as merging from '../../../../src/protocol/watching/merging.ts';
 import * as resultWarnings from '../../../../src/watch/follow-up/plan/merge/result-warnings.ts';
 import type { Fate } from '../agents.ts';
 import type { StoredPull } from '../forge.ts';
 import type { WeekWorld } from '../world.ts';
+import { overlookResults } from './faults.ts';
 import { playScript, runScript, type Script } from './script.ts';
 
 const deeds = {
@@ -56,7 +56,7 @@ test.each<Parameters<typeof toScript>>([
 
 test('rule 27 notices if a review accepts removed tests', async () => {
   onTestFinished(() => void vi.restoreAllMocks());
-  vi.spyOn(merging, 'findHoldCause').mockReturnValue(null);
+  overlookResults();
   const { listResultWarnings } = resultWarnings;
   vi.spyOn(resultWarnings, 'listResultWarnings').mockImplementation(function* (input, state) {
     return (yield* listResultWarnings(input, state)).filter(({ warning }) => warning.type !== 'removed-tests');

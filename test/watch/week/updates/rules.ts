@@ -3,11 +3,9 @@ import { anna, historyOf, meshAccount, type StoredPull } from '../forge.ts';
 import type { UpdateWorld } from './world.ts';
 
 export const findViolations = (world: UpdateWorld): readonly string[] =>
-  [...world.forge.pulls.values()].flatMap((pull) => [
-    ...checkMerge(pull, world),
-    ...checkBotLabel(pull, world),
-    ...checkAgents(pull, world),
-  ]);
+  [...world.forge.pulls.values()]
+    .filter(({ author }) => author !== null)
+    .flatMap((pull) => [...checkMerge(pull, world), ...checkBotLabel(pull, world), ...checkAgents(pull, world)]);
 
 /** The label alone never merges a commit that is not the bot's, or one that the mesh has not verified. */
 function checkMerge({ number, mergedBy, head }: StoredPull, { forge, bot }: UpdateWorld): readonly string[] {

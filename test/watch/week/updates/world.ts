@@ -9,7 +9,7 @@ import { isRecheck, parsePullKey } from '../../../../src/protocol/values/task-ke
 import { type Watch, watchKeyOf } from '../../../../src/protocol/watching/watch.ts';
 import { alpha } from '../../../peer/control/fake-service.ts';
 import { Random } from '../../../sim/random.ts';
-import type { Fate } from '../agents.ts';
+import type { AgentWorld, Fate } from '../agents.ts';
 import { anna, bert, historyOf, MemoryForge, meshAccount, repository, type StoredPull, updater } from '../forge.ts';
 import { openMemoryForge } from '../forge-client.ts';
 import { Mesh } from '../mesh.ts';
@@ -21,7 +21,9 @@ import { minuteMs, monday } from '../world.ts';
 import { Bot, type Release } from './bot.ts';
 import { findViolations } from './rules.ts';
 
-export interface UpdateSettings {
+export interface UpdateSettings extends Pick<AgentWorld, 'check'> {
+  /** The watch has `--auto-merge`, and main requires the check `test`. */
+  readonly autoMerge?: boolean;
   readonly hasFaults?: boolean;
   /** The bot has an ordinary account with write access, as on Gitea. */
   readonly lacksBotAccounts?: boolean;
@@ -96,18 +98,20 @@ export class UpdateWorld {
   #pc: Pc | null = null;
   #toldAt = 0;
 
-  constructor(random: Random, { hasFaults = false, lacksBotAccounts = false, isDependabot = false }: UpdateSettings) {
+  constructor(random: Random, settings: UpdateSettings) {
+    const { hasFaults = false, lacksBotAccounts = false, isDependabot = false, autoMerge = false, check } = settings;
     const { tell, fates } = this;
     const botName = isDependabot ? 'dependabot' : 'renovate';
     const account = { ...updater, login: lacksBotAccounts ? botName : `${botName}[bot]`, isBot: !lacksBotAccounts };
-    const forge = new MemoryForge({ ...plainSettings, demand: 'nothing' }, random.fork('forge'), tell, () => {});
+    const demand = autoMerge ? 'checks' : 'nothing';
+    const forge = new MemoryForge({ ...plainSettings, demand }, random.fork('forge'), tell, () => {});
     if (lacksBotAccounts) this.writers.add(account.login);
     this.#lacksBotAccounts = lacksBotAccounts;
     this.forge = forge;
     this.network = new Network(random.fork('network'), hasFaults, tell);
     this.bot = new Bot(account, forge, tell);
     const bots = [{ login: account.login, id: account.id }];
-    this.#watch = { ...repository, label: 'peer', bots, budgetUsd: null, id: 1, since: forge.now() };
+    this.#watch = { ...repository, label: 'peer', bots, budgetUsd: null, id: 1, since: forge.now(), autoMerge };
     const server = this.#openForge(this.network.wire);
     const agentWorld = {
       forge,
@@ -116,6 +120,7 @@ export class UpdateWorld {
       fates,
       heard: new Set<string>(),
       propose: () => null,
+      ...(check && { check }),
       tell,
     };
     this.mesh = new Mesh(agentWorld, new Random(1), null, this.onBug);

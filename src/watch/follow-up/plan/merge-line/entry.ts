@@ -1,10 +1,11 @@
 /** Derives a pull request's entry in the line from the forge and the tasks, so that every poller gets the same line. */
 import type { CommitId } from '../../../../protocol/values/ids.ts';
 import { isRecheck, parsePullKey } from '../../../../protocol/values/task-key.ts';
+import { holdCauseOf } from '../../../../view/head.ts';
 import type { TaskJson } from '../../../../view/task-json.ts';
 import { rowOf } from '../../../../view/text/merge/merge-table.ts';
 import { isEnded } from '../../../../view/text/task-text.ts';
-import { isRequested } from '../../../../view/work.ts';
+import { findOpeningStep, isRequested } from '../../../../view/work.ts';
 import type { Rule } from '../../facts/fact.ts';
 import { facts } from '../../facts/table.ts';
 import type { PlanInput } from '../input.ts';
@@ -42,13 +43,12 @@ export function* findMergeLineEntry(input: PlanInput, decision: MergeDecision): 
   return { number: pull.number, approval: toLineApproval(input, approval), merge: merge ?? undefined, repair };
 }
 
-/** The mesh makes a failing pull request a draft, repairs it, and marks it as ready. Its approval stands all the while. */
+/** The mesh makes a failing or waiting pull request a draft, repairs it, and marks it as ready. Its approval stands. */
 function withoutPassingDraft(input: PlanInput): PlanInput {
-  const { pull, holds, tasks } = input;
+  const { pull, holds, tasks, work } = input;
   const isAtWork = findFreshAction(input) !== undefined || tasks.some((task) => !task.hasEnded && !isRequested(task));
-  return pull.isDraft && holds.draftedAt !== undefined && isAtWork
-    ? { ...input, pull: { ...pull, isDraft: false } }
-    : input;
+  const isOwnDraft = holds.draftedAt !== undefined || holdCauseOf(findOpeningStep(work)) === 'author';
+  return pull.isDraft && isOwnDraft && isAtWork ? { ...input, pull: { ...pull, isDraft: false } } : input;
 }
 
 /** A repair pushes before it ends. Until its result arrives, its commit would seem to cancel the approval. */
@@ -95,12 +95,15 @@ function* findMergeProgress(
   const goesOn =
     type === undefined ||
     ['the mesh', 'CI'].includes(rowOf(type).actor) ||
+    type === 'awaits-author' ||
     repair?.stage === 'needed' ||
     findFreshAction(input) !== undefined ||
     // An agent repairs a failed check once the other checks have ended.
     (type === 'check-failed' && isCiRunning && !(yield* isCiOverdue(input)));
   if (!goesOn) return null;
-  if (input.pull.isDraft) return { stage: 'preparing' };
+  // Another PC may be busy for long, so a pull request that waits for its answer gives up the turn.
+  const resolvesConflict = repair?.stage === 'needed' || repair?.stage === 'started';
+  if (type === 'awaits-author' || (input.pull.isDraft && !resolvesConflict)) return { stage: 'preparing' };
   const waitsForTurn = type === 'other-pull-first' || type === 'forge-pending' || repair?.stage === 'needed';
   const stage =
     (repair?.stage === 'started' ? 'repaired' : yield* findBegunStage(input, approvedAt)) ??

@@ -2,9 +2,7 @@
 import type { Review, TimelineEvent } from '../../../../forge/reviews.ts';
 import type { CommitId, WallMs } from '../../../../protocol/values/ids.ts';
 import { parsePullKey } from '../../../../protocol/values/task-key.ts';
-import { findLastUnconfirmed } from '../../../../view/author-wait.ts';
 import { asksOnlyForTests, listNoteTimes, listUnsettledSteps } from '../../../../view/concerns/unsettled-steps.ts';
-import { hasRunChecks } from '../../../../view/head.ts';
 import type { EndOfApproval } from '../../../../view/merge-reason.ts';
 import type { TaskJson } from '../../../../view/task-json.ts';
 import { isRequested } from '../../../../view/work.ts';
@@ -121,10 +119,6 @@ export function findLabelApproval({ mergeLabel, mayMerge, pull }: PlanInput): Ap
   return { type: 'label', id: at, at };
 }
 
-/** Whether no person has approved this very pull request. Such a policy merges whatever passes the present checks. */
-const isStandingPolicy = ({ mergeLabel }: PlanInput, { type }: Approval): boolean =>
-  type === 'implied' || (type === 'label' && mergeLabel?.by?.isBot === true);
-
 const cancelled = (approval: Approval, reason: EndOfApproval): ApprovalState => ({
   type: 'cancelled',
   approval,
@@ -138,9 +132,6 @@ function* judgeApproval(input: PlanInput, approval: Approval): Rule<ApprovalStat
   if (isAutomatic(approval) && input.tasks.some(({ isFromBot }) => isFromBot))
     return cancelled(approval, { type: 'bot-review' });
   if (approval.at < lastRequestTimeOf(input)) return cancelled(approval, { type: 'newer-request' });
-  const unconfirmedBy = findLastUnconfirmed(input.work?.steps.filter(hasRunChecks) ?? []);
-  if (!isStandingPolicy(input, approval) && approval.at < endOf(unconfirmedBy))
-    return cancelled(approval, { type: 'unconfirmed' });
   const reset = yield* facts.lastReset();
   if (reset && !isBefore(reset, momentOf(approval))) return cancelled(approval, { type: reset.type });
   const state = yield* judgeCommits(input, approval);

@@ -87,9 +87,16 @@ function planWarningList(input: PlanInput, warnings: readonly KeyedWarning[], ap
   return commentOnce(input, { type: 'warnings', approvalId, keys: warnings.map(({ key }) => key) }, text);
 }
 
-function isCommentDue({ refusal }: PlanInput, { type }: MergeReason, approval: Approval, isIdle: boolean): boolean {
+function isCommentDue(
+  { refusal, work }: PlanInput,
+  { type }: MergeReason,
+  approval: Approval,
+  isIdle: boolean,
+): boolean {
   // `planRequirementComment` already comments on an empty pull request.
   if (type === 'no-changes') return false;
+  // A PC that has found a bug is asked only while it is on, so that wait is short.
+  if (type === 'awaits-author' && !work?.head?.wait) return false;
   // Do not report the first refusal, which may only mean that the base branch has just got a new commit.
   if (type === 'merge-refused' && refusal?.at === refusal?.since) return false;
   const isCommand = approval.type === 'command' || approval.type === 'label';

@@ -13,7 +13,7 @@ import { facts } from '../../facts/table.ts';
 import { findMergeChecksNeed } from '../../pull-to-task.ts';
 import { isLeftToBot } from '../bot-updates.ts';
 import { buildFollowUpContext, findWaitingRequest } from '../context.ts';
-import { hasOpenTask, type PlanInput } from '../input.ts';
+import { hasOpenTask, nextAnswerOf, type PlanInput } from '../input.ts';
 import type { NeededRepair } from '../merge-line/arrange.ts';
 import { isRepairUpToLine, judgeUnattendedRepair } from '../merge-line/repairs.ts';
 import { canRecheck, endOf, findOpenRecheck, isBaseTooBusy, isVerdictCurrent } from '../recheck.ts';
@@ -61,8 +61,7 @@ const orderedRules: readonly MergeRule[] = [
   (input) => (isAgentWorking(input) ? { type: 'agent-working' } : null),
   (input) => (findWaitingRequest(input) ? { type: 'request-waiting' } : null),
   findUnreportedLoss,
-  // No PC can test a commit with a conflict.
-  (input) => (input.pull.isMergeable === false || input.pull.isEmpty ? null : findAwaitedAuthor(input)),
+  findOpenObjection,
   findDraft,
   findConflict,
   // Report an empty pull request before its failed tests, because it should be closed and not fixed.
@@ -89,7 +88,7 @@ const orderedRules: readonly MergeRule[] = [
 
 /** The rules that would still need a person once a conflict is resolved. */
 const rulesAfterRepair: readonly MergeRule[] = [
-  findAwaitedAuthor,
+  findAbsentAuthor,
   findRequestedChanges,
   findChecksFileEdit,
   findCancellationOrHoldLabel,
@@ -143,14 +142,20 @@ export function* decideMerge(input: PlanInput, rules = orderedRules): Rule<Merge
 
 /** Returns the approval if the merge needs nothing more from a person, or if the forge cannot tell yet. */
 export function* findSufficientApproval(input: PlanInput): Rule<ApprovalState | null> {
-  if (input.pull.isDraft) return null;
+  if (input.pull.isDraft && !isDraftPassing(input)) return null;
   const { reason, approval = null } = yield* decideMerge(input, rulesAfterRepair);
   return reason === null || (reason.type === 'forge-pending' && approval?.type === 'unknown') ? approval : null;
 }
 
+/** Whether the mesh has made the pull request a draft, and is about to get the result that ends the draft. */
+function isDraftPassing(input: PlanInput): boolean {
+  const next = nextAnswerOf(input)?.type;
+  return input.trackedPull.task !== null && (next === 'ask' || next === 'any-pc');
+}
+
 /** Whether the merge needs nothing more from a person once the awaited PCs have passed the head. */
 export function* isApprovedDuringWait(input: PlanInput): Rule<boolean> {
-  const rules = rulesAfterRepair.filter((rule) => rule !== findAwaitedAuthor);
+  const rules = rulesAfterRepair.filter((rule) => rule !== findAbsentAuthor);
   return (yield* decideMerge(input, rules)).reason === null;
 }
 
@@ -179,8 +184,11 @@ export function* findLongLivedHead({ pull }: PlanInput): Rule<MergeReason | null
 const isAgentWorking = (input: PlanInput): boolean =>
   hasOpenTask(input) || (input.work !== null && !isRecheck(input.work.current) && !isEnded(input.work.current));
 
-const haveTestsFailed = (input: PlanInput): boolean =>
-  isVerdictCurrent(input.work, input.baseTip) && isHeld(input.work) && !mayAcceptHold(input);
+const haveTestsFailed = (input: PlanInput): boolean => isVerdictCurrent(input.work, input.baseTip) && hasFailure(input);
+
+/** A wait is no failure: `findOpenObjection` and the warnings block its merge. */
+const hasFailure = (input: PlanInput): boolean =>
+  isHeld(input.work) && !input.work?.head?.wait && !mayAcceptHold(input);
 
 /** A repair that loses the change may also leave a draft or an empty pull request. Neither may hide the loss. */
 function* findUnreportedLoss(input: MergeInput): Rule<Finding> {
@@ -190,8 +198,23 @@ function* findUnreportedLoss(input: MergeInput): Rule<Finding> {
   return wasReportedAsCancelled(input, state.approval) ? null : yield* findCancellationOrHoldLabel(input);
 }
 
-function findAwaitedAuthor({ work }: PlanInput): Finding {
-  return work?.head?.wait ? { type: 'awaits-author' } : null;
+/** W7: the merge waits for the PC that must answer. If that PC cannot be asked, `findWarnings` has a warning. */
+function* findOpenObjection(input: MergeInput): Rule<Finding> {
+  const next = nextAnswerOf(input)?.type;
+  // No PC can test a commit with a conflict.
+  if (next === undefined || next === 'later' || input.pull.isMergeable === false || input.pull.isEmpty) return null;
+  // The wait may last for days, and nobody must rely on an approval that has ended meanwhile.
+  if ((yield* input.approval()).type === 'cancelled') return yield* findCancellationOrHoldLabel(input);
+  // The draft must not hide the warning, because accepting the warning ends the draft.
+  if (next === 'person') return input.pull.isDraft ? yield* findWarnings(input) : null;
+  const hasNoTryLeft = next === 'any-pc' && findOpenRecheck(input.work) === undefined && !canRecheck(input);
+  return hasNoTryLeft && !input.isMeshFull
+    ? { type: 'recheck-failed', isMergeOnly: input.isMergeOnly }
+    : { type: 'awaits-author' };
+}
+
+function findAbsentAuthor(input: PlanInput): Finding {
+  return nextAnswerOf(input)?.type === 'away' ? { type: 'awaits-author' } : null;
 }
 
 function* findDraft(input: MergeInput): Rule<Finding> {
@@ -303,7 +326,7 @@ function* findCiReason(input: MergeInput): Rule<Finding> {
 function* findFailureBesideConflict(input: MergeInput): Rule<Finding> {
   const { pull, conflictSeenAt } = input;
   if (conflictSeenAt === undefined || hasOpenTask(input)) return null;
-  if (isHeld(input.work) && !mayAcceptHold(input)) return { type: 'tests-failed' };
+  if (hasFailure(input)) return { type: 'tests-failed' };
   if (pull.checks.every(({ state }) => state === 'passed')) return null;
   const { blocker, warnings } = yield* judgeCi(input, yield* input.approval());
   if (blocker?.type === 'check-failed' && findMergeChecksNeed(pull, [], buildFollowUpContext(input))) return null;

@@ -10,9 +10,9 @@ import { removedTestsOf } from '../../../../view/concerns/holds.ts';
 import { hasRunChecks, holdCauseOf, isBad } from '../../../../view/head.ts';
 import type { ResultWarningType } from '../../../../view/merge-reason.ts';
 import type { TaskJson } from '../../../../view/task-json.ts';
-import { findOpeningStep } from '../../../../view/work.ts';
+import { findOpeningStep, type Work } from '../../../../view/work.ts';
 import type { Rule } from '../../facts/fact.ts';
-import type { PlanInput, PollInput } from '../input.ts';
+import { nextAnswerOf, type PlanInput, type PollInput } from '../input.ts';
 import { endOf, isVerdictCurrent } from '../recheck.ts';
 import { isAccepted, type KeyedWarning, withKey } from './acceptance.ts';
 import { type ApprovalState, isAutomatic, judgeMergeCommand, listDecisions } from './approval.ts';
@@ -21,12 +21,14 @@ import { type ApprovalState, isAutomatic, judgeMergeCommand, listDecisions } fro
 export function* listResultWarnings(input: PlanInput, state: ApprovalState): Rule<readonly KeyedWarning[]> {
   const open: KeyedWarning[] = [];
   for (const { level, key, text } of input.work?.concerns ?? [])
-    if (level === 'warning' && (yield* isOpen(key, text, input, state))) open.push(toWarning(key, input, text));
+    if (level === 'warning' && (yield* isOpen(key, text, input, state))) open.push(...listKeyed(key, input, text));
   return open;
 }
 
 function* isOpen(type: ResultWarningType, text: string, input: PlanInput, state: ApprovalState): Rule<boolean> {
   if (type === 'removed-tests') return input.mayMerge && !(yield* isRemovalAccepted(input));
+  // While that PC can be asked, the merge waits for its answer.
+  if (type === 'open-objection') return nextAnswerOf(input)?.type === 'person' && !areObjectionsAccepted(input, state);
   if (isAccepted(input, state, toWarning(type, input, text))) return false;
   switch (type) {
     case 'old-failures':
@@ -50,6 +52,19 @@ const toWarning = (type: ResultWarningType, { pull, work }: PlanInput, text = ''
   type === 'request-ignored'
     ? toIgnoredRequestWarning(text)
     : withKey({ type, text }, pull.head, ...(type === 'removed-tests' ? [removedTestsOf(work?.head?.checkedBy)] : []));
+
+const listKeyed = (type: ResultWarningType, input: PlanInput, text: string): readonly KeyedWarning[] =>
+  type === 'open-objection' ? toObjectionWarnings(input.work, input.pull.head, text) : [toWarning(type, input, text)];
+
+/** Each objection has a key of its own, so that accepting one does not accept a later one on the same head. */
+export const toObjectionWarnings = (work: Work | null, head: string, text = ''): readonly KeyedWarning[] =>
+  (work?.head?.objections ?? []).map(({ type, step }) =>
+    withKey({ type: 'open-objection', text }, head, type, step.id),
+  );
+
+/** Whether a `/peer merge` has followed the comment that lists the open objections for this head. */
+export const areObjectionsAccepted = (input: PlanInput, state: ApprovalState): boolean =>
+  toObjectionWarnings(input.work, input.pull.head).every((warning) => isAccepted(input, state, warning));
 
 /** Its key changes with each further request, and not with a later commit. */
 export const toIgnoredRequestWarning = (text: string): KeyedWarning => withKey({ type: 'request-ignored', text }, text);
@@ -89,7 +104,9 @@ function* areOldFailuresAccepted(input: PlanInput): Rule<boolean> {
 
 /** Returns when the pull request first reported the failing tests, after its last verified result. */
 function findReportTime({ work }: PlanInput): number {
-  const steps = work?.steps.filter(hasRunChecks) ?? [];
+  const all = work?.steps.filter(hasRunChecks) ?? [];
+  // The later pass of a second author says nothing about the failures of the first one.
+  const steps = all.slice(0, all.findIndex((step) => step === work?.head?.checkedBy) + 1);
   const first = steps
     .slice(steps.findLastIndex(({ result }) => result?.verified) + 1)
     .find(({ result }) => hasOldFailures(result ?? {}));

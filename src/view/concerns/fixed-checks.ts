@@ -1,0 +1,48 @@
+/** Whether a result that is not verified still shows that the checks which failed earlier have been fixed. */
+import { type CheckRow, isRowOf } from '../../protocol/checks.ts';
+import { isRecheck } from '../../protocol/values/task-key.ts';
+import { classifyResult, harmlessResults } from '../../protocol/watching/merging.ts';
+import type { TaskJson } from '../task-json.ts';
+
+export const listFailedRows = ({ result }: TaskJson): readonly CheckRow[] =>
+  result?.checks?.filter(({ result }) => result === 'failed') ?? [];
+
+/**
+ * Whether each check that failed in `step` passes in `later`. Only a check without tests, such as lint, qualifies. `steps`
+ * are all that have run the checks.
+ */
+export function isFixedBy(step: TaskJson, later: TaskJson | null, steps: readonly TaskJson[]): boolean {
+  const failed = listFailedRows(step);
+  if (classifyResult(step.result) !== 'failed' || step.result?.failedTests !== undefined || failed.length === 0)
+    return false;
+  if (mayOmitFailures(step)) return false;
+  const { checks = [], omittedChecks, isUpdateBuilt } = later?.result ?? {};
+  // A command that failed earlier may be missing from `checks`. Either it is an install command, which is listed only
+  // when it fails, or an agent has deleted the check. So a missing command counts as fixed only if the build has passed
+  // (so the install worked) and no agent has pushed (so no agent deleted the check).
+  const hasInstalled = isUpdateBuilt === true && steps.every(isRecheck);
+  // A command may also be missing because a result had no room for it, or for its whole name.
+  const isAbridged = omittedChecks !== undefined || [...failed, ...checks].some(({ command }) => /^$|…/.test(command));
+  return failed.every(({ command }) => {
+    const rows = checks.filter((check) => isRowOf(check, command));
+    return rows.length === 0
+      ? hasInstalled && !isAbridged
+      : rows.every(({ result, tests }) => result === 'passed' && !tests);
+  });
+}
+
+/** A result that is short of room lists a harmless check only after all that have failed. */
+const mayOmitFailures = ({ result }: TaskJson): boolean =>
+  result?.omittedChecks !== undefined && !result.checks?.some((check) => harmlessResults.includes(check.result));
+
+/** Whether the checks that failed in `step` pass in a later result of the same PC, which waits for another command. */
+export function isFixedBesideWait(step: TaskJson, later: TaskJson): boolean {
+  const failed = listFailedRows(step);
+  const passes = ({ command }: CheckRow): boolean => {
+    const rows = later.result?.checks?.filter((row) => isRowOf(row, command)) ?? [];
+    return rows.length > 0 && rows.every(({ result }) => result === 'passed' || result === 'fails-on-base');
+  };
+  return (
+    classifyResult(later.result) === 'waiting' && !mayOmitFailures(step) && failed.length > 0 && failed.every(passes)
+  );
+}

@@ -1,0 +1,33 @@
+import { digestOfAuthor } from '../../protocol/task/commands-digest.ts';
+import { addsNoFailure, classifyResult, isConclusive } from '../../protocol/watching/merging.ts';
+import type { TaskJson } from '../task-json.ts';
+
+/**
+ * A commit may remove tests and wait for an author. That PC runs only its own command, which may lack those tests. So its
+ * results for the commit inherit the removal. `steps` are oldest first.
+ */
+export function withKeptRemovals(steps: readonly TaskJson[]): readonly TaskJson[] {
+  const waiting = steps.filter(({ result }) => result?.removedTests && classifyResult(result) === 'waiting');
+  if (waiting.length === 0) return steps;
+  return steps.map((step) => {
+    const { commit, commandsDigest } = step.result ?? {};
+    const isAwaited = (command: number): boolean => digestOfAuthor(command) === commandsDigest;
+    const source = waiting.findLast(
+      ({ result }) => result?.commit === commit && result?.awaitedCommands?.some(isAwaited),
+    );
+    return source === undefined ? step : withRemovalOf(source, step);
+  });
+}
+
+function withRemovalOf({ result: waiting }: TaskJson, step: TaskJson): TaskJson {
+  // The summary of a recheck would call the commit verified.
+  const { result, summary: _, ...rest } = step;
+  const { removedTests = 0, details: { passingTests } = {} } = waiting ?? {};
+  if (result === null || !isConclusive(result) || (result.removedTests ?? 0) >= removedTests) return step;
+  const type = classifyResult(result);
+  const isAcceptable = type === 'removed' ? result.removedTests !== undefined : result.verified !== false;
+  if (!isAcceptable && !addsNoFailure(result)) return step;
+  const unverified = isAcceptable && { verified: null, testProblem: { code: 'removed', subject: 'the tests' } };
+  const details = { ...result.details, ...(passingTests && { passingTests }) };
+  return { ...rest, result: { ...result, ...unverified, removedTests, details } };
+}

@@ -1,0 +1,149 @@
+import { describe, expect, test } from 'vitest';
+import { digestOf, digestOfAuthor } from '../../src/protocol/task/commands-digest.ts';
+import { checkIdOf } from '../../src/protocol/task/findings.ts';
+import { chooseNextAnswer, findRetryRun } from '../../src/view/concerns/answers.ts';
+import { traceChecks } from '../../src/view/concerns/objections.ts';
+import type { TaskJson } from '../../src/view/task-json.ts';
+import { verdictText } from '../../src/view/text/checks/verdict-text.ts';
+import { findMergeReason, needsFix, piecesOfWork, type Work } from '../../src/view/work.ts';
+import { peerIdOf } from '../sim/world.ts';
+import { commit, followUp, pushed, step } from './steps.ts';
+
+type Result = Partial<NonNullable<TaskJson['result']>>;
+type Run = readonly [pc: string, commitDigit: number, result: Result];
+
+const command = checkIdOf('make check');
+const row = (name: string, result: string) => ({ command: name, result, reason: null });
+const passes: Result = { verified: true };
+const fails: Result = { verified: false, checks: [row('npm test', 'failed')], failedTests: { count: 1, name: null } };
+const waits: Result = {
+  verified: false,
+  testProblem: { code: 'awaits-author', subject: '' },
+  awaitedCommands: [command],
+};
+const noResult: Result = { verified: null, testProblem: { code: 'missing-program', subject: 'make' } };
+const removes: Result = { verified: null, testProblem: { code: 'removed', subject: 'npm test' }, removedTests: 1 };
+const failsOnBase: Result = {
+  verified: false,
+  testProblem: { code: 'fails-on-base', subject: 'npm test' },
+  checks: [row('npm test', 'fails-on-base')],
+};
+const asAuthor = (result: Result): Result => ({ ...result, commandsDigest: digestOfAuthor(command) });
+
+function workOf(...runs: readonly Run[]): Work {
+  const head = commit(runs.at(-1)?.[1] ?? 0);
+  const steps = runs.map(([pc, digit, result], index) => {
+    const done = pushed(digit, null, { head });
+    const fields = {
+      ...done,
+      worker: peerIdOf(pc),
+      result: { details: { settings: { pc } }, ...done.result, ...result },
+    };
+    return index === 0 ? step('Fix it', 1, fields) : followUp(`review:${index}`, index + 1, fields);
+  });
+  return piecesOfWork(steps)[0] ?? expect.unreachable();
+}
+
+const listOpen = (...runs: readonly Run[]) => workOf(...runs).head?.objections.map(({ type }) => type);
+
+describe('a rejection', () => {
+  test.each<[string, Run, boolean]>([
+    ['a pass on that PC', ['desktop', 2, passes], true],
+    ['only old failures on that PC', ['desktop', 2, failsOnBase], true],
+    ['its pass, which another PC has published', ['laptop', 2, { ...passes, tester: peerIdOf('desktop') }], true],
+    ['a pass on another PC', ['laptop', 2, passes], false],
+    ['a pass of the same commit on another PC', ['laptop', 1, passes], false],
+    ["another PC's pass, which it has published", ['desktop', 2, { ...passes, tester: peerIdOf('laptop') }], false],
+    ['no result on that PC', ['desktop', 2, noResult], false],
+    ['a removal of tests on that PC', ['desktop', 2, removes], false],
+  ])('is answered by %s: %j, %s', (_, run, isAnswered) => {
+    expect(listOpen(['desktop', 1, fails], run)).toEqual(isAnswered ? [] : ['rejection']);
+  });
+
+  test("by a linter is answered by that linter's pass, even without tests", () => {
+    const lint = (result: string): Result => ({
+      verified: result === 'failed' ? false : null,
+      checks: [row('lint', result)],
+    });
+    expect(listOpen(['desktop', 1, lint('failed')], ['desktop', 2, lint('passed')])).toEqual([]);
+    expect(listOpen(['desktop', 1, lint('failed')], ['laptop', 2, lint('passed')])).toEqual(['rejection']);
+  });
+
+  test.each([
+    ['passed', ['wait']],
+    ['not-run', ['rejection', 'wait']],
+  ])('and then a wait on that PC, in which the failed check has %s, leave %j', (result, open) => {
+    expect(listOpen(['laptop', 1, fails], ['laptop', 2, { ...waits, checks: [row('npm test', result)] }])).toEqual(
+      open,
+    );
+  });
+
+  test('keeps a head that has passed elsewhere from being verified, and names its PC', () => {
+    const work = workOf(['desktop', 1, fails], ['laptop', 2, passes]);
+    expect([work.head?.verdict, needsFix(work), findMergeReason(work)]).toEqual(['unverified', false, 'awaits-author']);
+    expect(work.head && verdictText(work.head)).toBe('failed on desktop, and has not passed there since');
+  });
+
+  test('keeps a later removal of tests a failure, despite a pass elsewhere', () => {
+    expect(needsFix(workOf(['desktop', 1, fails], ['laptop', 2, passes], ['laptop', 3, removes]))).toBe(true);
+    expect(needsFix(workOf(['desktop', 1, fails], ['desktop', 2, passes], ['laptop', 3, removes]))).toBe(false);
+  });
+
+  test('is sent to its PC only once the head has no failure, but a retry goes there at once', () => {
+    const testers = [{ peer: peerIdOf('desktop'), command: 0, isAvailable: true }];
+    const [failing, repaired] = [workOf(['desktop', 1, fails]), workOf(['desktop', 1, fails], ['laptop', 2, passes])];
+    expect([failing, repaired].map((work) => chooseNextAnswer(work, testers)?.type)).toEqual(['later', 'ask']);
+    expect([findRetryRun(failing, testers)?.peer, findRetryRun(failing, [])]).toEqual([peerIdOf('desktop'), undefined]);
+  });
+});
+
+describe('a wait', () => {
+  const borrowed = digestOf({ ids: [command], isOnly: false });
+
+  test.each<[string, Result, boolean]>([
+    ["its author's pass", asAuthor(passes), true],
+    ["its author's old failures", asAuthor(failsOnBase), true],
+    ['a pass with the same commands', { ...passes, commandsDigest: borrowed }, true],
+    ['no result on its author', asAuthor(noResult), false],
+    [
+      'a service that its author lacks',
+      asAuthor({ verified: false, testProblem: { code: 'ci-service', subject: 'db' } }),
+      false,
+    ],
+    ['old failures with the same commands', { ...failsOnBase, commandsDigest: borrowed }, false],
+    ['a pass with other commands', { ...passes, commandsDigest: digestOfAuthor(7) }, false],
+    ["another PC's pass that its author has published", asAuthor({ ...passes, tester: peerIdOf('tower') }), false],
+  ])('is answered by %s: %j, %s', (_, result, isAnswered) => {
+    expect(listOpen(['laptop', 1, waits], ['desktop', 2, result])).toEqual(isAnswered ? [] : ['wait']);
+  });
+
+  test("becomes a rejection at its author's failure", () => {
+    expect(listOpen(['laptop', 1, waits], ['desktop', 1, asAuthor(fails)])).toEqual(['rejection']);
+  });
+
+  test('is open again if a force push brings its commit back', () => {
+    const { steps } = workOf(['laptop', 1, waits], ['desktop', 2, asAuthor(passes)]);
+    expect(traceChecks(steps, commit(1)).objections).toMatchObject([{ command }]);
+  });
+
+  test('is no warning merely because its author is off', () => {
+    const work = workOf(['laptop', 1, waits]);
+    const testers = [{ peer: peerIdOf('desktop'), command, isAvailable: false }];
+    expect([work.concerns, chooseNextAnswer(work, testers), chooseNextAnswer(work, [])]).toEqual([
+      [],
+      { type: 'away' },
+      { type: 'any-pc' },
+    ]);
+  });
+
+  test("keeps the removal of tests after its author's pass", () => {
+    const work = workOf(['laptop', 1, { ...waits, removedTests: 2 }], ['desktop', 1, asAuthor(passes)]);
+    expect([work.head?.verdict, work.concerns.map(({ key }) => key)]).toEqual(['unverified', ['removed-tests']]);
+    expect(piecesOfWork(work.steps)[0]?.concerns).toEqual(work.concerns);
+  });
+
+  test('does not hide the removal of a test that has failed', () => {
+    const work = workOf(['laptop', 1, fails], ['laptop', 2, { ...waits, removedTests: 1 }]);
+    expect([work.head?.wait, needsFix(work)]).toEqual([undefined, true]);
+  });
+});

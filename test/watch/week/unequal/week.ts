@@ -1,0 +1,87 @@
+import { Random } from '../../../sim/random.ts';
+import { anna, meshAccount, type StoredPull } from '../forge.ts';
+import { type Deeds, doOne, onOneOf } from '../people/choice.ts';
+import { type UpdateWorld, withUpdates } from '../updates/world.ts';
+import { minuteMs } from '../world.ts';
+import { Pcs, pcNames } from './pcs.ts';
+
+/** A week with bugs that only one PC finds. The same seed gives the same week. */
+export async function simulateUnequalWeek(seed: number, { isAnonymous = false } = {}) {
+  const random = new Random(seed);
+  const kind = random.fork('PCs').weighted({ equal: 1, skipping: 2, author: 2 });
+  const lines = { tell: (_line: string): void => {} };
+  const pcs = new Pcs(kind, random.fork('bugs'), (line) => lines.tell(line));
+  using _ = pcs.showToPoller(isAnonymous);
+  const settings = { hasFaults: true, autoMerge: random.fork('auto-merge').chance(0.5), check: pcs.check };
+  return await withUpdates(random, settings, async (world) => {
+    lines.tell = world.tell;
+    world.tell(`the PCs are ${kind}${settings.autoMerge ? ', with --auto-merge' : ''}`);
+    world.fates.push(...Array(200).fill('passed'));
+    const deedCount = random.fork('deeds').whole(14, 28);
+    for (let deed = 0; deed < deedCount; deed += 1) {
+      const dice = random.fork(`deed ${deed}`);
+      await doOne(dice, listDeeds(world, pcs, dice));
+      await world.pass(random.fork(`pause ${deed}`).magnitude(10_000, 8 * minuteMs));
+    }
+    world.tell('from now on, all PCs work');
+    world.network.hasFaults = false;
+    pcs.lacksProgram = false;
+    for (const name of pcNames) pcs.on.add(name);
+    await world.settle();
+    world.bugs.push(...[...world.forge.pulls.values()].flatMap((pull) => findViolations(pull, world, pcs)));
+  });
+}
+
+function listDeeds(world: UpdateWorld, pcs: Pcs, random: Random): Deeds {
+  const { forge, bot } = world;
+  const hasRoom = forge.openPulls().length < 3;
+  const name = 'abcdef'[[...forge.pulls.values()].filter(({ author }) => author !== null).length];
+  const pc = random.fork('PC').pick(['desktop', 'desktop', 'laptop'] as const);
+  const togglePc = (): void => {
+    if (!pcs.on.delete(pc)) pcs.on.add(pc);
+    world.tell(`${pc} is ${pcs.on.has(pc) ? 'on' : 'off'}`);
+  };
+  const toggleProgram = (): void => {
+    pcs.lacksProgram = !pcs.lacksProgram;
+    world.tell(`desktop ${pcs.lacksProgram ? 'loses' : 'gets'} its program`);
+  };
+  return {
+    file: [hasRoom ? 4 : 0, () => world.label({ number: forge.openIssue(anna) }, 'peer', true)],
+    update: [hasRoom && name ? 2 : 0, () => bot.open(name ?? '', 2, 'passed', ['peer', 'peer:merge'])],
+    'switch a PC': [pcs.kind === 'equal' ? 0 : 4, togglePc],
+    'change the program': [pcs.kind === 'author' ? 2 : 0, toggleProgram],
+    'push to main': [2, () => forge.moveMain({})],
+    restart: [1, () => world.restart()],
+    ...onOneOf(random, forge.openPulls(), (pull) => ({
+      approve: [6, () => world.say(pull, '/peer merge')],
+      retry: [1, () => world.say(pull, '/peer retry')],
+      remark: [0.5, () => world.say(pull, 'Is this safe?')],
+      push: [1, () => world.push(pull)],
+      'update the branch': [1, () => world.push(pull, true)],
+      rebase: [pull.author === null ? 0 : 3, () => bot.rebase(pull)],
+    })),
+  };
+}
+
+const warningPattern = /The mesh cannot get a result from that PC now/;
+
+/** The rules read what has happened on the forge and on the PCs, and no decision of the poller but its status. */
+function findViolations(pull: StoredPull, world: UpdateWorld, pcs: Pcs): readonly string[] {
+  const { number, branch, head, mergedBy, state, body } = pull;
+  const comments = world.forge.commentsOn(number);
+  const warnings = comments.filter((one) => one.by === meshAccount && warningPattern.test(one.body));
+  const isAccepted = warnings.some(
+    (warning) =>
+      warning.body.includes(head.id.slice(0, 7)) &&
+      comments.some(({ id, by, body }) => id > warning.id && by === anna && body === '/peer merge'),
+  );
+  const hasKnownBug = pcs.objected.has(branch) && pcs.hasBug(branch, head);
+  const texts = [body, ...comments.flatMap((one) => (one.body.includes('issue-mesh:result') ? one.body : []))];
+  const reason = [...world.mesh.view().tasks()].find((task) => task.pull?.number === number)?.pull?.reason;
+  return [
+    hasKnownBug && mergedBy === meshAccount.login && !isAccepted && `merged bug: #${number} has no accepted warning`,
+    hasKnownBug && texts.some((text) => /^Verified/m.test(text)) && `verified bug: #${number} says "Verified"`,
+    pcs.kind === 'equal' && warnings.length > 0 && `false alarm: #${number} needs a second approval on equal PCs`,
+    state === 'open' && reason?.endsWith('awaits-author') && `endless wait: #${number} waits for a PC that is on`,
+  ].flatMap((violation) => violation || []);
+}
