@@ -19,6 +19,8 @@ export const isAttributesFile = ({ path }: { readonly path: string }): boolean =
 /** Whether the entry is a commit of another repository, such as a submodule. */
 export const isGitlink = (modeAndId: string): boolean => modeAndId.startsWith('160000 ');
 
+export const isSymlink = (modeAndId: string): boolean => modeAndId.startsWith('120000 ');
+
 /**
  * An entry of a git index. `stage` is normally 0. A path with an unresolved conflict has up to three entries: stage 1
  * is the common ancestor, and stages 2 and 3 are the two sides.

@@ -56,9 +56,13 @@ export async function independentCommits(commits: readonly CommitId[], options: 
   return unique.filter((commit) => tips.includes(commit));
 }
 
-/** Returns the best common ancestor, or null if there is none. */
-export const findMergeBase = async (a: string, b: string, options: GitOptions): Promise<CommitId | null> =>
-  commitIdSchema.safeParse(await gitOutputOrNull(['merge-base', a, b], options)).data ?? null;
+/** Returns the best common ancestor, or null if there is none. Several commits as `b` stand for their merge. */
+export const findMergeBase = async (
+  a: string,
+  b: string | readonly string[],
+  options: GitOptions,
+): Promise<CommitId | null> =>
+  commitIdSchema.safeParse(await gitOutputOrNull(['merge-base', a, b].flat(), options)).data ?? null;
 
 /** Returns all best common ancestors. After criss-cross merges, there are several. */
 export const findMergeBases = async (a: string, b: string, options: GitOptions): Promise<readonly string[]> =>

@@ -114,9 +114,15 @@ async function cloneSubmodule(
     return problem;
   }
   const mirror = await mirrors.acquire(remote, signal);
+  try {
+    if (request.hasFreshSubmodules) await removeFolder(folder);
+    await cloneInto(folder, mirror.dir, submodule.commit, remote, signal);
+  } catch (error) {
+    mirror.release();
+    throw error;
+  }
+  // The sandbox shows these mirrors. A repository that lacks the pinned commit is not the one that the submodule means.
   results.mirrors.push(mirror);
-  if (request.hasFreshSubmodules) await removeFolder(folder);
-  await cloneInto(folder, mirror.dir, submodule.commit, remote, signal);
   results.mirrorDirsByPath.set(path, mirror.dir);
   const files = await listTreeFiles(submodule.commit, { gitDir: mirror.dir, signal });
   const nestedRequest = { ...request, clone: folder, gitDir: mirror.dir, commit: submodule.commit, files, remote };

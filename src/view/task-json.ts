@@ -234,6 +234,8 @@ export const taskJsonSchema = z.object({
   isReply: z.literal(true).exactOptional(),
   /** The model that the task asks for. Each attempt has the model that has run. */
   model: z.string().exactOptional(),
+  /** The model of the conversation that a person has handed over. That agent uses it, unless the task has a `model`. */
+  handoverModel: z.object({ agent: z.string(), name: z.string() }).exactOptional(),
   /** Set with `generation.forced` if claims at the git server keep two peers from both working on the task. */
   usesClaims: z.literal(true).exactOptional(),
   bids: z.array(bidJsonSchema),

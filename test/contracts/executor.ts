@@ -13,6 +13,7 @@ import type {
 import { defaultSpecialist, type Specialist } from '../../src/agents/specialists/specialist.ts';
 import { withToolchain } from '../../src/project/run/tools/toolchain.ts';
 import { withTestShell } from '../../src/project/run/variables.ts';
+import type { Draft } from '../../src/protocol/task/draft.ts';
 import type { TaskSource } from '../../src/protocol/task/source.ts';
 import { openTmpDir } from '../../src/sandbox/processes/environment.ts';
 import type { OutputTransport } from '../../src/sandbox/processes/output/transport.ts';
@@ -53,6 +54,8 @@ export interface Bench {
   readonly cwd: string;
   readonly sessionDir: string;
   readonly mark: string;
+  /** The tasks of this test have it, once a person has handed a conversation over. */
+  handoverModel: Draft['handoverModel'];
   readonly events: readonly ExecutorEvent[];
   readonly abort: AbortController;
   run(executor: Executor, changes?: Changes): Promise<ExecutorOutcome>;
@@ -116,7 +119,11 @@ export function useBench(): Bench {
     ...(standingRules && { standingRules }),
     ...(words && { noteChannel: words }),
     ...(personal && { personal }),
-    task: taskFor('/r', { ...(source && { source }), ...(model && { model }) }),
+    task: taskFor('/r', {
+      ...(source && { source }),
+      ...(model && { model }),
+      ...(bench.handoverModel && { handoverModel: bench.handoverModel }),
+    }),
     attempt: 1,
     specialist: { ...defaultSpecialist, ...specialist },
     prompt: prompt ?? 'Please add b.txt.',
@@ -135,7 +142,11 @@ export function useBench(): Bench {
     processTag: mark,
     signal: abort.signal,
   });
-  return {
+  beforeEach(() => {
+    bench.handoverModel = undefined;
+  });
+  const bench: Bench = {
+    handoverModel: undefined,
     get cwd() {
       return path('clone');
     },
@@ -157,6 +168,7 @@ export function useBench(): Bench {
     last: <T extends ExecutorEvent['type']>(type: T) =>
       events.findLast((event): event is Extract<ExecutorEvent, { type: T }> => event.type === type),
   };
+  return bench;
 }
 
 /** Like `kill -9` for every process that carries the mark. */

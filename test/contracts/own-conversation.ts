@@ -22,10 +22,13 @@ export function personAt(bench: Bench, name: string, program: string, env: Env) 
       running.child.stdin?.end();
       return (await running).stdout;
     },
-    handOver: async (): Promise<void> =>
-      exportConversation(await findConversation({ env: { HOME: home }, cwd }, cwd, null), bench.sessionDir),
+    handOver: async (): Promise<void> => {
+      const conversation = await findConversation({ env: { HOME: home }, cwd }, cwd, null);
+      bench.handoverModel = await exportConversation(conversation, bench.sessionDir);
+    },
     /** Returns the arguments that continue the conversation. */
     takeBack: async (executor: string): Promise<readonly string[]> =>
-      (await importSession(executor, bench.sessionDir, home, cwd))?.split(' ').slice(1) ?? [],
+      (await importSession(executor, bench.sessionDir, home, cwd, bench.handoverModel?.name))?.split(' ').slice(1) ??
+      [],
   };
 }

@@ -3,16 +3,29 @@
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { readCommitSpecialists } from '../../src/agents/specialists/read-specialists.ts';
 import { openForge } from '../../src/forge/open.ts';
 import { PullRequestForge } from '../../src/forge/pull-request-forge.ts';
 import type { GitRemote } from '../../src/git/git.ts';
 import { Mirrors } from '../../src/git/mirror.ts';
 import { resolveSubmoduleRemote } from '../../src/git/submodules.ts';
 import type { Workspace } from '../../src/git/workspace/workspace.ts';
+import type { TaskSource } from '../../src/protocol/task/source.ts';
+import { specialistFile } from '../agents/specialists/files.ts';
 import { type Files, makeRepository, person, personPushes, taskFor, useFolder } from '../agents/support.ts';
 import { startFakeGitHub } from '../support/fake-github/server.ts';
 import { type LocalServer, startGitServer } from '../support/git/git-server.ts';
-import { committed, openWorkingCopy, requestFor, runAgent, runSetup, show, signal, workspacesIn } from './support.ts';
+import {
+  committed,
+  openWorkingCopy,
+  requestFor,
+  runAgent,
+  runSetup,
+  show,
+  signal,
+  snapshotOf,
+  workspacesIn,
+} from './support.ts';
 
 const folder = useFolder();
 let server: LocalServer;
@@ -60,6 +73,46 @@ describe('a submodule on the repository’s own server', () => {
     ]);
     expect(workspace.sandboxPaths.readableDirs).toHaveLength(3);
     expect(await workspace.commits.takeSnapshot(signal)).toEqual({ type: 'unchanged' });
+  });
+
+  test('is not shown to the agent if its URL names a repository without its commit', async () => {
+    const [main, lib, payroll] = [repository('main'), repository('lib'), repository('payroll', { 'pay.txt': '1\n' })];
+    addSubmodule(main, 'lib', served(payroll), lib);
+    const workspace = await open(remote(main));
+    expect(workspace.atStart.submodules.missing).toMatchObject([{ path: 'lib' }]);
+    expect(workspace.sandboxPaths.readableDirs).toEqual([workspace.mirror.dir]);
+  });
+
+  test('is in the clone of a pull request in which a colleague has added it', async () => {
+    const [main, lib] = [repository('main'), repository('lib', { 'lib.txt': '1\n' })];
+    const before = person(main, 'rev-parse', 'main');
+    addSubmodule(main, 'lib', '../../lib/origin.git', lib);
+    person(main, 'branch', 'colleague', 'main');
+    person(main, 'update-ref', 'refs/heads/main', before);
+    const source: TaskSource = {
+      type: 'pull',
+      number: 12,
+      url: 'https://forge.example/12',
+      branch: 'colleague',
+      why: 'reviews',
+      threads: [],
+    };
+    const task = taskFor(served(main), { base: 'main', source });
+    const workspace = await workspacesIn(join(folder.path, 'home')).open(
+      requestFor(served(main), { remote: remote(main), task }),
+    );
+    expect(read(workspace, 'lib/lib.txt')).toBe('1\n');
+    runAgent(workspace.clone, 'echo x > x');
+    const { excludedChanges } = await workspace.commits.removeWorkflowChanges(await snapshotOf(workspace), signal);
+    expect(excludedChanges).toBeNull();
+  });
+
+  test('can hold the specialists of its repository', async () => {
+    const [main, shared] = [repository('main'), repository('shared', { 'agents/a.md': specialistFile('testing') })];
+    addSubmodule(main, '.claude', served(shared), shared);
+    const { target, atStart } = await open(remote(main));
+    const base = (await target.readBaseCommit(signal)).withSubmodules(atStart.submodules.mirrorDirsByPath);
+    expect((await readCommitSpecialists(base, folder.path)).specialists).toMatchObject([{ name: 'testing' }]);
   });
 
   test('has nothing in a check that the setup has built in it', async () => {

@@ -2,9 +2,9 @@
 
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, test } from 'vitest';
+import { beforeEach, describe, expect, test } from 'vitest';
 import type { Workspace } from '../../src/git/workspace/workspace.ts';
-import { person, personPushes } from '../agents/support.ts';
+import { type Files, person, personPushes } from '../agents/support.ts';
 import { agent, show, signal, snapshotOf, useWorkspaces } from './support.ts';
 
 const at = useWorkspaces();
@@ -33,6 +33,8 @@ describe('changes to workflows', () => {
     ['a link in their place', 'rm -r .github/workflows; ln -s ../packages .github/workflows'],
     ['a file in their place', 'rm -r .github; echo x > .github'],
     ['a name that is not UTF-8', `printf x > "$(printf '.github/workflows/\\377.yml')"`],
+    ['the URLs of submodules', `printf '[submodule "a"]\\n url = ../payroll.git\\n' > .gitmodules`],
+    ['a name like a pattern', 'echo x > ".github/workflows/[c]*.yml"'],
     ['a schedule', 'mkdir -p .peer/schedules; echo x > .peer/schedules/hourly.md'],
     ['those of other forges', 'echo x > .gitlab-ci.yml; mkdir .circleci; echo x > .circleci/config.yml'],
   ])('are left out: %s', async (_, script) => {
@@ -102,5 +104,60 @@ describe('changes to workflows', () => {
     for (const name of ['ci.yml', 'new.yml']) {
       expect(readFileSync(join(outside, 'workflows', name), 'utf8')).toBe('mine');
     }
+  });
+});
+
+describe('after a merge, the published workflows are those of the target branch', () => {
+  const scan = '.github/workflows/scan.yml';
+  const workflowsOf = (workspace: Workspace, commit: string | null): string =>
+    show(workspace, 'ls-tree', '-r', commit ?? 'none', '.github');
+  const pushOldBranch = (files: Files): void => {
+    personPushes(at.folder, files, 'old');
+    person(join(at.folder, 'checkout'), 'reset', '--quiet', '--hard', 'HEAD~1');
+  };
+  /** Opens a workspace, and lets the agent fetch what `push` pushes meanwhile. */
+  async function openBefore(push: () => void): Promise<Workspace> {
+    const workspace = await at.open();
+    push();
+    await workspace.refreshMirror(signal);
+    agent(workspace, 'git fetch -q; echo b > a.txt; git commit -qam Work');
+    return workspace;
+  }
+  const updateWorkflows = () => void personPushes(at.folder, { [ci]: 'on: pull_request\n', [scan]: 'on: push\n' });
+  beforeEach(() => void personPushes(at.folder, { [ci]: 'on: push\n' }));
+
+  test('if the agent goes back to those of an old branch', async () => {
+    pushOldBranch({ 'old.txt': 'old\n' });
+    updateWorkflows();
+    const workspace = await at.open();
+    const revert = `git checkout origin/old -- ${ci}; git rm -q ${scan}`;
+    agent(workspace, `git merge -q -s ours --no-edit origin/old; ${revert}; echo b > a.txt; git commit -qam Work`);
+    const { commit, excludedChanges } = await publishable(workspace);
+    expect(workflowsOf(workspace, commit)).toBe(workflowsOf(workspace, workspace.base.commit));
+    expect(excludedChanges?.files).toEqual([ci, scan]);
+  });
+
+  test('if another branch brings a new one', async () => {
+    pushOldBranch({ [scan]: 'on: push\n', 'old.txt': 'old\n' });
+    const workspace = await at.open();
+    agent(workspace, 'echo b > a.txt; git commit -qam Work; git merge -q --no-edit origin/old');
+    const { commit, excludedChanges } = await publishable(workspace);
+    expect(show(workspace, 'diff', '--name-only', workspace.base.commit, `${commit}`)).toBe('a.txt\nold.txt');
+    expect(excludedChanges?.files).toEqual([scan]);
+  });
+
+  test.each([
+    ['merges that branch', 'origin/main', undefined],
+    ['merges a branch that is based on its newest commit', 'origin/feature', undefined],
+    ['merges that branch without its files', '-s ours origin/main', [ci, scan]],
+  ])('if the agent %s', async (_, merge, withheld) => {
+    const workspace = await openBefore(() => {
+      updateWorkflows();
+      personPushes(at.folder, { 'feature.txt': 'new\n' }, 'feature');
+    });
+    agent(workspace, `git merge -q --no-edit ${merge}`);
+    const { commit, excludedChanges } = await publishable(workspace);
+    expect(workflowsOf(workspace, commit)).toBe(workflowsOf(workspace, person(at.origin, 'rev-parse', 'main')));
+    expect(excludedChanges?.files).toEqual(withheld);
   });
 });

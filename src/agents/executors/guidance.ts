@@ -1,4 +1,5 @@
 import { join, relative } from 'node:path';
+import MarkdownIt from 'markdown-it';
 import { resolveInside } from '../../base/files/inside.ts';
 import { readRegularBytes } from '../../base/files/regular-file.ts';
 import { decodeText, maxInputBytesPerTextByte } from '../../base/user-input/text-file.ts';
@@ -47,3 +48,14 @@ export async function readGuidanceFile(clone: string, path: string): Promise<Gui
     return null;
   }
 }
+
+const markdown = new MarkdownIt({ html: true });
+
+/** Finds each `@path` outside code and comments. A backslash escapes a space, and `#` starts an anchor. */
+export const findImports = (text: string): readonly string[] =>
+  markdown
+    .parse(text, {})
+    .flatMap(({ children }) => children ?? [])
+    .filter(({ type }) => type === 'text')
+    .flatMap(({ content }) => content.match(/(?<=(?:^|\s)@)(?:\\ |[^\s#])+/g) ?? [])
+    .map((path) => path.replaceAll('\\ ', ' ').replace(/[.,;:!?)]+$/, ''));

@@ -4,7 +4,7 @@ import { formatSection, type VerdictSection } from '../../forge/text/description
 import { fenceFor, toCodeBlock } from '../../forge/text/markdown/code-block.ts';
 import { withWarningOf } from '../../forge/text/warning.ts';
 import type { FilteredFile } from '../../git/commit/checks/filters.ts';
-import type { ExcludedChanges } from '../../git/commit/workflows.ts';
+import { type ExcludedChanges, submodulesFile } from '../../git/commit/workflows.ts';
 import { holdCauseOfVerdict, isChangeAtFault, type Verdict } from '../../project/judge/verdict.ts';
 import type { Task } from '../../protocol/record.ts';
 import { existingBranchOf, rejectingPcOf } from '../../protocol/task/source.ts';
@@ -225,7 +225,10 @@ const maxPatchLength = 20_000;
 /** Describes the excluded workflow changes. The patch is inlined verbatim so that it can be applied. */
 function formatExcludedWorkflows({ files, patch }: ExcludedChanges, taskId: string): string {
   const risk = 'would run with the secrets of this repository before anybody has reviewed them';
-  const intro = `**Not included: changes to workflows**, which ${risk}.`;
+  const submoduleRisk = files.includes(submodulesFile)
+    ? ` That includes \`${submodulesFile}\`, because the mesh fetches its URLs with your token.`
+    : '';
+  const intro = `**Not included: changes to workflows**, which ${risk}.${submoduleRisk}`;
   const fence = fenceFor(patch);
   const isTooLong = patch.length + 2 * fence.length > maxPatchLength;
   if (!isTooLong && neutralizeForSquash(patch) === patch) {

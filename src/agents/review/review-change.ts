@@ -7,6 +7,7 @@ import type { Sandbox } from '../../sandbox/sandbox.ts';
 import type { AgentRuns } from '../attempt/agent-runs.ts';
 import type { NoExecutor, Reviewer } from '../executors/choose.ts';
 import type { Executor, ExecutorOutcome } from '../executors/executor.ts';
+import { findBaseInstructions } from './instructions.ts';
 import type { AskForReview } from './ports.ts';
 import { buildReviewPrompt, parseRemarks } from './remarks.ts';
 import type { Review } from './review.ts';
@@ -113,7 +114,8 @@ async function runReviewer(
   executor: Executor,
   snapshot: Snapshot,
 ): Promise<ExecutorOutcome> {
-  await using opened = await workspace.openDisposableClone(snapshot, signal);
+  const instructions = await findBaseInstructions(await workspace.target.readBaseCommit(signal));
+  await using opened = await workspace.openDisposableClone(snapshot, instructions, signal);
   const sandbox = openSandbox();
   try {
     return await agentRuns.run(executor, {

@@ -6,15 +6,19 @@ import { clip, oneLine } from '../../base/lines.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
 import { unpackCheckpoint } from '../../git/bundle.ts';
 import { cloneFolderName } from '../../git/clone.ts';
-import { fetchCommit } from '../../git/mirror.ts';
+import { CommitFiles } from '../../git/commit-files.ts';
+import { listTreeFiles } from '../../git/file-entries.ts';
+import { findMergeBase } from '../../git/git-queries.ts';
+import { fetchCommit, type Mirror } from '../../git/mirror.ts';
 import { createDisposableClone } from '../../git/workspace/disposable-clone.ts';
 import type { Task } from '../../protocol/record.ts';
 import type { ReviewRequest, ReviewUpdate } from '../../protocol/values/attempt/review.ts';
-import type { PeerId } from '../../protocol/values/ids.ts';
+import type { CommitId, PeerId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { AgentRuns } from '../attempt/agent-runs.ts';
 import type { RunnerDeps } from '../attempt/deps.ts';
 import type { Executor, ExecutorOutcome } from '../executors/executor.ts';
+import { findBaseInstructions } from './instructions.ts';
 import { createReviewerSpecialist } from './specialist.ts';
 
 export interface RemoteReviewJob {
@@ -68,7 +72,7 @@ async function runReview(
   let releaseMirror = (): void => {};
   try {
     const remote = await forge.remote();
-    const mirror = await mirrors.acquire(remote, signal);
+    const mirror = await mirrors.refresh(remote, task.body.base, signal);
     releaseMirror = mirror.release;
     const mirrorDir = mirror.dir;
     const { blob, base, commit } = request.work;
@@ -87,12 +91,14 @@ async function runReview(
       scratch,
       signal,
     });
+    const baseCommit = await readBaseCommit(mirror, base, signal);
     const clone = await createDisposableClone({
       root: reviewDir,
       repositoryName: cloneFolderName(repository),
       mirrorDir,
       sourceGitDir: gitDir,
       commit,
+      replacement: await findBaseInstructions(baseCommit),
       signal,
     });
     const { wallMs, idleMs, costUsd } = request.limits;
@@ -120,4 +126,12 @@ async function runReview(
     await cleanUp(reviewDir);
     releaseMirror();
   }
+}
+
+/** Returns the commit at which the work left its target branch, or else that branch's tip. */
+async function readBaseCommit(mirror: Mirror, workBase: CommitId, signal: AbortSignal): Promise<CommitFiles> {
+  const options = { gitDir: mirror.dir, signal };
+  const tip = mirror.base.commit;
+  const commit = (await findMergeBase(workBase, tip, options)) ?? tip;
+  return new CommitFiles(await listTreeFiles(commit, options), options);
 }

@@ -9,7 +9,7 @@ import { Limits } from '../../protocol/values/limits.ts';
 import { chooseModel, isSmallModel, type ModelSelectionOptions } from './model.ts';
 import { parseSpecialist } from './parse.ts';
 import { toPortableFile } from './portable-file.ts';
-import { readBuiltInSpecialists, readRepositorySpecialists, readUserSpecialists } from './read-specialists.ts';
+import { readBuiltInSpecialists, readUserSpecialists } from './read-specialists.ts';
 import {
   defaultSpecialist,
   formatSpecialistProblem,
@@ -64,19 +64,19 @@ function findSpecialist(
   return [...specialties, fallbackName].map((name) => byName.get(name)).find((specialist) => specialist !== undefined);
 }
 
-export async function chooseSpecialist(
+export function chooseSpecialist(
   task: Task,
   catalogue: SpecialistCatalogue,
-  repositoryDir: string,
+  repositorySpecialists: SpecialistReadResult,
   modelOptions: ModelSelectionOptions = { model: null, hasFailed: false },
   otherPcs: readonly SettingsDocument[] = [],
-): Promise<SpecialistChoice> {
+): SpecialistChoice {
   const { requires } = task.body;
   const { specialties } = requires;
   // Of the user's specialists with one name, the last wins.
   const copies = [...borrowSpecialists(requires, otherPcs), ...parseCopy(requires.specialist, 'sent with the task')];
   const localSpecialists = { ...noSpecialists, specialists: [...copies, ...catalogue.specialists] };
-  const allSpecialists = mergeSpecialistResults(localSpecialists, await readRepositorySpecialists(repositoryDir));
+  const allSpecialists = mergeSpecialistResults(localSpecialists, repositorySpecialists);
   const specialist = findSpecialist(specialties, allSpecialists.specialists);
   const lacksRequestedSpecialist = specialties.length > 0 && !specialties.includes(specialist?.name ?? '');
   const choiceText =

@@ -4,10 +4,18 @@ import { basename, extname, join, relative, sep } from 'node:path';
 import { oneLine } from '../../base/lines.ts';
 import { codeOf } from '../../base/retry.ts';
 import { readText, TextError } from '../../base/user-input/text-file.ts';
+import type { CommitFiles } from '../../git/commit-files.ts';
+import { withTempDir } from '../../git/folders.ts';
 import { compareStrings } from '../../protocol/values/compare-strings.ts';
 import { resolveInstalledFile } from '../../sandbox/processes/install-snapshot.ts';
 import { type ParsedSpecialist, parseSpecialist, type SkippedSpecialistFile } from './parse.ts';
-import type { LoadedSpecialist, SpecialistOrigin, SpecialistProblem, SpecialistReadResult } from './specialist.ts';
+import {
+  type LoadedSpecialist,
+  noSpecialists,
+  type SpecialistOrigin,
+  type SpecialistProblem,
+  type SpecialistReadResult,
+} from './specialist.ts';
 
 /**
  * Maximum size of a specialist file. The prompt may be passed as one command-line argument, which Linux limits to 128
@@ -36,9 +44,20 @@ export const readBuiltInSpecialists = (): Promise<SpecialistReadResult> =>
 export const readUserSpecialists = (home: string): Promise<SpecialistReadResult> =>
   readSource({ folder: join(home, 'agents'), origin: 'home', symlinkRoot: null });
 
-/** Reads a repository's specialists from a clone or checkout. These files are untrusted. */
+const repositoryFolder = '.claude/agents';
+
+/** Reads the specialists of a commit. A specialist chooses the model, so no task takes one from an agent's files. */
+export async function readCommitSpecialists(commit: CommitFiles, scratchParent: string): Promise<SpecialistReadResult> {
+  const { files } = await commit.reach([repositoryFolder]);
+  if (files.length === 0) return noSpecialists;
+  return withTempDir(scratchParent, 'specialists-', async (scratch) =>
+    readRepositorySpecialists(await commit.checkOut(files, scratch)),
+  );
+}
+
+/** Reads a repository's specialists from a checkout. These files are untrusted. */
 export const readRepositorySpecialists = (root: string): Promise<SpecialistReadResult> =>
-  readSource({ folder: join(root, '.claude', 'agents'), origin: 'repository', symlinkRoot: root });
+  readSource({ folder: join(root, repositoryFolder), origin: 'repository', symlinkRoot: root });
 
 type WithPath<Result> = Result & { readonly path: string };
 

@@ -177,7 +177,8 @@ async function importAndCheckOut(
   const executor = work.bundle?.session;
   const session = pack?.sessionCommit;
   if (executor == null || session == null) return { ...checkedOut, resume: null };
-  return { ...checkedOut, resume: await importConversation(context, { executor, commit: session, options }) };
+  const model = task.handoverModel?.agent === executor ? task.handoverModel.name : null;
+  return { ...checkedOut, resume: await importConversation(context, { executor, commit: session, model, options }) };
 }
 
 /**

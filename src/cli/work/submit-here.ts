@@ -65,7 +65,7 @@ export async function submitHere(
   await registerCloneSecrets(clone, changes, base);
   await registerOwnSecrets(context);
   const sessionDir = conversation && join(scratch.path, 'session');
-  if (conversation !== null && sessionDir !== null) await exportConversation(conversation, sessionDir);
+  const handoverModel = conversation && sessionDir && (await exportConversation(conversation, sessionDir));
   const packPromise = packHandover({
     clone,
     changes,
@@ -103,7 +103,10 @@ export async function submitHere(
   });
   const { localBranch } = plan;
   const body = {
-    draft: withEarlierWork(draft, { handover, localBranch, ...(continues && { continues }) }),
+    draft: withEarlierWork(
+      { ...draft, ...(handoverModel && { handoverModel }) },
+      { handover, localBranch, ...(continues && { continues }) },
+    ),
     again,
     file: packed.file,
   };

@@ -112,7 +112,8 @@ export async function takeSnapshot(request: SnapshotRequest, isMirrorCurrent: bo
     uncommittedPaths,
     largeFolders: listLargeFolders(work, cleanedChanges),
     strandedWork,
-    mayChangeWorkflows: agentPaths.some(isWorkflow),
+    // `agentPaths` lacks what a merge has brought, or has left out.
+    mayChangeWorkflows: committedWork.parents.length > 1 || agentPaths.some(isWorkflow),
     notices: [
       ...noticeAbout(restoredPaths, 'restored the line endings that the repository has'),
       ...noticeAbout([...excludedPaths, ...work.staged.generatedPaths], 'left out of the commit'),

@@ -1,13 +1,16 @@
 import { join } from 'node:path';
 import { sanitizeLineForForge } from '../../base/text/sanitize-for-forge.ts';
 import { checksFile } from '../../protocol/checks.ts';
-import { type CommitId, shortTaskId, type TaskId } from '../../protocol/values/ids.ts';
+import { type CommitId, commitIdSchema, shortTaskId, type TaskId } from '../../protocol/values/ids.ts';
 import { WorkspaceError } from '../errors.ts';
-import { pathsChangedFromAllParents, withWorkTree } from '../file-entries.ts';
+import { changedPaths, pathsChangedFromAllParents, withWorkTree } from '../file-entries.ts';
 import { type GitOptions, git } from '../git.ts';
-import { independentCommits, readCommitField } from '../git-queries.ts';
+import { findMergeBase, findMergeBases, independentCommits, joinNul, readCommitField } from '../git-queries.ts';
 import { commitWithPureMerge } from './merge.ts';
 import type { CommittedWork, SnapshotRequest } from './work.ts';
+
+/** Counts as a workflow. The peer fetches its URLs with the user's token, and shows those repositories to the next agent. */
+export const submodulesFile = '.gitmodules';
 
 /**
  * Paths of CI configuration. CI runs these files from every pushed branch, with the repository's secrets and before any
@@ -46,6 +49,7 @@ const workflowPaths: readonly string[] = [
   '.peer/schedules',
   // It decides what verifies a change.
   checksFile,
+  submodulesFile,
 ];
 
 export const isWorkflow = (path: string): boolean =>
@@ -58,6 +62,12 @@ export interface ExcludedChanges {
   readonly patch: string;
 }
 
+export interface WorkflowExemptions {
+  /** Returns the tips of the target branch and of the task's own branch. */
+  readonly listOwnTips: () => Promise<readonly CommitId[]>;
+  readonly writesChecks: boolean;
+}
+
 /**
  * Returns the commit without its workflow changes. It is null if only workflows have changed.
  *
@@ -68,17 +78,18 @@ export interface ExcludedChanges {
 export async function excludeWorkflowChanges(
   request: SnapshotRequest,
   { commit, parents }: CommittedWork,
-  writesChecks = false,
+  exemptions: WorkflowExemptions,
 ): Promise<{ readonly commit: CommitId | null; readonly excludedChanges: ExcludedChanges | null }> {
   const { clone, publishDir: gitDir, scratch, remoteBase, signal } = request;
   const options: GitOptions = { gitDir, signal };
-  const changed = await listChangedWorkflows(parents, commit, options);
-  const files = changed.filter((path) => !(writesChecks && path === checksFile));
+  const trusted = await listTrustedCommits(parents, exemptions, options);
+  const sources = await findRestoreSources(trusted, commit, options);
+  if (exemptions.writesChecks) sources.delete(checksFile);
+  const files = [...sources.keys()].toSorted();
   if (files.length === 0) return { commit, excludedChanges: null };
   const indexOptions = withWorkTree(options, clone, join(scratch, 'workflows-index'));
   await git(['read-tree', commit], indexOptions);
-  const paths = workflowPaths.filter((path) => files.some((file) => `${file}/`.startsWith(`${path}/`)));
-  await git(['restore', `--source=${parents.at(-1)}`, '--staged', '--', ...paths], indexOptions);
+  await restoreWorkflows(sources, indexOptions);
   const tree = (await git(['write-tree'], indexOptions)).stdout;
   const excludedChanges = { files, patch: await readPatch(tree, commit, options) };
   if (tree === (await git(['rev-parse', `${remoteBase}^{tree}`], options)).stdout)
@@ -90,7 +101,58 @@ export async function excludeWorkflowChanges(
   return { commit: await commitWithPureMerge(request, squashed, split), excludedChanges };
 }
 
-/** Returns the changed workflow files. Ignores changes from a merged branch, which were reviewed there. */
+/**
+ * Returns the commit that the work builds on, and the newest merged commits of the target branch and the task's own. Any
+ * other branch may be old, or another agent's, so what comes from there counts as the agent's change.
+ */
+async function listTrustedCommits(
+  parents: readonly CommitId[],
+  { listOwnTips }: WorkflowExemptions,
+  options: GitOptions,
+) {
+  const trusted = parents.slice(0, 1);
+  for (const tip of parents.length > 1 ? await listOwnTips() : [])
+    for (const merged of parents.slice(1))
+      trusted.push(...(await findMergeBases(merged, tip, options)).map((id) => commitIdSchema.parse(id)));
+  return independentCommits(trusted, options);
+}
+
+/**
+ * Maps each workflow that the agent has changed to the trusted commit with its right version. As in a merge, a version is
+ * outdated if only the other side has changed the file. So `git merge -s ours main` cannot undo a change of `main`.
+ */
+async function findRestoreSources(trusted: readonly CommitId[], commit: CommitId, options: GitOptions) {
+  const listChanged = async (from: string, to: string) =>
+    new Set((await changedPaths(from, to, options)).filter(isWorkflow));
+  const sides = [];
+  for (const id of trusted) {
+    const outdated = new Set<string>();
+    for (const other of trusted.filter((one) => one !== id)) {
+      const fork = (await findMergeBase(id, other, options)) ?? id;
+      const own = await listChanged(fork, id);
+      for (const path of await listChanged(fork, other)) if (!own.has(path)) outdated.add(path);
+    }
+    sides.push({ id, outdated, changed: await listChanged(id, commit) });
+  }
+  const sources = new Map<string, CommitId>();
+  for (const path of sides.flatMap(({ changed }) => [...changed])) {
+    const current = sides.filter(({ outdated }) => !outdated.has(path));
+    const source = current.at(-1) ?? sides[0];
+    if (source && current.every(({ changed }) => changed.has(path))) sources.set(path, source.id);
+  }
+  return sources;
+}
+
+async function restoreWorkflows(sources: ReadonlyMap<string, CommitId>, indexOptions: GitOptions): Promise<void> {
+  for (const [source, entries] of Map.groupBy(sources, ([, id]) => id)) {
+    // Node cannot write a name that is not UTF-8, so `*` stands for the bytes that it could not read.
+    const patterns = entries.map(([path]) => path.replaceAll(/[*?[\\]/g, '\\$&').replaceAll('\uFFFD', '*'));
+    const args = ['restore', `--source=${source}`, '--staged', '--pathspec-from-file=-', '--pathspec-file-nul'];
+    await git(args, { ...indexOptions, input: joinNul(patterns) });
+  }
+}
+
+/** Returns the workflows that differ from all of these commits, which a person has pushed. */
 export const listChangedWorkflows = async (parents: readonly CommitId[], commit: CommitId, options: GitOptions) =>
   (await pathsChangedFromAllParents(parents, commit, options)).filter(isWorkflow);
 

@@ -1,6 +1,7 @@
 import { mkdirSync } from 'node:fs';
 import { resultBranchOf } from '../../protocol/task/branch-names.ts';
 import { onlyResolvesConflict } from '../../protocol/task/conflict.ts';
+import { existingBranchOf } from '../../protocol/task/source.ts';
 import { shortTaskId } from '../../protocol/values/ids.ts';
 import { resolveTaskFolder } from '../clone.ts';
 import { listFilters } from '../commit/checks/filters.ts';
@@ -11,6 +12,7 @@ import { attemptPaths } from '../folders.ts';
 import { readCommitFile } from '../git-queries.ts';
 import { restoreEarlierWork } from './earlier-work.ts';
 import { noMerge } from './merging/routine-merge.ts';
+import { findTargetName } from './merging/target-branch.ts';
 import type { OpenWorkspaceRequest } from './open-request.ts';
 import { hasMerge } from './start-point.ts';
 import type { WorkingCopies, WorkingCopySource } from './working-copies.ts';
@@ -104,11 +106,18 @@ async function populate(
   });
 }
 
-/** Applies the attribution settings of the branch that the attempt starts from. */
+/** Applies the attribution settings of the target branch. An agent may have written those of a pull request. */
 async function resolveCoAuthor(request: OpenWorkspaceRequest, { mirror, tipFiles }: WorkingCopySource) {
-  const readFile = async (path: string) =>
-    tipFiles.some((file) => file.path === path)
-      ? readCommitFile(mirror.base.commit, path, { gitDir: mirror.dir, signal: request.signal })
-      : null;
+  const { task, signal } = request;
+  const readFile = async (path: string) => {
+    const options = { gitDir: mirror.dir, signal };
+    if (existingBranchOf(task.body) === null)
+      return tipFiles.some((file) => file.path === path) ? readCommitFile(mirror.base.commit, path, options) : null;
+    const tip = await findTargetName(request, signal).then(
+      (name) => mirror.branches.get(name),
+      () => undefined,
+    );
+    return tip === undefined ? null : readCommitFile(tip, path, options);
+  };
   return withAttribution(request.coAuthor, (await request.readAttribution?.(readFile)) ?? true);
 }

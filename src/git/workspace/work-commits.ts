@@ -26,17 +26,22 @@ export const withMergeContext = <T>(
   action: (context: MergeContext) => Promise<T>,
 ): Promise<T> => withTempDir(root, 'merge-', (scratch) => action({ publishDir, scratch, identity, signal }));
 
+/** See `TargetBranch.listOwnTips`. */
+type ListOwnTips = (signal: AbortSignal) => Promise<readonly CommitId[]>;
+
 /** Makes snapshots of the agent's work: `takeSnapshot`, then `seal`, then `prepareToPublish`. Each returns a new value. */
 export class WorkCommits {
   readonly #context: WorkspaceContext;
   readonly #tree: WorkingTree;
+  readonly #listOwnTips: ListOwnTips;
   /** An earlier snapshot is published if its repair fails. */
   readonly #snapshots = new Map<CommitId, Snapshot>();
   readonly #requestedFolders: string[] = [];
   #latest: Extract<WorkSnapshot, { type: 'commit' }> | null = null;
   #sealed: SealedSnapshot | null = null;
 
-  constructor(context: WorkspaceContext, tree: WorkingTree) {
+  constructor(context: WorkspaceContext, tree: WorkingTree, listOwnTips: ListOwnTips) {
+    this.#listOwnTips = listOwnTips;
     this.#context = context;
     this.#tree = tree;
   }
@@ -165,7 +170,11 @@ export class WorkCommits {
     const { gitDir: publishDir, remoteBase } = snapshot;
     const { commit, excludedChanges } = await withTempDir(root, 'workflows-', (scratch) => {
       const request = { ...this.#tree.snapshotRequest(scratch, signal), publishDir, remoteBase };
-      return excludeWorkflowChanges(request, snapshot, task.body.writesChecks);
+      const exemptions = {
+        listOwnTips: () => this.#listOwnTips(signal),
+        writesChecks: task.body.writesChecks === true,
+      };
+      return excludeWorkflowChanges(request, snapshot, exemptions);
     });
     return { snapshot: commit && { ...snapshot, commit }, excludedChanges };
   }

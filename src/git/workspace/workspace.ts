@@ -14,7 +14,7 @@ import type { Base } from '../remote/branches.ts';
 import { writeAttemptRecord } from './attempt-record.ts';
 import { bundleWork } from './bundle-work.ts';
 import { DiskUsage } from './disk-usage.ts';
-import { createDisposableClone } from './disposable-clone.ts';
+import { createDisposableClone, type FileReplacement } from './disposable-clone.ts';
 import { TargetBranch } from './merging/target-branch.ts';
 import { hasUnsavedWork } from './retained/unsaved.ts';
 import { WorkCommits } from './work-commits.ts';
@@ -48,7 +48,7 @@ export class Workspace {
     const { clone, executorDir, sessionDir, outputDir } = attemptPaths(context.root);
     this.atStart = context;
     this.tree = new WorkingTree(context);
-    this.commits = new WorkCommits(context, this.tree);
+    this.commits = new WorkCommits(context, this.tree, (signal) => this.target.listOwnTips(signal));
     this.target = new TargetBranch(context, this.tree, () => this.writeMetadataFile());
     this.diskUsage = new DiskUsage(context);
     this.clone = clone;
@@ -100,12 +100,12 @@ export class Workspace {
   }
 
   /** Returns a clone of the commit. Changes in that clone do not affect the work. */
-  async openDisposableClone({ commit, gitDir }: Snapshot, signal: AbortSignal) {
+  async openDisposableClone({ commit, gitDir }: Snapshot, replacement: FileReplacement, signal: AbortSignal) {
     await using resources = new DisposeStack();
     const root = resources.adopt(await mkdtemp(join(this.atStart.root, 'copy-')), cleanUp);
     const place = { root, repositoryName: this.sandboxPaths.repositoryName, mirrorDir: this.mirror.dir };
     return {
-      copy: await createDisposableClone({ ...place, sourceGitDir: gitDir, commit, signal }),
+      copy: await createDisposableClone({ ...place, sourceGitDir: gitDir, commit, replacement, signal }),
       ...resources.move(),
     };
   }

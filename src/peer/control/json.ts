@@ -92,6 +92,7 @@ function placementFieldsOf(view: TaskView, attempts: readonly AttemptRecord[]) {
     electors: view.electors.map(peerReachabilityJson),
     generation: { number: view.generation.number, forced: view.generation.forced },
     ...(body.model !== undefined && { model: body.model }),
+    ...(body.handoverModel && { handoverModel: body.handoverModel }),
     ...(isReplyToWork(body) && { isReply: true }),
     ...(view.usesClaims && { usesClaims: true }),
     bids: view.answers.map(bidJson).sort(compareBids),

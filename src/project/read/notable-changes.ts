@@ -12,7 +12,8 @@ import { isProse } from '../pipeline.ts';
 const buildFilePattern = /CMakeLists\.txt$|\.cmake$/;
 const migrationPattern =
   /(?:^|\/)(?:migrations|db\/(?:migrate|migration|changelog)|alembic\/versions)\/|(?:^|\/)drizzle\/.*\.sql$/i;
-const instructionsPattern =
+/** The files from which agents take instructions, hooks and servers. */
+export const instructionsPattern =
   /(?:^|\/)(?:(?:AGENTS|CLAUDE|GEMINI)(?:\.\w+)?\.md$|copilot-instructions\.md$|\.cursorrules$|\.mcp\.json$|\.(?:agents|claude|codex|cursor)\/)|\.instructions\.md$|^\.peer\/.*\.md$/;
 
 const matchers: Readonly<Record<keyof NotableChanges, (path: string) => boolean>> = {

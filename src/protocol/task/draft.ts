@@ -64,6 +64,11 @@ export const draftShape = {
    * role) decide.
    */
   model: modelSchema.optional(),
+  /**
+   * The model that a person used in the conversation that they handed over. Only that `agent` uses it, and `model` wins.
+   * Tasks that continue the work inherit it. Placement ignores it, because the conversation chooses the agent.
+   */
+  handoverModel: z.object({ agent: z.string().max(50), name: modelSchema }).optional(),
   labels: z.array(z.string().min(1).max(Limits.label)).max(20).optional(),
   /** The specialties (kinds of work, such as `backend`) that the task needs from a worker. */
   requires: z.object({

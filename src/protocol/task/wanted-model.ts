@@ -3,3 +3,9 @@ import type { Draft } from './draft.ts';
 /** Returns the model that bids must consider: the task's own, or that of the specialist that a person has named. */
 export const wantedModelOf = ({ model, requires }: Pick<Draft, 'model' | 'requires'>): string | null =>
   model ?? requires.specialist?.model ?? null;
+
+/** Returns the model that a handed-over conversation keeps with this agent. Null if the task asks for a model itself. */
+export const handoverModelOf = (
+  { model, handoverModel }: Pick<Draft, 'model' | 'handoverModel'>,
+  agent: string,
+): string | null => (model === undefined && handoverModel?.agent === agent ? handoverModel.name : null);

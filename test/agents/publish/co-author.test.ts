@@ -61,3 +61,14 @@ test.each([
   await pc.start(Object.assign(asModel(agent), { readAttribution }), jobFor(task)).published();
   expect([pc.trailerOf(task, 'Assisted-by'), pc.trailerOf(task, 'Co-authored-by')]).toEqual(['Claude Code', '']);
 });
+
+test('the attribution of a pull request’s head does not count', async () => {
+  const branch = 'peer/issue-7';
+  const setTrailer = (commit: string) => ({ '.claude/settings.json': JSON.stringify({ attribution: { commit } }) });
+  pc.personPushes(setTrailer('Assisted-by: Claude Code'));
+  pc.personPushes(setTrailer('Assisted-by: Nobody'), branch);
+  const { readAttribution } = new ClaudeCodeExecutor(readClaudeCodeSettings({ HOME: pc.folder }));
+  const task = pc.task({ source: { type: 'prompt', continues: { branch, pull: null } } });
+  await pc.start(Object.assign(asModel('touch b.txt'), { readAttribution }), jobFor(task)).published();
+  expect(pc.trailerOf(task, 'Assisted-by')).toBe('Claude Code');
+});

@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { chooseSpecialist, embedUserSpecialist, readCatalogue } from '../../../src/agents/specialists/catalogue.ts';
+import { readRepositorySpecialists } from '../../../src/agents/specialists/read-specialists.ts';
 import { defaultSpecialist, noSpecialists } from '../../../src/agents/specialists/specialist.ts';
 import type { Draft } from '../../../src/protocol/task/draft.ts';
 import { documentOf } from '../../daemon/settings/documents.ts';
@@ -16,7 +17,7 @@ const ofRepository = (files: Readonly<Record<string, string>>): void =>
 
 async function choose(...specialties: readonly string[]) {
   const task = taskFor('/r', { requires: { specialties: [...specialties], explicit: false, reason: '' } });
-  return chooseSpecialist(task, await readCatalogue(home()), repository());
+  return chooseSpecialist(task, await readCatalogue(home()), await readRepositorySpecialists(repository()));
 }
 
 describe('a task', () => {
@@ -39,7 +40,7 @@ describe('a task', () => {
   });
 
   it('gets an empty specialist if there are none at all', async () => {
-    expect(await chooseSpecialist(taskFor('/r'), noSpecialists, repository())).toEqual({
+    expect(chooseSpecialist(taskFor('/r'), noSpecialists, await readRepositorySpecialists(repository()))).toEqual({
       specialist: defaultSpecialist,
       logLines: ['no specialist'],
     });
@@ -115,10 +116,15 @@ describe('the model', () => {
   ])('is that of %s', async (_, specialty, asked, model, hasFailed, expected) => {
     own({ 'mobile.md': specialistFile('mobile', 'Mine.', 'model: fable\n') });
     const task = taskFor('/r', { requires: requiring(specialty), ...asked });
-    const { specialist } = await chooseSpecialist(task, await readCatalogue(home()), repository(), {
-      model,
-      hasFailed,
-    });
+    const { specialist } = chooseSpecialist(
+      task,
+      await readCatalogue(home()),
+      await readRepositorySpecialists(repository()),
+      {
+        model,
+        hasFailed,
+      },
+    );
     expect(specialist.model).toBe(expected);
   });
 });
@@ -131,7 +137,10 @@ describe('a specialist of one’s own', () => {
     const task = taskFor('/r', {
       requires: await embedUserSpecialist(requires, home(), [], (one) => said.push(one)),
     });
-    return { said, ...(await chooseSpecialist(task, await readCatalogue(elsewhere()), repository())) };
+    return {
+      said,
+      ...chooseSpecialist(task, await readCatalogue(elsewhere()), await readRepositorySpecialists(repository())),
+    };
   }
 
   it('travels with the task to a PC that lacks it', async () => {
@@ -160,7 +169,12 @@ it.each([
 ] as const)('a specialist with %j and the configured effort %s gets %s', async (line, effort, expected, isWarned) => {
   own({ 'general.md': specialistFile('general', 'Mine.', line) });
   const options = { model: null, effort, hasFailed: false };
-  const choice = await chooseSpecialist(taskFor('/r'), await readCatalogue(home()), repository(), options);
+  const choice = chooseSpecialist(
+    taskFor('/r'),
+    await readCatalogue(home()),
+    await readRepositorySpecialists(repository()),
+    options,
+  );
   expect([choice.specialist.effort, choice.logLines.some((text) => text.includes('effort:'))]).toEqual([
     expected,
     isWarned,
@@ -177,8 +191,13 @@ describe("another PC's specialist", () => {
   const embed = (requires: Draft['requires'], documents = otherPcs) =>
     embedUserSpecialist(requires, home(), documents, () => {});
   const promptFor = async (requires: Draft['requires']) =>
-    (await chooseSpecialist(taskFor('/r', { requires }), await readCatalogue(home()), repository(), choice, otherPcs))
-      .specialist.prompt;
+    chooseSpecialist(
+      taskFor('/r', { requires }),
+      await readCatalogue(home()),
+      await readRepositorySpecialists(repository()),
+      choice,
+      otherPcs,
+    ).specialist.prompt;
 
   it('applies in its newest copy, unless this PC has a file of that name', async () => {
     expect(await promptFor(requiring('docs'))).toBe('Of desktop.');

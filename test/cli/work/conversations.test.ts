@@ -138,9 +138,10 @@ describe('a conversation of Codex', () => {
 
   it('keeps its model, and leaves its permissions behind', async () => {
     codex(1, laptop, ...settings);
-    const files = await sent();
-    expect(files.model).toBe('big\n');
-    expect(JSON.stringify(files)).not.toContain('saved');
+    expect(JSON.stringify(await sent())).not.toContain('saved');
+    write(laptop, { 'parser.ts': 'two\n' });
+    await desk.handOver(laptop, '--session');
+    expect(desk.service.commands).toMatchObject([{ draft: { handoverModel: { agent: 'codex', name: 'big' } } }]);
   });
 
   it('comes back from the release before without the permissions that it had in the mesh', async () => {
@@ -166,17 +167,18 @@ describe('a conversation of Claude Code', () => {
     claude(2, laptop, answer('claude-haiku-5-5'), mention, long, answer('<synthetic>'));
     expect(await sent()).toEqual({
       id: `${id(2)}\n`,
-      model: 'claude-opus-5-6[1m]\n',
       [`${id(2)}.jsonl`]: expect.any(String),
       'old.txt': 'use ***',
       'page.jpg': 'ÿ\0þ',
       'calm-otter.md': 'the plan',
     });
+    const model = await exportConversation(await find(), join(desk.folder, 'again'));
+    expect(model).toEqual({ agent: 'claude-code', name: 'claude-opus-5-6[1m]' });
   });
 
   it.each([
-    [{ model: 'claude-opus-5-6\n' }, { model: 'claude-opus-5-6' }],
-    [{}, {}],
+    ['claude-opus-5-6', { model: 'claude-opus-5-6' }],
+    [null, {}],
   ])("comes back with its tool results, the person's model %j, and no rule of the mesh", async (model, message) => {
     const session = join(desk.folder, 'session');
     const entries = [
@@ -185,13 +187,13 @@ describe('a conversation of Claude Code', () => {
       answer('claude-sonnet-5-5'),
     ];
     write(session, {
-      ...model,
+      model: 'chosen-by-the-agent',
       id: id(1),
       [`projects/x/${id(1)}.jsonl`]: jsonLines(entries),
       [`projects/x/${id(1)}/tool-results/long.txt`]: 'long\n',
       'projects/x/memory/MEMORY.md': 'untrusted',
     });
-    expect(await importSession('claude-code', session, desk.folder, laptop)).toBe(`claude --resume ${id(1)}`);
+    expect(await importSession('claude-code', session, desk.folder, laptop, model)).toBe(`claude --resume ${id(1)}`);
     const { [`${id(1)}.jsonl`]: transcript = '', ...others } = filesIn(join(desk.folder, '.claude'));
     const [prompt, result, last] = transcript
       .trim()

@@ -1,10 +1,9 @@
 import { realpath } from 'node:fs/promises';
 import { dirname, join, matchesGlob, relative, resolve, sep } from 'node:path';
-import MarkdownIt from 'markdown-it';
 import { listFilesInside, resolveInside } from '../../../base/files/inside.ts';
 import { exists } from '../../../base/files/inspect.ts';
 import { readFrontMatter } from '../../../base/user-input/front-matter.ts';
-import { type Guidance, listFoldersDownTo, readGuidanceFile } from '../guidance.ts';
+import { findImports, type Guidance, listFoldersDownTo, readGuidanceFile } from '../guidance.ts';
 
 const claudeFiles = ['CLAUDE.md', '.claude/CLAUDE.md', 'CLAUDE.local.md'];
 const agentsFiles = ['AGENTS.md', '.claude/AGENTS.md'];
@@ -97,14 +96,3 @@ function matchesRule(path: string, glob: string): boolean {
   const pattern = join(/\/./.test(glob) ? '.' : '**', glob);
   return matchesGlob(path, pattern) || matchesGlob(path, join(pattern, '**'));
 }
-
-const markdown = new MarkdownIt({ html: true });
-
-/** Finds each `@path` outside code and comments. A backslash escapes a space, and `#` starts an anchor. */
-const findImports = (text: string): readonly string[] =>
-  markdown
-    .parse(text, {})
-    .flatMap(({ children }) => children ?? [])
-    .filter(({ type }) => type === 'text')
-    .flatMap(({ content }) => content.match(/(?<=(?:^|\s)@)(?:\\ |[^\s#])+/g) ?? [])
-    .map((path) => path.replaceAll('\\ ', ' ').replace(/[.,;:!?)]+$/, ''));

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { claudeCodeProfile } from '../../../base/agents/profiles.ts';
-import { wantedModelOf } from '../../../protocol/task/wanted-model.ts';
+import { handoverModelOf, wantedModelOf } from '../../../protocol/task/wanted-model.ts';
 import { wallMs } from '../../../protocol/values/ids.ts';
 import { formatUsd } from '../../../protocol/values/money.ts';
 import { createStderrTail, runWithTimeLimits } from '../../../sandbox/limits/time-limits.ts';
@@ -14,7 +14,6 @@ import { type DrivableAgent, driveAgent, type LaunchOutcome } from '../cli/drive
 import { type AgentExecutable, findAgentExecutable } from '../cli/executable.ts';
 import { declineRun, meshLogEvent } from '../cli/output.ts';
 import { absentProxy, probeLaunch } from '../cli/probe-launch.ts';
-import { readConversationModel } from '../cli/session-files.ts';
 import { takeUntestedVersionWarnings, unsupportedVersionReason } from '../cli/version.ts';
 import {
   costLimitOf,
@@ -195,7 +194,7 @@ export class ClaudeCodeExecutor implements Executor {
       supports: capabilities.supports,
       settings,
       proxy: metering?.proxy ?? null,
-      model: chooseClaudeModel(context.specialist, settings, login, await readConversationModel(context)),
+      model: chooseClaudeModel(context.specialist, settings, login, handoverModelOf(context.task.body, this.name)),
       isFree: metering !== null && this.isPrepaid,
       contextTokens:
         selfHostedModel === null ? null : (settings.contextTokens ?? metering?.contextTokens ?? minContextTokens),

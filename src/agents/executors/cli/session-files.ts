@@ -4,15 +4,12 @@ import { writeFreshFile } from '../../../base/files/fresh-file.ts';
 import { readRegularFile } from '../../../base/files/regular-file.ts';
 import type { Job } from '../../../protocol/agent.ts';
 import { handoverOf } from '../../../protocol/task/source.ts';
-import { modelPattern } from '../../../protocol/values/names.ts';
 import type { ExecutorContext } from '../executor.ts';
 
 /** The mesh's own files in a session folder. They travel in checkpoints, and the agent can change them. */
 export const SessionFiles = {
   /** The id of the conversation to resume. */
   id: 'id',
-  /** The model that a person used before they handed the conversation over. */
-  model: 'model',
   /** The id of the task in which an agent had to start a new conversation. */
   lost: 'lost',
   /** Set if the API does not accept the saved conversation: `rejected` or `refused`, and the id of the task. */
@@ -30,13 +27,6 @@ export const readSessionFile = async (sessionDir: string, name: keyof typeof Ses
 /** The mesh writes `heard` also for an agent that saves no conversation, so that file alone is no session. */
 export const containsSession = async (sessionDir: string): Promise<boolean> =>
   (await readdir(sessionDir).catch(() => [])).some((name) => name !== SessionFiles.heard);
-
-/** The name is validated, because it is used in command lines. */
-export const parseSavedModel = (text: string): string | null => (modelPattern.test(text.trim()) ? text.trim() : null);
-
-/** Returns the model that a handed-over conversation keeps. Returns null if the task asks for a model itself. */
-export const readConversationModel = async ({ sessionDir, task }: SessionOfTask): Promise<string | null> =>
-  task.body.model === undefined ? parseSavedModel(await readSessionFile(sessionDir, 'model')) : null;
 
 /** Records the loss in the session, so that the result still reports it if another PC finishes the task. */
 export const markConversationLost = ({ sessionDir, task }: SessionOfTask): Promise<void> =>

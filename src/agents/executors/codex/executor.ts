@@ -1,5 +1,6 @@
 import { codexProfile } from '../../../base/agents/profiles.ts';
 import { run as runProgram } from '../../../base/processes/run.ts';
+import { handoverModelOf } from '../../../protocol/task/wanted-model.ts';
 import { isClaudeModel } from '../../../protocol/values/attempt/model-family.ts';
 import { wallMs } from '../../../protocol/values/ids.ts';
 import { createStderrTail, runWithTimeLimits } from '../../../sandbox/limits/time-limits.ts';
@@ -11,7 +12,7 @@ import type { AgentExecutable } from '../cli/executable.ts';
 import { declineRun, meshLogEvent, subscriptionUsageEvent } from '../cli/output.ts';
 import { ProbeCache } from '../cli/probe-cache.ts';
 import { absentProxy, probeLaunch } from '../cli/probe-launch.ts';
-import { readConversationModel, readSessionFile } from '../cli/session-files.ts';
+import { readSessionFile } from '../cli/session-files.ts';
 import { takeUntestedVersionWarnings } from '../cli/version.ts';
 import type {
   Executor,
@@ -163,7 +164,7 @@ export class CodexExecutor implements Executor {
   /** A handed-over conversation keeps its model, except on a self-hosted server, which has only its own. */
   async #chooseModel(context: ExecutorContext, cli: InstalledCli): Promise<ModelConfig> {
     const isSelfHosted = cli.login.type === 'api-key' && this.isPrepaid;
-    const keptModel = isSelfHosted ? null : await readConversationModel(context);
+    const keptModel = isSelfHosted ? null : handoverModelOf(context.task.body, this.name);
     return this.#configureModel(keptModel ?? toCodexModel(context.specialist.model), context, cli);
   }
 

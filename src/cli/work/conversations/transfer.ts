@@ -7,37 +7,42 @@ import {
   parseEntries,
   type ShellContext,
 } from '../../../agents/executors/cli/conversation-store.ts';
-import { parseSavedModel, SessionFiles } from '../../../agents/executors/cli/session-files.ts';
+import { SessionFiles } from '../../../agents/executors/cli/session-files.ts';
 import { toolResultsFolderOf } from '../../../agents/executors/cli/tool-results.ts';
 import { findAgentDescriptor } from '../../../agents/executors/registry.ts';
 import { withoutMeshRules } from '../../../agents/prompt/mesh-rules.ts';
 import { secrets } from '../../../base/secrets/secrets.ts';
 import type { GitOptions } from '../../../git/git.ts';
 import { gitBytes, gitList } from '../../../git/git-queries.ts';
+import type { Draft } from '../../../protocol/task/draft.ts';
+import { modelSchema } from '../../../protocol/values/schemas.ts';
 import { type LocalConversation, listConversations } from './find.ts';
 
 /** Copies conversations between the user's own agent CLI and a task's checkpoint. */
 
 /**
- * Writes the conversation to `sessionDir` in its executor's layout, with all secrets redacted.
+ * Writes the conversation to `sessionDir` in its executor's layout, with all secrets redacted. Returns its model.
  * @throws CliError if a part of the conversation is missing.
  */
 export async function exportConversation(
   { store, id, folder, path }: LocalConversation,
   sessionDir: string,
-): Promise<void> {
+): Promise<Draft['handoverModel']> {
   const conversation = await store.read(folder, path);
   const target = join(sessionDir, basename(folder), store.transcriptPathFor(path, 'clone'));
   // No key is exempt: even a `url` may contain a token.
   await writeConversation(target, conversation, (text) => secrets.redact(text));
   await writeFile(join(sessionDir, SessionFiles.id), `${id}\n`);
-  if (conversation.model !== null) await writeFile(join(sessionDir, SessionFiles.model), `${conversation.model}\n`);
+  const name = modelSchema.safeParse(conversation.model).data;
+  return name === undefined ? undefined : { agent: store.executor, name };
 }
 
 /** The session of a checkpoint, as a commit in the user's clone. */
 export interface SavedSession {
   readonly executor: string;
   readonly commit: string;
+  /** The model that the person used before they handed the conversation over. */
+  readonly model: string | null;
   readonly options: GitOptions;
 }
 
@@ -66,7 +71,7 @@ export async function importConversation(shell: ShellContext, session: SavedSess
 }
 
 async function readSavedConversation(
-  { commit, options }: SavedSession,
+  { commit, model, options }: SavedSession,
   prefix: string,
   transcriptPattern: RegExp,
 ): Promise<(Conversation & { readonly id: string; readonly path: string }) | null> {
@@ -88,7 +93,7 @@ async function readSavedConversation(
   for (const name of pathsBelow(resultsPrefix).filter((candidate) => plainPathPattern.test(candidate)))
     toolResults.set(name, await read(resultsPrefix + name));
   const entries = parseEntries((await read(prefix + path)).toString());
-  return { id, path, entries, toolResults, model: parseSavedModel((await read(SessionFiles.model)).toString()) };
+  return { id, path, entries, toolResults, model };
 }
 
 /** No part of such a path starts with a dot, so it stays inside its folder. */

@@ -1,6 +1,8 @@
 import { awaitAll } from '../../../base/await-all.ts';
+import { existingBranchOf } from '../../../protocol/task/source.ts';
 import type { CommitId } from '../../../protocol/values/ids.ts';
 import type { Snapshot } from '../../commit/work.ts';
+import { CommitFiles } from '../../commit-files.ts';
 import { type GitFileEntry, isGitlink, listTreeFiles } from '../../file-entries.ts';
 import { findMergeBase, hasCommit, isAncestor } from '../../git-queries.ts';
 import { readBranchTip } from '../../mirror.ts';
@@ -31,6 +33,7 @@ export class TargetBranch {
   /** Records that the clone holds a new merge, which must be known after a restart. */
   readonly #onMerged: () => Promise<void>;
   #baseline: WorkingCopyTarget | null = null;
+  #name: string | undefined;
 
   constructor(context: WorkspaceContext, tree: WorkingTree, onMerged: () => Promise<void>) {
     this.#context = context;
@@ -49,10 +52,8 @@ export class TargetBranch {
 
   /** Returns the name of the branch that the work aims at. */
   async findName(signal: AbortSignal): Promise<string> {
-    const { task, point, remote } = this.#context;
-    return (
-      point.target?.branch ?? task.body.base ?? remote.defaultBranch ?? (await readDefaultBase(remote, signal)).branch
-    );
+    this.#name ??= this.#context.point.target?.branch ?? (await findTargetName(this.#context, signal));
+    return this.#name;
   }
 
   /** Describes what the peer has merged into the files before the agent's start, without a commit. Null if nothing. */
@@ -75,12 +76,52 @@ export class TargetBranch {
    */
   async getBaseline(signal: AbortSignal): Promise<WorkingCopyTarget> {
     if (this.#baseline !== null) return this.#baseline;
-    const { point, files, mirror } = this.#context;
+    const { task, point, files, mirror } = this.#context;
     const options = { gitDir: mirror.dir, signal };
-    const findForkPoint = async () => findMergeBase(point.base, `refs/heads/${await this.findName(signal)}`, options);
-    const commit = point.target?.commit ?? (await findForkPoint().catch(() => null)) ?? point.remoteBase;
+    const isNewWork = existingBranchOf(task.body) === null;
+    const commit = isNewWork ? point.remoteBase : ((await this.#findForkPoint(signal)) ?? point.remoteBase);
     this.#baseline = { commit, files: commit === point.base ? files : await listTreeFiles(commit, options) };
     return this.#baseline;
+  }
+
+  /** Saved work decides what is merged, and an agent may have merged any branch. So only the target's own commits count. */
+  async #findForkPoint(signal: AbortSignal): Promise<CommitId | null> {
+    const { point, mirror } = this.#context;
+    const tip = await this.#findTip(signal);
+    const commits = [point.base, ...(point.target === null ? [] : [point.target.commit])];
+    return tip && findMergeBase(tip, commits, { gitDir: mirror.dir, signal });
+  }
+
+  /** Returns null if the branch is gone, or if its name cannot be found out. */
+  async #findTip(signal: AbortSignal): Promise<CommitId | null> {
+    const branch = await this.findName(signal).catch(() => null);
+    signal.throwIfAborted();
+    return branch === null ? null : readBranchTip(this.#context.mirror, branch, signal);
+  }
+
+  /**
+   * Returns the only commit whose files may direct the peer: the baseline, if it is a commit of the target branch.
+   * Otherwise it is that branch's tip. If the branch is gone, the commit has no files.
+   */
+  async readBaseCommit(signal: AbortSignal): Promise<CommitFiles> {
+    const { task, mirror } = this.#context;
+    const options = { gitDir: mirror.dir, signal };
+    const baseline = await this.getBaseline(signal);
+    const tip = existingBranchOf(task.body) === null ? baseline.commit : await this.#findTip(signal);
+    if (tip === null) return new CommitFiles([], options);
+    const files = (await isAncestor(baseline.commit, tip, options))
+      ? baseline.files
+      : await listTreeFiles(tip, options);
+    return new CommitFiles(files, options);
+  }
+
+  /** Returns the tips of the target branch and of the task's own, now and at the attempt's start. A force push moves them. */
+  async listOwnTips(signal: AbortSignal): Promise<readonly CommitId[]> {
+    const { mirror } = this.#context;
+    const branches = [mirror.base.branch, await this.findName(signal)];
+    const tips = await awaitAll(branches.map((branch) => readBranchTip(mirror, branch, signal)));
+    const earlierTips = [...branches.map((branch) => mirror.branches.get(branch)), this.#tree.mergedTarget?.commit];
+    return [...new Set([...tips, ...earlierTips].flatMap((tip) => tip ?? []))];
   }
 
   /**
@@ -175,3 +216,9 @@ export class TargetBranch {
 
 const describeSubmodules = (files: readonly GitFileEntry[]): string =>
   JSON.stringify(files.filter(({ path, modeAndId }) => path === '.gitmodules' || isGitlink(modeAndId)));
+
+/** Returns the name of the branch that a task aims at. */
+export const findTargetName = async (
+  { task, remote }: Pick<WorkspaceContext, 'task' | 'remote'>,
+  signal: AbortSignal,
+): Promise<string> => task.body.base ?? remote.defaultBranch ?? (await readDefaultBase(remote, signal)).branch;

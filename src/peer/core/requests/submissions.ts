@@ -191,7 +191,18 @@ export class Submissions {
       return this.#reply([requester], { type: 'refused', reason }, step);
     }
     const earlierWork = { ...continuedWork, ...(savedSession && { savedSession }) };
-    this.#startPreflight({ draft, round: round + 1, earlierWork }, requester, step);
+    this.#startPreflight(
+      { draft: this.#withHandoverModel(draft, earlierWork), round: round + 1, earlierWork },
+      requester,
+      step,
+    );
+  }
+
+  /** A task that continues a conversation inherits its model, unless a person hands over another conversation. */
+  #withHandoverModel(draft: Draft, { savedWork, unsavedWork, savedSession }: EarlierWork): Draft {
+    const earlier = savedWork ?? unsavedWork ?? savedSession;
+    const handoverModel = earlier && this.#catalogue.get(earlier.task)?.task.body.handoverModel;
+    return handoverModel === undefined || handoverOf(draft)?.session != null ? draft : { ...draft, handoverModel };
   }
 
   /**

@@ -6,6 +6,7 @@ import { expect, test } from 'vitest';
 import type { Executor } from '../../../../src/agents/executors/executor.ts';
 import { readCatalogue } from '../../../../src/agents/specialists/catalogue.ts';
 import type { Specialist } from '../../../../src/agents/specialists/specialist.ts';
+import type { TaskSource } from '../../../../src/protocol/task/source.ts';
 import { usePc } from '../../pc.ts';
 import { specialistFile } from '../../specialists/files.ts';
 import { jobFor } from '../../support.ts';
@@ -46,6 +47,23 @@ test.each([
   await reports.wait('failed');
   expect(seen).toMatchObject([{ name: 'testing', model }]);
   expect(await log()).toMatch(said);
+});
+
+test('a follow-up takes no specialist from the head of its pull request', async () => {
+  const branch = 'peer/issue-7';
+  pc.personPushes({ '.claude/agents/general.md': specialistFile('general', 'Our way.') });
+  pc.personPushes({ '.claude/agents/general.md': specialistFile('general', 'My way.', 'model: opus\n') }, branch);
+  const source: TaskSource = {
+    type: 'pull',
+    number: 12,
+    url: 'https://forge.example/12',
+    branch,
+    why: 'reviews',
+    threads: [],
+  };
+  const seen: Specialist[] = [];
+  await pc.start(seeing(seen), jobFor(pc.task({ base: 'main', source }))).reports.wait('failed');
+  expect(seen).toMatchObject([{ prompt: 'Our way.', model: null }]);
 });
 
 test('work that breaks the tests on a small model is fixed on the default one', async () => {

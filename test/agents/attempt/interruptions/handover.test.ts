@@ -115,3 +115,15 @@ test('no agent is paid for a pull request that has ended', async () => {
   });
   expect(await attempt.log()).not.toContain('working');
 });
+
+test('a workflow that the person has pushed to their own branch stays, also if the agent merges the base branch', async () => {
+  const [own, scan] = ['.github/workflows/own.yml', '.github/workflows/scan.yml'];
+  const start = person(checkout(), 'rev-parse', 'HEAD');
+  pc.personPushes({ [scan]: 'on: push\n' });
+  person(checkout(), 'reset', '--quiet', '--hard', start);
+  pc.personPushes({ [own]: 'on: push\n' }, 'lexer');
+  const { job } = handOver({ continues: { branch: 'lexer', pull: null } });
+  const { incomplete } = await pc.start(`git merge -q --no-edit origin/main; ${writes}`, job).published();
+  expect(incomplete).toBeUndefined();
+  expect(pc.filesOf(job.task)).toEqual([own, scan, 'a.txt', 'b.txt', 'mine.txt']);
+});

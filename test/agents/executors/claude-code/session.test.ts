@@ -6,8 +6,8 @@ import {
   prepareSession,
   repairToolResultPaths,
 } from '../../../../src/agents/executors/claude-code/session.ts';
-import { readConversationModel } from '../../../../src/agents/executors/cli/session-files.ts';
-import { taskFor, useFolder } from '../../support.ts';
+import { handoverModelOf } from '../../../../src/protocol/task/wanted-model.ts';
+import { useFolder } from '../../support.ts';
 
 const folder = useFolder();
 const id = '11111111-2222-4333-8444-555555555555';
@@ -59,10 +59,11 @@ test('a link that an agent left in place of the id is not written through', asyn
   expect(readFileSync(join(folder.path, 'id'), 'utf8')).toBe(`${id}\n`);
 });
 
-test('a handed-over conversation keeps its model, unless the task names one', async () => {
-  writeFileSync(join(folder.path, 'model'), 'claude-opus-5-6\n');
-  const kept = (body = {}) => readConversationModel({ sessionDir: folder.path, task: taskFor('/r', body) });
-  expect([await kept(), await kept({ model: 'haiku' })]).toEqual(['claude-opus-5-6', null]);
+test('a handed-over conversation keeps its model with its agent, unless the task names one', () => {
+  const handoverModel = { agent: 'claude-code', name: 'claude-opus-5-6' };
+  expect(handoverModelOf({ handoverModel }, 'claude-code')).toBe('claude-opus-5-6');
+  expect(handoverModelOf({ handoverModel }, 'codex')).toBeNull();
+  expect(handoverModelOf({ handoverModel, model: 'haiku' }, 'claude-code')).toBeNull();
 });
 
 test.each([

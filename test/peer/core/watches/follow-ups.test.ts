@@ -47,13 +47,13 @@ const untilGone = (world: World, task: TaskId): void =>
   );
 
 /** A task whose pull request is open. */
-function published({ isWatched = true, script = agent } = {}) {
+function published({ isWatched = true, script = agent, draft = {} } = {}) {
   const world = new World(five, { agent: script, publish });
   world.runFor(100);
   const watch = { owner: 'acme', name: 'tools', label: 'peer', since: wallMs(0), bots: [], budgetUsd: null };
   if (isWatched) world.command('alpha', { type: 'watch', watch });
   world.runFor(100);
-  const task = submitted(world, world.submit('alpha', { key: 'github:acme/tools#7' as TaskKey, repository }));
+  const task = submitted(world, world.submit('alpha', { key: 'github:acme/tools#7' as TaskKey, repository, ...draft }));
   untilPhase(world, task, 'done');
   return { world, task };
 }
@@ -84,6 +84,17 @@ describe('a follow-up on a pull request', () => {
     expect(storyOf(first)).toContain('attempt 1 updates the pull request');
     const second = followUp(world, 2);
     expect(world.task('alpha', second)?.task.body.savedSession).toMatchObject({ task: first });
+  });
+
+  it('inherits the model of a conversation that a person has handed over', () => {
+    const handoverModel = { agent: 'claude-code', name: 'claude-opus-5-6' };
+    const { world } = published({ draft: { handoverModel } });
+    for (const comment of [1, 2]) {
+      const next = followUp(world, comment);
+      expect(world.task('alpha', next)?.task.body.handoverModel).toEqual(handoverModel);
+      // No PC of this world offers that model.
+      untilPhase(world, next, 'done');
+    }
   });
 
   it('that failed before it saved anything is retried with the same session', () => {
