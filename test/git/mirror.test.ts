@@ -9,7 +9,6 @@ import { copyOtherRepositories, fetchOtherRepositories } from '../../src/git/oth
 import { findCaseTwins } from '../../src/git/remote/case-twins.ts';
 import { person, personPushes } from '../agents/support.ts';
 import { GitCalls } from '../support/git/git-calls.ts';
-import { waitFor } from '../support/wait.ts';
 import { agent, committed, requestFor, signal, useWorkspaces, workspacesIn } from './support.ts';
 
 const at = useWorkspaces();
@@ -98,13 +97,13 @@ describe('a mirror', () => {
     await refresh();
     using calls = new GitCalls();
     const countOf = (all: readonly string[], command: string) => all.filter((one) => one.startsWith(command)).length;
+    // This fetch begins at once. Without an `await`, it cannot end before the later requests, however fast git is.
     const first = refresh();
-    await waitFor('the first fetch', () => countOf(calls.take(), 'fetch') > 0);
     const tip = personPushes(at.folder, { 'later.txt': 'later\n' });
     const later = await Promise.all([refresh(), refresh(), refresh(), refresh('Basic other')]);
     await first;
     expect(later.map(({ base }) => base.commit)).toEqual([tip, tip, tip, tip]);
-    expect(countOf(calls.take(), 'fetch')).toBe(2);
+    expect(countOf(calls.take(), 'fetch')).toBe(3);
   });
 
   test('exists only once it is complete', async () => {
