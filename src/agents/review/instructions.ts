@@ -1,15 +1,19 @@
 /** A change must not instruct its own reviewer. So the reviewer's clone has the base commit's instructions and settings. */
 import { isMac } from '../../base/systems/macos.ts';
 import { type CommitFiles, isAtOrBelow, resolveInCommit } from '../../git/commit-files.ts';
-import { isSymlink } from '../../git/file-entries.ts';
+import { isAttributesFile, isSymlink } from '../../git/file-entries.ts';
 import type { FileReplacement } from '../../git/workspace/disposable-clone.ts';
 import { instructionsPattern } from '../../project/read/notable-changes.ts';
 import { findImports } from '../executors/guidance.ts';
 
 /** On a Mac's disk, an agent that opens `CLAUDE.md` also finds `claude.md`. */
 const pattern = new RegExp(instructionsPattern, isMac ? 'i' : '');
-/** With the slash, this also matches a link that is named like a folder of instructions, such as `.claude`. */
-const isInstruction = (path: string): boolean => pattern.test(path) || pattern.test(`${path}/`);
+/**
+ * With the slash, the pattern also matches a link that is named like a folder of instructions, such as `.claude`. Git's
+ * attributes count too, because `* -diff` would hide the change from `git diff`.
+ */
+const isInstruction = (path: string): boolean =>
+  pattern.test(path) || pattern.test(`${path}/`) || isAttributesFile({ path });
 
 /** Claude Code expands `@path` in these files, and in the files that they import. */
 const importingPattern = /(?:^|\/)(?:(?:AGENTS|CLAUDE)(?:\.\w+)?\.md$|\.claude\/rules(?:\/|$))/;

@@ -4,6 +4,7 @@ import { mkdir, mkdtemp, realpath, symlink, writeFile } from 'node:fs/promises';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { delimiter, dirname, isAbsolute, join, relative } from 'node:path';
 import { shellQuote } from '../../base/console-text.ts';
+import { clearWayInside } from '../../base/files/inside.ts';
 import { cleanUp } from '../../base/files/remove.ts';
 import { findNodeExecutable } from '../../base/processes/node-executable.ts';
 import { nodeMounts } from '../files/node-mounts.ts';
@@ -255,8 +256,7 @@ async function linkTools(roots: readonly string[], home: string, sandboxHome: st
     (root) => isWithin(root, home) && !roots.some((folder) => root.startsWith(`${folder}/`)),
   );
   for (const root of new Set(outermostRoots)) {
-    const link = join(sandboxHome, relative(home, root));
-    await mkdir(dirname(link), { recursive: true });
+    const link = clearWayInside(sandboxHome, relative(home, root));
     // Ignore errors: the sandbox home may already have config files at this path.
     await symlink(root, link).catch(() => {});
   }

@@ -38,7 +38,14 @@ describe.each([
   }
 
   test('gets no new instruction, hook or skill, although the change is published with them', async () => {
-    const added = ['.claude/settings.json', '.claude/skills/a/SKILL.md', '.mcp.json', 'CLAUDE.md', 'web/AGENTS.md'];
+    const added = [
+      '.claude/settings.json',
+      '.claude/skills/a/SKILL.md',
+      '.gitattributes',
+      '.mcp.json',
+      'CLAUDE.md',
+      'web/AGENTS.md',
+    ];
     const write = (path: string) => `mkdir -p "$(dirname ${path})"; echo author > ${path}`;
     const task = await review(`${[...added, 'plain/config.toml'].map(write).join('; ')}; ln -s plain .codex`);
     expect(readLines('files')).toEqual(['./a.txt:a', './plain/config.toml:author']);
