@@ -14,7 +14,7 @@ const migrationPattern =
   /(?:^|\/)(?:migrations|db\/(?:migrate|migration|changelog)|alembic\/versions)\/|(?:^|\/)drizzle\/.*\.sql$/i;
 /** The files from which agents take instructions, hooks and servers. */
 export const instructionsPattern =
-  /(?:^|\/)(?:(?:AGENTS|CLAUDE|GEMINI)(?:\.\w+)?\.md$|copilot-instructions\.md$|\.cursorrules$|\.mcp\.json$|\.(?:agents|claude|codex|cursor)\/)|\.instructions\.md$|^\.peer\/.*\.md$/;
+  /(?:^|\/)(?:(?:AGENTS|CLAUDE|GEMINI)(?:\.\w+)?\.md$|copilot-instructions\.md$|\.cursorrules$|\.mcp\.json$|opencode\.jsonc?$|\.(?:agents|claude|codex|cursor|opencode)\/|\.github\/(?:agents|hooks|skills)\/)|\.instructions\.md$|^\.peer\/.*\.md$/;
 
 const matchers: Readonly<Record<keyof NotableChanges, (path: string) => boolean>> = {
   dependencies: (path) =>

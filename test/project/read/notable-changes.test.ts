@@ -9,6 +9,7 @@ test.each([
     ['shop/migrations/0002_price.py', 'db/migrate/1_add.rb', 'alembic/versions/a1.py', 'drizzle/0001.sql'],
   ],
   ['instructions', ['AGENTS.md', 'web/CLAUDE.md', '.claude/skills/a/SKILL.md', '.github/copilot-instructions.md']],
+  ['instructions', ['opencode.json', '.opencode/plugins/a.ts', '.github/hooks/a.json']],
 ])('changed %s are recognized by their paths', (kind, paths) => {
   expect(findNotableChanges(['src/cart.js', ...paths])).toEqual({ [kind]: { first: paths[0], count: paths.length } });
 });
