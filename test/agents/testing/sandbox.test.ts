@@ -95,6 +95,7 @@ describe.skipIf(reason !== null)('tests in a sandbox', () => {
     const node = '#!/bin/sh\necho node 98';
     writeTree(home(), {
       '.cache/ms-playwright/chromium-1/chrome': 'true',
+      '.cache/ms-playwright/chromium-1/INSTALLATION_COMPLETE': '',
       '.nvm/versions/node/v98.1.0/bin/node': node,
     });
     const browsers = '~/.cache/ms-playwright';
