@@ -42,6 +42,11 @@ export const Exceptions = {
    * reach does the work again, and the person pays for both.
    */
   'moved-work': ['I33'],
+  /**
+   * A person cancels the task on the holder's PC, which can reach neither the other PCs nor the git server. Once its claim
+   * has expired, another PC starts again. When the PCs meet, the cancel stops that agent, or a result gets a warning.
+   */
+  'cancel-unheard': ['I33'],
   /** After a takeover, the checkpoint of a PC that was off wins. */
   'absent-checkpoint': ['I33'],
   /**
@@ -60,6 +65,8 @@ export const Exceptions = {
   'running-agent': ['I37'],
   /** The PC on which the request was typed has no internet, or sleeps or goes off within 50 s. */
   'request-unwritten': ['I39'],
+  /** Finished work has moved to a PC that can test or publish it. That PC repairs it with the models that it has. */
+  'moved-for-tests': ['I42'],
   /**
    * I17 does not hold beside the oldest release. I19 and I27 need version 0.4 on all PCs, and the simulator excuses
    * them beside any other version. A PC with 0.9.0 takes over no task whose model it lacks (I35), and blames a task for

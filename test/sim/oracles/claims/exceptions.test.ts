@@ -130,6 +130,16 @@ describe('I33: an attempt without the work of a holder that has woken', () => {
     expect(judge('I33', cut, ...late)).toBe('I33 moved-work');
   });
 
+  it('is excused after a cancel only if the PC that knows of it is offline', () => {
+    const phase = { name: 'cancelled', reason: 'a person asked', duplicateOf: null } as const;
+    const state = { ...assignedTo('alpha'), phase };
+    const cancel: Observation = { at: 60_005, peer: 'alpha', type: 'told-end', task: task.id, state };
+    const offline: Observation = { at: 60_001, peer: 'alpha', type: 'internet', isOnline: false };
+    const awake = history.filter(({ type }) => type !== 'peer');
+    expect(judge('I33', ...awake, offline, cancel)).toBe('I33 cancel-unheard');
+    expect([judge('I33', ...awake, cancel), judge('I33', ...awake, offline)]).toEqual(['violated', 'violated']);
+  });
+
   it('is excused if its own PC has just woken too', () => {
     expect(judge('I33', ...history, changes(59_000, 'beta', 'woke'), assigns(60_500))).toBe('I33 just-started');
   });

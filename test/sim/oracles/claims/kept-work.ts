@@ -1,5 +1,6 @@
 import type { ClaimHolder } from '../../../../src/protocol/coordination/claim.ts';
 import { requestOf } from '../../../../src/protocol/record.ts';
+import { isDuplicate } from '../../../../src/protocol/state.ts';
 import { defaultTiming } from '../../../../src/protocol/timing.ts';
 import { type BlobId, runIdOf, type TaskId } from '../../../../src/protocol/values/ids.ts';
 import { addUsd } from '../../../../src/protocol/values/money.ts';
@@ -70,6 +71,8 @@ export class SalvagedWork implements Observer {
   readonly #disturbed = new WeakSet<RunningAgent>();
   readonly #moved = new WeakSet<RunningAgent>();
   readonly #takenOver = new Set<TaskId>();
+  /** By peer and task. */
+  readonly #cancelled = new Set<string>();
   readonly #authors = new Map<BlobId, string>();
   readonly #savedAt = new Map<BlobId, number>();
   readonly #stoppedAt = new WeakMap<RunningAgent, number>();
@@ -96,6 +99,10 @@ export class SalvagedWork implements Observer {
         this.#authors.set(report.checkpoint.blob, peer);
         return;
       }
+      case 'told-end':
+        if (observation.state.phase.name === 'cancelled' && !isDuplicate(observation.state.phase))
+          this.#cancelled.add(`${observation.peer} ${observation.task}`);
+        return;
       case 'generation':
         if (observation.generation.forced) this.#takenOver.add(observation.task);
         return;
@@ -148,6 +155,8 @@ export class SalvagedWork implements Observer {
 
   #findException(stopped: RunningAgent, { at, peer, job }: ObservationOf<'agent-started'>): Exception | null {
     if (this.#disturbed.has(stopped)) return 'further-fault';
+    const isOffline = this.#agents.awakeSince(stopped.peer) > at;
+    if (isOffline && this.#cancelled.has(`${stopped.peer} ${stopped.job.task.id}`)) return 'cancel-unheard';
     // Such a PC may not know that the holder's attempt lapsed while it was away, and replaces it as in a failover.
     if (at - this.#agents.awakeSince(peer) < failoverMs && peer !== stopped.peer) return 'just-started';
     const wokeAt = this.#agents.awakeSince(stopped.peer);

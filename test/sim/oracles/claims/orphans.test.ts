@@ -65,6 +65,10 @@ describe('I35 (no task is left)', () => {
     const isBusy = { ...start, job: { ...start.job, task: other, run: runIdOf(other.id, 1) } };
     expect(breaks('I35', moves, isBusy, shows(1), shows(29), shows(31))).toBe(false);
     expect(breaks('I35', moves, isBusy, shows(31), shows(41))).toBe(true);
+    const hasFreeSlot = { ...isBusy, capacity: 2 };
+    expect(breaks('I35', moves, hasFreeSlot, shows(1), shows(11))).toBe(true);
+    const hasTestedIt = { ...moves, peer: 'beta' };
+    expect(breaks('I35', hasTestedIt, moves, isBusy, shows(1), shows(11))).toBe(true);
     expect([breaks('I35', moves, shows(1), shows(11)), breaks('I35', isBusy, shows(1), shows(11))]).toEqual([
       true,
       true,

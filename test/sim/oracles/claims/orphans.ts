@@ -38,6 +38,9 @@ export class NoTaskIsLeft implements Observer {
   /** By peer and run. */
   readonly #movedRuns = new Set<string>();
   readonly #movedAt = new Map<TaskId, number>();
+  /** By peer and task. */
+  readonly #movers = new Set<string>();
+  readonly #capacities = new Map<string, number>();
 
   constructor(report: Report, agents: RunningAgents) {
     this.#report = report;
@@ -47,6 +50,7 @@ export class NoTaskIsLeft implements Observer {
   see(observation: Observation): void {
     if (observation.type === 'peer' || observation.type === 'agent-started')
       this.#waitingSince.delete(observation.peer);
+    if (observation.type === 'agent-started') this.#capacities.set(observation.peer, observation.capacity);
     if (observation.type === 'peer') this.#pendingSince.delete(observation.peer);
     if (observation.type === 'agent-stopped' && observation.reason === 'moved') this.#onMoved(observation);
     if (observation.type === 'claim-written') this.#onClaim(observation);
@@ -58,6 +62,7 @@ export class NoTaskIsLeft implements Observer {
   #onMoved({ at, peer, run }: ObservationOf<'agent-stopped'>): void {
     this.#movedRuns.add(`${peer} ${run}`);
     this.#movedAt.set(taskOfRun(run), at);
+    this.#movers.add(`${peer} ${taskOfRun(run)}`);
   }
 
   #onClaim({ at, claim: { holder } }: ObservationOf<'claim-written'>): void {
@@ -70,6 +75,16 @@ export class NoTaskIsLeft implements Observer {
   /** W1: moved work waits for a busy PC that can test it. */
   #mayWaitForTarget(task: TaskId, at: number): boolean {
     return at - (this.#movedAt.get(task) ?? -Infinity) < defaultTiming.workMoveTimeoutMs;
+  }
+
+  /** Whether a PC in reach has not tested the moved work yet, and has no free slot for it. */
+  #hasBusyTarget(peer: string, task: TaskId, at: number): boolean {
+    return [...Map.groupBy(this.#agents.all, (agent) => agent.peer)].some(
+      ([target, agents]) =>
+        agents.length >= (this.#capacities.get(target) ?? 1) &&
+        !this.#movers.has(`${target} ${task}`) &&
+        this.#agents.areInReachSince(peer, target, at),
+    );
   }
 
   #checkCancels({ at, peer, tasks }: ObservationOf<'shows-open-tasks'>): void {
@@ -90,7 +105,7 @@ export class NoTaskIsLeft implements Observer {
     for (const { task } of tasks) {
       const author = authorRunOf(task.body)?.peer;
       if (author !== undefined && author !== peerIdOf(peer)) continue;
-      if (awake.length > 0 && this.#mayWaitForTarget(task.id, at)) continue;
+      if (this.#mayWaitForTarget(task.id, at) && this.#hasBusyTarget(peer, task.id, at)) continue;
       const isAtWork = awake.some(({ job }) => subjectOf(job.task) === subjectOf(task));
       const lacksModel = !this.#agents.hasModel(peer, task);
       if (!isIdle || isAtWork || (lacksModel && this.#agents.findPcWithModel(peer, task, at) !== undefined)) continue;

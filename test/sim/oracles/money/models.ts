@@ -146,11 +146,11 @@ export class NoNeedlessSubstitute implements Observer {
     if (observation.type !== 'agent-started') return;
     const { at, peer, job } = observation;
     const { agent, task } = job;
-    // Finished work moves to a PC that can test or publish it, whatever models that PC has.
-    if (agent === undefined || job.isMoved || hasModel(agent, task.body.model)) return;
+    if (agent === undefined || hasModel(agent, task.body.model)) return;
     const able = this.#findPcWithModel(peer, task, at);
     const text = `runs on ${agent}, although ${able} has ${task.body.model}`;
-    const exception = this.#olderPcs.includes(peer) ? 'older-release' : null;
+    const ofRelease = this.#olderPcs.includes(peer) ? 'older-release' : null;
+    const exception = job.isMoved ? 'moved-for-tests' : ofRelease;
     if (able !== undefined) this.#report({ invariant: 'I42', at, task: task.id, text, exception });
   }
 }
