@@ -32,7 +32,7 @@ export class Reporter {
   /** Sends the run's current state: its outcome, its publish request, or a heartbeat. */
   sendStatus(run: Run, step: Step): void {
     const { phase, progress } = run;
-    if (phase.name === 'reporting' && !mustWithhold(run, phase.end)) return this.#sendOutcome(run, phase.end, step);
+    if (phase.name === 'reporting' && !withholdsEnd(run)) return this.#sendOutcome(run, phase.end, step);
     if (phase.name === 'asking') return this.#sendPublishRequest(run, phase.request, step);
     this.#sendToLeader(run, { type: 'heartbeat', ...this.#commonFields(run), progress }, step);
   }
@@ -139,11 +139,11 @@ export class Reporter {
 }
 
 /**
- * C5: another PC may have finished the task during this PC's sleep. A question would then ask a person about finished
+ * C5: another PC may have continued the task during this PC's sleep. A question would then ask a person about outdated
  * work. A result needs no such wait, because the fence protects its pull request.
  */
-const mustWithhold = ({ isClaimUnread }: Run, { outcome }: RunEnd): boolean =>
-  isClaimUnread && outcome.type === 'failed' && outcome.takenBy === undefined;
+export const withholdsEnd = ({ isClaimUnread, phase }: Run): boolean =>
+  isClaimUnread && 'end' in phase && phase.end.outcome.type === 'failed' && phase.end.outcome.takenBy === undefined;
 
 /**
  * Returns the elapsed time by whichever clock advanced more. The monotonic clock alone is not enough, because it stops

@@ -70,6 +70,8 @@ export type RunEvent =
   | { readonly type: 'shutdown' }
   /** `unavailable`: the PC was paused or ran out of funds while the run waited for its claim. */
   | { readonly type: 'claim-lost' | 'unavailable'; readonly why: Cause }
+  /** Another PC holds the claim, and the run's question or failure has waited for that news since a sleep (C5). */
+  | { readonly type: 'end-overtaken'; readonly why: Cause }
   /** Another PC will test the finished work. */
   | { readonly type: 'moved'; readonly outcome: Outcome }
   /** A user takes over the work, or the PC has reached a usage or budget limit. */
@@ -106,6 +108,9 @@ export function nextPhase(phase: RunPhase, event: RunEvent, now: MonoMs): RunPha
     case 'claim-lost':
     case 'unavailable':
       return handOver(phase, 'displaced', { type: 'refused', why: event.why });
+    case 'end-overtaken':
+      if (!('end' in phase)) return phase;
+      return { ...phase, end: { outcome: { type: 'refused', why: event.why }, costUsd: phase.end.costUsd } };
     case 'moved':
       return handOver(phase, 'moved', event.outcome);
     case 'interrupted':

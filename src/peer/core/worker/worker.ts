@@ -16,7 +16,7 @@ import type { Step } from '../step/step.ts';
 import type { Catalogue, CatalogueEntry } from '../tasks/catalogue.ts';
 import type { Replication } from './checkpoint-replicator.ts';
 import { type AssignmentTerms, Jobs } from './jobs.ts';
-import { Reporter } from './reporter.ts';
+import { Reporter, withholdsEnd } from './reporter.ts';
 import { checkRunStatus, createRun, finalCostOf, lastCostOf, type Run, toClaimant, toRunEnd } from './run.ts';
 import { hasAgent, nextPhase, type RunEnd, type RunEvent, type RunPhase, stopReasonOf } from './run-phase.ts';
 import type { UsagePolicy } from './usage/usage-policy.ts';
@@ -140,7 +140,7 @@ export class Worker implements RunQueries {
 
   onClaimLost(id: RunId, why: Cause, step: Step): void {
     const run = this.#runs.get(id);
-    if (run !== undefined) this.#apply(run, { type: 'claim-lost', why }, step);
+    if (run !== undefined) this.#apply(run, { type: withholdsEnd(run) ? 'end-overtaken' : 'claim-lost', why }, step);
   }
 
   /**

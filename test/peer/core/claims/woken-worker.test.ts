@@ -104,6 +104,8 @@ describe.each([
     },
   ],
 ])('C5: a laptop that is %s, wakes without internet, and whose agent then asks a question', (_, prepare) => {
+  const question = { type: 'failed', reason: 'the agent asks', final: true, question: 'Why?', costUsd: 1 } as const;
+
   function sleepAtWork() {
     const home = new Household();
     const task = home.submit('laptop');
@@ -117,8 +119,7 @@ describe.each([
   function wakeAndAsk(home: Household, task: TaskId): void {
     home.server.mode = 'down';
     home.world.wake('laptop');
-    const report = { type: 'failed', reason: 'the agent asks', final: true, question: 'Why?', costUsd: 1 } as const;
-    home.world.input('laptop', { type: 'agent', run: runIdOf(task, 1), report });
+    home.world.input('laptop', { type: 'agent', run: runIdOf(task, 1), report: question });
     home.wait(3);
     expect(phaseAt(home.world, 'laptop', task)).toBe('assigned');
     home.server.mode = 'works';
@@ -131,6 +132,20 @@ describe.each([
     home.wait(20);
     expect(phaseAt(home.world, 'desktop', task)).toBe('done');
     wakeAndAsk(home, task);
+    const ends = home.world.observed.flatMap((one) => (one.type === 'told-end' ? one.state.phase.name : []));
+    expect([phaseAt(home.world, 'laptop', task), new Set(ends)]).toEqual(['done', new Set(['done'])]);
+  });
+
+  it("never shows the question if the desktop's agent holds the claim", () => {
+    const { home, task } = sleepAtWork();
+    if (!home.world.isUp('desktop')) home.world.start('desktop');
+    home.world.until("the desktop's agent", () => home.world.running('desktop').length > 0, 600_000);
+    home.server.mode = 'down';
+    home.world.wake('laptop');
+    home.world.input('laptop', { type: 'agent', run: runIdOf(task, 1), report: question });
+    home.wait(0.1);
+    home.server.mode = 'works';
+    home.wait(20);
     const ends = home.world.observed.flatMap((one) => (one.type === 'told-end' ? one.state.phase.name : []));
     expect([phaseAt(home.world, 'laptop', task), new Set(ends)]).toEqual(['done', new Set(['done'])]);
   });
