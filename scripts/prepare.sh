@@ -5,7 +5,7 @@ if ! [ -d node_modules/rolldown ]; then
   echo 'issue-mesh: the packages that build it are missing. This installs the `peer` command from its git URL:' >&2
   echo '    npm install -g --ignore-scripts "$(npm pack --quiet --foreground-scripts=false git+URL)"' >&2
   echo 'Or, in a clone:' >&2
-  echo '    npm ci && npm install -g --ignore-scripts "$(npm pack --quiet --foreground-scripts=false)"' >&2
+  echo '    npm ci && npm run install:peer' >&2
   exit 1
 fi
 # npm leaves out rolldown's native part if it takes the running Node for too old.

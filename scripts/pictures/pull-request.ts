@@ -35,8 +35,8 @@ export async function drawPullRequest(opened: DisposeStack): Promise<void> {
   await description.getByAltText('The shop').evaluate((image) => image.decode());
 
   const top = await page.locator('.issue-title-header').boundingBox();
-  // The picture ends with the result, because the tables below it would double its height.
-  const bottom = await description.locator('p', { hasText: 'Verified' }).first().boundingBox();
+  // The picture ends with the line that has the test count and the proof.
+  const bottom = await description.locator('summary', { hasText: /tests.*old code/ }).boundingBox();
   if (top === null || bottom === null) throw new Error('the page has no pull request');
   const clip = { x: 0, y: top.y - margin, width, height: bottom.y + bottom.height - top.y + 2 * margin };
   const small = execFileSync('pngquant', ['--nofs', '--speed=1', '-'], { input: await page.screenshot({ clip }) });

@@ -120,7 +120,10 @@ export async function drawScreen(opened: DisposeStack): Promise<string> {
   }
   await submit(7);
   await shows(/(?: 1\/1 .*){3}To review 3\n.*Working 3\n.*Waiting 1\n[^\n]* busy\n/s);
-  const svg = terminalSvg(run.screen, 'peer status');
+  // The picture ends above the details pane, which a new reader does not need.
+  const dividerRow = run.lines.findIndex((line) => line.startsWith('── '));
+  if (dividerRow < 0) throw new Error(`the screen has no details pane:\n${run.lines.join('\n')}`);
+  const svg = terminalSvg(run.screen, 'peer status', dividerRow);
   run.press('q');
   await run.ended();
   return svg;

@@ -10,11 +10,11 @@ const palette = [
 
 const [columnPx, linePx, marginPx, fontPx] = [8.4, 19, 16, 14];
 
-/** What the terminal shows now, as a picture. */
-export function terminalSvg(terminal: Terminal, title: string): string {
-  const [width, height] = [terminal.cols * columnPx + 2 * marginPx, terminal.rows * linePx + 2 * marginPx];
+/** What the terminal shows now in its first `rows`, as a picture. */
+export function terminalSvg(terminal: Terminal, title: string, rows = terminal.rows): string {
+  const [width, height] = [terminal.cols * columnPx + 2 * marginPx, rows * linePx + 2 * marginPx];
   const { active } = terminal.buffer;
-  const parts = Array.from({ length: terminal.rows }, (_, row) => {
+  const parts = Array.from({ length: rows }, (_, row) => {
     const line = active.getLine(active.viewportY + row);
     const cells = Array.from({ length: terminal.cols }, (_, column) => line?.getCell(column));
     return runsOf(cells.map((cell) => (cell === undefined ? { text: ' ', style: '' } : looksOf(cell)))).map((run) =>

@@ -190,13 +190,22 @@ describe.runIf(isLongRun)(isLongRun ? 'from a git repository, npm' : leftToLongR
     await works({ bin: join(prefix, 'bin', 'peer') }, env);
   });
 
+  it.for([oldest, newest])('of $name installs the program from a clone', async ({ program }, { skip }) => {
+    skip(program === null, 'this Node is not on this machine');
+    const at = mkdtempSync(join(folder, 'machine-'));
+    const prefix = join(at, 'prefix');
+    const env = emptyMachine(at, program ?? '');
+    await run('npm', ['config', 'set', 'prefix', prefix], { cwd: at, env });
+    git(at, 'clone', '--quiet', source, 'clone');
+    await run('sh', ['-c', 'npm ci && npm run install:peer'], { cwd: join(at, 'clone'), env });
+    await works({ bin: join(prefix, 'bin', 'peer') }, env);
+  });
+
   // Later versions of npm either build it or refuse all git repositories.
   it.skipIf(oldest.program === null)(`of ${oldest.name} says how to install the program globally`, async () => {
     const at = mkdtempSync(join(folder, 'machine-'));
     const install = installGlobally([spec], at, emptyMachine(at, oldest.program ?? ''));
     await expect(install).rejects.toThrow(installLine);
-    await expect(install).rejects.toThrow(
-      'npm ci && npm install -g --ignore-scripts "$(npm pack --quiet --foreground-scripts=false)"',
-    );
+    await expect(install).rejects.toThrow('npm ci && npm run install:peer');
   });
 });
