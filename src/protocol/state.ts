@@ -50,8 +50,8 @@ export const resultSchema = extensible({
   incomplete: z.literal(true).optional(),
   /** Whether the repository's checks passed. Absent or null if they prove nothing. */
   verified: z.boolean().nullable().optional(),
-  /** The PC that has run the checks, if another PC has ended the task. */
-  tester: peerIdSchema.optional(),
+  /** The PC that has run the checks, if another PC has ended the task. It is a `shortPeerId`, for lack of room. */
+  tester: z.string().max(16).optional(),
   /** Why the tests did not pass, if the change is not at fault. */
   testProblem: testProblemSchema.optional(),
   /** The ids of the test commands whose authors the result waits for (W6). */

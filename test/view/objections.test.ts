@@ -78,6 +78,23 @@ describe('a rejection', () => {
     );
   });
 
+  test.each<[string, Result, readonly string[]]>([
+    ['all its rows', {}, ['wait']],
+    ['no room for some rows', { omittedChecks: 1 }, ['rejection', 'wait']],
+    ['fewer tests', { removedTests: 1 }, ['rejection', 'wait']],
+  ])('by an install, and then a wait on that PC with %s (%j), leave %j', (_, fields, open) => {
+    const install: Result = { verified: false, checks: [row('npm ci', 'failed')] };
+    const later = { ...waits, checks: [row('npm test', 'passed')], ...fields };
+    expect(listOpen(['laptop', 1, install], ['laptop', 2, later])).toEqual(open);
+  });
+
+  test('of an older release gets the name of its PC from the electors', () => {
+    const { steps } = workOf(['desktop', 1, { ...fails, details: {} }], ['laptop', 2, passes]);
+    const electors = [{ peer: peerIdOf('desktop'), name: 'desktop', reachable: true }];
+    const head = piecesOfWork(steps.map((one) => ({ ...one, electors })))[0]?.head;
+    expect(head && verdictText(head)).toMatch(/^failed on desktop/);
+  });
+
   test('keeps a head that has passed elsewhere from being verified, and names its PC', () => {
     const work = workOf(['desktop', 1, fails], ['laptop', 2, passes]);
     expect([work.head?.verdict, needsFix(work), findMergeReason(work)]).toEqual(['unverified', false, 'awaits-author']);
@@ -140,6 +157,18 @@ describe('a wait', () => {
     const work = workOf(['laptop', 1, { ...waits, removedTests: 2 }], ['desktop', 1, asAuthor(passes)]);
     expect([work.head?.verdict, work.concerns.map(({ key }) => key)]).toEqual(['unverified', ['removed-tests']]);
     expect(piecesOfWork(work.steps)[0]?.concerns).toEqual(work.concerns);
+  });
+
+  test("keeps that removal after its author's pass of a later commit, until another PC has counted again", () => {
+    const removal: Run = ['laptop', 1, { ...waits, removedTests: 2 }];
+    const keysOf = (...runs: readonly Run[]) => workOf(removal, ...runs).concerns.map(({ key }) => key);
+    expect(keysOf(['desktop', 2, asAuthor(passes)])).toEqual(['removed-tests']);
+    expect(keysOf(['laptop', 2, waits], ['desktop', 2, asAuthor(passes)])).toEqual([]);
+  });
+
+  test('whose ids an older PC has dropped is not answered by a PC without commands', () => {
+    const dropped = { ...waits, awaitedCommands: [] };
+    expect(listOpen(['laptop', 1, dropped], ['tower', 1, { ...passes, commandsDigest: 0 }])).toEqual(['wait']);
   });
 
   test('does not hide the removal of a test that has failed', () => {

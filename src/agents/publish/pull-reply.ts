@@ -14,7 +14,7 @@ import { acquireGrant, type PublisherDeps } from './publisher.ts';
 import {
   findHoldReason,
   formatOmissions,
-  isPassContested,
+  listUnansweredObjections,
   toVerdictSection,
   type WorkDescription,
 } from './pull-request-text.ts';
@@ -115,8 +115,8 @@ async function send(
   const { job, forge } = deps;
   const { pull, isAdopted } = target;
   const { commit, description, hasVerdict } = work;
-  const isVerified =
-    hasVerdict && toVerifiedFlag(description.verdict) === true && !isPassContested(job.task, description.verdict);
+  const isContested = listUnansweredObjections(job.task, description.verdict).length > 0;
+  const isVerified = hasVerdict && toVerifiedFlag(description.verdict) === true && !isContested;
   const isReady = isVerified && !isAdopted && findHoldReason(description) === null;
   // What only describes a pushed commit is true even if this attempt has lost the task.
   if (replies.length > 0 || isReady) await acquireGrant(deps, 'open', commit, commit);

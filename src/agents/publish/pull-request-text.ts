@@ -7,9 +7,10 @@ import type { FilteredFile } from '../../git/commit/checks/filters.ts';
 import { type ExcludedChanges, submodulesFile } from '../../git/commit/workflows.ts';
 import { holdCauseOfVerdict, isChangeAtFault, type Verdict } from '../../project/judge/verdict.ts';
 import type { Task } from '../../protocol/record.ts';
-import { existingBranchOf, rejectingPcOf } from '../../protocol/task/source.ts';
+import { existingBranchOf, openObjectionsOf } from '../../protocol/task/source.ts';
 import { type CommitId, shortTaskId } from '../../protocol/values/ids.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
+import type { Objection } from '../../view/concerns/objections.ts';
 import { formatIssueLine, takePartOf } from '../description/issue-line.ts';
 import { type AgentOutput, noOutput } from '../description/output.ts';
 import {
@@ -130,22 +131,27 @@ function shortenToFit(parts: readonly string[], room: number): readonly string[]
   return kept;
 }
 
-/** Whether the checks pass here, but another PC has found a bug and has not confirmed its fix (W7). */
-export function isPassContested({ body }: Task, { type, tester }: Verdict): boolean {
-  const rejectingPc = rejectingPcOf(body);
-  return type === 'passed' && tester !== undefined && rejectingPc !== undefined && rejectingPc !== tester;
+/** Returns the objections that stay open although the checks pass here (W7). */
+export function listUnansweredObjections({ body }: Task, verdict: Verdict): readonly Pick<Objection, 'type'>[] {
+  const { type, tester, testCommands } = verdict;
+  const { rejectedBy = [], awaited = [] } = openObjectionsOf(body) ?? {};
+  if (type !== 'passed' || tester === undefined) return [];
+  return [
+    ...rejectedBy.filter((peer) => peer !== tester).map(() => ({ type: 'rejection' }) as const),
+    ...awaited.filter((id) => !testCommands?.ids.includes(id)).map(() => ({ type: 'wait' }) as const),
+  ];
 }
 
 /** Says what holds only for this commit. */
 export function toVerdictSection(task: Task, commit: CommitId, description: WorkDescription): VerdictSection {
   const { body } = task;
   const { verdict, rebasedOntoBranch, mergedBaseBranch, lacksSignature, lacksSignOff } = description;
-  const isContested = isPassContested(task, verdict);
+  const objections = listUnansweredObjections(task, verdict);
   const paragraphs = [
     formatVerdictSection(verdict, commit, body.repository, {
       omissions: toOmissionFindings(description.omissions),
       hasEarlierResults: existingBranchOf(body) !== null,
-      isContested,
+      objections,
     }) ?? 'Not verified.',
     isChangeAtFault(verdict) &&
       `To ask the agent for a fix, comment \`/peer\` followed by a hint.${formatWatchCondition(body)}`,
@@ -161,7 +167,7 @@ export function toVerdictSection(task: Task, commit: CommitId, description: Work
   ).join('\n\n');
   return {
     commit,
-    verdict: verdict.type === 'not-run' || cause === 'author' || isContested ? 'unverified' : verdict.type,
+    verdict: verdict.type === 'not-run' || cause === 'author' || objections.length > 0 ? 'unverified' : verdict.type,
     cause,
     text,
   };

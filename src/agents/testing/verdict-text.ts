@@ -24,8 +24,9 @@ import { formatWithFolder } from '../../project/pipeline.ts';
 import { type CheckRow, isNamedWithStep } from '../../protocol/checks.ts';
 import { formatRepository, type Repository } from '../../protocol/task/repository.ts';
 import { addsNoFailure } from '../../protocol/watching/merging.ts';
-import { describeRemovedTests, openRejectionText, type ResultFindings } from '../../view/concerns/concern-text.ts';
+import { describeObjections, describeRemovedTests, type ResultFindings } from '../../view/concerns/concern-text.ts';
 import { listAlertTexts, listConcerns } from '../../view/concerns/concerns.ts';
+import type { Objection } from '../../view/concerns/objections.ts';
 import { formatCheckTable } from '../../view/report/check-table.ts';
 import {
   checkResultText,
@@ -264,8 +265,8 @@ interface MergeFacts {
   readonly mustPass?: boolean;
   /** Set if the branch may have had failing tests before this task. Nobody can then accept a loss of tests. */
   readonly hasEarlierResults?: boolean;
-  /** Set if a pass does not verify the commit, because another PC has found a bug. */
-  readonly isContested?: boolean;
+  /** The objections because of which a pass does not verify the commit. */
+  readonly objections?: readonly Pick<Objection, 'type'>[];
 }
 
 /**
@@ -276,7 +277,7 @@ export function formatVerdictSection(
   verdict: Verdict,
   commit: string,
   repository: Repository,
-  { omissions, mustPass, hasEarlierResults, isContested }: MergeFacts = {},
+  { omissions, mustPass, hasEarlierResults, objections = [] }: MergeFacts = {},
 ): string | null {
   const { type, base, oldTests, environment = [], hasEmptyDatabase } = verdict;
   const reason = type === 'passed' ? '' : unverifiedReasonOf(verdict);
@@ -284,10 +285,11 @@ export function formatVerdictSection(
   const rows = toCheckRows(verdict);
   const commits = base && rows.length > 0 && `${commit.slice(0, 10)} together with ${describeBase(base)}`;
   const unverified = isChangeAtFault(verdict) ? `**Not ready: ${reason}.**` : `Not verified: ${reason}.`;
+  const contested = objections.length > 0 && `Not verified yet. ${describeObjections(objections)}`;
   const heading =
-    type === 'passed' && !isContested
+    type === 'passed' && !contested
       ? [commits ? `Verified: ${commits}.` : 'Verified.']
-      : [isContested ? `Not verified yet. ${openRejectionText}` : unverified, commits && `Checked: ${commits}.`];
+      : [contested || unverified, commits && `Checked: ${commits}.`];
   const notes = [
     describeEnvironment(environment),
     ...describeOthers(verdict),

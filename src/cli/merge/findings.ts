@@ -283,6 +283,8 @@ function listWarnings(state: ReviewState): readonly Finding[] {
         'request-ignored': () => [toIgnoredRequestWarning(text)],
         'open-objection': () => toObjectionWarnings(work, pull.head),
       };
+      // While the mesh can ask that PC, it lists no warning, and a first approval is enough.
+      if (key === 'open-objection' && isAskingPc(work)) return [];
       const isUnlisted = (key === 'request-ignored' || key === 'open-objection') && !keyed[key]().every(isListed);
       return level === 'failure' ? [] : { label: level, text, ...(isUnlisted && { needsSecondApproval: true }) };
     }),
@@ -322,11 +324,14 @@ const reasonsFoundAnew: readonly MergeReasonType[] = [
   'merging',
 ];
 
+const isAskingPc = ({ pull }: Work): boolean =>
+  pull !== null && ['awaits-author', 'approved-awaits-author'].includes(polledReasonOf(pull) ?? '');
+
 function describeWaitForPc({ head, concerns }: Work): string | undefined {
   if (head === null || !hasConcern(concerns, 'open-objection'))
     return head?.wait && `for ${awaitedPcsText(settingsNotesOf(head))} to test the change`;
   const pcs = objectingPcsText(head.objections);
-  return `for ${pcs} to test the change. If ${pcs} is off or gives no result, accepting the warning merges without that test`;
+  return `for ${pcs} to test the change. If ${pcs} is off or gives no result, you can accept a warning to merge without that test`;
 }
 
 function listPolledReason({ work, lacksReview }: ReviewState): readonly Finding[] {

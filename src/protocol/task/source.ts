@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { type Checkpoint, checkpointSchema } from '../checkpoint.ts';
 import { extensible } from '../values/bounds.ts';
-import { type PeerId, peerIdSchema, wallMsSchema } from '../values/ids.ts';
+import { peerIdSchema, wallMsSchema } from '../values/ids.ts';
 import { Limits } from '../values/limits.ts';
 import { TriggerEvents } from '../values/names.ts';
 import { openEnum, openUnion } from '../values/newer.ts';
@@ -36,6 +36,18 @@ export const FollowUpReasons = ['reviews', 'checks', 'conflict', 'recheck'] as c
 
 const branchSchema = z.string().min(1).max(250);
 
+/** How many rejections, and how many waits, a task names. */
+export const maxNamedObjections = 8;
+
+/** The objections that are open when a task is submitted (W7). Only a pass that answers all of them verifies the branch. */
+const openObjectionsSchema = z.object({
+  /** The PCs that have rejected the work, the newest last. */
+  rejectedBy: z.array(peerIdSchema).max(maxNamedObjections),
+  /** The ids of the test commands that the work waits for. */
+  awaited: z.array(z.int().nonnegative()).max(maxNamedObjections),
+});
+export type OpenObjections = z.infer<typeof openObjectionsSchema>;
+
 /** A published branch that a task adds its commits to. */
 export const continuedBranchSchema = z.object({
   branch: branchSchema,
@@ -49,8 +61,7 @@ export const continuedBranchSchema = z.object({
   onlyTests: z.literal(true).optional(),
   /** Set beside `onlyTests` if the branch waits for this PC. */
   author: authorRunSchema.optional(),
-  /** The PC whose rejection is open (W7). The pass of another PC does not verify the branch. */
-  rejectedBy: peerIdSchema.optional(),
+  objections: openObjectionsSchema.optional(),
   /** Set if the agent must also resolve a conflict with the task's `base`. An older peer leaves that to a repair. */
   hasConflict: z.literal(true).optional(),
 });
@@ -114,9 +125,8 @@ export const knownSourceSchema = z.discriminatedUnion('type', [
     hasConflict: z.literal(true).optional(),
     /** Set on the recheck of a pull request that waits for this PC. */
     author: authorRunSchema.optional(),
-    /** As in `continuedBranchSchema`. */
-    rejectedBy: peerIdSchema.optional(),
-    /** Set on a repair if that PC has rejected the work more than once. It may be the only PC that shows the bug. */
+    objections: openObjectionsSchema.optional(),
+    /** Set on a repair if the last rejecting PC has rejected the work before. It may be the only PC that shows the bug. */
     isRejectedAgain: z.literal(true).optional(),
     /** Set if a review bot's threads have started the follow-up. */
     isFromBot: z.literal(true).optional(),
@@ -182,8 +192,8 @@ export function isRetest({ source, answers }: { readonly source: TaskSource; rea
   return answers === undefined && (onlyTests ?? author) !== undefined;
 }
 
-export const rejectingPcOf = ({ source }: { readonly source: TaskSource }): PeerId | undefined =>
-  source.type === 'pull' ? source.rejectedBy : source.continues?.rejectedBy;
+export const openObjectionsOf = ({ source }: { readonly source: TaskSource }): OpenObjections | undefined =>
+  source.type === 'pull' ? source.objections : source.continues?.objections;
 
 /** A branch that exists before the task does, and gets the task's commits. */
 export interface ExistingBranch extends Pick<ContinuedBranch, 'branch' | 'pull'> {

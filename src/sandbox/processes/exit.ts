@@ -1,7 +1,5 @@
 import type { CheckCause } from '../../protocol/check-causes.ts';
 
-export type ExceededLimit = CheckCause;
-
 /** How a command ended. The supervisor, a helper process that runs the command, reports this to the peer. */
 export type CommandExit =
   | {

@@ -1,4 +1,5 @@
 /** Says how the open objections of a piece of work get their answer (rule W7 in docs/internals/protocol.md). */
+import { maxNamedObjections, type OpenObjections } from '../../protocol/task/source.ts';
 import type { AuthorRun } from '../../protocol/task/test-commands.ts';
 import type { PeerId } from '../../protocol/values/ids.ts';
 import type { Head } from '../head.ts';
@@ -70,6 +71,16 @@ export function chooseNextAnswer(work: WorkFacts | null, testers: readonly Teste
   return { type: head.wait.commands.every(hasAuthor) ? 'away' : 'any-pc' };
 }
 
-/** Returns the newest open rejection. A task that adds a commit must know it, so that it does not say "Verified". */
-export const findOpenRejection = (work: WorkFacts | null): Extract<Objection, { type: 'rejection' }> | undefined =>
-  work?.head?.objections.findLast((objection) => objection.type === 'rejection');
+/** A task that adds a commit must know the open objections, so that it does not say "Verified". */
+export function toOpenObjections(work: WorkFacts | null): OpenObjections | undefined {
+  const objections = work?.head?.objections ?? [];
+  if (objections.length === 0) return undefined;
+  return {
+    rejectedBy: objections.flatMap((one) => (one.type === 'rejection' && one.peer) || []).slice(-maxNamedObjections),
+    awaited: objections.flatMap((one) => (one.type === 'wait' ? one.command : [])).slice(-maxNamedObjections),
+  };
+}
+
+/** Whether the PC of the newest rejection has rejected the work before. */
+export const isRejectedAgain = (work: WorkFacts | null): boolean =>
+  work?.head?.objections.findLast((one) => one.type === 'rejection')?.isRepeated === true;

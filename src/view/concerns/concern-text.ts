@@ -40,7 +40,7 @@ export function describeFailure(head: ResultFindings | null): string {
   }[cause];
 }
 
-export const openRejectionText =
+const openRejectionText =
   'The checks have failed on one PC, and have not passed there since. A pass on another PC does not show a fix, because that PC may run fewer tests.';
 
 const openWaitText = 'The test command that the pull request has waited for has given no result.';

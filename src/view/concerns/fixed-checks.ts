@@ -16,17 +16,15 @@ export function isFixedBy(step: TaskJson, later: TaskJson | null, steps: readonl
   if (classifyResult(step.result) !== 'failed' || step.result?.failedTests !== undefined || failed.length === 0)
     return false;
   if (mayOmitFailures(step)) return false;
-  const { checks = [], omittedChecks, isUpdateBuilt } = later?.result ?? {};
+  const { checks = [], isUpdateBuilt } = later?.result ?? {};
   // A command that failed earlier may be missing from `checks`. Either it is an install command, which is listed only
   // when it fails, or an agent has deleted the check. So a missing command counts as fixed only if the build has passed
   // (so the install worked) and no agent has pushed (so no agent deleted the check).
   const hasInstalled = isUpdateBuilt === true && steps.every(isRecheck);
-  // A command may also be missing because a result had no room for it, or for its whole name.
-  const isAbridged = omittedChecks !== undefined || [...failed, ...checks].some(({ command }) => /^$|…/.test(command));
   return failed.every(({ command }) => {
     const rows = checks.filter((check) => isRowOf(check, command));
     return rows.length === 0
-      ? hasInstalled && !isAbridged
+      ? hasInstalled && !isAbridged(failed, later?.result ?? null)
       : rows.every(({ result, tests }) => result === 'passed' && !tests);
   });
 }
@@ -35,14 +33,23 @@ export function isFixedBy(step: TaskJson, later: TaskJson | null, steps: readonl
 const mayOmitFailures = ({ result }: TaskJson): boolean =>
   result?.omittedChecks !== undefined && !result.checks?.some((check) => harmlessResults.includes(check.result));
 
-/** Whether the checks that failed in `step` pass in a later result of the same PC, which waits for another command. */
-export function isFixedBesideWait(step: TaskJson, later: TaskJson): boolean {
+/** Whether the checks that failed in `step` are fixed in a later result of the same PC, which waits for another command. */
+export function isFixedBesideWait(step: TaskJson, { result }: TaskJson): boolean {
   const failed = listFailedRows(step);
-  const passes = ({ command }: CheckRow): boolean => {
-    const rows = later.result?.checks?.filter((row) => isRowOf(row, command)) ?? [];
-    return rows.length > 0 && rows.every(({ result }) => result === 'passed' || result === 'fails-on-base');
-  };
-  return (
-    classifyResult(later.result) === 'waiting' && !mayOmitFailures(step) && failed.length > 0 && failed.every(passes)
-  );
+  if (result === null || classifyResult(result) !== 'waiting' || mayOmitFailures(step) || failed.length === 0)
+    return false;
+  const { checks = [], removedTests } = result;
+  // An install has a row only when it fails. Without the wait, this result would be a pass, which needs no row either.
+  const hasPassed = checks.some((check) => check.result === 'passed') && removedTests === undefined;
+  return failed.every(({ command }) => {
+    const rows = checks.filter((row) => isRowOf(row, command));
+    return rows.length === 0
+      ? hasPassed && !isAbridged(failed, result)
+      : rows.every((row) => row.result === 'passed' || row.result === 'fails-on-base');
+  });
 }
+
+/** Whether a command may be missing because a result had no room for it, or for its whole name. */
+const isAbridged = (failed: readonly CheckRow[], later: TaskJson['result']): boolean =>
+  later?.omittedChecks !== undefined ||
+  [...failed, ...(later?.checks ?? [])].some(({ command }) => /^$|…/.test(command));

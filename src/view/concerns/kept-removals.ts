@@ -4,19 +4,29 @@ import type { TaskJson } from '../task-json.ts';
 
 /**
  * A commit may remove tests and wait for an author. That PC runs only its own command, which may lack those tests. So its
- * results for the commit inherit the removal. `steps` are oldest first.
+ * results inherit the removal, on later commits until another PC has counted the tests again. `steps` are oldest first.
  */
 export function withKeptRemovals(steps: readonly TaskJson[]): readonly TaskJson[] {
   const waiting = steps.filter(({ result }) => result?.removedTests && classifyResult(result) === 'waiting');
   if (waiting.length === 0) return steps;
-  return steps.map((step) => {
-    const { commit, commandsDigest } = step.result ?? {};
-    const isAwaited = (command: number): boolean => digestOfAuthor(command) === commandsDigest;
-    const source = waiting.findLast(
-      ({ result }) => result?.commit === commit && result?.awaitedCommands?.some(isAwaited),
-    );
+  return steps.map((step, index) => {
+    const source = waiting.findLast((one) => {
+      if (!isByAuthor(step, one)) return false;
+      if (one.result?.commit === step.result?.commit) return true;
+      const start = steps.indexOf(one);
+      return start < index && !steps.slice(start + 1, index).some((later) => countsAgain(later, one));
+    });
     return source === undefined ? step : withRemovalOf(source, step);
   });
+}
+
+const isByAuthor = ({ result }: TaskJson, waiting: TaskJson): boolean =>
+  waiting.result?.awaitedCommands?.some((command) => digestOfAuthor(command) === result?.commandsDigest) === true;
+
+function countsAgain(step: TaskJson, waiting: TaskJson): boolean {
+  const { result } = step;
+  if (result === null || result.commit === waiting.result?.commit || isByAuthor(step, waiting)) return false;
+  return ['passed', 'removed', 'waiting'].includes(classifyResult(result));
 }
 
 function withRemovalOf({ result: waiting }: TaskJson, step: TaskJson): TaskJson {

@@ -108,7 +108,8 @@ function answersWait(step: TaskJson, { step: waiting, command }: Extract<Objecti
   if (step.result === null || digest === undefined) return false;
   if (digest === digestOfAuthor(command)) return isConclusive(step.result);
   const sameDigests = [
-    digestOf({ ids: awaitedBy(waiting).toSorted((a, b) => a - b), isOnly: false }),
+    // Without the ids, this would be the digest of a PC that has no command at all.
+    command === noCommand ? undefined : digestOf({ ids: awaitedBy(waiting).toSorted((a, b) => a - b), isOnly: false }),
     // An older release does not say whose verdict moved work has.
     waiting.attempts.some(hasMovedWork) ? undefined : digestOfTester(waiting),
   ];

@@ -230,9 +230,12 @@ function chooseTests(
   { testProblem }: TaskResult,
   reply: PersonReply,
 ): Partial<ContinuedBranch> {
-  if (reply.text !== '') return objection?.rejectedBy ? { rejectedBy: objection.rejectedBy } : {};
-  if (objection) return { ...objection, testsFirst: true, onlyTests: true };
-  return testProblem !== undefined && testProblem.code !== 'removed' ? { testsFirst: true } : {};
+  const isBare = reply.text === '';
+  if (objection) {
+    const { objections, retest } = objection;
+    return { objections, ...(isBare && retest && { ...retest, testsFirst: true, onlyTests: true }) };
+  }
+  return isBare && testProblem !== undefined && testProblem.code !== 'removed' ? { testsFirst: true } : {};
 }
 
 /** The words of a bare command, such as `/peer continue`, count only as an answer. `/peer approve` then says yes. */

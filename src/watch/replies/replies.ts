@@ -16,8 +16,9 @@ import { endOf, interruptionOf, storedReasons } from '../../protocol/task-end.ts
 import type { TaskId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { promptKey } from '../../protocol/values/task-key.ts';
-import { findOpenRejection, findRetryRun } from '../../view/concerns/answers.ts';
-import { piecesOfWork, workWithStep } from '../../view/work.ts';
+import { findRetryRun, toOpenObjections } from '../../view/concerns/answers.ts';
+import { removesTests } from '../../view/head.ts';
+import { needsFix, piecesOfWork, workWithStep } from '../../view/work.ts';
 import { historyOf, passagesWithNotes } from '../conversation/history.ts';
 import { withQuote } from '../conversation/notes.ts';
 import type { Post } from '../conversation/posts.ts';
@@ -77,10 +78,12 @@ export class Replies {
       .tasks()
       .filter(({ task, state }) => workIdOf(task.body, state) === id);
     const work = workWithStep(piecesOfWork(tasks.map((task) => this.#mesh.toJson(task))), named.task.id);
-    if (!work?.head?.objections.length) return undefined;
+    const objections = toOpenObjections(work ?? null);
+    if (!work?.head || objections === undefined) return undefined;
+    // No test could bring back a test that was removed because it had failed.
+    if (removesTests(work.head) && needsFix(work)) return { objections };
     const author = findRetryRun(work, this.#mesh.listTesters(named.task.body.repository));
-    const rejectedBy = findOpenRejection(work)?.peer;
-    return { ...(author && { author }), ...(rejectedBy && { rejectedBy }) };
+    return { objections, retest: { ...(author && { author }) } };
   }
 
   send(task: TaskId | null, reply: PersonReply): Promise<ReplyOutcome> {

@@ -4,7 +4,7 @@ import { conversationOf } from '../../protocol/conversation/conversation.ts';
 import { findPlan } from '../../protocol/conversation/plan.ts';
 import { makesParts } from '../../protocol/parts/orders.ts';
 import { isDuplicate } from '../../protocol/state.ts';
-import { type ContinuedBranch, handoverOf } from '../../protocol/task/source.ts';
+import { type ContinuedBranch, handoverOf, type OpenObjections } from '../../protocol/task/source.ts';
 import { endOf, questionOf } from '../../protocol/task-end.ts';
 import type { TaskId } from '../../protocol/values/ids.ts';
 import { findWatchOf, type Watch } from '../../protocol/watching/watch.ts';
@@ -30,11 +30,17 @@ export interface WorkState extends Lineage<KnownTask> {
   readonly hasPersonsCommits: boolean;
   /** Set if an older PC would delete the saved work of a task that is ended while it waits. */
   readonly losesWorkOnCancel?: boolean;
-  /** Set while the published work has an open objection. `author` is the PC that a retry goes to, if that PC takes work. */
-  readonly objection?: Pick<ContinuedBranch, 'author' | 'rejectedBy'> | undefined;
+  /** Set while the published work has an open objection. */
+  readonly objection?: ObjectionState | undefined;
   readonly watch: Watch | null;
   /** Known once the forge has been read. */
   readonly issue?: IssueState | undefined;
+}
+
+interface ObjectionState {
+  readonly objections: OpenObjections;
+  /** Set if a retry only runs the tests. `author` is the PC that the retry goes to, if that PC takes work. */
+  readonly retest?: Pick<ContinuedBranch, 'author'>;
 }
 
 export interface IssueState {

@@ -6,6 +6,7 @@ import type { AgentRunnerOptions } from '../../../src/agents/attempt/runner-opti
 import type { Job } from '../../../src/protocol/agent.ts';
 import type { SharedSettings } from '../../../src/protocol/mesh/shared-settings.ts';
 import type { TaskBody } from '../../../src/protocol/record.ts';
+import { shortPeerId } from '../../../src/protocol/values/ids.ts';
 import { documentOf } from '../../daemon/settings/documents.ts';
 import { barePath } from '../../project/support.ts';
 import { peerIdOf } from '../../sim/world.ts';
@@ -253,7 +254,7 @@ describe('saved work that has passed', () => {
   });
 
   it.each([
-    ['tower', peerIdOf('laptop')],
+    ['tower', shortPeerId(peerIdOf('laptop'))],
     ['laptop', undefined],
   ])('names the PC that has tested it, if %s publishes it', async (publisher, tester) => {
     const job = await save(explains, { ...withOwn(), pcId: peerIdOf('laptop') });

@@ -93,6 +93,7 @@ test('packing keeps what the rules decide on, with up to 100 checks', () => {
     incomplete: true,
     sameTests: true,
     secondLook: { by: 'claude-code', remarks: 99 },
+    tester: 'a'.repeat(8),
   } as const;
   fc.assert(
     fc.property(verdicts, (verdict) => {

@@ -133,7 +133,7 @@ const cases: Readonly<Partial<Record<MergeReasonType, Case>>> = {
   ],
   'open-objection': [
     { result: { verified: false, details: { settings: { pc: 'desktop' } } }, followUps: [passOnOtherPc] },
-    { prints: 'for desktop to test the change. If desktop is off or gives no result, accepting the warning' },
+    { prints: 'for desktop to test the change. If desktop is off or gives no result, you can accept a warning' },
   ],
   'request-ignored': [{ result: { overruled: { cancel: true, notes: [] } } }, { prints: 'was cancelled on one PC' }],
   'entry-in-release': [{ result: { hasEntryInRelease: true } }, { prints: 'under a released version' }],
@@ -324,6 +324,18 @@ describe('what no longer holds', () => {
     const notices = listOf('The pull request contains commit 1234567.');
     expect(summaryOf({ notices })).toContain('Listed earlier by the mesh: The pull request contains');
   });
+});
+
+test('a rejection needs no second approval while the mesh asks its PC', () => {
+  const summaryAt = (mergeReason: MergeReasonType): string => {
+    const followUps = [{ ...passOnOtherPc, ...pushed(1, true, { mergeReason }) }].map((one) => ({
+      ...one,
+      worker: peerIdOf('laptop'),
+    }));
+    return summaryOf({ result: { verified: false }, polled: { mergeReason }, followUps });
+  };
+  expect(summaryAt('awaits-author')).not.toContain('second approval');
+  expect(summaryAt('open-objection')).toContain('second approval');
 });
 
 test('a required check without a result is a wait, and no approval is promised to accept it', () => {

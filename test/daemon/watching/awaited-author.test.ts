@@ -180,6 +180,17 @@ describe('a pull request that waits for an author', () => {
     expect([await mesh.reason(), hasNote]).toEqual([reason, words !== undefined]);
   });
 
+  test('is not made a draft for a removal of tests that its first result has shown', async () => {
+    await using mesh = await startWithPull({ isOnFreePlan: true, requiredChecks: [], mayBypass: false }, false);
+    const first = mesh.service.tasks()[0] ?? expect.unreachable();
+    const phase = first.state.phase.name === 'done' ? first.state.phase : expect.unreachable();
+    const result = { ...phase.result, ...waitingFor('desktop'), removed: 1 };
+    mesh.service.change({ ...first, state: { ...first.state, phase: { ...phase, result } } });
+    await answer(mesh, 'desktop');
+    await mesh.settle();
+    expect([mesh.pull().draft, mesh.notices()]).toEqual([false, []]);
+  });
+
   test('keeps its approval after a `/peer retry`', async () => {
     await using mesh = await startNight();
     await mesh.say('/peer retry');

@@ -1,11 +1,13 @@
 // @module-tag slow
 
 import { describe, expect, test } from 'vitest';
+import { connectMesh } from '../../../src/daemon/watching/connect-mesh.ts';
 import { packCheck } from '../../../src/protocol/checks.ts';
 import type { TaskResult } from '../../../src/protocol/state.ts';
 import { authorRunOf } from '../../../src/protocol/task/source.ts';
 import { isRecheck } from '../../../src/protocol/values/task-key.ts';
 import { noCommand } from '../../../src/view/concerns/objections.ts';
+import { Replies } from '../../../src/watch/replies/replies.ts';
 import { peerIdOf } from '../../sim/world.ts';
 import { branch, startWithOthersPull, startWithPull, updateBranch } from './open-pull.ts';
 
@@ -24,7 +26,7 @@ async function endOn(mesh: Mesh, name: string, findings: Partial<TaskResult> = {
 const reservedPcOf = (mesh: Mesh) => authorRunOf(mesh.openStep() ?? expect.unreachable())?.peer;
 
 /** The recheck of an approved pull request has failed on `desktop`, and `laptop` has passed its own repair. */
-async function guessRepair(isDesktopOn: boolean, isAutomatic = false): Promise<Mesh> {
+async function guessRepair(isDesktopOn: boolean, isAutomatic = false, repair: Partial<TaskResult> = {}): Promise<Mesh> {
   const mesh = await startWithPull(isAutomatic ? {} : { requiredChecks: [], mayBypass: false }, isAutomatic);
   switchPc(mesh, 'desktop', isDesktopOn);
   mesh.push('main');
@@ -32,11 +34,11 @@ async function guessRepair(isDesktopOn: boolean, isAutomatic = false): Promise<M
   if (!isAutomatic) await mesh.say('/peer merge');
   await mesh.settle();
   await endOn(mesh, 'desktop', bug);
-  expect(mesh.openStep()?.source).toMatchObject({ why: 'checks', rejectedBy: peerIdOf('desktop') });
+  expect(mesh.openStep()?.source).toMatchObject({ why: 'checks', objections: { rejectedBy: [peerIdOf('desktop')] } });
   expect(mesh.openStep()?.source).not.toHaveProperty('isRejectedAgain');
   mesh.push(branch);
   mesh.passCi();
-  await endOn(mesh, 'laptop');
+  await endOn(mesh, 'laptop', repair);
   return mesh;
 }
 
@@ -55,7 +57,10 @@ describe.each([
   test('is repaired on that PC if it fails there again', async () => {
     await using mesh = await guessRepair(true, isAutomatic);
     await endOn(mesh, 'desktop', bug);
-    expect(mesh.openStep()?.source).toMatchObject({ rejectedBy: peerIdOf('desktop'), isRejectedAgain: true });
+    expect(mesh.openStep()?.source).toMatchObject({
+      objections: { rejectedBy: [peerIdOf('desktop')] },
+      isRejectedAgain: true,
+    });
   });
 
   test('merges only at a `/peer merge` after the warning, while that PC is off', async () => {
@@ -148,4 +153,22 @@ test("a merge label does not merge a bot's rebase that only another PC has passe
   await mesh.settle();
   await endOn(mesh, 'laptop');
   expect(await mesh.reason()).toBe('open-objection');
+});
+
+test.each([
+  ['only runs the tests after a pass elsewhere', {}, true],
+  [
+    'starts an agent after the removal of a test',
+    { verified: null, testProblem: { code: 'removed', subject: 'npm test' }, removed: 1 },
+    undefined,
+  ],
+] as const)('`peer retry` for a rejected change %s', async (_, findings, onlyTests) => {
+  await using mesh = await guessRepair(false, false, findings);
+  const replies = new Replies(
+    connectMesh({}, mesh.service, () => {}),
+    expect.unreachable,
+  );
+  const { task } = mesh.service.tasks()[0] ?? expect.unreachable();
+  const decision = replies.decide(task.id, { channel: 'terminal', intent: 'retry', text: '' });
+  expect(decision.type === 'branch' ? decision.continues.onlyTests : decision).toBe(onlyTests);
 });

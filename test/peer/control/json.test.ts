@@ -7,7 +7,7 @@ import type { Advert } from '../../../src/protocol/mesh/hello.ts';
 import { assign, cancel, endAttempt, initialState, recordCheckpoint } from '../../../src/protocol/state.ts';
 import { formatRepository } from '../../../src/protocol/task/repository.ts';
 import type { BlobId, CommitId, HostId, TaskId } from '../../../src/protocol/values/ids.ts';
-import { wallMs } from '../../../src/protocol/values/ids.ts';
+import { shortPeerId, wallMs } from '../../../src/protocol/values/ids.ts';
 import type { WatchKey } from '../../../src/protocol/watching/watch.ts';
 import { peerJsonSchema } from '../../../src/view/peer-json.ts';
 import { taskJsonSchema } from '../../../src/view/task-json.ts';
@@ -17,6 +17,14 @@ const commit = 'a'.repeat(40) as CommitId;
 const assigned = assign(initialState, beta, wallMs(2_000));
 
 describe('a task as JSON', () => {
+  it('has the full id of the PC that has run the checks', () => {
+    const state = endedAs({
+      type: 'done',
+      result: { branch: 'b', commit, pullRequest: null, tester: shortPeerId(beta) },
+    });
+    expect(taskJson(makeView('x', { state })).result?.tester).toBe(beta);
+  });
+
   it('ignores the head and the checks of a poll from before its push', () => {
     const pullRequest = { number: 2, url: 'u', state: 'open' } as const;
     const state = endedAs({ type: 'done', result: { branch: 'b', commit, pullRequest } });

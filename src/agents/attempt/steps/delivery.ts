@@ -13,6 +13,7 @@ import type { ResultDetails } from '../../../protocol/result-details.ts';
 import { leftUnfunded } from '../../../protocol/task/findings.ts';
 import { isRetest } from '../../../protocol/task/source.ts';
 import { planQuestion } from '../../../protocol/task-end.ts';
+import { shortPeerId } from '../../../protocol/values/ids.ts';
 import { type AttemptResult, askedResult, failedResult, refusedResult, withSummary } from '../../attempt-result.ts';
 import { restoreFindings } from '../../checkpoint/restore-progress.ts';
 import { noOutput, readOutput } from '../../description/output.ts';
@@ -159,7 +160,11 @@ export class Delivery {
     const { incomplete, details } = toOmissionFindings(omissions);
     const { tester } = verdict;
     const isOthersVerdict = tester !== undefined && tester !== this.#attempt.context.pcId;
-    const result = { ...outcome.result, ...(incomplete && { incomplete }), ...(isOthersVerdict && { tester }) };
+    const result = {
+      ...outcome.result,
+      ...(incomplete && { incomplete }),
+      ...(isOthersVerdict && { tester: shortPeerId(tester) }),
+    };
     const output = await readOutput(workspace.outputDir);
     // If no pull request shows the agent's description, the summary does.
     const { title, body } = result.pullRequest === null ? output : noOutput;

@@ -8,6 +8,7 @@ import { findOldFailures } from '../../../protocol/task/old-failures.ts';
 import { findOverruledRequests } from '../../../protocol/task/overruled.ts';
 import type { Tombstone } from '../../../protocol/tombstone.ts';
 import type { WallMs } from '../../../protocol/values/ids.ts';
+import { type PeerId, shortPeerId } from '../../../protocol/values/ids.ts';
 import type { LineCounts } from '../../../protocol/values/schemas.ts';
 import { awaitsAuthorCode } from '../../../protocol/watching/merging.ts';
 import type { PullRequestStatus } from '../../../protocol/watching/watch.ts';
@@ -30,9 +31,11 @@ export function doneResultJson(view: TaskView, result: TaskResult): ResultJson {
   const oldFailures = findOldFailures(view);
   const outcome = view.state.attempts.at(-1)?.outcome;
   const commandsDigest = outcome?.type === 'done' && outcome.digest;
+  const tester = view.state.attempts.find(({ worker }) => shortPeerId(worker) === result.tester)?.worker;
   const json = {
     ...resultJson(result, endTimeOf(view.task.body, view.state), view.pull),
     ...(commandsDigest && { commandsDigest }),
+    ...(tester && { tester }),
     ...branchStateJson(view),
     ...(details && { details }),
     ...(overruled && { overruled }),
@@ -111,7 +114,8 @@ const resultJson = (
   ...(nothingToDo && { nothingToDo }),
   ...(incomplete && { incomplete }),
   verified: verified ?? null,
-  ...(tester !== undefined && { tester }),
+  // If no attempt has the full id, the short one still tells the PC from all others.
+  ...(tester !== undefined && { tester: tester as PeerId }),
   ...(base !== undefined && { base }),
   ...(testProblem !== undefined && { testProblem: { code: testProblem.code, subject: testProblem.subject } }),
   ...(awaits !== undefined && { awaitedCommands: awaits }),

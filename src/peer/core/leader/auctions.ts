@@ -3,7 +3,7 @@ import { groupDeclines } from '../../../election/placement/placement.ts';
 import type { DeclineGroup } from '../../../protocol/causes.ts';
 import type { BidAnswer } from '../../../protocol/coordination/bids.ts';
 import { type AttemptRecord, assign, type TaskState } from '../../../protocol/state.ts';
-import type { PeerId } from '../../../protocol/values/ids.ts';
+import type { PeerId, WallMs } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 import type { Step } from '../step/step.ts';
 import { type Auction, type AuctionDecision, decideAuction, eligibleAnswers, rankAnswers } from './auction.ts';
@@ -115,7 +115,11 @@ export class Auctions {
     const { config, membership } = deps;
     const auction = this.#auction?.attempt === attempt ? this.#auction : this.#open(attempt, step);
     const reachablePeers = membership.livePeers().filter((peer) => membership.isConnected(peer));
-    const answers = this.#withoutOtherBids(eligibleAnswers(seat.bidAnswers, attempt, reachablePeers), state);
+    const answers = this.#withoutOtherBids(
+      eligibleAnswers(seat.bidAnswers, attempt, reachablePeers),
+      state,
+      step.wallMs,
+    );
     const auctionState = {
       auction,
       answers,
@@ -134,10 +138,15 @@ export class Auctions {
   }
 
   /** W6: an older PC also bids for a task that is reserved for an author. */
-  #withoutOtherBids(answers: ReadonlyMap<PeerId, BidAnswer>, state: TaskState): ReadonlyMap<PeerId, BidAnswer> {
-    const reservedPc = reservedPcOf(this.#tenure.seat.task.body, state, this.#tenure.deps.members);
+  #withoutOtherBids(
+    answers: ReadonlyMap<PeerId, BidAnswer>,
+    state: TaskState,
+    now: WallMs,
+  ): ReadonlyMap<PeerId, BidAnswer> {
+    const { members, membership } = this.#tenure.deps;
+    const reservedPc = reservedPcOf(this.#tenure.seat.task.body, state, members, () => membership.allAdverts(now));
     if (reservedPc === null) return answers;
-    const refusal = declineForAuthor(this.#tenure.deps.membership.knownPeers.nameOf(reservedPc));
+    const refusal = declineForAuthor(membership.knownPeers.nameOf(reservedPc));
     return new Map([...answers].map(([peer, answer]) => [peer, peer === reservedPc ? answer : refusal]));
   }
 

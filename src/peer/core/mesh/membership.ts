@@ -332,6 +332,11 @@ export class Membership {
     return this.#currentRoster().livePeers;
   }
 
+  /** Returns the latest adverts of all live peers, this one included. */
+  allAdverts(now: WallMs): readonly Advert[] {
+    return [this.#makeAdvert(this.#advertisedStatus, now), ...this.otherAdverts()];
+  }
+
   /** Returns the latest adverts of the other live peers. */
   otherAdverts(): readonly Advert[] {
     const { self } = this.#config;

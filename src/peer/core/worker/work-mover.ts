@@ -115,7 +115,8 @@ export class WorkMover {
   findDesignatedPc(entry: CatalogueEntry, now: WallMs): PeerId | null {
     const { body } = entry.task;
     const preferredPc = preferredPcOf(body, entry.state);
-    if (preferredPc === null) return reservedPcOf(body, entry.state, this.#members);
+    if (preferredPc === null)
+      return reservedPcOf(body, entry.state, this.#members, () => this.#membership.allAdverts(now));
     if (now >= body.createdAt + this.#config.timing.workMoveTimeoutMs) return null;
     const isWilling = (advert: Advert): boolean => advert.peer === preferredPc && seemsAble(advert, body);
     return preferredPc === this.#config.self || this.#willingPcs(entry).some(isWilling) ? preferredPc : null;

@@ -6,6 +6,7 @@ import { cleanUp } from '../../../base/files/remove.ts';
 import { stripControlCharacters } from '../../../base/lines.ts';
 import { run } from '../../../base/processes/run.ts';
 import type { ProjectCommand } from '../../../ecosystems/ecosystem.ts';
+import type { CheckCause } from '../../../protocol/check-causes.ts';
 import { awakeTime } from '../../../sandbox/limits/awake-clock.ts';
 import {
   formatElapsed,
@@ -14,7 +15,6 @@ import {
   type TimeLimits,
 } from '../../../sandbox/limits/time-limits.ts';
 import { buildAgentEnvironment } from '../../../sandbox/processes/environment.ts';
-import type { ExceededLimit } from '../../../sandbox/processes/exit.ts';
 import type { ProcessTree } from '../../../sandbox/processes/process-tree.ts';
 import { findExecutable, listUsableFolders } from '../../../sandbox/processes/search-path.ts';
 import { findProcessTree } from '../../../sandbox/processes/supervised.ts';
@@ -280,7 +280,7 @@ export class Shell {
   }
 }
 
-const describeLimit = ({ code, subject }: ExceededLimit): string =>
+const describeLimit = ({ code, subject }: CheckCause): string =>
   code === 'memory-limit'
     ? `this PC's memory limit of ${subject}`
     : `this PC's limit of ${subject} processes and threads`;

@@ -20,8 +20,13 @@ const describeCause = ({ cause }: Awaited): string =>
   'it does not work there, even without the change';
 
 function nameOf(objection: Objection): string {
-  const { pc, awaited = [] } = objection.step.result?.details?.settings ?? {};
-  const name = objection.type === 'rejection' ? pc : awaited.find(({ id }) => id === objection.command)?.from;
+  const { result, electors } = objection.step;
+  const { pc, awaited = [] } = result?.details?.settings ?? {};
+  // The result of an older release does not name its PC.
+  const name =
+    objection.type === 'rejection'
+      ? (pc ?? electors.find(({ peer }) => peer === objection.peer)?.name)
+      : awaited.find(({ id }) => id === objection.command)?.from;
   return name === undefined ? 'another PC' : sanitizeName(name);
 }
 
@@ -40,9 +45,11 @@ export function objectionsText(objections: readonly Objection[]): string {
 export function objectionAdviceText(objections: readonly Objection[], task: string, isWatched: boolean): string {
   const pcs = objectingPcsText(objections);
   const retry = inlineCode(`peer retry ${task}`);
+  const isWait = objections.some(({ type }) => type === 'wait');
+  const gone = `If that PC${isWait ? ' or its test command' : ''} is gone, or to merge without that result`;
   const accept = isWatched
-    ? `To merge without that result, run ${inlineCode(`peer merge ${task}`)}, which asks you to accept a warning.`
-    : 'To merge without that result, merge the change yourself.';
+    ? `${gone}, run ${inlineCode(`peer merge ${task}`)}, which asks you to accept a warning.`
+    : `${gone}, merge the change yourself.`;
   if (objections.some(({ vainTries }) => vainTries >= maxVainTries))
     return `The checks have given no result on ${pcs} in ${maxVainTries} tries. Fix the cause there, and run ${retry}. ${accept}`;
   const next = isWatched ? 'The mesh then tests the change there' : `Then run ${retry}`;

@@ -312,7 +312,7 @@ export const mergeTable: MergeTable = {
   'open-objection': {
     ...warning,
     label: 'Not verified',
-    text: 'the PC that must test the change is off, is gone or has given no result, so get that PC running, or accept the warning with `/peer merge` (or `peer merge`)',
+    text: 'the PC that must test the change is off or has given no result, or that PC or its test command is gone, so get that PC running, or accept the warning with `/peer merge` (or `peer merge`)',
     explain: ({ text }) =>
       `${text} The mesh cannot get a result from that PC now. This warning ends when the checks pass there. \`peer status\` names the PC.`,
     brief: 'get that PC running, or accept that with `peer merge`',

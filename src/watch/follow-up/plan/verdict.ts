@@ -6,7 +6,7 @@ import { needsApproval } from '../../../protocol/checks.ts';
 import { isRecheck } from '../../../protocol/values/task-key.ts';
 import { hasConcern } from '../../../view/concerns/concerns.ts';
 import { listFailedRows } from '../../../view/concerns/fixed-checks.ts';
-import { isHeld } from '../../../view/concerns/holds.ts';
+import { isHeld, removedTestsOf } from '../../../view/concerns/holds.ts';
 import { awaitsAgent } from '../../../view/follow-ups.ts';
 import { hasRunChecks, holdCauseOf } from '../../../view/head.ts';
 import type { TaskJson } from '../../../view/task-json.ts';
@@ -86,7 +86,8 @@ function planHold(input: PollInput): PullAction | null {
   // If the first commit failed, or the previous commit failed in the same way, the mesh has already made the pull
   // request a draft. If a person has since marked it as ready, do not make it a draft again.
   const previous = work.steps.slice(0, work.steps.indexOf(checkedBy)).findLast(hasRunChecks);
-  const mayDraft = trackedPull.task !== null && previous !== undefined && holdCauseOf(previous) !== cause;
+  const isKnown = holdCauseOf(previous) === cause || (cause === 'removed' && removedTestsOf(previous) > 0);
+  const mayDraft = trackedPull.task !== null && previous !== undefined && !isKnown;
   if (pull.autoMergeBy === null && (pull.isDraft || !mayDraft)) return null;
   const reason = describeHold(input, checkedBy);
   return unlessPerformed(input, {

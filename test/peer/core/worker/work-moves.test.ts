@@ -470,6 +470,16 @@ describe('PCs with different test commands', () => {
     expect(mesh.finish(task)).toMatchObject({ path: 'desktop', verified: true });
   });
 
+  it("give a person's retest to any PC if its author goes off before it has started", () => {
+    const mesh = new Mesh([borrower, { ...tower, ...current }, author]);
+    const reservation = { peer: peerIdOf('desktop'), command: authorCommand.id };
+    const continues = { branch: 'a', pull: null, testsFirst: true, onlyTests: true, author: reservation } as const;
+    const retest = { source: { type: 'prompt', continues } } as const;
+    expect(mesh.finish(mesh.submit(retest)).path).toBe('desktop');
+    mesh.world.kill('desktop');
+    expect(mesh.finish(mesh.submit(retest)).path).toMatch(/^studio/);
+  });
+
   it('give such a recheck to any PC once its author is removed', () => {
     const mesh = new Mesh([borrower, { ...tower, ...current }, author]);
     mesh.world.kill('desktop');
@@ -490,7 +500,11 @@ describe('the repair of a bug that one PC has found again', () => {
   const source = { type: 'pull', number: 2, url: 'u', branch: 'a', why: 'checks', threads: [] as number[] } as const;
   const repairOf = (isRejectedAgain?: true): Partial<Draft> => ({
     key: pullKey({ owner: 'acme', name: 'widgets' }, 2, { kind: 'checks', id: 'a'.repeat(40) }),
-    source: { ...source, rejectedBy: peerIdOf('tower'), ...(isRejectedAgain && { isRejectedAgain }) },
+    source: {
+      ...source,
+      objections: { rejectedBy: [peerIdOf('tower')], awaited: [] },
+      ...(isRejectedAgain && { isRejectedAgain }),
+    },
   });
   const firstWorkerOf = (mesh: Mesh, task: TaskId): string | undefined => {
     const find = () => mesh.world.started.find(({ job }) => job.task.id === task)?.peer;

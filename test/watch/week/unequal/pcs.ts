@@ -77,7 +77,9 @@ export class Pcs {
 
   #choosePc({ task: { body } }: Job, random: Random): PcName {
     const { source } = body;
-    const wanted = authorRunOf(body)?.peer ?? (source.type === 'pull' && source.isRejectedAgain && source.rejectedBy);
+    const wanted =
+      authorRunOf(body)?.peer ??
+      (source.type === 'pull' && source.isRejectedAgain && source.objections?.rejectedBy.at(-1));
     const reserved = pcNames.find((name) => peerIdOf(name) === wanted);
     return reserved && (isRecheck(body) || this.on.has(reserved)) ? reserved : random.pick([...this.on].sort());
   }

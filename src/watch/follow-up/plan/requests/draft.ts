@@ -2,7 +2,7 @@ import { clip } from '../../../../base/lines.ts';
 import { byteLengthOf } from '../../../../protocol/conversation/excerpt.ts';
 import { joinPassages } from '../../../../protocol/conversation/passages.ts';
 import { Limits } from '../../../../protocol/values/limits.ts';
-import { findOpenRejection } from '../../../../view/concerns/answers.ts';
+import { isRejectedAgain, toOpenObjections } from '../../../../view/concerns/answers.ts';
 import { fitPassages } from '../../../conversation/fit.ts';
 import { idOfPost } from '../../../conversation/posts.ts';
 import type { FailedCheck } from '../../open-pull.ts';
@@ -40,7 +40,8 @@ export function toFollowUpDraft(
     .slice(0, Limits.checkLogs)
     .map(({ name, jobId, url }) => ({ name: clip(name, 70), jobId, url }));
   const failed = need.kind === 'reviews' ? findFailedWork(input) : null;
-  const { peer: rejectedBy, isRepeated } = findOpenRejection(work) ?? {};
+  const objections = toOpenObjections(work);
+  const repairsRejection = need.kind === 'checks' && need.recheckReport !== undefined;
   return {
     key: need.key,
     modelChoice: input.modelChoice,
@@ -57,8 +58,8 @@ export function toFollowUpDraft(
       ...(need.kind === 'reviews' && input.conflictSeenAt !== undefined && { hasConflict: true }),
       ...(isAdopted && { adopted: true }),
       ...(logs.length > 0 && { logs }),
-      ...(rejectedBy && { rejectedBy }),
-      ...(isRepeated && need.kind === 'checks' && need.recheckReport !== undefined && { isRejectedAgain: true }),
+      ...(objections && { objections }),
+      ...(repairsRejection && isRejectedAgain(work) && { isRejectedAgain: true }),
     },
     ...(need.kind === 'reviews' &&
       !need.isFromBot && { requestedBy: pull.posts.findLast((post) => isQuotedIn(need, post))?.by }),
