@@ -7,7 +7,7 @@ import { messagesApi } from '../support/messages-api/kind.ts';
 import { uses } from '../support/messages-api/script.ts';
 import { claudePath, versions } from './support.ts';
 
-const model = 'claude-sonnet-5-5';
+const model = 'claude-opus-5-5';
 const described = `---\nname: mine\ndescription: ${privateWord}\n---\n${privateWord}`;
 const claudeAiOauth = {
   accessToken: expiredLogin.claude,
@@ -26,8 +26,8 @@ describeInALivedInHome({
   files: {
     '.credentials.json': JSON.stringify({ claudeAiOauth }),
     'settings.json': JSON.stringify({
-      model: 'opus',
-      env: { ANTHROPIC_DEFAULT_SONNET_MODEL: model, MY_SECRET: privateWord },
+      model: 'haiku',
+      env: { ANTHROPIC_DEFAULT_OPUS_MODEL: model, MY_SECRET: privateWord },
       permissions: { deny: ['Bash'] },
       enabledPlugins: { 'mine@own': true },
       hooks: { SessionStart: [{ hooks: [{ type: 'command', command: `echo ${privateWord}` }] }] },
