@@ -14,6 +14,8 @@ type Runner = (typeof runners)[number];
 
 const candidatePattern = /(?:^|[/._-])(?:tests?|spec|__tests__)(?:[/_-].*|\..*)?\.[cm]?[jt]sx?$/;
 const foreignPattern = /(?:^|\/)(?:node_modules|vendor|(?:__)?fixtures?(?:__)?|templates?|\.[^/]+)\//;
+/** A plain `vitest run` leaves these out, and fails if it finds no others. */
+const typeTestPattern = /\.(?:test|spec)-d\.[cm]?[jt]sx?$/;
 const importPattern = /\b(?:from|import|require)[ (]*['"](bun:test|node:test|vitest)['"]/;
 
 /** Bounds the files that are read, and the length of the command line. */
@@ -39,7 +41,9 @@ export async function findImpliedSuites(
 ): Promise<readonly TestSuite[]> {
   const { tree, manifest } = pkg;
   const innerFolders = tree.pathsMatching(/\/package\.json$/).map(folderOf);
-  const candidates = tree.pathsMatching(candidatePattern).filter((path) => !foreignPattern.test(path));
+  const candidates = tree
+    .pathsMatching(candidatePattern)
+    .filter((path) => !foreignPattern.test(path) && !typeTestPattern.test(path));
   const ownFiles = candidates.filter((path) => !innerFolders.some((folder) => isInFolder(path, folder)));
   if (ownFiles.length === 0 || (await mayMakeRunThem(tree)) || (await mayMakeRunThem(tree.root))) return [];
   const modules = new Map<string, string | undefined>();

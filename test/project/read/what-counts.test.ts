@@ -157,6 +157,11 @@ describe('test files without a script', () => {
     expect(await linesOf(files, 'a.js')).toEqual(lines);
   });
 
+  test('do not include tests of types', async () => {
+    const files = { 'package.json': withVitest['package.json'], 'a.test-d.ts': importing('vitest') };
+    expect(await linesOf(files, 'a.js')).toEqual([]);
+  });
+
   test('get Bun although no manifest declares it', async () => {
     const { tools } = await read({ 'package.json': {}, 'a.test.ts': importing('bun:test') }, 'a.js');
     expect(tools.map(({ name }) => name)).toEqual(['node', 'bun']);
