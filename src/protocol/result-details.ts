@@ -104,6 +104,8 @@ export const resultDetailsSchema = z.object({
   uncountedTestFiles: nameListSchema.exactOptional(),
   /** New folders of more than 100 files. */
   largeFolders: nameListSchema.exactOptional(),
+  /** Files that name a package registry of the PC's own settings. */
+  registryFiles: nameListSchema.exactOptional(),
   settings: settingsNotesSchema.exactOptional(),
   /** The first error of the new tests on the old code. */
   proofError: z.string().exactOptional(),

@@ -1,4 +1,5 @@
 import { findLargeNewFolders } from '../../git/commit/checks/large-folders.ts';
+import { findFilesWithMirror } from '../../git/commit/checks/registry-mirrors.ts';
 import type { Snapshot } from '../../git/commit/work.ts';
 import { inReviewOrder } from '../../git/review-order.ts';
 import { findEntryInRelease } from '../../git/workspace/merging/released-entry.ts';
@@ -37,19 +38,21 @@ export async function checkChange(
   if (failures.length > 0) return { verdict: createVerdict('failed', { failures }), history };
   const { task, others, workspace, isUnfit } = context;
   // The checks could write to this repository, so it is read first.
+  const gitOptions = { gitDir: change.target.source.gitDir, signal: deadline.signal };
+  const { commit: base, tree: start } = await reader.readStart();
+  const registryFiles = await findFilesWithMirror({ commit: change.target.commit, parents: [base] }, gitOptions);
   const entryInRelease = await findEntryInRelease(
     {
-      base: (await reader.readStart()).commit,
+      base,
       merge: change.target.commit,
       start: workspace.atStart.point.remoteBase,
       changedPaths: change.changedPaths,
     },
-    { gitDir: change.target.source.gitDir, signal: deadline.signal },
+    gitOptions,
   );
-  const { tree: start } = await reader.readStart();
   const notableChanges = findNotableChanges(await withoutOtherManifestEdits(start, change.tree, change.changedPaths));
   const largeFolders = findLargeNewFolders(start.paths, change.changedPaths, (path) => change.tree.has(path));
-  const hookJobs = history.hasHookFailed ? [createHookJob((await reader.readStart()).commit)] : [];
+  const hookJobs = history.hasHookFailed ? [createHookJob(base)] : [];
   const failedSuiteIds = new Set(history.failedSuiteIds);
   const own = await checkout.withFreePorts(() => verifier.verify(change, hookJobs, failedSuiteIds, deadline), deadline);
   const annotated: Verdict = {
@@ -58,6 +61,7 @@ export async function checkChange(
     ...(isUnfit && { isFromUnfitPc: true }),
     ...(notableChanges && { notableChanges }),
     ...(largeFolders.length > 0 && { largeFolders }),
+    ...(registryFiles.length > 0 && { registryFiles }),
     changedFiles: {
       paths: inReviewOrder(change.changedPaths).slice(0, maxListedFiles),
       count: change.changedPaths.length,

@@ -41,6 +41,7 @@ export function collectConcernDetails(verdict: Verdict): ResultDetails {
     lintSettings,
     uncountedTestFiles,
     largeFolders,
+    registryFiles,
     entryInRelease: entry,
     testCounts,
     problem,
@@ -53,7 +54,14 @@ export function collectConcernDetails(verdict: Verdict): ResultDetails {
     names.length === 0 ? failureLines : names.filter((name) => !paths.some((path) => name.endsWith(path)));
   const { before, after } = testCounts ?? {};
   return {
-    ...toNameLists({ editedTestFiles: edited?.paths, failingOldTests, lintSettings, uncountedTestFiles, largeFolders }),
+    ...toNameLists({
+      editedTestFiles: edited?.paths,
+      failingOldTests,
+      lintSettings,
+      uncountedTestFiles,
+      largeFolders,
+      registryFiles,
+    }),
     ...(entry && { entryInRelease: { path: toDetailedName(entry.path), heading: toDetailedName(entry.heading) } }),
     ...((problem?.code === 'removed' || verdict.removedTests !== undefined) &&
       before &&

@@ -164,6 +164,8 @@ export const verdictSchema = z.object({
   lintSettings: texts.optional(),
   /** The folders that the change adds, if they have so many files that a tool may have written them. */
   largeFolders: texts.optional(),
+  /** The files in which the change is the first to name a package registry of this PC's settings. */
+  registryFiles: texts.optional(),
   /** The files of a verified change that no check has run, such as a Dockerfile. */
   unrunPaths: texts.optional(),
   /** The test files that a verified change adds, although the number of passing tests has not grown to match. */

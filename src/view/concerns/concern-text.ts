@@ -124,7 +124,7 @@ export const describeLeftOut = (results: readonly ResultFindings[]): string =>
 
 /** Only the details know of these. A later agent may add the files, so only the last agent's omissions count. */
 export function listNoteTexts(head: ResultFindings | null, results: readonly ResultFindings[]) {
-  const { lintSettings, uncountedTestFiles: uncounted, largeFolders } = head?.details ?? {};
+  const { lintSettings, uncountedTestFiles: uncounted, largeFolders, registryFiles } = head?.details ?? {};
   const last = results.findLast(({ details }) => details?.omissions);
   return [
     ['lint-settings', lintSettings && `This change edits lint settings in ${formatNames(lintSettings)}.`],
@@ -137,6 +137,10 @@ export function listNoteTexts(head: ResultFindings | null, results: readonly Res
       'large-folders',
       largeFolders &&
         `This change adds ${largeFolders.count === 1 ? 'a folder' : 'folders'} of more than 100 files: ${formatNames(largeFolders)}.`,
+    ],
+    [
+      'own-registry',
+      registryFiles && `This change names a package registry of the PC that made it: ${formatNames(registryFiles)}.`,
     ],
     ['files-left-out', last && joinOnce(listOmissions(last, ['ignoredPaths', 'unfinishedPaths']))],
   ] as const;

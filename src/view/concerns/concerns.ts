@@ -29,7 +29,10 @@ import type { Objection } from './objections.ts';
 export type Concern = { readonly text: string } & (
   | { readonly level: 'failure'; readonly key: 'tests-failed' }
   | { readonly level: 'warning'; readonly key: ResultWarningType }
-  | { readonly level: 'note'; readonly key: 'lint-settings' | 'uncounted-tests' | 'large-folders' | 'files-left-out' }
+  | {
+      readonly level: 'note';
+      readonly key: 'lint-settings' | 'uncounted-tests' | 'large-folders' | 'own-registry' | 'files-left-out';
+    }
 );
 
 export interface ConcernInput {

@@ -69,6 +69,8 @@ export const taskFieldDescriptions: Readonly<Record<string, string>> = {
   'result.details.settings':
     'Set if the settings of the `pc` that ran the checks may explain the result: the test commands of other PCs that are `awaited`, `borrowed` or `replaced`, the files that only another PC lends (`unlent`), or the `olderPc` whose version has kept the work from moving.',
   'result.details.largeFolders': 'The new folders of more than 100 files. They block nothing.',
+  'result.details.registryFiles':
+    'The files in which the change names a package registry of the PC that made it. They block nothing.',
   'result.details.proofError': 'The first error of the new tests on the old code.',
   'result.failedTests': 'How many tests of one command have failed, and the name of one.',
   'result.oldFailures':
