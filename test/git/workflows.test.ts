@@ -161,3 +161,31 @@ describe('after a merge, the published workflows are those of the target branch'
     expect(excludedChanges?.files).toEqual(withheld);
   });
 });
+
+describe('a workflow that the pull request and the target branch have both changed', () => {
+  const textOf = (first: string, last: string): string => `${first}\nb\nc\nd\ne\n${last}\n`;
+
+  async function mergeMain(ofMain: string, script: string) {
+    personPushes(at.folder, { [ci]: textOf('a', 'z') });
+    personPushes(at.folder, { [ci]: textOf('a', 'colleague') }, 'feature');
+    person(join(at.folder, 'checkout'), 'reset', '--quiet', '--hard', 'HEAD~1');
+    personPushes(at.folder, { [ci]: ofMain, 'main.txt': 'new\n' });
+    const workspace = await at.open({ source: { type: 'prompt', continues: { branch: 'feature', pull: null } } });
+    agent(workspace, `git merge -q --no-edit origin/main || true; ${script}`);
+    const { commit, excludedChanges } = await publishable(workspace);
+    return [commit && `${show(workspace, 'show', `${commit}:${ci}`)}\n`, excludedChanges?.files];
+  }
+
+  test.each([
+    ['is published as git has merged it', 'true', undefined],
+    ["loses only the agent's own edit", `echo x >> ${ci}`, [ci]],
+    ['keeps both changes if the agent takes one side', `git checkout origin/feature -- ${ci}`, [ci]],
+  ])('%s', async (_, script, withheld) => {
+    expect(await mergeMain(textOf('main', 'z'), script)).toEqual([textOf('main', 'colleague'), withheld]);
+  });
+
+  test('needs a permission if the agent has resolved its conflict', async () => {
+    const resolve = `echo both > ${ci}; git commit -qam Merge`;
+    expect(await mergeMain(textOf('a', 'main'), resolve)).toEqual([null, [ci]]);
+  });
+});

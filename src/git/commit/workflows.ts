@@ -6,7 +6,7 @@ import { WorkspaceError } from '../errors.ts';
 import { changedPaths, pathsChangedFromAllParents, withWorkTree } from '../file-entries.ts';
 import { type GitOptions, git } from '../git.ts';
 import { findMergeBase, findMergeBases, independentCommits, joinNul, readCommitField } from '../git-queries.ts';
-import { commitWithPureMerge } from './merge.ts';
+import { commitWithPureMerge, tryMerge } from './merge.ts';
 import type { CommittedWork, SnapshotRequest } from './work.ts';
 
 /** Counts as a workflow. The peer fetches its URLs with the user's token, and shows those repositories to the next agent. */
@@ -69,7 +69,8 @@ export interface WorkflowExemptions {
 }
 
 /**
- * Returns the commit without its workflow changes. It is null if only workflows have changed.
+ * Returns the commit without its workflow changes. It is null if only workflows have changed, or if the
+ * changes resolve a conflict: either side's version would undo a person's work.
  *
  * Checkpoints (saved work) still contain the changes, so a peer that takes over after a crash reports the same patch.
  *
@@ -84,6 +85,7 @@ export async function excludeWorkflowChanges(
   const options: GitOptions = { gitDir, signal };
   const trusted = await listTrustedCommits(parents, exemptions, options);
   const sources = await findRestoreSources(trusted, commit, options);
+  const conflicts = await useMergeOfBothSides(request, trusted, commit, sources);
   if (exemptions.writesChecks) sources.delete(checksFile);
   const files = [...sources.keys()].toSorted();
   if (files.length === 0) return { commit, excludedChanges: null };
@@ -92,8 +94,8 @@ export async function excludeWorkflowChanges(
   await restoreWorkflows(sources, indexOptions);
   const tree = (await git(['write-tree'], indexOptions)).stdout;
   const excludedChanges = { files, patch: await readPatch(tree, commit, options) };
-  if (tree === (await git(['rev-parse', `${remoteBase}^{tree}`], options)).stdout)
-    return { commit: null, excludedChanges };
+  const isEmpty = tree === (await git(['rev-parse', `${remoteBase}^{tree}`], options)).stdout;
+  if (isEmpty || conflicts.some((path) => sources.has(path))) return { commit: null, excludedChanges };
   const message = await readCommitField(commit, '%B', options);
   const trailers = [`Mesh-Left-Out: ${sanitizeLineForForge(files.join(', '), 500)}`];
   const squashed = { message, trailers, tree, parents: await independentCommits(parents, options) };
@@ -122,8 +124,7 @@ async function listTrustedCommits(
  * outdated if only the other side has changed the file. So `git merge -s ours main` cannot undo a change of `main`.
  */
 async function findRestoreSources(trusted: readonly CommitId[], commit: CommitId, options: GitOptions) {
-  const listChanged = async (from: string, to: string) =>
-    new Set((await changedPaths(from, to, options)).filter(isWorkflow));
+  const listChanged = (from: string, to: string) => listWorkflowEdits(from, to, options);
   const sides = [];
   for (const id of trusted) {
     const outdated = new Set<string>();
@@ -134,7 +135,7 @@ async function findRestoreSources(trusted: readonly CommitId[], commit: CommitId
     }
     sides.push({ id, outdated, changed: await listChanged(id, commit) });
   }
-  const sources = new Map<string, CommitId>();
+  const sources = new Map<string, string>();
   for (const path of sides.flatMap(({ changed }) => [...changed])) {
     const current = sides.filter(({ outdated }) => !outdated.has(path));
     const source = current.at(-1) ?? sides[0];
@@ -143,7 +144,37 @@ async function findRestoreSources(trusted: readonly CommitId[], commit: CommitId
   return sources;
 }
 
-async function restoreWorkflows(sources: ReadonlyMap<string, CommitId>, indexOptions: GitOptions): Promise<void> {
+const listWorkflowEdits = async (from: string, to: string, options: GitOptions): Promise<ReadonlySet<string>> =>
+  new Set((await changedPaths(from, to, options)).filter(isWorkflow));
+
+/**
+ * If both trusted sides have changed a workflow, its right version is git's merge of the two. Corrects `sources`
+ * accordingly, and returns the workflows that git cannot merge.
+ */
+async function useMergeOfBothSides(
+  request: SnapshotRequest,
+  [ours, theirs, ...more]: readonly CommitId[],
+  commit: CommitId,
+  sources: Map<string, string>,
+): Promise<readonly string[]> {
+  if (ours === undefined || theirs === undefined || more.length > 0) return [];
+  const options = { gitDir: request.publishDir, signal: request.signal };
+  const forks = await findMergeBases(ours, theirs, options);
+  const [fork = ours] = forks;
+  const own = await listWorkflowEdits(fork, ours, options);
+  const shared =
+    own.size === 0 ? [] : [...(await listWorkflowEdits(fork, theirs, options))].filter((path) => own.has(path));
+  if (shared.length === 0) return [];
+  const { tree, conflicts } = await tryMerge(request, forks, ours, theirs, commit);
+  if (tree === null) return shared;
+  const edited = await listWorkflowEdits(tree, commit, options);
+  for (const path of shared.filter((one) => !conflicts.includes(one)))
+    if (edited.has(path)) sources.set(path, tree);
+    else sources.delete(path);
+  return conflicts;
+}
+
+async function restoreWorkflows(sources: ReadonlyMap<string, string>, indexOptions: GitOptions): Promise<void> {
   for (const [source, entries] of Map.groupBy(sources, ([, id]) => id)) {
     // Node cannot write a name that is not UTF-8, so `*` stands for the bytes that it could not read.
     const patterns = entries.map(([path]) => path.replaceAll(/[*?[\\]/g, '\\$&').replaceAll('\uFFFD', '*'));
@@ -162,11 +193,14 @@ async function readPatch(from: string, to: string, options: GitOptions): Promise
 }
 
 /**
- * Creates the error for work that changes only workflows. The error is permanent: a retry would have nothing to publish
+ * Creates the error for work that cannot be published without its workflow changes. The error is permanent: a retry would have nothing to publish
  * either.
  */
 export function createWorkflowsOnlyError(task: TaskId): WorkspaceError {
   const id = shortTaskId(task);
   const fix = `review the patch in \`peer logs ${id}\`, then run \`peer retry ${id} --allow-workflows\``;
-  return new WorkspaceError('only-workflows', `only CI workflows were changed, which needs --allow-workflows: ${fix}`);
+  return new WorkspaceError(
+    'only-workflows',
+    `only CI workflows were changed, or their conflict was resolved, which needs --allow-workflows: ${fix}`,
+  );
 }

@@ -1,11 +1,11 @@
-/** Work that changes only workflows ends as a failed task. People see that it waits for their permission. */
+/** Work that is nothing without its workflow changes ends as a failed task. People see that it waits for their permission. */
 import type { TaskJson } from '../task-json.ts';
 
 export const needsPermission = ({ status, attempts }: Pick<TaskJson, 'status' | 'attempts'>): boolean =>
   status === 'failed' && attempts.at(-1)?.onlyWorkflows === true;
 
 export const permissionReason =
-  'the change is finished, and contains only workflows, which would run with the repository’s secrets';
+  'the change is finished, and cannot be published without its workflows, which would run with the repository’s secrets';
 
 export const permissionHint = ({ id }: Pick<TaskJson, 'id'>): string =>
   `To read the change, run \`peer diff ${id.slice(0, 8)}\`. To publish it, run \`peer retry ${id.slice(0, 8)} --allow-workflows\`.`;
