@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import type { Job } from '../../protocol/agent.ts';
+import { withoutHandoverModel } from '../../protocol/task/wanted-model.ts';
 import { formatUsd, remainingUsd } from '../../protocol/values/money.ts';
 import { LoginLinks, type RestoredLink } from '../../sandbox/files/login-links.ts';
 import { AwakeClock } from '../../sandbox/limits/awake-clock.ts';
@@ -98,7 +99,7 @@ export class AgentRuns {
     };
     const tmpDir = await openTmpDir(join(runOptions.folder, 'tmp'), isConfined);
     const context: ExecutorContext = {
-      task: job.task,
+      task: isReview ? withoutHandoverModel(job.task) : job.task,
       attempt: job.attempt,
       ...runOptions,
       signal,

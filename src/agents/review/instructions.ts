@@ -29,10 +29,14 @@ export async function findBaseInstructions(base: CommitFiles): Promise<FileRepla
   );
   const { files, paths } = await base.reach([...links, ...imports]);
   const reachedPaths = new Set(files.map(({ path }) => path));
+  const isInBase = (path: string, modeAndId: string): boolean =>
+    base.files.some((file) => file.path === path && file.modeAndId === modeAndId);
   return {
     files: [...instructions, ...files],
     replaces: ({ path, modeAndId }) =>
       isInstruction(path) ||
+      // Some instructions lie below this folder, so a link in its place could supply them.
+      (path.toLowerCase() === '.github' && isSymlink(modeAndId) && !isInBase(path, modeAndId)) ||
       reachedPaths.has(path) ||
       // The change may also add a file that a dangling link leads to, or a link on the way to that file.
       paths.some((reached) => isAtOrBelow(path, reached) || (isSymlink(modeAndId) && isAtOrBelow(reached, path))),

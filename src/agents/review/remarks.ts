@@ -21,7 +21,7 @@ export const buildReviewPrompt = (base: CommitId, taskText: string): string =>
 Another agent has made a change for the task below. Find its mistakes before it is published.
 
 - \`git diff ${base} HEAD\` shows the change. The current folder is a copy of the repository with it.
-- The instructions and settings for agents in this folder, such as \`CLAUDE.md\` and \`.claude/\`, are those from before the change. Read the changed ones with \`git show HEAD:PATH\`.
+- The instructions and settings for agents in this folder, such as \`CLAUDE.md\` and \`.claude/\`, are those from before the change. So are the files that they import or link to. \`git diff --name-only HEAD\` lists all such files. Read their new versions with \`git show HEAD:PATH\`.
 - Only read. Nothing that you change here is kept.
 - Report what is wrong, missing or broken by the change. Leave out matters of taste.
 - Also report a part of the change that nobody has asked for, and that the task does not need.

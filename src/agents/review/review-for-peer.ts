@@ -12,6 +12,7 @@ import { findMergeBase } from '../../git/git-queries.ts';
 import { fetchCommit, type Mirror } from '../../git/mirror.ts';
 import { createDisposableClone } from '../../git/workspace/disposable-clone.ts';
 import type { Task } from '../../protocol/record.ts';
+import { withoutHandoverModel } from '../../protocol/task/wanted-model.ts';
 import type { ReviewRequest, ReviewUpdate } from '../../protocol/values/attempt/review.ts';
 import type { CommitId, PeerId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
@@ -103,7 +104,10 @@ async function runReview(
     });
     const { wallMs, idleMs, costUsd } = request.limits;
     const { leftTodayUsd } = request;
-    const limitedTask = { ...task, body: { ...task.body, limits: { ...task.body.limits, wallMs, idleMs } } };
+    const limitedTask = withoutHandoverModel({
+      ...task,
+      body: { ...task.body, limits: { ...task.body.limits, wallMs, idleMs } },
+    });
     const runs = new AgentRuns({
       job: {
         task: limitedTask,

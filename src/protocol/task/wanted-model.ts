@@ -9,3 +9,9 @@ export const handoverModelOf = (
   { model, handoverModel }: Pick<Draft, 'model' | 'handoverModel'>,
   agent: string,
 ): string | null => (model === undefined && handoverModel?.agent === agent ? handoverModel.name : null);
+
+/** A reviewer does not continue the conversation that was handed over, so it keeps its own model. */
+export const withoutHandoverModel = <T extends { readonly body: Pick<Draft, 'handoverModel'> }>(task: T): T => ({
+  ...task,
+  body: { ...task.body, handoverModel: undefined },
+});

@@ -3,7 +3,7 @@
 
 import { readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import type { AgentRunnerOptions } from '../../../src/agents/attempt/runner-options.ts';
 import { CommandExecutor } from '../../../src/agents/executors/command.ts';
 import type { Task } from '../../../src/protocol/record.ts';
@@ -47,10 +47,21 @@ describe.each([
       'web/AGENTS.md',
     ];
     const write = (path: string) => `mkdir -p "$(dirname ${path})"; echo author > ${path}`;
-    const task = await review(`${[...added, 'plain/config.toml'].map(write).join('; ')}; ln -s plain .codex`);
+    const task = await review(
+      `${[...added, 'plain/config.toml'].map(write).join('; ')}; ln -s plain .codex; ln -s plain .github`,
+    );
     expect(readLines('files')).toEqual(['./a.txt:a', './plain/config.toml:author']);
     expect(readLines('changed')).toEqual(expect.arrayContaining(added));
     expect(pc.filesOf(task)).toEqual(expect.arrayContaining(added));
+  });
+
+  test('keeps its own model, whichever model a handed-over conversation had', async () => {
+    const run = vi.spyOn(CommandExecutor.prototype, 'run');
+    const handoverModel = { agent: 'command', name: 'haiku' };
+    const task = pc.task({ handoverModel });
+    await pc.start('echo b > a.txt', jobFor(task), optionsFor(task)).published();
+    expect(run.mock.calls.map(([context]) => context.task.body.handoverModel)).toEqual([handoverModel, undefined]);
+    run.mockRestore();
   });
 
   test('gets the instructions of the base commit, with what they link to and import', async () => {
