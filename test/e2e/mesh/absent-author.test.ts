@@ -161,6 +161,10 @@ describe.skipIf(lacksGitea)(onGitea('work for a test command whose PC is off'), 
     await desktop.json(['config', 'set', 'verify', 'test -e order.sh', '--repo', scene.repository.slug]);
     expect((await retry(second)).attempts.at(-1)).toMatchObject({ noTurn: true });
 
-    expect([await scene.stateOf(first), await scene.stateOf(second)]).toEqual(Array(2).fill('ready, Verified'));
+    // The command that the second change has waited for never ran, so a person decides.
+    expect([await scene.stateOf(first), await scene.stateOf(second)]).toEqual([
+      'ready, Verified',
+      'draft, Not verified',
+    ]);
   });
 });

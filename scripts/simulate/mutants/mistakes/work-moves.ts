@@ -32,7 +32,7 @@ export const workMoveMutants: readonly Mutant[] = [
     id: 'blamed-work-moves',
     mistake: 'W2: work moves although a check blames the change',
     breaks: ['I28'],
-    edits: [verdicts('  if (blamesChange(verdict)) return [];\n', '')],
+    edits: [verdicts('blamesChange(verdict) || verdict.removedTests', 'verdict.removedTests')],
   },
   {
     id: 'weaker-pass-replaces',

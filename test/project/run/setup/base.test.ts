@@ -210,7 +210,7 @@ describe('a later task builds for its agent only what has changed, and for its c
     await work('true');
     pc.personPushes({ 'packages/moved/a.js': '' });
     const { said, verified } = await work('mv seen.txt packages/lib/a.js');
-    const all = ['app', 'lib', 'moved', 'other'];
+    const all = ['lib', 'app', 'moved', 'other'];
     expect([said('builds'), verified]).toEqual([['moved', ...all, ...all], true]);
   });
 });
