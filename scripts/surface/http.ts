@@ -3,7 +3,7 @@ import { HttpStatusByCode } from '../../src/peer/control/errors.ts';
 import { namedSchemas } from '../../src/peer/control/http/openapi.ts';
 import { collectMetrics } from '../../src/peer/control/metrics.ts';
 import { httpRoutes, type Route, routes } from '../../src/peer/control/routes.ts';
-import { watchJsonSchema } from '../../src/peer/control/watch-schemas.ts';
+import { watchJsonSchema } from '../../src/peer/control/schemas/watch.ts';
 import { localApiCauseSchema } from '../../src/protocol/causes.ts';
 import { peerJsonSchema } from '../../src/view/peer-json.ts';
 import { FakeService } from '../../test/peer/control/fake-service.ts';

@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks';
 import { messageOf } from '../base/exit.ts';
-import type { RetryRequest, StatusJson, SubmitReplyJson } from '../peer/control/schemas.ts';
+import type { RetryRequest, StatusJson, SubmitReplyJson } from '../peer/control/schemas/peer.ts';
 import { isInParts } from '../view/parts.ts';
 import type { TaskJson } from '../view/task-json.ts';
 import { needsPermission } from '../view/text/permission-text.ts';

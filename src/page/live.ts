@@ -1,6 +1,6 @@
 import { createParser } from 'eventsource-parser';
 import { useEffect, useState } from 'preact/hooks';
-import type { StatusJson } from '../peer/control/schemas.ts';
+import type { StatusJson } from '../peer/control/schemas/peer.ts';
 import type { TaskJson } from '../view/task-json.ts';
 import { call, request, SignedOutError } from './api.ts';
 

@@ -1,4 +1,5 @@
 import { useRef } from 'preact/hooks';
+import { shortTaskId } from '../protocol/values/short-ids.ts';
 import type { Work } from '../view/work.ts';
 
 /** A look at the forge in another tab does not end a visit, but a night does. */
@@ -7,7 +8,7 @@ const visitGapMs = 30 * 60_000;
 /** What this device has shown of each piece of work, by its id. */
 type States = Record<string, string>;
 
-const stateOf = ({ current, status, waitsFor }: Work): string => `${current.id.slice(0, 8)} ${status} ${waitsFor}`;
+const stateOf = ({ current, status, waitsFor }: Work): string => `${shortTaskId(current.id)} ${status} ${waitsFor}`;
 
 /** Returns the ids of the work that has changed since the last visit on this device, and was not opened since. */
 export function useNews(pieces: readonly Work[] | null, openWork: Work | undefined): ReadonlySet<string> {

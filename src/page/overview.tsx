@@ -1,11 +1,11 @@
 import type { ComponentChildren } from 'preact';
 import { formatElapsed } from '../base/console-text.ts';
-import type { StatusJson } from '../peer/control/schemas.ts';
+import type { StatusJson } from '../peer/control/schemas/peer.ts';
 import { formatUsd } from '../protocol/values/money.ts';
 import { hasConcern } from '../view/concerns/concerns.ts';
+import { isBad } from '../view/concerns/head.ts';
 import { workSubjectOf, workTitleOf } from '../view/follow-ups.ts';
 import { type Group, groupHeadings, groupNotes, rowsOf, type WorkRow } from '../view/groups.ts';
-import { isBad } from '../view/head.ts';
 import { isInParts, totalCostOf } from '../view/parts.ts';
 import type { PeerJson } from '../view/peer-json.ts';
 import type { Status } from '../view/statuses.ts';

@@ -5,6 +5,7 @@ import { messageOf } from '../base/exit.ts';
 import { isLockFile } from '../base/lock-files.ts';
 import type { RouteReply } from '../peer/control/routes.ts';
 import { formatUsd } from '../protocol/values/money.ts';
+import { shortTaskId } from '../protocol/values/short-ids.ts';
 import { latestShownNumberOf } from '../view/attempts.ts';
 import { followUpGoalOf, workTitleOf } from '../view/follow-ups.ts';
 import { reportOn } from '../view/report/report.ts';
@@ -34,7 +35,7 @@ export function WorkPage({ work, parent, nameOf }: { work: Work; parent: Work | 
   const [description, setDescription] = useState<Description>();
   // The checks below have the verdict, and the button has the number.
   const stateLine = isUpForReview(work) && pull ? describeWait(work, pull) : stateLineOf(work, nameOf);
-  const waitAdvice = adviseOnWait(current, current.id.slice(0, 8));
+  const waitAdvice = adviseOnWait(current, shortTaskId(current.id));
   return (
     <>
       <h2 tabIndex={-1}>

@@ -1,3 +1,4 @@
+import { shortTaskId } from '../protocol/values/short-ids.ts';
 import { formatTaskKey, parsePullKey } from '../protocol/values/task-key.ts';
 import { findPendingMove } from './attempts.ts';
 import type { TaskJson } from './task-json.ts';
@@ -79,6 +80,6 @@ export function warnAboutRepeating({ id, key, result, status }: TaskJson, repeat
   const isDraft = result.verified === false || awaitsAuthor;
   const staysOnBranch = parsePullKey(key) !== null || (isDraft && !repeatsDraft);
   if (pull === null || status !== 'in-review' || staysOnBranch) return null;
-  const alternative = `\`peer answer ${id.slice(0, 8)} TEXT\` continues it instead`;
+  const alternative = `\`peer answer ${shortTaskId(id)} TEXT\` continues it instead`;
   return `pull request #${pull.number} stays as it is, and this work opens another one, without its follow-ups: ${alternative}. ${recheckHint}`;
 }

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { ControlClient } from '../../src/peer/control/client.ts';
-import type { StatusJson } from '../../src/peer/control/schemas.ts';
+import type { StatusJson } from '../../src/peer/control/schemas/peer.ts';
 import { socketPath } from '../../src/peer/home/socket.ts';
 import { CliRun, cliPath } from '../support/cli.ts';
 import { makeBareRepository } from '../support/git/repository.ts';

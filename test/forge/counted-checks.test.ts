@@ -4,7 +4,7 @@ import {
   defaultCheckSelection,
   selectCountedChecks,
 } from '../../src/forge/checks/counted-checks.ts';
-import { toChecks } from '../../src/forge/github/checks.ts';
+import { toChecks } from '../../src/forge/github/checks/checks.ts';
 import type { CheckRun, WorkflowRun } from '../../src/forge/github/schemas.ts';
 import type { PullCheck } from '../../src/forge/reviews.ts';
 import { wallMs } from '../../src/protocol/values/ids.ts';

@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { statusJsonSchema } from '../../src/peer/control/schemas.ts';
+import { statusJsonSchema } from '../../src/peer/control/schemas/peer.ts';
 import { statusJson } from '../../src/peer/control/status-json.ts';
 import { FairQueue } from '../../src/peer/fair-queue.ts';
 import type { Identity } from '../../src/peer/home/identity.ts';

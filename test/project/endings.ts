@@ -1,7 +1,7 @@
 /** Makes the results of a case's steps from their exit codes and output. */
 import type { Job, Step } from '../../src/project/pipeline.ts';
 import type { CommandFailure, JobResult, StepResult } from '../../src/project/results.ts';
-import { OutputReader } from '../../src/project/run/shell/output-reader.ts';
+import { OutputReader } from '../../src/project/run/output/output-reader.ts';
 
 /** A text is the output of a step that has passed. The output mentions a `blocked` host, and not an `unnamed` one. */
 export type Ending =

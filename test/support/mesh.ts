@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ControlClient, ControlError } from '../../src/peer/control/client.ts';
-import { errorJsonSchema, type StatusJson } from '../../src/peer/control/schemas.ts';
+import { errorJsonSchema, type StatusJson } from '../../src/peer/control/schemas/peer.ts';
 import { socketPath } from '../../src/peer/home/socket.ts';
 import { backfillStatuses } from '../../src/view/status.ts';
 import type { TaskJson } from '../../src/view/task-json.ts';

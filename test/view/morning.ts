@@ -1,6 +1,6 @@
 /** The work of one night: 15 pull requests, of which six are special. */
 import { createHash } from 'node:crypto';
-import type { StatusJson } from '../../src/peer/control/schemas.ts';
+import type { StatusJson } from '../../src/peer/control/schemas/peer.ts';
 import { statusJson } from '../../src/peer/control/status-json.ts';
 import { createVerdict, type Verdict } from '../../src/project/judge/verdict.ts';
 import { findNotableChanges } from '../../src/project/read/notable-changes.ts';

@@ -4,7 +4,7 @@ import { initialState, reduceScreen, type ScreenInput } from '../../src/cli/scre
 import { plainText } from '../../src/cli/screen/terminal/text.ts';
 import { renderScreen } from '../../src/cli/screen/view.ts';
 import { newsOf } from '../../src/daemon/notify/notice.ts';
-import type { StatusJson } from '../../src/peer/control/schemas.ts';
+import type { StatusJson } from '../../src/peer/control/schemas/peer.ts';
 import type { WaitingIssues } from '../../src/protocol/watching/waiting-issues.ts';
 import { listMeshNotices } from '../../src/view/notices/mesh-notices.ts';
 import type { TaskJson } from '../../src/view/task-json.ts';

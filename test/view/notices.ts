@@ -1,6 +1,6 @@
 /** A mesh with one notice of each kind. The tests of `peer status`, the screen and the page share them. */
 
-import type { StatusJson } from '../../src/peer/control/schemas.ts';
+import type { StatusJson } from '../../src/peer/control/schemas/peer.ts';
 import { statusJson } from '../../src/peer/control/status-json.ts';
 import type { PeerId } from '../../src/protocol/values/ids.ts';
 import type { MeshNoticeKind } from '../../src/view/notices/mesh-notices.ts';

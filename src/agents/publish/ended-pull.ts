@@ -1,6 +1,6 @@
 import { nullIfFailed } from '../../forge/errors.ts';
 import { buildEndedPullNotice } from '../../forge/text/replies.ts';
-import { shortTaskId } from '../../protocol/values/ids.ts';
+import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import { failedResult } from '../attempt-result.ts';
 import type { PublisherDeps, PublishOutcome } from './publisher.ts';
 

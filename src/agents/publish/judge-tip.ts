@@ -1,5 +1,6 @@
 import type { BranchTip } from '../../forge/forge.ts';
-import { type CommitId, shortTaskId, type TaskId } from '../../protocol/values/ids.ts';
+import type { CommitId, TaskId } from '../../protocol/values/ids.ts';
+import { shortTaskId } from '../../protocol/values/short-ids.ts';
 
 /** An attempt and the commit that it wants to publish. `commit` is null if the agent has not run yet. */
 interface AttemptWork {

@@ -3,7 +3,8 @@
 import { z } from 'zod';
 import { toCodeBlock } from '../../forge/text/markdown/code-block.ts';
 import { describeStrandedWork, strandedPathsSchema } from '../../git/commit/stranded-work.ts';
-import { shortTaskId, type TaskId } from '../../protocol/values/ids.ts';
+import type { TaskId } from '../../protocol/values/ids.ts';
+import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import { toNameLists } from '../testing/concern-details.ts';
 import type { OmissionFindings } from '../testing/verdict-text.ts';
 

@@ -8,8 +8,9 @@ import { type ExcludedChanges, submodulesFile } from '../../git/commit/workflows
 import { holdCauseOfVerdict, isChangeAtFault, type Verdict } from '../../project/judge/verdict.ts';
 import type { Task } from '../../protocol/record.ts';
 import { existingBranchOf, openObjectionsOf } from '../../protocol/task/source.ts';
-import { type CommitId, shortTaskId } from '../../protocol/values/ids.ts';
+import type { CommitId } from '../../protocol/values/ids.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
+import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import type { Objection } from '../../view/concerns/objections.ts';
 import { formatIssueLine, takePartOf } from '../description/issue-line.ts';
 import { type AgentOutput, noOutput } from '../description/output.ts';

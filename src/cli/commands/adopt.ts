@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { sanitizeLine } from '../../base/console-text.ts';
 import { type CliError, failedError, usageError } from '../../base/exit.ts';
+import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { stallText } from '../../view/text/cause-text.ts';
 import { taskName } from '../../view/text/task-name.ts';
@@ -30,7 +31,7 @@ export function addAdoptCommand(program: Command, context: Context): void {
     .action(async (id: string, flags: Flags) => {
       const client = clientOf(context);
       const task = await client.task(await resolveTaskToChange(context, client, id));
-      const shortId = task.id.slice(0, 8);
+      const shortId = shortTaskId(task.id);
       if (isEnded(task)) throw alreadyEndedError(shortId);
       const warning = adoptionWarning(task);
       if (warning === null) throw adoptionNotNeededError(shortId);

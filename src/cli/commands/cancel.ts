@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { type CliError, type ExitCode, ExitCodes, failedError } from '../../base/exit.ts';
 import type { ControlClient } from '../../peer/control/client.ts';
+import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { taskName } from '../../view/text/task-name.ts';
 import { isEnded } from '../../view/text/task-text.ts';
@@ -125,7 +126,7 @@ const unclaimedCancelText =
 
 function explainPendingCancel(task: TaskJson, { isTemporaryClient }: MeshConnection): string {
   const takeover = task.waiting?.type === 'unreachable' ? task.waiting.takeover : undefined;
-  const shortId = task.id.slice(0, 8);
+  const shortId = shortTaskId(task.id);
   const state = `${taskName(task)} is not cancelled yet, because most of the PCs that store it are unreachable.`;
   if (isTemporaryClient) return `${state} Run \`peer start\` on this PC, and cancel the task again.`;
   const isClaimed = task.waiting?.type === 'declined' && task.waiting.declined[0]?.why.code === 'claimed';
@@ -142,11 +143,11 @@ function explainPendingCancel(task: TaskJson, { isTemporaryClient }: MeshConnect
  */
 async function alreadyEndedError(client: ControlClient, task: TaskJson): Promise<CliError> {
   const { id, status, retriedAs } = task;
-  const shortId = id.slice(0, 8);
+  const shortId = shortTaskId(id);
   const retryTask = retriedAs === null ? null : await client.task(retriedAs);
   const errorWithHint = (hint: string): CliError => failedError(`${taskName(task)} has already ended. ${hint}`);
   if (retryTask !== null && !isEnded(retryTask)) {
-    const retryId = retryTask.id.slice(0, 8);
+    const retryId = shortTaskId(retryTask.id);
     return errorWithHint(`The work continues as task ${retryId}. To cancel that task, run \`peer cancel ${retryId}\`.`);
   }
   if (status === 'failed' || status === 'needs-answer') {

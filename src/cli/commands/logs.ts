@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { sanitizeLine } from '../../base/console-text.ts';
-import type { LogChunkJson } from '../../peer/control/schemas.ts';
+import type { LogChunkJson } from '../../peer/control/schemas/peer.ts';
 import { connectToRead } from '../connection.ts';
 import type { Context } from '../context.ts';
 import { LogStream } from '../follow/log-stream.ts';

@@ -3,12 +3,13 @@ import { sanitizeLine } from '../../base/console-text.ts';
 import { failedError, usageError } from '../../base/exit.ts';
 import { parseReference } from '../../base/user-input/reference.ts';
 import type { ControlClient } from '../../peer/control/client.ts';
-import type { RetryRequest } from '../../peer/control/schemas.ts';
+import type { RetryRequest } from '../../peer/control/schemas/peer.ts';
 import { parseDurationOption, parseUsdOption } from '../../peer/home/settings/flag-parsers.ts';
 import { Limits } from '../../protocol/values/limits.ts';
+import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
+import { addsToBranch } from '../../view/concerns/head.ts';
 import { warnAboutRepeating } from '../../view/follow-ups.ts';
-import { addsToBranch } from '../../view/head.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { isEnded } from '../../view/text/task-text.ts';
 import { placeOf } from '../../view/work.ts';
@@ -192,7 +193,7 @@ async function fetchLastRound(client: ControlClient, taskRef: string): Promise<T
 
 /** Explains why an answer leads to another id, and to a branch name with a suffix (see `resultBranchOf`). */
 function explainNextRound(task: TaskJson): string {
-  const earlierTask = task.retryOf === null ? 'the earlier task' : `task ${task.retryOf.slice(0, 8)}`;
+  const earlierTask = task.retryOf === null ? 'the earlier task' : `task ${shortTaskId(task.retryOf)}`;
   const text = `an answer starts a new task with its own ID, and the new task continues the work of ${earlierTask}.`;
   // An order only tells the mesh to start the parts of a plan, and each part gets its own branch.
   if (task.order !== undefined) return text;

@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { ExitCodes, failedError } from '../../base/exit.ts';
 import { ControlError } from '../../peer/control/client.ts';
 import { createChoiceParser } from '../../peer/home/settings/flag-parsers.ts';
+import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import { Statuses } from '../../view/statuses.ts';
 import { joinWords } from '../../view/text/cause-text.ts';
 import { createNameLookup, latestWebUrlOf, statusWord } from '../../view/text/task-text.ts';
@@ -96,7 +97,7 @@ export function addOpenCommand(program: Command, context: Context): void {
       const task = await client.task(await resolveTaskArgument(context, client, id));
       const url = latestWebUrlOf(task, await client.tasks());
       if (url === null) {
-        const shortId = task.id.slice(0, 8);
+        const shortId = shortTaskId(task.id);
         throw failedError(`${shortId} has no pull request and no issue: see \`peer task ${shortId}\``);
       }
       if (json === true) return context.out(JSON.stringify({ id: task.id, url } satisfies JsonOutput['open']));

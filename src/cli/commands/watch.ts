@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { usageError } from '../../base/exit.ts';
 import { parseList } from '../../base/user-input/list.ts';
 import { slugOf } from '../../forge/names.ts';
-import type { WatchRequest } from '../../peer/control/watch-schemas.ts';
+import type { WatchRequest } from '../../peer/control/schemas/watch.ts';
 import {
   createParser,
   createTextParser,

@@ -1,6 +1,7 @@
 import { sanitizeLine } from '../../base/console-text.ts';
 import { clip } from '../../base/lines.ts';
 import type { ControlClient } from '../../peer/control/client.ts';
+import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import { formatTaskKey, parseIssueKey } from '../../protocol/values/task-key.ts';
 import type { Candidate } from './completion-target.ts';
 
@@ -63,7 +64,7 @@ const issueNumberOf = ({ key }: TaskCandidate): string | undefined => parseIssue
 const issueReferenceOf = ({ key }: TaskCandidate): string | undefined =>
   (parseIssueKey(key) && formatTaskKey(key)) ?? undefined;
 
-const toCandidate = ({ id, title, state }: TaskCandidate, value = id.slice(0, 8)): Candidate => ({
+const toCandidate = ({ id, title, state }: TaskCandidate, value = shortTaskId(id)): Candidate => ({
   value,
   description: `${clip(sanitizeLine(title), 60)} (${state})`,
 });

@@ -1,9 +1,8 @@
 import { pluralize } from '../../base/console-text.ts';
+import { dayMs } from '../../protocol/values/durations.ts';
 import { type CostRow, dayText, sumRows } from '../../view/costs.ts';
 import { costText, type PeerNameLookup } from '../../view/text/task-text.ts';
 import { formatTable, joinSections, wrapLines } from '../output/table.ts';
-
-const dayMs = 24 * 3_600_000;
 
 /** The chart has one bar per day for up to this many days, and one bar per month beyond that. */
 const maxChartDays = 62;

@@ -1,5 +1,6 @@
 import { sanitizeLine } from '../../base/console-text.ts';
 import { clip } from '../../base/lines.ts';
+import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import { currentProgressOf } from '../../view/attempts.ts';
 import { reportOn } from '../../view/report/report.ts';
 import { rowText } from '../../view/report/row.ts';
@@ -98,7 +99,7 @@ export function createTextPrinter(context: Context): TaskPrinter {
   return (task, nameOf) => {
     if (followedId !== task.id) {
       if (followedId !== '')
-        context.out(`this task is a duplicate of task ${task.id.slice(0, 8)}; following that task instead`);
+        context.out(`this task is a duplicate of task ${shortTaskId(task.id)}; following that task instead`);
       followedId = task.id;
       lastPrintedMs = 0;
     }
@@ -170,4 +171,4 @@ const isCurrentStall = (entry: HistoryEntry, { history, waiting }: TaskJson): bo
 const truncateWithHint = (text: string, { id }: TaskJson): string =>
   text.length <= maxTextLength
     ? text
-    : `${clip(text, maxTextLength)} (for the full text, run \`peer task ${id.slice(0, 8)}\`)`;
+    : `${clip(text, maxTextLength)} (for the full text, run \`peer task ${shortTaskId(id)}\`)`;

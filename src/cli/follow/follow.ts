@@ -1,6 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { CliError, ExitCodes } from '../../base/exit.ts';
 import { type ControlClient, ControlError } from '../../peer/control/client.ts';
+import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { createNameLookup, isEnded, type PeerNameLookup } from '../../view/text/task-text.ts';
 import type { Context } from '../context.ts';
@@ -100,13 +101,13 @@ const isTransient = (error: unknown): error is ControlError =>
   error instanceof ControlError && ['no-peer', 'broken', 'not-found', 'stopping'].includes(error.code);
 
 function followInterruptedError(id: string): CliError {
-  const shortId = id.slice(0, 8);
+  const shortId = shortTaskId(id);
   const fix = `To see its state, run \`peer task ${shortId}\`. To cancel it, run \`peer cancel ${shortId}\`.`;
   return new CliError(ExitCodes.interrupted, `task ${shortId} continues in the background. ${fix}`);
 }
 
 function peerStoppedError(id: string, isOnlyPeer: boolean): CliError {
-  const shortId = id.slice(0, 8);
+  const shortId = shortTaskId(id);
   const consequence = isOnlyPeer
     ? `. To continue task ${shortId}, run \`peer start\`.`
     : `, but other peers continue task ${shortId}. To see its state, run \`peer start\`, then \`peer task ${shortId}\`.`;
@@ -116,5 +117,5 @@ function peerStoppedError(id: string, isOnlyPeer: boolean): CliError {
 const unknownTaskError = (id: string): CliError =>
   new CliError(
     ExitCodes.noPeer,
-    `the peer on this PC does not know task ${id.slice(0, 8)}. To list the known tasks, run \`peer tasks\`.`,
+    `the peer on this PC does not know task ${shortTaskId(id)}. To list the known tasks, run \`peer tasks\`.`,
   );

@@ -2,7 +2,8 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { pluralize, sanitizeLine } from '../../base/console-text.ts';
 import { type CliError, failedError, usageError } from '../../base/exit.ts';
 import type { ControlClient } from '../../peer/control/client.ts';
-import type { LogChunkJson } from '../../peer/control/schemas.ts';
+import type { LogChunkJson } from '../../peer/control/schemas/peer.ts';
+import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
 import {
   type Attempt,
@@ -106,7 +107,7 @@ export class LogStream {
     const steps = workWithStep(piecesOfWork(await this.#client.tasks()), id)?.steps;
     const newest = steps?.findLast((step) => (step.attempt > 0 && !isRecheck(step)) || step.id === id);
     if (newest === undefined || newest.id === id) return;
-    this.#printOnce(`the work went on: \`peer logs ${newest.id.slice(0, 8)}\` shows its newest step`);
+    this.#printOnce(`the work went on: \`peer logs ${shortTaskId(newest.id)}\` shows its newest step`);
   }
 
   /**
@@ -192,7 +193,7 @@ const nextStartedAttempt = ({ attempts }: TaskJson, attempt: number): Attempt | 
 const noSuchAttemptError = (task: TaskJson): CliError => {
   const { id } = task;
   const count = pluralize(countAttempts(task), 'attempt');
-  return usageError(`--attempt: task ${id.slice(0, 8)} has had ${count} so far: omit --attempt to see the latest`);
+  return usageError(`--attempt: task ${shortTaskId(id)} has had ${count} so far: omit --attempt to see the latest`);
 };
 
 const noLogError = (reason: string, id: string): CliError =>

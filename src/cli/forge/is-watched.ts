@@ -1,4 +1,4 @@
-import type { WatchJson } from '../../peer/control/watch-schemas.ts';
+import type { WatchJson } from '../../peer/control/schemas/watch.ts';
 
 /**
  * Returns the watch of the repository `slug` (`owner/name`). Also matches a renamed repository's former names, which a

@@ -5,7 +5,7 @@ import { resolveRepository } from '../../daemon/requests/draft.ts';
 import { forgeAddress } from '../../forge/http/address.ts';
 import { type RepositoryName, slugOf } from '../../forge/names.ts';
 import { type ControlClient, ControlError } from '../../peer/control/client.ts';
-import type { WatchJson } from '../../peer/control/watch-schemas.ts';
+import type { WatchJson } from '../../peer/control/schemas/watch.ts';
 import { describeOffForge, type Repository } from '../../protocol/task/repository.ts';
 import type { Context } from '../context.ts';
 import { isWatched } from './is-watched.ts';

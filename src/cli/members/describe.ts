@@ -1,7 +1,7 @@
 import { formatLocalTime, sanitizeName } from '../../base/console-text.ts';
 import type { Environment } from '../../base/process-context.ts';
 import { forgeAddress, listTokenPages } from '../../forge/http/address.ts';
-import type { MembersJson } from '../../peer/control/mesh-schemas.ts';
+import type { MembersJson } from '../../peer/control/schemas/mesh.ts';
 import { warnAboutUnreachedPcs } from '../../view/text/apart-text.ts';
 import type { JsonOutput } from '../output/json-output.ts';
 import { formatTable } from '../output/table.ts';

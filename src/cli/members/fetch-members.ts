@@ -1,6 +1,6 @@
 import { usageError } from '../../base/exit.ts';
 import { ControlError } from '../../peer/control/client.ts';
-import type { MembersJson } from '../../peer/control/mesh-schemas.ts';
+import type { MembersJson } from '../../peer/control/schemas/mesh.ts';
 import { type Context, clientOf } from '../context.ts';
 
 /**

@@ -8,7 +8,7 @@ import { openForge } from '../../forge/open.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
 import { parsePullMarker } from '../../forge/text/pull-marker.ts';
 import type { Comment } from '../../forge/tracker.ts';
-import type { WatchJson } from '../../peer/control/watch-schemas.ts';
+import type { WatchJson } from '../../peer/control/schemas/watch.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import type { Work } from '../../view/work.ts';
 import { Writers } from '../../watch/commands/access/writers.ts';

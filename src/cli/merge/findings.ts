@@ -9,12 +9,13 @@ import type { PullCheck } from '../../forge/reviews.ts';
 import { visibleText } from '../../forge/text/issue-text.ts';
 import { parsePullMarker } from '../../forge/text/pull-marker.ts';
 import { listWarningsOf } from '../../forge/text/warning.ts';
+import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import { parseIssueKey } from '../../protocol/values/task-key.ts';
 import { hasConcern } from '../../view/concerns/concerns.ts';
+import { hasRunChecks, settingsNotesOf } from '../../view/concerns/head.ts';
 import { listLateNotes, listUnsettledSteps, type UnsettledStep } from '../../view/concerns/unsettled-steps.ts';
 import { endTypeOf } from '../../view/end-type.ts';
 import { workTitleOf } from '../../view/follow-ups.ts';
-import { hasRunChecks, settingsNotesOf } from '../../view/head.ts';
 import type { MergeReasonType } from '../../view/merge-reason.ts';
 import { awaitedPcsText, objectingPcsText } from '../../view/text/checks/wait-text.ts';
 import { rowOf } from '../../view/text/merge/merge-table.ts';
@@ -169,7 +170,7 @@ function listStepFindings({ work }: ReviewState): readonly Finding[] {
       !open.some((one) => one.step === step),
   );
   const describe = (label: Finding['label'], { step, cause }: UnsettledStep): readonly Finding[] => {
-    const textOf = (type: UnsettledStep['cause']): string => `In task ${step.id.slice(0, 8)}, ${unsettledTexts[type]}`;
+    const textOf = (type: UnsettledStep['cause']): string => `In task ${shortTaskId(step.id)}, ${unsettledTexts[type]}`;
     const notes = listLateNotes(step).map((quote) => ({
       label,
       text: `${textOf('late-note')}:`,

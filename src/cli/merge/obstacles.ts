@@ -1,10 +1,10 @@
 /** What `peer merge` may not or need not approve. This file is pure. */
 import { sanitizeName } from '../../base/console-text.ts';
 import { hasWarning } from '../../forge/text/warning.ts';
-import type { LineageJson } from '../../peer/control/work-schemas.ts';
+import type { LineageJson } from '../../peer/control/schemas/work.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
 import { findAcceptableHold } from '../../view/concerns/concerns.ts';
-import { isBad } from '../../view/head.ts';
+import { isBad } from '../../view/concerns/head.ts';
 import type { MergeReasonType } from '../../view/merge-reason.ts';
 import { verdictText } from '../../view/text/checks/verdict-text.ts';
 import { polledReasonOf } from '../../view/text/merge/merge-text.ts';

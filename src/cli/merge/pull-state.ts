@@ -10,7 +10,7 @@ import type { LineComment, Pull, PullCheck } from '../../forge/reviews.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
 import { onceMarkerPrefix } from '../../forge/text/marker.ts';
 import type { Comment, Issue, IssueEvent } from '../../forge/tracker.ts';
-import type { WatchJson } from '../../peer/control/watch-schemas.ts';
+import type { WatchJson } from '../../peer/control/schemas/watch.ts';
 import { checksFile } from '../../protocol/checks.ts';
 import { type CommitId, wallMs } from '../../protocol/values/ids.ts';
 import { parseIssueKey } from '../../protocol/values/task-key.ts';

@@ -3,6 +3,7 @@
 import { sanitizeLine, showControls } from '../../base/console-text.ts';
 import { failedError } from '../../base/exit.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
+import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import type { PeerNameLookup } from '../../view/text/task-text.ts';
 import { piecesOfWork, type Work, workWithStep } from '../../view/work.ts';
@@ -92,7 +93,7 @@ export class Review {
     const isStored = reply.type !== 'pending' && reply.type !== 'note-pending';
     return [
       isStored
-        ? `Asked for the change. To follow the agent, run \`peer logs ${reply.task.slice(0, 8)} --follow\`.`
+        ? `Asked for the change. To follow the agent, run \`peer logs ${shortTaskId(reply.task)} --follow\`.`
         : 'The request waits for other PCs. Keep this peer running.',
       ...(('notes' in reply && reply.notes) || []),
     ];

@@ -2,13 +2,15 @@
  * What the reviews of one `peer merge` share: the person's account, and the next diff, which loads while the person reads.
  * A diff follows from its two commits, so it cannot be outdated.
  */
+
 import { failedError } from '../../base/exit.ts';
 import { computeDiff, type Diff, type DiffRange } from '../../daemon/work/diff.ts';
 import { transferTimeoutMs } from '../../daemon/work/saved-work.ts';
 import type { ControlClient } from '../../peer/control/client.ts';
-import type { WatchJson } from '../../peer/control/watch-schemas.ts';
-import type { LineageJson, WorkJson } from '../../peer/control/work-schemas.ts';
+import type { WatchJson } from '../../peer/control/schemas/watch.ts';
+import type { LineageJson, WorkJson } from '../../peer/control/schemas/work.ts';
 import { setBounded } from '../../protocol/values/set-bounded.ts';
+import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import { describeMergeByHand } from '../../view/text/merge/by-hand.ts';
 import { findOpeningStep, type Work } from '../../view/work.ts';
 import type { Context } from '../context.ts';
@@ -34,7 +36,7 @@ export interface FoundWork {
 }
 
 export const formatDiffHint = ({ published, origin }: Work): string =>
-  `To read the change, run \`peer diff ${(published ?? origin).id.slice(0, 8)}\``;
+  `To read the change, run \`peer diff ${shortTaskId((published ?? origin).id)}\``;
 
 /** The async methods throw CliError with the cause of a refusal, and ForgeError. */
 export class ReviewSession implements AsyncDisposable {

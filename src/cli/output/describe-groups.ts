@@ -1,5 +1,6 @@
 import { sanitizeLine } from '../../base/console-text.ts';
 import { shorten, widthOf } from '../../base/text/width.ts';
+import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import { followUpStateOf } from '../../view/follow-ups.ts';
 import { allocateLines, groupHeadings, groupWork, type WorkRow } from '../../view/groups.ts';
 import type { MeshStatus } from '../../view/notices/mesh-status.ts';
@@ -58,7 +59,7 @@ export function describeGroups(
     return fullText ?? joinFacts(fitFacts(row.work, rowLabel(row, nameOf, nowMs).facts, stateWidth));
   };
   const rows = visibleWork.map((row, index) => [
-    row.part?.work === null ? '' : row.work.current.id.slice(0, 8),
+    row.part?.work === null ? '' : shortTaskId(row.work.current.id),
     titles[index] ?? '',
     stateOf(row),
   ]);

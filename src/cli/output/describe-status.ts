@@ -1,5 +1,5 @@
 import { formatElapsed, formatLocalTime, pluralize, sanitizeLine, sanitizeName } from '../../base/console-text.ts';
-import type { StatusJson } from '../../peer/control/schemas.ts';
+import type { StatusJson } from '../../peer/control/schemas/peer.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { listMeshNotices } from '../../view/notices/mesh-notices.ts';
 import type { PeerJson } from '../../view/peer-json.ts';

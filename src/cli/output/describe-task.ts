@@ -1,6 +1,7 @@
 import { formatDateTime, formatLocalTime, sanitizeLine } from '../../base/console-text.ts';
 import { workMissingEvent } from '../../protocol/checkpoint.ts';
 import { noteOverruledEvent } from '../../protocol/task/overruled.ts';
+import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import { parseIssueKey } from '../../protocol/values/task-key.ts';
 import {
   type Attempt,
@@ -192,7 +193,7 @@ function savedWorkRow(task: TaskJson): DetailRow {
   const { id, status, attempts, keptWork } = task;
   const hasSavedChanges = keptWork !== null && unchangedText(task) === null;
   const isWorkingWithCheckpoint = status === 'working' && attempts.some(({ checkpoints }) => checkpoints.length > 0);
-  const shortId = id.slice(0, 8);
+  const shortId = shortTaskId(id);
   const hint = `To see the changes, run \`peer diff ${shortId}\`. To get them into your clone, run \`peer checkout ${shortId}\`.`;
   return ['work', isWorkingWithCheckpoint || hasSavedChanges || status === 'in-review' ? hint : null];
 }
@@ -204,7 +205,7 @@ function logsRow(task: TaskJson): DetailRow {
     .filter((number) => ordinalOf(task, number) !== number)
     .map(
       (number) =>
-        `For attempt ${ordinalOf(task, number)}, run \`peer logs ${task.id.slice(0, 8)} --attempt ${number}\`.`,
+        `For attempt ${ordinalOf(task, number)}, run \`peer logs ${shortTaskId(task.id)} --attempt ${number}\`.`,
     );
   return [
     'logs',
@@ -238,7 +239,12 @@ function partRows(parent: Work, nameOf: PeerNameLookup): readonly (readonly stri
     const { work } = row.part;
     const title = rowTitle(row, () => '').slice(2);
     return [
-      [title, work?.current.id.slice(0, 8) ?? '-', rowLabel(row, nameOf, nowMs).text, costText(work?.costUsd ?? null)],
+      [
+        title,
+        work ? shortTaskId(work.current.id) : '-',
+        rowLabel(row, nameOf, nowMs).text,
+        costText(work?.costUsd ?? null),
+      ],
     ];
   });
 }
@@ -265,7 +271,7 @@ const checkpointRows =
     ]);
 
 const stepRow = (shownTask: TaskJson, nameOf: PeerNameLookup) => (step: TaskJson) => [
-  step.id.slice(0, 8),
+  shortTaskId(step.id),
   formatTaskTime(shownTask, step.createdAt),
   stepStatusWord(step),
   nameOf(step.worker),

@@ -1,4 +1,5 @@
 import { formatElapsed, sanitizeLine } from '../../base/console-text.ts';
+import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import { countAttempts } from '../../view/attempts.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { priorityText } from '../../view/text/placement/queue-text.ts';
@@ -30,7 +31,7 @@ export function describeTasks(
   const hasTriggers = tasks.some(({ trigger }) => trigger !== null);
   const workByStep = new Map(piecesOfWork(tasks).flatMap((work) => work.steps.map(({ id }) => [id, work])));
   const rows = tasks.map((task) => [
-    task.id.slice(0, 8),
+    shortTaskId(task.id),
     formatStateCell(withHeadOf(workByStep.get(task.id) ?? null, task)),
     nameOf(task.state === 'open' ? null : task.worker),
     String(countAttempts(task)),
@@ -114,4 +115,4 @@ function waitReasonLines(tasks: readonly TaskJson[]): readonly string[] {
   });
 }
 
-const shortIdOf = ({ id }: TaskJson): string => id.slice(0, 8);
+const shortIdOf = ({ id }: TaskJson): string => shortTaskId(id);

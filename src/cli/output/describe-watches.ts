@@ -1,6 +1,7 @@
 import { formatElapsed, formatLocalTime, pluralize, sanitizeLine, sanitizeName } from '../../base/console-text.ts';
-import type { WatchesJson, WatchJson, WatchReply } from '../../peer/control/watch-schemas.ts';
+import type { WatchesJson, WatchJson, WatchReply } from '../../peer/control/schemas/watch.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
+import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import { formatTable, joinSections, wrapLines } from './table.ts';
 
 const maxListedRefusals = 10;
@@ -128,7 +129,7 @@ function refusedEventLines(watches: readonly WatchJson[], nowMs: number): readon
 }
 
 export function describeWatchReply({ watch, backlog, notes }: WatchReply): string {
-  const backlogLines = backlog.map(({ issue, task }) => `#${issue} is task ${task.slice(0, 8)}`);
+  const backlogLines = backlog.map(({ issue, task }) => `#${issue} is task ${shortTaskId(task)}`);
   const { budgetUsd } = watch;
   const settings = [
     ...(budgetUsd === null ? [] : [`the budget for each issue is ${formatUsd(budgetUsd)}`]),

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { membersSchema, pendingSettingSchema, removalResultSchema } from '../../peer/control/mesh-schemas.ts';
+import { membersSchema, pendingSettingSchema, removalResultSchema } from '../../peer/control/schemas/mesh.ts';
 
 const fileProblemSchema = z.object({ path: z.string(), line: z.int().nullable(), message: z.string() });
 

@@ -1,6 +1,7 @@
 import { sanitizeLine } from '../../base/console-text.ts';
 import { type ExitCode, ExitCodes, failedError } from '../../base/exit.ts';
 import type { SubmitReplyJson } from '../../peer/control/client.ts';
+import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import { taskSubjectOf } from '../../view/follow-ups.ts';
 import { isInParts } from '../../view/parts.ts';
 import type { TaskJson } from '../../view/task-json.ts';
@@ -30,7 +31,7 @@ export function printSubmission(
   const { view: task } = reply;
   if (reply.type === 'refused') throw failedError(`not submitted: ${reply.reason}`);
   if (task === undefined) {
-    const message = `task ${reply.task} has not reached this PC yet. Run \`peer task ${reply.task.slice(0, 8)}\` in a moment.`;
+    const message = `task ${reply.task} has not reached this PC yet. Run \`peer task ${shortTaskId(reply.task)}\` in a moment.`;
     throw failedError(message);
   }
   if (flags.json === true) context.out(submissionJson(task, reply));
@@ -64,7 +65,7 @@ function printActiveTask(
   actionText: string,
   { follow, json }: OutputFlags,
 ): TaskJson | null {
-  const shortId = task.id.slice(0, 8);
+  const shortId = shortTaskId(task.id);
   const specialty = `specialty: ${sanitizeLine(specialtyText(task))}`;
   const specialtyLine = actionText === 'submitted' ? `\n${specialty}` : '';
   if (json !== true && follow === true) {
@@ -94,7 +95,7 @@ export const hasCheckProblem = ({ result }: TaskJson): boolean =>
 function printEndedTask(context: Context, task: TaskJson, { follow, json }: OutputFlags): null {
   const outcome = task.reason ?? resultText(task);
   if (json !== true) {
-    const text = `task ${task.id.slice(0, 8)} has already ended. To start a new task, add --again.\n${hasCheckProblem(task) ? needsAttentionWord : task.state}: ${outcome}`;
+    const text = `task ${shortTaskId(task.id)} has already ended. To start a new task, add --again.\n${hasCheckProblem(task) ? needsAttentionWord : task.state}: ${outcome}`;
     context.out(wrapLines(text, context.columns));
   } else if (follow === true) {
     context.out(JSON.stringify(task));

@@ -2,6 +2,7 @@ import { AgentNames, runsCommand } from '../../base/agents/profiles.ts';
 import { quoteIfNeeded } from '../../base/console-text.ts';
 import type { StartFlags } from '../../daemon/startup/start-options.ts';
 import { locateHome } from '../../peer/home/home.ts';
+import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { needsPermission } from '../../view/text/permission-text.ts';
 import type { Context } from '../context.ts';
@@ -58,7 +59,7 @@ export const canBeContinued = ({ question, keptWork, attempts, state }: TaskJson
 
 function nextStepOf(task: TaskJson) {
   const { id, question, plan } = task;
-  const shortId = id.slice(0, 8);
+  const shortId = shortTaskId(id);
   const answer = `peer answer ${shortId} 'YOUR ANSWER' --follow`;
   if (needsPermission(task)) {
     const command = `peer retry ${shortId} --allow-workflows --follow`;

@@ -15,6 +15,7 @@ import { formatProblem } from '../../peer/problems.ts';
 import { StoreError } from '../../peer/store/store.ts';
 import type { Cause } from '../../protocol/causes.ts';
 import { formatRepository } from '../../protocol/task/repository.ts';
+import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import { parseTaskKey } from '../../protocol/values/task-key.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { localCauseText } from '../../view/text/cause-text.ts';
@@ -195,7 +196,7 @@ async function runAlone(
 function readingHints(task: TaskJson): readonly string[] {
   const { id, repository, result } = task;
   const byHand = describeMergeByHand(task);
-  const shortId = id.slice(0, 8);
+  const shortId = shortTaskId(id);
   const pull = result?.pullRequest;
   return [
     `For details, run \`peer task ${shortId}\`, \`peer logs ${shortId}\` or \`peer diff ${shortId}\`.`,

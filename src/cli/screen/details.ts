@@ -1,6 +1,7 @@
 import { formatElapsed, formatLocalTime } from '../../base/console-text.ts';
 import { shorten, wrap } from '../../base/text/width.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
+import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import { listShownAttempts } from '../../view/attempts.ts';
 import { taskSubjectOf } from '../../view/follow-ups.ts';
 import type { PeerJson } from '../../view/peer-json.ts';
@@ -81,7 +82,7 @@ export function workFields({ nameOf, nowMs }: ScreenState, work: Work): readonly
 function formatTaskOrigin(task: TaskJson, nameOf: PeerNameLookup, nowMs: number): string {
   const { id, createdAt } = task;
   const submissionText = `from ${submitterText(task, nameOf)} ${formatElapsed(nowMs - Date.parse(createdAt))} ago`;
-  return [id.slice(0, 8), taskSubjectOf(task), priorityText(task), submissionText].filter(Boolean).join(' · ');
+  return [shortTaskId(id), taskSubjectOf(task), priorityText(task), submissionText].filter(Boolean).join(' · ');
 }
 
 /** Renders a task's history, newest first. */

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { PeersJson, StatusJson } from '../../peer/control/schemas.ts';
+import type { PeersJson, StatusJson } from '../../peer/control/schemas/peer.ts';
 import { filterGroups } from '../../view/filter.ts';
 import { groupWork } from '../../view/groups.ts';
 import { listMeshNotices } from '../../view/notices/mesh-notices.ts';

@@ -1,4 +1,4 @@
-import type { PeersJson } from '../../peer/control/schemas.ts';
+import type { PeersJson } from '../../peer/control/schemas/peer.ts';
 import { matchesAllWords, splitFilterWords } from '../../view/filter.ts';
 import { allocateLines, type Group, type GroupName, type WorkRow } from '../../view/groups.ts';
 import type { PeerJson } from '../../view/peer-json.ts';

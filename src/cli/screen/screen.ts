@@ -1,5 +1,5 @@
 import { spawnJob } from '../../base/supervisor.ts';
-import type { StatusJson } from '../../peer/control/schemas.ts';
+import type { StatusJson } from '../../peer/control/schemas/peer.ts';
 import { openInBrowser } from '../browser.ts';
 import type { MeshConnection } from '../connection.ts';
 import type { Context } from '../context.ts';

@@ -1,4 +1,4 @@
-import type { PeersJson } from '../../peer/control/schemas.ts';
+import type { PeersJson } from '../../peer/control/schemas/peer.ts';
 import { latestShownNumberOf } from '../../view/attempts.ts';
 import type { Group } from '../../view/groups.ts';
 import type { MeshNotice } from '../../view/notices/mesh-notices.ts';

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { spawnJob } from '../../base/supervisor.ts';
 import { type ControlClient, ControlError, type ControlEvent } from '../../peer/control/client.ts';
-import type { PeersJson } from '../../peer/control/schemas.ts';
+import type { PeersJson } from '../../peer/control/schemas/peer.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import type { ScreenInput } from './model.ts';
 

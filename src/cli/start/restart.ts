@@ -5,7 +5,7 @@ import { failedError, usageError } from '../../base/exit.ts';
 import { isAlive } from '../../base/process-context.ts';
 import { defaultCommandTimeoutMs } from '../../base/processes/run.ts';
 import { type ControlClient, ControlError } from '../../peer/control/client.ts';
-import type { NodeJson } from '../../peer/control/schemas.ts';
+import type { NodeJson } from '../../peer/control/schemas/peer.ts';
 import { loadConfig } from '../../peer/home/config.ts';
 import { type Home, locateHome } from '../../peer/home/home.ts';
 import { type Context, clientOf } from '../context.ts';

@@ -3,7 +3,7 @@ import { pluralize, sanitizeName } from '../../base/console-text.ts';
 import { failedError, usageError } from '../../base/exit.ts';
 import type { PackageVersion } from '../../daemon/updater/package.ts';
 import { ControlError } from '../../peer/control/client.ts';
-import type { RolloutJson } from '../../peer/control/mesh-schemas.ts';
+import type { RolloutJson } from '../../peer/control/schemas/mesh.ts';
 import { type Context, clientOf } from '../context.ts';
 
 const defaultRolloutTiming = {

@@ -16,9 +16,10 @@ import { gitList, hasCommit, readAttribute } from '../../git/git-queries.ts';
 import { type CheckoutResult, checkOut, findCommitsLeftBehind, setUpstream } from '../../git/local/branch.ts';
 import { importPack } from '../../git/local/bundle-pack.ts';
 import { findLocalClone, type LocalClone } from '../../git/local/clone.ts';
-import type { TakeOverReply, WorkJson } from '../../peer/control/work-schemas.ts';
+import type { TakeOverReply, WorkJson } from '../../peer/control/schemas/work.ts';
 import { locateHome } from '../../peer/home/home.ts';
 import { defaultPeerName, readSavedName } from '../../peer/home/name.ts';
+import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { taskName } from '../../view/text/task-name.ts';
 import { isEnded } from '../../view/text/task-text.ts';
@@ -86,11 +87,11 @@ export async function checkout(
   print<'checkout'>(context, flags.json, jsonOutput, lines.join('\n'));
   if (checkoutResult?.switchError != null) {
     // `git switch` would overwrite an ignored file, which `git stash` does not save.
-    const hint = `Commit that work or move it away, and then run \`peer checkout ${task.id.slice(0, 8)}${flags.take ? ' --take' : ''}\` again.`;
+    const hint = `Commit that work or move it away, and then run \`peer checkout ${shortTaskId(task.id)}${flags.take ? ' --take' : ''}\` again.`;
     throw failedError(`did not switch branches, because ${sanitizeLine(checkoutResult.switchError)}. ${hint}`);
   }
   if (takeOverResult === 'unanswered') {
-    const hint = `Try again, or cancel the task with \`peer cancel ${task.id.slice(0, 8)}\`.`;
+    const hint = `Try again, or cancel the task with \`peer cancel ${shortTaskId(task.id)}\`.`;
     throw failedError(
       `could not take over the task, because the PCs that store it are offline or run an older version. ${hint}`,
     );
@@ -112,7 +113,7 @@ function createTakeOverRequester(context: Context, { client, isTemporaryClient }
 }
 
 function formatTakeOverResult(task: TaskJson, takeOverResult: TakeOverReply['type'] | null): readonly string[] {
-  const shortId = task.id.slice(0, 8);
+  const shortId = shortTaskId(task.id);
   if (takeOverResult === 'taken')
     return [
       'the task is yours: the mesh stopped working on it. To hand the work back, run `peer submit --here --prompt …`.',
@@ -152,7 +153,7 @@ async function importAndCheckOut(
     commit: work.commit,
     taskIds: [...(lineage?.tasks ?? []), task.id],
     // If this clone is the task's repository, the mesh pushes to it, and git refuses a push to the current branch.
-    name: (remoteName && (work.branch ?? publishedBranch)) ?? `task/${task.id.slice(0, 8)}`,
+    name: (remoteName && (work.branch ?? publishedBranch)) ?? `task/${shortTaskId(task.id)}`,
     ownBranch: localBranch,
     handedOver,
     scratchDir: scratch.path,

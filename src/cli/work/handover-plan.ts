@@ -9,7 +9,7 @@ import { findLocalClone, type LocalClone } from '../../git/local/clone.ts';
 import { findParentBranch, type LocalBranch, readCurrentBranch } from '../../git/local/target.ts';
 import { type RemoteBranches, readRemoteBranches } from '../../git/remote/branches.ts';
 import { type ControlClient, ControlError } from '../../peer/control/client.ts';
-import type { LineageJson } from '../../peer/control/work-schemas.ts';
+import type { LineageJson } from '../../peer/control/schemas/work.ts';
 import { formatRepository } from '../../protocol/task/repository.ts';
 import type { ContinuedBranch } from '../../protocol/task/source.ts';
 import type { TaskJson } from '../../view/task-json.ts';

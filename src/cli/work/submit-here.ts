@@ -22,6 +22,7 @@ import { type Checkpoint, checkpointSchema } from '../../protocol/checkpoint.ts'
 import { type Draft, withEarlierWork } from '../../protocol/task/draft.ts';
 import type { Repository } from '../../protocol/task/repository.ts';
 import type { CommitId, TaskKey } from '../../protocol/values/ids.ts';
+import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import { parseTaskKey } from '../../protocol/values/task-key.ts';
 import { joinWords } from '../../view/text/cause-text.ts';
 import { isEnded } from '../../view/text/task-text.ts';
@@ -51,7 +52,7 @@ export async function submitHere(
   if (continues !== null) await client.call('handoverSupport').catch(rethrowAsOutdatedPeer);
   else if (plan.earlierTask !== null && !isEnded(plan.earlierTask))
     throw notSentError(
-      `the mesh is still working on this task: stop the agent with \`peer checkout ${plan.earlierTask.id.slice(0, 8)} --take\``,
+      `the mesh is still working on this task: stop the agent with \`peer checkout ${shortTaskId(plan.earlierTask.id)} --take\``,
     );
   const { draft, again } = await draftHandover(plan, flags, buildDraft);
   const { session = null } = flags;
@@ -115,7 +116,7 @@ export async function submitHere(
   if (reply.type === 'existing') {
     const hint = reply.ended
       ? 'add --again'
-      : `cancel that task with \`peer cancel ${reply.task.slice(0, 8)}\`, and add --again`;
+      : `cancel that task with \`peer cancel ${shortTaskId(reply.task)}\`, and add --again`;
     throw failedError(`your work was not sent, because the issue already has a task: ${hint}`);
   }
   if (reply.type === 'refused') return reply;

@@ -6,6 +6,7 @@ import type { Log } from '../../peer/driver.ts';
 import { tryReadFile, writeAtomically } from '../../peer/home/files.ts';
 import { endTimeOf } from '../../protocol/state.ts';
 import { defaultTiming } from '../../protocol/timing.ts';
+import { dayMs } from '../../protocol/values/durations.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { type Costs, dayText } from '../../view/costs.ts';
 import {
@@ -19,7 +20,6 @@ import {
 } from './ledger.ts';
 
 const saveIntervalMs = 3_600_000;
-const dayMs = 24 * 3_600_000;
 
 export interface CostLedger extends AsyncDisposable {
   /** Returns the mesh's daily costs for the last year, as far as this PC knows them. */

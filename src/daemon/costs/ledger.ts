@@ -9,6 +9,7 @@ import type { View } from '../../peer/core/view.ts';
 import { taskIdOf } from '../../protocol/record.ts';
 import type { Tombstone } from '../../protocol/tombstone.ts';
 import { compareStrings } from '../../protocol/values/compare-strings.ts';
+import { dayMs } from '../../protocol/values/durations.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
 import {
   allCosts,
@@ -24,7 +25,6 @@ import type { TaskJson } from '../../view/task-json.ts';
 import { isEnded } from '../../view/text/task-text.ts';
 import { countOutcomes, createOthersPullTest, pullRowSchema, updateOthersPulls, updatePulls } from './outcomes.ts';
 
-const dayMs = 24 * 3_600_000;
 export const retentionMs = 366 * dayMs;
 /** Of a task's id. With 6,000 known tasks, about one task in 700,000 looks as if it had been added. */
 const idDigits = 8;

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { ControlError } from '../../peer/control/errors.ts';
-import type { MembersJson } from '../../peer/control/mesh-schemas.ts';
 import type { Handlers, RouteReply } from '../../peer/control/routes.ts';
+import type { MembersJson } from '../../peer/control/schemas/mesh.ts';
 import type { MemberView } from '../../peer/core/step/io.ts';
 import { shareableAddresses } from '../../peer/home/address.ts';
 import { encodeInvitation } from '../../peer/network/handshake/invitation.ts';

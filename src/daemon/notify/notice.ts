@@ -1,11 +1,12 @@
 import { sanitizeLine } from '../../base/console-text.ts';
 import { clip } from '../../base/lines.ts';
+import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import { isRecheck, parsePullKey } from '../../protocol/values/task-key.ts';
 import { findCurrentRefusal } from '../../view/api-refusals.ts';
 import { hasConcern } from '../../view/concerns/concerns.ts';
+import { holdCauseOf, isBad } from '../../view/concerns/head.ts';
 import { endTypeOf } from '../../view/end-type.ts';
 import { followUpGoalOf, taskSubjectOf } from '../../view/follow-ups.ts';
-import { holdCauseOf, isBad } from '../../view/head.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { verdictText } from '../../view/text/checks/verdict-text.ts';
 import { rowOf } from '../../view/text/merge/merge-table.ts';
@@ -100,7 +101,7 @@ function newsOfParts(work: Work): News | null {
   const part = findEndedPart(work);
   if (part === undefined) return null;
   const topic = `${work.id} part ${part.number} ${part.work?.origin.id ?? ''}`;
-  const task = part.work === null ? '' : ` (task ${part.work.current.id.slice(0, 8)})`;
+  const task = part.work === null ? '' : ` (task ${shortTaskId(part.work.current.id)})`;
   const detail = `part ${part.number}${task} ended without being merged. See the issue to retry part ${part.number}, or to continue without it.`;
   return { step: work.current, topic, detail, event: 'failed', title: 'A part needs you', mayPass: true };
 }
@@ -112,7 +113,7 @@ function newsOfFailedTask(work: Work): News {
     return { ...about(work, current), event: 'failed', title, detail: permissionHint(current) };
   }
   return {
-    ...failureNews(work, 'A task has failed', `For details, run \`peer task ${current.id.slice(0, 8)}\`.`),
+    ...failureNews(work, 'A task has failed', `For details, run \`peer task ${shortTaskId(current.id)}\`.`),
     ...(endTypeOf(current) === 'model-changed' && { mayPass: true }),
   };
 }
@@ -164,7 +165,7 @@ function newsOfEnd(work: Work): News | null {
   if (current.afterParts && current.result?.nothingToDo)
     return { ...news, event: 'finished', title: 'All parts are done', detail: 'nothing is left to do' };
   if (findIssueAnswer(work) !== null) {
-    const detail = `the issue stays open. To read the answer, run \`peer task ${current.id.slice(0, 8)}\`.`;
+    const detail = `the issue stays open. To read the answer, run \`peer task ${shortTaskId(current.id)}\`.`;
     return { ...news, event: 'finished', title: 'An agent has answered without a change', detail };
   }
   // The parent issue gets the notifications about its parts.
@@ -176,7 +177,7 @@ function newsOfEnd(work: Work): News | null {
 }
 
 function formatAnswerHint({ id, plan }: TaskJson): string {
-  const shortId = id.slice(0, 8);
+  const shortId = shortTaskId(id);
   return plan === undefined
     ? `To answer, run \`peer answer ${shortId} TEXT\`.`
     : `Read the plan with \`peer task ${shortId}\`. Approve it with \`peer answer ${shortId} --approve\`, or request changes with \`peer answer ${shortId} TEXT\`.`;

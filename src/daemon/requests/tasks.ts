@@ -11,7 +11,7 @@ import type { ControlAppDeps } from '../../peer/control/app.ts';
 import { ControlError } from '../../peer/control/errors.ts';
 import { foundTaskJson } from '../../peer/control/json.ts';
 import { findTask } from '../../peer/control/lookup.ts';
-import type { TaskRequest } from '../../peer/control/schemas.ts';
+import type { TaskRequest } from '../../peer/control/schemas/peer.ts';
 import { HomeError } from '../../peer/home/errors.ts';
 import type { PeerService } from '../../peer/service.ts';
 import { namesOf } from '../../protocol/watching/repository-names.ts';

@@ -8,7 +8,7 @@ import { messageOf } from '../../base/exit.ts';
 import { hashFile } from '../../base/files/inspect.ts';
 import { parseJson } from '../../base/parse-json.ts';
 import { every, spawnJob } from '../../base/supervisor.ts';
-import { UpdateStates } from '../../peer/control/mesh-schemas.ts';
+import { UpdateStates } from '../../peer/control/schemas/mesh.ts';
 import type { Log } from '../../peer/driver.ts';
 import type { Home } from '../../peer/home/home.ts';
 import type { Identity } from '../../peer/home/identity.ts';

@@ -1,5 +1,5 @@
-import type { RolloutJson } from '../../peer/control/mesh-schemas.ts';
 import type { Handlers } from '../../peer/control/routes.ts';
+import type { RolloutJson } from '../../peer/control/schemas/mesh.ts';
 import type { PeerService } from '../../peer/service.ts';
 import { compareStrings } from '../../protocol/values/compare-strings.ts';
 import type { Rollout } from './rollout.ts';

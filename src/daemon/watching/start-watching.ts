@@ -8,7 +8,7 @@ import { slugOf } from '../../forge/names.ts';
 import { checkToken, openForge } from '../../forge/open.ts';
 import type { WebhookDelivery } from '../../forge/server.ts';
 import { ControlError } from '../../peer/control/errors.ts';
-import type { WatchJson } from '../../peer/control/watch-schemas.ts';
+import type { WatchJson } from '../../peer/control/schemas/watch.ts';
 import type { WatchService } from '../../peer/control/watches.ts';
 import type { Reply } from '../../peer/core/step/io.ts';
 import type { Log } from '../../peer/driver.ts';

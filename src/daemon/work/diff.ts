@@ -14,9 +14,10 @@ import { inReviewOrder } from '../../git/review-order.ts';
 import type { ControlClient } from '../../peer/control/client.ts';
 import { ControlError } from '../../peer/control/errors.ts';
 import type { Handlers, RouteReply } from '../../peer/control/routes.ts';
-import type { WorkJson } from '../../peer/control/work-schemas.ts';
+import type { WorkJson } from '../../peer/control/schemas/work.ts';
 import { locateHome } from '../../peer/home/home.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
+import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { isEnded } from '../../view/text/task-text.ts';
 import { lastChangeTimeOf } from '../../view/work.ts';
@@ -174,7 +175,7 @@ export const computePatch = (
     const patch = Buffer.concat(chunks);
     const [secret] = secrets.findInFileChunk(patch.toString());
     if (secret === undefined) return { patch };
-    const fix = `\`peer checkout ${task.id.slice(0, 8)}\` brings the work into your clone`;
+    const fix = `\`peer checkout ${shortTaskId(task.id)}\` brings the work into your clone`;
     throw failedError(`no patch was printed, because it contains the secret ${secret.name}: ${fix}`);
   });
 

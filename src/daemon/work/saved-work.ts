@@ -9,7 +9,7 @@ import { type BundlePack, splitBundle } from '../../git/local/bundle-pack.ts';
 import { findLocalClone } from '../../git/local/clone.ts';
 import { readRemoteBranches } from '../../git/remote/branches.ts';
 import { type ControlClient, rethrowAsOutdatedPeer } from '../../peer/control/client.ts';
-import type { LineageJson, WorkJson } from '../../peer/control/work-schemas.ts';
+import type { LineageJson, WorkJson } from '../../peer/control/schemas/work.ts';
 import { locateHome } from '../../peer/home/home.ts';
 import { commandScratchOf } from '../../peer/home/scratch.ts';
 import { formatRepository } from '../../protocol/task/repository.ts';

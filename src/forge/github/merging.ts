@@ -3,7 +3,7 @@ import { ForgeError, nullIfInaccessible } from '../errors.ts';
 import { findWorkflowFix } from '../git/refusal.ts';
 import { countApprovals, type QueueState, type Reviews, type RuleState, withoutCancelledTwins } from '../reviews.ts';
 import { loginOf } from '../tracker.ts';
-import type { Checks } from './checks.ts';
+import type { Checks } from './checks/checks.ts';
 import type { RepositoryClient } from './client.ts';
 import { dequeueMutation, enqueueMutation, lastRemovalQuery, mergeMutation, mergeStateQuery } from './queries.ts';
 import { assertSurvivesMerge, chooseMergeMethod, fetchMergeRules, fetchRequiredApprovals } from './rulesets.ts';

@@ -10,9 +10,10 @@ import {
   withReviewTimes,
 } from '../reviews.ts';
 import { loginOf } from '../tracker.ts';
-import { Checks } from './checks.ts';
+import { Checks } from './checks/checks.ts';
+import { haveChecksExpired } from './checks/expired-checks.ts';
+import { listUnstartedWorkflows } from './checks/unstarted-workflows.ts';
 import { pageSize, type RepositoryClient } from './client.ts';
-import { haveChecksExpired } from './expired-checks.ts';
 import { Fingerprints } from './fingerprints.ts';
 import { createMergeQueue, fetchRuleState, merge, rethrowWorkflowRefusal } from './merging.ts';
 import {
@@ -34,7 +35,6 @@ import {
   pullSchema,
   reviewSchema,
 } from './schemas.ts';
-import { listUnstartedWorkflows } from './unstarted-workflows.ts';
 
 const messageSchema = z.object({ commit: z.object({ message: z.string() }) }).transform(({ commit }) => commit.message);
 

@@ -1,7 +1,8 @@
 import { join } from 'node:path';
 import { sanitizeLineForForge } from '../../base/text/sanitize-for-forge.ts';
 import { checksFile } from '../../protocol/checks.ts';
-import { type CommitId, commitIdSchema, shortTaskId, type TaskId } from '../../protocol/values/ids.ts';
+import { type CommitId, commitIdSchema, type TaskId } from '../../protocol/values/ids.ts';
+import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import { WorkspaceError } from '../errors.ts';
 import { changedPaths, pathsChangedFromAllParents, withWorkTree } from '../file-entries.ts';
 import { type GitOptions, git } from '../git.ts';

@@ -2,7 +2,7 @@ import { mkdirSync } from 'node:fs';
 import { resultBranchOf } from '../../protocol/task/branch-names.ts';
 import { onlyResolvesConflict } from '../../protocol/task/conflict.ts';
 import { existingBranchOf } from '../../protocol/task/source.ts';
-import { shortTaskId } from '../../protocol/values/ids.ts';
+import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import { resolveTaskFolder } from '../clone.ts';
 import { listFilters } from '../commit/checks/filters.ts';
 import { withAttribution } from '../commit/commit.ts';

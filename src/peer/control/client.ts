@@ -16,7 +16,7 @@ import { frequentRoutes } from './frequent-routes.ts';
 import type { Route, RouteInput, RouteName, RouteReply } from './routes.ts';
 
 export { ControlError } from './errors.ts';
-export type { SubmitReplyJson } from './schemas.ts';
+export type { SubmitReplyJson } from './schemas/peer.ts';
 
 /**
  * Load node:http without `import`, which would evaluate every export. One export loads Node's `fetch`, which would take
@@ -87,7 +87,7 @@ export class ControlClient {
     const isOwnBuild = incoming.headers[buildHeader.name] === buildHeader.value;
     if (isOwnBuild && name in knownRoutes && (incoming.statusCode ?? 500) < 300) return reply as RouteReply<Name>;
 
-    const [{ routes }, { errorJsonSchema }] = await Promise.all([import('./routes.ts'), import('./schemas.ts')]);
+    const [{ routes }, { errorJsonSchema }] = await Promise.all([import('./routes.ts'), import('./schemas/peer.ts')]);
     const { response }: Route = routes[name];
     const { error } = errorJsonSchema.safeParse(reply).data ?? {};
     if (error !== undefined) throw new ControlError(error.code, error.message);

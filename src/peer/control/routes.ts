@@ -3,12 +3,12 @@ import { z } from 'zod';
 import type { Draft } from '../../protocol/task/draft.ts';
 import { costsJsonSchema, costsQuerySchema } from '../../view/costs.ts';
 import { taskJsonSchema } from '../../view/task-json.ts';
-import * as forge from './forge-schemas.ts';
 import { frequentRoutes } from './frequent-routes.ts';
-import * as mesh from './mesh-schemas.ts';
-import * as schemas from './schemas.ts';
-import * as watch from './watch-schemas.ts';
-import * as work from './work-schemas.ts';
+import * as forge from './schemas/forge.ts';
+import * as mesh from './schemas/mesh.ts';
+import * as schemas from './schemas/peer.ts';
+import * as watch from './schemas/watch.ts';
+import * as work from './schemas/work.ts';
 
 /**
  * What a request over TCP needs. Each level includes those before it: nothing, a sign-in to the page, a sign-in that may

@@ -3,6 +3,7 @@
 import { watchdogOrOwnPid } from '../../base/process-context.ts';
 import type { Advert } from '../../protocol/mesh/hello.ts';
 import type { QuotaReading } from '../../protocol/mesh/quota.ts';
+import { dayMs } from '../../protocol/values/durations.ts';
 import type { PeerJson, QuotaJson } from '../../view/peer-json.ts';
 import { causeText, toIsoTime } from '../../view/text/cause-text.ts';
 import { createNameLookup } from '../../view/text/task-text.ts';
@@ -11,11 +12,9 @@ import type { PeerView, SpendView, UnfitView } from '../core/step/io.ts';
 import { formatProblem } from '../problems.ts';
 import type { PeerService } from '../service.ts';
 import { tasksJson, toIsoOrNull } from './json.ts';
-import type { NodeJson, PeersJson, SpendJson, StatusJson } from './schemas.ts';
+import type { NodeJson, PeersJson, SpendJson, StatusJson } from './schemas/peer.ts';
 import { waitingIssuesJson } from './waiting-issues.ts';
 import { findWatchProblems, noWatchService, type WatchService, watchesJson } from './watches.ts';
-
-const dayMs = 24 * 3_600_000;
 
 export function peerJson(
   { self, connected, lastSeenMs, advert, spentTodayUsd }: PeerView,

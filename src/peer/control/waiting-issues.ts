@@ -1,7 +1,7 @@
 import { queueRefOf } from '../../protocol/watching/queue.ts';
 import { pullIdOf } from '../../protocol/watching/watch.ts';
 import type { View } from '../core/view.ts';
-import type { PeersJson } from './schemas.ts';
+import type { PeersJson } from './schemas/peer.ts';
 
 /** The poller repeats its report every 5 minutes. A poller of an older version would never replace it. */
 const reportTtlMs = 15 * 60_000;

@@ -12,7 +12,7 @@ import type { PeerService } from '../service.ts';
 import { waitUntil } from '../wait-until.ts';
 import { ControlError } from './errors.ts';
 import type { Handlers } from './routes.ts';
-import type { WatchesJson, WatchJson, WatchReply, WatchRequest } from './watch-schemas.ts';
+import type { WatchesJson, WatchJson, WatchReply, WatchRequest } from './schemas/watch.ts';
 
 /** The watch operations that the control API needs. This interface keeps the control API independent of GitHub. */
 export interface WatchService {

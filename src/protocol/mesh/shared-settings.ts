@@ -2,11 +2,12 @@
  * The settings that a PC shares with the mesh (rules S1 to S3 in docs/internals/protocol.md). Each PC signs one
  * document, which is complete and replaces its earlier one. The other PCs keep and relay it.
  */
+
 import { z } from 'zod';
+import { dayMs } from '../values/durations.ts';
 import { peerIdSchema, type WallMs, wallMsSchema } from '../values/ids.ts';
 import { modelSchema, nameSchema, specialtySchema } from '../values/schemas.ts';
 
-const dayMs = 24 * 3_600_000;
 export const documentLifetimeMs = 30 * dayMs;
 export const documentRenewalMs = dayMs;
 /** Public collections have up to 150 specialists of about 10 KiB each. */

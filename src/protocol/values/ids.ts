@@ -47,8 +47,3 @@ export const runIdOf = (task: TaskId, attempt: number): RunId => `${task}/${atte
 export const taskOfRun = (run: RunId): TaskId => run.slice(0, run.indexOf('/')) as TaskId;
 export const monoMs = (value: number): MonoMs => value as MonoMs;
 export const wallMs = (value: number): WallMs => value as WallMs;
-
-/** Shortens a task id for display. Commands accept any unambiguous prefix. */
-export const shortTaskId = (id: TaskId): string => id.slice(0, 8);
-/** Shortens a peer id for display. Uses the suffix, because all peer ids share a prefix (the key type). */
-export const shortPeerId = (id: PeerId): string => id.slice(-8);

@@ -2,9 +2,9 @@
 import { maxNamedObjections, type OpenObjections } from '../../protocol/task/source.ts';
 import type { AuthorRun } from '../../protocol/task/test-commands.ts';
 import type { PeerId } from '../../protocol/values/ids.ts';
-import type { Head } from '../head.ts';
 import type { Work } from '../work.ts';
 import { hasConcern } from './concerns.ts';
+import type { Head } from './head.ts';
 import { removedTestsOf } from './holds.ts';
 import { maxVainTries, noCommand, type Objection } from './objections.ts';
 

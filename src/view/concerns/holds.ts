@@ -1,8 +1,8 @@
 import { parsePullKey } from '../../protocol/values/task-key.ts';
 import { classifyResult, isChangeBlamed } from '../../protocol/watching/merging.ts';
-import { type Head, hasRunChecks, holdCauseOf } from '../head.ts';
 import type { TaskJson } from '../task-json.ts';
 import { isFixedBy } from './fixed-checks.ts';
+import { type Head, hasRunChecks, holdCauseOf } from './head.ts';
 
 /** The steps of a piece of work, oldest first, and its newest commit. */
 interface History {

@@ -3,9 +3,9 @@
  * later approval settles it. So the poller and `peer merge` must use the same list.
  */
 import { isRecheck } from '../../protocol/values/task-key.ts';
-import { hasRunChecks } from '../head.ts';
 import type { TaskJson } from '../task-json.ts';
 import { isRequested } from '../work.ts';
+import { hasRunChecks } from './head.ts';
 
 export interface UnsettledStep {
   readonly step: TaskJson;

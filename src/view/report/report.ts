@@ -2,8 +2,9 @@
 
 import { inlineCode } from '../../base/lines.ts';
 import type { ResultDetails } from '../../protocol/result-details.ts';
+import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import { explainsVerdict, findAcceptableHold, hasConcern, listConcerns } from '../concerns/concerns.ts';
-import { type Head, isBad, settingsNotesOf } from '../head.ts';
+import { type Head, isBad, settingsNotesOf } from '../concerns/head.ts';
 import type { TaskJson } from '../task-json.ts';
 import { borrowedCommandText, listSettingsTexts } from '../text/checks/settings-text.ts';
 import { findUnverifiedReason, verdictText, verdictToneOf } from '../text/checks/verdict-text.ts';
@@ -60,7 +61,7 @@ function listSummary(work: Work): readonly ReportRow[] {
 function listRepairMessages(work: Work | null, task: TaskJson, shown: readonly ReportRow[]): readonly ReportRow[] {
   const texts = (work?.steps ?? []).filter(isRepair).flatMap(({ id, summary, result }) => {
     const isShown = shown.some(({ text }) => text === summary) || (id === task.id && result === null);
-    return summary && !isShown ? `Step ${id.slice(0, 8)}:\n${summary}` : [];
+    return summary && !isShown ? `Step ${shortTaskId(id)}:\n${summary}` : [];
   });
   return message('repairs', texts.join('\n\n'));
 }

@@ -1,9 +1,10 @@
 import { formatElapsed, formatLocalTime, sanitizeName } from '../../base/console-text.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
+import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import { parsePullKey } from '../../protocol/values/task-key.ts';
 import { currentProgressOf } from '../attempts.ts';
 import { hasConcern } from '../concerns/concerns.ts';
-import { type Head, holdCauseOf, settingsNotesOf } from '../head.ts';
+import { type Head, holdCauseOf, settingsNotesOf } from '../concerns/head.ts';
 import { totalCostOf } from '../parts.ts';
 import type { TaskJson } from '../task-json.ts';
 import { objectionAdviceText, waitAdviceText } from '../text/checks/wait-text.ts';
@@ -66,9 +67,9 @@ export function listStateRows(
     ...state(
       'cancel',
       cancelPending &&
-        `pending until this PC takes the task over, or most of the PCs that store it are online. To withdraw the cancellation, run \`peer adopt ${id.slice(0, 8)}\`.`,
+        `pending until this PC takes the task over, or most of the PCs that store it are online. To withdraw the cancellation, run \`peer adopt ${shortTaskId(id)}\`.`,
     ),
-    ...state(nextRoundWord(task), retriedAs && `as ${retriedAs.slice(0, 8)}`),
+    ...state(nextRoundWord(task), retriedAs && `as ${shortTaskId(retriedAs)}`),
     ...state('now', progress && `${progress.text} · ${formatElapsed(nowMs - Date.parse(progress.at))} ago`),
     ...state('why', explainPlacement(task, nameOf)),
     ...state('saved', checkpointsText(task, nowMs)),
@@ -79,8 +80,8 @@ export function listStateRows(
       mayRunTwice(task) && !hasLostMajority(task) && 'a disconnected PC may also be working on this task',
       'warn',
     ),
-    ...state('follows', retryOf?.slice(0, 8)),
-    ...state('duplicate', duplicateOf && `of ${duplicateOf.slice(0, 8)}`),
+    ...state('follows', retryOf && shortTaskId(retryOf)),
+    ...state('duplicate', duplicateOf && `of ${shortTaskId(duplicateOf)}`),
   ];
 }
 
@@ -95,14 +96,14 @@ function latestResultOf(task: TaskJson, work: Work | null): TaskJson['result'] {
 /** An issue's number names its own task, also when the work has gone on in a follow-up. */
 function latestStepText({ id }: TaskJson, work: Work, nameOf: PeerNameLookup, nowMs: number): string | null {
   if (work.waitsFor === null) return null;
-  const hints = work.current.id === id ? [] : [`see \`peer task ${work.current.id.slice(0, 8)}\``];
+  const hints = work.current.id === id ? [] : [`see \`peer task ${shortTaskId(work.current.id)}\``];
   const isNews = hints.length > 0 || work.waitsFor === 'request';
   return isNews ? [...stateTexts(work, nameOf, nowMs), ...hints].join(' · ') : null;
 }
 
 function reviewHint({ id }: TaskJson, work: Work | null): string | null {
   if (work?.current.id !== id || work.waitsFor !== 'review' || work.pull?.unknownSince !== undefined) return null;
-  if (work.head && awaitsOtherPc(work)) return adviseOnOtherPc(work, work.head, id.slice(0, 8));
+  if (work.head && awaitsOtherPc(work)) return adviseOnOtherPc(work, work.head, shortTaskId(id));
   if (work.pull === null)
     return `Review the branch. To merge it, ${describeMergeByHand(work.published ?? work.current)}.`;
   return (
@@ -144,7 +145,7 @@ function fixHint({ id }: TaskJson, work: Work | null): string | null {
   // A person's pull request may come from a fork, which only a follow-up can push to.
   if (parsePullKey(work.origin.key) !== null)
     return 'To ask an agent for a fix, comment `/peer TEXT` on the pull request. You can also fix the branch yourself.';
-  return `To ask the agent for a fix, run \`peer answer ${id.slice(0, 8)} TEXT\`. You can also fix the branch yourself.`;
+  return `To ask the agent for a fix, run \`peer answer ${shortTaskId(id)} TEXT\`. You can also fix the branch yourself.`;
 }
 
 function listResolutionRows({ resolution }: TaskJson, nowMs: number): readonly ReportRow[] {

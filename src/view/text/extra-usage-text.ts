@@ -1,10 +1,10 @@
+import { dayMs } from '../../protocol/values/durations.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import type { TaskJson } from '../task-json.ts';
 import { joinWords } from './cause-text.ts';
 import type { PeerNameLookup } from './task-text.ts';
 
 const fix = 'To wait for the limit to reset instead, run `peer config set planReservePercent 1` on that PC.';
-const dayMs = 24 * 3_600_000;
 
 export const extraUsageNotice = `the Claude subscription does not cover these calls, so they are billed as extra usage. ${fix}`;
 

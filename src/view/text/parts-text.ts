@@ -1,5 +1,6 @@
 import { turnsOf } from '../../protocol/parts/sections.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
+import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import type { PartJson, PartsJson } from '../task-json.ts';
 import type { Work } from '../work.ts';
 import { joinWords } from './cause-text.ts';
@@ -60,7 +61,7 @@ export function partText(part: NonNullable<Work['parts']>[number], parent: Work)
 
 /** Tells a person how to steer the parts. Null for other work. */
 export function steeringHint(work: Work): string | null {
-  const shortId = work.current.id.slice(0, 8);
+  const shortId = shortTaskId(work.current.id);
   const ended = findEndedPart(work);
   if (ended !== undefined)
     return `A comment on the issue explains how to retry part ${ended.number} or continue without it.`;

@@ -1,4 +1,5 @@
 /** Work that is nothing without its workflow changes ends as a failed task. People see that it waits for their permission. */
+import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import type { TaskJson } from '../task-json.ts';
 
 export const needsPermission = ({ status, attempts }: Pick<TaskJson, 'status' | 'attempts'>): boolean =>
@@ -8,4 +9,4 @@ export const permissionReason =
   'the change is finished, and cannot be published without its workflows, which would run with the repository’s secrets';
 
 export const permissionHint = ({ id }: Pick<TaskJson, 'id'>): string =>
-  `To read the change, run \`peer diff ${id.slice(0, 8)}\`. To publish it, run \`peer retry ${id.slice(0, 8)} --allow-workflows\`.`;
+  `To read the change, run \`peer diff ${shortTaskId(id)}\`. To publish it, run \`peer retry ${shortTaskId(id)} --allow-workflows\`.`;

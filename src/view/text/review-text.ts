@@ -4,7 +4,7 @@ import { sanitizeLine } from '../../base/console-text.ts';
 import type { Proof } from '../../protocol/checks.ts';
 import type { NotableChanges } from '../../protocol/result-details.ts';
 import type { Concern } from '../concerns/concerns.ts';
-import { type Head, isBad, removesTests } from '../head.ts';
+import { type Head, isBad, removesTests } from '../concerns/head.ts';
 import type { MergeReasonType } from '../merge-reason.ts';
 import type { ChangeSize, PullJson } from '../task-json.ts';
 import { findMergeReason, findOpeningStep, isMerging, type Work } from '../work.ts';

@@ -1,8 +1,8 @@
 import { formatElapsed, formatLocalTime } from '../../base/console-text.ts';
 import { countTries, findPendingMove, hasMovedWork } from '../attempts.ts';
+import { isBad } from '../concerns/head.ts';
 import { awaitsAgent, followUpStateOf } from '../follow-ups.ts';
 import { type GroupName, pullTrackingMs, type WorkRow } from '../groups.ts';
-import { isBad } from '../head.ts';
 import { isInParts } from '../parts.ts';
 import type { PullJson, TaskJson } from '../task-json.ts';
 import { lastChangeTimeOf, type Work } from '../work.ts';

@@ -1,5 +1,6 @@
 import { sanitizeLine } from '../../base/console-text.ts';
 import { clip } from '../../base/lines.ts';
+import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import { formatTaskKey } from '../../protocol/values/task-key.ts';
 import type { TaskJson } from '../task-json.ts';
 
@@ -10,4 +11,4 @@ export const sanitizeTitle = (title: string): string => clip(sanitizeLine(title)
  * id.
  */
 export const taskName = ({ id, key, title }: Pick<TaskJson, 'id' | 'key' | 'title'>): string =>
-  `${id.slice(0, 8)} (${[formatTaskKey(key), sanitizeTitle(title)].filter((text) => text !== null).join(': ')})`;
+  `${shortTaskId(id)} (${[formatTaskKey(key), sanitizeTitle(title)].filter((text) => text !== null).join(': ')})`;

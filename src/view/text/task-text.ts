@@ -11,6 +11,7 @@ import { mayBeDatabase } from '../../base/service-address.ts';
 import { majorityOf } from '../../election/majority.ts';
 import type { TestProblem } from '../../protocol/causes.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
+import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import { awaitsAuthorCode } from '../../protocol/watching/merging.ts';
 import { type Attempt, hasMovedWork, isAboutBusyRefusal, ordinalOf, wasRefusedBeforeStart } from '../attempts.ts';
 import { isInParts } from '../parts.ts';
@@ -115,7 +116,7 @@ export const nextRoundWord = ({ result, answered, resolution, order }: TaskJson)
 
 /** Points to the next round, such as `retried as 3f9a01c2`. Returns null if there is none. */
 export const nextRoundText = (task: TaskJson): string | null =>
-  task.retriedAs && `${nextRoundWord(task)} as ${task.retriedAs.slice(0, 8)}`;
+  task.retriedAs && `${nextRoundWord(task)} as ${shortTaskId(task.retriedAs)}`;
 
 /** Whether the task's pull request has moved on, so that the task's verdict is history. */
 export const hasNewerCommits = ({ result }: Pick<TaskJson, 'result'>): boolean =>
@@ -142,7 +143,7 @@ export function splitQuestion(message: string): {
 
 /** Tells the user how to answer the agent's question. */
 export function answerHint({ id, plan }: Pick<TaskJson, 'id' | 'plan'>, isPlanShown = false): string {
-  const shortId = id.slice(0, 8);
+  const shortId = shortTaskId(id);
   if (plan === undefined) return `To answer, run \`peer answer ${shortId} TEXT\`.`;
   const intro = isPlanShown ? '' : `To read the plan, run \`peer task ${shortId}\`. `;
   return `${intro}To approve the plan, run \`peer answer ${shortId} --approve\`. To correct it, run \`peer answer ${shortId} TEXT\`.`;
@@ -150,7 +151,7 @@ export function answerHint({ id, plan }: Pick<TaskJson, 'id' | 'plan'>, isPlanSh
 
 /** Suggests the user's next step, in the details of a task that failed or asked a question. */
 export function nextStepText(task: TaskJson, nameOf: PeerNameLookup): string | null {
-  const shortId = task.id.slice(0, 8);
+  const shortId = shortTaskId(task.id);
   const dismissHint = `To give up on the task, run \`peer dismiss ${shortId}\`.`;
   if (task.status === 'needs-answer') return `${answerHint(task, true)} ${dismissHint}`;
   if (task.status !== 'failed' || task.pruned === true) return null;
@@ -162,7 +163,7 @@ export function savedWorkText(task: TaskJson, nameOf: PeerNameLookup): string | 
   const { id, keptWork, attempts, retriedAs } = task;
   if (retriedAs !== null) return null;
   if (needsPermission(task)) return permissionHint(task);
-  const retryCommand = `\`peer retry ${id.slice(0, 8)}\``;
+  const retryCommand = `\`peer retry ${shortTaskId(id)}\``;
   const attemptWithLocalWork = attempts.findLast(({ keptIn }) => keptIn !== null);
   const locationText =
     attemptWithLocalWork === undefined
@@ -183,13 +184,13 @@ export const peersText = (peers: TaskJson['electors']): string =>
 /** Describes the result: the pull request, or else the branch and a command that shows it. */
 export function resultText(task: TaskJson, { omitsMergeWait = false } = {}): string {
   const { id, repository, result, attempts } = task;
-  if (isInParts(task)) return `to list the parts, run \`peer task ${id.slice(0, 8)}\``;
+  if (isInParts(task)) return `to list the parts, run \`peer task ${shortTaskId(id)}\``;
   if (result === null) return '-';
   if (result.nothingToDo)
     return task.afterParts ? 'done: its parts are merged, and the last agent found nothing missing' : 'nothing to do';
   const { pullRequest, branch, branchState, verified, testProblem, secondLook } = result;
   if (branchState !== undefined) return `branch ${branch} (${branchState})`;
-  const checksFailText = `not ready: its checks fail (see \`peer logs ${id.slice(0, 8)}\`)`;
+  const checksFailText = `not ready: its checks fail (see \`peer logs ${shortTaskId(id)}\`)`;
   const notPassedText = verified === null ? unverifiedText(result) : checksFailText;
   const wayOut = testProblem === undefined ? '' : describeWayOut(task, testProblem);
   const problemText = testProblem && `not verified: ${describeProblem(result, testProblem)}${wayOut}`;
@@ -228,7 +229,7 @@ function describeWayOut({ id, repository, result }: TaskJson, problem: TestProbl
   // The report has that advice in a row of its own.
   if (problem.code === awaitsAuthorCode) return '';
   if (result?.isFromUnfitPc)
-    return `; the checks pass on another PC: when that PC is free, run \`peer retry ${id.slice(0, 8)}\``;
+    return `; the checks pass on another PC: when that PC is free, run \`peer retry ${shortTaskId(id)}\``;
   const host = problem.code === 'blocked-host' ? problem.subject : result?.blockedHost;
   if (host !== undefined && !mayBeDatabase(host))
     return `; to allow the blocked host, ${allowHostsText([host])}${onPcText(notes.pc)}`;

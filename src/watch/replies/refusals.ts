@@ -1,7 +1,8 @@
 /** Why a reply reaches no agent, and what to do instead. This file is pure. */
 
-import { shortTaskId, type TaskId } from '../../protocol/values/ids.ts';
+import type { TaskId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
+import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import type { LoneCommand } from '../commands/syntax/grammar.ts';
 
 const reasons = {

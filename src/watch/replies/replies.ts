@@ -17,7 +17,7 @@ import type { TaskId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { promptKey } from '../../protocol/values/task-key.ts';
 import { findRetryRun, toOpenObjections } from '../../view/concerns/answers.ts';
-import { removesTests } from '../../view/head.ts';
+import { removesTests } from '../../view/concerns/head.ts';
 import { needsFix, piecesOfWork, workWithStep } from '../../view/work.ts';
 import { historyOf, passagesWithNotes } from '../conversation/history.ts';
 import { withQuote } from '../conversation/notes.ts';

@@ -2,7 +2,7 @@ import { inlineCode } from '../../base/lines.ts';
 import { formatWarning, listWarningsOf, withoutWarning } from '../../forge/text/warning.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
 import { type Concern, findAcceptableHold, hasConcern, listAlertTexts } from '../../view/concerns/concerns.ts';
-import type { Head } from '../../view/head.ts';
+import type { Head } from '../../view/concerns/head.ts';
 import { formatCheckTable } from '../../view/report/check-table.ts';
 import { shownResultOf } from '../../view/report/shown-result.ts';
 import { passText } from '../../view/text/checks/check-text.ts';

@@ -6,11 +6,12 @@ import { workMissingEvent } from '../../protocol/checkpoint.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
 import { defaultTiming } from '../../protocol/timing.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
+import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import { type PullEvent, parsePullKey } from '../../protocol/values/task-key.ts';
 import { countTries, findPendingMove, listMovedChecks } from '../../view/attempts.ts';
+import { removesTests } from '../../view/concerns/head.ts';
 import { listNoteTimes } from '../../view/concerns/unsettled-steps.ts';
 import { endTypeOf } from '../../view/end-type.ts';
-import { removesTests } from '../../view/head.ts';
 import { isInParts } from '../../view/parts.ts';
 import type { PullJson, TaskJson } from '../../view/task-json.ts';
 import { rowOf } from '../../view/text/merge/merge-table.ts';
@@ -60,7 +61,7 @@ export function formatProgress(work: Work, nameOf: WorkerNameLookup, otherBase: 
   const models = modelsText(steps);
   const attemptCount = countTries(current);
   const details = [
-    `task \`${current.id.slice(0, 8)}\``,
+    `task \`${shortTaskId(current.id)}\``,
     attemptCount > 1 && `${attemptCount} attempts`,
     models && sanitizeLine(models),
     costUsd && formatUsd(costUsd),
@@ -191,7 +192,7 @@ const keptFor = `${defaultTiming.savedWorkRetentionMs / (24 * 3_600_000)} days`;
 function formatHint(task: TaskJson): string {
   const { id, key, plan, question, keptWork, continues, trigger } = task;
   if (needsPermission(task)) return `${permissionHint(task)} A comment cannot give this permission.`;
-  const shortId = id.slice(0, 8);
+  const shortId = shortTaskId(id);
   const kind = parsePullKey(key)?.event.kind;
   if (plan !== undefined) return planHint;
   if (question !== null)
@@ -267,7 +268,7 @@ function formatWorkingSince(task: TaskJson): string {
 }
 
 function formatWaiting(id: string, waiting: NonNullable<TaskJson['waiting']>): string {
-  const detailsHint = `For details, run \`peer task ${id.slice(0, 8)}\`.`;
+  const detailsHint = `For details, run \`peer task ${shortTaskId(id)}\`.`;
   if (waiting.type === 'unreachable')
     return isTakenOverSoon(waiting)
       ? 'is waiting for a free PC.'

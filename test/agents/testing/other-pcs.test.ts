@@ -6,7 +6,7 @@ import type { AgentRunnerOptions } from '../../../src/agents/attempt/runner-opti
 import type { Job } from '../../../src/protocol/agent.ts';
 import type { SharedSettings } from '../../../src/protocol/mesh/shared-settings.ts';
 import type { TaskBody } from '../../../src/protocol/record.ts';
-import { shortPeerId } from '../../../src/protocol/values/ids.ts';
+import { shortPeerId } from '../../../src/protocol/values/short-ids.ts';
 import { documentOf } from '../../daemon/settings/documents.ts';
 import { barePath } from '../../project/support.ts';
 import { peerIdOf } from '../../sim/world.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { formatLocalTime } from '../../../src/base/console-text.ts';
 import { describeWatches } from '../../../src/cli/output/describe-watches.ts';
-import type { WatchJson } from '../../../src/peer/control/watch-schemas.ts';
+import type { WatchJson } from '../../../src/peer/control/schemas/watch.ts';
 import { alpha, beta } from '../../peer/control/fake-service.ts';
 
 const at = '2026-03-04T05:00:00.000Z';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { followRollout, formatRolloutResult } from '../../../src/cli/update/update-all.ts';
-import type { RolloutJson } from '../../../src/peer/control/mesh-schemas.ts';
+import type { RolloutJson } from '../../../src/peer/control/schemas/mesh.ts';
 
 type State = RolloutJson['pcs'][number]['state'];
 const rollout = (desk: State, office: State): RolloutJson => ({

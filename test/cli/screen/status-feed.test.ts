@@ -6,7 +6,7 @@ import { type ScreenState, selectedTask } from '../../../src/cli/screen/state.ts
 import { StatusFeed } from '../../../src/cli/screen/status-feed.ts';
 import { Terminal } from '../../../src/cli/screen/terminal/terminal.ts';
 import { renderScreen } from '../../../src/cli/screen/view.ts';
-import type { StatusJson } from '../../../src/peer/control/schemas.ts';
+import type { StatusJson } from '../../../src/peer/control/schemas/peer.ts';
 import { waitFor } from '../../support/wait.ts';
 import { changes, largeStatus, taskAt } from './feed.ts';
 

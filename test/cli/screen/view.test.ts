@@ -11,7 +11,7 @@ import { renderScreen } from '../../../src/cli/screen/view.ts';
 import { decline } from '../../../src/election/placement/eligibility.ts';
 import { createBid } from '../../../src/election/placement/score.ts';
 import { taskJson } from '../../../src/peer/control/json.ts';
-import type { StatusJson } from '../../../src/peer/control/schemas.ts';
+import type { StatusJson } from '../../../src/peer/control/schemas/peer.ts';
 import { statusJson } from '../../../src/peer/control/status-json.ts';
 import { assign, endAttempt } from '../../../src/protocol/state.ts';
 import { type CommitId, type PeerId, wallMs } from '../../../src/protocol/values/ids.ts';

@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import type { MembersJson } from '../../../src/peer/control/mesh-schemas.ts';
+import type { MembersJson } from '../../../src/peer/control/schemas/mesh.ts';
 import { PeerProcess } from '../../support/mesh.ts';
 import { waitFor } from '../../support/wait.ts';
 

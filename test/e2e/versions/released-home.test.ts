@@ -4,7 +4,7 @@
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import type { WatchJson } from '../../../src/peer/control/watch-schemas.ts';
+import type { WatchJson } from '../../../src/peer/control/schemas/watch.ts';
 import { whyNoSandbox } from '../../sandbox/support.ts';
 import { git, makeBareRepository } from '../../support/git/repository.ts';
 import { lacksGitea, onGitea, useGitea } from '../../support/gitea/server.ts';

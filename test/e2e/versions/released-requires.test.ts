@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { WatchesJson } from '../../../src/peer/control/watch-schemas.ts';
+import type { WatchesJson } from '../../../src/peer/control/schemas/watch.ts';
 import { releasedProgram, whyNotReleased } from '../../support/programs/other-programs.ts';
 import { waitFor } from '../../support/wait.ts';
 import { Scene, slug } from '../support.ts';

@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
-import type { StatusJson } from '../../../src/peer/control/schemas.ts';
+import type { StatusJson } from '../../../src/peer/control/schemas/peer.ts';
 import type { PeerProcess, TaskJson } from '../../support/mesh.ts';
 import { mixedReleases, releasedProgram, whyNotReleased } from '../../support/programs/other-programs.ts';
 import { isBefore, latestRelease, type Release, releases } from '../../support/programs/releases.ts';

@@ -1,13 +1,14 @@
 import { describe, expect, it } from 'vitest';
 import { groupDeclines } from '../../../src/election/placement/placement.ts';
 import { taskJson, tasksJson } from '../../../src/peer/control/json.ts';
-import { statusJsonSchema } from '../../../src/peer/control/schemas.ts';
+import { statusJsonSchema } from '../../../src/peer/control/schemas/peer.ts';
 import { peerJson, statusJson } from '../../../src/peer/control/status-json.ts';
 import type { Advert } from '../../../src/protocol/mesh/hello.ts';
 import { assign, cancel, endAttempt, initialState, recordCheckpoint } from '../../../src/protocol/state.ts';
 import { formatRepository } from '../../../src/protocol/task/repository.ts';
 import type { BlobId, CommitId, HostId, TaskId } from '../../../src/protocol/values/ids.ts';
-import { shortPeerId, wallMs } from '../../../src/protocol/values/ids.ts';
+import { wallMs } from '../../../src/protocol/values/ids.ts';
+import { shortPeerId } from '../../../src/protocol/values/short-ids.ts';
 import type { WatchKey } from '../../../src/protocol/watching/watch.ts';
 import { peerJsonSchema } from '../../../src/view/peer-json.ts';
 import { taskJsonSchema } from '../../../src/view/task-json.ts';

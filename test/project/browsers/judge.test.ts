@@ -7,7 +7,7 @@ import { isChangeAtFault } from '../../../src/project/judge/verdict.ts';
 import type { Pipeline, Step } from '../../../src/project/pipeline.ts';
 import { findCheckEdits } from '../../../src/project/read/test-edits.ts';
 import type { CommandFailure, Results, StepResult } from '../../../src/project/results.ts';
-import { OutputReader } from '../../../src/project/run/shell/output-reader.ts';
+import { OutputReader } from '../../../src/project/run/output/output-reader.ts';
 import { readCase } from '../cases.ts';
 
 /** What has happened on one commit. */

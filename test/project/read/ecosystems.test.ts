@@ -4,7 +4,7 @@ import { listCommands } from '../../../src/ecosystems/script.ts';
 import { ecosystems } from '../../../src/ecosystems/table.ts';
 import { ecosystemOf, findRole } from '../../../src/project/read/commands/commands.ts';
 import { findCheckEdits } from '../../../src/project/read/test-edits.ts';
-import { TestCounter } from '../../../src/project/run/shell/test-count.ts';
+import { TestCounter } from '../../../src/project/run/output/test-count.ts';
 import { pipelineOf, type Texts, treeOf } from '../support.ts';
 
 interface Example {

@@ -2,7 +2,8 @@ import { type Ballot, describeVersion, type Version } from '../../../src/protoco
 import { originGenerationId } from '../../../src/protocol/coordination/generation.ts';
 import type { Gossip, Message } from '../../../src/protocol/messages.ts';
 import type { Phase, TaskState } from '../../../src/protocol/state.ts';
-import { type GenerationId, shortPeerId, shortTaskId } from '../../../src/protocol/values/ids.ts';
+import type { GenerationId } from '../../../src/protocol/values/ids.ts';
+import { shortPeerId, shortTaskId } from '../../../src/protocol/values/short-ids.ts';
 import type { WatchEntry } from '../../../src/protocol/watching/watch.ts';
 
 /** Describes a message on one line for logs, transcripts and traces: short, greppable, without secrets. */

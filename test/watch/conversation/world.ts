@@ -4,7 +4,7 @@ import { onFailure } from '../../../src/base/supervisor.ts';
 import { createReplyService } from '../../../src/daemon/requests/replies.ts';
 import type { ForgeServer } from '../../../src/forge/server.ts';
 import type { Account } from '../../../src/forge/tracker.ts';
-import { type RetryRequest, retryRequestSchema } from '../../../src/peer/control/schemas.ts';
+import { type RetryRequest, retryRequestSchema } from '../../../src/peer/control/schemas/peer.ts';
 import type { TaskView } from '../../../src/peer/core/step/io.ts';
 import type { PeerService } from '../../../src/peer/service.ts';
 import { isRecheck } from '../../../src/protocol/values/task-key.ts';

@@ -12,7 +12,7 @@ import type {
 import type { Account, Comment, IssueEvent } from '../../../src/forge/tracker.ts';
 import { createVerdict, type Verdict } from '../../../src/project/judge/verdict.ts';
 import { type CommitId, type TaskId, type WallMs, wallMs } from '../../../src/protocol/values/ids.ts';
-import type { Head } from '../../../src/view/head.ts';
+import type { Head } from '../../../src/view/concerns/head.ts';
 import type { Random } from '../../sim/random.ts';
 import type { Decide } from './decisions.ts';
 import type { Settings } from './settings.ts';

@@ -1,5 +1,5 @@
 import { createReplyService } from '../../../src/daemon/requests/replies.ts';
-import { type RetryRequest, retryRequestSchema } from '../../../src/peer/control/schemas.ts';
+import { type RetryRequest, retryRequestSchema } from '../../../src/peer/control/schemas/peer.ts';
 import type { PeerService } from '../../../src/peer/service.ts';
 import type { TaskId } from '../../../src/protocol/values/ids.ts';
 import type { MemoryForge } from './forge.ts';

@@ -1,5 +1,5 @@
 /** A workflow of GitHub Actions beside the check `test`. Its runs take detours, and pass in the end. */
-import { toChecks } from '../../../src/forge/github/checks.ts';
+import { toChecks } from '../../../src/forge/github/checks/checks.ts';
 import type { CheckRun, WorkflowRun } from '../../../src/forge/github/schemas.ts';
 import type { PullCheck } from '../../../src/forge/reviews.ts';
 import type { CommitId, WallMs } from '../../../src/protocol/values/ids.ts';

@@ -13,7 +13,7 @@ import type { ResultDetails } from '../../../protocol/result-details.ts';
 import { leftUnfunded } from '../../../protocol/task/findings.ts';
 import { isRetest } from '../../../protocol/task/source.ts';
 import { planQuestion } from '../../../protocol/task-end.ts';
-import { shortPeerId } from '../../../protocol/values/ids.ts';
+import { shortPeerId } from '../../../protocol/values/short-ids.ts';
 import { type AttemptResult, askedResult, failedResult, refusedResult, withSummary } from '../../attempt-result.ts';
 import { restoreFindings } from '../../checkpoint/restore-progress.ts';
 import { noOutput, readOutput } from '../../description/output.ts';

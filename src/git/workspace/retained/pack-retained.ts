@@ -1,5 +1,6 @@
 import { join } from 'node:path';
-import { shortTaskId, type TaskId } from '../../../protocol/values/ids.ts';
+import type { TaskId } from '../../../protocol/values/ids.ts';
+import { shortTaskId } from '../../../protocol/values/short-ids.ts';
 import type { SavedCheckpoint } from '../../bundle.ts';
 import { WorkspaceError } from '../../errors.ts';
 import { attemptPaths } from '../../folders.ts';

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { httpRoutes, type NamedSchemas, type Route } from '../routes.ts';
-import { errorJsonSchema } from '../schemas.ts';
+import { errorJsonSchema } from '../schemas/peer.ts';
 import { taskFieldDescriptions } from './task-fields.ts';
 
 type Json = Readonly<Record<string, unknown>>;

@@ -4,6 +4,7 @@ import { asField } from '../../../base/text/option-text.ts';
 import { type Draft, localDraftSchema } from '../../../protocol/task/draft.ts';
 import { handoverOf } from '../../../protocol/task/source.ts';
 import { type TaskId, wallMs } from '../../../protocol/values/ids.ts';
+import { shortTaskId } from '../../../protocol/values/short-ids.ts';
 import { followOrder } from '../../../view/lineage.ts';
 import type { TaskJson } from '../../../view/task-json.ts';
 import { toIsoTime } from '../../../view/text/cause-text.ts';
@@ -21,7 +22,7 @@ import {
   findTaskToRetry,
 } from '../lookup.ts';
 import type { Handlers } from '../routes.ts';
-import type { retryRequestSchema, TaskRequest } from '../schemas.ts';
+import type { retryRequestSchema, TaskRequest } from '../schemas/peer.ts';
 import { describeIgnoredOptions, listDifferingOptions } from './ignored-options.ts';
 import { stopParts } from './parts.ts';
 import { changePriority, hasPriority } from './priority.ts';
@@ -152,7 +153,7 @@ async function applyToOpenTask(
 /** Returns why the task cannot be dismissed, or null if it can. */
 function findDismissRefusal({ status, pruned, retriedAs, result, repository }: TaskJson): string | null {
   if (pruned) return 'it ended too long ago to need anybody';
-  const successorId = retriedAs?.slice(0, 8);
+  const successorId = retriedAs && shortTaskId(retriedAs);
   switch (status) {
     case 'failed':
     case 'needs-answer':

@@ -1,6 +1,7 @@
 import { priorityOf } from '../../../protocol/state.ts';
-import { shortPeerId, type TaskId } from '../../../protocol/values/ids.ts';
+import type { TaskId } from '../../../protocol/values/ids.ts';
 import type { Priority } from '../../../protocol/values/names.ts';
+import { shortPeerId } from '../../../protocol/values/short-ids.ts';
 import { joinWords } from '../../../view/text/cause-text.ts';
 import type { Reply } from '../../core/step/io.ts';
 import type { PeerService } from '../../service.ts';

@@ -5,7 +5,7 @@ import type { PeerService } from '../../service.ts';
 import { waitUntil } from '../../wait-until.ts';
 import { foundTaskJson } from '../json.ts';
 import { type FoundTask, findTaskById } from '../lookup.ts';
-import type { TaskRequest } from '../schemas.ts';
+import type { TaskRequest } from '../schemas/peer.ts';
 import { predictStall } from './stall.ts';
 
 /**

@@ -7,14 +7,8 @@ import { isSupportedDraft } from '../../../protocol/task/draft.ts';
 import { existingBranchOf, handoverOf } from '../../../protocol/task/source.ts';
 import { formatTakeoverReason } from '../../../protocol/task-end.ts';
 import { versionOfNote } from '../../../protocol/values/attempt/notes.ts';
-import {
-  type PeerId,
-  shortPeerId,
-  shortTaskId,
-  type TaskId,
-  taskIdSchema,
-  wallMs,
-} from '../../../protocol/values/ids.ts';
+import { type PeerId, type TaskId, taskIdSchema, wallMs } from '../../../protocol/values/ids.ts';
+import { shortPeerId, shortTaskId } from '../../../protocol/values/short-ids.ts';
 import { isRecheck } from '../../../protocol/values/task-key.ts';
 import type { Lineage } from '../../../view/lineage.ts';
 import { findLineage } from '../../../view/lineage.ts';
@@ -26,7 +20,7 @@ import type { PeerService } from '../../service.ts';
 import { waitUntil } from '../../wait-until.ts';
 import { ControlError, validateRequest } from '../errors.ts';
 import type { Handlers, RouteRequest } from '../routes.ts';
-import type { LineageJson, TakeOverReply, WorkJson } from '../work-schemas.ts';
+import type { LineageJson, TakeOverReply, WorkJson } from '../schemas/work.ts';
 import { readClaims, requireWithinReach } from './remote-work.ts';
 import { bindLocalPathToThisPc, submitReplyJson, waitForTask } from './submission.ts';
 

@@ -12,6 +12,7 @@ import {
   type TaskState,
 } from '../../../protocol/state.ts';
 import type { PeerId } from '../../../protocol/values/ids.ts';
+import { shortTaskId } from '../../../protocol/values/short-ids.ts';
 import type { ElectorDeps } from '../electors/deps.ts';
 import { answerCancels, type Seat, unexpiredRequests } from '../electors/seats.ts';
 import type { Step } from '../step/step.ts';
@@ -177,7 +178,7 @@ export class Leadership {
     const [cancelRequest] = unexpiredRequests(seat.cancelRequests, step.monoMs, config.timing);
     if (isPublishing || (duplicateOf === null && cancelRequest === undefined)) return false;
     const reason =
-      duplicateOf === null ? (cancelRequest?.reason ?? '') : `duplicate of task ${duplicateOf.slice(0, 8)}`;
+      duplicateOf === null ? (cancelRequest?.reason ?? '') : `duplicate of task ${shortTaskId(duplicateOf)}`;
     const keepsWork = duplicateOf === null && cancelRequest?.keepsWork === true;
     announcer.recordEvent(keepsWork ? 'failed' : 'cancelled', reason, step);
     const costUsd = this.#supervision.reportedCostUsd();

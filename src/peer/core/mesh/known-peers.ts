@@ -1,6 +1,7 @@
 import type { Advert } from '../../../protocol/mesh/hello.ts';
 import type { NamedPeer } from '../../../protocol/mesh/member.ts';
 import { compareStrings } from '../../../protocol/values/compare-strings.ts';
+import { dayMs } from '../../../protocol/values/durations.ts';
 import { type PeerId, type WallMs, wallMs } from '../../../protocol/values/ids.ts';
 import { setBounded } from '../../../protocol/values/set-bounded.ts';
 import type { Step } from '../step/step.ts';
@@ -14,7 +15,6 @@ const maxKnownPeers = 1_000;
 
 /** A peer's software version and its budget for the mesh count for this long after the peer was last seen. */
 const advertTtlMs = 30 * 24 * 3_600_000;
-const dayMs = 24 * 3_600_000;
 /**
  * When the first key change creates the member list, only peers seen within this duration become members. Other peers
  * must be invited again.

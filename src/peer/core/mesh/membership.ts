@@ -12,11 +12,11 @@ import {
   type MonoMs,
   type Now,
   type PeerId,
-  shortPeerId,
   monoMs as toMonoMs,
   wallMs as toWallMs,
   type WallMs,
 } from '../../../protocol/values/ids.ts';
+import { shortPeerId } from '../../../protocol/values/short-ids.ts';
 import type { CoreConfig, LostPeerView, PeerClock, PeerView } from '../step/io.ts';
 import type { Step } from '../step/step.ts';
 import type { StoredState } from '../step/stored.ts';

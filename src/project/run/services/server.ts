@@ -11,8 +11,8 @@ import { supervise } from '../../../sandbox/processes/supervised.ts';
 import type { Service } from '../../pipeline.ts';
 import type { Problem } from '../../results.ts';
 import { portOf, type ServiceKind } from '../../service-kinds.ts';
+import { Tail } from '../output/tail.ts';
 import type { ShellOptions } from '../shell/shell.ts';
-import { Tail } from '../shell/tail.ts';
 import { toExports } from '../variables.ts';
 import type { ServerProgram } from './programs.ts';
 

@@ -4,7 +4,7 @@ import { readRegularFile } from '../../../base/files/regular-file.ts';
 import type { ProjectCommand } from '../../../ecosystems/ecosystem.ts';
 import type { Project } from '../../read/projects.ts';
 import type { CommandFailure } from '../../results.ts';
-import { FailureCollector } from '../shell/failures.ts';
+import { FailureCollector } from '../output/failures.ts';
 
 /** Matches the inputs of an install that pin its versions. */
 const lockFilePattern = /(?:[.-]lock(?:file|\.json|\.yaml)?|shrinkwrap\.json|\bgo\.(?:mod|sum))$/;

@@ -21,8 +21,8 @@ import { findProcessTree } from '../../../sandbox/processes/supervised.ts';
 import { suspend } from '../../../sandbox/processes/suspend.ts';
 import { type AttemptPaths, noSandbox, type Sandbox, sandboxHomeOf } from '../../../sandbox/sandbox.ts';
 import type { CommandFailure, CommandStage, TestCount } from '../../results.ts';
+import { OutputReader } from '../output/output-reader.ts';
 import { ObstacleFinder } from './obstacles.ts';
-import { OutputReader } from './output-reader.ts';
 
 export interface CommandResult {
   readonly failure: CommandFailure | null;

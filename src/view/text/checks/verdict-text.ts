@@ -1,5 +1,5 @@
 import { addsNoFailure, hasOldFailures } from '../../../protocol/watching/merging.ts';
-import { type Head, hasWaitedInVain, holdCauseOf, isBad, removesTests, settingsNotesOf } from '../../head.ts';
+import { type Head, hasWaitedInVain, holdCauseOf, isBad, removesTests, settingsNotesOf } from '../../concerns/head.ts';
 import { shownResultOf } from '../../report/shown-result.ts';
 import { needsFix, type Work } from '../../work.ts';
 import { untestedText } from '../task-text.ts';

@@ -1,4 +1,5 @@
 import { findClosestWord } from '../../../base/text/closest-word.ts';
+import { shortTaskId } from '../../../protocol/values/short-ids.ts';
 
 /** Repositories and PCs may define more. */
 const builtInSpecialties = ['backend', 'devops', 'frontend', 'general', 'testing'];
@@ -12,7 +13,7 @@ export function correctSpecialties(names: readonly string[], offered: readonly s
 /** Says what to do about a task that no PC has the specialties for. Its watch may require more than `requires`. */
 export function adviseOnSpecialties(id: string, requires: readonly string[], missing: readonly string[]): string {
   const specialties = [...new Set([...requires, ...missing])];
-  const cancel = `cancel the task with \`peer cancel ${id.slice(0, 8)}\``;
+  const cancel = `cancel the task with \`peer cancel ${shortTaskId(id)}\``;
   const corrected = correctSpecialties(
     specialties,
     requires.filter((name) => !missing.includes(name)),

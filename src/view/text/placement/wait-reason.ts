@@ -5,6 +5,7 @@ import type { TakeoverWait } from '../../../protocol/coordination/takeover.ts';
 import { defaultTiming } from '../../../protocol/timing.ts';
 import { transientAgentCauses } from '../../../protocol/values/attempt/transient-causes.ts';
 import { compareStrings } from '../../../protocol/values/compare-strings.ts';
+import { shortTaskId } from '../../../protocol/values/short-ids.ts';
 import { findCurrentRefusal } from '../../api-refusals.ts';
 import type { TaskJson } from '../../task-json.ts';
 import { joinWords, type StallInfo, stallText } from '../cause-text.ts';
@@ -111,7 +112,7 @@ export function adviseOnWait(task: TaskJson, id: string): string | null {
 /** Explains why a task is waiting and how to fix it. Returns null if it is not waiting. */
 export function explainWait(task: TaskJson): string | null {
   const { id, repository, requires, waiting, electors } = task;
-  const advice = adviseOnWait(task, id.slice(0, 8));
+  const advice = adviseOnWait(task, shortTaskId(id));
   const refusal = describeRefusal(task);
   if (refusal !== null && waiting?.type !== 'unreachable') return `${refusal}. ${advice}`;
   if (waiting === null) return null;
@@ -136,7 +137,7 @@ function adviseOnAbsentElectors(id: string, waiting: AbsentElectors, electors: T
     return 'The work is finished on this PC, which will soon take the task over and publish it.';
   if (takeover && isTakenOverSoon(waiting)) return takeoverTexts[takeover];
   const why = takeover ? `${takeoverTexts[takeover]} ` : '';
-  const adopt = `\`peer adopt ${id.slice(0, 8)}\``;
+  const adopt = `\`peer adopt ${shortTaskId(id)}\``;
   if (isFinishedHere) return `${why}The work is finished on this PC. To publish it from here, run ${adopt}.`;
   const names = electors.filter(({ reachable }) => !reachable).map(({ name }) => sanitizeName(name));
   const neededCount = majorityOf(waiting.electors) - (waiting.electors - waiting.unreachable);

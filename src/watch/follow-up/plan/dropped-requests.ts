@@ -1,7 +1,7 @@
 import { inlineCode } from '../../../base/lines.ts';
 import type { Pull } from '../../../forge/reviews.ts';
 import { linkRequests } from '../../../forge/text/replies.ts';
-import { shortTaskId } from '../../../protocol/values/ids.ts';
+import { shortTaskId } from '../../../protocol/values/short-ids.ts';
 import { listOpenRequests, requestIdsOf } from '../pull-to-task.ts';
 import { buildFollowUpContext, withoutHandledComments } from './context.ts';
 import type { PlanInput } from './input.ts';

@@ -14,7 +14,7 @@ import {
 } from '../../../protocol/values/task-key.ts';
 import { addsNoFailure } from '../../../protocol/watching/merging.ts';
 import { chooseNextAnswer, findRetryRun, type Tester } from '../../../view/concerns/answers.ts';
-import { hasRunChecks, holdCauseOf } from '../../../view/head.ts';
+import { hasRunChecks, holdCauseOf } from '../../../view/concerns/head.ts';
 import type { TaskJson } from '../../../view/task-json.ts';
 import { isWaitingForUser, needsUserAction } from '../../../view/text/placement/wait-reason.ts';
 import { isEnded } from '../../../view/text/task-text.ts';

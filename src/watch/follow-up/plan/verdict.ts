@@ -3,12 +3,13 @@
 import { hasSection, type VerdictSection, withSection } from '../../../forge/text/description.ts';
 import { resultMarker } from '../../../forge/text/marker.ts';
 import { needsApproval } from '../../../protocol/checks.ts';
+import { shortTaskId } from '../../../protocol/values/short-ids.ts';
 import { isRecheck } from '../../../protocol/values/task-key.ts';
 import { hasConcern } from '../../../view/concerns/concerns.ts';
 import { listFailedRows } from '../../../view/concerns/fixed-checks.ts';
+import { hasRunChecks, holdCauseOf } from '../../../view/concerns/head.ts';
 import { isHeld, removedTestsOf } from '../../../view/concerns/holds.ts';
 import { awaitsAgent } from '../../../view/follow-ups.ts';
-import { hasRunChecks, holdCauseOf } from '../../../view/head.ts';
 import type { TaskJson } from '../../../view/task-json.ts';
 import { testProblemText } from '../../../view/text/checks/test-problem-text.ts';
 import { findAgentWait } from '../../../view/text/placement/wait-reason.ts';
@@ -47,7 +48,7 @@ export function describeWaitingRepair(work: Work | null): string | null {
   if (repair === undefined) return null;
   const wait = findAgentWait(repair.waiting);
   const cause = wait === null ? '' : `, because ${describeAgentWait(wait.causes)}`;
-  return `Its repair waits for an agent${cause}. For details, run \`peer task ${repair.id.slice(0, 8)}\`.`;
+  return `Its repair waits for an agent${cause}. For details, run \`peer task ${shortTaskId(repair.id)}\`.`;
 }
 
 const withNote = (section: VerdictSection, note: string): VerdictSection => ({
@@ -127,14 +128,15 @@ function toSection({ pull, work }: PollInput): VerdictSection | null {
   // While a task is publishing, the head may be its new commit, whose test result has not arrived yet.
   if (!work?.head || work.current.state === 'publishing') return null;
   const { verdict, checkedBy } = work.head;
-  const recheck = checkedBy && hasOnlyTested(checkedBy) ? checkedBy.id.slice(0, 8) : undefined;
+  const recheck = checkedBy && hasOnlyTested(checkedBy) ? shortTaskId(checkedBy.id) : undefined;
   return {
     commit: pull.head,
     verdict,
     text: describeHead(work.head, work.concerns),
     cause: holdCauseOf(checkedBy),
     // The PC that has run the checks may not have known of the objection, so its text is replaced too.
-    recheck: hasConcern(work.concerns, 'open-objection') ? `contested-${checkedBy?.id.slice(0, 8)}` : recheck,
+    recheck:
+      checkedBy && hasConcern(work.concerns, 'open-objection') ? `contested-${shortTaskId(checkedBy.id)}` : recheck,
     // Show the cost only once the agent has ended. If the issue was split into parts, their list shows the cost.
     costUsd: isEnded(work.current) && !work.origin.afterParts ? work.costUsd : null,
   };

@@ -6,11 +6,13 @@
  * An event only says which issue to look at. The first decision is made from the feeds' copy of the timeline, and costs
  * no request. If it has something to do, the comments are read from the forge, and only a second decision is carried out.
  */
+
 import { isTransient } from '../../../base/retry.ts';
 import { ForgeError, nullIfInaccessible, nullIfNotFound, nullOn } from '../../../forge/errors.ts';
 import { isSameRepository } from '../../../forge/names.ts';
 import { isBlockedComment, progressMarker } from '../../../forge/text/marker.ts';
 import type { Comment } from '../../../forge/tracker.ts';
+import { dayMs } from '../../../protocol/values/durations.ts';
 import type { WallMs } from '../../../protocol/values/ids.ts';
 import { issueKey, pullKeyPrefix } from '../../../protocol/values/task-key.ts';
 import { hasLabel, mergeLabelOf } from '../../../protocol/watching/watch.ts';
@@ -26,8 +28,6 @@ import { findExpiry, listPulls, type MeshPulls, readDecision, readMeshFacts, rea
 import type { Sources } from '../read/sources.ts';
 import { hasQuotaForTurns, maxTurnsPerPoll } from './turns.ts';
 import type { IssueWait } from './wait-reporter.ts';
-
-const dayMs = 24 * 3_600_000;
 
 interface Look {
   /** What the last decision was made from. Null if the issue must be decided again. */

@@ -3,7 +3,7 @@
 
 /** Faults in how the mesh reads workflow runs. They show that the rules for the time of a merge can fail. */
 import { afterEach, expect, test, vi } from 'vitest';
-import * as workflowRuns from '../../../../src/forge/github/workflow-runs.ts';
+import * as workflowRuns from '../../../../src/forge/github/checks/workflow-runs.ts';
 import { anna } from '../forge.ts';
 import { minuteMs } from '../world.ts';
 import { playScript, runScript, type Script, until } from './script.ts';

@@ -1,7 +1,7 @@
 /** Derives a pull request's entry in the line from the forge and the tasks, so that every poller gets the same line. */
 import type { CommitId } from '../../../../protocol/values/ids.ts';
 import { isRecheck, parsePullKey } from '../../../../protocol/values/task-key.ts';
-import { holdCauseOf } from '../../../../view/head.ts';
+import { holdCauseOf } from '../../../../view/concerns/head.ts';
 import type { TaskJson } from '../../../../view/task-json.ts';
 import { rowOf } from '../../../../view/text/merge/merge-table.ts';
 import { isEnded } from '../../../../view/text/task-text.ts';

@@ -4,8 +4,8 @@
  */
 
 import { isRecheck } from '../../../../protocol/values/task-key.ts';
+import { hasRunChecks } from '../../../../view/concerns/head.ts';
 import { isHeld } from '../../../../view/concerns/holds.ts';
-import { hasRunChecks } from '../../../../view/head.ts';
 import type { MergeReason, MergeReasonType, Requirement } from '../../../../view/merge-reason.ts';
 import { isEnded } from '../../../../view/text/task-text.ts';
 import type { Rule } from '../../facts/fact.ts';

@@ -6,8 +6,8 @@
 import { needsApproval } from '../../../../protocol/checks.ts';
 import { classifyResult, hasOldFailures } from '../../../../protocol/watching/merging.ts';
 import { findAcceptableHold, hasConcern } from '../../../../view/concerns/concerns.ts';
+import { hasRunChecks, holdCauseOf, isBad } from '../../../../view/concerns/head.ts';
 import { removedTestsOf } from '../../../../view/concerns/holds.ts';
-import { hasRunChecks, holdCauseOf, isBad } from '../../../../view/head.ts';
 import type { ResultWarningType } from '../../../../view/merge-reason.ts';
 import type { TaskJson } from '../../../../view/task-json.ts';
 import { findOpeningStep, type Work } from '../../../../view/work.ts';
@@ -106,7 +106,8 @@ function* areOldFailuresAccepted(input: PlanInput): Rule<boolean> {
 function findReportTime({ work }: PlanInput): number {
   const all = work?.steps.filter(hasRunChecks) ?? [];
   // The later pass of a second author says nothing about the failures of the first one.
-  const steps = all.slice(0, all.findIndex((step) => step === work?.head?.checkedBy) + 1);
+  const checkedBy = work?.head?.checkedBy;
+  const steps = checkedBy ? all.slice(0, all.indexOf(checkedBy) + 1) : [];
   const first = steps
     .slice(steps.findLastIndex(({ result }) => result?.verified) + 1)
     .find(({ result }) => hasOldFailures(result ?? {}));

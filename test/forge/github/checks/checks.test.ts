@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import { GitHubApi } from '../../../src/forge/github/api/api.ts';
-import { Checks } from '../../../src/forge/github/checks.ts';
-import { RepositoryClient } from '../../../src/forge/github/client.ts';
-import { createReviews } from '../../../src/forge/github/reviews.ts';
-import { gitHubSettings } from '../../../src/forge/github/settings.ts';
-import type { Fetch } from '../../../src/forge/http/http.ts';
-import { type CommitId, wallMs } from '../../../src/protocol/values/ids.ts';
+import { GitHubApi } from '../../../../src/forge/github/api/api.ts';
+import { Checks } from '../../../../src/forge/github/checks/checks.ts';
+import { RepositoryClient } from '../../../../src/forge/github/client.ts';
+import { createReviews } from '../../../../src/forge/github/reviews.ts';
+import { gitHubSettings } from '../../../../src/forge/github/settings.ts';
+import type { Fetch } from '../../../../src/forge/http/http.ts';
+import { type CommitId, wallMs } from '../../../../src/protocol/values/ids.ts';
 
 const clientOf = (fetch: Fetch, now = () => 0): RepositoryClient =>
   new RepositoryClient(new GitHubApi({ ...gitHubSettings({}), fetch }, { now }), { owner: 'a', name: 'b' });

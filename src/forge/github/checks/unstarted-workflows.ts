@@ -5,12 +5,12 @@
  */
 import { posix } from 'node:path';
 import { z } from 'zod';
-import type { CommitId } from '../../protocol/values/ids.ts';
-import { isReviewCheck } from '../review-bots.ts';
-import type { CheckedHead, PullCheck } from '../reviews.ts';
-import type { RepositoryClient } from './client.ts';
-import { workflowFilesQuery } from './queries.ts';
-import { workflowRunSchema } from './schemas.ts';
+import type { CommitId } from '../../../protocol/values/ids.ts';
+import { isReviewCheck } from '../../review-bots.ts';
+import type { CheckedHead, PullCheck } from '../../reviews.ts';
+import type { RepositoryClient } from '../client.ts';
+import { workflowFilesQuery } from '../queries.ts';
+import { workflowRunSchema } from '../schemas.ts';
 
 /** A comparison lists at most this many files. A longer change passes no path filter for certain. */
 const maxComparedFiles = 300;

@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { compareSummaries, failureLinesOf, listErrors } from '../../../../src/project/judge/failures.ts';
 import type { CommandFailure } from '../../../../src/project/results.ts';
-import { OutputReader } from '../../../../src/project/run/shell/output-reader.ts';
+import { OutputReader } from '../../../../src/project/run/output/output-reader.ts';
 
 const recorded = (name: string): readonly string[] =>
   readFileSync(new URL(`recorded/${name}.txt`, import.meta.url), 'utf8').split('\n');

@@ -1,13 +1,13 @@
 import { z } from 'zod';
-import { peerIdSchema, taskIdSchema } from '../../protocol/values/ids.ts';
-import { Limits } from '../../protocol/values/limits.ts';
-import { budgetSchema } from '../../protocol/values/schemas.ts';
+import { peerIdSchema, taskIdSchema } from '../../../protocol/values/ids.ts';
+import { Limits } from '../../../protocol/values/limits.ts';
+import { budgetSchema } from '../../../protocol/values/schemas.ts';
 import {
   ignoredChecksSchema,
   maxOpenSchema,
   requiredSpecialtiesSchema,
   watchBaseSchema,
-} from '../../protocol/watching/watch.ts';
+} from '../../../protocol/watching/watch.ts';
 
 const timeSchema = z.iso.datetime();
 

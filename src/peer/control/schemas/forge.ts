@@ -1,9 +1,9 @@
 import { z } from 'zod';
-import { conversationSchema } from '../../protocol/conversation/conversation.ts';
-import { localDraftSchema } from '../../protocol/task/draft.ts';
-import { knownRepositorySchema } from '../../protocol/task/repository.ts';
-import type { TaskKey } from '../../protocol/values/ids.ts';
-import { explanationSchema } from '../../view/reason.ts';
+import { conversationSchema } from '../../../protocol/conversation/conversation.ts';
+import { localDraftSchema } from '../../../protocol/task/draft.ts';
+import { knownRepositorySchema } from '../../../protocol/task/repository.ts';
+import type { TaskKey } from '../../../protocol/values/ids.ts';
+import { explanationSchema } from '../../../view/reason.ts';
 
 export const issueRequestSchema = z.strictObject({
   owner: z.string(),

@@ -1,13 +1,12 @@
 import { z } from 'zod';
-import { stripControlCharacters } from '../../base/lines.ts';
-import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
-import { ForgeError, nullIfInaccessible } from '../errors.ts';
-import { isReviewCheck } from '../review-bots.ts';
-import type { CheckAddress, CommitChecks, FailureDetails, PullCheck } from '../reviews.ts';
-import { visibleText } from '../text/issue-text.ts';
-import { extractStepLog } from '../text/step-log.ts';
-import type { RepositoryClient } from './client.ts';
-import { FailedJobs } from './jobs.ts';
+import { stripControlCharacters } from '../../../base/lines.ts';
+import { type WallMs, wallMs } from '../../../protocol/values/ids.ts';
+import { ForgeError, nullIfInaccessible } from '../../errors.ts';
+import { isReviewCheck } from '../../review-bots.ts';
+import type { CheckAddress, CommitChecks, FailureDetails, PullCheck } from '../../reviews.ts';
+import { visibleText } from '../../text/issue-text.ts';
+import { extractStepLog } from '../../text/step-log.ts';
+import type { RepositoryClient } from '../client.ts';
 import {
   annotationSchema,
   type CheckRun,
@@ -15,7 +14,8 @@ import {
   statusSchema,
   type WorkflowRun,
   workflowRunSchema,
-} from './schemas.ts';
+} from '../schemas.ts';
+import { FailedJobs } from './jobs.ts';
 import { hasRunPassed, isAuxiliaryRun, keepNewestRuns, listPassedOverRuns, toRunCheck } from './workflow-runs.ts';
 
 /** GitHub answers 403 if a person or another poller has already asked for the rerun. It gives that refusal no code. */

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { matchPullTrigger } from '../../../src/forge/github/pull-trigger.ts';
+import { matchPullTrigger } from '../../../../src/forge/github/checks/pull-trigger.ts';
 
 const paths = ['docs/guide.md', 'README.md'];
 

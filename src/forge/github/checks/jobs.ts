@@ -1,11 +1,11 @@
 /** A check run says only that a job has failed. The job's steps show whether Actions or the commit is at fault. */
 import { z } from 'zod';
-import { wallMs } from '../../protocol/values/ids.ts';
-import { setBounded } from '../../protocol/values/set-bounded.ts';
-import { nullIfInaccessible } from '../errors.ts';
-import type { PullCheck } from '../reviews.ts';
-import type { RepositoryClient } from './client.ts';
-import { type CheckRun, type Job, jobSchema, type WorkflowRun } from './schemas.ts';
+import { wallMs } from '../../../protocol/values/ids.ts';
+import { setBounded } from '../../../protocol/values/set-bounded.ts';
+import { nullIfInaccessible } from '../../errors.ts';
+import type { PullCheck } from '../../reviews.ts';
+import type { RepositoryClient } from '../client.ts';
+import { type CheckRun, type Job, jobSchema, type WorkflowRun } from '../schemas.ts';
 
 const maxCachedJobs = 1_000;
 /** The runner's own first step, which downloads the actions. No file of the commit has run yet. */

@@ -3,9 +3,9 @@
  * `needs` gets its check run only when it starts. So a commit's check runs alone do not show whether CI has finished.
  * Check suites are no substitute: those of some apps stay queued for ever.
  */
-import { copilotReviewName, isReviewCheck } from '../review-bots.ts';
-import type { PullCheck } from '../reviews.ts';
-import type { CheckRun, WorkflowRun } from './schemas.ts';
+import { copilotReviewName, isReviewCheck } from '../../review-bots.ts';
+import type { PullCheck } from '../../reviews.ts';
+import type { CheckRun, WorkflowRun } from '../schemas.ts';
 
 const isStartedByComment = ({ event }: WorkflowRun): boolean => /_(?:comment|review)$/.test(event);
 

@@ -1,14 +1,14 @@
 import { z } from 'zod';
-import { byteLengthOf } from '../../protocol/conversation/excerpt.ts';
-import { peerIdSchema, taskIdSchema } from '../../protocol/values/ids.ts';
-import { Limits } from '../../protocol/values/limits.ts';
-import { Priorities } from '../../protocol/values/names.ts';
-import { budgetSchema, modelSchema, specialtySchema } from '../../protocol/values/schemas.ts';
-import { waitingIssuesSchema } from '../../protocol/watching/waiting-issues.ts';
-import { peerJsonSchema } from '../../view/peer-json.ts';
-import { costUsdSchema, taskJsonSchema, timestampSchema } from '../../view/task-json.ts';
-import { ControlErrorCodes } from './errors.ts';
-import { watchesJsonSchema } from './watch-schemas.ts';
+import { byteLengthOf } from '../../../protocol/conversation/excerpt.ts';
+import { peerIdSchema, taskIdSchema } from '../../../protocol/values/ids.ts';
+import { Limits } from '../../../protocol/values/limits.ts';
+import { Priorities } from '../../../protocol/values/names.ts';
+import { budgetSchema, modelSchema, specialtySchema } from '../../../protocol/values/schemas.ts';
+import { waitingIssuesSchema } from '../../../protocol/watching/waiting-issues.ts';
+import { peerJsonSchema } from '../../../view/peer-json.ts';
+import { costUsdSchema, taskJsonSchema, timestampSchema } from '../../../view/task-json.ts';
+import { ControlErrorCodes } from '../errors.ts';
+import { watchesJsonSchema } from './watch.ts';
 
 // Schemas of the control API's requests and responses. The CLI prints the responses with `--json`, and scripts rely on
 // them: fields may be added but never renamed. Times are ISO 8601, durations are in milliseconds, money is in US

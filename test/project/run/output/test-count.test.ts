@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { compareSummaries } from '../../../../src/project/judge/failures.ts';
-import { OutputReader } from '../../../../src/project/run/shell/output-reader.ts';
+import { OutputReader } from '../../../../src/project/run/output/output-reader.ts';
 
 function read(output: string) {
   const reader = new OutputReader(['/code/widgets'], () => {});

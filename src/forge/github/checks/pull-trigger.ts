@@ -1,7 +1,7 @@
 /** Tells whether a workflow certainly runs for a pull request. In doubt, the answer is no. This file is pure. */
 import { parse as parseYaml } from 'yaml';
 import { z } from 'zod';
-import { passesFilter } from '../../base/text/workflow-filter.ts';
+import { passesFilter } from '../../../base/text/workflow-filter.ts';
 
 const maxFileLength = 512 * 1024;
 

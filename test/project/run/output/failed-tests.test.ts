@@ -8,7 +8,7 @@ import { taskJson } from '../../../../src/peer/control/json.ts';
 import { toFailureReport } from '../../../../src/project/judge/failures.ts';
 import { createVerdict } from '../../../../src/project/judge/verdict.ts';
 import type { CommandFailure } from '../../../../src/project/results.ts';
-import { OutputReader } from '../../../../src/project/run/shell/output-reader.ts';
+import { OutputReader } from '../../../../src/project/run/output/output-reader.ts';
 import { endedAs, makeView } from '../../../peer/control/fake-service.ts';
 import { suite, useRepository } from '../repository.ts';
 

@@ -1,12 +1,12 @@
 import { z } from 'zod';
-import { localDraftSchema } from '../../protocol/task/draft.ts';
-import { knownRepositorySchema } from '../../protocol/task/repository.ts';
-import { continuedBranchSchema } from '../../protocol/task/source.ts';
-import { passageVersionSchema } from '../../protocol/values/attempt/passage-version.ts';
-import { commitIdSchema, taskIdSchema } from '../../protocol/values/ids.ts';
-import { nameSchema } from '../../protocol/values/schemas.ts';
-import { timestampSchema } from '../../view/task-json.ts';
-import { submitReplySchema } from './schemas.ts';
+import { localDraftSchema } from '../../../protocol/task/draft.ts';
+import { knownRepositorySchema } from '../../../protocol/task/repository.ts';
+import { continuedBranchSchema } from '../../../protocol/task/source.ts';
+import { passageVersionSchema } from '../../../protocol/values/attempt/passage-version.ts';
+import { commitIdSchema, taskIdSchema } from '../../../protocol/values/ids.ts';
+import { nameSchema } from '../../../protocol/values/schemas.ts';
+import { timestampSchema } from '../../../view/task-json.ts';
+import { submitReplySchema } from './peer.ts';
 
 /** The body of `POST /api/tasks` as the CLI sends it. */
 export const submissionSchema = z.strictObject({ draft: localDraftSchema, again: z.boolean().default(false) });

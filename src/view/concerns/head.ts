@@ -1,11 +1,11 @@
 /** The newest commit of a piece of work, and the result that has its checks. */
 
-import type { SettingsNotes } from '../protocol/result-details.ts';
-import type { CommitId } from '../protocol/values/ids.ts';
-import { isRecheck, parsePullKey } from '../protocol/values/task-key.ts';
-import { findHoldCause, type HoldCause } from '../protocol/watching/merging.ts';
-import { type HeadChecks, maxVainTries, traceChecks } from './concerns/objections.ts';
-import type { TaskJson } from './task-json.ts';
+import type { SettingsNotes } from '../../protocol/result-details.ts';
+import type { CommitId } from '../../protocol/values/ids.ts';
+import { isRecheck, parsePullKey } from '../../protocol/values/task-key.ts';
+import { findHoldCause, type HoldCause } from '../../protocol/watching/merging.ts';
+import type { TaskJson } from '../task-json.ts';
+import { type HeadChecks, maxVainTries, traceChecks } from './objections.ts';
 
 export interface Head extends HeadChecks {
   readonly commit: CommitId | null;

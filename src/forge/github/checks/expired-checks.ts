@@ -1,8 +1,8 @@
 import { z } from 'zod';
-import { nullIfInaccessible } from '../errors.ts';
-import type { Pull, Push } from '../reviews.ts';
+import { nullIfInaccessible } from '../../errors.ts';
+import type { Pull, Push } from '../../reviews.ts';
+import type { RepositoryClient } from '../client.ts';
 import type { Checks } from './checks.ts';
-import type { RepositoryClient } from './client.ts';
 
 /** GitHub's default. Only an administrator can read another setting. */
 const retentionMs = 90 * 24 * 3_600_000;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { OutputReader } from '../../../../src/project/run/shell/output-reader.ts';
+import { OutputReader } from '../../../../src/project/run/output/output-reader.ts';
 
 function read(output: string) {
   const reader = new OutputReader(['/code/shop'], () => {});

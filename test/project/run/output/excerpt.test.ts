@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { toFailureReport, withoutOldFailures } from '../../../../src/project/judge/failures.ts';
 import type { CommandFailure } from '../../../../src/project/results.ts';
-import { OutputReader } from '../../../../src/project/run/shell/output-reader.ts';
+import { OutputReader } from '../../../../src/project/run/output/output-reader.ts';
 
 function read(lines: readonly string[]) {
   const reader = new OutputReader(['/code/shop'], () => {});
