@@ -7,7 +7,7 @@ import { releasedProgram, whyNotReleased } from '../../support/programs/other-pr
 import { AuthorScene } from '../mesh/absent-author.ts';
 
 describe.skipIf(lacksGitea || whyNotReleased !== null)(
-  whyNotReleased ?? onGitea('a test command that only one PC can run, beside 0.10.0'),
+  whyNotReleased ?? onGitea('a test command that only one PC can run, beside an older PC'),
   () => {
     const gitea = useGitea();
 
@@ -19,7 +19,7 @@ describe.skipIf(lacksGitea || whyNotReleased !== null)(
       return { feature: await scene.workOn('feature2', 'laptop'), bug: await scene.workOn('bug2', 'laptop') };
     }
 
-    it('as the author, whose poller merges nothing that waits, and which takes the retry', async () => {
+    it('0.10.0 as the author, whose poller merges nothing that waits, and which takes the retry', async () => {
       await using scene = await AuthorScene.start(gitea, [
         { name: 'desktop', program: releasedProgram('0.10.0') },
         { name: 'laptop' },
@@ -38,27 +38,45 @@ describe.skipIf(lacksGitea || whyNotReleased !== null)(
       expect(await scene.repository.pull(bug.pull)).toMatchObject({ merged: false, draft: true });
     });
 
-    it('as the borrower, whose results wait for the author too', async () => {
+    it('0.11.0 as the author, which answers the rechecks of an updated poller', async () => {
       await using scene = await AuthorScene.start(gitea, [
-        { name: 'desktop' },
-        { name: 'laptop', program: releasedProgram('0.10.0') },
+        { name: 'desktop', program: releasedProgram('0.11.0') },
+        { name: 'laptop' },
       ]);
-      const [desktop, laptop] = [scene.mesh.peer('desktop'), scene.mesh.peer('laptop')];
       const { feature, bug } = await workByDayAndNight(scene);
-      await scene.mesh.makeWhole();
-      await scene.until('the author knows both results', async () => {
-        const { tasks } = await desktop.status();
-        return tasks.filter(({ result }) => result?.awaitedCommands).length === 2;
-      });
-      await laptop.end('SIGTERM');
-      await desktop.json(['pause']);
-      await desktop.json(['watch', '--repo', scene.repository.slug]);
+      await scene.mesh.peer('laptop').json(['watch', '--repo', scene.repository.slug]);
       for (const change of [feature, bug]) expect(await scene.approve(change)).toContain('waits for another PC');
 
-      await desktop.json(['resume']);
+      await scene.mesh.makeWhole();
 
       await scene.reaches(feature, 'merged, Verified');
       await scene.reaches(bug, 'draft, Not ready');
     });
+
+    it.each(['0.10.0', '0.11.0'] as const)(
+      '%s as the borrower, whose results wait for the author too',
+      async (release) => {
+        await using scene = await AuthorScene.start(gitea, [
+          { name: 'desktop' },
+          { name: 'laptop', program: releasedProgram(release) },
+        ]);
+        const [desktop, laptop] = [scene.mesh.peer('desktop'), scene.mesh.peer('laptop')];
+        const { feature, bug } = await workByDayAndNight(scene);
+        await scene.mesh.makeWhole();
+        await scene.until('the author knows both results', async () => {
+          const { tasks } = await desktop.status();
+          return tasks.filter(({ result }) => result?.awaitedCommands).length === 2;
+        });
+        await laptop.end('SIGTERM');
+        await desktop.json(['pause']);
+        await desktop.json(['watch', '--repo', scene.repository.slug]);
+        for (const change of [feature, bug]) expect(await scene.approve(change)).toContain('waits for another PC');
+
+        await desktop.json(['resume']);
+
+        await scene.reaches(feature, 'merged, Verified');
+        await scene.reaches(bug, 'draft, Not ready');
+      },
+    );
   },
 );
