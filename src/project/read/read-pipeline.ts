@@ -216,6 +216,19 @@ function isTestedByCi(own: OwnCommand, jobs: readonly RoledJob[]): boolean {
   return toTestRuns(steps).some(({ obstacle }) => obstacle === null);
 }
 
+const harmlessVariablePattern = /COLOR|^(?:CI|NODE_ENV|NODE_OPTIONS|TZ|LANG|LC_ALL|RUST_BACKTRACE)$/;
+
+/** Without a sandbox and without the job's variables, a command may reach its default database, which is the owner's. */
+function needsServer({ services, env, steps, obstacle }: RoledJob): boolean {
+  const variables = [env, ...steps.map((step) => step.env)].flatMap((one) => Object.entries(one));
+  const names = [...variables.map(([name]) => name), ...steps.flatMap(({ missingEnv }) => missingEnv)];
+  return (
+    services.length > 0 ||
+    variables.some(([, value]) => value.includes('://')) ||
+    (obstacle?.code === 'no-sandbox' && names.some((name) => !harmlessVariablePattern.test(name)))
+  );
+}
+
 /** Where the job `test` cannot run, the projects' own commands stand in only if it has nothing else. */
 function findFileProblem(jobs: readonly RoledJob[], { tests }: OwnCommands): CheckCause | null {
   const [mistake] = jobs.find(({ id }) => id === checksFile)?.steps ?? [];
@@ -225,9 +238,6 @@ function findFileProblem(jobs: readonly RoledJob[], { tests }: OwnCommands): Che
   }
   const isOwn = ({ name, commands }: RoledStep): boolean =>
     commands.length === 1 && tests.some(({ command }) => command.name === name);
-  const needsServer = ({ services, env, steps }: RoledJob): boolean =>
-    services.length > 0 ||
-    [env, ...steps.map((step) => step.env)].flatMap(Object.values).some((value) => value.includes('://'));
   const cannotRun = jobs.filter((job) => isFileTestJob(job) && isBeyondPc(job));
   return cannotRun.find((job) => needsServer(job) || !job.steps.every(isOwn))?.obstacle ?? null;
 }

@@ -272,6 +272,8 @@ export class StepRunner {
       // A script that makes its own `.venv` expects none to be there. uv 0.8 refuses the variable beside this option.
       ...(step.script.includes('--allow-existing') ? [] : ['export UV_VENV_CLEAR=1']),
       ...(step.hasPython ? [pythonSetup] : []),
+      // If the `.venv` has got no pip, the system's would install into the owner's home.
+      ...(this.#checkout.shell.isConfined ? [] : ['export PIP_REQUIRE_VIRTUALENV=1']),
       // CI may get a program such as `biome` from a setup action. If this PC lacks it, the project's own copy will do.
       `PATH=${this.#pathDirs.map((one) => `${shellQuote(one)}:`).join('')}${shellQuote(dir)}/.venv/bin:"$venv/bin:$PWD/.venv/bin:$HOME/.local/bin:$HOME/go/bin:$PATH:$HOME/.cargo/bin":${shellQuote(dir)}/node_modules/.bin:"$PWD/node_modules/.bin"`,
       `cd ${shellQuote(dir)} || exit`,

@@ -28,22 +28,47 @@ const projectInstallPatterns = [
 
 /** An argument that sets a variable, names a server, or leads out of the clone. */
 const outwardWordPattern =
-  /^[A-Z_][A-Z\d_]*=|:\/\/|localhost|127\.0\.0\.1|(?:^|=)(?:~|\/(?!dev\/null$))|^--(?:location=)?(?:global|user|system)$/;
+  /^[A-Z_][A-Z\d_]*=|:\/\/|localhost|127\.0\.0\.1|(?:^|=)(?:~|\/(?!dev\/null$))|^-g$|^--(?:location=)?(?:global|user|system)$/;
 
 /** Quoted text and redirects such as `2>&1` aside, a single `&` starts a background process. */
 const startsBackground = (script: string): boolean =>
   /(?<![&<>|])&(?![&>])/.test(script.replaceAll(/'[^']*'|"[^"]*"|#.*/g, ''));
 
-/** Any program may get the argument `test`, as in `kubectl delete namespace test`. Only a known runner may have it late. */
+/** Programs that run the tests of no particular ecosystem, or of one without a row. */
+const otherRunnerPattern = /^(?:(?:ba)?sh|make|just|task|turbo|nx|swift|flutter|dart|zig|bazel(?:isk)?)$/;
+const launchingWordPattern = /^(?:run|exec|run-many|artisan)$/;
+const preparingNamePattern = /(?:^|[:_-])(?:db|database|reset|drop|start|stop|serve|server|up|down)(?:[:_.-]|$)/;
+
+/**
+ * A test or a linter must be the first thing that the command does. Only launchers and options may stand before its name,
+ * so `manage.py flush --database test` and `yarn global add jest` are neither.
+ */
 function isTestOrLinter(command: SimpleCommand): boolean {
-  const isRunner = ecosystemOf(command) !== undefined || command.words[0] === 'make';
-  const role = findRole(isRunner ? command : { ...command, words: command.words.slice(0, 2) });
-  return isLinter(command) || (['test', 'lint'].includes(role) && role === findRole(command));
+  if (isLinter(command)) return true;
+  const { words } = command;
+  // As a task of `make`, the word `test` is not the shell's command.
+  const namesCheck = (word: string): boolean =>
+    ['test', 'lint'].includes(findRole({ ...command, words: ['make', word], text: word }));
+  const launches = (word: string, index: number): boolean =>
+    word.startsWith('-') ||
+    words[index - 1]?.startsWith('-') === true ||
+    launchingWordPattern.test(word) ||
+    otherRunnerPattern.test(word) ||
+    ecosystemOf({ ...command, words: [word] }) !== undefined;
+  const name = words.find((word, index) => namesCheck(word) || !launches(word, index)) ?? '';
+  const isCheck = namesCheck(name) ? !preparingNamePattern.test(posix.basename(name)) : isLifecyclePhase(command, name);
+  return isCheck && ['test', 'lint'].includes(findRole(command));
 }
+
+/** Maven and Gradle also run the tests in these later phases. */
+const isLifecyclePhase = ({ words: [program = ''] }: SimpleCommand, name: string): boolean =>
+  /(?:mvn|gradle)w?$/.test(program) && /^(?:clean|verify|package|build|)$/.test(name);
 
 /** Splits `make db-reset test` into one command for each task, so that the tests excuse no other task. */
 function splitIntoTasks(command: SimpleCommand): readonly SimpleCommand[] {
-  const at = command.words.findIndex((word) => /^(?:\.\/|bin\/)?(?:make|rake|rails|turbo|mvnw?|gradlew?)$/.test(word));
+  const at = command.words.findIndex((word) =>
+    /^(?:\.\/|bin\/)?(?:make|just|task|rake|rails|turbo|mvnw?|gradlew?)$/.test(word),
+  );
   const [runner = '', ...args] = command.words.slice(at);
   const isOptionValue = (index: number): boolean => /^(?:-[Cfjx]|-pl|--tests|--filter)$/.test(args[index - 1] ?? '');
   const tasks = args.filter((word, index) => !/^-|\/|^(?:clean|run)$/.test(word) && !isOptionValue(index));
@@ -52,16 +77,18 @@ function splitIntoTasks(command: SimpleCommand): readonly SimpleCommand[] {
 }
 
 const isCheckOrBuild = (command: SimpleCommand): boolean =>
-  isTestOrLinter(command) || (isBuild(command) && seemsToBuild(command.text));
+  isTestOrLinter(command) ||
+  (isBuild(command) && seemsToBuild(command.text) && !command.words.some((word) => preparingNamePattern.test(word)));
 
 function isPlainCommand(command: SimpleCommand): boolean {
   const { words, written, assignments, redirects, folder } = command;
   const [program = '', target = ''] = words;
   const hasExpansion = written.some((word) => /[$`]|[<>]\(/.test(word.replaceAll(/'[^']*'/g, '')));
   const writesFile = redirects.some((redirect) => !/^\d?>&\d$|^[\d&]?> ?\/dev\/null$/.test(redirect));
-  const leadsOut = words.some((word) => outwardWordPattern.test(word)) || folder.startsWith('..');
+  const isAbove = (word: string): boolean => /^\.\.(?:\/|$)/.test(posix.join(folder, word.replace(/^-[^=]*=/, '')));
+  const leadsOut = ['', ...words].some((word) => outwardWordPattern.test(word) || isAbove(word));
   if (assignments.length > 0 || hasExpansion || writesFile || leadsOut) return false;
-  if (program === 'cd') return /^[^-]/.test(target) && !posix.join(folder, target).startsWith('..');
+  if (program === 'cd') return /^[^-]/.test(target);
   if (/^(?::|set|echo|true)$/.test(program)) return true;
   if (projectInstallPatterns.some((pattern) => pattern.test(words.join(' ')))) return true;
   // `make test install` and `mvn deploy` do more than test or build.
