@@ -473,8 +473,8 @@ export const isManifestOf = ({ inputs }: Ecosystem, path: string): boolean =>
 /** As in `src/spec/parser.ts`, the folder holds a specification, unless the file has Jasmine's name, `parserSpec.js`. */
 const specificationFolderPattern = /((?:^|\/)(?:src|lib|docs?)\/(?:.*\/)?)spec\/(?!.*Specs?\.\w+$)/;
 const documentPattern = /\.(?:mdx?|rst|adoc|pdf)$|(?:^|[/._-])specs?\.(?:json|ya?ml|txt|html)$/;
-/** Notes for agents and people are no data of a test, even in its folder. */
-const notesPattern = /(?:^|\/)(?:(?:CLAUDE|AGENTS)(?:\.\w+)?|(?:tests?|__tests__)\/README)\.md$/;
+/** Notes for agents and people at the top of a folder of tests. Further down, such a file may be an expected output. */
+const notesPattern = /(?:^|\/)(?:tests?|__tests__)\/(?:(?:CLAUDE|AGENTS)(?:\.\w+)?|README)\.md$/;
 const fixturesPattern = /(?:^|\/)(?:testdata|_*fixtures_*)\//;
 const testDataPattern = /(?:^|\/)(?:tests?|__tests__|testdata|fixtures)\//;
 

@@ -1,7 +1,7 @@
 /**
  * Finds the changed tests that cannot affect a suite, so that the old tests and the proof need not run it. Such a test lies
  * in the folder of another suite, beside this one's, and this suite neither depends on that folder nor refers to it.
- * Whatever lies elsewhere, such as a helper or a setting at the root, counts for all suites.
+ * A helper, a setting or test data counts for all suites wherever it lies, because no search finds every use of it.
  */
 import { posix } from 'node:path';
 import { escapeRegExp } from '../../base/lines.ts';
@@ -16,6 +16,12 @@ const maxSearchedFiles = 2_000;
 
 const isAboutTests = (path: string): boolean =>
   mayHoldTests(path) || snapshotPattern.test(path) || testSettingsPattern.test(path);
+
+/** A file of test cases, or its snapshot. Only a runner loads those. */
+const testCasePattern =
+  /[._](?:test|spec)\.(?:[cm]?[jt]sx?|go|py|rb|exs)(?:\.snap)?$|(?:^|\/)test_[^/]*\.py$|Tests?\.(?:java|kt|cs|php)$/;
+
+const isTestCase = (path: string): boolean => testCasePattern.test(path) && isAboutTests(path);
 
 const areApart = (a: string, b: string): boolean => !isInFolder(`${a}/`, b) && !isInFolder(`${b}/`, a);
 
@@ -39,9 +45,7 @@ export async function findForeignTests(
   tree: Tree,
 ): Promise<ReadonlyMap<string, readonly string[]>> {
   const folders = tests.map(({ command }) => command.folder).toSorted((a, b) => b.length - a.length);
-  const byFolder = Map.groupBy(changedPaths.filter(isAboutTests), (path) =>
-    folders.find((one) => isInFolder(path, one)),
-  );
+  const byFolder = Map.groupBy(changedPaths.filter(isTestCase), (path) => folders.find((one) => isInFolder(path, one)));
   const found = new Map<string, readonly string[]>();
   for (const [folder, paths] of byFolder) {
     if (folder === undefined) continue;

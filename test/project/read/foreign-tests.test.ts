@@ -7,7 +7,7 @@ const projects = {
   'apps/api/package.json': manifest('@shop/server'),
   'apps/api/a.test.js': "fetch('/web/cart'); // as the web app does",
   'apps/web/package.json': manifest('@shop/pages'),
-  'apps/web/test/helper.js': '',
+  'apps/web/test/b.test.js': '',
 };
 const workspace = { 'package.json': { workspaces: ['apps/*'] } };
 const dependent = (version: string) => ({
@@ -24,9 +24,8 @@ async function listForeignToApi(files: RepositoryCase['files'], editedPath: stri
 }
 
 test.each([
-  ['another project', {}, 'apps/web/test/helper.js'],
-  ['another member of the workspace', workspace, 'apps/web/test/helper.js'],
-  ['another project, even a setting,', {}, 'apps/web/jest.config.js'],
+  ['another project', {}, 'apps/web/test/b.test.js'],
+  ['another member of the workspace', workspace, 'apps/web/test/b.test.js'],
 ])('an edit in %s cannot affect a suite', async (_, files, path) => {
   expect(await listForeignToApi(files, path)).toEqual([path]);
 });
@@ -35,21 +34,24 @@ test.each<[string, RepositoryCase['files'], string]>([
   ['a helper at the root', {}, 'test/helper.js'],
   ['a setting at the root', workspace, 'jest.config.js'],
   ['a helper of the project around it', { 'package.json': manifest('shop') }, 'test/helper.js'],
-  ['a project that it depends on', dependent('file:../web'), 'apps/web/test/helper.js'],
-  ['a member that it depends on by name', { ...workspace, ...dependent('*') }, 'apps/web/test/helper.js'],
-  ['a helper that it imports', { 'apps/api/a.test.js': "require('../web/test/helper')" }, 'apps/web/test/helper.js'],
-  ['a folder that it reads', { 'apps/api/a.test.js': "join(root, 'web', 'test')" }, 'apps/web/test/helper.js'],
-  [
-    'settings that it extends',
-    { 'apps/api/jest.config.js': "require('../../apps/web/jest.config')" },
-    'apps/web/jest.config.js',
-  ],
+  ['a project that it depends on', dependent('file:../web'), 'apps/web/test/b.test.js'],
+  ['a member that it depends on by name', { ...workspace, ...dependent('*') }, 'apps/web/test/b.test.js'],
+  ['a test that it imports', { 'apps/api/a.test.js': "require('../web/test/b.test')" }, 'apps/web/test/b.test.js'],
+  ['a folder that it reads', { 'apps/api/a.test.js': "join(root, 'web', 'test')" }, 'apps/web/test/b.test.js'],
+  ['a setting of another project', {}, 'apps/web/jest.config.js'],
+  ['a helper of another project', {}, 'apps/web/test/helper.js'],
+  ['the data of another project', {}, 'apps/web/test/prices.json'],
 ])('an edit of %s counts for a suite', async (_, files, path) => {
   expect(await listForeignToApi(files, path)).toEqual([]);
 });
 
 test('notes in a folder of tests are no tests, but its data are', () => {
-  const notes = ['tests/CLAUDE.md', 'web/test/unit/AGENTS.md', 'tests/README.md'];
-  const data = ['tests/fixtures/CLAUDE.md', 'tests/cases/one/README.md', 'tests/expected.md'];
+  const notes = ['tests/CLAUDE.md', 'web/test/AGENTS.md', 'tests/README.md'];
+  const data = [
+    'tests/fixtures/CLAUDE.md',
+    'tests/expected/AGENTS.md',
+    'tests/cases/one/README.md',
+    'tests/expected.md',
+  ];
   expect([...notes, ...data].filter(isTestFile)).toEqual(data);
 });
