@@ -22,9 +22,12 @@ exec /usr/bin/mktemp $flags "\${TMPDIR%/}/$prefix.XXXXXXXXXX"
 
 /**
  * Since version 24.2, pip asks the system's certificate service, unless it gets this option. Older versions, such as
- * Apple's, refuse to start with the option. So this line checks which pip a new virtual environment would get.
+ * Apple's, refuse to start with the option. So this line checks which pip a new virtual environment would get. It runs
+ * no program of the clone before an agent, whose login is in the environment.
  */
-export const pipCertificatesLine = `PATH="$PWD/.venv/bin:$PATH" python3 -I -c '
+export const toPipCertificatesLine = (
+  isAgent: boolean,
+): string => `${isAgent ? '' : 'PATH="$PWD/.venv/bin:$PATH" '}python3 -I -c '
 import ensurepip
 assert [int(part) for part in ensurepip.version().split(".")[:2]] >= [24, 2]
 ' < /dev/null > /dev/null 2>&1 && export PIP_USE_DEPRECATED="\${PIP_USE_DEPRECATED:-legacy-certs}"`;

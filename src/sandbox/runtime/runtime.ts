@@ -31,7 +31,7 @@ import {
   sandboxHomeOf,
 } from '../sandbox.ts';
 import { createLauncher } from './launcher.ts';
-import { type MacosAdditions, pipCertificatesLine, prepareMacos } from './macos.ts';
+import { type MacosAdditions, prepareMacos, toPipCertificatesLine } from './macos.ts';
 import { existingRealPaths, findHiddenPaths, toRuntimeSettings } from './policy.ts';
 
 /** Dependencies shared by all attempts of a peer. */
@@ -153,7 +153,11 @@ export class RuntimeSandbox implements Sandbox {
     if (env.HOME === userHome) env.HOME = sandboxHomeOf(attemptPaths);
     // No forwarding is needed on macOS, where commands share the host's loopback interface.
     const forwardedTargets = isMac ? [] : this.#allowList.literalTargets().filter(({ host }) => isLoopback(host));
-    const launcher = createLauncher({ ...command, env }, forwardedTargets, isMac ? [pipCertificatesLine] : []);
+    const launcher = createLauncher(
+      { ...command, env },
+      forwardedTargets,
+      isMac ? [toPipCertificatesLine(needs.isAgent === true)] : [],
+    );
     const basePath = join(controlDir, randomUUID());
     const settings = toRuntimeSettings({
       hiddenPaths: [...setup.hiddenPaths, ...(await exceptWithin(tools, needs.readablePaths)).hiddenPaths],
