@@ -65,8 +65,8 @@ export const noticeVariables = ({ event, title, text, url, page }: Notice): Read
   PEER_PAGE: page ?? '',
 });
 
-/** A webhook is often on the local network, so it uses no proxy. */
-const directFetch = createProxyAwareFetch({});
+/** A webhook is often on the local network, so it uses a proxy only if Node's own `fetch` would. */
+const webhookFetch = createProxyAwareFetch(process.env.NODE_USE_ENV_PROXY === '1' ? process.env : {});
 
 /** POSTs the notification as JSON. Errors name only the host, because the full URL often contains a token. */
 const createWebhookChannel =
@@ -74,7 +74,7 @@ const createWebhookChannel =
   async (notice, signal) => {
     const { host } = new URL(url);
     try {
-      const response = await directFetch(stripCredentials(url).href, {
+      const response = await webhookFetch(stripCredentials(url).href, {
         method: 'POST',
         headers: { ...basicAuthHeaders(url), 'content-type': 'application/json', 'user-agent': 'issue-mesh' },
         body: JSON.stringify(notice),
