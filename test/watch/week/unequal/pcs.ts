@@ -35,13 +35,12 @@ const towerCommandId = checkIdOf('npm test');
 export class Pcs {
   readonly kind: MeshKind;
   readonly on = new Set<PcName>(pcNames);
-  /** The branches whose hidden bug a PC has found, or has waited for. */
-  readonly objected = new Set<string>();
   /** While it is set, the command of `desktop` has no result even there. */
   lacksProgram = false;
   readonly #random: Random;
   readonly #tell: (line: string) => void;
   readonly #fixes = new Set<CommitId>();
+  readonly #objections = new Map<TaskId, { readonly branch: string; readonly commit: CommitId }>();
   readonly #workers = new Map<TaskId, PeerId>();
 
   constructor(kind: MeshKind, random: Random, tell: (line: string) => void) {
@@ -53,6 +52,9 @@ export class Pcs {
   /** A bot's rebase brings the bug back, and any other commit keeps it unless that commit is a fix. */
   hasBug = (branch: string, commit: Commit): boolean =>
     this.#random.fork(`bug ${branch}`).chance(0.6) && !historyOf(commit).some(({ id }) => this.#fixes.has(id));
+
+  /** Whether a PC has found the branch's hidden bug, or has waited for the PC that finds it. */
+  isObjected = (branch: string): boolean => [...this.#objections.values()].some((one) => one.branch === branch);
 
   /** Turns the verdict of the checks that every PC has into that of the PC which has taken the job. */
   check = (job: Job, commit: Commit, common: Verdict, report: (report: AgentReport) => void): Verdict => {
@@ -66,7 +68,10 @@ export class Pcs {
     const hasBug = this.hasBug(branch, commit);
     const verdict = { ...this.#judge(pc, common, hasBug && seesBug), tester: peerIdOf(pc), pcName: pc };
     const hasFoundBug = seesBug && isChangeAtFault(verdict);
-    if (hasBug && (hasFoundBug || verdict.borrowedChecks !== undefined)) this.objected.add(branch);
+    // A later attempt starts anew if somebody has pushed meanwhile. The commit of the earlier one is never published.
+    if (job.attempt > 1 && this.#objections.get(task.id)?.commit !== commit.id) this.#objections.delete(task.id);
+    if (hasBug && (hasFoundBug || verdict.borrowedChecks !== undefined))
+      this.#objections.set(task.id, { branch, commit: commit.id });
     this.#tell(
       `${pc} tests ${commit.id.slice(0, 7)}${hasBug ? ', with its bug' : ''}: ${verdict.problem?.code ?? verdict.type}`,
     );

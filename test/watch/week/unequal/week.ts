@@ -75,7 +75,7 @@ function findViolations(pull: StoredPull, world: UpdateWorld, pcs: Pcs): readonl
       warning.body.includes(head.id.slice(0, 7)) &&
       comments.some(({ id, by, body }) => id > warning.id && by === anna && body === '/peer merge'),
   );
-  const hasKnownBug = pcs.objected.has(branch) && pcs.hasBug(branch, head);
+  const hasKnownBug = pcs.isObjected(branch) && pcs.hasBug(branch, head);
   const texts = [body, ...comments.flatMap((one) => (one.body.includes('issue-mesh:result') ? one.body : []))];
   const reason = [...world.mesh.view().tasks()].find((task) => task.pull?.number === number)?.pull?.reason;
   return [
