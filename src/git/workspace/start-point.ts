@@ -108,12 +108,17 @@ export async function findStartPoint(request: StartRequest): Promise<StartPoint>
   if (savedWork.commit === base) return startAt(tip, base === tip && base === savedWork.base);
   const hasMoved = existingBranch === null ? isRewritten : base !== tip;
   if (!hasMoved) return resume(base, base, savedWork.commit, base === savedWork.base);
+  const { parents } = await readSavedHistory(request, base, savedWork.commit);
+  // A person who has merged the same commit may have kept their side of a conflict, which changes no file.
+  const isMergedTwice = parents[1] !== undefined && (await isAncestor(parents[1], tip, options));
   const isBesidePush =
-    existingBranch !== null && !isRewritten && !(await changeSameFile(base, [tip, savedWork.commit], options));
+    existingBranch !== null &&
+    !isRewritten &&
+    !isMergedTwice &&
+    !(await changeSameFile(base, [tip, savedWork.commit], options));
   const isConflict = existingBranch?.followUp?.why === 'conflict';
   // A half-resolved merge cannot move, and a resolution says nothing about another version of its files.
   if (isConflict && !(isBesidePush && (await isFullyCommitted(base, savedWork.commit, options)))) return startAt(tip);
-  const { parents } = await readSavedHistory(request, base, savedWork.commit);
   const context = { ...request, publishDir: savedWorkDir };
   const moved = await rebaseWork(context, { commit: savedWork.commit, parents }, base, tip);
   if (moved !== null)

@@ -213,6 +213,22 @@ describe('more work on a pull request', () => {
       expect([countRuns(), parentsOf(branch)]).toEqual([runCount, [theirs, main]]);
       expect(person(pc.origin, 'show', `${branch}:a.txt`)).toBe('both');
     });
+
+    test('does not undo their own resolution of the conflict', async () => {
+      const checkout = `${pc.folder}/checkout`;
+      const tip = pc.personPushes({ 'a.txt': 'ours\n' }, branch);
+      person(checkout, 'reset', '--quiet', '--hard', 'HEAD~2');
+      const main = pc.personPushes({ 'a.txt': 'theirs\n' });
+      person(checkout, 'reset', '--quiet', '--hard', tip);
+      const resolve = 'echo both > a.txt && git add a.txt && git commit -q --no-edit';
+      const { next } = await overtake(resolve, jobFor(pullTask({ why: 'conflict' })), () => {
+        person(checkout, 'merge', '--quiet', '--no-edit', '-s', 'ours', main);
+        person(checkout, 'push', '--quiet', 'origin', `HEAD:${branch}`);
+        return person(pc.origin, 'rev-parse', branch);
+      });
+      await pushed(pc.start('echo b > b.txt', next));
+      expect(person(pc.origin, 'show', `${branch}:a.txt`)).toBe('ours');
+    });
   });
 
   test('continues a merge from several commits, although somebody pushed meanwhile', async () => {
