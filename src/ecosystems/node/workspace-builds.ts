@@ -40,7 +40,12 @@ export async function findUntestedMembers(
 
 /** Returns the members with a `build` script: those that a test may need, and the others. */
 async function splitMembers({ root, members }: BuiltWorkspace) {
-  const untested = await findUntestedMembers(root, members);
+  // The root's test script may start a member's built program, as in `node packages/cli/dist/selftest.js`.
+  const isStarted = ({ tree }: NodePackage): boolean =>
+    Object.entries(root.manifest.scripts).some(
+      ([name, line]) => name.includes('test') && line?.includes(`/${posix.basename(tree.folder)}/`),
+    );
+  const untested = (await findUntestedMembers(root, members)).filter((member) => !isStarted(member));
   const needed = withDependencies([root, ...members.filter((member) => !untested.includes(member))], members);
   const built = inDependencyOrder(members).filter(hasBuildScript);
   return {

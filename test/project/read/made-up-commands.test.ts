@@ -90,6 +90,11 @@ describe('a workspace without a build script', () => {
     expect(await readBuilds({ ...shop, 'test/a.test.js': "require('docs')" })).toEqual(['shared api theme docs', '']);
   });
 
+  test("builds what the root's test script starts", async () => {
+    const root = JSON.stringify({ workspaces: ['packages/*'], scripts: { test: 'node packages/docs/dist/check.js' } });
+    expect(await readBuilds({ ...shop, 'package.json': root })).toEqual(['shared api theme docs', '']);
+  });
+
   test('builds a package before the helper that only its tests need', async () => {
     const cycle = {
       ...member('shared', { devDependencies: { theme: '*' } }),

@@ -53,7 +53,8 @@ const hostPattern = /(?:https?:\/\/(?:[^\s/@]+@)?|host=')([\w.-]+(?::\d+)?)/;
 
 const durationPattern = /[([]?\b\d+(?:[.,]\d+)? ?(?:ms|s|sec|seconds?)\b[)\]]?|duration_ms:? [\d.]+|\d\d:\d\d:\d\d/g;
 const progressPattern = /\[(?: ?\d+%|gw\d+)\]/g;
-const tempPathPattern = /\/tmp\/\S+/g;
+/** A path in the clone has lost its leading folders by now. */
+const tempPathPattern = /(?:\/|(?<![\w.-]))tmp\/\S+/g;
 const maxFailureLines = 5_000;
 
 /** A number that is not part of a word such as `ipv6`, or an address or a hash. */
