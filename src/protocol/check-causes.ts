@@ -124,9 +124,9 @@ const causeTable: Readonly<Record<CheckProblem['code'], CauseRow>> = {
   'no-sandbox': {
     ...ofPc,
     advice: 'none',
-    brief: 'jobs of CI need a sandbox',
+    brief: 'jobs need a sandbox',
     problem: (need, pc) =>
-      `the steps of \`.peer/checks.yml\` need a sandbox${/\w/.test(need) ? ` for ${need}` : ''}, and ${pc} has none: install one there, or set its test command with \`verify\``,
+      `the steps of \`.peer/checks.yml\` need a sandbox${/\w/.test(need) ? ` for ${need}` : ''}, and ${pc} runs without one: install or switch on the sandbox there, or set its test command with \`verify\``,
     error: () => 'the PC has no sandbox',
   },
   'too-slow': {

@@ -37,7 +37,7 @@ const runtimeInstallHint = `\`npm install -g @anthropic-ai/sandbox-runtime@${san
  * PC.
  */
 export async function openSandboxes(options: SandboxOptions): Promise<OpenSandboxesResult> {
-  if (options.mode === 'off') return noSandboxResult('switched off: `--sandbox auto` switches it on');
+  if (options.mode === 'off') return noSandboxResult('the sandbox is switched off: `--sandbox auto` switches it on');
   if (!isLinux) return openRuntime(options);
   const bubblewrapResult = await openBubblewrap(options);
   if (bubblewrapResult.type === 'sandbox') return bubblewrapResult;

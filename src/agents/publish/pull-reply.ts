@@ -61,8 +61,11 @@ export async function replyOnPull(deps: PublisherDeps, target: BranchWithPull, w
   const hasMoreToSay = remarks.length > 0 || isSummaryUnused(agentText, requestIds);
   const isExplained = replies.length > 0 && followUp?.why === 'reviews' && !hasMoreToSay;
   const isRoutine = !isRequested && remarks.length === 0 && isRecordedResolution(target, work);
+  const { isRetest } = description;
   const explanation =
-    isExplained || isRoutine ? [] : [buildExplanation(job.task.body, agentText.summary, event, changes, remarks)];
+    isExplained || isRoutine
+      ? []
+      : [buildExplanation(job.task.body, agentText.summary, event, { ...changes, isRetest }, remarks)];
   await withRetries(() => send(deps, target, work, replies, explanation), deps.backoffMs, deps.signal);
 }
 

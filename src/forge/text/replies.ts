@@ -57,6 +57,8 @@ export interface ChangeSummary {
   readonly files: readonly string[] | null;
   /** Set if the agent has added no commit. `commit` is then the one that it started from. */
   readonly isUnchanged?: boolean;
+  /** Set if the task has only run the checks, without an agent. */
+  readonly isRetest?: boolean | undefined;
   readonly failsChecks?: boolean;
   readonly pictures?: ReplyPictures;
 }
@@ -156,7 +158,8 @@ export function buildExplanation(
   // A comment is on the forge already. A retry inherits the answer to a question, which is not its request.
   const typed = answers.length === 0 ? undefined : repliesOf(draft).findLast(({ by }) => by === undefined);
   const request = typed?.question === '' && typed.text ? excerptOf(typed.text) : undefined;
-  const forPerson = request === undefined ? 'continues the work.' : `answers this request:\n\n${toQuote(request)}`;
+  const withoutRequest = changes.isRetest ? 'is unchanged.' : 'continues the work.';
+  const forPerson = request === undefined ? withoutRequest : `answers this request:\n\n${toQuote(request)}`;
   // The peer may have made the merge without an agent, and a merge may have no file of its own.
   const isMerge = source.type === 'pull' && source.why === 'conflict' && !changes.isUnchanged;
   const [subject, verb] =

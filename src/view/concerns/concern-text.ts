@@ -98,7 +98,8 @@ export const untestedText = 'The mesh could not run the tests, and no CI has tes
 
 const omissionTexts: Readonly<Record<OmissionKind, (names: string) => string>> = {
   // A later commit may add what is missing, so these say only what has happened.
-  workflows: (names) => `The agent’s change to ${names} was withheld, because workflows need \`--allow-workflows\`.`,
+  workflows: (names) =>
+    `The agent’s change to ${names} was withheld, because workflows need \`--allow-workflows\`. To add that change, apply its patch with \`git apply\`.`,
   strandedWork: (names) => `The agent left work outside its commit (${names}).`,
   openItems: (names) => `The agent stopped before the end of ${names}.`,
   unansweredReview: (names) => `The agent did not answer the remarks of the review by ${names}.`,
@@ -131,7 +132,7 @@ export function listNoteTexts(head: ResultFindings | null, results: readonly Res
     [
       'uncounted-tests',
       uncounted &&
-        `The number of passing tests has not grown with these new test files, so the test command may not run them: ${formatNames(uncounted)}.`,
+        `The number of passing tests has grown too little for these new test files, so the test command may not run them: ${formatNames(uncounted)}.`,
     ],
     [
       'large-folders',

@@ -6,7 +6,7 @@ export const needsPermission = ({ status, attempts }: Pick<TaskJson, 'status' | 
   status === 'failed' && attempts.at(-1)?.onlyWorkflows === true;
 
 export const permissionReason =
-  'the change is finished, and cannot be published without its workflows, which would run with the repository’s secrets';
+  'the change is finished, and cannot be published without its edit of a workflow or of `.gitmodules`, which could use your secrets';
 
 export const permissionHint = ({ id }: Pick<TaskJson, 'id'>): string =>
   `To read the change, run \`peer diff ${shortTaskId(id)}\`. To publish it, run \`peer retry ${shortTaskId(id)} --allow-workflows\`.`;
