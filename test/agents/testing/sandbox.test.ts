@@ -26,7 +26,10 @@ describe.skipIf(reason !== null)('tests in a sandbox', () => {
   let tasks = 0;
   async function work(agent = 'echo b > b.txt', setup?: string, otherPcs: readonly OtherPc[] = []) {
     tasks += 1;
-    const { published, log, agents } = pc.start(`echo agent; ${agent}`, jobFor(pc.task({ title: `Task ${tasks}` })), {
+    // Work in a folder never waits for another PC.
+    const byUrl = otherPcs.length > 0 && ({ repository: { type: 'git', url: pc.origin } } as const);
+    const task = pc.task({ title: `Task ${tasks}`, ...byUrl });
+    const { published, log, agents } = pc.start(`echo agent; ${agent}`, jobFor(task), {
       sandboxes: await sandboxesFor(pc.home),
       setup: {
         commands: setup === undefined ? {} : { [pc.origin]: setup },
