@@ -266,6 +266,7 @@ test('the prompt’s command takes a screenshot in the sandbox, and asks only fo
   const sandboxes = await sandboxesFor(pc.home);
   if ((await findScreenshotCommand({ ...sandboxes, name: sandboxes.name ?? '' })) === null)
     skip('no browser runs in the sandbox');
+  pc.personPushes({ 'index.html': '' });
   const takes = 'eval "$(sed -n \'s/.*address in: `\\(.*\\) http.*/\\1/p\') file://$PWD/b.html"';
   const page = '<link rel=stylesheet href=https://fonts.test/a.css><form><input name=email></form>';
   const agent = `echo '${page}' > b.html; ${takes}; ${describes('![After](after.png)')}`;

@@ -37,9 +37,9 @@ describe.skipIf(reason !== null)(reason ?? 'the first run on a PC', () => {
 
   it('the doctor starts the agent with its login in the sandbox, and names the model', async () => {
     installClaude('user/.claude/.credentials.json');
-    writeFiles(at('user'), { '.claude/settings.json': '{"env": {"ANTHROPIC_DEFAULT_SONNET_MODEL": "team-sonnet"}}' });
+    writeFiles(at('user'), { '.claude/settings.json': '{"env": {"ANTHROPIC_DEFAULT_OPUS_MODEL": "team-opus"}}' });
     expect(await findChecks('agent start')).toMatchObject([
-      { state: 'good', detail: expect.stringContaining('team-sonnet') },
+      { state: 'good', detail: expect.stringContaining('team-opus') },
     ]);
   });
 
