@@ -39,6 +39,7 @@ export const environmentVariables: Readonly<Record<string, string>> = {
     'The URL of a server that provides the Responses API, for use with an OpenAI key. Default: `https://api.openai.com/v1`.',
   LOG_LEVEL: 'How much the peer logs: `debug`, `info`, `warn`, `error` or `silent`. Default: `info`.',
   'HTTPS_PROXY, HTTP_PROXY, NO_PROXY': 'The proxy for internet access. Agents use it too.',
+  NODE_USE_ENV_PROXY: 'With `1`, the webhooks of notifications use that proxy too.',
   'NODE_EXTRA_CA_CERTS, SSL_CERT_FILE':
     'The CA certificates of your company. Agents get these and similar variables too.',
   'VIRTUAL_ENV, CONDA_PREFIX':

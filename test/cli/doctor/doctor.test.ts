@@ -86,7 +86,7 @@ describe('peer doctor', () => {
     await world.serve(new FakeService());
     await world.run(['doctor']);
     const lines = world.stdout.join('\n');
-    expect(lines).toMatch(/^! +sandbox +agents can read all your files: switched off/m);
+    expect(lines).toMatch(/^! +sandbox +agents can read all your files: the sandbox is switched off/m);
     expect(lines).not.toContain('your home');
   });
 
