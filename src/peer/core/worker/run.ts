@@ -7,7 +7,15 @@ import type { Progress } from '../../../protocol/summary.ts';
 import type { TestReport } from '../../../protocol/task/findings.ts';
 import type { AttemptDetails } from '../../../protocol/values/attempt/attempt-details.ts';
 import type { Note } from '../../../protocol/values/attempt/notes.ts';
-import { type MonoMs, type Now, type PeerId, type RunId, runIdOf } from '../../../protocol/values/ids.ts';
+import {
+  type MonoMs,
+  type Now,
+  type PeerId,
+  type RunId,
+  runIdOf,
+  type WallMs,
+  wallMs,
+} from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 import type { Claimant, RunCost } from '../step/claim-events.ts';
 import type { Step } from '../step/step.ts';
@@ -80,6 +88,10 @@ export const toClaimant = ({ id, task, attempt, needsClaim, phase }: Run): Claim
 });
 
 export const lastCostOf = ({ progress }: Run): number | null => progress?.costUsd ?? null;
+
+/** Peers keep the progress with the latest time, so a clock that is set back must not hide a newer cost. */
+export const nextProgressAt = ({ progress }: Run, now: Now): WallMs =>
+  wallMs(Math.max(now.wallMs, (progress?.at ?? 0) + 1));
 
 export const finalCostOf = ({ task, attempt, agent, phase }: Run): RunCost => ({
   task,

@@ -17,7 +17,16 @@ import type { Catalogue, CatalogueEntry } from '../tasks/catalogue.ts';
 import type { Replication } from './checkpoint-replicator.ts';
 import { type AssignmentTerms, Jobs } from './jobs.ts';
 import { Reporter, withholdsEnd } from './reporter.ts';
-import { checkRunStatus, createRun, finalCostOf, lastCostOf, type Run, toClaimant, toRunEnd } from './run.ts';
+import {
+  checkRunStatus,
+  createRun,
+  finalCostOf,
+  lastCostOf,
+  nextProgressAt,
+  type Run,
+  toClaimant,
+  toRunEnd,
+} from './run.ts';
 import { hasAgent, nextPhase, type RunEnd, type RunEvent, type RunPhase, stopReasonOf } from './run-phase.ts';
 import type { UsagePolicy } from './usage/usage-policy.ts';
 import type { WorkMover } from './work-mover.ts';
@@ -386,7 +395,7 @@ export class Worker implements RunQueries {
   #onProgress(run: Run, report: Extract<AgentReport, { type: 'progress' }>, step: Step): void {
     const previousUsd = lastCostOf(run);
     const costUsd = report.costUsd ?? previousUsd;
-    run.progress = { text: report.text.slice(0, Limits.line), costUsd, at: step.wallMs, ...run.details };
+    run.progress = { text: report.text.slice(0, Limits.line), costUsd, at: nextProgressAt(run, step), ...run.details };
     this.#catalogue.updateProgress(run.task.id, run.attempt, run.progress, step);
     // This write shares its fsync with that of the day's sum.
     if ((costUsd ?? 0) > (previousUsd ?? 0)) this.#catalogue.persistProgress(run.task.id, step);
@@ -395,7 +404,7 @@ export class Worker implements RunQueries {
   /** Without a leader, the outcome may never be committed. The write shares its fsync with that of the day's sum. */
   #persistFinalCost(run: Run, costUsd: number, step: Step): void {
     if (costUsd <= (lastCostOf(run) ?? 0)) return;
-    const progress = { text: '', ...run.progress, costUsd, at: step.wallMs };
+    const progress = { text: '', ...run.progress, costUsd, at: nextProgressAt(run, step) };
     this.#catalogue.updateProgress(run.task.id, run.attempt, progress, step);
     this.#catalogue.persistProgress(run.task.id, step);
   }

@@ -127,6 +127,23 @@ describe('the budget of a task', () => {
     expect(violations(world)).toEqual([]);
   });
 
+  it('includes what an attempt costs after the clock of its PC was set back', () => {
+    const { world, task, worker } = atWork(({ attempt }) =>
+      attempt === 1
+        ? [
+            [2_500, costs(0.2)],
+            [2_000, costs(0.4)],
+          ]
+        : [[500, readyToPush]],
+    );
+    world.leap(-60_000, [worker]);
+    world.runFor(3_000);
+    world.kill(worker);
+    world.start(worker);
+    untilPhase(world, task, 'done');
+    expect(spendable(world)).toEqual([1, 0.6]);
+  });
+
   it('includes a cancelled attempt', () => {
     const { world, task } = atWork(() => [[500, costs(0.3)]]);
     world.reply(world.command('alpha', { type: 'cancel', task, reason: 'enough' }));
