@@ -68,6 +68,7 @@ export interface SalvageQueries {
 }
 
 export interface OrphanQueries {
+  includes(entry: CatalogueEntry): boolean;
   /** Returns the tasks without a majority that this PC may take over for a free slot. */
   listStartable(now: Now): readonly CatalogueEntry[];
   /** Asks for the read of the claims that must precede the task's takeover. */

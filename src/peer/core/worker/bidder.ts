@@ -336,11 +336,7 @@ export class Bidder implements BidQueries {
     const claimed = claims.findObstacle(entry.task, entry.state.attemptsStarted + 1, step);
     if (claimed !== null) return decline(claimed);
     const { noAccess, warm } = config.fitness(body.repository);
-    const choice = availability.chooseAgent(
-      entry.task,
-      ignoresModel || this.#deps.modelWaits.acceptsSubstitute(entry, step.monoMs),
-      now,
-    );
+    const choice = availability.chooseAgent(entry.task, ignoresModel || this.#acceptsSubstitute(entry, step), now);
     const obstacle =
       watches.findDecline(body.repository, config) ??
       availability.findObstacle(entry, choice, now) ??
@@ -357,6 +353,13 @@ export class Bidder implements BidQueries {
       warm,
     });
     return salvage.isHere(entry) ? { ...bid, score: 1 } : adjustBidForEarlierWork(bid, body, config.self, choice.agent);
+  }
+
+  /** Nobody can correct an orphan's declines, and an elector keeps this PC's bid for the auction after the takeover. */
+  #acceptsSubstitute(entry: CatalogueEntry, step: Step): boolean {
+    const { orphans, modelWaits } = this.#deps;
+    const isUndecided = wantedModelOf(entry.task.body) !== null && orphans.includes(entry);
+    return !isUndecided && modelWaits.acceptsSubstitute(entry, step.monoMs);
   }
 
   /** A busy or limited PC that would only substitute the model must not make the other PCs wait for it. */

@@ -85,6 +85,26 @@ describe('O1: a task whose majority is away', () => {
     expect([new Set(home.takeovers), home.agents]).toEqual([new Set([task]), 'attic']);
   });
 
+  it('goes to no PC without its model that has bid just before the takeover', () => {
+    const home = new Mornings(1, ['attic', 'desktop', 'server', 'cellar']);
+    home.world.kill('laptop');
+    home.world.start('laptop', { agents: [{ name: 'codex', vendor: 'openai' }] });
+    home.world.command('laptop', { type: 'pause' });
+    home.wait(1);
+    const task = home.submit('desktop', 1, 'opus');
+    home.watch();
+    home.wait(1);
+    for (const name of ['attic', 'desktop', 'server', 'cellar']) home.world.kill(name);
+    const start = wallMs(home.world.wallMs('laptop') + 5 * minuteMs);
+    const workingPeriodAt = () => ({ start, end: wallMs(start + dayMs) });
+    home.world.start('attic', { workingPeriodAt });
+    home.resume('laptop');
+    home.wait(2);
+    home.poll('laptop');
+    home.wait(5);
+    expect([new Set(home.takeovers), home.agents]).toEqual([new Set([task]), 'attic']);
+  });
+
   it('is taken over after a minute, one task for each free slot, in the order of the queue', () => {
     const home = new Mornings();
     const tasks = home.queue(3);
