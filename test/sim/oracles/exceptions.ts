@@ -54,6 +54,11 @@ export const Exceptions = {
    * holder is stopped within a minute of its wake, and another PC has saved work since the holder's attempt began (C7).
    */
   'holder-slept': ['I33'],
+  /**
+   * The request has a later round, so no PC takes the orphan over (O2). The status shows the old task as waiting until
+   * its electors are back.
+   */
+  'later-round': ['I35'],
   /** The claim was less than 5 s old, so the other PC's read may have missed it. */
   'young-claim': ['I36'],
   /** A claim has expired for the PC that takes the task over, but not yet for the poller (O2). */

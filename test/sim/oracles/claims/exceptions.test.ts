@@ -2,11 +2,13 @@ import { describe, expect, it } from 'vitest';
 import type { Checkpoint } from '../../../../src/protocol/checkpoint.ts';
 import { appendNote, type TaskState } from '../../../../src/protocol/state.ts';
 import { defaultTiming } from '../../../../src/protocol/timing.ts';
-import { type BlobId, runIdOf, wallMs } from '../../../../src/protocol/values/ids.ts';
-import type { Observation, PeerChange } from '../../observers/observation.ts';
+import { type BlobId, runIdOf, type TaskId, wallMs } from '../../../../src/protocol/values/ids.ts';
+import type { Observation, ObservationOf, PeerChange } from '../../observers/observation.ts';
 import { peerIdOf } from '../../world.ts';
 import { accepts, assignedTo, commits, doneWith, generation, recorded, starts, task, versionOf } from '../histories.ts';
 import { Judge } from '../oracles.ts';
+
+type ShownTask = ObservationOf<'shows-open-tasks'>['tasks'][number];
 
 /** Returns `violated`, the exception that the judge has counted, or `holds`. */
 function judge(invariant: string, ...history: readonly Observation[]): string {
@@ -43,6 +45,24 @@ it.each([
     finishes(900_000, 'beta'),
   ];
   expect(judge('I32', ...history)).toBe(verdict);
+});
+
+describe('I35: an orphan that an idle PC leaves', () => {
+  const stalled = { type: 'unreachable', takeover: 'ended-elsewhere' } as ShownTask['stalled'];
+  const waits = (shown: ShownTask['stalled']): readonly Observation[] =>
+    [60_000, 660_000].map((at) => ({
+      at,
+      peer: 'alpha',
+      type: 'shows-open-tasks',
+      tasks: [{ task, cancelPending: false, stalled: shown, answers: [] }],
+    }));
+  const retried = { ...task, id: 'f'.repeat(64) as TaskId, body: { ...task.body, round: task.body.round + 1 } };
+  const retry: Observation = { at: 1, peer: 'alpha', type: 'record', task: retried };
+
+  it('is excused only if its request has a later round', () => {
+    expect(judge('I35', retry, ...waits(stalled))).toBe('I35 later-round');
+    expect([judge('I35', ...waits(stalled)), judge('I35', retry, ...waits(null))]).toEqual(['violated', 'violated']);
+  });
 });
 
 describe('an end that its PC has not written', () => {

@@ -41,6 +41,7 @@ export class NoTaskIsLeft implements Observer {
   /** By peer and task. */
   readonly #movers = new Set<string>();
   readonly #capacities = new Map<string, number>();
+  readonly #latestRounds = new Map<TaskKey, number>();
 
   constructor(report: Report, agents: RunningAgents) {
     this.#report = report;
@@ -54,9 +55,14 @@ export class NoTaskIsLeft implements Observer {
     if (observation.type === 'peer') this.#pendingSince.delete(observation.peer);
     if (observation.type === 'agent-stopped' && observation.reason === 'moved') this.#onMoved(observation);
     if (observation.type === 'claim-written') this.#onClaim(observation);
+    if (observation.type === 'record') this.#onRecord(observation.task);
     if (observation.type !== 'shows-open-tasks') return;
     this.#checkStarts(observation);
     this.#checkCancels(observation);
+  }
+
+  #onRecord({ body: { key, round } }: Task): void {
+    this.#latestRounds.set(key, Math.max(round, this.#latestRounds.get(key) ?? 0));
   }
 
   #onMoved({ at, peer, run }: ObservationOf<'agent-stopped'>): void {
@@ -102,7 +108,7 @@ export class NoTaskIsLeft implements Observer {
     const awake = this.#agents.all.filter((agent) => this.#agents.awakeSince(agent.peer) <= at);
     const isIdle = awake.every((agent) => agent.peer !== peer);
     const waitingSince = new Map<TaskId, number>();
-    for (const { task } of tasks) {
+    for (const { task, stalled } of tasks) {
       const author = authorRunOf(task.body)?.peer;
       if (author !== undefined && author !== peerIdOf(peer)) continue;
       if (this.#mayWaitForTarget(task.id, at) && this.#hasBusyTarget(peer, task.id, at)) continue;
@@ -114,7 +120,10 @@ export class NoTaskIsLeft implements Observer {
       const reservedAt = this.#reservedAt.get(requestOf(task.body)) ?? 0;
       if (at - Math.max(since, reservedAt, this.#agents.ableSince(peer, task)) < maxIdleMs) continue;
       const text = `${peer} is idle, and does not start it`;
-      const exception = lacksModel && this.#agents.facts.olderPcs.includes(peer) ? 'older-release' : null;
+      const isOlder = lacksModel && this.#agents.facts.olderPcs.includes(peer);
+      const hasLaterRound = task.body.round < (this.#latestRounds.get(task.body.key) ?? 0);
+      const isSuperseded = hasLaterRound && stalled?.type === 'unreachable';
+      const exception = isSuperseded ? 'later-round' : isOlder ? 'older-release' : null;
       this.#report({ invariant: 'I35', at, task: task.id, text, exception });
       waitingSince.delete(task.id);
     }
