@@ -78,6 +78,28 @@ export interface TestSuite extends ProjectCommand {
   readonly isImplied?: true;
 }
 
+/** How a language's tools appear in the steps of CI. The patterns have no flags, and their readers anchor them. */
+export interface CiWords {
+  /** The programs that install packages with a subcommand such as `install` or `add`. */
+  readonly installers?: RegExp;
+  /** The starts of the installs that the project's own command does not need, such as `cargo fetch`. */
+  readonly ownInstalls?: RegExp;
+  /** The programs that take a list of tasks, as in `make lint test`. */
+  readonly taskRunners?: RegExp;
+  /** The words that make a command a test, besides `test` itself. */
+  readonly testWords?: RegExp;
+  /** The words that make a command a linter, besides those with `lint` in them. */
+  readonly lintWords?: RegExp;
+  /** The starts of the commands that only read the code. A verdict relies on this, so list none that may run it. */
+  readonly linters?: RegExp;
+  /** The programs whose subcommand `build` needs nothing that the tests write. */
+  readonly builders?: RegExp;
+  /** The starts of the commands that build the project or its documents. */
+  readonly builds?: RegExp;
+  /** The actions that only prepare a machine or keep its files. Any other may change what passes. */
+  readonly setupActions?: RegExp;
+}
+
 /** All that the peer knows about one kind of project. Patterns match paths relative to the project. */
 export interface Ecosystem {
   readonly name: string;
@@ -99,6 +121,9 @@ export interface Ecosystem {
   readonly inlineTests: RegExp | null;
   /** Matches the programs that run only its tests. Null if any language may drive them, as with C. */
   readonly runners: RegExp | null;
+  readonly ciWords: CiWords;
+  /** Each matches the name in a line that reports a failed test, for runners that use none of the common forms. */
+  readonly failedTestNames?: readonly RegExp[];
   /** Each matches whole names of files that configure its tests. */
   readonly testSettings?: readonly RegExp[];
   /** The same for its linters. */
@@ -188,6 +213,10 @@ export interface Ecosystem {
   /** Returns the folders of the project, relative to the clone, that none of its suites tests. */
   readonly findUntestedFolders?: (project: Tree) => Promise<readonly string[]>;
 }
+
+export const alwaysSeparate = async (): Promise<boolean> => true;
+export const noInstall = async (): Promise<null> => null;
+export const compiling = (command: ProjectCommand): InstallCommand => ({ ...command, isCompiling: true });
 
 /** Adds options to an install and to its fallbacks. */
 export function withInstallOptions(install: InstallCommand, options: readonly string[]): InstallCommand {

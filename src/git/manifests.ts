@@ -1,5 +1,6 @@
 import { basename } from 'node:path/posix';
-import { ecosystems, make } from '../ecosystems/table.ts';
+import { make } from '../ecosystems/languages/make.ts';
+import { ecosystems } from '../ecosystems/table.ts';
 import { lockFileNames } from './commit/staging/lock-files.ts';
 
 /** Bots also update these, although no install of the mesh reads them. */

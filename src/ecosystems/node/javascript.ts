@@ -40,6 +40,18 @@ export const javascript: Ecosystem = {
   testFiles: testFilePattern,
   inlineTests: null,
   runners: /^(?:p?np[mx]|yarn|bunx?|node|deno|jest|vitest|mocha)$/,
+  ciWords: {
+    installers: /p?npm|yarn|bun|corepack/,
+    taskRunners: /turbo|nx/,
+    testWords: /jest|vitest|mocha|ava|tap|--test/,
+    lintWords: /prettier|biome|--noEmit/,
+    linters:
+      /prettier|biome|standard|xo|jshint|knip|tsc|vue-tsc|svelte-check|(?:next|ng|deno) lint|astro check|node (?:--check|-c)(?= )/,
+    builders: /vite|next|nuxt|astro|ng|react-scripts/,
+    builds:
+      /(?:p?npm|yarn|bun)(?: run)? (?:build(?: |$)|docs?\b|bench|size|pack)|(?:npx )?(?:tsc|playwright install)\b/,
+    setupActions: /pnpm\/(?:action-)?setup|oven-sh\/setup-bun|biomejs\/setup-biome/,
+  },
   compileErrorLine: /\berror TS\d{4,5}: /,
   testSettings: [
     /(?:jest|vite|vitest|ava|karma|playwright)[.-](?:[\w-]+\.)?(?:config|conf|setup|workspace)\.\w+/,

@@ -33,6 +33,20 @@ export const python: Ecosystem = {
   testFiles: testFilePattern,
   inlineTests: null,
   runners: /^(?:python[\d.]*|py\.?test|uvx?|poetry|pdm|pipenv|hatch|[tn]ox|coverage|manage\.py)$/,
+  ciWords: {
+    installers: /pip3?|pipx|poetry|pdm|uv/,
+    ownInstalls: /(?:poetry|pdm) (?:install|sync|config|info)|uv (?:sync|venv|python)|python3? -m venv/,
+    testWords: /py\.?test|[tn]ox|unittest|coverage/,
+    lintWords: /ruff|flake8|mypy|pyright|black|isort|bandit/,
+    linters:
+      /ruff|flake8|pyflakes|pycodestyle|pydocstyle|mypy|(?:based)?pyright|ty|black|isort|bandit|compileall|py_compile/,
+    builders: /uv|poetry|python3? -m/,
+    builds: /uv (?:build|doc)|python3? -m build/,
+    setupActions:
+      /astral-sh\/setup-uv|hynek\/setup-cached-uv|snok\/install-poetry|abatilo\/actions-poetry|pdm-project\/setup-pdm/,
+  },
+  // unittest, and the headings of pytest, whose summary may be off.
+  failedTestNames: [/(?<=^(?:FAIL|ERROR): )\w+ \(\S+\)/, /(?<=^_+ )(?!ERROR collecting ).+(?= _+$)/],
   testSettings: [/conftest\.py|noxfile\.py|runtests\.py|\.?pytest\.(?:ini|toml)|\.coveragerc(?:\.\w+)?/],
   lintSettings: [/\.?(?:ruff\.toml|flake8|pylintrc|mypy\.ini|pyrightconfig\.json)/],
   sharedFiles: [

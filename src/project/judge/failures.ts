@@ -1,4 +1,5 @@
 import { oneLine } from '../../base/lines.ts';
+import { ecosystems } from '../../ecosystems/table.ts';
 import type { CommandFailure, FailedStep } from '../results.ts';
 import type { FailureReport } from './verdict.ts';
 
@@ -15,17 +16,7 @@ export const findTestName = (lines: readonly string[]): string | undefined =>
     .map((line) => testNamePattern.exec(line)?.[0].replaceAll(/^- | \(?[\d.]+ ?m?s\)?$/g, ''))
     .find((name) => name && !headings.includes(name));
 
-/** cargo, also with `-q`, nextest, unittest, Gradle, Maven, .NET, and the headings of pytest, whose summary may be off. */
-const otherNamePatterns = [
-  /(?<=^test ).+(?= \.\.\. FAILED$)/,
-  /^\S+(?= --- FAILED$)/,
-  /(?<=^FAIL \[ ?[\d.]+s\] (?:\S+ )+)\S+$/,
-  /(?<=^(?:FAIL|ERROR): )\w+ \(\S+\)/,
-  /^\S+ > .+(?= FAILED$)/,
-  /(?<=^\[ERROR\] (?!Tests run:))\S+(?= .*<<< )/,
-  /(?<=^Failed )\S+(?= \[)/,
-  /(?<=^_+ )(?!ERROR collecting ).+(?= _+$)/,
-];
+const otherNamePatterns = ecosystems.flatMap(({ failedTestNames = [] }) => failedTestNames);
 
 /** Returns the names of the tests that these failure lines report, each once. */
 export function listTestNames(lines: readonly string[]): readonly string[] {

@@ -1,7 +1,7 @@
 /** Gives each step of CI its role, and leaves out what cannot run on this PC or what the warm checkout has done. */
 
+import { make } from '../../ecosystems/languages/make.ts';
 import { findWorkFolder, listCommands, type ScriptCommand, withoutCommands } from '../../ecosystems/script.ts';
-import { make } from '../../ecosystems/table.ts';
 import { isInFolder } from '../../ecosystems/tree.ts';
 import type { CheckCause } from '../../protocol/check-causes.ts';
 import { checksFile } from '../../protocol/checks.ts';

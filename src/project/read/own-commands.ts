@@ -1,6 +1,6 @@
 /** The commands that the projects of a repository declare, as far as a change affects them. */
 import type { ProjectCommand, TestSuite } from '../../ecosystems/ecosystem.ts';
-import { make } from '../../ecosystems/table.ts';
+import { make } from '../../ecosystems/languages/make.ts';
 import { isInFolder, type Tree } from '../../ecosystems/tree.ts';
 import type { Doubt } from '../pipeline.ts';
 import { findDoubt } from './commands/linters.ts';

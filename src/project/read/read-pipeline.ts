@@ -1,7 +1,8 @@
 import { basename } from 'node:path/posix';
 import { oneLine } from '../../base/lines.ts';
 import { createCommand } from '../../ecosystems/ecosystem.ts';
-import { ecosystems, isTestFile, make } from '../../ecosystems/table.ts';
+import { make } from '../../ecosystems/languages/make.ts';
+import { ecosystems, isTestFile } from '../../ecosystems/table.ts';
 import { isInFolder, type Tree } from '../../ecosystems/tree.ts';
 import type { CheckCause } from '../../protocol/check-causes.ts';
 import { checksFile } from '../../protocol/checks.ts';

@@ -6,7 +6,7 @@
  *   step of that job contains the command, it is the job as written.
  * - The fallback strategy is all of CI's test jobs for the project, as written.
  */
-import { make } from '../../ecosystems/table.ts';
+import { make } from '../../ecosystems/languages/make.ts';
 import { checksFile } from '../../protocol/checks.ts';
 import {
   type CommandStep,

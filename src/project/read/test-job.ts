@@ -1,7 +1,7 @@
 /** Finds the jobs of CI that test a project. */
 import type { TestSuite } from '../../ecosystems/ecosystem.ts';
+import { make } from '../../ecosystems/languages/make.ts';
 import type { ScriptCommand } from '../../ecosystems/script.ts';
-import { make } from '../../ecosystems/table.ts';
 import { isInFolder } from '../../ecosystems/tree.ts';
 import type { TestRun, Variables } from '../pipeline.ts';
 import { findServiceKind, namesService } from '../service-kinds.ts';

@@ -3,7 +3,7 @@
 import { posix } from 'node:path';
 import type { ProjectCommand } from '../../../ecosystems/ecosystem.ts';
 import type { ScriptCommand } from '../../../ecosystems/script.ts';
-import { ecosystems } from '../../../ecosystems/table.ts';
+import { anyCiWord, ecosystems } from '../../../ecosystems/table.ts';
 
 /**
  * Tools and scripts name the act: `npm publish`, `./deploy.sh`, `semantic-release`, `docker build --push`. A script can
@@ -34,8 +34,9 @@ export const findPublishingCommand = (commands: string): string | undefined =>
       return publishingPatterns.some((pattern) => pattern.test(words));
     });
 
-const installPattern =
-  /^yarn$|^(?:python3? -I?m |uv )?(?:pip3?|pipx|p?npm|yarn|bun|corepack|bundle|gem|composer|poetry|pdm|uv|go|cargo|dotnet|apt(?:-get)?|apk|dnf|brew) (?:-\S+ |tool |mod )*(?:install|ci|i|sync|add|get|download|fetch|restore|enable|update)(?: |$)/;
+const installPattern = new RegExp(
+  String.raw`^yarn$|^(?:python3? -I?m |uv )?${anyCiWord('installers')} (?:-\S+ |tool |mod )*(?:install|ci|i|sync|add|get|download|fetch|restore|enable|update)(?: |$)`,
+);
 
 /** What a command is for. `shell` changes only the shell or prints, and `other` may prepare the tests. */
 export type Role = 'shell' | 'docker' | 'install' | 'lint' | 'test' | 'other';
@@ -43,12 +44,13 @@ export type Role = 'shell' | 'docker' | 'install' | 'lint' | 'test' | 'other';
 /** Their arguments are names and texts, as in `createdb shop_test` and `cp .env.test .env`. */
 const utilityPattern =
   /^(?:echo|printf|cat|cp|mv|ln|rm|find|mkdir|touch|chmod|sed|tar|unzip|test|\[|curl|wget|git|openssl|source|\.|psql|createdb|createuser|dropdb|pg_\w+|mysql\w*|mariadb|mongo\w*|redis-cli|sqlite3)$/;
-const testWordPattern =
-  /^(?:py\.?test|jest|vitest|mocha|ava|tap|rspec|phpunit|pest|[tn]ox|ctest|unittest|gotestsum|nextest|coverage|coveralls|spec|--test)$|^(?!-)(?:.*[:_-])?(?:run)?tests?(?:[:_-].*|\.(?:sh|py|[cm]?js))?$/;
+const testWordPattern = new RegExp(
+  String.raw`^${anyCiWord('testWords')}$|^(?!-)(?:.*[:_-])?(?:run)?tests?(?:[:_-].*|\.(?:sh|py|[cm]?js))?$`,
+);
 const preparingWordPattern =
   /(?:^|[:_-])(?:migrat|seed|prepare|pre_|setup|init|create|generate|compile|build[:_-]|db:|ecto\.|loaddata|no-run|DskipTests)/;
-const lintWordPattern =
-  /lint|^(?:ruff|flake8|mypy|pyright|black|isort|bandit|prettier|biome|rubocop|brakeman|phpstan|pint|clippy|vet|(?:go)?fmt|staticcheck|pre-commit|prek|audit|--noEmit|--check|type-?check|(?:check|format)(?:[:-].*)?)$/;
+const lintWordPattern = new RegExp(`lint|^${anyCiWord('lintWords')}$`);
+const taskRunnerPattern = new RegExp(`^${anyCiWord('taskRunners')}$`);
 
 export function findRole({ words, text }: ScriptCommand): Role {
   const [program = ''] = words;
@@ -66,8 +68,7 @@ export function findRole({ words, text }: ScriptCommand): Role {
   const names = words
     .filter((word, index) => !/[\s=]/.test(word) && !/^--?(?:e|env\w*|mode|x)$/.test(words[index - 1] ?? ''))
     .map((word) => posix.basename(word));
-  // These take a list of tasks, as in `make lint test`.
-  const takesTasks = names.slice(0, 2).some((name) => /^(?:make|turbo|nx|mvnw?|gradlew?|mix|rake)$/.test(name));
+  const takesTasks = names.slice(0, 2).some((name) => taskRunnerPattern.test(name));
   if (takesTasks && names.includes('test')) return 'test';
   const testIndex = names.findIndex((name) => testWordPattern.test(name));
   const lintIndex = names.findIndex((name) => lintWordPattern.test(name));
@@ -143,11 +144,10 @@ export const toolInstallPattern =
 
 /** Other installs that the project's own command does not need, because the warm checkout has its packages. */
 const ownInstallPatterns = [
-  /^(?:(?:bundle|composer|poetry|pdm) (?:install|sync|config|info)|uv (?:sync|venv|python)|python3? -m venv|go (?:mod|get)|cargo (?:fetch|update)|dotnet restore|rustup|apt|apk|brew|gem (?:install bundler|update))\b/,
+  new RegExp(String.raw`^${anyCiWord('ownInstalls')}\b`),
   /^(?:python3? -I?m |(?:uv|pdm|poetry)(?: run)? )?pip[3x]? install(?: (?:-r \S+|--group \S+|-\S+|\.\S*|(?:pip|setuptools|wheel|uv|poetry|pdm|pytest|[tn]ox\S*|flake8|ruff|coverage)(?:[=<>~]\S+)?))*$/,
 ];
-const buildPattern =
-  /^(?:(?:p?npm|yarn|bun)(?: run)? (?:build(?: |$)|docs?\b|bench|size|pack)|(?:npx )?(?:tsc|playwright install)\b|(?:go|cargo|dotnet|uv) (?:build|doc)|cargo test|(?:\.\/)?(?:mvnw?|gradlew?) |cmake |make(?: (?:all|build|-j\S*))*$|python3? -m build)/;
+const buildPattern = new RegExp(`^${anyCiWord('builds')}`);
 
 export const isOwnInstall = ({ words }: ScriptCommand): boolean =>
   [plainInstallPattern, ...ownInstallPatterns].some((pattern) => pattern.test(words.join(' ')));
@@ -160,5 +160,4 @@ export const seemsToBuild = (script: string): boolean =>
   !/migrat|seed|loaddata|fixture|sqlite|\b(?:db|database|ecto)\b/i.test(script);
 
 /** Matches the well-known actions that only prepare a machine or keep its files. Any other may change what passes. */
-export const preparingActionPattern =
-  /^(?:actions\/(?:setup-\w+|cache(?:\/\w+)?|upload-artifact)|pnpm\/(?:action-)?setup|astral-sh\/setup-uv|hynek\/setup-cached-uv|snok\/install-poetry|abatilo\/actions-poetry|pdm-project\/setup-pdm|oven-sh\/setup-bun|biomejs\/setup-biome|ruby\/setup-ruby|shivammathur\/setup-php|erlef\/setup-beam|gradle\/actions\/setup-gradle|dtolnay\/rust-toolchain|Swatinem\/rust-cache|step-security\/harden-runner)$/i;
+export const preparingActionPattern = new RegExp(`^${anyCiWord('setupActions')}$`, 'i');

@@ -1,14 +1,16 @@
 /** Marks the steps that can do without each other: a linter or a build needs no test, unless the test step also prepares. */
 
 import { listCommands, type ScriptCommand } from '../../../ecosystems/script.ts';
+import { anyCiWord } from '../../../ecosystems/table.ts';
 import type { Tree } from '../../../ecosystems/tree.ts';
 import type { Job, Step } from '../../pipeline.ts';
 import { findRole, mayPrepare } from './commands.ts';
 import { expandCommand } from './expand-command.ts';
 import { isLinter, isNeutral } from './linters.ts';
 
-const buildPattern =
-  /^(?:npx )?(?:(?:vite|next|nuxt|astro|ng|react-scripts|go|cargo|dotnet|uv|poetry|python3? -m) build|cmake --build|make(?: (?:all|build|-j\S*))*$)/;
+const buildPattern = new RegExp(
+  String.raw`^(?:npx )?(?:${anyCiWord('builders')} build|cmake --build|make(?: (?:all|build|-j\S*))*$)`,
+);
 /** Whatever they start, scripts and targets with such a name lint or build. */
 const scriptPattern = /^(?:(?:p?npm|yarn|bun)(?: run)?|make) (?:build|lint|type-?check|format)(?::[\w:-]+)?(?: |$)/;
 /** These are about what the tests have written. */

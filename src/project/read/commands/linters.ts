@@ -5,7 +5,7 @@
 import { posix } from 'node:path';
 import type { ProjectCommand } from '../../../ecosystems/ecosystem.ts';
 import type { ScriptCommand } from '../../../ecosystems/script.ts';
-import { ecosystems, mayHoldTests } from '../../../ecosystems/table.ts';
+import { anyCiWord, ecosystems, mayHoldTests } from '../../../ecosystems/table.ts';
 import { folderOf, isInFolder, type Tree } from '../../../ecosystems/tree.ts';
 import { type Doubt, isProse, type Job, type Step } from '../../pipeline.ts';
 import { findRole } from './commands.ts';
@@ -16,13 +16,7 @@ const launcherPattern =
   /^(?:(?:uv|poetry|pdm|pipenv|hatch|bun) run|(?:bundle|p?npm) exec|npx|bunx|uvx|yarn|pnpm|\S*python[\d.]* -m) (?:-\S+ )*|^\S*\//;
 
 /** Programs that read the code and never run it: linters, formatters, and checkers of types or syntax. */
-const linterPatterns = [
-  /^(?:[\w-]*lint(?:-cli2?)?|prettier|biome|standard|xo|jshint|knip|cspell|codespell|typos|tsc|vue-tsc|svelte-check)(?: |$)/,
-  /^(?:ruff|flake8|pyflakes|pycodestyle|pydocstyle|mypy|(?:based)?pyright|ty|black|isort|bandit|compileall|py_compile)(?: |$)/,
-  /^(?:pre-commit|shellcheck|shfmt|gofmt|staticcheck|rubocop|phpstan|psalm|phpcs|cppcheck|clang-(?:format|tidy))(?: |$)/,
-  /^(?:go (?:vet|fmt)|cargo (?:clippy|fmt|check)|(?:next|ng|deno) lint|astro check|terraform (?:fmt|validate))(?: |$)/,
-  /^(?:node (?:--check|-c)|(?:ba)?sh -n|ruby -c|php -l) /,
-];
+const linterPattern = new RegExp(`^${anyCiWord('linters')}(?: |$)`);
 
 /** A pipe or a substitution may hide another program, as in `echo 1 + 1 | ./calculator`. */
 const hidesProgram = ({ text }: ScriptCommand): boolean => /[`|]|[$<]\(/.test(text.replace(/ \|\| true$/, ''));
@@ -35,8 +29,7 @@ export const isNeutral = (command: ScriptCommand): boolean =>
   );
 
 export const isLinter = (command: ScriptCommand): boolean =>
-  !hidesProgram(command) &&
-  linterPatterns.some((pattern) => pattern.test(command.words.join(' ').replace(launcherPattern, '')));
+  !hidesProgram(command) && linterPattern.test(command.words.join(' ').replace(launcherPattern, ''));
 
 /** Without `--noEmit`, TypeScript's compiler writes the files that the tests may run. */
 function leavesNothing(command: ScriptCommand): boolean {

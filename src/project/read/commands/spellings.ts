@@ -7,12 +7,12 @@
  * The base commit decides, because its tests and those of the change are compared by the id of their step.
  */
 import type { TestSuite } from '../../../ecosystems/ecosystem.ts';
+import { make } from '../../../ecosystems/languages/make.ts';
 import { javascript } from '../../../ecosystems/node/javascript.ts';
 import { readPackage } from '../../../ecosystems/node/package.ts';
 import { followLine, listProgramsOf } from '../../../ecosystems/node/scripts.ts';
 import { findOptionFor, toSingleRunWords } from '../../../ecosystems/node/watch.ts';
 import { listCommands, replaceCommands, type ScriptCommand, withoutCommands } from '../../../ecosystems/script.ts';
-import { make } from '../../../ecosystems/table.ts';
 import type { Tree } from '../../../ecosystems/tree.ts';
 import { checksFile } from '../../../protocol/checks.ts';
 import type { Project } from '../projects.ts';

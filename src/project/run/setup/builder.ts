@@ -1,5 +1,5 @@
 import type { ProjectCommand, TestSuite } from '../../../ecosystems/ecosystem.ts';
-import { make } from '../../../ecosystems/table.ts';
+import { make } from '../../../ecosystems/languages/make.ts';
 import { isInFolder, type Tree } from '../../../ecosystems/tree.ts';
 import type { Project } from '../../read/projects.ts';
 import type { CommandFailure } from '../../results.ts';

@@ -1,0 +1,98 @@
+import { posix } from 'node:path';
+import { globInside } from '../../base/files/glob.ts';
+import { compiling, createCommand, type Ecosystem, type ProjectCommand } from '../ecosystem.ts';
+import { fileNamed, parts } from '../file-parts.ts';
+import type { Tree } from '../tree.ts';
+
+/** Creates a Maven or Gradle command. Prefers the project's wrapper script, which pins the tool version. */
+const createJvmCommand = (
+  project: Tree,
+  tool: string,
+  wrapper: string,
+  goal: string,
+  options: string,
+): ProjectCommand =>
+  project.has(wrapper)
+    ? { ...createCommand(project, `./${wrapper} ${goal}`, `sh ./${wrapper} ${options} ${goal}`), program: 'java' }
+    : createCommand(project, `${tool} ${goal}`, `${tool} ${options} ${goal}`);
+
+const jvmSourcePattern = /\.(?:java|kt|scala|groovy)$/;
+const jvmTestPattern = /(?:^|\/)(?:src\/\w*[tT]est\w*|tests?)\/.*\.(?:java|kt|scala|groovy)$/;
+const jvmLintSettings = /(?:checkstyle|detekt)[\w-]*\.(?:xml|yml)/;
+const hasJvmTests = (project: Tree): boolean => project.pathsMatching(jvmTestPattern).length > 0;
+
+export const maven: Ecosystem = {
+  name: 'Maven',
+  markerFilePattern: /^pom\.xml$/,
+  sources: jvmSourcePattern,
+  inputs: /(?:^|\/)(?:pom\.xml$|\.mvn\/)/,
+  testFiles: jvmTestPattern,
+  inlineTests: null,
+  runners: /^mvnw?$/,
+  ciWords: {
+    taskRunners: /mvnw?/,
+    builds: /(?:\.\/)?mvnw? /,
+  },
+  failedTestNames: [/(?<=^\[ERROR\] (?!Tests run:))\S+(?= .*<<< )/],
+  compileErrorLine: /^\[ERROR\] COMPILATION ERROR/,
+  lintSettings: [jvmLintSettings],
+  sharedFiles: [
+    {
+      files: fileNamed(/pom\.xml/),
+      tests: parts(/<plugin>\s*(?:<groupId>[^<]*<\/groupId>\s*)?<artifactId>(maven-surefire).*?<\/plugin>/gs),
+    },
+  ],
+  homeCaches: ['.m2/repository', '.m2/wrapper'],
+  // `mvn install` writes this file. A download writes one with the name of its remote repository.
+  findOwnHomeFiles: (home) =>
+    globInside(home, '', ['.m2/repository/**/maven-metadata-local.xml']).map((path) => posix.dirname(path)),
+  summaryLines: [
+    /Tests run: (?<tests>\d+), Failures: (?<failed>\d+), Errors: (?<errors>\d+), Skipped: (?<skipped>\d+)(?:, Flakes: \d+)?$/,
+  ],
+  findInstallCommand: async (project) =>
+    compiling(createJvmCommand(project, 'mvn', 'mvnw', 'test-compile', '--batch-mode --quiet')),
+  findSuites: async (project) =>
+    hasJvmTests(project)
+      ? [createJvmCommand(project, 'mvn', 'mvnw', 'test', '--batch-mode --no-transfer-progress --fail-at-end')]
+      : [],
+};
+
+const gradleOptions = '--no-daemon --no-build-cache --console=plain --continue';
+/** Gradle is skipped if the project also has a pom.xml, because both builds run the same tests. */
+export const gradle: Ecosystem = {
+  name: 'Gradle',
+  markerFilePattern: /^(?:build|settings)\.gradle(?:\.kts)?$/,
+  sources: jvmSourcePattern,
+  inputs: /\.gradle(?:\.kts)?$|(?:^|\/)gradle(?:\.properties$|\/)/,
+  testFiles: jvmTestPattern,
+  inlineTests: null,
+  runners: /^gradlew?$/,
+  ciWords: {
+    taskRunners: /gradlew?/,
+    builds: /(?:\.\/)?gradlew? /,
+    setupActions: /gradle\/actions\/setup-gradle/,
+  },
+  failedTestNames: [/^\S+ > .+(?= FAILED$)/],
+  compileErrorLine: /^\S+\.java:\d+: error: |^e: \S+\.kt:/,
+  lintSettings: [jvmLintSettings],
+  sharedFiles: [{ files: /\.gradle(?:\.kts)?$/, tests: parts(/^((?:tasks\b.*)?\b[tT]est\b.*)\{$[\s\S]*?^\}/gm) }],
+  ignored: ['.gradle'],
+  homeCaches: ['.gradle/caches', '.gradle/jdks', '.gradle/wrapper'],
+  findOwnHomeFiles: (home) => globInside(home, '', ['.gradle/caches/build-cache-*']),
+  uncountedLine: /^(?:> Task )?\S*:test(?: FAILED| UP-TO-DATE| FROM-CACHE)?$/,
+  failedRunLine: /^BUILD FAILED in /,
+  caches: ['.gradle'],
+  findInstallCommand: async (project) =>
+    project.has('pom.xml')
+      ? null
+      : createJvmCommand(project, 'gradle', 'gradlew', 'dependencies', `${gradleOptions} --quiet`),
+  findSuites: async (project) =>
+    hasJvmTests(project) && !project.has('pom.xml')
+      ? [
+          {
+            ...createJvmCommand(project, 'gradle', 'gradlew', 'test', gradleOptions),
+            prebuild: createJvmCommand(project, 'gradle', 'gradlew', 'testClasses', `${gradleOptions} --quiet`),
+          },
+        ]
+      : [],
+};
