@@ -49,13 +49,19 @@ export const describeAgents = (
     ['NAME', 'MODEL', 'TOOLS', 'FROM', 'DESCRIPTION'],
     sortWithOverrides(catalogue, borrowed).map((specialist) => [
       specialist.overriddenBy === null ? specialist.name : `(${specialist.name})`,
-      specialist.model ?? 'default',
+      modelText(specialist),
       toolsText(specialist),
       specialist.pc ?? formatSpecialistOrigin(specialist),
       specialist.overriddenBy === null ? specialist.description : `overridden by ${specialist.overriddenBy}`,
     ]),
     { terminalWidth, optionalColumns: ['TOOLS', 'MODEL'] },
   );
+
+/** With a subscription, a built-in specialist gets the default model instead of its small one. */
+function modelText({ model, origin }: LoadedSpecialist): string {
+  if (model === null) return 'default';
+  return origin === 'built-in' ? `${model} if billed` : model;
+}
 
 const toolsText = ({ tools, disallowedTools }: LoadedSpecialist): string =>
   [tools?.join(',') ?? 'all', ...disallowedTools.map((tool) => `not ${tool}`)].join(',');

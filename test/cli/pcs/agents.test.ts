@@ -38,7 +38,7 @@ describe('peer agents', () => {
       expect.stringMatching(/NAME +MODEL +TOOLS +FROM +DESCRIPTION/),
       expect.stringMatching(/^backend +default +all +built in +\S/),
       expect.stringMatching(/^devops +default /),
-      expect.stringMatching(/^frontend +claude-haiku-5-5 /),
+      expect.stringMatching(/^frontend +claude-haiku-5-5 if billed /),
       expect.stringMatching(/^general +default /),
       expect.stringMatching(/^testing +default /),
     ]);
