@@ -9,13 +9,13 @@ import type { SavedCheckpoint } from '../bundle.ts';
 import { cloneGitOptions } from '../clone.ts';
 import { type GitIdentity, isUnfinishedCommit } from '../commit/commit.ts';
 import { listCommits, readHistory } from '../commit/history.ts';
-import { mergeMessageOf, rebaseWork } from '../commit/merge.ts';
+import { mergeMessageOf, rebaseWork, tryMerge } from '../commit/merge.ts';
 import { markUnmodified } from '../commit/staging/unmodified.ts';
 import { listChangedWorkflows } from '../commit/workflows.ts';
 import { WorkspaceError } from '../errors.ts';
 import { changedPaths } from '../file-entries.ts';
 import { type GitOptions, git } from '../git.ts';
-import { fetchById, gitList, gitOutput, gitSucceeds, hasCommit, isAncestor } from '../git-queries.ts';
+import { fetchById, findMergeBases, gitList, gitOutput, gitSucceeds, hasCommit, isAncestor } from '../git-queries.ts';
 import { findForcePushedTip, type Mirror } from '../mirror.ts';
 import type { Base } from '../remote/branches.ts';
 import { noMerge, resolveRoutineConflicts, type StartingMerge } from './merging/routine-merge.ts';
@@ -109,8 +109,14 @@ export async function findStartPoint(request: StartRequest): Promise<StartPoint>
   const hasMoved = existingBranch === null ? isRewritten : base !== tip;
   if (!hasMoved) return resume(base, base, savedWork.commit, base === savedWork.base);
   const { parents } = await readSavedHistory(request, base, savedWork.commit);
-  // A person who has merged the same commit may have kept their side of a conflict, which changes no file.
-  const isMergedTwice = parents[1] !== undefined && (await isAncestor(parents[1], tip, options));
+  const context = { ...request, publishDir: savedWorkDir };
+  const merged = existingBranch === null ? undefined : parents[1];
+  const isMergedTwice = merged !== undefined && (await hasMergedSince(base, tip, merged, options));
+  // The person may have kept their side of a conflict. That changes no file, so the agent's resolution would replace it.
+  if (isMergedTwice) {
+    const { conflicts } = await tryMerge(context, await findMergeBases(base, merged, options), base, merged);
+    if (conflicts.length > 0) return startAt(tip);
+  }
   const isBesidePush =
     existingBranch !== null &&
     !isRewritten &&
@@ -119,7 +125,6 @@ export async function findStartPoint(request: StartRequest): Promise<StartPoint>
   const isConflict = existingBranch?.followUp?.why === 'conflict';
   // A half-resolved merge cannot move, and a resolution says nothing about another version of its files.
   if (isConflict && !(isBesidePush && (await isFullyCommitted(base, savedWork.commit, options)))) return startAt(tip);
-  const context = { ...request, publishDir: savedWorkDir };
   const moved = await rebaseWork(context, { commit: savedWork.commit, parents }, base, tip);
   if (moved !== null)
     return { ...(await resume(tip, tip, moved.commit, false)), ...(isBesidePush && { isBesidePush }) };
@@ -159,6 +164,12 @@ async function reopenUnfinished(base: CommitId, saved: CommitId, options: GitOpt
 
 const isFullyCommitted = async (base: CommitId, saved: CommitId, options: GitOptions): Promise<boolean> =>
   (await reopenUnfinished(base, saved, options)).start === saved;
+
+/** Whether the branch has got commits of `other` between `base` and `tip`. */
+async function hasMergedSince(base: CommitId, tip: CommitId, other: CommitId, options: GitOptions): Promise<boolean> {
+  const known = await findMergeBases(base, other, options);
+  return (await findMergeBases(tip, other, options)).some((commit) => !known.includes(commit));
+}
 
 async function changeSameFile(base: CommitId, [one, other]: readonly [CommitId, CommitId], options: GitOptions) {
   const paths = new Set(await changedPaths(base, one, options));

@@ -214,14 +214,20 @@ describe('more work on a pull request', () => {
       expect(person(pc.origin, 'show', `${branch}:a.txt`)).toBe('both');
     });
 
-    test('does not undo their own resolution of the conflict', async () => {
+    test.each([
+      ['the same commit', 'conflict', false],
+      ['an older commit', 'conflict', true],
+      ['the same commit', 'reviews', false],
+    ] as const)('does not undo their own resolution in a merge of %s (%s)', async (_, why, isOlder) => {
       const checkout = `${pc.folder}/checkout`;
       const tip = pc.personPushes({ 'a.txt': 'ours\n' }, branch);
       person(checkout, 'reset', '--quiet', '--hard', 'HEAD~2');
       const main = pc.personPushes({ 'a.txt': 'theirs\n' });
+      if (isOlder) pc.personPushes({ 'later.txt': 'later\n' });
       person(checkout, 'reset', '--quiet', '--hard', tip);
-      const resolve = 'echo both > a.txt && git add a.txt && git commit -q --no-edit';
-      const { next } = await overtake(resolve, jobFor(pullTask({ why: 'conflict' })), () => {
+      const merge = why === 'conflict' ? '' : 'git merge -q origin/main; ';
+      const resolve = `${merge}echo both > a.txt && git add a.txt && git commit -q --no-edit`;
+      const { next } = await overtake(resolve, jobFor(pullTask({ why })), () => {
         person(checkout, 'merge', '--quiet', '--no-edit', '-s', 'ours', main);
         person(checkout, 'push', '--quiet', 'origin', `HEAD:${branch}`);
         return person(pc.origin, 'rev-parse', branch);
