@@ -60,10 +60,14 @@ const maxFailureLines = 5_000;
 /** A number that is not part of a word such as `ipv6`, or an address or a hash. */
 const numberPattern = /\b(?:0x[\da-f]+|[\da-f]{7,}\b|\d+)|\d{4,}/g;
 
-/** A change shifts line numbers and the numbers of tests. Those in a name stay: `returns 404` is not `returns 500`. */
+/**
+ * A change shifts line numbers and the numbers of tests. Those in a name stay: `returns 404` is not `returns 500`. So do
+ * the relative paths in a name, as in `test_ignored[tmp/a.log]`.
+ */
 function toKey(line: string, bare: string): string {
-  const numbersInName = testNamePattern.exec(bare)?.[0].match(/(?<![\w:])\d{1,3}\b/g) ?? [];
-  return [line.replaceAll(numberPattern, '0'), ...numbersInName].join(' ');
+  const numbersInName = testNamePattern.exec(normalize(bare))?.[0].match(/(?<![\w:])\d{1,3}\b/g) ?? [];
+  const pathsInName = testNamePattern.exec(bare)?.[0].match(/(?<![\w./-])tmp\/\S+/g) ?? [];
+  return [line.replaceAll(numberPattern, '0'), ...numbersInName, ...pathsInName].join(' ');
 }
 
 const normalize = (line: string): string =>
@@ -116,7 +120,8 @@ export class FailureCollector {
     const namesFailedTest = failedTestPatterns.some(matches);
     if (isFromPassedTest && !namesFailedTest) return 'other';
     this.#failureLineCount += 1;
-    const key = toKey(normalized, normalize(bare));
+    const key = toKey(normalized, bare);
+    this.#hash.update(`${key}\n`);
     const linesForKey = this.#lines.get(key) ?? [];
     linesForKey.push(line);
     this.#lines.set(key, linesForKey);

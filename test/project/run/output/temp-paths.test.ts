@@ -2,9 +2,9 @@ import { expect, test } from 'vitest';
 import { compareSummaries } from '../../../../src/project/judge/failures.ts';
 import { OutputReader } from '../../../../src/project/run/output/output-reader.ts';
 
-function summarize(path: string) {
+function summarize(path: string, name = 'test_a') {
   const reader = new OutputReader(['/code/shop'], () => {});
-  reader.push(`FAILED tests/test_x.py::test_a - FileNotFoundError: '${path}'`);
+  reader.push(`FAILED tests/test_x.py::${name} - FileNotFoundError: '${path}'`);
   reader.push('1 failed, 4 passed in 0.1s');
   return reader.end().summary;
 }
@@ -17,4 +17,9 @@ test.each([
   expect(compareSummaries(summarize(`${folder}/run-kxqzwp/a`), summarize(`${folder}/run-mnrtuv/a`)).type).toBe(
     comparison,
   );
+});
+
+test('a temporary path in the name of a test tells two tests apart', () => {
+  const [before, after] = [summarize('a', 'test_ignored[tmp/a.log]'), summarize('a', 'test_ignored[tmp/keep.txt]')];
+  expect(compareSummaries(before, after).type).toBe('worse');
 });
