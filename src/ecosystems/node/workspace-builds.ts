@@ -41,10 +41,10 @@ export async function findUntestedMembers(
 /** Returns the members with a `build` script: those that a test may need, and the others. */
 async function splitMembers({ root, members }: BuiltWorkspace) {
   // The root's test script may start a member's built program, as in `node packages/cli/dist/selftest.js`.
-  const isStarted = ({ tree }: NodePackage): boolean =>
-    Object.entries(root.manifest.scripts).some(
-      ([name, line]) => name.includes('test') && line?.includes(`/${posix.basename(tree.folder)}/`),
-    );
+  const testWords = Object.entries(root.manifest.scripts).flatMap(([name, line]) =>
+    name.includes('test') ? (line?.split(/[\s/;&'"=]+/) ?? []) : [],
+  );
+  const isStarted = ({ tree }: NodePackage): boolean => testWords.includes(posix.basename(tree.folder));
   const untested = (await findUntestedMembers(root, members)).filter((member) => !isStarted(member));
   const needed = withDependencies([root, ...members.filter((member) => !untested.includes(member))], members);
   const built = inDependencyOrder(members).filter(hasBuildScript);

@@ -90,9 +90,13 @@ describe('a workspace without a build script', () => {
     expect(await readBuilds({ ...shop, 'test/a.test.js': "require('docs')" })).toEqual(['shared api theme docs', '']);
   });
 
-  test("builds what the root's test script starts", async () => {
-    const root = JSON.stringify({ workspaces: ['packages/*'], scripts: { test: 'node packages/docs/dist/check.js' } });
-    expect(await readBuilds({ ...shop, 'package.json': root })).toEqual(['shared api theme docs', '']);
+  test.each([
+    ['node packages/docs/dist/check.js', ['shared api theme docs', '']],
+    ['cd packages/docs && node dist/check.js', ['shared api theme docs', '']],
+    ['node packages/docs-check.js', ['shared api', 'theme docs']],
+  ])("builds what the root's test script starts: %s", async (line, builds) => {
+    const root = JSON.stringify({ workspaces: ['packages/*'], scripts: { test: line } });
+    expect(await readBuilds({ ...shop, 'package.json': root })).toEqual(builds);
   });
 
   test('builds a package before the helper that only its tests need', async () => {
