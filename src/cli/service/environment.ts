@@ -27,6 +27,7 @@ const SavedVariables: readonly string[] = [
   'CONDARC',
   'MAMBARC',
   ...['HTTPS_PROXY', 'HTTP_PROXY', 'ALL_PROXY', 'NO_PROXY'].flatMap((name) => [name, name.toLowerCase()]),
+  'NODE_USE_ENV_PROXY',
   ...registryLocationVariables,
   ...certificateVariables,
 ];
