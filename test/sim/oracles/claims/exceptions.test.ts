@@ -62,6 +62,8 @@ describe('I35: an orphan that an idle PC leaves', () => {
   it('is excused only if its request has a later round', () => {
     expect(judge('I35', retry, ...waits(stalled))).toBe('I35 later-round');
     expect([judge('I35', ...waits(stalled)), judge('I35', retry, ...waits(null))]).toEqual(['violated', 'violated']);
+    const isStartable = { ...stalled, takeover: 'free-slot' } as ShownTask['stalled'];
+    expect(judge('I35', retry, ...waits(isStartable))).toBe('violated');
   });
 });
 

@@ -122,7 +122,7 @@ export class NoTaskIsLeft implements Observer {
       const text = `${peer} is idle, and does not start it`;
       const isOlder = lacksModel && this.#agents.facts.olderPcs.includes(peer);
       const hasLaterRound = task.body.round < (this.#latestRounds.get(task.body.key) ?? 0);
-      const isSuperseded = hasLaterRound && stalled?.type === 'unreachable';
+      const isSuperseded = hasLaterRound && stalled?.type === 'unreachable' && stalled.takeover === 'ended-elsewhere';
       const exception = isSuperseded ? 'later-round' : isOlder ? 'older-release' : null;
       this.#report({ invariant: 'I35', at, task: task.id, text, exception });
       waitingSince.delete(task.id);
