@@ -78,26 +78,29 @@ export interface TestSuite extends ProjectCommand {
   readonly isImplied?: true;
 }
 
-/** How a language's tools appear in the steps of CI. The patterns have no flags, and their readers anchor them. */
+/**
+ * How a language's tools appear in the steps of CI. The patterns have no flags, and their readers anchor them. Null if the
+ * language has no such words.
+ */
 export interface CiWords {
   /** The programs that install packages with a subcommand such as `install` or `add`. */
-  readonly installers?: RegExp;
+  readonly installers: RegExp | null;
   /** The starts of the installs that the project's own command does not need, such as `cargo fetch`. */
-  readonly ownInstalls?: RegExp;
+  readonly ownInstalls: RegExp | null;
   /** The programs that take a list of tasks, as in `make lint test`. */
-  readonly taskRunners?: RegExp;
+  readonly taskRunners: RegExp | null;
   /** The words that make a command a test, besides `test` itself. */
-  readonly testWords?: RegExp;
+  readonly testWords: RegExp | null;
   /** The words that make a command a linter, besides those with `lint` in them. */
-  readonly lintWords?: RegExp;
+  readonly lintWords: RegExp | null;
   /** The starts of the commands that only read the code. A verdict relies on this, so list none that may run it. */
-  readonly linters?: RegExp;
+  readonly linters: RegExp | null;
   /** The programs whose subcommand `build` needs nothing that the tests write. */
-  readonly builders?: RegExp;
+  readonly builders: RegExp | null;
   /** The starts of the commands that build the project or its documents. */
-  readonly builds?: RegExp;
+  readonly builds: RegExp | null;
   /** The actions that only prepare a machine or keep its files. Any other may change what passes. */
-  readonly setupActions?: RegExp;
+  readonly setupActions: RegExp | null;
 }
 
 /** All that the peer knows about one kind of project. Patterns match paths relative to the project. */

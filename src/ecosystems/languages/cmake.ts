@@ -16,9 +16,15 @@ export const cmake: Ecosystem = {
   inlineTests: null,
   runners: null,
   ciWords: {
+    installers: null,
+    ownInstalls: null,
+    taskRunners: null,
     testWords: /ctest/,
+    lintWords: null,
     linters: /cppcheck|clang-(?:format|tidy)/,
+    builders: null,
     builds: /cmake /,
+    setupActions: null,
   },
   lintSettings: [/\.clang-(?:tidy|format)/],
   sharedFiles: [

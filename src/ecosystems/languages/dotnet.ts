@@ -20,8 +20,13 @@ export const dotnet: Ecosystem = {
   ciWords: {
     installers: /dotnet/,
     ownInstalls: /dotnet restore/,
+    taskRunners: null,
+    testWords: null,
+    lintWords: null,
+    linters: null,
     builders: /dotnet/,
     builds: /dotnet (?:build|doc)/,
+    setupActions: null,
   },
   failedTestNames: [/(?<=^Failed )\S+(?= \[)/],
   compileErrorLine: /: error [CF]S\d{4}: /,

@@ -13,11 +13,13 @@ export const go: Ecosystem = {
   ciWords: {
     installers: /go/,
     ownInstalls: /go (?:mod|get)/,
+    taskRunners: null,
     testWords: /gotestsum/,
     lintWords: /vet|gofmt|staticcheck/,
     linters: /gofmt|staticcheck|go (?:vet|fmt)/,
     builders: /go/,
     builds: /go (?:build|doc)/,
+    setupActions: null,
   },
   compileErrorLine: /^\S+\.go:\d+:\d+: /,
   lintSettings: [/\.golangci\.\w+/],

@@ -26,6 +26,7 @@ export const make: Ecosystem = {
     lintWords: /fmt|pre-commit|prek|audit|--check|type-?check|(?:check|format)(?:[:-].*)?/,
     linters:
       /[\w-]*lint(?:-cli2?)?|cspell|codespell|typos|pre-commit|shellcheck|shfmt|terraform (?:fmt|validate)|(?:ba)?sh -n(?= )/,
+    builders: null,
     builds: /make(?: (?:all|build|-j\S*))*$/,
     setupActions: /actions\/(?:setup-\w+|cache(?:\/\w+)?|upload-artifact)|step-security\/harden-runner/,
   },

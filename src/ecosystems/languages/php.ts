@@ -28,9 +28,12 @@ export const php: Ecosystem = {
   ciWords: {
     installers: /composer/,
     ownInstalls: /composer (?:install|sync|config|info)/,
+    taskRunners: null,
     testWords: /phpunit|pest/,
     lintWords: /phpstan|pint/,
     linters: /phpstan|psalm|phpcs|php -l(?= )/,
+    builders: null,
+    builds: null,
     setupActions: /shivammathur\/setup-php/,
   },
   testSettings: [/phpunit[\w.]*/],

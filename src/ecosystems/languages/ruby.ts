@@ -18,6 +18,8 @@ export const ruby: Ecosystem = {
     testWords: /rspec/,
     lintWords: /rubocop|brakeman/,
     linters: /rubocop|ruby -c(?= )/,
+    builders: null,
+    builds: null,
     setupActions: /ruby\/setup-ruby/,
   },
   testSettings: [/\.rspec|Rakefile/],

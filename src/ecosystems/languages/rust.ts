@@ -28,6 +28,7 @@ export const rust: Ecosystem = {
   ciWords: {
     installers: /cargo/,
     ownInstalls: /cargo (?:fetch|update)|rustup/,
+    taskRunners: null,
     testWords: /nextest/,
     lintWords: /clippy/,
     linters: /cargo (?:clippy|fmt|check)/,

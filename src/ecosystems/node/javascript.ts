@@ -42,6 +42,7 @@ export const javascript: Ecosystem = {
   runners: /^(?:p?np[mx]|yarn|bunx?|node|deno|jest|vitest|mocha)$/,
   ciWords: {
     installers: /p?npm|yarn|bun|corepack/,
+    ownInstalls: null,
     taskRunners: /turbo|nx/,
     testWords: /jest|vitest|mocha|ava|tap|--test/,
     lintWords: /prettier|biome|--noEmit/,

@@ -36,6 +36,7 @@ export const python: Ecosystem = {
   ciWords: {
     installers: /pip3?|pipx|poetry|pdm|uv/,
     ownInstalls: /(?:poetry|pdm) (?:install|sync|config|info)|uv (?:sync|venv|python)|python3? -m venv/,
+    taskRunners: null,
     testWords: /py\.?test|[tn]ox|unittest|coverage/,
     lintWords: /ruff|flake8|mypy|pyright|black|isort|bandit/,
     linters:
