@@ -167,7 +167,7 @@ elif [ -e begun.txt ]; then echo "$prompt" > told.txt; cp node_modules/stamp sta
 elif grep -q 'a client' "$PEER_TASK_FILE"; then cp node_modules/stamp begun.txt; echo 'Which client?'; exit 10
 else grep -oE 'route[0-9]' "$PEER_TASK_FILE" | head -n 1 >> routes.txt; fi; echo Done.`;
 
-it("release 0.6.0's conversation, line of pull requests and warm checkout go on after an update", async ({ skip }) => {
+it("release 0.6.0's conversation and line of pull requests go on after an update", async ({ skip }) => {
   const whyNot = whyNotOlder ?? (await whyNoSandbox());
   if (whyNot !== null) skip(whyNot);
   const issues = ['Add route1', 'Add route2', 'Add route3', 'Add a client'].map((title, i) => ({
@@ -213,7 +213,7 @@ it("release 0.6.0's conversation, line of pull requests and warm checkout go on 
   const { id } = await alpha.json<{ id: string }>(['answer', '4', 'The new one.']);
   const commit = (await alpha.done(id)).result?.commit ?? '';
   expect(scene.fileAt(commit, 'told.txt')).toMatch(/It must retry twice.*Which client\?.*The new one/s);
-  expect(scene.fileAt(commit, 'stamp.txt')).toBe(scene.fileAt(commit, 'begun.txt'));
+  expectNewInstall(scene, commit);
   for (const issue of [3, 2]) await waitFor(`the merge for #${issue}`, () => pullOf(issue)?.state === 'merged', tasks);
   const added = git(scene.bare, 'log', '--first-parent', '--reverse', '-p', 'main', '--', 'routes.txt');
   expect(added.match(/^\+route\d/gm)).toEqual(['+route1', '+route3', '+route2']);
@@ -225,7 +225,7 @@ if ! grep -q 'a client' "$PEER_TASK_FILE"; then echo route >> routes.txt
 elif [ -z "\${prompt##*Use the new client*}" ]; then echo "$prompt" > told.txt; cp node_modules/stamp stamp.txt
 else cp node_modules/stamp begun.txt; exit 1; fi; echo Done.`;
 
-it("release 0.7.0's withdrawn round, approval and warm checkout go on after an update", async ({ skip }) => {
+it("release 0.7.0's withdrawn round and approval go on after an update", async ({ skip }) => {
   const whyNot = whyNotOlder ?? (await whyNoSandbox());
   if (whyNot !== null) skip(whyNot);
   const issues = ['Add a route', 'Add a client'].map((title, i) => ({ number: i + 1, title }));
@@ -286,9 +286,9 @@ it("release 0.7.0's withdrawn round, approval and warm checkout go on after an u
     async () => (await inState('done')).find(({ key }) => key.includes('#2')),
     tasks,
   );
-  const fileOf = (path: string) => scene.fileAt(client.result?.commit ?? '', path);
-  expect(fileOf('told.txt')).not.toContain('Drop the client');
-  expect(fileOf('stamp.txt')).toBe(fileOf('begun.txt'));
+  const commit = client.result?.commit ?? '';
+  expect(scene.fileAt(commit, 'told.txt')).not.toContain('Drop the client');
+  expectNewInstall(scene, commit);
   await waitFor('the approved pull request is merged', () => pullState() === 'merged', tasks);
 });
 
@@ -559,6 +559,13 @@ function addStampingInstall(scene: Scene, guard = ''): void {
   scene.push('main', '.gitignore', 'node_modules\n');
   scene.push('main', '.npmrc', 'offline=true\n');
   scene.push('main', 'package.json', JSON.stringify({ scripts: { postinstall }, dependencies: { own: 'file:.' } }));
+}
+
+/** A warm checkout from before 0.12.0 does not say which install scripts npm has run, so it is installed again. */
+function expectNewInstall(scene: Scene, commit: string): void {
+  const stamps = ['begun.txt', 'stamp.txt'].map((file) => scene.fileAt(commit, file));
+  for (const stamp of stamps) expect(stamp).toMatch(/^[\w-]{36}\n$/);
+  expect(stamps[1]).not.toBe(stamps[0]);
 }
 
 async function remembered(peer: PeerProcess, dismissed: string) {
