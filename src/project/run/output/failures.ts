@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { posix } from 'node:path';
 import { testNamePattern } from '../../judge/failures.ts';
 import type { FailureSummary } from '../../results.ts';
 
@@ -55,19 +56,21 @@ const durationPattern = /[([]?\b\d+(?:[.,]\d+)? ?(?:ms|s|sec|seconds?)\b[)\]]?|d
 const progressPattern = /\[(?: ?\d+%|gw\d+)\]/g;
 /** A path in the clone has lost its leading folders by now. */
 const tempPathPattern = /(?:\/|(?<![\w.-]))tmp\/\S+/g;
+const relativeTempPathPattern = /(?<![\w./-])(?:[\w.-]+\/)*tmp\/\S+/g;
 const maxFailureLines = 5_000;
 
 /** A number that is not part of a word such as `ipv6`, or an address or a hash. */
 const numberPattern = /\b(?:0x[\da-f]+|[\da-f]{7,}\b|\d+)|\d{4,}/g;
 
 /**
- * A change shifts line numbers and the numbers of tests. Those in a name stay: `returns 404` is not `returns 500`. So do
- * the relative paths in a name, as in `test_ignored[tmp/a.log]`.
+ * A change shifts line numbers and the numbers of tests. Those in a name stay: `returns 404` is not `returns 500`. So does
+ * the file of a relative temporary path, as in `test_ignored[tmp/a.log]`. The folders above that file may be random.
  */
 function toKey(line: string, bare: string): string {
   const numbersInName = testNamePattern.exec(normalize(bare))?.[0].match(/(?<![\w:])\d{1,3}\b/g) ?? [];
-  const pathsInName = testNamePattern.exec(bare)?.[0].match(/(?<![\w./-])tmp\/\S+/g) ?? [];
-  return [line.replaceAll(numberPattern, '0'), ...numbersInName, ...pathsInName].join(' ');
+  const pathsInName = testNamePattern.exec(bare)?.[0].match(relativeTempPathPattern) ?? [];
+  const withFiles = [line, ...pathsInName.map((path) => posix.basename(path))].join(' ');
+  return [withFiles.replaceAll(numberPattern, '0'), ...numbersInName].join(' ');
 }
 
 const normalize = (line: string): string =>
