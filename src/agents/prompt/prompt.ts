@@ -75,6 +75,8 @@ const resumeIntros = {
     'You were interrupted. What you had done so far is in the current folder, perhaps in half: look at it, and finish the task.',
   request:
     'Your work on the task is in the current folder. Only the request at the end of this message is left, and you may have begun with it already.',
+  superseded:
+    'A person has merged the base branch meanwhile, and has resolved the conflicts. Your earlier changes are not in the current folder: make those again that the task still needs, and keep the resolution.',
 };
 
 /** Says why the saved work gets another turn of its agent. */

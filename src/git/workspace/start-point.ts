@@ -44,6 +44,8 @@ export interface StartPoint {
   readonly isAsSaved: boolean;
   /** Set if the saved work has moved onto new commits of its branch, which have touched none of its files. */
   readonly isBesidePush?: true;
+  /** Set if the saved work is left out, because a person has resolved the conflicts of its merge meanwhile. */
+  readonly isSuperseded?: true;
 }
 
 /** Whether the peer merges something into the clone's files, so that no commit describes them. */
@@ -115,7 +117,7 @@ export async function findStartPoint(request: StartRequest): Promise<StartPoint>
   // The person may have kept their side of a conflict. That changes no file, so the agent's resolution would replace it.
   if (isMergedTwice) {
     const { conflicts } = await tryMerge(context, await findMergeBases(base, merged, options), base, merged);
-    if (conflicts.length > 0) return startAt(tip);
+    if (conflicts.length > 0) return { ...(await startAt(tip)), isSuperseded: true };
   }
   const isBesidePush =
     existingBranch !== null &&

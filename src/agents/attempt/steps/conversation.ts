@@ -179,8 +179,9 @@ export class Conversation {
   #findResumption({ reason }: TurnRequest, { promptContext, heardFile: { heard } }: Briefing): Resumption | null {
     const { job, bench } = this.#components;
     const { task } = job;
-    const { hasEarlierWork, filesChangedSinceSession: changedFiles } = bench.context.workspace.atStart;
+    const { hasEarlierWork, point, filesChangedSinceSession: changedFiles } = bench.context.workspace.atStart;
     if (!hasEarlierWork) return changedFiles && buildFollowUpPrompts(task, promptContext, changedFiles, heard);
+    if (point.isSuperseded) return buildResumePrompts(task, promptContext, 'superseded', changedFiles ?? [], heard);
     if (isHandover(job)) return buildHandoverPrompts(task, promptContext);
     const cause = reason === 'task' ? findResumeCause(job) : 'request';
     return buildResumePrompts(task, promptContext, cause, changedFiles ?? [], heard);

@@ -232,8 +232,11 @@ describe('more work on a pull request', () => {
         person(checkout, 'push', '--quiet', 'origin', `HEAD:${branch}`);
         return person(pc.origin, 'rev-parse', branch);
       });
-      await pushed(pc.start('echo b > b.txt', next));
+      await pushed(pc.start('cat > told.txt', next));
       expect(person(pc.origin, 'show', `${branch}:a.txt`)).toBe('ours');
+      const told = person(pc.origin, 'show', `${branch}:told.txt`);
+      expect(told).toContain('Your earlier changes are not in the current folder');
+      expect(told).not.toContain('so far is in the current folder');
     });
   });
 
