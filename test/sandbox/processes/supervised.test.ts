@@ -26,14 +26,20 @@ const folder = useFolder();
 let mark = '';
 let lines: string[] = [];
 let ended: CommandExit | null = null;
+let exits: Promise<void>[] = [];
 
 beforeEach(() => {
   mark = `supervised.${randomUUID()}`;
   lines = [];
   ended = null;
+  exits = [];
 });
-// Leaves no process behind, even if a test fails.
-afterEach(() => new ProcessTree(mark).kill());
+afterEach(async () => {
+  // Leaves no process behind, even if a test fails.
+  await new ProcessTree(mark).kill();
+  // The supervisor reports the exit a moment later. That report and the last output must not reach the next test.
+  await Promise.all(exits);
+});
 
 /** Linux tests the way of macOS too. On macOS, named pipes would block. */
 const transports: readonly OutputTransport[] = isLinux ? ['pipes', 'sockets'] : ['sockets'];
@@ -58,9 +64,11 @@ const command = (script: string, more: Partial<SupervisedCommand> = {}) => ({
 
 async function run(script: string, more?: Partial<SupervisedCommand>): Promise<SupervisedProcess> {
   const supervised = await supervise(command(script, more), (line, stream) => lines.push(`${stream}: ${line}`));
-  void supervised.done.then((exit) => {
-    ended = exit;
-  });
+  exits.push(
+    supervised.done.then((exit) => {
+      ended = exit;
+    }),
+  );
   return supervised;
 }
 
