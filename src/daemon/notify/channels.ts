@@ -43,7 +43,7 @@ export const createDesktopChannel =
 
 /** Creates the user's configured channel: a webhook if `target` is an HTTP URL, otherwise a shell command. */
 export const createCustomChannel = (target: string, env: ProcessContext['env']): Channel =>
-  /^https?:\/\//i.test(target) ? createWebhookChannel(target) : createCommandChannel(target, env);
+  /^https?:\/\//i.test(target) ? createWebhookChannel(target, env) : createCommandChannel(target, env);
 
 /**
  * Runs the user's shell command. The notification goes in environment variables and on stdin, never into the command
@@ -65,13 +65,11 @@ export const noticeVariables = ({ event, title, text, url, page }: Notice): Read
   PEER_PAGE: page ?? '',
 });
 
-/** A webhook is often on the local network, so it uses a proxy only if Node's own `fetch` would. */
-const webhookFetch = createProxyAwareFetch(process.env.NODE_USE_ENV_PROXY === '1' ? process.env : {});
-
 /** POSTs the notification as JSON. Errors name only the host, because the full URL often contains a token. */
-const createWebhookChannel =
-  (url: string): Channel =>
-  async (notice, signal) => {
+function createWebhookChannel(url: string, env: ProcessContext['env']): Channel {
+  // A webhook is often on the local network, so it uses a proxy only if Node's own `fetch` would.
+  const webhookFetch = createProxyAwareFetch(env.NODE_USE_ENV_PROXY === '1' ? env : {});
+  return async (notice, signal) => {
     const { host } = new URL(url);
     try {
       const response = await webhookFetch(stripCredentials(url).href, {
@@ -87,6 +85,7 @@ const createWebhookChannel =
       return isTimeout ? `${host} did not respond within ${deliveryTimeoutMs / 1_000} s` : `${host} cannot be reached`;
     }
   };
+}
 
 /** Removes the username and password, because `fetch` rejects a URL that contains them. */
 const stripCredentials = (address: string): URL => Object.assign(new URL(address), { username: '', password: '' });

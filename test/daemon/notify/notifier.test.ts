@@ -13,6 +13,8 @@ import { type CommitId, type PeerId, type TaskKey, wallMs } from '../../../src/p
 import { pullKey } from '../../../src/protocol/values/task-key.ts';
 import { beta, FakeService, makeView } from '../../peer/control/fake-service.ts';
 import { cleanEnv } from '../../support/cli.ts';
+import { startConnectProxy } from '../../support/network/connect-proxy.ts';
+import { freePort } from '../../support/network/free-port.ts';
 import { standIn } from '../../support/system/stand-in.ts';
 import { waitFor } from '../../support/wait.ts';
 import { failed, pullRequest } from './phases.ts';
@@ -138,6 +140,20 @@ it.each([
     expect(logged).toEqual([`warn "notify" in config.json failed: 127.0.0.1:${port} responded with HTTP status 404`]);
   },
 );
+
+it.each([
+  ['1', true],
+  [undefined, false],
+])('with NODE_USE_ENV_PROXY=%s, a notify URL is reached through the proxy: %s', async (setting, usesProxy) => {
+  await using proxy = await startConnectProxy();
+  const target = `127.0.0.1:${await freePort()}`;
+  const env = { HTTPS_PROXY: proxy.url, NODE_USE_ENV_PROXY: setting };
+  const service = new FakeService();
+  await start(service, { custom: createCustomChannel(`https://${target}/topic`, env) });
+  service.change(failedNow('one'));
+  await waitFor('the failure to be logged', () => logged.length > 0);
+  expect(proxy.asked.includes(target)).toBe(usesProxy);
+});
 
 it('a notify command that fails is logged with its last output', async () => {
   const service = new FakeService();
