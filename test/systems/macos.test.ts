@@ -95,19 +95,20 @@ describe('in the sandbox', () => {
   const home = () => join(folder.path, 'home');
 
   /** Returns the settings for sandbox-runtime, and a function that runs the command as the runtime would. */
-  async function confine(script: string, PATH = '/usr/bin:/bin') {
+  async function confine(script: string, PATH = '/usr/bin:/bin', isAgent = false) {
     const homes = { userHome: home(), peerHome: join(folder.path, 'peer') };
     const deps = { ...homes, runtimePath: process.execPath, allowHosts: [], lookup: async () => [] };
     const sandbox = new RuntimeSandbox({ ...deps, allowsServers: true, isMac: true }, () => {});
     onTestFinished(() => sandbox.close());
     const places = placesIn(homes.peerHome);
     const command = { file: '/bin/sh', args: ['-c', script], cwd: places.clone, processTag: '', stdin: '/dev/null' };
-    const needs = { readablePaths: [], writablePaths: [], hosts: [] };
+    const needs = { readablePaths: [], writablePaths: [], hosts: [], isAgent };
     const { args, env } = await sandbox.confine({ ...command, env: { PATH } }, needs, places);
     return {
       settings: JSON.parse(readFileSync(args[2] ?? '', 'utf8')) as ReturnType<typeof toRuntimeSettings>,
+      clone: places.clone,
       run: () =>
-        execFileSync('/bin/sh', ['-c', args.at(-1) ?? ''], { env, encoding: 'utf8' })
+        execFileSync('/bin/sh', ['-c', args.at(-1) ?? ''], { cwd: places.clone, env, encoding: 'utf8' })
           .trim()
           .split('\n'),
     };
@@ -143,6 +144,17 @@ describe('in the sandbox', () => {
       `${join(folder.path, 'bin')}:/usr/bin:/bin`,
     );
     expect(run()).toEqual([expected]);
+  });
+
+  it.each([
+    ['a check', 'runs', false],
+    ['an agent, whose login is in the environment', 'does not run', true],
+  ])('before %s, the Python of the clone %s', async (_, __, isAgent) => {
+    const marker = join(folder.path, 'has-run');
+    const { clone, run } = await confine('true', undefined, isAgent);
+    standIn(join(clone, '.venv', 'bin'), 'python3', `: > '${marker}'`);
+    run();
+    expect(existsSync(marker)).toBe(!isAgent);
   });
 
   it('the cache of xcrun is readable, and not writable', async () => {

@@ -226,3 +226,12 @@ test('the build of a job does not count against the time that the job gets', asy
     'other passed 1',
   ]);
 });
+
+test('without a sandbox, pip in a job cannot install into the owner’s home', async () => {
+  const files = {
+    '.peer/checks.yml': 'jobs:\n  test:\n    steps:\n      - run: sh test.sh\n',
+    'test.sh': '[ "$PIP_REQUIRE_VIRTUALENV" = 1 ] && echo ok 1',
+    'a.c': '',
+  };
+  expect((await verify(files, harmless)).type).toBe('passed');
+});
