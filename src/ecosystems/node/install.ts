@@ -20,8 +20,11 @@ export interface Workspace {
 export const findInstallScripts = ({ scripts }: PackageJson): readonly string[] =>
   ['preinstall', 'install', 'postinstall', 'prepare'].filter((name) => scripts[name]);
 
-export const inPackage = (root: NodePackage, { tree }: NodePackage, line: string): string =>
-  `(cd ${shellQuote(`./${posix.relative(root.tree.folder, tree.folder)}`)} && ${line})`;
+export const toQuotedPath = (root: NodePackage, { tree }: NodePackage): string =>
+  shellQuote(`./${posix.relative(root.tree.folder, tree.folder)}`);
+
+export const inPackage = (root: NodePackage, pkg: NodePackage, line: string): string =>
+  `(cd ${toQuotedPath(root, pkg)} && ${line})`;
 
 export async function findOwnInstallParts(
   workspace: Workspace,

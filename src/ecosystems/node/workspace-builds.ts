@@ -8,10 +8,11 @@ import { shellQuote } from '../../base/console-text.ts';
 import { escapeRegExp } from '../../base/lines.ts';
 import { createCommand, type ProjectCommand, type TestSuite } from '../ecosystem.ts';
 import { needsBuild, testFilePattern } from './build.ts';
-import { inPackage, type Workspace } from './install.ts';
+import { inPackage, toQuotedPath, type Workspace } from './install.ts';
 import {
   findAffectedMembers,
   findTestScript,
+  hasDependencyCycle,
   inDependencyOrder,
   type NodePackage,
   withDependencies,
@@ -57,6 +58,26 @@ async function splitMembers({ root, members }: BuiltWorkspace) {
 const toBuildLine = ({ root, manager }: BuiltWorkspace, member: NodePackage): string =>
   inPackage(root, member, `${manager} run build`);
 
+/**
+ * Builds these members, which are in the order of their dependencies. Each start of a package manager takes about 0.25 s,
+ * so one command builds all members where that is safe.
+ */
+function toCombinedBuildLine(workspace: BuiltWorkspace, built: readonly NodePackage[]): string {
+  const { root, members, manager } = workspace;
+  const select = (option: string, selected: readonly NodePackage[]): string =>
+    selected.map((member) => `${option} ${toQuotedPath(root, member)}`).join(' ');
+  const containsMember = ({ tree }: NodePackage): boolean =>
+    members.some((other) => posix.dirname(other.tree.folder) === tree.folder);
+  // npm keeps the order of the options, but a folder also selects the members directly inside it.
+  if (manager === 'npm' && !built.some(containsMember)) return `npm run build ${select('-w', built)}`;
+  const needed = [...withDependencies(built, members)];
+  // pnpm sorts the selected members itself, and builds independent ones in parallel. It sees a dependency only through
+  // selected members, and skips those without the script.
+  if (manager === 'pnpm' && !hasDependencyCycle(needed))
+    return `pnpm ${select('--filter', [...built, ...needed.filter((member) => !hasBuildScript(member))])} run build`;
+  return built.map((member) => toBuildLine(workspace, member)).join(' && ');
+}
+
 /** The name is part of the id by which two commits' results are compared, so it does not list the members. */
 const createMadeUpBuild = ({ root, manager }: BuiltWorkspace, subject: string, line: string): ProjectCommand => ({
   ...createCommand(root.tree, `${manager} run build for the ${subject}`, line),
@@ -81,7 +102,7 @@ export async function findTestBuild(
     : (await splitMembers(workspace)).tested;
   const [first, ...others] = candidates.filter((member) => outdated.includes(member));
   if (first === undefined) return null;
-  const line = [first, ...others].map((member) => toBuildLine(workspace, member)).join(' && ');
+  const line = toCombinedBuildLine(workspace, [first, ...others]);
   if (!isPartial) return createMadeUpBuild(workspace, 'tested packages', line);
   const folder = posix.relative(root.tree.folder, first.tree.folder);
   const more = others.length > 0 ? ` and ${others.length} more` : '';

@@ -71,7 +71,7 @@ describe('a workspace without a build script', () => {
     ...member('theme'),
   };
   const listBuilt = (line = ''): string =>
-    [...line.matchAll(/cd '?\.\/packages\/([\w-]+)/g)].map(([, name]) => name).join(' ');
+    [...line.matchAll(/(?:cd|-w) '?\.\/packages\/([\w-]+)/g)].map(([, name]) => name).join(' ');
   async function readBuilds(files: Texts) {
     const [project] = await findProjects(treeOf(files));
     return [project?.suites[0]?.build?.line, project?.lints[0]?.line].map(listBuilt);
@@ -99,12 +99,44 @@ describe('a workspace without a build script', () => {
     expect(await readBuilds({ ...shop, 'package.json': root })).toEqual(builds);
   });
 
+  const cycle = {
+    ...member('shared', { devDependencies: { theme: '*' } }),
+    ...member('theme', { dependencies: { shared: '*' } }),
+  };
+
   test('builds a package before the helper that only its tests need', async () => {
-    const cycle = {
-      ...member('shared', { devDependencies: { theme: '*' } }),
-      ...member('theme', { dependencies: { shared: '*' } }),
-    };
     expect(await readBuilds({ ...shop, ...cycle })).toEqual(['shared api theme', 'docs']);
+  });
+
+  describe('starts the package manager', () => {
+    const pnpm = { 'pnpm-lock.yaml': '' };
+    const readLine = async (files: Texts) =>
+      (await findProjects(treeOf({ ...shop, ...files })))[0]?.suites[0]?.build?.line.replaceAll("'", '');
+
+    test('once for all members', async () => {
+      expect(await readLine({})).toBe('npm run build -w ./packages/shared -w ./packages/api');
+      expect(await readLine(pnpm)).toBe('pnpm --filter ./packages/shared --filter ./packages/api run build');
+    });
+
+    test('once, and lets pnpm see a member without a build between two others', async () => {
+      const chain = {
+        ...member('api', { dependencies: { glue: '*' } }),
+        ...member('glue', { dependencies: { shared: '*' }, scripts: {} }),
+      };
+      expect(await readLine({ ...pnpm, ...chain })).toContain('--filter ./packages/glue');
+    });
+
+    test('for each member if pnpm would build a cycle in any order', async () => {
+      expect(listBuilt(await readLine({ ...pnpm, ...cycle }))).toBe('shared api theme');
+    });
+
+    test('for each member if npm would build an example inside a member before what that example needs', async () => {
+      const root = JSON.stringify({ workspaces: ['packages/*', 'packages/api/*'], scripts: { test: 'node --test' } });
+      const example = member('api/example', { dependencies: { theme: '*' } });
+      expect((await readLine({ 'package.json': root, ...example }))?.match(/(?<=cd )\S+/g)).toEqual(
+        ['shared', 'api', 'theme', 'api/example'].map((name) => `./packages/${name}`),
+      );
+    });
   });
 
   test('keeps that check beside CI, but not beside a checks file', async () => {

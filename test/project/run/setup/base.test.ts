@@ -205,7 +205,7 @@ describe('a later task builds for its agent only what has changed, and for its c
     const build = 'echo "builds $(basename "$PWD")"; mkdir -p dist';
     has(
       'npm',
-      `case "$*" in ci) mkdir node_modules;; *--workspaces*) for p in packages/*; do (cd $p; ${build}); done;; run*) ${build};; test) echo ok 1;; esac`,
+      `case "$*" in ci) mkdir node_modules;; run*) shift 2; for p; do [ $p = -w ] || (cd $p; ${build}); done;; test) echo ok 1;; esac`,
     );
     await work('true');
     pc.personPushes({ 'packages/moved/a.js': '' });
