@@ -8,12 +8,15 @@ import { hasPassed, type StepResult } from '../results.ts';
 import { withoutFailedInstalls } from './job-parts.ts';
 import { findEnded, type PlannedStrategy, type PlanState, toKey } from './state.ts';
 
+/** The old tests may start beside the change's tests. Tests that are still running have not gone quiet. */
+const hasGoneQuiet = (strategy: readonly TestRun[], state: PlanState): boolean =>
+  strategy.some(({ jobId }) => state.change[jobId]?.steps.length) && seemsWeakened(strategy, state);
+
 function needsOldTests(state: PlanState): boolean {
-  const { hadTestFiles, counts, edits, change } = state;
+  const { hadTestFiles, counts, edits } = state;
   const strategy = chooseStrategies(state);
   const hadTests = hadTestFiles || stepIdsOf(strategy).some((id) => id in counts);
-  const hasResults = strategy.some(({ jobId }) => change[jobId]?.steps.length);
-  return hadTests && (listEditedPaths(edits).length > 0 || (hasResults && seemsWeakened(strategy, state)));
+  return hadTests && (listEditedPaths(edits).length > 0 || hasGoneQuiet(strategy, state));
 }
 
 /** The change may have renamed a test command, or added a project. */
@@ -30,7 +33,7 @@ function chooseOldStrategy(suite: Suite, state: PlanState): readonly TestRun[] {
 function chooseOldStrategies(state: PlanState): readonly TestRun[] {
   const editedPaths = listEditedPaths(state.edits);
   const sparedIds = state.pipeline.suites
-    .filter((suite) => isUnaffectedBy(suite, editedPaths) && !seemsWeakened(chooseStrategy(suite, state), state))
+    .filter((suite) => isUnaffectedBy(suite, editedPaths) && !hasGoneQuiet(chooseStrategy(suite, state), state))
     .map(({ id }) => id);
   const all = state.oldTestsPipeline?.suites ?? [];
   const toStrategy = (suites: readonly Suite[]) => suites.flatMap((suite) => chooseOldStrategy(suite, state));

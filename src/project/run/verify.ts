@@ -169,6 +169,8 @@ class Verification {
           await withWaitNotice('waiting for the baseline run to count the tests', onNotice, ending);
           return;
         }
+        // The baseline run may have ended since the plan was made, while this run waited for an idle core.
+        if (isOnBase(run) && planRuns(this.#input).every(({ key }) => key !== run.key)) return;
         this.#hasOverlapped ||= isBeside || rehearsal?.isRunning === true;
         const deadline = { ...this.#request.deadline, signal };
         this.#history.push(await ('job' in run ? this.#runJob(run, deadline) : this.#runStrategy(run, deadline)));

@@ -2,7 +2,8 @@
 
 import { availableParallelism } from 'node:os';
 import fc from 'fast-check';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import { Rehearsal } from '../../../src/project/run/rehearse.ts';
 import { job, workflow } from '../support.ts';
 import { useRepository } from './repository.ts';
 
@@ -57,4 +58,30 @@ test('idle cores never change a verdict', async ({ skip }) => {
     expect(beside).toEqual(alone);
   });
   await fc.assert(property, { numRuns: 10, endOnFailure: true });
+});
+
+test('a core that becomes idle after the baseline run repeats no suite', async ({ skip, onTestFinished }) => {
+  skip(availableParallelism() < 2, 'it needs two cores');
+  const finishTests = vi.spyOn(Rehearsal.prototype, 'finishTests');
+  onTestFinished(() => finishTests.mockRestore());
+  const idleMeter = () => () => ((finishTests.mock.contexts[0] as Rehearsal).isRunning ? 0 : 1);
+  const signalAndWait = (own: string, other: string) =>
+    `touch ~/${own}; until [ -e ~/${other} ]; do sleep 0.05; done; echo ok 1`;
+  const manifest = JSON.stringify({ scripts: { test: 'sh cart.test.js' } });
+  // The baseline run ends while the change's tests run, and those last until the old tests have started beside them.
+  const files = {
+    'api/package.json': manifest,
+    'api/cart.js': '',
+    'api/cart.test.js': 'echo ok 1',
+    'web/package.json': manifest,
+    'web/cart.js': '',
+    'web/cart.test.js': `[ ! -s cart.js ] || touch ~/old; ${signalAndWait('rehearsing', 'new')}`,
+  };
+  const edits = { 'api/cart.js': 'a', 'web/cart.js': 'a', 'web/cart.test.js': signalAndWait('new', 'old') };
+  const { type, ran } = await verify(files, edits, { rehearses: files, idleMeter });
+  const runs = ran.filter((line) => line.endsWith('npm test')).map((line) => line.split(':')[0]);
+  expect([type, runs.toSorted()]).toEqual([
+    'passed',
+    ['baseline', 'baseline', 'change', 'change', 'old tests', 'proof'],
+  ]);
 });
