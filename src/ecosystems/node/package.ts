@@ -161,11 +161,6 @@ export function inDependencyOrder(members: readonly NodePackage[]): readonly Nod
   return members.flatMap(visit);
 }
 
-export const hasDependencyCycle = (members: readonly NodePackage[]): boolean =>
-  inDependencyOrder(members).some((member, index, sorted) =>
-    sorted.slice(index + 1).some((later) => dependsOn(member, later)),
-  );
-
 export const dependenciesOf = ({ dependencies, devDependencies, peerDependencies }: PackageJson) => ({
   ...dependencies,
   ...devDependencies,

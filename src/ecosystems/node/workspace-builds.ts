@@ -12,7 +12,6 @@ import { inPackage, toQuotedPath, type Workspace } from './install.ts';
 import {
   findAffectedMembers,
   findTestScript,
-  hasDependencyCycle,
   inDependencyOrder,
   type NodePackage,
   withDependencies,
@@ -59,23 +58,17 @@ const toBuildLine = ({ root, manager }: BuiltWorkspace, member: NodePackage): st
   inPackage(root, member, `${manager} run build`);
 
 /**
- * Builds these members, which are in the order of their dependencies. Each start of a package manager takes about 0.25 s,
- * so one command builds all members where that is safe.
+ * Builds these members in their order. Each start of npm takes about 0.25 s, so one start builds them all: npm keeps the
+ * order of its options. pnpm's `--filter` would sort the members again, and misses dependencies such as `workspace:../a`.
  */
 function toCombinedBuildLine(workspace: BuiltWorkspace, built: readonly NodePackage[]): string {
   const { root, members, manager } = workspace;
-  const select = (option: string, selected: readonly NodePackage[]): string =>
-    selected.map((member) => `${option} ${toQuotedPath(root, member)}`).join(' ');
+  // For npm, a folder also selects the members directly inside it.
   const containsMember = ({ tree }: NodePackage): boolean =>
     members.some((other) => posix.dirname(other.tree.folder) === tree.folder);
-  // npm keeps the order of the options, but a folder also selects the members directly inside it.
-  if (manager === 'npm' && !built.some(containsMember)) return `npm run build ${select('-w', built)}`;
-  const needed = [...withDependencies(built, members)];
-  // pnpm sorts the selected members itself, and builds independent ones in parallel. It sees a dependency only through
-  // selected members, and skips those without the script.
-  if (manager === 'pnpm' && !hasDependencyCycle(needed))
-    return `pnpm ${select('--filter', [...built, ...needed.filter((member) => !hasBuildScript(member))])} run build`;
-  return built.map((member) => toBuildLine(workspace, member)).join(' && ');
+  return manager === 'npm' && !built.some(containsMember)
+    ? `npm run build ${built.map((member) => `-w ${toQuotedPath(root, member)}`).join(' ')}`
+    : built.map((member) => toBuildLine(workspace, member)).join(' && ');
 }
 
 /** The name is part of the id by which two commits' results are compared, so it does not list the members. */

@@ -109,25 +109,17 @@ describe('a workspace without a build script', () => {
   });
 
   describe('starts the package manager', () => {
-    const pnpm = { 'pnpm-lock.yaml': '' };
     const readLine = async (files: Texts) =>
       (await findProjects(treeOf({ ...shop, ...files })))[0]?.suites[0]?.build?.line.replaceAll("'", '');
 
-    test('once for all members', async () => {
+    test('once for all members if it is npm', async () => {
       expect(await readLine({})).toBe('npm run build -w ./packages/shared -w ./packages/api');
-      expect(await readLine(pnpm)).toBe('pnpm --filter ./packages/shared --filter ./packages/api run build');
     });
 
-    test('once, and lets pnpm see a member without a build between two others', async () => {
-      const chain = {
-        ...member('api', { dependencies: { glue: '*' } }),
-        ...member('glue', { dependencies: { shared: '*' }, scripts: {} }),
-      };
-      expect(await readLine({ ...pnpm, ...chain })).toContain('--filter ./packages/glue');
-    });
-
-    test('for each member if pnpm would build a cycle in any order', async () => {
-      expect(listBuilt(await readLine({ ...pnpm, ...cycle }))).toBe('shared api theme');
+    test('for each member if it is pnpm, which would choose its own order', async () => {
+      expect(await readLine({ 'pnpm-lock.yaml': '' })).toBe(
+        '(cd ./packages/shared && pnpm run build) && (cd ./packages/api && pnpm run build)',
+      );
     });
 
     test('for each member if npm would build an example inside a member before what that example needs', async () => {
