@@ -85,7 +85,7 @@ const runsNothing: Rule = (source) => {
 
 /** These files decide what the mesh does with a repository. A restarted poller must decide the same. */
 const deciders = [
-  'src/agents/attempt/progress',
+  'src/agents/progress',
   'src/watch/intake/decide',
   'src/watch/follow-up/plan',
   'src/watch/tasks',
@@ -103,30 +103,52 @@ const decidesOnly: Rule = ({ path, code }) =>
     .filter(([, pattern]) => isUnder(path, deciders) && pattern.test(code.replaceAll('Date.parse', '')))
     .map(([what]) => `uses ${what}`);
 
-/** Each room of `src/watch` imports only from those before it, so no two import each other. */
-const watchRooms = [
-  'commands',
-  'tasks',
-  'mesh',
-  'blocked',
-  'conversation',
-  'replies',
-  'report',
-  'schedule',
-  'parts',
-  'follow-up',
-  'intake',
-];
-const roomOf = (path: string): string | undefined => /^src\/watch\/([^/]+)\//.exec(path)?.[1];
+/**
+ * Each room of these folders imports only from those before it, so no two import each other. A file at a folder's top
+ * lies below all its rooms, unless it is listed as a room.
+ */
+const roomOrders: Readonly<Record<string, readonly string[]>> = {
+  'src/git': ['remote', 'commit', 'clone', 'base', 'workspace', 'local'],
+  'src/agents': [
+    'specialists',
+    'intake',
+    'settings',
+    'description',
+    'prompt',
+    'attempt-result.ts',
+    'executors',
+    'context',
+    'testing',
+    'review',
+    'publish',
+    'progress',
+    'checkpoint',
+    'recheck',
+    'attempt',
+  ],
+  'src/watch': [
+    'commands',
+    'tasks',
+    'mesh',
+    'blocked',
+    'conversation',
+    'replies',
+    'report',
+    'schedule',
+    'parts',
+    'follow-up',
+    'intake',
+  ],
+};
 
 const roomsInOrder: Rule = (source) => {
-  if (!isUnder(source.path, ['src/watch'])) return [];
-  const room = roomOf(source.path);
-  if (room !== undefined && !watchRooms.includes(room)) return ['is in an unknown room'];
+  const order = Object.entries(roomOrders).find(([folder]) => isUnder(source.path, [folder]));
+  if (order === undefined) return [];
+  const [folder, rooms] = order;
+  const levelOf = (path: string): number => rooms.findIndex((room) => isUnder(path, [`${folder}/${room}`]));
+  if (levelOf(source.path) === -1 && posix.dirname(source.path) !== folder) return ['is in an unknown room'];
   const targets = source.imports.filter(isOurs).map((one) => targetOf(source, one));
-  return targets
-    .filter((target) => watchRooms.indexOf(roomOf(target) ?? '') > watchRooms.indexOf(room ?? ''))
-    .map((target) => `imports ${target}`);
+  return targets.filter((target) => levelOf(target) > levelOf(source.path)).map((target) => `imports ${target}`);
 };
 
 /** The same holds within `src/watch/intake`. The files at its top are its entry points, so no room imports them. */
@@ -326,7 +348,7 @@ describe('the source', () => {
     expect(violations(rules.decidesOnly, sources)).toEqual([]);
   });
 
-  it('has no two rooms in src/watch that import each other', () => {
+  it('has no two rooms in src/git, src/agents or src/watch that import each other', () => {
     expect(violations(rules.roomsInOrder, sources)).toEqual([]);
     expect(violations(rules.intakeInOrder, sources)).toEqual([]);
   });
@@ -442,6 +464,9 @@ describe('the rules', () => {
     ['decidesOnly', 'src/watch/commands/desired-state.ts', 'const a = await b;'],
     ['roomsInOrder', 'src/watch/commands/a.ts', "import type { B } from '../tasks/b.ts';"],
     ['roomsInOrder', 'src/watch/a.ts', "import { b } from './commands/b.ts';"],
+    ['roomsInOrder', 'src/agents/testing/a.ts', "import type { B } from '../attempt/b.ts';"],
+    ['roomsInOrder', 'src/agents/elsewhere/a.ts', ''],
+    ['roomsInOrder', 'src/git/a.ts', "import { b } from './commit/b.ts';"],
     ['layered', 'src/protocol/a.ts', "import type { B } from '../election/b.ts';"],
     ['layered', 'src/election/a.ts', "import { b } from '../peer/core/b.ts';"],
     ['layered', 'src/election/a.ts', "export { b } from '../agents/b.ts';"],

@@ -1,6 +1,6 @@
-import { defaultMaxTurns } from '../../src/agents/attempt/agent-runs.ts';
 import { maxAttachments } from '../../src/agents/attempt/attachments.ts';
-import { retentionMs as logRetentionMs, maxTotalLogBytes } from '../../src/agents/attempt/reporting/attempt-log.ts';
+import { defaultMaxTurns } from '../../src/agents/context/agent-runs.ts';
+import { retentionMs as logRetentionMs, maxTotalLogBytes } from '../../src/agents/context/attempt-log.ts';
 import { maxPictureBytes, maxPictures } from '../../src/agents/description/output.ts';
 import { maxTextLength as maxDescriptionLength } from '../../src/agents/description/section.ts';
 import { maxImages } from '../../src/agents/executors/anthropic/conversation.ts';

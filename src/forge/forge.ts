@@ -1,6 +1,6 @@
+import type { OtherRemote } from '../git/clone/other-repositories.ts';
 import type { CommitChecks } from '../git/commit/commit.ts';
 import type { GitRemote } from '../git/git.ts';
-import type { OtherRemote } from '../git/other-repositories.ts';
 import type { Cause } from '../protocol/causes.ts';
 import type { TaskResult } from '../protocol/state.ts';
 import type { Repository } from '../protocol/task/repository.ts';

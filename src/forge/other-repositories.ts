@@ -1,5 +1,5 @@
 /** The rules for the other repositories that a task may read. They apply to `--with`, and again to every attempt. */
-import { cloneFolderName } from '../git/clone.ts';
+import { cloneFolderName } from '../git/clone/clone.ts';
 import { Limits } from '../protocol/values/limits.ts';
 import type { RepositoryInfo } from './code-host.ts';
 import { ForgeError, nullIfInaccessible } from './errors.ts';

@@ -1,7 +1,7 @@
 import { tmpdir } from 'node:os';
+import type { OtherRemote } from '../git/clone/other-repositories.ts';
 import { isCommitMessageOfTask } from '../git/commit/commit.ts';
 import { GitError, type GitRemote } from '../git/git.ts';
-import type { OtherRemote } from '../git/other-repositories.ts';
 import type { TaskResult } from '../protocol/state.ts';
 import type { Fork } from '../protocol/task/source.ts';
 import type { CommitId } from '../protocol/values/ids.ts';

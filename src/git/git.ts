@@ -5,13 +5,7 @@ import { launch } from '../base/processes/launcher.ts';
 import { run } from '../base/processes/run.ts';
 import { setBounded } from '../protocol/values/set-bounded.ts';
 import { ProcessTagVariable } from '../sandbox/processes/processes.ts';
-import {
-  classifyRemoteFailure,
-  type GitTrace,
-  openTrace,
-  type RemoteFailure,
-  tracedSshCommand,
-} from './remote/failure.ts';
+import { classifyRemoteFailure, type GitTrace, openTrace, type RemoteFailure, tracedSshCommand } from './failure.ts';
 
 /** A repository to fetch from and push to. */
 export interface GitRemote {

@@ -3,7 +3,7 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach } from 'vitest';
 import { Runner } from '../../src/agents/attempt/runner.ts';
-import type { AgentRunnerOptions } from '../../src/agents/attempt/runner-options.ts';
+import type { AgentRunnerOptions } from '../../src/agents/context/runner-options.ts';
 import type { NoExecutor } from '../../src/agents/executors/choose.ts';
 import { CommandExecutor } from '../../src/agents/executors/command.ts';
 import type { Executor } from '../../src/agents/executors/executor.ts';

@@ -4,7 +4,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach } from 'vitest';
-import type { CheckpointFiles } from '../../src/agents/checkpoint/files.ts';
+import type { CheckpointFiles } from '../../src/agents/context/checkpoint-files.ts';
 import { buildPrompt } from '../../src/agents/prompt/prompt.ts';
 import type { PromptContext } from '../../src/agents/prompt/rules.ts';
 import type { AgentReport, Job } from '../../src/protocol/agent.ts';

@@ -4,7 +4,7 @@ import { copyFileSync, existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { SavedCheckpoint } from '../../src/git/bundle.ts';
+import type { SavedCheckpoint } from '../../src/git/commit/bundle.ts';
 import type { Workspace } from '../../src/git/workspace/workspace.ts';
 import { checkpointSchema } from '../../src/protocol/checkpoint.ts';
 import type { Task } from '../../src/protocol/record.ts';

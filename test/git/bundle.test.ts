@@ -15,9 +15,9 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, test, vi } from 'vitest';
-import { packCheckpoint, unpackCheckpoint } from '../../src/git/bundle.ts';
+import { packCheckpoint, unpackCheckpoint } from '../../src/git/commit/bundle.ts';
 import { commitFolder } from '../../src/git/commit/commit-folder.ts';
-import { Mirrors } from '../../src/git/mirror.ts';
+import { Mirrors } from '../../src/git/remote/mirror.ts';
 import type { Workspace } from '../../src/git/workspace/workspace.ts';
 import type { PackedWork } from '../../src/git/workspace/workspace-context.ts';
 import { Limits } from '../../src/protocol/values/limits.ts';

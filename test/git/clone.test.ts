@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { checkOutBranch, cloneGitOptions, cloneMirror } from '../../src/git/clone.ts';
+import { checkOutBranch, cloneGitOptions, cloneMirror } from '../../src/git/clone/clone.ts';
 import { readDefaultBase, readRemoteBranches } from '../../src/git/remote/branches.ts';
 import { commitIdSchema } from '../../src/protocol/values/ids.ts';
 import { person } from '../agents/support.ts';

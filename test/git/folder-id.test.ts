@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { RepositoryAccess } from '../../src/agents/attempt/access.ts';
+import { RepositoryAccess } from '../../src/agents/context/access.ts';
 import { folderId } from '../../src/git/folder-id.ts';
 import type { Cause } from '../../src/protocol/causes.ts';
 import type { HostId } from '../../src/protocol/values/ids.ts';

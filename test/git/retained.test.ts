@@ -3,8 +3,8 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, test } from 'vitest';
-import type { AgentRunnerOptions } from '../../src/agents/attempt/runner-options.ts';
-import type { CheckpointFiles } from '../../src/agents/checkpoint/files.ts';
+import type { CheckpointFiles } from '../../src/agents/context/checkpoint-files.ts';
+import type { AgentRunnerOptions } from '../../src/agents/context/runner-options.ts';
 import { listRetainedWorkspaces, retainedSizeBytes } from '../../src/git/workspace/retained/retained.ts';
 import type { Job, RetentionStatus, StopReason } from '../../src/protocol/agent.ts';
 import type { Checkpoint } from '../../src/protocol/checkpoint.ts';

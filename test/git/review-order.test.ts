@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { inReviewOrder } from '../../src/git/review-order.ts';
+import { inReviewOrder } from '../../src/git/workspace/review-order.ts';
 
 test('the source comes first, then tests, documents, change logs and lock files', () => {
   const order = [

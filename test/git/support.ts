@@ -4,7 +4,7 @@ import { beforeEach } from 'vitest';
 import { nameBase } from '../../src/git/base/trusted-branch.ts';
 import type { Snapshot } from '../../src/git/commit/work.ts';
 import { listTreeFiles } from '../../src/git/file-entries.ts';
-import { Mirrors } from '../../src/git/mirror.ts';
+import { Mirrors } from '../../src/git/remote/mirror.ts';
 import { createWorkspace } from '../../src/git/workspace/create-workspace.ts';
 import type { OpenWorkspaceRequest } from '../../src/git/workspace/open-request.ts';
 import {

@@ -3,7 +3,7 @@
 import { mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { Mirrors } from '../../src/git/mirror.ts';
+import { Mirrors } from '../../src/git/remote/mirror.ts';
 import { person, personPushes, taskFor } from '../agents/support.ts';
 import { agent, requestFor, useWorkspaces, workspacesIn } from './support.ts';
 

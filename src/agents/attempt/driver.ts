@@ -1,12 +1,10 @@
 /** Performs the steps that `progress/next-step.ts` chooses, and saves the progress. It decides nothing. */
 import type { AttemptResult } from '../attempt-result.ts';
 import type { ExecutorOutcome } from '../executors/executor.ts';
-import type { Review } from '../review/review.ts';
-import type { CheckHistory } from '../testing/check-history.ts';
-import { type Ending, type NextStep, nextStep } from './progress/next-step.ts';
-import type { At, Change, Check, Facts, Files, Progress, Turn, TurnRequest, Work } from './progress/progress.ts';
-import type { Clone } from './progress/read-turn.ts';
-import { type SavePoint, toSavePoint } from './progress/resume.ts';
+import { type Ending, type NextStep, nextStep } from '../progress/next-step.ts';
+import type { At, Change, Check, Facts, Files, Progress, Turn, TurnRequest, Work } from '../progress/progress.ts';
+import type { Clone } from '../progress/read-turn.ts';
+import { type SavePoint, toSavePoint } from '../progress/resume.ts';
 import {
   checked,
   committed,
@@ -21,7 +19,9 @@ import {
   turnRefused,
   turnStarted,
   withUnfinishedPaths,
-} from './progress/transitions.ts';
+} from '../progress/transitions.ts';
+import type { Review } from '../review/review.ts';
+import type { CheckHistory } from '../testing/check-history.ts';
 
 type Quota = Extract<ExecutorOutcome, { type: 'quota' }>;
 export type TurnOutcome =

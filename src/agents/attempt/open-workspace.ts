@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { messageOf } from '../../base/exit.ts';
 import { withRetries } from '../../base/retry.ts';
-import type { SavedCheckpoint } from '../../git/bundle.ts';
+import type { SavedCheckpoint } from '../../git/commit/bundle.ts';
 import type { OpenWorkspaceRequest } from '../../git/workspace/open-request.ts';
 import { listRetainedWorkspaces } from '../../git/workspace/retained/retained.ts';
 import { isHandover, type Job } from '../../protocol/agent.ts';
@@ -13,11 +13,11 @@ import type { TaskId } from '../../protocol/values/ids.ts';
 import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import { HostFaultError } from '../../sandbox/host-fault-error.ts';
 import { refusalCauseOf } from '../attempt-result.ts';
+import type { RunnerDeps, StepDeps } from '../context/deps.ts';
 import type { Executor } from '../executors/executor.ts';
 import type { PreflightResult } from '../publish/preflight.ts';
 import type { PublishedWork, Publisher } from '../publish/publisher.ts';
 import { openClone, type WorkingCopyContext } from '../testing/working-copies.ts';
-import type { RunnerDeps, StepDeps } from './deps.ts';
 
 export interface OpenWorkspaceDeps
   extends Pick<RunnerDeps, 'mirrors' | 'files' | 'backoffMs' | 'model'>,

@@ -2,14 +2,14 @@
 import { withRetries } from '../../base/retry.ts';
 import type { Forge } from '../../forge/forge.ts';
 import { GrantError } from '../../forge/other-repositories.ts';
+import { fetchOtherRepositories, isStillGranted, type OtherRepository } from '../../git/clone/other-repositories.ts';
 import { WorkspaceError } from '../../git/errors.ts';
-import { fetchOtherRepositories, isStillGranted, type OtherRepository } from '../../git/other-repositories.ts';
 import type { Job } from '../../protocol/agent.ts';
 import type { SavedWork } from '../../protocol/checkpoint.ts';
 import type { Task } from '../../protocol/record.ts';
 import { handoverOf } from '../../protocol/task/source.ts';
 import { watchKeyOf } from '../../protocol/watching/watch.ts';
-import type { RunnerDeps, StepDeps } from './deps.ts';
+import type { RunnerDeps, StepDeps } from '../context/deps.ts';
 
 type ReadAccessDeps = Pick<RunnerDeps, 'mirrors' | 'backoffMs' | 'watchOf'> &
   Pick<StepDeps, 'signal' | 'reportProgress'> & { readonly task: Task };

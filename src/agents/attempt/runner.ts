@@ -19,12 +19,12 @@ import type { RunId, TaskId } from '../../protocol/values/ids.ts';
 import { removeComposeProjects } from '../../sandbox/processes/containers.ts';
 import { ProcessTree } from '../../sandbox/processes/process-tree.ts';
 import { errorToAttemptResult, refusedResult } from '../attempt-result.ts';
+import { createRunnerDeps, type RunnerDeps } from '../context/deps.ts';
+import type { ReviewRequestHandler } from '../context/review-ports.ts';
+import type { AgentRunnerOptions } from '../context/runner-options.ts';
 import type { Executor } from '../executors/executor.ts';
-import type { ReviewRequestHandler } from '../review/ports.ts';
 import { reviewForPeer } from '../review/review-for-peer.ts';
 import { Attempt } from './attempt.ts';
-import { createRunnerDeps, type RunnerDeps } from './deps.ts';
-import type { AgentRunnerOptions } from './runner-options.ts';
 
 /** Minimum interval between log cleanups. */
 const pruneIntervalMs = 3_600_000;

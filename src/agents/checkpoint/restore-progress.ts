@@ -1,16 +1,16 @@
 /** Reads the progress that came with a workspace's checkpoint. */
 
+import { copiesKeyOf } from '../../git/clone/other-repositories.ts';
 import type { WorkSnapshot } from '../../git/commit/snapshot.ts';
 import { describeWorkProblem, workProblemPrompt } from '../../git/commit/work-problem.ts';
 import { readCommitField } from '../../git/git-queries.ts';
-import { readBranchTip } from '../../git/mirror.ts';
-import { copiesKeyOf } from '../../git/other-repositories.ts';
+import { readBranchTip } from '../../git/remote/mirror.ts';
 import { areOtherDigests, digestOf } from '../../protocol/task/commands-digest.ts';
 import type { TestCommands } from '../../protocol/task/test-commands.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
-import type { Files, Progress } from '../attempt/progress/progress.ts';
-import { afterPush, changeOf, isAgentDone, type Resumption, resume, withoutWork } from '../attempt/progress/resume.ts';
-import { restarted } from '../attempt/progress/transitions.ts';
+import type { Files, Progress } from '../progress/progress.ts';
+import { afterPush, changeOf, isAgentDone, type Resumption, resume, withoutWork } from '../progress/resume.ts';
+import { restarted } from '../progress/transitions.ts';
 import { type CheckpointPlace, readOlderProgress } from './older-versions.ts';
 import { circumstancesOf, readProgress, type SavedProgress } from './saved-progress.ts';
 

@@ -3,11 +3,11 @@ import { createHash, createHmac } from 'node:crypto';
 import { z } from 'zod';
 import { parseJsonAs } from '../../base/parse-json.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
-import { copiesKeyOf, type OtherRepository } from '../../git/other-repositories.ts';
+import { copiesKeyOf, type OtherRepository } from '../../git/clone/other-repositories.ts';
 import type { TaskBody } from '../../protocol/record.ts';
 import { isPlanning } from '../../protocol/task/source.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
-import { type Progress, progressSchema } from '../attempt/progress/progress.ts';
+import { type Progress, progressSchema } from '../progress/progress.ts';
 
 const savedProgressSchema = z.object({
   progress: progressSchema,

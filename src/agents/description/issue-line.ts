@@ -1,5 +1,5 @@
 /** The first line of a pull request says whether its merge closes the issue. */
-import { findMarkers } from '../prompt/markers.ts';
+import { findMarkers } from './markers.ts';
 
 /**
  * Takes the agent's marker `Part of #N.` out of its text, and keeps what follows on that line. `isPartial` says whether

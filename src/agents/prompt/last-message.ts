@@ -2,7 +2,7 @@
 import { clip } from '../../base/lines.ts';
 import type { AgentText } from '../../forge/text/replies.ts';
 import { Limits } from '../../protocol/values/limits.ts';
-import { findMarkers, type Marker } from './markers.ts';
+import { findMarkers, type Marker } from '../description/markers.ts';
 
 export const questionPrefix = 'QUESTION:';
 export const answerPrefix = 'NOTHING TO DO:';

@@ -2,7 +2,7 @@ import { withRetries } from '../../base/retry.ts';
 import { findCommitForEvent } from '../../forge/git/branches.ts';
 import { WorkspaceError } from '../../git/errors.ts';
 import { isAncestor } from '../../git/git-queries.ts';
-import type { Mirror } from '../../git/mirror.ts';
+import type { Mirror } from '../../git/remote/mirror.ts';
 import { listUnjudged } from '../../project/judge/retest.ts';
 import { createVerdict, holdCauseOfVerdict, toVerifiedFlag } from '../../project/judge/verdict.ts';
 import type { ExistingBranch } from '../../protocol/task/source.ts';

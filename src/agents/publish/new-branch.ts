@@ -9,7 +9,7 @@ import {
   matchReplies,
 } from '../../forge/text/replies.ts';
 import { WorkspaceError } from '../../git/errors.ts';
-import { type Mirror, readBranchTip } from '../../git/mirror.ts';
+import { type Mirror, readBranchTip } from '../../git/remote/mirror.ts';
 import { holdCauseOfVerdict, toVerifiedFlag } from '../../project/judge/verdict.ts';
 import type { TaskResult } from '../../protocol/state.ts';
 import { candidateBranchesOf } from '../../protocol/task/branch-names.ts';

@@ -4,7 +4,7 @@ import { workaroundFor } from '../../forge/git/refusal.ts';
 import type { SealedSnapshot } from '../../git/commit/work.ts';
 import { createWorkflowsOnlyError, type ExcludedChanges } from '../../git/commit/workflows.ts';
 import { countChangedLines, findMergeBase } from '../../git/git-queries.ts';
-import { readBranchTip } from '../../git/mirror.ts';
+import { readBranchTip } from '../../git/remote/mirror.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
 import type { FetchResult } from '../../git/workspace/workspace-context.ts';
 import type { Task } from '../../protocol/record.ts';

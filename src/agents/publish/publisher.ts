@@ -2,7 +2,7 @@ import { withRetries } from '../../base/retry.ts';
 import type { BranchTip, Forge } from '../../forge/forge.ts';
 import type { CommitChecks } from '../../git/commit/commit.ts';
 import type { SealedSnapshot } from '../../git/commit/work.ts';
-import type { Mirror } from '../../git/mirror.ts';
+import type { Mirror } from '../../git/remote/mirror.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
 import type { FetchResult } from '../../git/workspace/workspace-context.ts';
 import { createVerdict } from '../../project/judge/verdict.ts';

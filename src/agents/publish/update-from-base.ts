@@ -5,7 +5,7 @@ import { commitTree, type GitIdentity } from '../../git/commit/commit.ts';
 import { tryMerge } from '../../git/commit/merge.ts';
 import type { Snapshot } from '../../git/commit/work.ts';
 import { findMergeBase, readCommitField } from '../../git/git-queries.ts';
-import { readBranchTip } from '../../git/mirror.ts';
+import { readBranchTip } from '../../git/remote/mirror.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 

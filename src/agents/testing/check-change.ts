@@ -1,8 +1,8 @@
 import { findLargeNewFolders } from '../../git/commit/checks/large-folders.ts';
 import { findFilesWithMirror } from '../../git/commit/checks/registry-mirrors.ts';
 import type { Snapshot } from '../../git/commit/work.ts';
-import { inReviewOrder } from '../../git/review-order.ts';
 import { findEntryInRelease } from '../../git/workspace/merging/released-entry.ts';
+import { inReviewOrder } from '../../git/workspace/review-order.ts';
 import { createVerdict, skipsOldTests, type Verdict } from '../../project/judge/verdict.ts';
 import { addOtherRepositories } from '../../project/read/needed-repositories.ts';
 import { findNotableChanges, withoutOtherManifestEdits } from '../../project/read/notable-changes.ts';

@@ -7,7 +7,7 @@ import type { WorkingCopyTarget } from '../../git/workspace/working-copies.ts';
 import type { Pipeline } from '../../project/pipeline.ts';
 import { readPipeline } from '../../project/read/read-pipeline.ts';
 import type { TestEdit } from '../../project/read/test-edits.ts';
-import type { StepDeps } from '../attempt/deps.ts';
+import type { StepDeps } from '../context/deps.ts';
 import { toPipelineRequest, type WorkingCopyContext } from './working-copies.ts';
 
 const blobIdOf = (text: string): string =>

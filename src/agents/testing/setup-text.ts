@@ -7,7 +7,7 @@ import type { SetupStep } from '../../project/run/setup/installer.ts';
 import type { LendResult } from '../../project/run/setup/lend.ts';
 import type { ShellEvent } from '../../project/run/shell/shell.ts';
 import { formatElapsed } from '../../sandbox/limits/time-limits.ts';
-import type { StepDeps } from '../attempt/deps.ts';
+import type { StepDeps } from '../context/deps.ts';
 
 /** Maximum number of characters of a failed setup step's output in the agent's prompt. */
 const maxOutputTailLength = 1_000;

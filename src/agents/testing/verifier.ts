@@ -16,7 +16,7 @@ import { openStartingCommit, type StartingCommit } from '../../project/run/start
 import { verifyChange } from '../../project/run/verify.ts';
 import { isPlanning } from '../../protocol/task/source.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
-import type { StepDeps } from '../attempt/deps.ts';
+import type { StepDeps } from '../context/deps.ts';
 import { meshLogEvent } from '../executors/cli/output.ts';
 import { changesOnlyChecksFile, verifyChecksFile } from './checks-file.ts';
 import type { CommitReader } from './commit-reader.ts';

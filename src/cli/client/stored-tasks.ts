@@ -5,7 +5,7 @@
 import { existsSync } from 'node:fs';
 import { cp } from 'node:fs/promises';
 import { join } from 'node:path';
-import { AttemptLogs } from '../../agents/attempt/reporting/attempt-log.ts';
+import { AttemptLogs } from '../../agents/context/attempt-log.ts';
 import { createTempFolder } from '../../base/files/temp-folder.ts';
 import { CheckpointFolder } from '../../peer/checkpoints/folder.ts';
 import type { TaskView } from '../../peer/core/step/io.ts';

@@ -1,5 +1,5 @@
 import { mkdir, rmdir } from 'node:fs/promises';
-import { readGitIdentity } from '../../agents/publish/identity.ts';
+import { readGitIdentity } from '../../agents/context/identity.ts';
 import { entryFor, isNameOf } from '../../agents/settings/lookup.ts';
 import { readNamesWithOrigin } from '../../agents/settings/origin-names.ts';
 import { resolveRepositorySettings } from '../../agents/settings/repository-settings.ts';

@@ -1,5 +1,5 @@
 import { Runner } from '../../agents/attempt/runner.ts';
-import { readGitIdentity } from '../../agents/publish/identity.ts';
+import { readGitIdentity } from '../../agents/context/identity.ts';
 import { readNamesWithOrigin } from '../../agents/settings/origin-names.ts';
 import { cleanUp, setUndeletableFolder } from '../../base/files/remove.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
@@ -7,7 +7,7 @@ import { secrets } from '../../base/secrets/secrets.ts';
 import { createIdleCoresMeter } from '../../base/systems/idle-cores.ts';
 import { createForgeResolver, openForge } from '../../forge/open.ts';
 import { freeBytesOf, freeBytesSyncOf } from '../../git/disk-space.ts';
-import { setTraceFolder } from '../../git/remote/failure.ts';
+import { setTraceFolder } from '../../git/failure.ts';
 import { CheckpointFolder } from '../../peer/checkpoints/folder.ts';
 import type { Log } from '../../peer/driver.ts';
 import type { Home } from '../../peer/home/home.ts';

@@ -4,7 +4,7 @@ import { maxTextLength } from '../../agents/description/section.ts';
 import { withNotices } from '../../agents/description/update-text.ts';
 import { clip } from '../../base/lines.ts';
 import { toTarget } from '../../forge/text/markdown/rewrite.ts';
-import { restoreFolder } from '../../git/bundle.ts';
+import { restoreFolder } from '../../git/commit/bundle.ts';
 import { type BundlePack, importPack } from '../../git/local/bundle-pack.ts';
 import type { RouteReply } from '../../peer/control/routes.ts';
 

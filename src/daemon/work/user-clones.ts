@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { IdentitySource } from '../../agents/publish/identity.ts';
+import type { IdentitySource } from '../../agents/context/identity.ts';
 import { isFolder } from '../../base/files/inspect.ts';
 import type { Environment, ProcessContext } from '../../base/process-context.ts';
 import { forgeAddress } from '../../forge/http/address.ts';

@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { createTempFolder } from '../../base/files/temp-folder.ts';
 import { parseReviewTrailer, parseVerifyTrailer } from '../../git/commit/commit.ts';
 import { GitError, type GitErrorCode, type GitRemote, git } from '../../git/git.ts';
-import { initBare } from '../../git/mirror.ts';
+import { initBare } from '../../git/remote/mirror.ts';
 import { type CommitId, commitIdSchema, taskIdSchema } from '../../protocol/values/ids.ts';
 import type { BranchTip, PushRequest, PushResult } from '../forge.ts';
 import { parsePushRejection, remedyFor } from './refusal.ts';

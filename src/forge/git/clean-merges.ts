@@ -3,7 +3,7 @@ import { createTempFolder } from '../../base/files/temp-folder.ts';
 import { tryMerge } from '../../git/commit/merge.ts';
 import { type GitRemote, git, quietFetchArgs } from '../../git/git.ts';
 import { findMergeBases, gitOutput, isAncestor } from '../../git/git-queries.ts';
-import { initBare } from '../../git/mirror.ts';
+import { initBare } from '../../git/remote/mirror.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import type { Pull } from '../reviews.ts';
 

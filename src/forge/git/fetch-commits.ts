@@ -1,5 +1,5 @@
 import { type GitOptions, type GitRemote, git, quietFetchArgs } from '../../git/git.ts';
-import { initBare } from '../../git/mirror.ts';
+import { initBare } from '../../git/remote/mirror.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 
 const timeoutMs = 5 * 60_000;

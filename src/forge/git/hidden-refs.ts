@@ -1,7 +1,7 @@
 import { cleanUp } from '../../base/files/remove.ts';
 import { createTempFolder } from '../../base/files/temp-folder.ts';
 import { GitError, type GitRemote, git, quietFetchArgs } from '../../git/git.ts';
-import { initBare } from '../../git/mirror.ts';
+import { initBare } from '../../git/remote/mirror.ts';
 import { type CommitId, commitIdSchema, type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { swapRef } from './branches.ts';
 

@@ -7,8 +7,8 @@
  * without a new word, such as two swapped arguments, can be lost unnoticed. So can the content of a binary or large file.
  */
 import { isLockFile } from '../../base/lock-files.ts';
-import { isDocument } from '../../git/review-order.ts';
 import { isChangeLog } from '../../git/workspace/merging/change-log.ts';
+import { isDocument } from '../../git/workspace/review-order.ts';
 import type { FileDiff, Hunk, RepairDiffs } from './repair-diffs.ts';
 
 export type RepairKind = 'conflict' | 'checks';

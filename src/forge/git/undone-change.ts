@@ -1,7 +1,7 @@
 import { createTempFolder } from '../../base/files/temp-folder.ts';
+import { isManifest } from '../../git/commit/staging/manifests.ts';
 import type { GitOptions, GitRemote } from '../../git/git.ts';
 import { gitList, readCommitFile } from '../../git/git-queries.ts';
-import { isManifest } from '../../git/manifests.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { fetchCommits } from './fetch-commits.ts';
 

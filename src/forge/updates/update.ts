@@ -6,7 +6,7 @@
  */
 import { basename } from 'node:path/posix';
 import { lockFileNames } from '../../git/commit/staging/lock-files.ts';
-import { isManifest } from '../../git/manifests.ts';
+import { isManifest } from '../../git/commit/staging/manifests.ts';
 
 /** A line that sets a version. */
 export interface VersionLine {

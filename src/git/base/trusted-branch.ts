@@ -1,10 +1,10 @@
 import { isAbsolute, join } from 'node:path';
 import { exists } from '../../base/files/inspect.ts';
+import { copiesKeyOf, type OtherRepository } from '../clone/other-repositories.ts';
 import { type GitFileEntry, isGitlink } from '../file-entries.ts';
 import type { GitRemote } from '../git.ts';
-import type { Mirror } from '../mirror.ts';
-import { copiesKeyOf, type OtherRepository } from '../other-repositories.ts';
 import { readRemoteBranches } from '../remote/branches.ts';
+import type { Mirror } from '../remote/mirror.ts';
 import type { BaseKey } from './bases.ts';
 
 /** A repository that has just been fetched, and what the task may read beside it. */

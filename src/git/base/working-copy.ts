@@ -4,8 +4,15 @@ import { exists } from '../../base/files/inspect.ts';
 import { copyRegularFile } from '../../base/files/regular-file.ts';
 import { cleanUp, removeFolder } from '../../base/files/remove.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
-import { checkOutBranch, cloneGitOptions, cloneMirror } from '../clone.ts';
-import { hasGitFolder } from '../commit/clone-refs.ts';
+import { checkOutBranch, cloneGitOptions, cloneMirror } from '../clone/clone.ts';
+import {
+  copiesKeyOf,
+  copyOtherRepositories,
+  linkOtherRepositories,
+  type OtherRepository,
+} from '../clone/other-repositories.ts';
+import { type ClonedSubmodules, cloneSubmodules } from '../clone/submodules.ts';
+import { hasGitFolder } from '../clone-refs.ts';
 import type { GitIdentity } from '../commit/commit.ts';
 import { writeDefaultExcludes } from '../commit/staging/default-excludes.ts';
 import { markUnmodified, untouchedMtime } from '../commit/staging/unmodified.ts';
@@ -22,14 +29,7 @@ import {
 import { attemptPaths } from '../folders.ts';
 import { type GitRemote, git } from '../git.ts';
 import { fetchById, gitOutput, isAncestor } from '../git-queries.ts';
-import type { Mirrors } from '../mirror.ts';
-import {
-  copiesKeyOf,
-  copyOtherRepositories,
-  linkOtherRepositories,
-  type OtherRepository,
-} from '../other-repositories.ts';
-import { type ClonedSubmodules, cloneSubmodules } from '../submodules.ts';
+import type { Mirrors } from '../remote/mirror.ts';
 import type { BaseState, SaveRequest } from './base.ts';
 import type { BaseLease } from './bases.ts';
 import { cleanClone } from './clean.ts';

@@ -5,7 +5,7 @@ import { lstatOrNull } from '../../base/files/inspect.ts';
 import { type CommitId, commitIdSchema } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { gitOutput } from '../git-queries.ts';
-import { initBare } from '../mirror.ts';
+import { initBare } from '../remote/mirror.ts';
 
 export interface FolderRequest {
   /** The peer's private bare repository. Created if it does not exist. */

@@ -5,7 +5,7 @@ import { WorkspaceError } from '../errors.ts';
 import type { GitFileEntry } from '../file-entries.ts';
 import { GitError, type GitOptions, git } from '../git.ts';
 import { gitOutput } from '../git-queries.ts';
-import { initBare } from '../mirror.ts';
+import { initBare } from '../remote/mirror.ts';
 import type { LentFile } from './checks/leaks.ts';
 import type { Artifacts } from './staging/artifacts.ts';
 

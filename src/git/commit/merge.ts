@@ -1,10 +1,10 @@
 import { mkdir, mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { CommitId } from '../../protocol/values/ids.ts';
-import { withoutContentConversion } from '../bundle.ts';
 import { addToIndex, listIndexFiles, listTreeFiles, removeFromIndex, withWorkTree } from '../file-entries.ts';
 import { git } from '../git.ts';
 import { findMergeBases, gitOutput, gitSucceeds, independentCommits } from '../git-queries.ts';
+import { withoutContentConversion } from './bundle.ts';
 import { commitTree, type GitIdentity, type NewCommit } from './commit.ts';
 import { listCommits } from './history.ts';
 import type { CommittedWork } from './work.ts';

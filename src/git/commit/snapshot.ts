@@ -3,13 +3,13 @@ import { join } from 'node:path';
 import { clip } from '../../base/lines.ts';
 import { FileList } from '../../ecosystems/file-list.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
+import { hasGitFolder, hasMovedOnlyByCommits, readHead } from '../clone-refs.ts';
 import { WorkspaceError } from '../errors.ts';
 import { changedPaths, diffFromAllParents, diffTrees, removeFromIndex, type TreeDiffEntry } from '../file-entries.ts';
 import { git } from '../git.ts';
 import { gitOutput, readCommitField, readCommitFile } from '../git-queries.ts';
 import { findLargeNewFolders } from './checks/large-folders.ts';
 import { readTextChanges } from './checks/text-changes.ts';
-import { hasGitFolder, hasMovedOnlyByCommits, readHead } from './clone-refs.ts';
 import { commitTree, keepCoAuthor, stripMeshTrailers, trailersOf } from './commit.ts';
 import { emptyHistory, readHistory } from './history.ts';
 import {

@@ -10,6 +10,7 @@ import { dirname, join, relative, sep } from 'node:path';
 import { z } from 'zod';
 import { limitList } from '../../base/console-text.ts';
 import { inlineCode } from '../../base/lines.ts';
+import { type CommitTip, readTips, readWorktrees, type Worktree } from '../clone-refs.ts';
 import {
   changedPaths,
   diffTrees,
@@ -21,7 +22,6 @@ import {
 import { GitError, type GitOptions, git } from '../git.ts';
 import { findMergeBase, gitBytes, gitOutput, gitOutputOrNull, joinNul, readCommitFile } from '../git-queries.ts';
 import { findSubmoduleEdits } from './checks/submodule-edits.ts';
-import { type CommitTip, readTips, readWorktrees, type Worktree } from './clone-refs.ts';
 import { publishGitOptions, type ReadWorkRequest } from './import.ts';
 import type { Work } from './work.ts';
 

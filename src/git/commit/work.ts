@@ -1,7 +1,7 @@
 import type { CommitId } from '../../protocol/values/ids.ts';
+import type { Head } from '../clone-refs.ts';
 import type { GitFileEntry } from '../file-entries.ts';
 import type { GitOptions } from '../git.ts';
-import type { Head } from './clone-refs.ts';
 import type { CommitMetadata } from './commit.ts';
 import type { ReadWorkRequest } from './import.ts';
 import type { IndexBase } from './staging/agent-index.ts';

@@ -3,7 +3,7 @@ import { open } from 'node:fs/promises';
 import { pipeline } from 'node:stream/promises';
 import { usageError } from '../../base/exit.ts';
 import { type CommitId, commitIdSchema } from '../../protocol/values/ids.ts';
-import { outputRef, sessionRef, workRef } from '../bundle.ts';
+import { outputRef, sessionRef, workRef } from '../commit/bundle.ts';
 import { type GitOptions, git } from '../git.ts';
 
 /** A git bundle with a task's saved work, split into its packfile and its header fields. */

@@ -2,7 +2,7 @@
 import { isAbsolute } from 'node:path';
 import { lstatOrNull } from '../../base/files/inspect.ts';
 import { type CommitId, commitIdSchema } from '../../protocol/values/ids.ts';
-import { readRepositoryHead } from '../commit/clone-refs.ts';
+import { readRepositoryHead } from '../clone-refs.ts';
 import { WorkspaceError } from '../errors.ts';
 import { type GitOptions, type GitRemote, git } from '../git.ts';
 

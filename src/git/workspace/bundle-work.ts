@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { DisposeStack } from '../../base/files/dispose-stack.ts';
 import { cleanUp } from '../../base/files/remove.ts';
 import { Limits } from '../../protocol/values/limits.ts';
-import { packCheckpoint } from '../bundle.ts';
+import { packCheckpoint } from '../commit/bundle.ts';
 import { describeLeak, findFirstLeaks } from '../commit/checks/leaks.ts';
 import { commitFolder } from '../commit/commit-folder.ts';
 import { borrowObjects } from '../commit/objects.ts';

@@ -3,7 +3,7 @@ import { resultBranchOf } from '../../protocol/task/branch-names.ts';
 import { onlyResolvesConflict } from '../../protocol/task/conflict.ts';
 import { existingBranchOf } from '../../protocol/task/source.ts';
 import { shortTaskId } from '../../protocol/values/short-ids.ts';
-import { resolveTaskFolder } from '../clone.ts';
+import { resolveTaskFolder } from '../clone/clone.ts';
 import { listFilters } from '../commit/checks/filters.ts';
 import { withAttribution } from '../commit/commit.ts';
 import { readCommitConventions } from '../commit/sign-off.ts';

@@ -1,7 +1,7 @@
 import { realpath, writeFile } from 'node:fs/promises';
 import { join, sep } from 'node:path';
 import { cleanUp } from '../../base/files/remove.ts';
-import { readWorktrees } from '../commit/clone-refs.ts';
+import { readWorktrees } from '../clone-refs.ts';
 import { copyIndex } from '../commit/staging/agent-index.ts';
 import { writeDefaultExcludes } from '../commit/staging/default-excludes.ts';
 import { listIndexFiles, withWorkTree } from '../file-entries.ts';

@@ -1,7 +1,7 @@
 import { mkdir } from 'node:fs/promises';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import type { AttemptPaths } from '../../sandbox/sandbox.ts';
-import { cloneGitOptions, cloneMirror } from '../clone.ts';
+import { cloneGitOptions, cloneMirror } from '../clone/clone.ts';
 import { addToIndex, type GitFileEntry, listTreeFiles } from '../file-entries.ts';
 import { attemptPaths } from '../folders.ts';
 import { git } from '../git.ts';

@@ -1,13 +1,13 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { cleanUp } from '../../base/files/remove.ts';
-import { readSavedProgress, type SavedCheckpoint, unpackCheckpoint } from '../bundle.ts';
+import { readSavedProgress, type SavedCheckpoint, unpackCheckpoint } from '../commit/bundle.ts';
 import { readCheckTrailers } from '../commit/commit.ts';
 import { rethrowAsBadResult } from '../commit/import.ts';
 import { changedPaths } from '../file-entries.ts';
 import { attemptPaths } from '../folders.ts';
 import type { GitOptions } from '../git.ts';
-import { fetchCommit, type Mirror } from '../mirror.ts';
+import { fetchCommit, type Mirror } from '../remote/mirror.ts';
 import type { OpenWorkspaceRequest } from './open-request.ts';
 import { packRetainedWork } from './retained/pack-retained.ts';
 import { checkOutStartPoint, findStartPoint, type StartPoint } from './start-point.ts';

@@ -1,5 +1,5 @@
 import type { TaskId } from '../../protocol/values/ids.ts';
-import type { SavedCheckpoint } from '../bundle.ts';
+import type { SavedCheckpoint } from '../commit/bundle.ts';
 import type { GitRemote } from '../git.ts';
 import type { Attempt } from './workspace-context.ts';
 

@@ -5,8 +5,8 @@ import { resultBranchOf } from '../../protocol/task/branch-names.ts';
 import { existingBranchOf, handoverOf } from '../../protocol/task/source.ts';
 import { type CommitId, commitIdSchema } from '../../protocol/values/ids.ts';
 import { shortTaskId } from '../../protocol/values/short-ids.ts';
-import type { SavedCheckpoint } from '../bundle.ts';
-import { cloneGitOptions } from '../clone.ts';
+import { cloneGitOptions } from '../clone/clone.ts';
+import type { SavedCheckpoint } from '../commit/bundle.ts';
 import { type GitIdentity, isUnfinishedCommit } from '../commit/commit.ts';
 import { listCommits, readHistory } from '../commit/history.ts';
 import { mergeMessageOf, rebaseWork, tryMerge } from '../commit/merge.ts';
@@ -16,8 +16,8 @@ import { WorkspaceError } from '../errors.ts';
 import { changedPaths } from '../file-entries.ts';
 import { type GitOptions, git } from '../git.ts';
 import { fetchById, findMergeBases, gitList, gitOutput, gitSucceeds, hasCommit, isAncestor } from '../git-queries.ts';
-import { findForcePushedTip, type Mirror } from '../mirror.ts';
 import type { Base } from '../remote/branches.ts';
+import { findForcePushedTip, type Mirror } from '../remote/mirror.ts';
 import { noMerge, resolveRoutineConflicts, type StartingMerge } from './merging/routine-merge.ts';
 
 /**

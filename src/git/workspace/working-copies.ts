@@ -6,13 +6,13 @@ import type { AttemptPaths } from '../../sandbox/sandbox.ts';
 import type { BaseKey } from '../base/bases.ts';
 import type { FetchedRepository } from '../base/trusted-branch.ts';
 import { openWorkingCopy, type WorkingCopy, type WorkingCopyRequest } from '../base/working-copy.ts';
-import type { SavedCheckpoint } from '../bundle.ts';
-import { cloneFolderName } from '../clone.ts';
+import { cloneFolderName } from '../clone/clone.ts';
+import { otherFoldersOf } from '../clone/other-repositories.ts';
+import type { SavedCheckpoint } from '../commit/bundle.ts';
 import type { GitIdentity } from '../commit/commit.ts';
 import { listTreeFiles } from '../file-entries.ts';
 import { attemptPaths } from '../folders.ts';
 import { findMergeBase, isAncestor } from '../git-queries.ts';
-import { otherFoldersOf } from '../other-repositories.ts';
 import type { WorkingCopyFolder, Workspaces } from './workspaces.ts';
 
 /** A commit that a working copy can be opened at. */

@@ -2,15 +2,15 @@ import type { Task } from '../../protocol/record.ts';
 import { resultBranchOf } from '../../protocol/task/branch-names.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import type { WorkingCopy } from '../base/working-copy.ts';
-import type { PackedCheckpoint } from '../bundle.ts';
+import type { OtherRepository } from '../clone/other-repositories.ts';
+import type { ClonedSubmodules } from '../clone/submodules.ts';
+import type { PackedCheckpoint } from '../commit/bundle.ts';
 import type { CoAuthor, CommitChecks, GitIdentity } from '../commit/commit.ts';
 import type { CommitConventions } from '../commit/sign-off.ts';
 import type { CommittedWork } from '../commit/work.ts';
 import type { GitFileEntry } from '../file-entries.ts';
 import type { GitRemote } from '../git.ts';
-import type { Mirror } from '../mirror.ts';
-import type { OtherRepository } from '../other-repositories.ts';
-import type { ClonedSubmodules } from '../submodules.ts';
+import type { Mirror } from '../remote/mirror.ts';
 import type { StartPoint } from './start-point.ts';
 
 /** The attempt that a workspace is for. */

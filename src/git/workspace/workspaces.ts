@@ -8,7 +8,7 @@ import { type BaseKey, type BaseLease, Bases } from '../base/bases.ts';
 import { freeBytesOf } from '../disk-space.ts';
 import { removeFolderInBackground } from '../folders.ts';
 import { GitError, type GitRemote } from '../git.ts';
-import type { Mirror, Mirrors } from '../mirror.ts';
+import type { Mirror, Mirrors } from '../remote/mirror.ts';
 import { readArtifacts, readAttemptRecord } from './attempt-record.ts';
 import { listRetainedWorkspaces, pruneRetainedWorkspaces, retainWorkspace } from './retained/retained.ts';
 import { hasUnsavedWork } from './retained/unsaved.ts';

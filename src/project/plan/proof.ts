@@ -1,8 +1,8 @@
 /** Whether the change's tests would have caught what it fixes. It is told to reviewers, and never decides anything. */
 import { basename } from 'node:path';
 import { ecosystems, isTestFile } from '../../ecosystems/table.ts';
-import { isDocument } from '../../git/review-order.ts';
 import { isChangeLog } from '../../git/workspace/merging/change-log.ts';
+import { isDocument } from '../../git/workspace/review-order.ts';
 import { listErrors } from '../judge/failures.ts';
 import { isOwnFailure } from '../judge/old-tests.ts';
 import { chooseStrategies, countBefore, countOf, stepsOf } from '../judge/suite.ts';

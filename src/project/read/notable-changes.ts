@@ -4,7 +4,7 @@ import { parseJsonAs } from '../../base/parse-json.ts';
 import { isInForeignFolder } from '../../ecosystems/folders.ts';
 import { ecosystems, isManifestOf, isTestFile } from '../../ecosystems/table.ts';
 import type { Tree } from '../../ecosystems/tree.ts';
-import { isManifest } from '../../git/manifests.ts';
+import { isManifest } from '../../git/commit/staging/manifests.ts';
 import type { NotableChanges } from '../../protocol/result-details.ts';
 import { isProse } from '../pipeline.ts';
 

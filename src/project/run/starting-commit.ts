@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { ecosystems, isManifestOf } from '../../ecosystems/table.ts';
-import { copiesKeyOf, type OtherRepository } from '../../git/other-repositories.ts';
+import { copiesKeyOf, type OtherRepository } from '../../git/clone/other-repositories.ts';
 import { digestOf } from '../../protocol/task/commands-digest.ts';
 import { formatRepository, type Repository } from '../../protocol/task/repository.ts';
 import type { TestCommands } from '../../protocol/task/test-commands.ts';

@@ -1,7 +1,7 @@
 import { readdirSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, test, vi } from 'vitest';
-import { AttemptLogs } from '../../../src/agents/attempt/reporting/attempt-log.ts';
+import { AttemptLogs } from '../../../src/agents/context/attempt-log.ts';
 import type { LogChunk } from '../../../src/protocol/agent.ts';
 import type { TaskId } from '../../../src/protocol/values/ids.ts';
 import { useFolder } from '../support.ts';

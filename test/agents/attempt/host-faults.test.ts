@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import type { AgentRunnerOptions } from '../../../src/agents/attempt/runner-options.ts';
+import type { AgentRunnerOptions } from '../../../src/agents/context/runner-options.ts';
 import type { Executor, ExecutorContext, ExecutorEvent } from '../../../src/agents/executors/executor.ts';
 import type { Job } from '../../../src/protocol/agent.ts';
 import { usePc } from '../pc.ts';

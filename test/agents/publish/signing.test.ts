@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { appendFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { readGitIdentity } from '../../../src/agents/publish/identity.ts';
+import { readGitIdentity } from '../../../src/agents/context/identity.ts';
 import { findIdentitySource, rememberClone } from '../../../src/daemon/work/user-clones.ts';
 import { meshIdentity } from '../../../src/git/commit/commit.ts';
 import { useFolder } from '../support.ts';

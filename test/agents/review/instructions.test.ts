@@ -4,7 +4,7 @@
 import { readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
-import type { AgentRunnerOptions } from '../../../src/agents/attempt/runner-options.ts';
+import type { AgentRunnerOptions } from '../../../src/agents/context/runner-options.ts';
 import { CommandExecutor } from '../../../src/agents/executors/command.ts';
 import type { Task } from '../../../src/protocol/record.ts';
 import { usePc } from '../pc.ts';

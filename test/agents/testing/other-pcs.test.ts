@@ -2,7 +2,7 @@
 // @module-tag promise (a change that any PC's test command rejects is not verified)
 
 import { beforeEach, describe, expect, it, vi } from 'vitest';
-import type { AgentRunnerOptions } from '../../../src/agents/attempt/runner-options.ts';
+import type { AgentRunnerOptions } from '../../../src/agents/context/runner-options.ts';
 import type { Job } from '../../../src/protocol/agent.ts';
 import type { SharedSettings } from '../../../src/protocol/mesh/shared-settings.ts';
 import type { TaskBody } from '../../../src/protocol/record.ts';

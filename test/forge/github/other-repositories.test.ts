@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { createForgeResolver } from '../../../src/forge/open.ts';
-import { Mirrors } from '../../../src/git/mirror.ts';
-import { fetchOtherRepositories } from '../../../src/git/other-repositories.ts';
+import { fetchOtherRepositories } from '../../../src/git/clone/other-repositories.ts';
+import { Mirrors } from '../../../src/git/remote/mirror.ts';
 import { useFolder } from '../../agents/support.ts';
 import { startFakeGitHub } from '../../support/fake-github/server.ts';
 import { branchesOf, makeBareRepository } from '../../support/git/repository.ts';

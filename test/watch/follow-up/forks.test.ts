@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { PullRequestForge } from '../../../src/forge/pull-request-forge.ts';
-import { Mirrors } from '../../../src/git/mirror.ts';
+import { Mirrors } from '../../../src/git/remote/mirror.ts';
 import { type CommitId, type WallMs, wallMs } from '../../../src/protocol/values/ids.ts';
 import { Follower } from '../../../src/watch/follow-up/follower.ts';
 import { findPushObstacle } from '../../../src/watch/follow-up/open-pull.ts';

@@ -1,8 +1,8 @@
 import { stripControlCharacters } from '../../../base/lines.ts';
 import type { AgentReport } from '../../../protocol/agent.ts';
+import type { AttemptLog } from '../../context/attempt-log.ts';
 import type { ExecutorEvent } from '../../executors/executor.ts';
 import type { Reserve } from '../../settings/attempt-settings.ts';
-import type { AttemptLog } from './attempt-log.ts';
 import { UsageReporter } from './attempt-usage.ts';
 import { ProgressThrottle } from './progress.ts';
 

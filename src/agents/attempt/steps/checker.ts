@@ -6,11 +6,11 @@ import { existingBranchOf } from '../../../protocol/task/source.ts';
 import type { CommitId } from '../../../protocol/values/ids.ts';
 import type { Checkpointer } from '../../checkpoint/checkpointer.ts';
 import { toFiles } from '../../checkpoint/restore-progress.ts';
+import type { Change, Files, Progress } from '../../progress/progress.ts';
 import { createConflictVerdict, mergeBaseIntoFiles } from '../../testing/base-branch.ts';
 import { checkChange, readChange } from '../../testing/check-change.ts';
 import { listLogLines } from '../../testing/verdict-text.ts';
 import type { AttemptPorts, SaveFirst } from '../driver.ts';
-import type { Change, Files, Progress } from '../progress/progress.ts';
 import { routineMergeText } from './routine-merge.ts';
 import type { Workbench } from './workbench.ts';
 

@@ -5,12 +5,12 @@ import { describeStrandedWork, type StrandedPaths } from '../../../git/commit/st
 import { listTreeFiles } from '../../../git/file-entries.ts';
 import { toFiles } from '../../checkpoint/restore-progress.ts';
 import { readTextChange } from '../../description/present-text.ts';
+import type { At, Facts } from '../../progress/progress.ts';
+import { type Clone, mayBePlan, mayBePublished } from '../../progress/read-turn.ts';
 import { hasNothingToDo } from '../../prompt/last-message.ts';
 import { hasCommitHook, runCommitHook } from '../../testing/commit-hook.ts';
-import type { AttemptResources } from '../deps.ts';
 import type { AttemptPorts } from '../driver.ts';
-import type { At, Facts } from '../progress/progress.ts';
-import { type Clone, mayBePlan, mayBePublished } from '../progress/read-turn.ts';
+import type { AttemptResources } from './open-attempt.ts';
 import type { Workbench } from './workbench.ts';
 
 const maxListedPaths = 100;

@@ -2,7 +2,11 @@ import { relative, resolve } from 'node:path';
 import { isHandover, type Job } from '../../../protocol/agent.ts';
 import { isPlanning } from '../../../protocol/task/source.ts';
 import type { Checkpointer } from '../../checkpoint/checkpointer.ts';
+import type { AgentRuns } from '../../context/agent-runs.ts';
+import { createAgentPathShortener, withShortDescription } from '../../context/short-paths.ts';
 import type { Executor, ExecutorOutcome } from '../../executors/executor.ts';
+import type { At, Progress, Turn, TurnRequest, Work } from '../../progress/progress.ts';
+import type { SavePoint } from '../../progress/resume.ts';
 import { buildDiscrepancyPrompt, describeDiscrepancies } from '../../prompt/discrepancies.ts';
 import { fromProgramOutput } from '../../prompt/last-message.ts';
 import {
@@ -22,13 +26,9 @@ import { buildRemarksPrompt } from '../../review/remarks.ts';
 import { withModelAfterFailure } from '../../specialists/model.ts';
 import { bringInBaseBranch } from '../../testing/base-branch.ts';
 import { buildFixTestsPrompt } from '../../testing/verdict-text.ts';
-import type { AgentRuns } from '../agent-runs.ts';
 import type { TurnOutcome } from '../driver.ts';
 import type { Notes } from '../notes.ts';
-import type { At, Progress, Turn, TurnRequest, Work } from '../progress/progress.ts';
-import type { SavePoint } from '../progress/resume.ts';
 import type { Briefing } from './briefing.ts';
-import { createAgentPathShortener, withShortDescription } from './short-paths.ts';
 import { TurnLimit } from './turn-limit.ts';
 import type { Workbench } from './workbench.ts';
 

@@ -18,6 +18,7 @@ import { type AttemptResult, askedResult, failedResult, refusedResult, withSumma
 import { restoreFindings } from '../../checkpoint/restore-progress.ts';
 import { noOutput, readOutput } from '../../description/output.ts';
 import { readTextChange } from '../../description/present-text.ts';
+import type { At, Change, Work } from '../../progress/progress.ts';
 import { toOmissionFindings } from '../../publish/omissions.ts';
 import { publishWork } from '../../publish/publish-work.ts';
 import type { Findings, PublishedWork, PublishOutcome } from '../../publish/publisher.ts';
@@ -27,7 +28,6 @@ import { checkMerge } from '../../testing/check-merge.ts';
 import { buildFixTestsPrompt, describeVerdict } from '../../testing/verdict-text.ts';
 import { withVerdict } from '../../testing/with-verdict.ts';
 import type { AttemptPorts } from '../driver.ts';
-import type { At, Change, Work } from '../progress/progress.ts';
 import { confirmReadAccess } from '../read-access.ts';
 import type { OpenAttempt } from './open-attempt.ts';
 

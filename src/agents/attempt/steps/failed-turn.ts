@@ -9,7 +9,7 @@ import { writeFreshFile } from '../../../base/files/fresh-file.ts';
 import { exists } from '../../../base/files/inspect.ts';
 import { cleanUp } from '../../../base/files/remove.ts';
 import { secrets } from '../../../base/secrets/secrets.ts';
-import type { Work } from '../progress/progress.ts';
+import type { Work } from '../../progress/progress.ts';
 import type { OpenAttempt } from './open-attempt.ts';
 
 const patchName = 'unfinished.patch';

@@ -1,7 +1,7 @@
 import { toFiles } from '../../checkpoint/restore-progress.ts';
 import { writePresentText } from '../../description/present-text.ts';
-import { noProgress, type Progress } from '../progress/progress.ts';
-import { recommitted } from '../progress/transitions.ts';
+import { noProgress, type Progress } from '../../progress/progress.ts';
+import { recommitted } from '../../progress/transitions.ts';
 import type { OpenAttempt } from './open-attempt.ts';
 
 export const routineMergeText = 'the conflict needs no agent: the lines of both sides are kept';

@@ -1,6 +1,6 @@
 import { realpath } from 'node:fs/promises';
 import { join } from 'node:path';
-import { isPristineClone, readWorktrees } from '../clone-refs.ts';
+import { isPristineClone, readWorktrees } from '../../clone-refs.ts';
 import { publishGitOptions, type ReadWorkRequest } from '../import.ts';
 import type { Work } from '../work.ts';
 import { readAddedWords } from './unpublished.ts';

@@ -3,6 +3,7 @@ import { mkdtemp, realpath } from 'node:fs/promises';
 import { extname, join, posix } from 'node:path';
 import { lstatOrNull } from '../../../base/files/inspect.ts';
 import { type CommitId, commitIdSchema } from '../../../protocol/values/ids.ts';
+import { readHead } from '../../clone-refs.ts';
 import {
   changedPaths,
   type GitFileEntry,
@@ -13,7 +14,6 @@ import {
 } from '../../file-entries.ts';
 import { type GitOptions, git } from '../../git.ts';
 import { gitOutput, hasCommit, joinNul } from '../../git-queries.ts';
-import { readHead } from '../clone-refs.ts';
 import { initPublishRepository, type ReadWorkRequest } from '../import.ts';
 import { mayBeSource } from './ignored-sources.ts';
 

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { awaitAll } from '../../../base/await-all.ts';
 import { copyRegularFile, readRegularFile } from '../../../base/files/regular-file.ts';
 import { FileList } from '../../../ecosystems/file-list.ts';
+import { readHead } from '../../clone-refs.ts';
 import {
   addToIndex,
   type GitFileEntry,
@@ -17,7 +18,6 @@ import {
 } from '../../file-entries.ts';
 import { GitError, type GitOptions, git } from '../../git.ts';
 import { gitOutput, gitSucceeds } from '../../git-queries.ts';
-import { readHead } from '../clone-refs.ts';
 import { initPublishRepository, publishGitOptions, type ReadWorkRequest } from '../import.ts';
 import type { BranchHistory, StagedWork } from '../work.ts';
 import { clearSkipFlags, findStagedModeChanges, type IndexBase, importAgentIndex } from './agent-index.ts';

@@ -1,10 +1,10 @@
 import { lutimes, utimes } from 'node:fs/promises';
 import { join } from 'node:path';
 import { memoize } from '../../../base/memoize.ts';
-import { withoutContentConversion } from '../../bundle.ts';
 import { type GitFileEntry, isAttributesFile, listModifiedFiles, refreshIndex } from '../../file-entries.ts';
 import { type GitOptions, git } from '../../git.ts';
 import { gitOutputOrNull, joinNul } from '../../git-queries.ts';
+import { withoutContentConversion } from '../bundle.ts';
 
 /** A sentinel mtime for untouched files that git wrongly reports as modified. No agent would set this date. */
 export const untouchedMtime = new Date('2001-01-01T00:00:00Z');

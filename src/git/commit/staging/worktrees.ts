@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { lstatOrNull } from '../../../base/files/inspect.ts';
-import { readWorktreeName } from '../clone-refs.ts';
+import { readWorktreeName } from '../../clone-refs.ts';
 import { parentFoldersOf } from './artifacts.ts';
 import { isInAnyFolder } from './generated.ts';
 

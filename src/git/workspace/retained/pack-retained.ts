@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import type { TaskId } from '../../../protocol/values/ids.ts';
 import { shortTaskId } from '../../../protocol/values/short-ids.ts';
-import type { SavedCheckpoint } from '../../bundle.ts';
+import { isStillGranted } from '../../clone/other-repositories.ts';
+import type { SavedCheckpoint } from '../../commit/bundle.ts';
 import { WorkspaceError } from '../../errors.ts';
 import { attemptPaths } from '../../folders.ts';
-import { isStillGranted } from '../../other-repositories.ts';
 import { readArtifacts, readAttemptRecord } from '../attempt-record.ts';
 import { bundleWork } from '../bundle-work.ts';
 import { commitMetadataOf, type TitledAttempt } from '../workspace-context.ts';

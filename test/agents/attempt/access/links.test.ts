@@ -9,7 +9,7 @@ import { readPreferences } from '../../../../src/agents/executors/claude-code/pr
 import { findClaudeSessionId } from '../../../../src/agents/executors/claude-code/session.ts';
 import { findCodexSession } from '../../../../src/agents/executors/codex/session.ts';
 import { ecosystems } from '../../../../src/ecosystems/table.ts';
-import { readTips } from '../../../../src/git/commit/clone-refs.ts';
+import { readTips } from '../../../../src/git/clone-refs.ts';
 import { populateHome } from '../../../../src/sandbox/files/private-home.ts';
 import { supervise } from '../../../../src/sandbox/processes/supervised.ts';
 import { writeFiles } from '../../specialists/files.ts';

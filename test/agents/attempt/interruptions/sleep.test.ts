@@ -1,5 +1,5 @@
 import { afterEach, expect, test, vi } from 'vitest';
-import { AgentRuns, type AgentRunsDeps } from '../../../../src/agents/attempt/agent-runs.ts';
+import { AgentRuns, type AgentRunsDeps } from '../../../../src/agents/context/agent-runs.ts';
 import type { Executor } from '../../../../src/agents/executors/executor.ts';
 import { noSandbox } from '../../../../src/sandbox/sandbox.ts';
 import { inVirtualTime } from '../../../support/virtual-time.ts';

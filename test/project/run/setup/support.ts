@@ -1,7 +1,7 @@
 import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach } from 'vitest';
-import type { AgentRunnerOptions } from '../../../../src/agents/attempt/runner-options.ts';
+import type { AgentRunnerOptions } from '../../../../src/agents/context/runner-options.ts';
 import { defaultSetup, type SetupSettings } from '../../../../src/project/settings.ts';
 import type { Job } from '../../../../src/protocol/agent.ts';
 import type { TaskBody } from '../../../../src/protocol/record.ts';

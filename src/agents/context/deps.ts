@@ -1,9 +1,8 @@
 import { createHash } from 'node:crypto';
 import { resolve } from 'node:path';
 import { defaultBackoffMs } from '../../base/retry.ts';
-import type { Forge } from '../../forge/forge.ts';
 import { type FreeSpaceReader, freeBytesOf } from '../../git/disk-space.ts';
-import { Mirrors } from '../../git/mirror.ts';
+import { Mirrors } from '../../git/remote/mirror.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
 import { Workspaces } from '../../git/workspace/workspaces.ts';
 import type { Checkouts } from '../../project/run/checkouts/checkouts.ts';
@@ -11,25 +10,12 @@ import { openPackages } from '../../project/run/tools/packages.ts';
 import { defaultSetup, defaultVerify } from '../../project/settings.ts';
 import { namesOf } from '../../protocol/watching/repository-names.ts';
 import { noSandboxFactory, type Sandbox } from '../../sandbox/sandbox.ts';
-import type { Executor, ExecutorEvent } from '../executors/executor.ts';
-import { readGitIdentity } from '../publish/identity.ts';
-import type { PreflightResult } from '../publish/preflight.ts';
-import type { Publisher } from '../publish/publisher.ts';
+import type { ExecutorEvent } from '../executors/executor.ts';
 import { RepositoryAccess } from './access.ts';
+import { AttemptLogs } from './attempt-log.ts';
 import { freeingCaches } from './caches.ts';
-import { AttemptLogs } from './reporting/attempt-log.ts';
+import { readGitIdentity } from './identity.ts';
 import type { AgentRunnerOptions } from './runner-options.ts';
-
-/** The resources that are set up for one attempt. */
-export interface AttemptResources {
-  readonly executor: Executor;
-  readonly publisher: Publisher;
-  readonly forge: Forge;
-  /** The result of the checks that run before the repository is cloned. */
-  readonly preflight: PreflightResult;
-  /** The organization's pull request template, used if the repository has none. */
-  readonly defaultPullTemplate: Promise<string | null>;
-}
 
 /** Dependencies shared by the steps of one attempt, from setting up the clone to the last test. */
 export interface StepDeps extends Pick<RunnerDeps, 'freeBytes'> {

@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node
 import { connect as connectTcp, isIP, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { shellQuote } from '../../base/console-text.ts';
+import { shellQuote } from '../base/console-text.ts';
 
 /** The reason why a git command that contacts a remote failed. */
 export type RemoteFailure =

@@ -1,6 +1,6 @@
-import { isLockFile } from '../base/lock-files.ts';
-import { isTestFile } from '../ecosystems/table.ts';
-import { isChangeLog } from './workspace/merging/change-log.ts';
+import { isLockFile } from '../../base/lock-files.ts';
+import { isTestFile } from '../../ecosystems/table.ts';
+import { isChangeLog } from './merging/change-log.ts';
 
 export const isDocument = (path: string): boolean => /\.(?:mdx?|rst|adoc)$/.test(path);
 

@@ -1,11 +1,11 @@
 /** Takes this PC's folders out of an agent's words as its turn ends. The PC that publishes them may be another one. */
 import { join } from 'node:path';
-import { writeFreshFile } from '../../../base/files/fresh-file.ts';
-import { readRegularFile } from '../../../base/files/regular-file.ts';
-import { createPathShortener } from '../../../base/text/local-paths.ts';
-import type { AttemptPaths, Sandbox } from '../../../sandbox/sandbox.ts';
-import { maxTextBytes, textFileName } from '../../description/output.ts';
-import type { ExecutorOutcome } from '../../executors/executor.ts';
+import { writeFreshFile } from '../../base/files/fresh-file.ts';
+import { readRegularFile } from '../../base/files/regular-file.ts';
+import { createPathShortener } from '../../base/text/local-paths.ts';
+import type { AttemptPaths, Sandbox } from '../../sandbox/sandbox.ts';
+import { maxTextBytes, textFileName } from '../description/output.ts';
+import type { ExecutorOutcome } from '../executors/executor.ts';
 
 type Shorten = (text: string) => string;
 

@@ -5,17 +5,17 @@
 
 import { mkdir, symlink } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { awaitAll } from '../base/await-all.ts';
-import { readFileOrEmpty } from '../base/files/inspect.ts';
-import { removeFolder } from '../base/files/remove.ts';
-import type { CommitId } from '../protocol/values/ids.ts';
-import type { OtherFolder } from '../sandbox/sandbox.ts';
+import { awaitAll } from '../../base/await-all.ts';
+import { readFileOrEmpty } from '../../base/files/inspect.ts';
+import { removeFolder } from '../../base/files/remove.ts';
+import type { CommitId } from '../../protocol/values/ids.ts';
+import type { OtherFolder } from '../../sandbox/sandbox.ts';
+import { WorkspaceError } from '../errors.ts';
+import { attemptPaths } from '../folders.ts';
+import { GitError, type GitRemote, git } from '../git.ts';
+import type { Mirrors } from '../remote/mirror.ts';
+import { changeMirrorRefs } from '../remote/mirror-refs.ts';
 import { checkOutBranch, cloneGitOptions, cloneMirror } from './clone.ts';
-import { WorkspaceError } from './errors.ts';
-import { attemptPaths } from './folders.ts';
-import { GitError, type GitRemote, git } from './git.ts';
-import type { Mirrors } from './mirror.ts';
-import { changeMirrorRefs } from './mirror-refs.ts';
 
 export interface OtherRemote {
   /** The forge's id, which survives a rename. */

@@ -5,8 +5,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { withoutWork } from '../../../../src/agents/attempt/progress/resume.ts';
-import { noCheckHistory } from '../../../../src/agents/testing/check-history.ts';
+import { withoutWork } from '../../../src/agents/progress/resume.ts';
+import { noCheckHistory } from '../../../src/agents/testing/check-history.ts';
 import { AttemptWorld, type Fault, type Interruption, type Scenario, type ScriptedTurn } from './world.ts';
 
 const times = <const T>(count: number, value: T): T[] => Array.from({ length: count }, () => value);

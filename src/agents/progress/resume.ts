@@ -1,7 +1,7 @@
 /** What a checkpoint holds of an attempt's progress, and where the next attempt continues from it. */
-import { listUnjudged } from '../../../project/judge/retest.ts';
-import { isChangeAtFault } from '../../../project/judge/verdict.ts';
-import type { Checkpoint } from '../../../protocol/checkpoint.ts';
+import { listUnjudged } from '../../project/judge/retest.ts';
+import { isChangeAtFault } from '../../project/judge/verdict.ts';
+import type { Checkpoint } from '../../protocol/checkpoint.ts';
 import { costsMoney, type NextStep } from './next-step.ts';
 import type { Change, Files, Progress } from './progress.ts';
 import { mayBePublished } from './read-turn.ts';

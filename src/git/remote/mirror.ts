@@ -3,23 +3,23 @@ import { existsSync, mkdirSync, utimesSync } from 'node:fs';
 import { readdir, rename, rm, stat } from 'node:fs/promises';
 import { isAbsolute, join } from 'node:path';
 import PQueue from 'p-queue';
-import { listEntries, readFileOrEmpty } from '../base/files/inspect.ts';
-import { cleanUp } from '../base/files/remove.ts';
-import { type CommitId, commitIdSchema } from '../protocol/values/ids.ts';
+import { listEntries, readFileOrEmpty } from '../../base/files/inspect.ts';
+import { cleanUp } from '../../base/files/remove.ts';
+import { type CommitId, commitIdSchema } from '../../protocol/values/ids.ts';
 import {
   type FreeSpaceReader,
   freeBytesOf,
   readPackfileBytes,
   requireFreeSpace,
   requireWritableDisk,
-} from './disk-space.ts';
-import { WorkspaceError } from './errors.ts';
-import { removeFolderAtOnce } from './folders.ts';
-import { GitError, type GitRemote, git, quietFetchArgs } from './git.ts';
-import { hasCommit, isAncestor, resolveCommit } from './git-queries.ts';
+} from '../disk-space.ts';
+import { WorkspaceError } from '../errors.ts';
+import { removeFolderAtOnce } from '../folders.ts';
+import { GitError, type GitRemote, git, quietFetchArgs } from '../git.ts';
+import { hasCommit, isAncestor, resolveCommit } from '../git-queries.ts';
+import { type Base, emptyRepositoryError, noDefaultBranchError, readDefaultBase } from './branches.ts';
+import { excludeCaseTwins, ignoresCase } from './case-twins.ts';
 import { changeMirrorRefs, listMirrorRefs } from './mirror-refs.ts';
-import { type Base, emptyRepositoryError, noDefaultBranchError, readDefaultBase } from './remote/branches.ts';
-import { excludeCaseTwins, ignoresCase } from './remote/case-twins.ts';
 
 /**
  * A reference to a mirror: a bare repository with the remote's branches and tags. The mirror is not removed or replaced

@@ -1,5 +1,5 @@
-import { setBounded } from '../protocol/values/set-bounded.ts';
-import { git } from './git.ts';
+import { setBounded } from '../../protocol/values/set-bounded.ts';
+import { git } from '../git.ts';
 
 /**
  * By the mirror's folder. Only this process writes to a mirror, and each of a task's working copies needs the same

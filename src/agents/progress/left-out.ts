@@ -1,8 +1,8 @@
 /** Nothing that the agent made is dropped in silence: the agent is asked once, and people are told what remains. */
-import { oneLine } from '../../../base/lines.ts';
-import { describeStrandedWork } from '../../../git/commit/stranded-work.ts';
-import type { Discrepancy } from '../../prompt/discrepancies.ts';
-import type { Omissions } from '../../publish/omissions.ts';
+import { oneLine } from '../../base/lines.ts';
+import { describeStrandedWork } from '../../git/commit/stranded-work.ts';
+import type { Discrepancy } from '../prompt/discrepancies.ts';
+import type { Omissions } from '../publish/omissions.ts';
 import type { At } from './progress.ts';
 import { asksAbout, type Clone } from './read-turn.ts';
 

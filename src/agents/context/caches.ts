@@ -2,7 +2,7 @@ import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { FreeSpaceReader } from '../../git/disk-space.ts';
 import { removeFolderAtOnce } from '../../git/folders.ts';
-import type { Mirrors } from '../../git/mirror.ts';
+import type { Mirrors } from '../../git/remote/mirror.ts';
 import type { Workspaces } from '../../git/workspace/workspaces.ts';
 
 /** Each use of a tool touches its folder. One that was used within this time may still run. */

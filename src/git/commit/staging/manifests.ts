@@ -1,7 +1,7 @@
 import { basename } from 'node:path/posix';
-import { make } from '../ecosystems/languages/make.ts';
-import { ecosystems } from '../ecosystems/table.ts';
-import { lockFileNames } from './commit/staging/lock-files.ts';
+import { make } from '../../../ecosystems/languages/make.ts';
+import { ecosystems } from '../../../ecosystems/table.ts';
+import { lockFileNames } from './lock-files.ts';
 
 /** Bots also update these, although no install of the mesh reads them. */
 const otherManifestPattern =

@@ -1,5 +1,5 @@
-import { oneLine } from '../base/lines.ts';
-import { isEncryption, isLfs } from './commit/checks/filters.ts';
+import { oneLine } from '../../base/lines.ts';
+import { isEncryption, isLfs } from '../commit/checks/filters.ts';
 import type { ClonedSubmodules } from './submodules.ts';
 
 const lfsNote = 'Files in Git LFS are only pointers here. Leave them as they are: a change to one cannot be published.';

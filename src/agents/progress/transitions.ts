@@ -1,7 +1,7 @@
 /** One function for each change of stage. Each takes the progress before a step, and what the step has found. */
-import { chooseVerdict } from '../../../project/judge/retest.ts';
-import { isChangeAtFault } from '../../../project/judge/verdict.ts';
-import type { Review } from '../../review/review.ts';
+import { chooseVerdict } from '../../project/judge/retest.ts';
+import { isChangeAtFault } from '../../project/judge/verdict.ts';
+import type { Review } from '../review/review.ts';
 import { findOmissions, listLeftOut, listSweptIn, registrySubject, subjectsOf } from './left-out.ts';
 import type { Ending } from './next-step.ts';
 import {

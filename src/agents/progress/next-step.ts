@@ -8,8 +8,8 @@
  * A turn is one run of the agent. A note is a person's message to the running task, and every turn delivers the unheard
  * notes. Only turns and reviews cost money: committing, checking and publishing need no budget.
  */
-import { isChangeAtFault } from '../../../project/judge/verdict.ts';
-import { joinMessages, withoutMarkers } from '../../prompt/last-message.ts';
+import { isChangeAtFault } from '../../project/judge/verdict.ts';
+import { joinMessages, withoutMarkers } from '../prompt/last-message.ts';
 import {
   type At,
   type Change,

@@ -4,7 +4,7 @@ import { isFolder } from '../../base/files/inspect.ts';
 import { oneLine } from '../../base/lines.ts';
 import type { ForgeResolver } from '../../forge/forge.ts';
 import { folderId } from '../../git/folder-id.ts';
-import type { Mirrors } from '../../git/mirror.ts';
+import type { Mirrors } from '../../git/remote/mirror.ts';
 import type { RepositoryFitness } from '../../protocol/agent.ts';
 import type { Cause } from '../../protocol/causes.ts';
 import type { Repository } from '../../protocol/task/repository.ts';

@@ -3,14 +3,14 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { mkdir, rm, stat, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { deflateSync } from 'node:zlib';
-import { awaitAll } from '../base/await-all.ts';
-import type { CommitId } from '../protocol/values/ids.ts';
-import type { FolderRequest } from './commit/commit-folder.ts';
-import { WorkspaceError } from './errors.ts';
-import { type GitFileEntry, listTreeFiles, withWorkTree } from './file-entries.ts';
-import { GitError, type GitOptions, git } from './git.ts';
-import { gitOutput } from './git-queries.ts';
-import { initBare } from './mirror.ts';
+import { awaitAll } from '../../base/await-all.ts';
+import type { CommitId } from '../../protocol/values/ids.ts';
+import { WorkspaceError } from '../errors.ts';
+import { type GitFileEntry, listTreeFiles, withWorkTree } from '../file-entries.ts';
+import { GitError, type GitOptions, git } from '../git.ts';
+import { gitOutput } from '../git-queries.ts';
+import { initBare } from '../remote/mirror.ts';
+import type { FolderRequest } from './commit-folder.ts';
 
 /**
  * The ref of the work commit in a checkpoint. A checkpoint is a git bundle with up to five refs: the agent's work,

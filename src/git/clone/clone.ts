@@ -1,14 +1,14 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { realpath, stat } from 'node:fs/promises';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
-import { readFileOrEmpty } from '../base/files/inspect.ts';
-import { formatRepository, type Repository } from '../protocol/task/repository.ts';
-import type { CommitId } from '../protocol/values/ids.ts';
-import { lfsDisabledConfig } from './commit/checks/filters.ts';
-import type { GitIdentity } from './commit/commit.ts';
-import { WorkspaceError } from './errors.ts';
-import { type GitOptions, type GitRemote, git, redactUrlCredentials } from './git.ts';
-import { listMirrorRefs } from './mirror-refs.ts';
+import { readFileOrEmpty } from '../../base/files/inspect.ts';
+import { formatRepository, type Repository } from '../../protocol/task/repository.ts';
+import type { CommitId } from '../../protocol/values/ids.ts';
+import { lfsDisabledConfig } from '../commit/checks/filters.ts';
+import type { GitIdentity } from '../commit/commit.ts';
+import { WorkspaceError } from '../errors.ts';
+import { type GitOptions, type GitRemote, git, redactUrlCredentials } from '../git.ts';
+import { listMirrorRefs } from '../remote/mirror-refs.ts';
 
 /**
  * Returns the options for running git in a clone. Never use them once an agent has touched the clone: the agent could

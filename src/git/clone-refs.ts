@@ -1,9 +1,9 @@
 import { dirname, join } from 'node:path';
-import { globInside } from '../../base/files/glob.ts';
-import { listFilesInside } from '../../base/files/inside.ts';
-import { exists, lstatOrNull, realpathOrNull } from '../../base/files/inspect.ts';
-import { readRegularFile } from '../../base/files/regular-file.ts';
-import { type CommitId, commitIdSchema } from '../../protocol/values/ids.ts';
+import { globInside } from '../base/files/glob.ts';
+import { listFilesInside } from '../base/files/inside.ts';
+import { exists, lstatOrNull, realpathOrNull } from '../base/files/inspect.ts';
+import { readRegularFile } from '../base/files/regular-file.ts';
+import { type CommitId, commitIdSchema } from '../protocol/values/ids.ts';
 
 /**
  * A clone's HEAD. This module reads `.git` as plain files instead of running git, because an agent could have added

@@ -1,13 +1,13 @@
 import { mkdir, realpath } from 'node:fs/promises';
 import { join, posix } from 'node:path';
-import { removeFolder } from '../base/files/remove.ts';
-import { type CommitId, commitIdSchema } from '../protocol/values/ids.ts';
+import { removeFolder } from '../../base/files/remove.ts';
+import { type CommitId, commitIdSchema } from '../../protocol/values/ids.ts';
+import { readHead } from '../clone-refs.ts';
+import { WorkspaceError } from '../errors.ts';
+import { type GitFileEntry, isGitlink, listTreeFiles } from '../file-entries.ts';
+import { GitError, type GitOptions, type GitRemote, git, redactUrlCredentials } from '../git.ts';
+import type { MirrorHandle, Mirrors } from '../remote/mirror.ts';
 import { cloneGitOptions } from './clone.ts';
-import { readHead } from './commit/clone-refs.ts';
-import { WorkspaceError } from './errors.ts';
-import { type GitFileEntry, isGitlink, listTreeFiles } from './file-entries.ts';
-import { GitError, type GitOptions, type GitRemote, git, redactUrlCredentials } from './git.ts';
-import type { MirrorHandle, Mirrors } from './mirror.ts';
 
 /** A repository inside another one, at a fixed commit. */
 export interface Submodule {

@@ -1,9 +1,9 @@
 /** The cases in which a later attempt rightly differs from an uninterrupted one. */
 import { expect, test } from 'vitest';
-import { noProgress } from '../../../../src/agents/attempt/progress/progress.ts';
-import { readProgress, signProgress, toProgressJson } from '../../../../src/agents/checkpoint/saved-progress.ts';
-import { secrets } from '../../../../src/base/secrets/secrets.ts';
-import type { CommitId } from '../../../../src/protocol/values/ids.ts';
+import { readProgress, signProgress, toProgressJson } from '../../../src/agents/checkpoint/saved-progress.ts';
+import { noProgress } from '../../../src/agents/progress/progress.ts';
+import { secrets } from '../../../src/base/secrets/secrets.ts';
+import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import { AttemptWorld, circumstances, type Interruption, type ScriptedTurn } from './world.ts';
 
 const good = { files: 'good', says: 'Adds b.' } as const;

@@ -21,7 +21,7 @@ import {
 import { registerLoginSecrets } from '../executors/login-secrets.ts';
 import { UsageTotals } from '../executors/usage-totals.ts';
 import type { StepDeps } from './deps.ts';
-import { createAgentPathShortener, withShortPaths } from './steps/short-paths.ts';
+import { createAgentPathShortener, withShortPaths } from './short-paths.ts';
 
 /** Maximum number of model turns in one agent run. High enough for any issue, but stops an agent that loops. */
 export const defaultMaxTurns = 200;

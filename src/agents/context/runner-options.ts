@@ -9,13 +9,13 @@ import type { HostId, TaskId } from '../../protocol/values/ids.ts';
 import type { ForgeIdentity, RepositoryNames } from '../../protocol/watching/repository-names.ts';
 import type { Watch } from '../../protocol/watching/watch.ts';
 import type { SandboxFactory } from '../../sandbox/sandbox.ts';
-import type { CheckpointFiles } from '../checkpoint/files.ts';
 import type { NoExecutor, Reviewer } from '../executors/choose.ts';
 import type { Executor } from '../executors/executor.ts';
-import type { readGitIdentity } from '../publish/identity.ts';
-import type { AskForReview } from '../review/ports.ts';
 import type { AttemptSettings } from '../settings/attempt-settings.ts';
 import type { SpecialistCatalogue } from '../specialists/catalogue.ts';
+import type { CheckpointFiles } from './checkpoint-files.ts';
+import type { readGitIdentity } from './identity.ts';
+import type { AskForReview } from './review-ports.ts';
 
 export interface AgentRunnerOptions extends Partial<AttemptSettings> {
   /** The peer's state folder, not the user's home directory. This process holds an exclusive lock on it. */

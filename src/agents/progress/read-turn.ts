@@ -2,17 +2,17 @@
  * Compares the message that ended a turn with the agent's clone. If they disagree, the agent is asked once, about all
  * points together. Its answer never discards work: only a person calls work off.
  */
-import type { TextFile } from '../../../git/commit/snapshot.ts';
-import { type Discrepancy, isOnlyScratchFiles } from '../../prompt/discrepancies.ts';
+import type { TextFile } from '../../git/commit/snapshot.ts';
+import { type Discrepancy, isOnlyScratchFiles } from '../prompt/discrepancies.ts';
 import {
   joinMessages,
   type LastMessage,
   readLastMessage,
   toNothingToDo,
   withoutMarkers,
-} from '../../prompt/last-message.ts';
-import { checkPlan, hasPartSections, withFiles } from '../../prompt/parts.ts';
-import type { Omissions } from '../../publish/omissions.ts';
+} from '../prompt/last-message.ts';
+import { checkPlan, hasPartSections, withFiles } from '../prompt/parts.ts';
+import type { Omissions } from '../publish/omissions.ts';
 import type { Answer, At, Facts, Files, Turn, TurnRequest } from './progress.ts';
 
 /** What a turn has left in the clone. */

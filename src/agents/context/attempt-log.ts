@@ -1,12 +1,12 @@
 import { appendFileSync, closeSync, mkdirSync, openSync, writeFileSync, writeSync } from 'node:fs';
 import { open, readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { cleanUp } from '../../../base/files/remove.ts';
-import { secrets } from '../../../base/secrets/secrets.ts';
-import type { LogChunk, LogQuery, LogUnavailable } from '../../../protocol/agent.ts';
-import { compareStrings } from '../../../protocol/values/compare-strings.ts';
-import { type TaskId, wallMs } from '../../../protocol/values/ids.ts';
-import { Limits } from '../../../protocol/values/limits.ts';
+import { cleanUp } from '../../base/files/remove.ts';
+import { secrets } from '../../base/secrets/secrets.ts';
+import type { LogChunk, LogQuery, LogUnavailable } from '../../protocol/agent.ts';
+import { compareStrings } from '../../protocol/values/compare-strings.ts';
+import { type TaskId, wallMs } from '../../protocol/values/ids.ts';
+import { Limits } from '../../protocol/values/limits.ts';
 
 /** Maximum size of one log, so that an agent that never stops printing cannot fill the disk. */
 export const maxLogBytes = 20 * 1024 * 1024;

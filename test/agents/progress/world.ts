@@ -1,5 +1,6 @@
 /** A task whose attempts run the real driver, with ports in memory. Only checkpoints survive an interruption. */
-import { type AttemptPorts, drive } from '../../../../src/agents/attempt/driver.ts';
+import { type AttemptPorts, drive } from '../../../src/agents/attempt/driver.ts';
+import { readProgress, signProgress, toProgressJson } from '../../../src/agents/checkpoint/saved-progress.ts';
 import {
   type At,
   type Change,
@@ -7,11 +8,10 @@ import {
   type Files,
   noProgress,
   type Progress,
-} from '../../../../src/agents/attempt/progress/progress.ts';
-import { changeOf, type Resumption, resume, type SavePoint } from '../../../../src/agents/attempt/progress/resume.ts';
-import { readProgress, signProgress, toProgressJson } from '../../../../src/agents/checkpoint/saved-progress.ts';
-import { createVerdict, type Verdict } from '../../../../src/project/judge/verdict.ts';
-import type { CommitId } from '../../../../src/protocol/values/ids.ts';
+} from '../../../src/agents/progress/progress.ts';
+import { changeOf, type Resumption, resume, type SavePoint } from '../../../src/agents/progress/resume.ts';
+import { createVerdict, type Verdict } from '../../../src/project/judge/verdict.ts';
+import type { CommitId } from '../../../src/protocol/values/ids.ts';
 
 export interface ScriptedTurn {
   /** What the files are afterwards. Absent if the turn leaves them as they are. */

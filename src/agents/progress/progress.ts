@@ -3,12 +3,12 @@
  * `../driver.ts` performs that step, and `transitions.ts` records what the step has found.
  */
 import { z } from 'zod';
-import { verdictSchema } from '../../../project/judge/verdict.ts';
-import { commitIdSchema } from '../../../protocol/values/ids.ts';
-import { discrepancySchema } from '../../prompt/discrepancies.ts';
-import { noOmissions, omissionsSchema } from '../../publish/omissions.ts';
-import { reviewSchema } from '../../review/review.ts';
-import { checkHistorySchema, noCheckHistory } from '../../testing/check-history.ts';
+import { verdictSchema } from '../../project/judge/verdict.ts';
+import { commitIdSchema } from '../../protocol/values/ids.ts';
+import { discrepancySchema } from '../prompt/discrepancies.ts';
+import { noOmissions, omissionsSchema } from '../publish/omissions.ts';
+import { reviewSchema } from '../review/review.ts';
+import { checkHistorySchema, noCheckHistory } from '../testing/check-history.ts';
 
 const texts = z.array(z.string()).readonly();
 
