@@ -39,7 +39,7 @@ import { proxyVariableNames, proxyVariables, proxyVariablesForBuildTools } from 
 import { PublicAccess } from './network/public-access.ts';
 import { defaultRegistryHosts } from './network/registries.ts';
 import { resolveNodePath } from './processes/node-path.ts';
-import { assertExecutableExists, type SupervisedCommand } from './processes/supervised.ts';
+import { announceStart, assertExecutableExists, type SupervisedCommand } from './processes/supervised.ts';
 import {
   type AttemptPaths,
   type LoginNeeds,
@@ -48,6 +48,7 @@ import {
   type SandboxNeeds,
   sandboxHomeOf,
 } from './sandbox.ts';
+import { keyringFilter } from './seccomp.ts';
 
 /** Dependencies shared by all attempts of a peer. */
 export interface BubblewrapDeps {
@@ -90,7 +91,12 @@ const nestingFlags = process.getuid?.() === 0 ? ['--cap-add', 'CAP_SETFCAP'] : [
 const fixedRoot = '/run/issue-mesh';
 
 /** Launch through a shell, so that a missing executable gives the usual exit code 127 instead of bubblewrap's 1. */
-const shellLauncher = ['/bin/sh', '-c', 'exec "$@"', 'sh'];
+const throughShell = (command: SupervisedCommand): readonly string[] => [
+  ...['/bin/sh', '-c', `${announceStart(command)}exec "$@"`, 'sh'],
+  ...[command.file, ...command.args],
+];
+
+const seccompFileOf = ({ stateDir }: AttemptPaths): string => join(stateDir, 'seccomp');
 
 /**
  * The bubblewrap sandbox of one attempt. All commands of the attempt share a home folder, /tmp and a network namespace.
@@ -154,6 +160,7 @@ export class Bubblewrap implements Sandbox {
     clearMountPoints(mounts, paths.stateDir);
     const bwrapArgs = [
       ...isolationFlags,
+      ...['--seccomp', '3'],
       ...(needs.isNobody === true ? ['--uid', '65534', '--gid', '65534'] : []),
       ...(needs.login === undefined ? [] : nestingFlags),
       // Omit `--die-with-parent` if the command may start background servers. The process supervisor kills those
@@ -169,7 +176,8 @@ export class Bubblewrap implements Sandbox {
       ...command,
       visiblePaths: mountSources(mounts),
       file: nsenter,
-      args: [...gateway.nsenterArgs, bwrapPath, ...bwrapArgs, '--', ...shellLauncher, command.file, ...command.args],
+      args: [...gateway.nsenterArgs, bwrapPath, ...bwrapArgs, '--', ...throughShell(command)],
+      thirdFile: seccompFileOf(paths),
       env: {
         HOME: userHome,
         ...setup.variables,
@@ -214,6 +222,7 @@ export class Bubblewrap implements Sandbox {
     const { userHome } = this.#deps;
     const [tmp, aboveClone] = [join(paths.stateDir, 'tmp'), join(paths.stateDir, 'code')];
     for (const folder of [tmp, aboveClone]) mkdirSync(folder, { recursive: true, mode: 0o700 });
+    await writeFile(seccompFileOf(paths), keyringFilter);
     const settings = await readRegistrySettings(userHome, process.env);
     await populateHome(sandboxHomeOf(paths), userHome, settings);
     const isService = (entry: string): boolean =>

@@ -82,6 +82,14 @@ describe.skipIf(reason !== null)('a command in a sandbox', () => {
     expect(await say('ls ~')).toContain(mark);
   });
 
+  it('cannot use the kernel’s keyring, and gets no descriptor of the filter', async ({ skip }) => {
+    const first =
+      { x64: 248, arm64: 217 }[process.arch as string] ?? skip('the filter has no numbers for this processor');
+    const calls = `for (${first - 1}..${first + 3}) { $! = 0; syscall($_, 0, 0, 0, 0, 0); print $!{ENOSYS} ? "closed " : "open " }`;
+    const script = `perl -e '${calls}'; echo; test ! -e /proc/self/fd/3`;
+    expect(await say(script)).toEqual([expect.stringMatching(/^open closed closed closed open ?$/)]);
+  });
+
   it('finds its clone at one short path, also by the path that the peer knows', async () => {
     const script = `pwd -P; echo $TMPDIR; cd ${places.clone}; pwd -P; touch /tmp/made`;
     expect(await say(script)).toEqual(['/code/widgets', '/tmp', '/code/widgets']);

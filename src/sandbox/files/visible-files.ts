@@ -103,7 +103,7 @@ function isVisibleSymlink(mount: Mount, sortedMounts: readonly Mount[]): boolean
 /**
  * Removes the links that earlier commands have left on the way to a mount point, in the folders below `stateDir`.
  * Bubblewrap before 0.12, also Ubuntu's, follows such a link while it can still see the host's files, and creates the mount
- * point there (CVE-2026-87766).
+ * point there (CVE-2026-87766). Servers of earlier commands must stay suspended until `onMounted`.
  */
 export function clearMountPoints(mounts: readonly Mount[], stateDir: string): void {
   const sortedMounts = mounts.toSorted((a, b) => depthOf(a.path) - depthOf(b.path));

@@ -37,6 +37,10 @@ export interface SupervisedCommand {
    * Path of the file or named pipe to use as stdin. Must be writable, because the supervisor first opens it read-write.
    */
   readonly stdin: string;
+  /** Path of a file that the command gets as file descriptor 3, opened for reading. */
+  readonly thirdFile?: string;
+  /** Called once the sandbox has made its mounts, or the command has ended without that. See `announceStart`. */
+  readonly onMounted?: () => void;
   /** The host paths that the command's sandbox exposes. */
   readonly visiblePaths?: readonly string[];
   /** Resource limits. By default there are none. */
@@ -59,6 +63,12 @@ export interface SupervisedProcess {
   /** Kills the whole process tree and waits for `done`. */
   kill(): Promise<void>;
 }
+
+const mountedLine = '[mesh:mounted]';
+
+/** Returns the shell code that a sandbox runs before the command, which makes `supervise` call `onMounted`. */
+export const announceStart = ({ onMounted }: SupervisedCommand): string =>
+  onMounted === undefined ? '' : `echo '${mountedLine}' >&2\n`;
 
 const supervisorPath = fileURLToPath(
   new URL(import.meta.url.endsWith('.ts') ? './supervisor.ts' : './supervisor.js', import.meta.url),
@@ -191,7 +201,14 @@ export async function supervise(
   resolveNodePath();
   noteEngineAccess(command);
   const scope = limits && (await prepareSystemdScope(limits, command.env));
-  const output = await openOutputReader(command.outputTransport ?? (isLinux ? 'pipes' : 'sockets'), onLine);
+  let { onMounted } = command;
+  const reportMounted = (): void => {
+    onMounted?.();
+    onMounted = undefined;
+  };
+  const output = await openOutputReader(command.outputTransport ?? (isLinux ? 'pipes' : 'sockets'), (line, stream) =>
+    onMounted !== undefined && line === mountedLine ? reportMounted() : onLine(line, stream),
+  );
   const key = JSON.stringify(limits);
   const supervisor = spareSupervisors.take(key) ?? new Supervisor();
   const { outcome, kill } = supervisor.run(
@@ -202,6 +219,7 @@ export async function supervise(
       cwd: resolvePath(command.cwd),
       mark: command.processTag,
       stdin: resolvePath(command.stdin),
+      thirdFile: command.thirdFile ?? null,
       output: output.request,
       limits,
       slice: scope?.slice ?? null,
@@ -212,6 +230,7 @@ export async function supervise(
   );
   const done = outcome.then(async (exit) => {
     await output.finish(exit);
+    reportMounted();
     return exit;
   });
   return {

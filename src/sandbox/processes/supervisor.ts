@@ -4,7 +4,7 @@
  * dies. To start fast, this file imports no third-party modules.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
-import { closeSync, constants, fstatSync } from 'node:fs';
+import { closeSync, constants, fstatSync, openSync } from 'node:fs';
 import type { Writable } from 'node:stream';
 import { LimitMonitor } from '../limits/limit-monitor.ts';
 import { hardThreadLimit, limitNewThreads, type ProcessLimits } from '../limits/limits.ts';
@@ -27,6 +27,7 @@ export type SupervisorRequest =
       readonly mark: string;
       /** Path of the file or named pipe to use as stdin. */
       readonly stdin: string;
+      readonly thirdFile: string | null;
       readonly output: OutputRequest;
       readonly limits: ProcessLimits | null;
       /** The cgroup in which systemd enforces the agents' limits, or null without systemd. */
@@ -76,6 +77,7 @@ class Run {
     const tree = new ProcessTree(processTag, listNewerProcesses);
     this.#tree = tree;
     const inputFd = openPipe(request.stdin, constants.O_RDONLY);
+    const extraFds = request.thirdFile === null ? [] : [openSync(request.thirdFile, 'r')];
     const output = openOutputWriter(request.output, sendToPeer);
     this.#output = output;
     // Without systemd, use the supervisor's own cgroup, which may be a container with a memory limit.
@@ -89,7 +91,7 @@ class Run {
       spawn(file, args, {
         cwd,
         env: { ...env, [ProcessTagVariable]: processTag },
-        stdio: [isNamedPipe ? 'pipe' : inputFd, ...output.stdio],
+        stdio: [isNamedPipe ? 'pipe' : inputFd, ...output.stdio, ...extraFds],
         // Starts a new session, so that signals to the command's process group do not reach the supervisor.
         detached: true,
       });
@@ -97,7 +99,7 @@ class Run {
     if (child.pid !== undefined) tree.addLeader(child.pid);
     const stdin = child.pid === undefined ? null : child.stdin;
     this.#relay = stdin && relayStdin(inputFd, stdin, env.PATH).once('error', this.end);
-    closeSync(inputFd);
+    for (const fd of [inputFd, ...extraFds]) closeSync(fd);
     output.onSpawned(child);
     this.#timers.push(setTimeout(this.#scan, firstScanDelayMs), setInterval(this.#scan, scanIntervalMs));
     this.#exitReported = this.#reportExit(child, startedAt, () => request.mayLeaveServers && tree.scan().length > 0);

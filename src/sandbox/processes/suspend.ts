@@ -29,19 +29,31 @@ export async function whileSuspended<T>(tree: ProcessTree, read: () => Promise<T
   }
 }
 
+/** Trees overlap: a checkpoint suspends an attempt, whose servers are also suspended while a sandbox mounts. */
+const suspensions = new Map<Signaled, ProcessTree>();
+
 /**
- * Stops all processes of the tree and returns a function that resumes them.
+ * Stops all processes of the tree and returns a function that resumes them. A process that another suspension covers
+ * resumes with that one.
  * @throws if a process does not stop in time.
  */
 export async function suspend(tree: ProcessTree): Promise<() => Promise<void>> {
   const signaled: Signaled = new Map();
+  suspensions.set(signaled, tree);
   try {
     await stopAll(tree, signaled);
-    return () => resumeAll(signaled);
+    return () => endSuspension(signaled);
   } catch (error) {
-    await resumeAll(signaled);
+    await endSuspension(signaled);
     throw error;
   }
+}
+
+async function endSuspension(signaled: Signaled): Promise<void> {
+  suspensions.delete(signaled);
+  for (const [other, { members }] of suspensions)
+    for (const info of members) if (signaled.delete(info.pid)) other.set(info.pid, info);
+  await resumeAll(signaled);
 }
 
 /** Stops parents before their children, so that no parent reacts to a stopped child. */

@@ -20,7 +20,7 @@ import { ForwardProxy } from '../network/proxy.ts';
 import { proxyVariableNames } from '../network/proxy-variables.ts';
 import { PublicAccess } from '../network/public-access.ts';
 import { defaultRegistryHosts } from '../network/registries.ts';
-import { assertExecutableExists, type SupervisedCommand } from '../processes/supervised.ts';
+import { announceStart, assertExecutableExists, type SupervisedCommand } from '../processes/supervised.ts';
 import {
   type AttemptPaths,
   explainRefusedLogin,
@@ -153,11 +153,10 @@ export class RuntimeSandbox implements Sandbox {
     if (env.HOME === userHome) env.HOME = sandboxHomeOf(attemptPaths);
     // No forwarding is needed on macOS, where commands share the host's loopback interface.
     const forwardedTargets = isMac ? [] : this.#allowList.literalTargets().filter(({ host }) => isLoopback(host));
-    const launcher = createLauncher(
-      { ...command, env },
-      forwardedTargets,
-      isMac ? [toPipCertificatesLine(needs.isAgent === true)] : [],
-    );
+    const launcher = createLauncher({ ...command, env }, forwardedTargets, [
+      announceStart(command),
+      ...(isMac ? [toPipCertificatesLine(needs.isAgent === true)] : []),
+    ]);
     const basePath = join(controlDir, randomUUID());
     const settings = toRuntimeSettings({
       hiddenPaths: [...setup.hiddenPaths, ...(await exceptWithin(tools, needs.readablePaths)).hiddenPaths],

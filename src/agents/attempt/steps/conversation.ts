@@ -1,6 +1,7 @@
 import { relative, resolve } from 'node:path';
 import { isHandover, type Job } from '../../../protocol/agent.ts';
 import { isPlanning } from '../../../protocol/task/source.ts';
+import type { Sandbox } from '../../../sandbox/sandbox.ts';
 import type { Checkpointer } from '../../checkpoint/checkpointer.ts';
 import type { AgentRuns } from '../../context/agent-runs.ts';
 import { createAgentPathShortener, withShortDescription } from '../../context/short-paths.ts';
@@ -99,7 +100,7 @@ export class Conversation {
     const { bench, executor, runs, notes, checkpointer } = this.#components;
     const { workspace, reportProgress } = bench.context;
     const briefing = await this.#getBriefing(progress.request);
-    const { specialist, sandbox } = briefing;
+    const { specialist } = briefing;
     const { checkout } = await bench.getProject();
     await bench.forgetFetch();
     notes.open();
@@ -107,7 +108,7 @@ export class Conversation {
     const prompts = await this.#takePrompts(progress, briefing);
     if (this.startedAtMs === null) await this.#turnLimit.recordStart();
     this.startedAtMs ??= performance.now();
-    const runAgent = (): Promise<ExecutorOutcome> =>
+    const runAgent = (sandbox: Sandbox): Promise<ExecutorOutcome> =>
       runs.run(executor, {
         ...prompts,
         standingRules,
@@ -127,11 +128,13 @@ export class Conversation {
         sessionDir: workspace.sessionDir,
         outputDir: workspace.outputDir,
       });
-    const shorten = createAgentPathShortener(sandbox, workspace.sandboxPaths, workspace.outputDir);
-    const run = () => withShortDescription(workspace.outputDir, shorten, runAgent);
+    const shorten = createAgentPathShortener(briefing.sandbox, workspace.sandboxPaths, workspace.outputDir);
+    const run = (sandbox: Sandbox) => withShortDescription(workspace.outputDir, shorten, () => runAgent(sandbox));
     // A checkpoint resumes all processes when it ends, so the last one must end before the servers are suspended again.
     const outcome = await checkout.shell
-      .withServersResumed(() => (point === null ? run() : checkpointer.saveDuring(run, point)))
+      .withServersResumed(briefing.sandbox, (sandbox) =>
+        point === null ? run(sandbox) : checkpointer.saveDuring(() => run(sandbox), point),
+      )
       .finally(() => workspace.tree.makeReadable());
     if (outcome.type === 'interrupted') throw new Error('the agent was interrupted');
     if (outcome.type === 'failed') return this.#turnLimit.judge(outcome);

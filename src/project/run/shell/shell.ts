@@ -15,14 +15,13 @@ import {
   type TimeLimits,
 } from '../../../sandbox/limits/time-limits.ts';
 import { buildAgentEnvironment } from '../../../sandbox/processes/environment.ts';
-import type { ProcessTree } from '../../../sandbox/processes/process-tree.ts';
 import { findExecutable, listUsableFolders } from '../../../sandbox/processes/search-path.ts';
 import { findProcessTree } from '../../../sandbox/processes/supervised.ts';
-import { suspend } from '../../../sandbox/processes/suspend.ts';
 import { type AttemptPaths, noSandbox, type Sandbox, sandboxHomeOf } from '../../../sandbox/sandbox.ts';
 import type { CommandFailure, CommandStage, TestCount } from '../../results.ts';
 import { OutputReader } from '../output/output-reader.ts';
 import { ObstacleFinder } from './obstacles.ts';
+import { Servers } from './servers.ts';
 
 export interface CommandResult {
   readonly failure: CommandFailure | null;
@@ -123,11 +122,7 @@ export class Shell {
   /** The dependencies whose install scripts npm has skipped, in the order of its warnings. */
   readonly skippedScripts: string[] = [];
   readonly #options: ShellOptions;
-  /**
-   * Background processes, such as a database, that a setup or a job has left running. These servers are suspended while no
-   * command or agent runs, because they could modify the clone while the peer reads it.
-   */
-  #servers: { readonly tree: ProcessTree; resume: () => Promise<void> }[] = [];
+  readonly #servers = new Servers();
   #tempDir: string | null = null;
 
   constructor(options: ShellOptions) {
@@ -135,7 +130,7 @@ export class Shell {
   }
 
   get hasServers(): boolean {
-    return this.#servers.length > 0;
+    return this.#servers.count > 0;
   }
 
   get isConfined(): boolean {
@@ -167,16 +162,19 @@ export class Shell {
     // socket path is limited to 103 bytes.
     if (!this.isConfined) this.#tempDir ??= await mkdtemp(join(tmpdir(), 'peer-'));
     this.hasRunCommands = true;
-    return this.withServersResumed(() => this.#run(stage, command, deadline, mayLeaveServers));
+    return this.#servers.during(this.#options.sandbox, (sandbox) =>
+      this.#run(sandbox, stage, command, deadline, mayLeaveServers),
+    );
   }
 
   async #run(
+    sandbox: Sandbox,
     stage: CommandStage,
     command: ProjectCommand,
     { remainingLimits: getRemainingLimits, signal, awaitedFailures }: Deadline,
     mayLeaveServers: boolean,
   ): Promise<CommandResult> {
-    const { sandbox, paths, tagPrefix, onEvent, hasLowPriority } = this.#options;
+    const { paths, tagPrefix, onEvent, hasLowPriority } = this.#options;
     const renice = hasLowPriority ? lowerPriorityScript : '';
     const processTag = `${tagPrefix}${randomUUID()}`;
     const limits = { ...getRemainingLimits() };
@@ -210,7 +208,7 @@ export class Shell {
     });
     hasEnded = true;
     const hasLeftServers = exit.type === 'exited' && exit.hasLeftServers === true;
-    if (hasLeftServers) this.#servers.push({ tree: findProcessTree(processTag), resume: async () => {} });
+    if (hasLeftServers) this.#servers.add(findProcessTree(processTag));
     if (exit.type === 'interrupted') throw signal.reason;
     const { tests, endsInFailure, summary, excerpt, outputs, skippedScripts } = reader.end();
     this.skippedScripts.push(...skippedScripts);
@@ -253,28 +251,20 @@ export class Shell {
     return { failure, tests, outputs };
   }
 
-  /** Resumes the suspended servers, runs `action`, and suspends the servers again. */
-  async withServersResumed<T>(action: () => Promise<T>): Promise<T> {
-    for (const { resume } of this.#servers) await resume();
-    try {
-      return await action();
-    } finally {
-      for (const server of this.#servers) server.resume = await suspend(server.tree);
-    }
+  /** See `Servers.during`. */
+  withServersResumed<T>(sandbox: Sandbox, action: (sandbox: Sandbox) => Promise<T>): Promise<T> {
+    return this.#servers.during(sandbox, action);
   }
 
   /** Returns a function that stops the servers that start from now on. */
   markServers(): () => Promise<void> {
-    const earlierCount = this.#servers.length;
-    return async () => {
-      for (const { tree } of this.#servers.splice(earlierCount)) await tree.kill();
-    };
+    const earlierCount = this.#servers.count;
+    return () => this.#servers.stop(earlierCount);
   }
 
   /** Stops the servers and removes temporary files. The shell remains usable. */
   async cleanUp(): Promise<void> {
-    for (const { tree } of this.#servers) await tree.kill();
-    this.#servers = [];
+    await this.#servers.stop();
     if (this.#tempDir !== null) await cleanUp(this.#tempDir);
     this.#tempDir = null;
   }
