@@ -5,6 +5,7 @@ import { maxPictureBytes, maxPictures } from '../../src/agents/description/outpu
 import { maxTextLength as maxDescriptionLength } from '../../src/agents/description/section.ts';
 import { maxImages } from '../../src/agents/executors/anthropic/conversation.ts';
 import { maxCommandTimeoutMs } from '../../src/agents/executors/anthropic/tools.ts';
+import { maxEventLength } from '../../src/agents/executors/cli/json-lines.ts';
 import { defaultAttemptBudgetUsd, defaultTaskBudgetUsd } from '../../src/agents/executors/executor.ts';
 import { maxGuidanceBytes } from '../../src/agents/executors/guidance.ts';
 import { reviewTimeoutMs } from '../../src/agents/review/review-change.ts';
@@ -131,6 +132,7 @@ limit only if its row names a setting.
 | Mentioned issues that an agent gets | ${maxMentions} from the description and ${maxMentions} from comments, with ${size(maxMentionBytes)} each |
 | Line comments by bots that an agent gets | ${size(maxOpinionBytes)} |
 | An instruction file for the \`anthropic\` agent | ${size(maxGuidanceBytes)} |
+| One event in the output of an agent's CLI, such as a file that it has read | ${size(maxEventLength)} |
 | A diff that \`peer merge\` shows | ${size(maxReviewedDiffBytes)} |
 | CI logs that an agent gets as files | ${Limits.checkLogs} logs of ${count(maxWholeLogLength)} characters each |
 | A plan or a reply from an agent | ${count(Limits.plan)} characters |

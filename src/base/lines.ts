@@ -1,27 +1,29 @@
 import { StringDecoder } from 'node:string_decoder';
 import { stripVTControlCharacters } from 'node:util';
 
-/**
- * Maximum length of a buffered line. Longer lines are emitted in pieces, so that output without newlines cannot exhaust
- * memory.
- */
-export const maxLineLength = 64 * 1024;
-
 /** Splits a byte stream into lines. A line ends with LF, CRLF, or the bare CR that progress bars use. */
 export class LineSplitter {
   readonly #onLine: (line: string) => void;
+  readonly #maxLength: number;
   readonly #decoder = new StringDecoder('utf8');
   #partialLine = '';
+  #isAfterCr = false;
 
-  constructor(onLine: (line: string) => void) {
+  /** A line longer than `maxLength` is emitted in pieces, so that output without newlines cannot exhaust memory. */
+  constructor(onLine: (line: string) => void, maxLength = 64 * 1024) {
     this.#onLine = onLine;
+    this.#maxLength = maxLength;
   }
 
   write(chunk: Buffer): void {
-    const lines = (this.#partialLine + this.#decoder.write(chunk)).split(/\r?\n|\r(?!$)/);
+    const text = this.#decoder.write(chunk);
+    // Only the new text is searched, so a long line costs linear time.
+    const lines = (this.#isAfterCr ? text.replace(/^\n/, '') : text).split(/\r\n?|\n/);
+    this.#isAfterCr = text.endsWith('\r');
+    lines[0] = this.#partialLine + lines[0];
     this.#partialLine = lines.pop() ?? '';
     for (const line of lines) this.#onLine(line);
-    if (this.#partialLine.length > maxLineLength) this.#flush();
+    if (this.#partialLine.length > this.#maxLength) this.#flush();
   }
 
   end(): void {

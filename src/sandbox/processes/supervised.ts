@@ -52,6 +52,8 @@ export interface SupervisedCommand {
   readonly mayLeaveServers?: boolean;
   /** Defaults to `pipes` on Linux, and to `sockets` elsewhere. */
   readonly outputTransport?: OutputTransport;
+  /** A longer line on stdout is delivered in pieces. Defaults to the limit of `LineSplitter`. */
+  readonly maxStdoutLineLength?: number;
 }
 
 export interface SupervisedProcess {
@@ -206,7 +208,8 @@ export async function supervise(
     onMounted?.();
     onMounted = undefined;
   };
-  const output = await openOutputReader(command.outputTransport ?? (isLinux ? 'pipes' : 'sockets'), (line, stream) =>
+  const transport = command.outputTransport ?? (isLinux ? 'pipes' : 'sockets');
+  const output = await openOutputReader(transport, command.maxStdoutLineLength, (line, stream) =>
     onMounted !== undefined && line === mountedLine ? reportMounted() : onLine(line, stream),
   );
   const key = JSON.stringify(limits);

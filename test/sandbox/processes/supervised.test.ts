@@ -123,6 +123,12 @@ describe.each(transports)('with %s, a command', (transport) => {
     expect(lines.map((piece) => piece.replace('stdout: ', '')).join('') === line).toBe(true);
   });
 
+  test('can deliver that line whole', async () => {
+    writeFileSync(join(folder.path, 'line'), `${'größe😀'.repeat(100_000)}\n`);
+    await (await run('cat line', { maxStdoutLineLength: 700_000 })).done;
+    expect(lines.map((line) => line.length)).toEqual(['stdout: '.length + 700_000]);
+  });
+
   test('loses nothing that it prints just before its end, even if the peer is busy meanwhile', async () => {
     const { done } = await run(': > started; seq 1 20000; printf last >&2');
     // Blocks this process, so that the output backs up.

@@ -18,7 +18,8 @@ import {
 } from '../../../sandbox/limits/time-limits.ts';
 import { openInputPipe } from '../../../sandbox/processes/input-pipe.ts';
 import { driveAgent, type LaunchOptions, type LaunchOutcome } from '../cli/driver.ts';
-import { JsonLineReader } from '../cli/json-lines.ts';
+import { parseJsonLine, withJsonLines } from '../cli/json-lines.ts';
+import { outputEvent } from '../cli/output.ts';
 import { detectMissingExecutable, prepareShellCommand } from '../command.ts';
 import {
   costLimitOf,
@@ -89,7 +90,6 @@ export class AcpExecutor implements Executor {
     const input = await openInputPipe(join(folder, 'input'));
     const messages = new TransformStream<AnyMessage, AnyMessage>();
     const writer = messages.writable.getWriter();
-    const lineReader = new JsonLineReader();
     const stderrTail = createStderrTail();
     const killController = new AbortController();
     const stop = (): void => {
@@ -126,15 +126,15 @@ export class AcpExecutor implements Executor {
     const processDone = prepareShellCommand(this.#command, context, input.path)
       .then(({ confined }) =>
         runWithTimeLimits(
-          confined,
+          withJsonLines(confined),
           limits,
           killController.signal,
-          (chunk, stream) => {
-            const parsed = lineReader.push(chunk, stream);
+          (line, stream) => {
+            const json = parseJsonLine(line, stream);
             wasLastOutputOnStdout = stream === 'stdout';
-            if ('json' in parsed) writer.write(parsed.json as AnyMessage).catch(() => {});
-            else for (const event of parsed.events) onEvent(event);
-            if (stream === 'stderr') stderrTail.push(chunk);
+            if (json === undefined) onEvent(outputEvent(line));
+            else writer.write(json as AnyMessage).catch(() => {});
+            if (stream === 'stderr') stderrTail.push(line);
           },
           () => wasLastOutputOnStdout,
         ),

@@ -12,6 +12,7 @@ import type { RefusalTracker } from '../api-proxy/refusals.ts';
 import { type MeteredProxy, runMeteredAnthropic } from '../api-proxy/run-metered.ts';
 import { type DrivableAgent, driveAgent, type LaunchOutcome } from '../cli/driver.ts';
 import { type AgentExecutable, findAgentExecutable } from '../cli/executable.ts';
+import { withJsonLines } from '../cli/json-lines.ts';
 import { declineRun, meshLogEvent } from '../cli/output.ts';
 import { absentProxy, probeLaunch } from '../cli/probe-launch.ts';
 import { takeUntestedVersionWarnings, unsupportedVersionReason } from '../cli/version.ts';
@@ -209,7 +210,13 @@ export class ClaudeCodeExecutor implements Executor {
     const budgetAbort = new AbortController();
     const budgetUsd = limits.extraUsageUsd ?? costLimitOf(limits);
     const exit = await runWithTimeLimits(
-      await confine(commandWithStdin, { ...sandboxNeeds, readablePaths: executable.readablePaths, writablePaths: [] }),
+      withJsonLines(
+        await confine(commandWithStdin, {
+          ...sandboxNeeds,
+          readablePaths: executable.readablePaths,
+          writablePaths: [],
+        }),
+      ),
       limits,
       AbortSignal.any([signal, loginAbort.signal, budgetAbort.signal]),
       (line, stream) => {

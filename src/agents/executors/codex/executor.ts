@@ -9,6 +9,7 @@ import { runMetered } from '../api-proxy/run-metered.ts';
 import type { ApiProxy } from '../api-proxy/server.ts';
 import { type DrivableAgent, driveAgent, type LaunchOptions, type LaunchOutcome } from '../cli/driver.ts';
 import type { AgentExecutable } from '../cli/executable.ts';
+import { withJsonLines } from '../cli/json-lines.ts';
 import { declineRun, meshLogEvent, subscriptionUsageEvent } from '../cli/output.ts';
 import { ProbeCache } from '../cli/probe-cache.ts';
 import { absentProxy, probeLaunch } from '../cli/probe-launch.ts';
@@ -215,7 +216,9 @@ export class CodexExecutor implements Executor {
       return true;
     };
     const exit = await runWithTimeLimits(
-      await confine(command, { ...sandboxNeeds, readablePaths: executable.readablePaths, writablePaths: [] }),
+      withJsonLines(
+        await confine(command, { ...sandboxNeeds, readablePaths: executable.readablePaths, writablePaths: [] }),
+      ),
       limits,
       AbortSignal.any([signal, abortController.signal]),
       (line, stream) => {

@@ -32,10 +32,12 @@ export function setPipesFolder(folder: string): void {
 /** `onLine` receives each output line with known secrets redacted. */
 export async function openOutputReader(
   transport: OutputTransport,
+  maxStdoutLineLength: number | undefined,
   onLine: (line: string, stream: OutputStream) => void,
 ): Promise<CommandOutputReader> {
-  const split = (stream: OutputStream) => new LineSplitter((line) => onLine(secrets.redactRegistered(line), stream));
-  const splitters = { stdout: split('stdout'), stderr: split('stderr') };
+  const split = (stream: OutputStream, maxLength?: number) =>
+    new LineSplitter((line) => onLine(secrets.redactRegistered(line), stream), maxLength);
+  const splitters = { stdout: split('stdout', maxStdoutLineLength), stderr: split('stderr') };
   const folder = transport === 'pipes' ? await makePipes() : null;
   const pipes = folder === null ? [] : streams.map((stream) => readPipe(join(folder, stream), splitters[stream]));
   return {

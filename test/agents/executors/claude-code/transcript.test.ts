@@ -1,6 +1,5 @@
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { ClaudeTranscript } from '../../../../src/agents/executors/claude-code/output/transcript.ts';
-import { maxLineLength } from '../../../../src/base/lines.ts';
 import { hear, ofType, recorded } from './support.ts';
 
 describe('a transcript of the real CLI gives', () => {
@@ -82,52 +81,10 @@ describe('a line counts as progress', () => {
   });
 });
 
-describe('a line that the CLI prints in pieces', () => {
-  const long = 'x'.repeat(3 * maxLineLength);
-  const line = JSON.stringify({ type: 'result', subtype: 'success', is_error: false, result: `${long}}` });
-  const pieces = (length: number): readonly string[] =>
-    Array.from({ length: Math.ceil(line.length / length) }, (_, i) => line.slice(i * length, (i + 1) * length));
-
-  test.each([maxLineLength + 1, maxLineLength + 40_000, line.length])('of %i characters is put together', (length) => {
-    const { transcript } = hear(pieces(length));
-    expect(transcript.result?.result).toBe(`${long}}`);
-  });
-
-  test('ends at its last brace, whatever braces its strings contain', () => {
-    const odd = { result: `${'\\"}{'.repeat(maxLineLength)}`, errors: ['}', '"{'] };
-    const text = JSON.stringify({ type: 'result', subtype: 'success', is_error: false, ...odd });
-    for (const length of [
-      maxLineLength + 1,
-      maxLineLength + 2,
-      maxLineLength + 3,
-      maxLineLength + 4,
-      maxLineLength + 5,
-    ]) {
-      const cut = Array.from({ length: Math.ceil(text.length / length) }, (_, i) =>
-        text.slice(i * length, (i + 1) * length),
-      );
-      // Also where the last piece is as long as one that goes on.
-      expect(hear([...cut, ...recorded('finished').slice(0, 3)]).transcript.result?.errors).toEqual(odd.errors);
-    }
-  });
-
-  test('is parsed only once, even if each piece ends with a brace', () => {
-    const parse = vi.spyOn(JSON, 'parse');
-    hear(['{"a":"', ...Array.from({ length: 200 }, () => '}')].map((end) => end.padStart(maxLineLength + 1, '{')));
-    expect(parse.mock.calls.length).toBeLessThanOrEqual(1);
-    parse.mockRestore();
-  });
-
-  test('and does not finish is dropped, and the next lines are read', () => {
-    const { transcript } = hear([`{${'x'.repeat(maxLineLength)}`, 'y', ...recorded('finished')]);
-    expect(transcript.result?.is_error).toBe(false);
-  });
-
-  test('without an end is given up, and the next lines are read', () => {
-    const endless = Array.from({ length: 300 }, () => `{${'x'.repeat(maxLineLength)}`);
-    expect(hear(endless).transcript.result).toBeNull();
-    expect(hear([...endless, 'y', ...recorded('finished')]).transcript.result?.is_error).toBe(false);
-  });
+test('the pieces of a line that is too long for an event are logged, and the next lines are read', () => {
+  const { events, transcript } = hear(['{"type":"user","message":"xx', 'xx"}', ...recorded('finished')]);
+  expect(events[0]).toEqual({ type: 'output', line: '{"type":"user","message":"xx' });
+  expect(transcript.result?.is_error).toBe(false);
 });
 
 test('narration in a thinking block is logged and shown, and hidden reasoning is not', () => {

@@ -2,7 +2,7 @@ import { firstLine } from '../../../../base/lines.ts';
 import { setBounded } from '../../../../protocol/values/set-bounded.ts';
 import type { OutputStream } from '../../../../sandbox/processes/output/transport.ts';
 import { PriceList } from '../../api-proxy/prices.ts';
-import { JsonLineReader } from '../../cli/json-lines.ts';
+import { parseJsonLine } from '../../cli/json-lines.ts';
 import { deniedEvent, maxProgressLength, outputEvent, progressEvents } from '../../cli/output.ts';
 import type { ExecutorEvent } from '../../executor.ts';
 import { claudeWindowOf } from '../../usage-windows.ts';
@@ -52,7 +52,6 @@ export class ClaudeTranscript {
   hasAnswer = false;
   readonly turn = new ClaudeTurn();
   readonly #cwd: string;
-  readonly #lineReader = new JsonLineReader();
   /** Descriptions of recent tool calls, by id. A permission denial contains only the id of the call. */
   readonly #toolUseDescriptions = new Map<string, string>();
   readonly #deniedToolUseIds = new Set<string>();
@@ -64,17 +63,14 @@ export class ClaudeTranscript {
     this.planUsage = isPlan ? new PlanUsageCounter(prices) : null;
   }
 
-  push(chunk: string, stream: OutputStream): readonly ExecutorEvent[] {
+  push(line: string, stream: OutputStream): readonly ExecutorEvent[] {
     this.madeProgress = false;
     this.acknowledgedId = null;
-    const parsed = this.#lineReader.push(chunk, stream);
-    if ('events' in parsed) {
-      this.madeProgress = parsed.isIncomplete;
-      return parsed.events;
-    }
-    const event = parseEvent(parsed.json);
+    const json = parseJsonLine(line, stream);
+    if (json === undefined) return [outputEvent(line)];
+    const event = parseEvent(json);
     this.madeProgress = event !== null && event.type !== 'system' && event.type !== 'rate_limit_event';
-    if (event === null) return isLogNoise(parsed.json) ? [] : [outputEvent(parsed.line)];
+    if (event === null) return isLogNoise(json) ? [] : [outputEvent(line)];
     this.turn.handle(event);
     if (event.type === 'user' && event.isReplay === true) {
       this.acknowledgedId = event.uuid ?? null;

@@ -2,7 +2,7 @@ import { firstLine } from '../../../../base/lines.ts';
 import { setBounded } from '../../../../protocol/values/set-bounded.ts';
 import type { OutputStream } from '../../../../sandbox/processes/output/transport.ts';
 import { readLastMessage, withHookReplies } from '../../../prompt/last-message.ts';
-import { JsonLineReader } from '../../cli/json-lines.ts';
+import { parseJsonLine } from '../../cli/json-lines.ts';
 import { deniedEvent, maxProgressLength, outputEvent, progressEvents } from '../../cli/output.ts';
 import { type ExecutorEvent, maxReportedItems, type TurnReport } from '../../executor.ts';
 import { type CodexEvent, type CodexItem, parseEvent } from './events.ts';
@@ -35,7 +35,6 @@ export class CodexTranscript {
   readonly #runningCommands = new Map<string, string>();
   readonly #createdPaths: string[] = [];
   readonly #sentToUser: string[] = [];
-  readonly #lineReader = new JsonLineReader();
 
   constructor(cwd: string) {
     this.#cwd = cwd;
@@ -52,14 +51,11 @@ export class CodexTranscript {
     };
   }
 
-  push(chunk: string, stream: OutputStream): readonly ExecutorEvent[] {
+  push(line: string, stream: OutputStream): readonly ExecutorEvent[] {
     this.madeProgress = false;
-    const parsed = this.#lineReader.push(chunk, stream);
-    if ('events' in parsed) {
-      this.madeProgress = parsed.isIncomplete;
-      return parsed.events;
-    }
-    const event = parseEvent(parsed.json);
+    const json = parseJsonLine(line, stream);
+    if (json === undefined) return [outputEvent(line)];
+    const event = parseEvent(json);
     if (event === null) return [];
     this.madeProgress = event.type !== 'error';
     this.hasAnswer ||= 'item' in event && event.item.type !== 'error';
