@@ -78,7 +78,7 @@ export const commandGroups: Readonly<Record<string, Readonly<Record<string, Comm
       load: async () => (await import('./commands/retry.ts')).addRetryCommand,
     },
     cancel: {
-      summary: 'stop a task, and delete its saved work',
+      summary: 'stop a task',
       load: async () => (await import('./commands/cancel.ts')).addCancelCommand,
     },
     dismiss: {

@@ -79,8 +79,8 @@ export function TaskActions({ task, workId }: { task: TaskJson; workId: string }
     if (
       !confirm(
         hasParts
-          ? 'Stop all parts? Their unpublished work will be deleted.'
-          : 'Cancel this task? Its saved work will be deleted.',
+          ? 'Stop all parts? A new start will not continue their unpublished work.'
+          : 'Cancel this task? A new start will not continue its work.',
       )
     )
       return '';

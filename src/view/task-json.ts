@@ -386,6 +386,8 @@ export const taskJsonSchema = z.object({
    * `until` is its expiry time. `finished` means that the work can be published without running an agent.
    */
   keptWork: z.object({ finished: z.boolean(), until: timestampSchema, peers: z.array(namedPeerSchema) }).nullable(),
+  /** Set if the task was cancelled with saved work. `peer diff` and `peer checkout` get that work until this time. */
+  stoppedWorkUntil: timestampSchema.exactOptional(),
   /**
    * The messages that people have sent to the task's agent, oldest first. Absent if there are none. Unlike `history`, this
    * list loses no entry. Only `key` is known if a PC with the first release has stored the task.

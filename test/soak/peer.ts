@@ -98,7 +98,8 @@ await startNotifier(service, {
 await serveControl(service, socketPath(home), () => {}, { ...stubControlDeps, readCosts: book.read });
 
 const ended = new Map<TaskId, () => void>();
-const isOver = (task: TaskId): boolean => ['done', 'settled', 'failed'].includes(service.view().retentionStatus(task));
+const isOver = (task: TaskId): boolean =>
+  ['done', 'settled', 'failed', 'cancelled'].includes(service.view().retentionStatus(task));
 service.subscribe((event) => {
   if (event.type === 'peer-up' || event.type === 'peer-down') tellPeers();
   if (event.type === 'task' && ended.has(event.task) && isOver(event.task)) ended.get(event.task)?.();

@@ -4,7 +4,7 @@ import type { ControlClient } from '../../peer/control/client.ts';
 import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { taskName } from '../../view/text/task-name.ts';
-import { isEnded } from '../../view/text/task-text.ts';
+import { isEnded, stoppedWorkText } from '../../view/text/task-text.ts';
 import { connectToMesh, type MeshConnection } from '../connection.ts';
 import type { Context } from '../context.ts';
 import { toExitReport } from '../errors.ts';
@@ -21,7 +21,7 @@ interface Flags {
 export function addCancelCommand(program: Command, context: Context): void {
   program
     .command('cancel')
-    .description('stop tasks, and delete their saved work')
+    .description('stop tasks')
     .argument('<id...>', taskArgumentHelp, collectTaskReferences)
     .option(...repoOption)
     .hook('preAction', applyRepoOption(context))
@@ -29,9 +29,9 @@ export function addCancelCommand(program: Command, context: Context): void {
     .addHelpText(
       'after',
       `
-The agent's unpublished changes and its conversation are deleted. To keep them,
-use \`peer checkout --take\` instead. An open pull request stays. A task whose
-result is already being published cannot be cancelled.
+The work that the agent has saved stays for 14 days, for \`peer diff\` and
+\`peer checkout\`. A new start does not continue it. An open pull request stays.
+A task whose result is already being published cannot be cancelled.
 
 Examples:
   peer cancel 3f9a
@@ -107,7 +107,7 @@ async function cancel(context: Context, connection: MeshConnection, id: string, 
     );
   switch (reply.type) {
     case 'cancelled':
-      if (json !== true) context.out(`cancelled ${name}`);
+      if (json !== true) context.out([`cancelled ${name}`, stoppedWorkText(task) ?? []].flat().join('\n'));
       if (task.isCancelUnclaimed) context.err(`note: ${unclaimedCancelText}`);
       return;
     case 'cancel-pending':

@@ -63,7 +63,7 @@ export async function checkout(
   if (work === null && takeOverResult !== 'taken' && takeOverResult !== 'idle')
     throw failedError(formatNoWorkReason(task));
   const checkoutResult = work && (await importAndCheckOut(context, clone, task, { work, lineage }, fetchContext));
-  // Taking over an idle task (no running agent) cancels the task and deletes its saved work. So allow the cancellation
+  // Taking over an idle task (no running agent) cancels the task, which nobody can continue then. So allow that
   // only now that the work is in the clone.
   if (takeOverResult === 'idle' && checkoutResult?.switchError == null) takeOverResult = await requestTakeOver(true);
   const branch = checkoutResult?.hasWork ? checkoutResult.branch : null;

@@ -73,7 +73,7 @@ export class Workspaces {
 
   /** Removes retained workspaces that have expired or that no task needs. */
   pruneRetained(): Promise<void> {
-    return pruneRetainedWorkspaces(this.workFolder, (task) => this.#isDoneOrCancelled(task));
+    return pruneRetainedWorkspaces(this.workFolder, (task) => this.#isSettled(task));
   }
 
   /** Returns the names of the mirrors that retained workspaces read. */
@@ -85,12 +85,12 @@ export class Workspaces {
 
   async #shouldRetain(root: string): Promise<boolean> {
     const record = await readAttemptRecord(root);
-    if (record === null || this.#isDoneOrCancelled(record.task)) return false;
+    if (record === null || this.#isSettled(record.task)) return false;
     const mirrorDir = this.mirrors.pathOf(record.mirror);
     return hasUnsavedWork({ ...record, root, mirrorDir, submodules: new Map(), artifacts: await readArtifacts(root) });
   }
 
-  #isDoneOrCancelled(task: TaskId): boolean {
+  #isSettled(task: TaskId): boolean {
     return this.#retentionStatusOf(task) === 'settled';
   }
 

@@ -56,6 +56,7 @@ export function taskJson(
     ...waitFieldsOf(view),
     // The saved work of a retried task is shown on the retry instead.
     keptWork: retriedAs === null ? savedWorkJson(view.keptWork) : null,
+    ...(view.stoppedWorkUntil && { stoppedWorkUntil: toIsoTime(view.stoppedWorkUntil) }),
     ...(view.state.notes?.length && { notes: view.state.notes.map(noteJson) }),
     history: story.filter((event) => !isAttachedText(event)).map(historyEntryJson),
   });

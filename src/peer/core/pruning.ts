@@ -1,6 +1,6 @@
 import { liveLease } from '../../election/acceptor.ts';
 import { majorityOf } from '../../election/majority.ts';
-import { endTimeOf, isDuplicate, isTerminal, terminalPhaseOf } from '../../protocol/state.ts';
+import { endTimeOf, isTerminal } from '../../protocol/state.ts';
 import { compareNullableStamps } from '../../protocol/summary.ts';
 import { handoverOf } from '../../protocol/task/source.ts';
 import { type Tombstone, tombstoneOf } from '../../protocol/tombstone.ts';
@@ -135,11 +135,11 @@ export class Pruning {
     step.emit({ type: 'task', task: id });
   }
 
-  /** Deletes an ended task's checkpoints once no retry can continue from them. */
+  /** Deletes an ended task's checkpoints once they have expired, or a retry has published the work. */
   #expireCheckpoints({ task: { id, body }, state, salvaged }: CatalogueEntry, step: Step): void {
-    // The worker of a duplicate saves its work after the task's end.
+    // The worker of a cancelled task may have stored a checkpoint that the state does not list.
     const hasCheckpoints =
-      (state.checkpoint ?? salvaged ?? handoverOf(body)) !== null || isDuplicate(terminalPhaseOf(state));
+      (state.checkpoint ?? salvaged ?? handoverOf(body)) !== null || state.phase.name === 'cancelled';
     if (!mayHaveSavedWork(state) || !hasCheckpoints || this.#tasksWithDeletedCheckpoints.has(id)) return;
     const { catalogue, config } = this.#deps;
     if (shouldKeepWork(id, catalogue, step, config.timing)) return;

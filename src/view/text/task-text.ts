@@ -154,9 +154,15 @@ export function nextStepText(task: TaskJson, nameOf: PeerNameLookup): string | n
   const shortId = shortTaskId(task.id);
   const dismissHint = `To give up on the task, run \`peer dismiss ${shortId}\`.`;
   if (task.status === 'needs-answer') return `${answerHint(task, true)} ${dismissHint}`;
-  if (task.status !== 'failed' || task.pruned === true) return null;
+  if (task.status !== 'failed' || task.pruned === true) return stoppedWorkText(task);
   return savedWorkText(task, nameOf) ?? `To try again, run \`peer retry ${shortId}\`. ${dismissHint}`;
 }
+
+/** Says how to get a cancelled task's work. Returns null if it has none. */
+export const stoppedWorkText = ({ id, stoppedWorkUntil }: TaskJson): string | null =>
+  stoppedWorkUntil === undefined
+    ? null
+    : `The work is saved until ${formatLocalTime(stoppedWorkUntil)}. To get it, run \`peer checkout ${shortTaskId(id)}\`.`;
 
 /** Says where a failed task's work is saved and how to use it. Returns null if no work is left. */
 export function savedWorkText(task: TaskJson, nameOf: PeerNameLookup): string | null {

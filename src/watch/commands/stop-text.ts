@@ -1,11 +1,17 @@
 import { sanitizeText } from '../../forge/text/summary.ts';
+import type { TaskId } from '../../protocol/values/ids.ts';
+import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import type { Command } from './command.ts';
 
 /** The text of a stop's record. It must stay true after the work has been resumed. */
-export function formatStop({ source, by }: Command, effect: string): string {
+export function formatStop({ source, by }: Command, effect: string, savedWorkOf: TaskId | undefined): string {
   const who = by === null ? 'someone' : sanitizeText(by.login);
-  if (source === 'closed')
-    return `**issue-mesh** stopped ${effect}, because ${who} closed the issue. To continue, reopen the issue and comment \`/peer\`.`;
-  const cause = source === 'label' ? 'removed the label' : 'asked it to stop';
-  return `**issue-mesh** stopped ${effect}, because ${who} ${cause}. To continue, comment \`/peer\`.`;
+  const cause =
+    source === 'closed' ? 'closed the issue' : source === 'label' ? 'removed the label' : 'asked it to stop';
+  const reopen = source === 'closed' ? 'reopen the issue and ' : '';
+  const saved =
+    savedWorkOf === undefined
+      ? ''
+      : ` The next agent does not get the unpublished changes. To get them yourself, run \`peer checkout ${shortTaskId(savedWorkOf)}\` on a PC of the mesh within 14 days.`;
+  return `**issue-mesh** stopped ${effect}, because ${who} ${cause}. To continue, ${reopen}comment \`/peer\`.${saved}`;
 }

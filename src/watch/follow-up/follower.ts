@@ -392,7 +392,7 @@ export class Follower {
       case 'record-stop':
         await this.#comments.ensure(
           action.stop.issue,
-          toStopRecord(action.stop, formatStop(action.stop, `its work on #${number}`)),
+          toStopRecord(action.stop, formatStop(action.stop, `its work on #${number}`, action.savedWorkOf)),
         );
         return 'done';
       case 'rerun':

@@ -55,6 +55,10 @@ export const hasPendingDuplicate = (lookup: TaskLookup, key: TaskKey): boolean =
 export const listAgentTasks = (lookup: TaskLookup, prefix: string): readonly KnownTask[] =>
   lookup.tasks().filter(({ task }) => task.body.key.startsWith(prefix) && !isRecheck(task.body));
 
+/** Returns the task if it has saved work and has not published it. */
+export const unpublishedWorkOf = ({ task: { id, body }, state }: KnownTask): TaskId | undefined =>
+  state.phase.name !== 'done' && (state.checkpoint ?? body.savedWork) !== undefined ? id : undefined;
+
 /** Lists the comments that have started work on an issue. Null stands for a label or a terminal. */
 export const triggerCommentsOf = ({ trigger }: Extract<TaskSource, { type: 'issue' }>): readonly (number | null)[] => [
   ...(trigger?.earlier ?? []),

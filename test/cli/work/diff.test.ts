@@ -8,6 +8,9 @@ import { join } from 'node:path';
 import { buffer, text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, expect, it } from 'vitest';
+import { cancel } from '../../../src/protocol/state.ts';
+import { wallMs } from '../../../src/protocol/values/ids.ts';
+import { makeView } from '../../peer/control/fake-service.ts';
 import { cleanEnv, type Env } from '../../support/cli.ts';
 import { git } from '../../support/git/repository.ts';
 import { commit, Desk, write } from './desk.ts';
@@ -56,6 +59,20 @@ it('piped, the diff is a patch that makes the same files byte for byte, whatever
   expect(code).toBe(0);
   execFileSync('git', ['apply'], { cwd: other, input: patch, env: cleanEnv({}), stdio: 'pipe' });
   expect(treeOf(other)).toBe(treeOf(laptop));
+});
+
+it('the id of a stopped task stands for its own work, also after a new start', async () => {
+  write(laptop, { 'parser.ts': 'an hour of work\n' });
+  const id = await desk.saveAsAgent(laptop);
+  const [view = expect.unreachable()] = desk.service.tasks();
+  const state = cancel(view.state, 'enough', null, wallMs(1));
+  desk.service.change({ ...view, state, stoppedWorkUntil: wallMs(Date.now() + 60_000) });
+  const result = { branch: 'main', commit: null, pullRequest: null };
+  const afresh = { state: { ...view.state, phase: { name: 'done', result } } } as const;
+  desk.service.change(makeView('Afresh', afresh, { ...view.task.body, title: 'Afresh', round: 2 }));
+  expect(desk.service.tasks()).toHaveLength(2);
+  expect((await desk.peer(laptop, ['diff', id])).stdout).toContain('an hour of work');
+  expect((await desk.peer(laptop, ['task', id])).stdout).toContain(`\`peer checkout ${id}\``);
 });
 
 it("prints no patch that contains one of the shell's secrets, and says why", async () => {

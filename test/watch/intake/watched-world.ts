@@ -4,8 +4,9 @@ import { join } from 'node:path';
 import { connectMesh } from '../../../src/daemon/watching/connect-mesh.ts';
 import type { ForgeServer } from '../../../src/forge/server.ts';
 import type { Command, Reply } from '../../../src/peer/core/step/io.ts';
+import type { Checkpoint } from '../../../src/protocol/checkpoint.ts';
 import { assign, endAttempt, isTerminal } from '../../../src/protocol/state.ts';
-import { type TaskKey, type WallMs, wallMs } from '../../../src/protocol/values/ids.ts';
+import { type TaskId, type TaskKey, type WallMs, wallMs } from '../../../src/protocol/values/ids.ts';
 import { type Watch, type WatchKey, watchKeyOf } from '../../../src/protocol/watching/watch.ts';
 import { Watcher } from '../../../src/watch/intake/watcher.ts';
 import type { Mesh } from '../../../src/watch/mesh/mesh.ts';
@@ -160,6 +161,15 @@ export class WatchedWorld implements AsyncDisposable {
     for (const { task, state } of this.#mesh.tasks())
       if (task.body.key === key && !isTerminal(state))
         this.#mesh.update(task.id, () => endAttempt(assign(state, alpha, now), { type: 'done', result }, now));
+  }
+
+  /** Gives the first task with this key a checkpoint. Returns its id. */
+  save(key: string): TaskId {
+    const view = this.#mesh.tasks().find(({ task }) => task.body.key === key);
+    if (view === undefined) throw new Error(`no task for ${key}`);
+    const checkpoint = { finished: false } as Checkpoint;
+    this.#mesh.update(view.task.id, (state) => ({ ...assign(state, alpha, this.clock.now()), checkpoint }));
+    return view.task.id;
   }
 
   /** How often each issue was started. */

@@ -15,9 +15,21 @@ export const savedWorkMutants: readonly Mutant[] = [
     ],
   },
   {
+    id: 'stopped-work-removed',
+    mistake: 'Saved work: a peer removes the checkpoints of a task that a person has cancelled',
+    breaks: ['I13'],
+    edits: [
+      {
+        file: 'src/peer/core/tasks/saved-work.ts',
+        find: 'return hasStoppedWork(entry, step, timing);',
+        replace: 'return false;',
+      },
+    ],
+  },
+  {
     id: 'withdrawal-cancels',
     mistake:
-      'Saved work: the leader cancels a round whose request was deleted, which deletes the work of earlier rounds',
+      'Saved work: the leader cancels a round whose request was deleted, so that no retry continues the work of earlier rounds',
     breaks: ['I13'],
     edits: [
       { file: 'src/peer/core/leader/leadership.ts', find: 'cancelRequest?.keepsWork === true', replace: 'false' },

@@ -53,7 +53,7 @@ export type WorkJson = z.infer<typeof workJsonSchema>;
 
 /**
  * A user's request to take over a task from the mesh. `by` is the name of the user's PC. `cancel` applies if no agent
- * is working on the task: true cancels the task and deletes its saved work, and false yields the reply `idle`.
+ * is working on the task: true cancels the task, and false yields the reply `idle`.
  */
 export const takeOverRequestSchema = z.strictObject({ by: nameSchema, cancel: z.boolean() });
 

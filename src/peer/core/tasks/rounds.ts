@@ -53,21 +53,22 @@ export function findRoundLinks(round: number, allRounds: readonly Round[]): Roun
 }
 
 /**
- * Returns the status that decides how long a task's data is kept. `settled` means done or cancelled. A failed task also
- * counts as settled once a later round in `allRounds` is done or cancelled.
+ * Returns the status that decides how long a task's data is kept. A failed task is settled once a later round in
+ * `allRounds` is done, unless a stop came first: the round after a stop begins afresh, without the failed task's work.
  */
 export function retentionStatusOf(taskRound: Round | null, allRounds: readonly Round[]): RetentionStatus {
   if (taskRound === null) return 'unknown';
   const { round, end } = taskRound;
   if (end === null) return 'open';
+  if (isStop(end)) return 'cancelled';
   if (end.name !== 'failed') return 'settled';
-  const isSettled = allRounds.some((other) => other.round > round && isDoneOrUserCancelled(other.end));
-  return isSettled ? 'settled' : 'failed';
+  const later = allRounds.filter((other) => other.round > round);
+  const firstStop = Math.min(...later.filter((other) => isStop(other.end)).map((other) => other.round));
+  return later.some((other) => other.end?.name === 'done' && other.round <= firstStop) ? 'settled' : 'failed';
 }
 
-/** Whether this end makes further rounds unnecessary: the task is done, or a user cancelled it. */
-const isDoneOrUserCancelled = (end: TerminalPhase | null): boolean =>
-  end !== null && end.name !== 'failed' && !isDuplicate(end);
+/** Whether the task was cancelled, other than as a duplicate. */
+export const isStop = (end: TerminalPhase | null): boolean => end?.name === 'cancelled' && !isDuplicate(end);
 
 /** Whether the task has ended, and not as the duplicate of another task. */
 export const hasOwnEnd = (state: TaskState): boolean => isTerminal(state) && !isDuplicate(terminalPhaseOf(state));

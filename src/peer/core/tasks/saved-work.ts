@@ -7,7 +7,7 @@ import { type TaskId, type WallMs, wallMs } from '../../../protocol/values/ids.t
 import { Limits } from '../../../protocol/values/limits.ts';
 import type { Step } from '../step/step.ts';
 import { type Catalogue, type CatalogueEntry, hasResumableSession } from './catalogue.ts';
-import { hasOwnEnd, retentionStatusOf, roundOf } from './rounds.ts';
+import { hasOwnEnd, isStop, retentionStatusOf, roundOf } from './rounds.ts';
 
 type WorkSources = Pick<CatalogueEntry, 'task' | 'state' | 'salvaged'>;
 
@@ -64,30 +64,31 @@ export function unsavedWorkOf({ task, state }: Pick<CatalogueEntry, 'task' | 'st
   return candidates.at(-1) ?? (state.checkpoint === null ? (task.body.unsavedWork ?? null) : null);
 }
 
-/**
- * Whether copies of the task's saved work may still exist. This is true if the task is still open, has failed, is a
- * duplicate, or has an agent session that a follow-up can resume. Any other task's copies are deleted when it ends.
- */
+/** Whether copies of the task's saved work may still exist. Those of published work remain only for its session. */
 export const mayHaveSavedWork = (state: TaskState): boolean =>
-  !isTerminal(state) ||
-  state.phase.name === 'failed' ||
-  isDuplicate(terminalPhaseOf(state)) ||
-  hasResumableSession(state);
+  state.phase.name !== 'done' || hasResumableSession(state);
 
 /** Returns the time when the copies of an ended task's saved work expire. */
-export const workExpiryOf = (
+export function workExpiryOf(
   { state }: Pick<CatalogueEntry, 'state'>,
   { savedWorkRetentionMs }: Pick<Timing, 'savedWorkRetentionMs'>,
-): WallMs => wallMs((state.attempts.at(-1)?.endedAt ?? 0) + savedWorkRetentionMs);
+): WallMs {
+  const endedAt = isStop(terminalPhaseOf(state)) ? state.endedAt : state.attempts.at(-1)?.endedAt;
+  return wallMs((endedAt ?? 0) + savedWorkRetentionMs);
+}
+
+/** Whether the task was cancelled with work that `peer checkout` can still get. */
+export const hasStoppedWork = (entry: WorkSources, now: Pick<Step, 'wallMs'>, timing: Timing): boolean =>
+  isStop(terminalPhaseOf(entry.state)) && newestWorkOf(entry) !== null && now.wallMs < workExpiryOf(entry, timing);
 
 /**
  * Whether a peer should keep its copies of the task's saved work. The copies stay while the task or a retry is open,
- * and for `savedWorkRetentionMs` after the last failure. Once the task or a retry is done or cancelled, the copies can
- * go.
+ * and for `savedWorkRetentionMs` after the last failure or a stop. Once the task or a retry is done, they can go.
  */
 export function shouldKeepWork(id: TaskId, catalogue: Catalogue, step: Pick<Step, 'wallMs'>, timing: Timing): boolean {
   const entry = catalogue.get(id);
   if (entry === undefined) return false;
+  if (isStop(terminalPhaseOf(entry.state))) return hasStoppedWork(entry, step, timing);
   const entriesWithSameKey = catalogue.findByKey(entry.task.body.key);
   if (isDuplicate(terminalPhaseOf(entry.state))) {
     const survivor =

@@ -80,7 +80,10 @@ function* planBotReview(input: PlanInput): Rule<PullStep | null> {
 
 function planStopRecord(input: PollInput): PullAction | null {
   const stop = input.unrecordedStop;
-  return stop && unlessPerformed(input, { type: 'record-stop', id: `stop ${stop.comment} ${stop.at}`, stop });
+  if (stop === null) return null;
+  const { savedWorkOf } = input.tasks.at(-1) ?? {};
+  const id = `stop ${stop.comment} ${stop.at}`;
+  return unlessPerformed(input, { type: 'record-stop', id, stop, ...(savedWorkOf && { savedWorkOf }) });
 }
 
 /** Tells a reviewer, who might be unaware of the stop, that their request gets no answer while the work is stopped. */

@@ -4,7 +4,7 @@ import type { PullCheck } from '../../../forge/reviews.ts';
 import type { VerdictSection } from '../../../forge/text/description.ts';
 import { markerIdOf, type PullMarker } from '../../../forge/text/pull-marker.ts';
 import type { Note } from '../../../protocol/values/attempt/notes.ts';
-import type { TaskKey } from '../../../protocol/values/ids.ts';
+import type { TaskId, TaskKey } from '../../../protocol/values/ids.ts';
 import type { Command, ModelChoice } from '../../commands/command.ts';
 import type { Post } from '../open-pull.ts';
 import type { FollowUpDraft } from '../tracked-pull.ts';
@@ -13,7 +13,7 @@ import type { PollInput } from './input.ts';
 /** A side effect on the forge or the mesh. Actions are deduplicated by `id`. */
 export type PullAction = { readonly id: string } & (
   | { readonly type: 'comment' | 'dequeue' | 'disable-auto-merge'; readonly marker: PullMarker; readonly text: string }
-  | { readonly type: 'record-stop'; readonly stop: Command }
+  | { readonly type: 'record-stop'; readonly stop: Command; readonly savedWorkOf?: TaskId }
   | { readonly type: 'warn'; readonly problem: string }
   | { readonly type: 'submit'; readonly draft: FollowUpDraft }
   | {

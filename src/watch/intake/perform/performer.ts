@@ -1,7 +1,7 @@
 import { type MarkedComment, MeshComments } from '../../../forge/comments.ts';
 import { nullIfFailed, nullIfRefused } from '../../../forge/errors.ts';
 import type { RepositoryName } from '../../../forge/names.ts';
-import type { WallMs } from '../../../protocol/values/ids.ts';
+import type { TaskId, WallMs } from '../../../protocol/values/ids.ts';
 import { setBounded } from '../../../protocol/values/set-bounded.ts';
 import { issueKey } from '../../../protocol/values/task-key.ts';
 import { endOfWaitNotice, toEarlyStartNotice, toQueueNotice, toWaitNotice } from '../../blocked/wait-notice.ts';
@@ -9,10 +9,11 @@ import { toAnswer, toStopRecord } from '../../commands/answers.ts';
 import { type Command, keyOf } from '../../commands/command.ts';
 import { formatStop } from '../../commands/stop-text.ts';
 import type { ForbiddenCommand } from '../../commands/timeline.ts';
-import { roundsOf } from '../../mesh/mesh-tasks.ts';
+import { lookupOf, roundsOf } from '../../mesh/mesh-tasks.ts';
 import { formatReplyRefusal } from '../../replies/refusals.ts';
 import { replyFromCommand } from '../../replies/reply.ts';
 import { planCancellation } from '../../tasks/cancellation.ts';
+import { unpublishedWorkOf } from '../../tasks/known-task.ts';
 import type { Action, Answer, StartRequest } from '../decide/facts.ts';
 import type { Sources } from '../read/sources.ts';
 import { formatAnswer, formatRefusalReason } from './answer-text.ts';
@@ -81,7 +82,7 @@ export class Performer {
       case 'record-stop': {
         const place = action.command.issue === number ? 'this issue' : `#${number}`;
         const text = action.hasEffect
-          ? formatStop(action.command, `its work on ${place}`)
+          ? formatStop(action.command, `its work on ${place}`, this.#findStoppedWork(number, action.command))
           : `**issue-mesh** was not working on this ${isPull ? 'pull request' : 'issue'}, so there was nothing to stop.`;
         await this.#write(action.command.issue, toStopRecord(action.command, text));
         break;
@@ -116,6 +117,13 @@ export class Performer {
     const { forge, mesh, watch, now } = this.#sources;
     const rounds = roundsOf(mesh, issueKey(watch(), issue));
     for (const command of planCancellation(rounds, stop, forge.server.name, now())) await mesh.send(command);
+  }
+
+  #findStoppedWork(issue: number, stop: Command): TaskId | undefined {
+    const { mesh, watch } = this.#sources;
+    const round = roundsOf(mesh, issueKey(watch(), issue)).findLast(({ requestedAt }) => requestedAt <= stop.at);
+    const known = round && lookupOf(mesh).task(round.task);
+    return known ? unpublishedWorkOf(known) : undefined;
   }
 
   /** Submits the task, and answers a refusal. */

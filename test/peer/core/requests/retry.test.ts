@@ -351,23 +351,29 @@ describe('the saved work of a failed task', () => {
     untilGone(world, task);
   });
 
-  it('is kept while a retry runs, and removed when a person cancels the retry', () => {
-    const { world, task } = failed(() => []);
+  it.each([
+    ['no work of its own', false],
+    ['work of its own', true],
+  ])('stays for 14 days after a person has cancelled a retry with %s, and a new start begins afresh', (_, saves) => {
+    const { world, task } = failed(() =>
+      saves ? [[100, { type: 'checkpoint', checkpoint: { ...checkpoint, finished: false } }]] : [],
+    );
     const next = retried(world, 'beta', task);
+    const owner = saves ? next : task;
     world.runFor(minutes);
-    expect(keepersOf(world, task)).not.toEqual([]);
     world.command('gamma', { type: 'cancel', task: next, reason: 'enough' });
     untilPhase(world, next, 'cancelled');
-    untilGone(world, task);
-  });
-
-  it('is removed with its own when a person cancels a retry that has saved work', () => {
-    const { world, task } = failed(() => [
-      [100, { type: 'checkpoint', checkpoint: { ...checkpoint, finished: false } }],
-    ]);
-    const next = retried(world, 'beta', task);
-    world.until('it is saved', () => keepersOf(world, next).length > 1);
-    world.command('gamma', { type: 'cancel', task: next, reason: 'enough' });
+    world.leap(14 * 24 * 60 * minutes - 5 * minutes);
+    world.runFor(10_000);
+    expect(keepersOf(world, owner)).toEqual(expect.arrayContaining([...electorsOf(world, owner)]));
+    expect(world.task('beta', next)?.stoppedWorkUntil).toBeDefined();
+    const fresh = retried(world, 'beta', next);
+    untilPhase(world, fresh, 'assigned');
+    expect(world.task('beta', fresh)?.task.body.savedWork).toBeUndefined();
+    world.command('gamma', { type: 'cancel', task: fresh, reason: 'enough' });
+    untilPhase(world, fresh, 'cancelled');
+    expect(world.task('beta', fresh)?.stoppedWorkUntil).toBeUndefined();
+    world.leap(15 * 24 * 60 * minutes);
     for (const id of [task, next]) untilGone(world, id);
   });
 
@@ -383,6 +389,7 @@ describe('the saved work of a failed task', () => {
     expect(keepersOf(world, task)).not.toEqual([]);
     world.command('beta', { type: 'cancel', task: next, reason: 'enough' });
     untilPhase(world, next, 'cancelled');
+    world.leap(15 * day);
     untilGone(world, task);
   });
 

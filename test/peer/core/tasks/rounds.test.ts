@@ -37,6 +37,7 @@ describe('a task that was retried', () => {
 
 describe('the fate of a task', () => {
   const first = round(1, failed);
+  const stop = { name: 'cancelled', reason: 'enough', duplicateOf: null } as const;
   it.each([
     ['is "unknown" if the task is not known', null, [], 'unknown'],
     ['is "open" while the task is open', round(1, null), [], 'open'],
@@ -45,6 +46,8 @@ describe('the fate of a task', () => {
     ['is "failed" while the failed task is retried', first, [first, round(2, null)], 'failed'],
     ['is "failed" if the retry has failed too', first, [first, round(2, failed)], 'failed'],
     ['is "settled" if a retry is done', first, [first, round(2, failed), round(3, done)], 'settled'],
+    ['is "cancelled" after a stop, whatever follows', round(1, stop), [round(2, done)], 'cancelled'],
+    ['is "failed" if the round that is done began after a stop', first, [round(2, stop), round(3, done)], 'failed'],
     ['is "failed" if the task has failed after a round that was done', round(2, failed), [round(1, done)], 'failed'],
   ] as const)('%s', (_, known, ofKey, fate) => {
     expect(retentionStatusOf(known, ofKey)).toBe(fate);

@@ -69,8 +69,9 @@ describe('I13 (the work of a failed task is kept for a retry)', () => {
     expect(found(...failed, removed('beta', endedAt + defaultTiming.savedWorkRetentionMs))).toEqual([]);
   });
 
-  it.each(['done', 'cancelled'] as const)('allows the removal once a retry is %s', (how) => {
-    expect(found(...failed, ...settled(how), removed('beta', 100))).toEqual([]);
+  it('allows the removal once a retry is done, but not after a stop', () => {
+    expect(found(...failed, ...settled('done'), removed('beta', 100))).toEqual([]);
+    expect(found(...failed, ...settled('cancelled'), removed('beta', 100))).toEqual(['I13']);
   });
 
   it('is violated if a cancel that is to keep the work ends a task as cancelled', () => {

@@ -9,8 +9,8 @@ import type { Exception } from '../exceptions.ts';
 import type { Electorates, IdOf, Report } from '../oracle.ts';
 
 /**
- * I13: the electors keep the saved work of a failed task until a later round of its key is done or cancelled, or until
- * it is 14 days old. A retry continues from it, if its peer knows of the failure. They keep the session of
+ * I13: the electors keep the saved work of a failed task until a later round of its key is done, or until it is 14
+ * days old, and that of a cancelled task for 14 days. A retry continues from it, if its peer knows of the failure. They keep the session of
  * published work as long, unless another task has published one on the same branch. A cancel with `keepsWork` never
  * settles a key.
  */
@@ -22,7 +22,9 @@ export class KeptForRetries implements Observer {
   readonly #failed = new Map<TaskId, TaskState>();
   /** The tasks that are done, and have saved a session. */
   readonly #published = new Map<TaskId, TaskState>();
-  /** By key: the last round that is done or that a person has cancelled. */
+  /** The tasks that were cancelled, other than as duplicates. */
+  readonly #stopped = new Map<TaskId, TaskState>();
+  /** By key: the last round that is done. */
   readonly #settled = new Map<string, number>();
   /** Keys that somebody has submitted again to start from scratch. A retry at the same moment gets that round. */
   readonly #afresh = new Set<string>();
@@ -84,14 +86,14 @@ export class KeptForRetries implements Observer {
     if (end.name === 'cancelled' && this.#withdrawalReasons.has(end.reason))
       this.#report({ invariant: 'I13', at, task: id, text: 'is cancelled, although its saved work was to stay' });
     if (end.name === 'failed') this.#failed.set(id, state);
-    else if (end.name === 'done' || end.duplicateOf === null)
-      this.#settled.set(key, Math.max(round, this.#settled.get(key) ?? 0));
+    else if (end.name === 'done') this.#settled.set(key, Math.max(round, this.#settled.get(key) ?? 0));
+    else if (end.duplicateOf === null) this.#stopped.set(id, state);
   }
 
   #onRemoved({ at, peer, task: id, wallMs, dropsSession }: ObservationOf<'checkpoints-removed'>): void {
     const [task, state] = [
       this.#tasks.get(id),
-      this.#failed.get(id) ?? (dropsSession ? this.#published.get(id) : undefined),
+      this.#failed.get(id) ?? this.#stopped.get(id) ?? (dropsSession ? this.#published.get(id) : undefined),
     ];
     if (task === undefined || state === undefined || state.checkpoint === null) return;
     const { key, round } = task.body;
@@ -99,7 +101,8 @@ export class KeptForRetries implements Observer {
     const isElector = generationOf(task, state).electorate.includes(this.#idOf(peer));
     const isReplaced = this.#failed.has(id)
       ? (this.#settled.get(key) ?? 0) > round
-      : [...this.#published].some(([other, otherState]) => other !== id && branchOf(otherState) === branchOf(state));
+      : !this.#stopped.has(id) &&
+        [...this.#published].some(([other, otherState]) => other !== id && branchOf(otherState) === branchOf(state));
     if (isOld || !isElector || isReplaced) return;
     this.#report({
       invariant: 'I13',
