@@ -82,13 +82,11 @@ export function splitIssueList(text: string): readonly string[] {
 /** Reads a prompt from a file, or from stdin if `file` is `-`. */
 export async function readPrompt(context: Context, file: string): Promise<string> {
   const source = file === '-' ? 'standard input' : file;
-  const limit = Limits.prompt;
+  const maxBytes = Limits.prompt;
   try {
-    const { text, warning } = await (file === '-'
-      ? readTextStream(context.input(), limit)
-      : readText(resolve(context.cwd, file), { maxBytes: limit, allowsPipe: true }));
-    if (warning !== null) context.err(`note: ${source} is ${warning}`);
-    return text;
+    return await (file === '-'
+      ? readTextStream(context.input(), { maxBytes })
+      : readText(resolve(context.cwd, file), { maxBytes, allowsPipe: true }));
   } catch (error) {
     if (!(error instanceof TextError)) throw error;
     throw usageError(`cannot read ${formatFileLocation(source, error.line)}: ${error.message}`);

@@ -52,8 +52,7 @@ const known = ['backend', 'testing'];
 
 function textIn(bytes: string): string {
   try {
-    const { text, warning } = decodeText(Buffer.from(bytes, 'latin1'), 1024);
-    return `${text}${warning === null ? '' : ' (guessed)'}`;
+    return decodeText(Buffer.from(bytes, 'latin1'), { maxBytes: 1024 });
   } catch (error) {
     const line = error instanceof TextError && error.line !== null ? `line ${error.line}: ` : '';
     throw new Error(`${line}${String(error)}`.replace('TextError: ', ''));

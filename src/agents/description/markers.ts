@@ -33,7 +33,7 @@ const emphasis = '[*_`]{0,6}';
 export function findMarkers(markdown: string, keywords: RegExp): readonly Line[] {
   const keyword = String.raw`(?<keyword>${keywords.source})(?![\p{L}\p{N}]|[_./-]\p{L})`;
   const pattern = new RegExp(`${prefix}(?<opener>${emphasis})(?:${emoji})?${keyword}`, `u${keywords.flags}`);
-  const sources = markdown.replace(/^\uFEFF/, '').split(/\r\n?|\n/);
+  const sources = markdown.split(/\r\n?|\n/);
   const matches = sources.map((source) => pattern.exec(source));
   const blockOfLine = new Map<number, Block>();
   for (const block of matches.some(Boolean) ? findBlocks(sources) : [])

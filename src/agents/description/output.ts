@@ -39,7 +39,8 @@ export async function readOutput(folder: string, lastMessage: string | null = nu
     return { ...noOutput, ...linked, body: (linked.pictures.size > 0 && lastMessage) || '' };
   }
   try {
-    const { text } = decodeText(await readInside(folder, textFileName, maxTextBytes), maxTextBytes);
+    const bytes = await readInside(folder, textFileName, maxTextBytes);
+    const text = decodeText(bytes, { maxBytes: maxTextBytes, replacesInvalidBytes: true });
     const { title, body } = splitTitle(secrets.redact(text));
     return { title, body, ...(await readLinkedPictures(folder, body)) };
   } catch (error) {

@@ -42,7 +42,7 @@ export async function readGuidanceFile(clone: string, path: string): Promise<Gui
   const bytes =
     realPath === null ? null : await readRegularBytes(realPath, maxInputBytesPerTextByte * maxGuidanceBytes, clone);
   try {
-    const text = bytes && decodeText(bytes, maxGuidanceBytes).text.trim();
+    const text = bytes && decodeText(bytes, { maxBytes: maxGuidanceBytes, replacesInvalidBytes: true }).trim();
     return text ? { path: relative(clone, path), text } : null;
   } catch {
     return null;

@@ -80,9 +80,11 @@ export async function readPersonalConfig(
     ? clis.map((cli) => join(configFolderOf(cli, env), cli.instructionsFile))
     : [];
   const texts = await Promise.all(
-    instructionFiles.map((file) => readText(file, { maxBytes: 256 * 1024 }).catch(() => null)),
+    instructionFiles.map((file) =>
+      readText(file, { maxBytes: 256 * 1024, replacesInvalidBytes: true }).catch(() => null),
+    ),
   );
-  const instructions = texts.find((entry) => entry !== null)?.text.trim() ?? '';
+  const instructions = texts.find((text) => text !== null)?.trim() ?? '';
   const skillRoots = [...clis.map((cli) => configFolderOf(cli, env)), join(home, '.agents')].map((folder) =>
     join(folder, 'skills'),
   );

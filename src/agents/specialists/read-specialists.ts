@@ -170,12 +170,8 @@ async function readSpecialistFile(
 ): Promise<WithPath<ParsedSpecialist | SkippedSpecialistFile> | SpecialistProblem> {
   const displayPath = toDisplayPath(path, source);
   try {
-    const { text, warning } = await readText(await resolveWithin(path, source.symlinkRoot), {
-      maxBytes: maxSpecialistFileBytes,
-    });
-    const parsed = parseSpecialist(text, basename(path, extname(path)));
-    if (warning === null || !('specialist' in parsed)) return { ...parsed, path: displayPath };
-    return { ...parsed, warnings: [{ line: 1, message: warning }, ...parsed.warnings], path: displayPath };
+    const text = await readText(await resolveWithin(path, source.symlinkRoot), { maxBytes: maxSpecialistFileBytes });
+    return { ...parseSpecialist(text, basename(path, extname(path))), path: displayPath };
   } catch (error) {
     return {
       path: displayPath,

@@ -1,5 +1,6 @@
+import { isUtf8 } from 'node:buffer';
 import { parseEnv } from 'node:util';
-import { decodeAnyText } from '../user-input/text-file.ts';
+import { decodeAnyText, encodingOf } from '../user-input/text-file.ts';
 import { secrets } from './secrets.ts';
 import { minSecretLength, secretNamePattern, secretsInVariable, splitSecret } from './values.ts';
 
@@ -19,9 +20,24 @@ export function registerFileSecrets(fileName: string, content: string | Buffer):
   }
 }
 
-/** No single encoding fits a binary file, or a UTF-8 file to which Windows PowerShell's `>>` has appended UTF-16. */
+/**
+ * No single encoding fits a binary file, or a UTF-8 file to which Windows PowerShell's `>>` has appended UTF-16. A
+ * reading too many costs nothing here, but a missing one leaks a secret.
+ */
 const listReadings = (bytes: Buffer): ReadonlySet<string> =>
-  new Set([decodeAnyText(bytes), bytes.toString().replaceAll('\0', ''), bytes.toString()]);
+  new Set([
+    readAsUtf16(bytes) ?? decodeAnyText(bytes, isUtf8(bytes) ? 'utf-8' : 'latin1'),
+    decodeAnyText(bytes, 'utf-8').replaceAll('\0', ''),
+    decodeAnyText(bytes, 'utf-8'),
+  ]);
+
+/** Returns null unless the bytes look like UTF-16. Without a byte order mark, an ASCII character's zero byte tells. */
+export function readAsUtf16(bytes: Buffer): string | null {
+  const encoding = ['utf-16be', 'utf-16le'][bytes.subarray(0, 2).indexOf(0)] ?? encodingOf(bytes);
+  const text = encoding === 'utf-8' ? null : decodeAnyText(bytes, encoding);
+  // A binary file may begin in the same way.
+  return text?.includes('\0') ? null : text;
+}
 
 /** Registers the values that need not look random, because a word such as `password` stands before them. */
 export function registerSettings(fileName: string, text: string): void {
@@ -32,8 +48,7 @@ export function registerSettings(fileName: string, text: string): void {
       /^\$(?:\{.*\}|[A-Z_]+)$/.test(value) || alphabets.includes(value) ? [] : secretsInVariable(name, value),
     );
   for (const [key] of text.matchAll(privateKeyPattern)) secrets.registerAll(fileName, splitSecret(key));
-  for (const [name, value = ''] of Object.entries(parseEnv(text.replace(/^\ufeff/, ''))))
-    if (/^[\w.-]+$/.test(name)) register(name, value);
+  for (const [name, value = ''] of Object.entries(parseEnv(text))) if (/^[\w.-]+$/.test(name)) register(name, value);
   for (const [, password = ''] of text.matchAll(pgpassPattern))
     register('PGPASSWORD', password.replaceAll(/\\(.)/g, '$1'));
   for (const line of text.split('\n')) {

@@ -1,4 +1,3 @@
-import { isUtf8 } from 'node:buffer';
 import { constants, createReadStream, readFileSync } from 'node:fs';
 import { lstat, open, readlink, stat } from 'node:fs/promises';
 
@@ -26,39 +25,45 @@ export class TextError extends Error {
 export const formatFileLocation = (path: string, line: number | null): string =>
   line === null ? path : `${path}:${line}`;
 
-export interface DecodedText {
-  /** Line endings are normalized to LF. */
-  readonly text: string;
-  /** A warning if the encoding had to be guessed, otherwise null. */
-  readonly warning: string | null;
+const encodingsByMark: Readonly<Record<string, string>> = { '255,254': 'utf-16le', '254,255': 'utf-16be' };
+
+/** A text is UTF-8, unless it begins with the byte order mark of UTF-16. */
+export const encodingOf = (bytes: Uint8Array): string => encodingsByMark[bytes.subarray(0, 2).join()] ?? 'utf-8';
+
+/** Drops the byte order mark, ends lines with LF, and puts U+FFFD in place of invalid bytes. */
+export const decodeAnyText = (bytes: Uint8Array, encoding = encodingOf(bytes)): string =>
+  new TextDecoder(encoding).decode(bytes).replaceAll(/\r\n?/g, '\n');
+
+export interface DecodeOptions {
+  /** Maximum size of the decoded text, in UTF-8 bytes. */
+  readonly maxBytes: number;
+  /** For the files of other programs, which read them in the same way. */
+  readonly replacesInvalidBytes?: boolean;
 }
-
-/** Magic bytes of RTF, PDF and DOCX files. TextEdit saves RTF by default. */
-const documentSignatures = ['{\\rtf', '%PDF-', 'PK\x03\x04'];
-
-const guessedEncodingWarning = 'not UTF-8, so it is read as Western European text (Windows-1252): save it as UTF-8';
 
 /**
- * Decodes UTF-8 or UTF-16 (with or without a byte-order mark), or Windows-1252, a superset of Latin-1. `maxBytes`
- * limits the size of the text in UTF-8.
+ * Like `decodeAnyText`, but refuses what is too large or is no text.
  * @throws TextError
  */
-export function decodeText(bytes: Uint8Array, maxBytes: number): DecodedText {
-  const header = Buffer.from(bytes.subarray(0, 8)).toString('latin1');
-  if (documentSignatures.some((signature) => header.startsWith(signature)))
-    throw new TextError('a document with formatting (RTF, PDF or DOCX): save it as plain text');
-  const encoding = detectEncoding(bytes);
-  const isGuessed = encoding === 'windows-1252';
-  if (isGuessed) assertWesternText(bytes);
-  const text = decodeAnyText(bytes, encoding);
+export function decodeText(bytes: Uint8Array, { maxBytes, replacesInvalidBytes = false }: DecodeOptions): string {
+  const text = decodeAnyText(bytes);
   if (text.includes('\0')) throw new TextError('not a text file (it contains NUL characters): save it as UTF-8');
+  if (!replacesInvalidBytes && !isWellEncoded(bytes)) {
+    const line = text.slice(0, text.indexOf('\uFFFD')).split('\n').length;
+    throw new TextError('not UTF-8: save it as UTF-8', { line });
+  }
   if (Buffer.byteLength(text) > maxBytes) throw tooLargeError(maxBytes);
-  return { text, warning: isGuessed ? guessedEncodingWarning : null };
+  return text;
 }
 
-/** Like `decodeText`, but never refuses. It is for the files of other programs, whose mistakes are not ours to report. */
-export const decodeAnyText = (bytes: Uint8Array, encoding = detectEncoding(bytes)): string =>
-  new TextDecoder(encoding).decode(bytes).replaceAll(/\r\n?/g, '\n');
+function isWellEncoded(bytes: Uint8Array): boolean {
+  try {
+    new TextDecoder(encodingOf(bytes), { fatal: true }).decode(bytes);
+    return true;
+  } catch {
+    return false;
+  }
+}
 
 /** Reads a file with `decodeAnyText`. Returns an empty string if the file cannot be read. */
 export function readTextOrEmpty(path: string): string {
@@ -67,32 +72,6 @@ export function readTextOrEmpty(path: string): string {
   } catch {
     return '';
   }
-}
-
-/** A binary file may begin like UTF-16 too, but it has NUL characters then. */
-export const isUtf16 = (bytes: Uint8Array): boolean =>
-  detectEncoding(bytes).startsWith('utf-16') && !decodeAnyText(bytes).includes('\0');
-
-export function detectEncoding(bytes: Uint8Array): string {
-  const [first, second] = bytes;
-  // Without a byte-order mark, detect UTF-16 by the zero byte that each ASCII character has.
-  if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return 'utf-16le';
-  if ((first === 0xfe && second === 0xff) || (first === 0 && second !== 0)) return 'utf-16be';
-  return isUtf8(bytes) ? 'utf-8' : 'windows-1252';
-}
-
-/**
- * Throws unless the bytes are plausible Windows-1252. Western European words rarely have several accented letters in a
- * row. Several in a row indicate another alphabet or corrupt UTF-8, which would silently decode to the wrong letters.
- */
-function assertWesternText(bytes: Uint8Array): void {
-  const lines = Buffer.from(bytes)
-    .toString('latin1')
-    .split(/\r\n?|\n/);
-  const badLineIndex = lines.findIndex((line) =>
-    /[\xc0-\xff]{3}|[\x80-\xff]{4}|\xc3[\x80-\xbf]|\xe2[\x80-\x82]/.test(line),
-  );
-  if (badLineIndex >= 0) throw new TextError('not UTF-8: save the file as UTF-8', { line: badLineIndex + 1 });
 }
 
 const tooLargeError = (maxBytes: number): TextError =>
@@ -107,7 +86,8 @@ export const maxInputBytesPerTextByte = 4;
  * Reads and decodes a stream. Stops early once the text is certain to exceed `maxBytes`.
  * @throws TextError
  */
-export async function readTextStream(source: AsyncIterable<Uint8Array>, maxBytes: number): Promise<DecodedText> {
+export async function readTextStream(source: AsyncIterable<Uint8Array>, options: DecodeOptions): Promise<string> {
+  const { maxBytes } = options;
   const chunks: Uint8Array[] = [];
   let length = 0;
   for await (const chunk of source) {
@@ -115,12 +95,10 @@ export async function readTextStream(source: AsyncIterable<Uint8Array>, maxBytes
     length += chunk.length;
     if (length > maxInputBytesPerTextByte * maxBytes) throw tooLargeError(maxBytes);
   }
-  return decodeText(Buffer.concat(chunks), maxBytes);
+  return decodeText(Buffer.concat(chunks), options);
 }
 
-interface ReadTextOptions {
-  /** Maximum size of the decoded text, in UTF-8 bytes. */
-  readonly maxBytes: number;
+interface ReadTextOptions extends DecodeOptions {
   /** Allows pipes, such as a shell's `<(command)`. Reading a pipe may block forever. */
   readonly allowsPipe?: boolean;
 }
@@ -129,13 +107,13 @@ interface ReadTextOptions {
  * Reads a text file that the user named or wrote. Follows symlinks.
  * @throws TextError
  */
-export async function readText(path: string, { maxBytes, allowsPipe = false }: ReadTextOptions): Promise<DecodedText> {
+export async function readText(path: string, { allowsPipe = false, ...options }: ReadTextOptions): Promise<string> {
   try {
-    if (allowsPipe && !(await stat(path)).isFile()) return await readTextStream(createReadStream(path), maxBytes);
+    if (allowsPipe && !(await stat(path)).isFile()) return await readTextStream(createReadStream(path), options);
     // O_NONBLOCK: opening a pipe must not block until a writer appears.
     await using file = await open(path, constants.O_RDONLY | constants.O_NONBLOCK);
     if (!(await file.stat()).isFile()) throw new TextError('not a regular file');
-    return await readTextStream(file.createReadStream({ autoClose: false }), maxBytes);
+    return await readTextStream(file.createReadStream({ autoClose: false }), options);
   } catch (error) {
     throw error instanceof TextError ? error : await toTextError(path, error);
   }

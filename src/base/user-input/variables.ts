@@ -83,7 +83,7 @@ function readSecretFile(path: string, name: string): string | null {
   const stats = statSync(path, { throwIfNoEntry: false });
   if (stats?.isFile() !== true || stats.size > maxSecretBytes) return null;
   try {
-    const { text } = decodeText(readFileSync(path), maxSecretBytes);
+    const text = decodeText(readFileSync(path), { maxBytes: maxSecretBytes, replacesInvalidBytes: true });
     return tokenVariables.includes(name) ? cleanValue(name, text) : text.trim();
   } catch {
     return null;

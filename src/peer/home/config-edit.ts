@@ -7,9 +7,9 @@ import { writeFileAtomic } from '../../base/files/atomic.ts';
 import { codeOf } from '../../base/retry.ts';
 import { parseLenientJson } from '../../base/user-input/json.ts';
 import { editJson, formatEntry, type JsonPath, nestUnder } from '../../base/user-input/json-edit.ts';
-import { decodeAnyText, detectEncoding } from '../../base/user-input/text-file.ts';
+import { decodeAnyText, encodingOf } from '../../base/user-input/text-file.ts';
 import { parseConfig } from './config.ts';
-import { readDecodedIfExists } from './files.ts';
+import { readIfExists } from './files.ts';
 import type { Home } from './home.ts';
 
 /** An undefined `value` removes what is at `path`. */
@@ -26,7 +26,7 @@ export type RawConfig = Readonly<Record<string, unknown>>;
  * @throws HomeError if the file is not JSON or the result is invalid, and CliError if the file cannot be replaced.
  */
 export async function editConfig(home: Home, plan: (config: RawConfig) => readonly ConfigEdit[]): Promise<boolean> {
-  const exists = (await readDecodedIfExists(home.config)) !== null;
+  const exists = (await readIfExists(home.config)) !== null;
   const path = exists ? await realpath(home.config) : home.config;
   const bytes = exists ? await readFile(path) : Buffer.alloc(0);
   const { text: stored, encode } = decodeReversibly(bytes);
@@ -61,8 +61,8 @@ function applyEdit(data: unknown, { path: [key, ...rest], value }: ConfigEdit): 
 
 /** Keeps the byte order mark, the line ends and the encoding. */
 function decodeReversibly(bytes: Buffer): { readonly text: string; readonly encode: (text: string) => Buffer } {
-  const encoding = detectEncoding(bytes);
-  const name = encoding === 'utf-8' ? 'utf8' : encoding === 'windows-1252' ? 'latin1' : 'utf16le';
+  const encoding = encodingOf(bytes);
+  const name = encoding === 'utf-8' ? 'utf8' : 'utf16le';
   const inOrder = (buffer: Buffer): Buffer => (encoding === 'utf-16be' ? Buffer.from(buffer).swap16() : buffer);
   return { text: inOrder(bytes).toString(name), encode: (text) => inOrder(Buffer.from(text, name)) };
 }

@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { findClosestWord } from '../../base/text/closest-word.ts';
 import { formatFileLocation } from '../../base/user-input/text-file.ts';
 import { describeIgnoredSettings, formatConfigIssue } from './config-messages.ts';
-import { readDecodedIfExists } from './files.ts';
+import { readIfExists } from './files.ts';
 import type { Home } from './home.ts';
 import { findLineNumber, type JsonFileSpec, parseJsonFile, type SchemaIssue } from './json-file.ts';
 import { findSetting, type SettingName, settingNames, settingRows, type settings } from './settings/table.ts';
@@ -69,15 +69,13 @@ export const parseConfig = (home: Home, text: string): Promise<Config> =>
   parseJsonFile(home.config, text, configFileSpec);
 
 /**
- * Reads config.json. Returns an empty config if the file does not exist. Calls `warn` if a setting is ignored or the
- * file's encoding had to be guessed.
+ * Reads config.json. Returns an empty config if the file does not exist. Calls `warn` if a setting is ignored.
  * @throws HomeError `bad-config`.
  */
 export async function loadConfig(home: Home, warn: (reason: string) => void = () => {}): Promise<Config> {
-  const content = await readDecodedIfExists(home.config);
-  if (content === null) return {};
-  if (content.warning !== null) warn(`${home.config} is ${content.warning}`);
-  const entries = Object.entries(await parseConfig(home, content.text));
+  const text = await readIfExists(home.config);
+  if (text === null) return {};
+  const entries = Object.entries(await parseConfig(home, text));
   const ignoredNames = entries.map(([name]) => name).filter(isUnknownSetting);
   for (const warning of describeIgnoredSettings(home.config, ignoredNames)) warn(warning);
   return Object.fromEntries(entries.filter(([name]) => !isUnknownSetting(name)));
@@ -85,6 +83,6 @@ export async function loadConfig(home: Home, warn: (reason: string) => void = ()
 
 /** Returns a setting's location, such as `config.json:3`, for errors that appear only when the setting is used. */
 export async function locateSetting({ config }: Home, path: readonly PropertyKey[]): Promise<string> {
-  const content = await readDecodedIfExists(config);
-  return formatFileLocation(config, content && (await findLineNumber(content.text, path)));
+  const text = await readIfExists(config);
+  return formatFileLocation(config, text === null ? null : await findLineNumber(text, path));
 }

@@ -6,7 +6,7 @@ import { shellQuote } from '../../base/console-text.ts';
 import { messageOf } from '../../base/exit.ts';
 import { writeFileAtomic } from '../../base/files/atomic.ts';
 import { codeOf } from '../../base/retry.ts';
-import { type DecodedText, formatFileLocation, readText, TextError } from '../../base/user-input/text-file.ts';
+import { formatFileLocation, readText, TextError } from '../../base/user-input/text-file.ts';
 import { HomeError } from './errors.ts';
 
 /**
@@ -81,7 +81,7 @@ const maxFileBytes = 1024 * 1024;
  * Reads a text file in the peer's state folder. A user may have edited the file. Returns null if it does not exist.
  * @throws HomeError `not-readable`.
  */
-export async function readDecodedIfExists(path: string): Promise<DecodedText | null> {
+export async function readIfExists(path: string): Promise<string | null> {
   try {
     return await readText(path, { maxBytes: maxFileBytes });
   } catch (cause) {
@@ -104,10 +104,6 @@ async function readErrorAdvice(path: string, { code }: TextError): Promise<strin
  */
 export const permissionAdvice = ({ uid }: Stats, folder: string): string =>
   `run \`${uid === process.getuid?.() ? 'chmod -R u+rwX' : 'sudo chown -R "$USER"'} ${shellQuote(folder)}\``;
-
-/** Like `readDecodedIfExists`, but returns only the text. */
-export const readIfExists = async (path: string): Promise<string | null> =>
-  (await readDecodedIfExists(path))?.text ?? null;
 
 /** Reads a non-essential file. Returns null if the file is missing, corrupt or unreadable. */
 export const tryReadFile = (path: string): Promise<string | null> => readIfExists(path).catch(() => null);

@@ -56,7 +56,7 @@ export function parseSchedule(name: string, bytes: Uint8Array, since: number): S
   try {
     if (!scheduleNameSchema.safeParse(name).success)
       throw new Error('use up to 60 letters, digits, - and _ in its name');
-    const frontMatter = readFrontMatter(decodeText(bytes, Limits.prompt).text);
+    const frontMatter = readFrontMatter(decodeText(bytes, { maxBytes: Limits.prompt }));
     if (frontMatter === null) throw new Error(`begin it with a line between two lines ---, ${example}`);
     if ('message' in frontMatter) throw new Error(frontMatter.message);
     const { data, error } = fieldsSchema.safeParse(frontMatter.values);

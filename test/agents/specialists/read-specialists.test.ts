@@ -109,7 +109,7 @@ describe('a folder of specialists', () => {
     expect(await namesOf()).toEqual(['fits']);
     expect(await problemsOf()).toEqual([
       '.claude/agents/large.md: larger than 64 KiB: shorten it',
-      '.claude/agents/russian.md:4: not UTF-8: save the file as UTF-8',
+      '.claude/agents/russian.md:4: not UTF-8: save it as UTF-8',
     ]);
   });
 

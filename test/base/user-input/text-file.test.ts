@@ -20,14 +20,14 @@ it('reads no more of an endless source than it needs to refuse it', async () => 
       yield Buffer.alloc(1024, 'a');
     }
   }
-  await expect(readTextStream(endless(), limit)).rejects.toThrow('larger than 64 KiB: shorten it');
+  await expect(readTextStream(endless(), { maxBytes: limit })).rejects.toThrow('larger than 64 KiB: shorten it');
   expect(read).toBeLessThanOrEqual(4 * limit + 1024);
 });
 
 it('takes the limit of a text from its size in UTF-8, however it is saved', async () => {
   const path = join(folder, 'wide.txt');
   writeFileSync(path, `\uFEFF${'a'.repeat(limit)}`, 'utf16le');
-  expect((await readText(path, { maxBytes: limit })).text).toHaveLength(limit);
+  expect(await readText(path, { maxBytes: limit })).toHaveLength(limit);
   writeFileSync(path, `\uFEFF${'a'.repeat(limit + 1)}`, 'utf16le');
   await expect(readText(path, { maxBytes: limit })).rejects.toThrow('larger than 64 KiB');
 });
@@ -36,11 +36,18 @@ it('reads what a shell gives for `<(command)` only where that is expected', asyn
   const pipe = join(folder, 'pipe');
   execFileSync('mkfifo', [pipe]);
   await expect(readText(pipe, { maxBytes: limit })).rejects.toThrow('not a regular file');
-  const [{ text }] = await Promise.all([
+  const [text] = await Promise.all([
     readText(pipe, { maxBytes: limit, allowsPipe: true }),
     import('node:fs/promises').then(({ writeFile }) => writeFile(pipe, 'from a command\r\n')),
   ]);
   expect(text).toBe('from a command\n');
+});
+
+it('refuses bytes that are not UTF-8, unless the file is that of another program', async () => {
+  const path = join(folder, 'old.txt');
+  writeFileSync(path, 'a\ncafé', 'latin1');
+  await expect(readText(path, { maxBytes: limit })).rejects.toMatchObject({ line: 2 });
+  expect(await readText(path, { maxBytes: limit, replacesInvalidBytes: true })).toBe('a\ncaf\uFFFD');
 });
 
 it('says what is wrong with a path', async () => {

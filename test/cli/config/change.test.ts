@@ -204,7 +204,7 @@ describe('a file as people save it', () => {
     ['tabs', (one) => Buffer.from(one.replaceAll('  ', '\t'))],
     ['a trailing comma', (one) => Buffer.from(one.replace(/(?<!,)\n\}/, ',\n}'))],
     ['UTF-16', (one) => Buffer.from(`\uFEFF${one.replaceAll('\n', '\r\n')}`, 'utf16le')],
-    ['Windows-1252', (one) => Buffer.from(one, 'latin1')],
+    ['big-endian UTF-16', (one) => Buffer.from(`\uFEFF${one}`, 'utf16le').swap16()],
   ])('keeps its comments, line ends and order: %s', async (_, save) => {
     writeFileSync(file, save(text));
     await config('set', 'verify', 'make', ...app);

@@ -92,7 +92,7 @@ async function readPrivateKey(appId: string, file: string): Promise<string> {
       'set it to the full path of the downloaded .pem file',
     );
   }
-  const { text } = await readText(file, { maxBytes: maxKeyBytes }).catch((cause: Error) => {
+  const text = await readText(file, { maxBytes: maxKeyBytes }).catch((cause: Error) => {
     const fix = 'check GITHUB_APP_PRIVATE_KEY_FILE, and that you have permission to read the file';
     throw configError(`cannot read the key of the GitHub App in ${file} (${cause.message})`, fix, cause);
   });

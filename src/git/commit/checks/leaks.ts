@@ -1,10 +1,9 @@
 import { awaitAll } from '../../../base/await-all.ts';
 import { findSecretTokens } from '../../../base/secrets/formats.ts';
-import { isTokenLike } from '../../../base/secrets/private-text.ts';
+import { isTokenLike, readAsUtf16 } from '../../../base/secrets/private-text.ts';
 import { SecretMatcher } from '../../../base/secrets/secret-matcher.ts';
 import { secrets } from '../../../base/secrets/secrets.ts';
 import { minSecretLength, toUtf16Bytes } from '../../../base/secrets/values.ts';
-import { decodeAnyText, isUtf16 } from '../../../base/user-input/text-file.ts';
 import type { CommitId } from '../../../protocol/values/ids.ts';
 import { GitError, type GitOptions, git } from '../../git.ts';
 import { gitBytes } from '../../git-queries.ts';
@@ -120,7 +119,8 @@ export const isExampleFile = (path: string): boolean => /(?:example|sample|templ
 /** Returns the lines of a file as Latin-1, like `ObjectReader`. A session holds them as JSON strings. */
 function splitLines({ readContent }: LentFile) {
   const bytes = readContent();
-  const lines = findLines(isUtf16(bytes) ? Buffer.from(decodeAnyText(bytes)) : bytes);
+  const wideText = readAsUtf16(bytes);
+  const lines = findLines(wideText === null ? bytes : Buffer.from(wideText));
   return [...new Set(lines)].map((line) => ({
     text: line,
     variants: [line, JSON.stringify(line).slice(1, -1), toUtf16Bytes(line)].map((text) => ({ name: line, text })),

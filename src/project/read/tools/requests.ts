@@ -60,7 +60,7 @@ function createFileReader(source: Source): ReadFile {
     if (read === undefined) return {};
     const text = texts.get(path) ?? source.readFile(path);
     texts.set(path, text);
-    return read(((await text) ?? '').replaceAll(/^\uFEFF|\r/g, ''));
+    return read(((await text) ?? '').replaceAll('\r', ''));
   };
 }
 

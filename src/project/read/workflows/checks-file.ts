@@ -85,7 +85,7 @@ export function findMistake(content: string): string | null {
 
 /** Finds what copying from a web page or a chat leaves behind. The parser would report only its consequences. */
 function findPastingMistake(content: string): string | null {
-  const lines = content.replace(/^\uFEFF/, '').split('\n');
+  const lines = content.split('\n');
   const fence = lines.findIndex((line) => /^(?:```|~~~)/.test(line));
   if (fence >= 0) return `line ${fence + 1}: remove the Markdown fence around the YAML`;
   const spaced = lines.findIndex((line) => /^[\s-]*(?:[\w-]+:\s*)?/.exec(line)?.[0].match(oddSpace));
@@ -94,7 +94,7 @@ function findPastingMistake(content: string): string | null {
 
 function findSyntaxMistake(content: string): string | null {
   const lineCounter = new LineCounter();
-  const document = parseDocument(content.replace(/^\uFEFF/, ''), { lineCounter, merge: true, prettyErrors: false });
+  const document = parseDocument(content, { lineCounter, merge: true, prettyErrors: false });
   const at = (offset: number | undefined, text: string) =>
     `line ${lineCounter.linePos(offset ?? 0).line || 1}: ${text}`;
   const [error] = document.errors;

@@ -224,8 +224,7 @@ async function readEnvFiles(paths: readonly string[], source: WorkflowSource, ou
   for (const path of paths) {
     const names = ['', '.ci', '.test', '.example', '.sample', '.template', '.dist'].map((suffix) => path + suffix);
     const found = names.find((name) => source.files.includes(name));
-    const content = found === undefined ? '' : ((await source.readFile(found)) ?? '');
-    const text = content.replace(/^\uFEFF/, '');
+    const text = found === undefined ? '' : ((await source.readFile(found)) ?? '');
     const values = parseEnv(text);
     // A value may use the variables above it, unless it is in single quotes.
     for (const [, name = '', quote] of text.matchAll(/^[ \t]*(?:export )?(\w+)[ \t]*=[ \t]*(')?/gm))

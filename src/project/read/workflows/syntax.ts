@@ -113,7 +113,7 @@ export async function readYaml(source: WorkflowSource, path: string): Promise<un
   if (content === null || content.length > maxFileChars) throw new Error(`${path} is missing or too large`);
   // The check for duplicate keys takes quadratic time.
   const options = { merge: true, maxAliasCount, uniqueKeys: false, logLevel: 'error' } as const;
-  const value: unknown = parseYaml(content.replace(/^\uFEFF/, '').replaceAll('\r\n', '\n'), options) ?? {};
+  const value: unknown = parseYaml(content.replaceAll('\r\n', '\n'), options) ?? {};
   if (JSON.stringify(value).length > 2 * maxFileChars) throw new Error(`the aliases of ${path} stand for too much`);
   return value;
 }
