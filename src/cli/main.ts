@@ -9,6 +9,7 @@ import { secrets } from '../base/secrets/secrets.ts';
 import { findClosestWord } from '../base/text/closest-word.ts';
 import { normalizeEnv } from '../base/user-input/variables.ts';
 import { stderrWriter } from '../daemon/log/stderr-writer.ts';
+import { stagingHome } from '../daemon/updater/cli-path.ts';
 import { isForegroundStart } from '../daemon/updater/launch.ts';
 import { locateHome, normalizeHomeEnv } from '../peer/home/home.ts';
 import { type CommandEntry, commandGroups } from './command-list.ts';
@@ -130,6 +131,11 @@ export async function run(rawArgs: readonly string[], io: ProcessIo): Promise<Ex
     if (firstArg === '__complete') {
       await complete(args.slice(1), context);
       return code;
+    }
+    // An update that would refuse this PC's files says so now, while the old version still runs.
+    if (stagingHome !== null) {
+      const { validateStartupFiles } = await import('./start/restart.ts');
+      await validateStartupFiles(locateHome({ PEER_HOME: stagingHome }));
     }
     const unknownCommand = findUnknownCommand(args);
     if (unknownCommand !== null) throw unknownCommandError(unknownCommand);

@@ -1,8 +1,7 @@
 import { z } from 'zod';
 import { clip, oneLine } from '../../base/lines.ts';
-import { type FrontMatter, readFrontMatter } from '../../base/user-input/front-matter.ts';
+import { type FrontMatter, type ParseProblem, readFrontMatter } from '../../base/user-input/front-matter.ts';
 import { parseList } from '../../base/user-input/list.ts';
-import type { ParseProblem } from '../../base/user-input/yaml.ts';
 import { Efforts } from '../../protocol/values/attempt/effort.ts';
 import { specialtySchema } from '../../protocol/values/schemas.ts';
 import { normalizeModelName, normalizeToolRule, unknownModelWarning } from './known-names.ts';

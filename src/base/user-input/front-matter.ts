@@ -1,10 +1,19 @@
-import { type ParsedYaml, type ParseProblem, parseYaml } from './yaml.ts';
+import { isMap, isScalar, LineCounter, parseDocument } from 'yaml';
 
 /**
  * Maximum length of the front matter, in characters. The file is untrusted, and YAML with thousands of keys is slow to
  * parse.
  */
 const maxFrontMatterLength = 16 * 1024;
+
+/** Enough YAML aliases for hand-written files, but too few to expand into millions of values. */
+const maxAliasCount = 20;
+
+/** A parse error and its 1-based line number. */
+export interface ParseProblem {
+  readonly line: number;
+  readonly message: string;
+}
 
 export interface FrontMatter {
   readonly values: Readonly<Record<string, unknown>>;
@@ -40,7 +49,7 @@ type Fields = Omit<FrontMatter, 'body'>;
 
 /** Parses the YAML as a whole. If that fails, falls back to parsing each known field separately. */
 function parseFields(yamlLines: readonly string[], firstLine: number): Fields {
-  const strictFields = toFields(parseYaml(yamlLines.join('\n'), firstLine));
+  const strictFields = parseMapping(yamlLines.join('\n'), firstLine);
   if (strictFields !== null) return strictFields;
   const parsedBlocks = splitFieldBlocks(yamlLines, firstLine).map(parseFieldBlock);
   return {
@@ -49,9 +58,22 @@ function parseFields(yamlLines: readonly string[], firstLine: number): Fields {
   };
 }
 
-function toFields(parsed: ParsedYaml): Fields | null {
-  if (parsed.problems.length > 0 || Object.prototype.toString.call(parsed.value) !== '[object Object]') return null;
-  return { values: parsed.value as FrontMatter['values'], lineOf: (field) => parsed.lineOf([field]) };
+/** Returns null unless the text is a valid YAML mapping. `firstLine` is the line of the file on which it begins. */
+function parseMapping(yaml: string, firstLine: number): Fields | null {
+  const lineCounter = new LineCounter();
+  const document = parseDocument(yaml, { lineCounter, prettyErrors: false, logLevel: 'error' });
+  if (document.errors.length > 0 || !isMap(document.contents)) return null;
+  const keys = document.contents.items.map(({ key }) => key);
+  const lineOf = (field: string): number | null => {
+    const offset = keys.find((key) => isScalar(key) && key.value === field)?.range[0];
+    return offset === undefined ? null : lineCounter.linePos(offset).line + firstLine - 1;
+  };
+  try {
+    return { values: document.toJS({ maxAliasCount }), lineOf };
+  } catch {
+    // An alias has no anchor, or stands for too much.
+    return null;
+  }
 }
 
 /**
@@ -81,7 +103,7 @@ function splitFieldBlocks(yamlLines: readonly string[], firstLine: number): read
 function parseFieldBlock({ startLine, lines }: FieldBlock): Fields {
   const text = lines.join('\n').trimStart();
   const [, name = '', value = ''] = /^(\w+)[:：]\s*(.*)$/s.exec(text) ?? [];
-  const parsed = toFields(parseYaml(text, startLine));
+  const parsed = parseMapping(text, startLine);
   if (parsed !== null && name !== 'description') return parsed;
   const fieldValue = parsed?.values[name] ?? (name === 'description' ? value : (value.split('\n', 1)[0] ?? '')).trim();
   return { values: { [name]: fieldValue }, lineOf: (field) => (field === name ? startLine : null) };

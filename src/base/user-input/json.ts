@@ -1,74 +1,99 @@
-import { type ParsedYaml, type ParseProblem, parseYaml } from './yaml.ts';
+/** Reads JSON that people write: it may have `//` and `/*` comments, and trailing commas. */
+import { getNodeValue, type Node, type ParseError, parseTree, printParseErrorCode } from 'jsonc-parser';
 
-export interface LenientJsonResult extends Omit<ParsedYaml, 'problems'> {
-  /** `line` is null if the text does not look like JSON at all. */
-  readonly problems: readonly { readonly line: number | null; readonly message: string }[];
+export interface ParsedJson {
+  readonly value: unknown;
+  /** Returns the line of the key or item at `path`, or of its nearest existing ancestor. Null if there is none. */
+  readonly lineOf: (path: readonly PropertyKey[]) => number | null;
 }
 
-/**
- * Matches what must be normalized: comments, non-standard spaces pasted from web pages, and smart quotes. Also matches
- * strings, so that their content is skipped.
- */
-const lenientSyntaxPattern = /"(?:\\.|[^"\\\n])*"|'[^'\n]*'|\/\/.*|\/\*[\s\S]*?\*\/|(?<!\S)#.*|[^\S\n\r\t ]|[“”„]/g;
+/** The message never quotes the text, which may contain a secret. `line` is null if it concerns the whole text. */
+export interface JsonProblem {
+  readonly line: number | null;
+  readonly message: string;
+}
 
-/**
- * Rewrites an escape sequence that JSON does not allow to the invalid `\?`, to force a parse error. The text is parsed
- * as YAML, which has more escapes and would silently read the `\a` in `"C:\agent"` as a bell character.
- */
-const invalidateYamlEscape = (escapeSequence: string, character: string): string =>
-  '"\\/bfnrtu'.includes(character) ? escapeSequence : `\\?${character}`;
+/** Returns the first problem, because the parser may misread what follows it. */
+export function parseJsonc(text: string): ParsedJson | JsonProblem {
+  const lineStarts = [0, ...[...text.matchAll(/\n/g)].map(({ index }) => index + 1)];
+  const lineAt = (offset: number): number => lineStarts.findLastIndex((start) => start <= offset) + 1;
+  try {
+    const errors: ParseError[] = [];
+    const root = parseTree(text, errors, { allowTrailingComma: true, allowEmptyContent: true });
+    const [error] = errors;
+    if (error !== undefined) return { line: lineAt(error.offset), message: describeError(error, text) };
+    if (root === undefined) return { line: null, message: 'the file is empty' };
+    const repeatedKey = findRepeatedKey(root);
+    if (repeatedKey !== undefined) return { line: lineAt(repeatedKey.offset), message: 'the same name is there twice' };
+    const lineOf = (path: readonly PropertyKey[]): number | null => {
+      const entry = findEntry(root, path);
+      return entry === undefined ? null : lineAt(entry.offset);
+    };
+    // The parser's objects have no prototype, unlike those of `JSON.parse`.
+    return { value: structuredClone(getNodeValue(root)), lineOf };
+  } catch (error) {
+    if (!(error instanceof RangeError)) throw error;
+    return { line: null, message: 'nested too deeply' };
+  }
+}
 
-/** Valid text keeps its length, so that positions in the result are positions in the text. */
-export const toYamlSyntax = (text: string): string =>
-  text.replaceAll(lenientSyntaxPattern, (match) => {
-    if (match.startsWith("'")) return match;
-    if (match.startsWith('"')) return match.replaceAll(/\\(.)/gs, invalidateYamlEscape);
-    return /^[/#\s]/.test(match) ? match.replaceAll(/[^\n]/g, ' ') : '"';
+/** An item of a list, or a name in an object with its value. */
+export interface JsonEntry {
+  readonly key: string | number;
+  readonly offset: number;
+  readonly value: Node;
+}
+
+export const entriesOf = ({ type, children = [] }: Node): readonly JsonEntry[] =>
+  children.map((child, index) => {
+    const [name, value = child] = type === 'object' ? (child.children ?? []) : [];
+    return { key: name?.value ?? index, offset: child.offset, value };
   });
 
-export const listComments = (text: string): readonly RegExpExecArray[] =>
-  [...text.matchAll(lenientSyntaxPattern)].filter(([match]) => /^[/#]/.test(match));
-
-/**
- * Parses hand-written JSON leniently, using a YAML parser, and reports every problem. The YAML parser is slow to load,
- * so callers should try `JSON.parse` first.
- */
-export function parseLenientJson(text: string): LenientJsonResult {
-  const normalized = toYamlSyntax(text);
-  if (!/^\s*[{[]/.test(normalized)) {
-    const message = text.trim() === '' ? 'the file is empty' : 'it must begin with {';
-    return { value: undefined, lineOf: () => null, firstUnreliableLine: 0, problems: [{ line: null, message }] };
-  }
-  const { lines, lineEndProblems } = repairLineEnds(normalized.split('\n'));
-  const parsed = parseYaml(lines.join('\n'));
-  const reportedLines = new Set(lineEndProblems.map(({ line }) => line));
-  return {
-    ...parsed,
-    problems: [...lineEndProblems, ...parsed.problems.filter(({ line }) => !reportedLines.has(line))],
-  };
+function findEntry(node: Node, [key, ...rest]: readonly PropertyKey[]): JsonEntry | undefined {
+  const entry = entriesOf(node).find((one) => one.key === key);
+  return entry && (findEntry(entry.value, rest) ?? entry);
 }
 
-const stringPattern = /"(?:\\.|[^"\\])*"|'[^']*'/g;
-const keyPattern = /^\s*(?:"[^"]*"|'[^']*'|\w+)\s*:/;
-
-/**
- * Inserts the quotes and commas that are missing at line ends, and reports each as a problem. The parser would report
- * these errors several lines too late.
- */
-function repairLineEnds(originalLines: readonly string[]) {
-  const lineEndProblems: ParseProblem[] = [];
-  const lines = [...originalLines];
-  let nextNonBlankLine = '';
-  for (const [index, line] of [...originalLines.entries()].reverse()) {
-    const hasOpenQuote = line.replaceAll(stringPattern, '').includes('"');
-    const isCommaMissing = /["'\w\]}]\s*$/.test(line) && keyPattern.test(nextNonBlankLine);
-    const message = hasOpenQuote ? 'the closing " is missing' : 'a comma is missing at the end of the line';
-    if (hasOpenQuote || isCommaMissing) {
-      lineEndProblems.unshift({ line: index + 1, message });
-      const lineWithoutComma = line.trimEnd().replace(/,$/, '');
-      lines[index] = `${lineWithoutComma}${hasOpenQuote ? '"' : ''}${keyPattern.test(nextNonBlankLine) ? ',' : ''}`;
-    }
-    if (line.trim() !== '') nextNonBlankLine = line;
+/** The parser would silently keep the last value. */
+function findRepeatedKey(node: Node): JsonEntry | undefined {
+  const keys = new Set<string | number>();
+  for (const entry of entriesOf(node)) {
+    const repeated = keys.has(entry.key) ? entry : findRepeatedKey(entry.value);
+    if (repeated !== undefined) return repeated;
+    keys.add(entry.key);
   }
-  return { lines, lineEndProblems };
+  return undefined;
+}
+
+const escapeMessage = 'in quotes, write a backslash as \\\\';
+
+const messages: Readonly<Record<ReturnType<typeof printParseErrorCode>, string>> = {
+  InvalidSymbol: 'write names and texts in straight double quotes ("), and true and false in lower case',
+  InvalidNumberFormat: 'a number is malformed',
+  UnexpectedEndOfNumber: 'a number is malformed',
+  PropertyNameExpected: 'a name in double quotes is missing',
+  ValueExpected: 'a value is missing',
+  ColonExpected: 'a colon is missing after a name',
+  CommaExpected: 'a comma is missing before an entry',
+  CloseBraceExpected: 'the closing } is missing',
+  CloseBracketExpected: 'the closing ] is missing',
+  EndOfFileExpected: 'something follows the closing }',
+  InvalidCommentToken: 'a comment is malformed',
+  UnexpectedEndOfComment: 'the closing */ is missing',
+  UnexpectedEndOfString: 'the closing " is missing',
+  InvalidUnicode: escapeMessage,
+  InvalidEscapeCharacter: escapeMessage,
+  InvalidCharacter: 'in quotes, write a tab as \\t',
+  '<unknown ParseErrorCode>': 'something is missing or too much',
+};
+
+function describeError({ error, offset, length }: ParseError, text: string): string {
+  const code = printParseErrorCode(error);
+  if (code === 'CommaExpected' && text[offset] === '}') return messages.CloseBracketExpected;
+  const symbol = code === 'InvalidSymbol' ? text.slice(offset, offset + length) : '';
+  if (symbol.startsWith('#')) return 'begin a comment with //, not with #';
+  if (symbol.startsWith('```')) return 'remove the Markdown fence around it';
+  if (/[\s\p{Cf}]/u.test(symbol)) return 'a no-break space or an invisible character: type the line again';
+  return messages[code];
 }

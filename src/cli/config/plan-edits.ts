@@ -3,7 +3,7 @@
 import { usageError } from '../../base/exit.ts';
 import { clip } from '../../base/lines.ts';
 import { configSetCommand } from '../../base/user-input/config-command.ts';
-import { parseLenientJson } from '../../base/user-input/json.ts';
+import { parseJsonc } from '../../base/user-input/json.ts';
 import { type JsonPath, nestUnder } from '../../base/user-input/json-edit.ts';
 import { configSchema } from '../../peer/home/config.ts';
 import type { ConfigEdit, RawConfig } from '../../peer/home/config-edit.ts';
@@ -30,9 +30,9 @@ export function parseValue({ name, field, repository }: SettingTarget, text: str
   const setting: Setting = settings[name];
   const type = setting.type.entry ?? setting.type;
   const { fromText = type.normalize ?? ((typed: unknown) => typed) } = type;
-  const json = /^\s*[{[]/.test(text) ? parseLenientJson(text) : null;
+  const json = /^\s*[{[]/.test(text) ? parseJsonc(text) : null;
   const candidates = [
-    ...(json?.problems.length === 0 ? [type.normalize?.(json.value) ?? json.value] : []),
+    ...(json !== null && 'value' in json ? [type.normalize?.(json.value) ?? json.value] : []),
     fromText(text.trim(), cwd),
   ];
   const inner = [repository ?? field ?? []].flat();

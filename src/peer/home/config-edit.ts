@@ -5,7 +5,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { CliError, ExitCodes } from '../../base/exit.ts';
 import { writeFileAtomic } from '../../base/files/atomic.ts';
 import { codeOf } from '../../base/retry.ts';
-import { parseLenientJson } from '../../base/user-input/json.ts';
+import { parseJsonc } from '../../base/user-input/json.ts';
 import { editJson, formatEntry, type JsonPath, nestUnder } from '../../base/user-input/json-edit.ts';
 import { decodeAnyText, encodingOf } from '../../base/user-input/text-file.ts';
 import { parseConfig } from './config.ts';
@@ -32,22 +32,22 @@ export async function editConfig(home: Home, plan: (config: RawConfig) => readon
   const { text: stored, encode } = decodeReversibly(bytes);
   const text = stored.trim() === '' ? '{}\n' : stored;
   const before = parseText(decodeAnyText(encode(text)));
-  if (before === null) await parseConfig(home, decodeAnyText(bytes));
+  if (before === null) parseConfig(home, decodeAnyText(bytes));
   const edits = plan(Object(before));
   const edited = encode(edits.reduce((current, edit) => editJson(current, edit.path, edit.value), text));
   const expected = edits.reduce(applyEdit, before);
   if (isDeepStrictEqual(before, expected)) return false;
   if (!isDeepStrictEqual(parseText(decodeAnyText(edited)), expected))
     throw byHandError(`${home.config} cannot be edited without changing something else`, edits);
-  await parseConfig(home, decodeAnyText(edited));
+  parseConfig(home, decodeAnyText(edited));
   if (exists && !(await isWritable(path))) throw byHandError(`${home.config} is read-only`, edits);
   await replaceFile(path, exists ? bytes : null, edited);
   return true;
 }
 
 function parseText(text: string): unknown {
-  const { value, problems } = parseLenientJson(text);
-  return problems.length === 0 && !Array.isArray(value) ? value : null;
+  const parsed = parseJsonc(text);
+  return 'value' in parsed && typeof parsed.value === 'object' && !Array.isArray(parsed.value) ? parsed.value : null;
 }
 
 function applyEdit(data: unknown, { path: [key, ...rest], value }: ConfigEdit): unknown {
@@ -64,7 +64,9 @@ function decodeReversibly(bytes: Buffer): { readonly text: string; readonly enco
   const encoding = encodingOf(bytes);
   const name = encoding === 'utf-8' ? 'utf8' : 'utf16le';
   const inOrder = (buffer: Buffer): Buffer => (encoding === 'utf-16be' ? Buffer.from(buffer).swap16() : buffer);
-  return { text: inOrder(bytes).toString(name), encode: (text) => inOrder(Buffer.from(text, name)) };
+  const stored = inOrder(bytes).toString(name);
+  const mark = stored.startsWith('\uFEFF') ? '\uFEFF' : '';
+  return { text: stored.slice(mark.length), encode: (text) => inOrder(Buffer.from(mark + text, name)) };
 }
 
 /** Root may write any file, but its mode still says what the owner wants. */

@@ -1,10 +1,11 @@
 import { z } from 'zod';
 import { findClosestWord } from '../../base/text/closest-word.ts';
+import { parseJsonc } from '../../base/user-input/json.ts';
 import { formatFileLocation } from '../../base/user-input/text-file.ts';
 import { describeIgnoredSettings, formatConfigIssue } from './config-messages.ts';
 import { readIfExists } from './files.ts';
 import type { Home } from './home.ts';
-import { findLineNumber, type JsonFileSpec, parseJsonFile, type SchemaIssue } from './json-file.ts';
+import { type JsonFileSpec, parseJsonFile, type SchemaIssue } from './json-file.ts';
 import { findSetting, type SettingName, settingNames, settingRows, type settings } from './settings/table.ts';
 import type { Zod } from './settings/types.ts';
 
@@ -65,8 +66,7 @@ const configFileSpec: JsonFileSpec<Config> = {
 };
 
 /** @throws HomeError `bad-config`. */
-export const parseConfig = (home: Home, text: string): Promise<Config> =>
-  parseJsonFile(home.config, text, configFileSpec);
+export const parseConfig = (home: Home, text: string): Config => parseJsonFile(home.config, text, configFileSpec);
 
 /**
  * Reads config.json. Returns an empty config if the file does not exist. Calls `warn` if a setting is ignored.
@@ -75,7 +75,7 @@ export const parseConfig = (home: Home, text: string): Promise<Config> =>
 export async function loadConfig(home: Home, warn: (reason: string) => void = () => {}): Promise<Config> {
   const text = await readIfExists(home.config);
   if (text === null) return {};
-  const entries = Object.entries(await parseConfig(home, text));
+  const entries = Object.entries(parseConfig(home, text));
   const ignoredNames = entries.map(([name]) => name).filter(isUnknownSetting);
   for (const warning of describeIgnoredSettings(home.config, ignoredNames)) warn(warning);
   return Object.fromEntries(entries.filter(([name]) => !isUnknownSetting(name)));
@@ -83,6 +83,6 @@ export async function loadConfig(home: Home, warn: (reason: string) => void = ()
 
 /** Returns a setting's location, such as `config.json:3`, for errors that appear only when the setting is used. */
 export async function locateSetting({ config }: Home, path: readonly PropertyKey[]): Promise<string> {
-  const text = await readIfExists(config);
-  return formatFileLocation(config, text === null ? null : await findLineNumber(text, path));
+  const parsed = parseJsonc((await readIfExists(config)) ?? '');
+  return formatFileLocation(config, 'lineOf' in parsed ? parsed.lineOf(path) : null);
 }

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
+import { visit } from 'jsonc-parser';
 import { describe, expect, it } from 'vitest';
-import { listComments, parseLenientJson } from '../../../src/base/user-input/json.ts';
+import { parseJsonc } from '../../../src/base/user-input/json.ts';
 import { editJson } from '../../../src/base/user-input/json-edit.ts';
 
 describe('a new entry', () => {
@@ -10,15 +11,15 @@ describe('a new entry', () => {
     ['{\n\t"a": 1 // one\n}\n', '{\n\t"a": 1, // one\n\t"b": 2\n}\n'],
     ['{\r\n    "a": 1,\r\n}\r\n', '{\r\n    "a": 1,\r\n    "b": 2,\r\n}\r\n'],
     ['{\n  // nothing yet\n}', '{\n  // nothing yet\n  "b": 2\n}'],
-    ["{ a: 'x, }' /* , */ }", '{ a: \'x, }\', /* , */ "b": 2 }'],
+    ['{ "a": "x, }" /* , */ }', '{ "a": "x, }", /* , */ "b": 2 }'],
   ])('follows the layout of %j', (text, expected) => {
     expect(editJson(text, ['b'], 2)).toBe(expected);
   });
 
   it('goes into an object or a list that exists, and creates one that does not', () => {
-    const text = '{\n  "hosts": [\n    "a", # the registry\n    "b"\n  ],\n  "verify": null\n}';
+    const text = '{\n  "hosts": [\n    "a", // the registry\n    "b"\n  ],\n  "verify": null\n}';
     expect(editJson(editJson(text, ['hosts', 2], 'c'), ['verify', 'acme/app'], 'make')).toBe(
-      '{\n  "hosts": [\n    "a", # the registry\n    "b",\n    "c"\n  ],\n  "verify": { "acme/app": "make" }\n}',
+      '{\n  "hosts": [\n    "a", // the registry\n    "b",\n    "c"\n  ],\n  "verify": { "acme/app": "make" }\n}',
     );
   });
 });
@@ -39,11 +40,17 @@ describe('a removed or replaced value', () => {
   });
 });
 
+function listComments(text: string): readonly string[] {
+  const comments: string[] = [];
+  visit(text, { onComment: (offset, length) => void comments.push(text.slice(offset, offset + length)) });
+  return comments;
+}
+
 it('changes one value and loses no comment, in any layout', () => {
   const layouts = fc.record({
-    gap: fc.constantFrom(' ', '\n  ', '\r\n\t', ' // a, "b": }\n  ', '\n  /* , */ ', '\r\n  # "x"\r\n  '),
+    gap: fc.constantFrom(' ', '\n  ', '\r\n\t', ' // a, "b": }\n  ', '\n  /* , */ ', '\r\n  // "x"\r\n  '),
     hasTrailingComma: fc.boolean(),
-    start: fc.constantFrom('', '\uFEFF', '// mine\n'),
+    start: fc.constantFrom('', '// mine\n'),
   });
   const keys = fc.constantFrom('a', 'b', 'c', 'd/e');
   const values = fc.oneof(fc.nat(), fc.string(), fc.array(fc.constantFrom('//', '#', ','), { maxLength: 3 }));
@@ -54,10 +61,9 @@ it('changes one value and loses no comment, in any layout', () => {
       const entries = Object.entries(data).map(([key, value]) => `${gap}"${key}": ${JSON.stringify(value)}`);
       const text = `${start}{${entries.join(',')}${hasTrailingComma && entries.length > 0 ? ',' : ''}${gap}}`;
       const edited = steps.reduce((current, [key, value]) => editJson(current, [key], value), text);
-      const { value, problems } = parseLenientJson(edited.replaceAll('\r', ''));
-      expect(problems).toEqual([]);
-      expect(value).toEqual({ ...data, ...Object.fromEntries(steps) });
-      expect(listComments(edited).map(([comment]) => comment)).toEqual(listComments(text).map(([comment]) => comment));
+      const expected = Object.entries({ ...data, ...Object.fromEntries(steps) }).filter(([, one]) => one !== undefined);
+      expect(parseJsonc(edited)).toEqual({ value: Object.fromEntries(expected), lineOf: expect.any(Function) });
+      expect(listComments(edited)).toEqual(listComments(text));
     }),
     { numRuns: 150 },
   );

@@ -49,7 +49,7 @@ describe('`peer config set`', () => {
     [['http', '8080'], { http: '8080' }],
     [['name', '42'], { name: '42' }],
     [['agentLimits.memoryGiB', '1,5'], { agentLimits: { memoryGiB: 1.5 } }],
-    [['modelPrices.gpt-5.1', '{input: 2, output: 10}'], { modelPrices: { 'gpt-5.1': { input: 2, output: 10 } } }],
+    [['modelPrices.gpt-5.1', '{"input": 2, "output": 10,}'], { modelPrices: { 'gpt-5.1': { input: 2, output: 10 } } }],
     [
       ['verify', 'make', 'check', '--repo', 'https://github.com/acme/app.git'],
       { verify: { 'acme/app': 'make check' } },
@@ -120,7 +120,7 @@ describe('`peer config set`', () => {
     writeFileSync(file, '{ "capacity": "many" }');
     expect([await config('set', 'capacity', '2'), stored()]).toEqual([0, { capacity: 2 }]);
     writeFileSync(file, '{\n"capacity": 1\n"mdns": true }');
-    expect([await config('set', 'capacity', '2'), world.stderr.at(-1)]).toEqual([2, expect.stringMatching(/json:2/)]);
+    expect([await config('set', 'capacity', '2'), world.stderr.at(-1)]).toEqual([2, expect.stringMatching(/json:3/)]);
   });
 
   it('notes a lent file that does not exist', async () => {

@@ -49,6 +49,18 @@ describe.concurrent('peer update', () => {
     expect(filesAt(bare, result?.commit ?? '')).toEqual(['a', 'done', 'half']);
   });
 
+  it('names the line of config.json that the new version cannot read, before it changes anything', async () => {
+    await using mesh = Mesh.empty();
+    const peer = mesh.add({ name: 'solo', isAsBuilt: true });
+    await peer.start();
+    const before = await runs(peer);
+    writeFileSync(join(peer.home, 'config.json'), '{\n# mine\n}');
+    const { code, stderr } = await peer.cli(['update', next]);
+    expect(code).toBe(1);
+    expect(stderr).toMatch(/9\.0\.0 does not start: .*config\.json:2 is not JSON \(begin a comment with/);
+    expect(await runs(peer)).toBe(before);
+  });
+
   it.each([
     ['ends', 'process.exit(1)', /^peer: the new version ended with exit code 1: going back to the one before$/m],
     [

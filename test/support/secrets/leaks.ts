@@ -3,7 +3,7 @@ import { type Dirent, existsSync, mkdirSync, readdirSync, readFileSync, writeFil
 import { basename, delimiter, dirname, join, relative } from 'node:path';
 import { promisify } from 'node:util';
 import { Level } from 'level';
-import { parseLenientJson } from '../../../src/base/user-input/json.ts';
+import { parseJsonc } from '../../../src/base/user-input/json.ts';
 import type { Env } from '../cli.ts';
 
 /** Where each credential belongs, by its value. It is a leak everywhere else. */
@@ -43,7 +43,7 @@ export function secretsOf(peers: readonly { readonly home: string; readonly env:
 /** The variables that the peer hands to its agents, as `passEnv` in config.json. */
 function sharedBy(home: string): readonly string[] {
   const config = contentOf(join(home, 'config.json')).toString();
-  return Object(parseLenientJson(config).value).passEnv ?? [];
+  return Object(parseJsonc(config)).value?.passEnv ?? [];
 }
 
 /**
