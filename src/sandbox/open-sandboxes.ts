@@ -9,11 +9,8 @@ import { findExecutable } from './processes/search-path.ts';
 import type { SandboxFactory } from './sandbox.ts';
 
 export interface SandboxOptions {
-  /**
-   * `openSandboxes` treats `require` like `auto`. Its caller enforces `require` by refusing to continue without a
-   * sandbox.
-   */
-  readonly mode: 'auto' | 'require' | 'off';
+  /** Only `off` matters here. The caller decides what happens without a sandbox. Null if the user has not chosen. */
+  readonly mode: 'auto' | 'require' | 'off' | null;
   readonly peerHome: string;
   /** The hosts that the user allows agents to reach: `host`, `*.host` or an IP address, with an optional `:port`. */
   readonly allowHosts: readonly string[];
@@ -60,17 +57,19 @@ const commonDeps = ({ peerHome, allowHosts, lookup = systemLookup }: SandboxOpti
   lookup,
 });
 
+const installCommands = { apt: 'install', dnf: 'install', zypper: 'install', pacman: '-S', apk: 'add' };
+
+async function adviseOnPackage(name: string): Promise<string> {
+  for (const [manager, verb] of Object.entries(installCommands))
+    if ((await findExecutable(peerPathFolders(), manager)) !== null) return `\`sudo ${manager} ${verb} ${name}\``;
+  return `install the package ${name}`;
+}
+
 async function openBubblewrap(options: SandboxOptions): Promise<OpenSandboxesResult> {
   const bwrapPath = await findExecutable(peerPathFolders(), options.bubblewrapExecutable ?? 'bwrap');
-  if (bwrapPath === null)
-    return noSandboxResult(
-      "bubblewrap is not installed: `sudo apt install bubblewrap`, or use your system's package manager",
-    );
+  if (bwrapPath === null) return noSandboxResult(`bubblewrap is not installed: ${await adviseOnPackage('bubblewrap')}`);
   const nsenter = await findExecutable([...peerPathFolders(), '/usr/bin'], 'nsenter');
-  if (nsenter === null)
-    return noSandboxResult(
-      "nsenter is not installed: `sudo apt install util-linux`, or use your system's package manager",
-    );
+  if (nsenter === null) return noSandboxResult(`nsenter is not installed: ${await adviseOnPackage('util-linux')}`);
   // Import lazily: the module depends on TOML and YAML parsers that are slow to load, and most commands need no
   // sandbox.
   const { Bubblewrap, probeBubblewrap } = await import('./bubblewrap.ts');

@@ -17,9 +17,9 @@ export async function recordSandboxState(
   else if (sandboxes.name !== null) await writeFile(home.sandboxMarker, '');
 }
 
-/** The reason given for running no agents on a PC whose sandbox worked before and no longer does. */
+/** The reason given for running no agents on a PC that needs a sandbox and has none. */
 export const lostSandboxFailure: ExecutorChoiceFailure = {
-  reason: 'its sandbox is gone',
-  fixes: ['bring its sandbox back as `peer doctor` says', 'start its peer with `--sandbox off`'],
+  reason: 'it has no sandbox',
+  fixes: ['give it a sandbox as `peer doctor` says', 'run `peer config set sandbox off` there'],
   isFatal: false,
 };

@@ -34,7 +34,7 @@ import { readIdentity } from '../../peer/home/identity.ts';
 import { loadMesh } from '../../peer/home/mesh.ts';
 import { readSavedName } from '../../peer/home/name.ts';
 import { isDialable } from '../../peer/network/address.ts';
-import { formatProblem as problemLine } from '../../peer/problems.ts';
+import { formatProblem as problemLine, withoutSandboxHint } from '../../peer/problems.ts';
 import { indexSpecialists } from '../../protocol/mesh/shared-settings.ts';
 import { anyPublicHost } from '../../sandbox/network/allow-list.ts';
 import { openSandboxes } from '../../sandbox/open-sandboxes.ts';
@@ -137,9 +137,10 @@ async function checkOffer(
   const sandboxSetup = await runCheck('sandbox', () => checkSandbox(resolvedContext));
   if (agentChoice === null || sandboxSetup === null) return null;
   await runCheck('sandbox', async () => [findRefusedLogins(agentChoice, sandboxSetup.sandboxes), null]);
-  if (sandboxSetup.problems.length > 0)
-    return { agentChoice: lostSandboxFailure, reviewerChoice: null, ...sandboxSetup };
-  return { agentChoice, reviewerChoice, ...sandboxSetup };
+  if (sandboxSetup.problems.length === 0) return { agentChoice, reviewerChoice, ...sandboxSetup };
+  // A PC without an agent, which only polls and stores tasks, loses nothing.
+  if ('reason' in agentChoice) return { agentChoice, reviewerChoice: null, ...sandboxSetup, problems: [] };
+  return { agentChoice: lostSandboxFailure, reviewerChoice: null, ...sandboxSetup };
 }
 
 /** Converts user-facing errors into findings. Rethrows any other error, because it is a bug. */
@@ -276,12 +277,12 @@ async function checkSandbox(
     ];
   }
   const sandboxes = await addSharedAccess(noSandboxFactory);
-  if (mode === 'auto' && existsSync(home.sandboxMarker)) {
+  if (mode === null || (mode === 'auto' && existsSync(home.sandboxMarker))) {
     const problem = { type: 'sandbox-gone', reason: sandboxResult.reason } as const;
-    return [
-      [(isAlone ? badFinding : warningFinding)(problemLine(problem))],
-      { sandboxes, sandboxWarning: null, problems: [problem] },
-    ];
+    const finding = isAlone
+      ? badFinding(`no agent starts without a sandbox: ${sandboxResult.reason}. ${withoutSandboxHint}`)
+      : warningFinding(problemLine(problem));
+    return [[finding], { sandboxes, sandboxWarning: null, problems: [problem] }];
   }
   const sandboxWarning = `agents can read all your files: ${sandboxResult.reason}`;
   const unsandboxed = { sandboxes, sandboxWarning, problems: [] };

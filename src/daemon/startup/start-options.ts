@@ -133,7 +133,7 @@ const resolveAgentOptions = (flags: StartFlags, config: Config) => ({
 function resolveSandboxOptions(flags: StartFlags, config: Config) {
   const { memoryGiB = null, processes = defaultMaxThreads, freeDiskGiB = 0 } = config.agentLimits ?? {};
   return {
-    sandbox: flags.sandbox ?? config.sandbox ?? settings.sandbox.default,
+    sandbox: flags.sandbox ?? config.sandbox ?? null,
     allowHosts: config.allowHosts ?? [],
     allowPaths: config.allowPaths ?? [],
     passEnv: config.passEnv ?? [],

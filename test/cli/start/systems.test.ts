@@ -2,11 +2,13 @@
 
 import { readFileSync } from 'node:fs';
 import { type AddressInfo, connect, createServer } from 'node:net';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { afterEach, expect, it } from 'vitest';
 import { useFolder } from '../../agents/support.ts';
 import { whyNoSandbox } from '../../sandbox/support.ts';
 import { type Env, runCli } from '../../support/cli.ts';
+import { makeBareRepository } from '../../support/git/repository.ts';
+import { testOnLinux } from '../../support/system/linux.ts';
 import { standIn } from '../../support/system/stand-in.ts';
 
 const folder = useFolder();
@@ -25,14 +27,34 @@ it.skipIf((await whyNoSandbox()) !== null)(
     await peer(['stop']);
     standIn(join(folder.path, 'bin'), 'bwrap', 'echo "bwrap: not permitted" >&2; exit 1');
     const broken = { PATH: `${join(folder.path, 'bin')}:/usr/bin:/bin` };
-    expect(await peer(start, broken)).toMatchObject({ code: 0 });
-    expect((await peer(['status'])).stdout).toMatch(/^Needs you 1\n +the sandbox of this PC is gone/m);
+    expect(await peer([...start, '--sandbox', 'auto'], broken)).toMatchObject({ code: 0 });
+    expect((await peer(['status'])).stdout).toMatch(/^Needs you 1\n +this PC has no sandbox/m);
     expect(await status()).toMatchObject({ peers: [{ executor: null }] });
     await peer(['stop']);
     expect(await peer([...start, '--sandbox', 'off'], broken)).toMatchObject({ code: 0 });
     expect(await status()).toMatchObject({ problems: [], peers: [{ executor: 'command' }] });
   },
 );
+
+testOnLinux('a PC that has never had a sandbox starts no agent until its owner says so', async () => {
+  for (const name of ['bwrap', 'srt']) standIn(join(folder.path, 'bin'), name, 'echo "not permitted" >&2; exit 1');
+  const broken = { PATH: `${join(folder.path, 'bin')}:${dirname(process.execPath)}:/usr/bin:/bin` };
+  const fix = expect.stringContaining('`peer config set sandbox off`');
+  const repo = makeBareRepository(join(folder.path, 'origin.git'), { 'a.txt': 'a\n' });
+  const run = ['run', '--repo', repo, '--prompt', 'Add b', '--command', 'echo b > b.txt'];
+  expect(await peer(run, broken)).toMatchObject({ code: 2, stderr: fix });
+  await peer(['init']);
+  expect(await peer(start, broken)).toMatchObject({ code: 0 });
+  expect(await status()).toMatchObject({ problems: [{ type: 'sandbox-gone' }], peers: [{ executor: null }] });
+  expect(await peer(['doctor'], broken)).toMatchObject({ code: 0, stdout: fix });
+  await peer(['stop']);
+  for (const mode of ['auto', 'off']) {
+    await peer(['config', 'set', 'sandbox', mode]);
+    expect(await peer(start, broken)).toMatchObject({ code: 0 });
+    expect(await status()).toMatchObject({ problems: [], peers: [{ executor: 'command' }] });
+    await peer(['stop']);
+  }
+});
 
 it('`peer join --address` joins through a forwarded port, and keeps it', async () => {
   await peer(['init']);

@@ -252,12 +252,12 @@ export const settings = {
   },
   sandbox: {
     type: t.oneOf(SandboxModes),
-    default: 'auto',
     flag: {
       usage: '--sandbox <mode>',
       help: 'run agents in a sandbox: auto (if available), require (do not start without one) or off',
     },
-    description: 'Whether agents run in a sandbox. `require` refuses to start without one.',
+    description:
+      'Whether agents run in a sandbox. Unless this is set, a PC without a sandbox takes no work. With `auto`, agents run without one if this PC has never had one. `require` refuses to start without one.',
   },
   allowHosts: {
     type: t.list(t.host, 'a list of hosts such as ["example.org"]', {
