@@ -68,7 +68,7 @@ describe('the options of a peer', () => {
       verify: { commands: {}, maxFixes: 2 },
       signOff: {},
       setup: { commands: {}, lend: {}, network: 'public', installTools: true },
-      sandbox: 'auto',
+      sandbox: null,
       allowHosts: [],
       allowPaths: [],
       pageUrl: null,

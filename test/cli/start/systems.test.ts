@@ -46,7 +46,8 @@ testOnLinux('a PC that has never had a sandbox starts no agent until its owner s
   await peer(['init']);
   expect(await peer(start, broken)).toMatchObject({ code: 0 });
   expect(await status()).toMatchObject({ problems: [{ type: 'sandbox-gone' }], peers: [{ executor: null }] });
-  expect(await peer(['doctor'], broken)).toMatchObject({ code: 0, stdout: fix });
+  expect((await peer(['doctor'], broken)).stdout).toMatch(/^! +sandbox +this PC has no sandbox/m);
+  expect((await peer(['status'])).stdout.replaceAll(/\s+/g, ' ')).toEqual(fix);
   await peer(['stop']);
   for (const mode of ['auto', 'off']) {
     await peer(['config', 'set', 'sandbox', mode]);
