@@ -1,4 +1,5 @@
 import { tmpdir } from 'node:os';
+import { readPictureHeader } from '../base/picture-header.ts';
 import type { OtherRemote } from '../git/clone/other-repositories.ts';
 import { isCommitMessageOfTask } from '../git/commit/commit.ts';
 import { GitError, type GitRemote } from '../git/git.ts';
@@ -51,8 +52,6 @@ interface Lookup {
 }
 
 export const maxImageBytes = 5 * 1024 ** 2;
-/** The magic bytes of each image type, as Latin-1. A file name may be wrong, and models reject a mislabelled image. */
-const imageSignatures = { png: /^\x89PNG/, jpeg: /^\xFF\xD8\xFF/, gif: /^GIF8/, webp: /^RIFF.{4}WEBP/s };
 
 /**
  * Publishes to a repository on any forge. A task must have at most one pull request (see I3 in
@@ -187,9 +186,8 @@ export class PullRequestForge implements Forge {
   async fetchImage(issue: number, id: string): Promise<AttachedImage | null> {
     const bytes = await this.#repository.host.downloadImage(issue, id);
     if (bytes === null || bytes.length > maxImageBytes) return null;
-    const header = Buffer.from(bytes.subarray(0, 12)).toString('latin1');
-    const [extension] = Object.entries(imageSignatures).find(([, pattern]) => pattern.test(header)) ?? [];
-    return extension === undefined ? null : { bytes, extension };
+    const header = readPictureHeader(bytes);
+    return header && { bytes, extension: header.type };
   }
 
   async fetchAttachment(url: string): Promise<Uint8Array | null> {

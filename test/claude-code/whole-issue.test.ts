@@ -80,7 +80,7 @@ describe.skipIf(lacksGitea)(onGitea('one issue with the real Claude Code'), () =
     const upload = await repository.attach(
       await repository.openIssue('Uploads'),
       'shot.png',
-      Buffer.from('\x89PNG\r\n\x1a\nSHOT', 'latin1'),
+      Buffer.from('\x89PNG\r\n\x1a\n\0\0\0\rIHDR\0\0\0\x01\0\0\0\x01SHOT', 'latin1'),
     );
     const trace = Array.from(
       { length: 400 },

@@ -1,4 +1,5 @@
 /** Reads what an agent has left for reviewers in `PEER_OUTPUT_DIR`. Nothing in that folder is trusted. */
+
 import { lstat, realpath } from 'node:fs/promises';
 import { basename, dirname, join, normalize } from 'node:path';
 import { unescape as decodePercent } from 'node:querystring';
@@ -6,6 +7,7 @@ import { messageOf } from '../../base/exit.ts';
 import { exists } from '../../base/files/inspect.ts';
 import { readRegularBytes } from '../../base/files/regular-file.ts';
 import { inlineCode } from '../../base/lines.ts';
+import { readPictureHeader } from '../../base/picture-header.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
 import { decodeText } from '../../base/user-input/text-file.ts';
 import type { Picture } from '../../forge/code-host.ts';
@@ -79,15 +81,14 @@ export async function readLinkedPictures(
 /** Throws an error that says why the file cannot be attached. */
 export async function readPicture(folder: string, path: string): Promise<Picture> {
   const bytes = await readInside(folder, path, maxPictureBytes);
-  const content = bytes.toString('latin1');
-  const isPng = content.startsWith('\x89PNG\r\n\x1a\n');
-  if (!isPng && !content.startsWith('\xff\xd8\xff')) throw new Error('it is not a PNG or JPEG image');
-  if (secrets.findInFileChunk(content).length > 0) throw new Error('it contains a secret');
+  const type = readPictureHeader(bytes)?.type;
+  if (type !== 'png' && type !== 'jpeg') throw new Error('it is not a PNG or JPEG image');
+  if (secrets.findInFileChunk(bytes.toString('latin1')).length > 0) throw new Error('it contains a secret');
   const stem = basename(path)
     .replace(/\.\w*$/, '')
     .replaceAll(/[^\w-]+/g, '-')
     .slice(0, 80);
-  return isPng ? { name: `${stem}.png`, type: 'image/png', bytes } : { name: `${stem}.jpg`, type: 'image/jpeg', bytes };
+  return { name: `${stem}.${type === 'png' ? 'png' : 'jpg'}`, type: `image/${type}`, bytes };
 }
 
 /** A link anywhere on the path could lead to a file that only the peer may read. */

@@ -26,7 +26,7 @@ beforeEach(() => pc.opensPullRequests());
 const file = '"$PEER_OUTPUT_DIR/pull-request.md"';
 const describes = (text: string): string => `printf '%s' '${text}' > ${file}`;
 const draws = (name: string, content = name): string =>
-  String.raw`printf '\211PNG\r\n\032\n${content}' > "$PEER_OUTPUT_DIR/${name}"`;
+  String.raw`printf '\211PNG\r\n\032\n\0\0\0\rIHDR\0\0\0\001\0\0\0\001${content}' > "$PEER_OUTPUT_DIR/${name}"`;
 const showsCart = `echo b > b.txt; ${draws('cart.png')}; ${describes('# Show the cart\n\nIt is blue.\n\n![Cart](cart.png)')}; echo Chatter.`;
 const shownCart = 'It is blue.\n\n![Cart](https://forge.example/pictures/1)';
 const pull = () => pc.forge.pulls[0] ?? expect.unreachable();

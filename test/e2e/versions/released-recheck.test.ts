@@ -18,7 +18,7 @@ jobs:
 const agent = String.raw`
 cd "$PEER_OUTPUT_DIR"
 if [ -f pull-request.md ]; then test -f page.png && echo 'It is loud now.' >> pull-request.md
-else printf '\211PNG\r\n\032\npage' > page.png; printf '# Greet well\n\n![Page](page.png)\n' > pull-request.md; fi
+else printf '\211PNG\r\n\032\n\0\0\0\rIHDR\0\0\0\001\0\0\0\001page' > page.png; printf '# Greet well\n\n![Page](page.png)\n' > pull-request.md; fi
 cd "$OLDPWD"; echo hello >> greeting.txt`;
 
 it.skipIf(whyNotReleased !== null)(

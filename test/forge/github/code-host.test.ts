@@ -248,7 +248,7 @@ test('work for a repository that was renamed since is published there', async ()
 });
 
 test.each([false, true])('the pictures of an issue are loaded (private repository: %s)', async (isPrivate) => {
-  const [id, bytes] = ['0c0d-1a2b', Buffer.from('GIF89a')];
+  const [id, bytes] = ['0c0d-1a2b', Buffer.from('GIF89a\x01\0\x01\0')];
   const body = `![Image](https://github.com/user-attachments/assets/${id})`;
   const issues = [{ number: 7, title: 'The button', body }];
   await using setup = await Setup.start({ isPrivate, issues, pictures: { [id]: bytes } });
@@ -260,7 +260,7 @@ test.each([false, true])('the pictures of an issue are loaded (private repositor
 test.each([true, false])(
   'a private picture in a linked issue is loaded only for a private repository: %s',
   async (isPrivate) => {
-    const bytes = Buffer.from('GIF89a');
+    const bytes = Buffer.from('GIF89a\x01\0\x01\0');
     const issues = [{ number: 7, title: 'The button', body: 'See acme/other-0#5.' }];
     await using setup = await Setup.start({ isPrivate, issues }, undefined, Date.now, [
       { isPrivate: true, pictures: { a1: bytes } },
@@ -270,7 +270,7 @@ test.each([true, false])(
 );
 
 test('the pictures of a review and of its comments on lines are loaded in a private repository', async () => {
-  const bytes = Buffer.from('GIF89a');
+  const bytes = Buffer.from('GIF89a\x01\0\x01\0');
   await using setup = await Setup.start({ isPrivate: true, pictures: { a1: bytes, b2: bytes } });
   const { pullRequest } = await setup.forge().openPullRequest(await setup.pushed(setup.publisher.ours(task, 1)));
   const said = (id: string) => ({

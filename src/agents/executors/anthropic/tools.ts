@@ -3,9 +3,9 @@ import type { BetaRunnableTool } from '@anthropic-ai/sdk/lib/tools/BetaRunnableT
 import { betaAgentToolset20260401 } from '@anthropic-ai/sdk/tools/agent-toolset/node';
 import PQueue from 'p-queue';
 import { oneLine } from '../../../base/lines.ts';
+import { readPictureHeader } from '../../../base/picture-header.ts';
 import { defaultCommandTimeoutMs } from '../executor.ts';
 import type { RepositoryInstructions } from './instructions.ts';
-import { readPictureSize } from './picture-size.ts';
 import type { AgentRequest } from './wire-protocol.ts';
 
 /** The SDK's shell allows no more. */
@@ -114,10 +114,10 @@ function withPictureLimit(read: BetaRunnableTool): BetaRunnableTool {
     const content = await read.run(input, context);
     for (const block of typeof content === 'string' ? [] : content) {
       if (block.type !== 'image' || block.source.type !== 'base64') continue;
-      const size = readPictureSize(Buffer.from(block.source.data, 'base64')) ?? [];
-      if (Math.max(...size) > maxPicturePixels)
+      const { width = 0, height = 0 } = readPictureHeader(Buffer.from(block.source.data, 'base64')) ?? {};
+      if (Math.max(width, height) > maxPicturePixels)
         throw new Error(
-          `the picture has ${size.join(' × ')} pixels, and a side may have ${maxPicturePixels}: crop it or scale it down`,
+          `the picture has ${width} × ${height} pixels, and a side may have ${maxPicturePixels}: crop it or scale it down`,
         );
     }
     return content;
