@@ -54,35 +54,32 @@ export function shorten(text: string, width: number): string {
   if (!exceedsWidth(text, width)) return text;
   if (width < 1) return '';
   const head = takeColumns(text, width - 1);
-  const codeSpan = findCodeSpanAt(text, head.length);
-  const visibleText = codeSpan === null ? head : head.slice(0, codeSpan.start).replace(/ \([^()]*$/, '');
+  const isInCodeSpan = head.split('`').length % 2 === 0 && text.includes('`', head.length);
+  const visibleText = isInCodeSpan ? head.slice(0, head.lastIndexOf('`')).replace(/ \([^()]*$/, '') : head;
   return `${visibleText.trimEnd()}…`;
 }
 
-/** Returns the range of the code span (text in backticks) that contains `offset`, or null. */
-function findCodeSpanAt(text: string, offset: number): { readonly start: number; readonly end: number } | null {
-  const start = text.slice(0, offset).split('`').length % 2 === 0 ? text.lastIndexOf('`', offset - 1) : -1;
-  const end = start < 0 ? -1 : text.indexOf('`', offset);
-  return end < 0 ? null : { start, end: end + 1 };
+/**
+ * Wraps text between words. A command in backticks counts as one word. A word that is wider than `width` stays whole, so
+ * that it can be copied, unless `splitsLongWords` is set, as for a screen that would cut it.
+ */
+export function wrap(text: string, width: number, { splitsLongWords = false } = {}): readonly string[] {
+  const lines: string[] = [];
+  let line = '';
+  for (const word of text.match(/ *(?:`[^`]*`|[^ ])+/g) ?? []) {
+    const startsLine = line !== '' && exceedsWidth(line + word, width);
+    if (startsLine) lines.push(line);
+    line = startsLine ? word.trimStart() : line + word;
+    while (splitsLongWords && exceedsWidth(line, width)) {
+      const head = takeColumns(line, width) || line.slice(0, 1);
+      const lastSpace = line.lastIndexOf(' ', head.length);
+      const end = lastSpace > width / 2 ? lastSpace : head.length;
+      lines.push(line.slice(0, end));
+      line = line.slice(end).trimStart();
+    }
+  }
+  return [...lines, line];
 }
 
-/** Wraps text, between words where possible. A command in backticks is not split if it fits on one line. */
-export function wrap(text: string, width: number): readonly string[] {
-  const lines: string[] = [];
-  let remaining = text;
-  while (exceedsWidth(remaining, width)) {
-    const head = takeColumns(remaining, width) || remaining.slice(0, 1);
-    const spaceIndex = remaining[head.length] === ' ' ? head.length : head.lastIndexOf(' ');
-    const codeSpan = findCodeSpanAt(remaining, head.length);
-    const breaksBeforeCodeSpan =
-      codeSpan !== null && codeSpan.start > 0 && !exceedsWidth(remaining.slice(codeSpan.start, codeSpan.end), width);
-    // Do not split a long word, such as a path or URL, if it fits on the next line.
-    const [word = ''] = remaining.slice(spaceIndex + 1, spaceIndex + 1 + 4 * width).split(' ', 1);
-    const hasTextBeforeSpace = remaining.slice(0, Math.max(0, spaceIndex)).trim() !== '';
-    const breaksAtSpace = spaceIndex > width / 2 || (hasTextBeforeSpace && !exceedsWidth(word, width));
-    const end = breaksBeforeCodeSpan ? codeSpan.start : breaksAtSpace ? spaceIndex : head.length;
-    lines.push(remaining.slice(0, end).trimEnd());
-    remaining = remaining.slice(end).trimStart();
-  }
-  return [...lines, remaining];
-}
+export const wrapToFit = (text: string, width: number): readonly string[] =>
+  wrap(text, width, { splitsLongWords: true });

@@ -1,6 +1,6 @@
 import { stripVTControlCharacters } from 'node:util';
 import { dim, sanitizeLine } from '../../base/console-text.ts';
-import { shorten, widthOf } from '../../base/text/width.ts';
+import { shorten, widthOf, wrap } from '../../base/text/width.ts';
 
 /** Joins sections with a blank line between them. Skips empty sections. */
 export const joinSections = (...sections: readonly (readonly string[])[]): string =>
@@ -143,7 +143,7 @@ function formatRow(
   { visibleColumns, widths, flexibleIndex, isWrapped }: TableLayout,
 ): readonly string[] {
   const flexibleLines = isWrapped
-    ? wrapWords(row[flexibleIndex] ?? '', widths[flexibleIndex] ?? 0)
+    ? wrap(row[flexibleIndex] ?? '', widths[flexibleIndex] ?? 0)
     : [row[flexibleIndex] ?? ''];
   return flexibleLines.map((flexibleText, lineIndex) =>
     visibleColumns
@@ -155,22 +155,6 @@ function formatRow(
       .join(' '.repeat(columnGap))
       .trimEnd(),
   );
-}
-
-/** Wraps text between words. Commands in backticks and long words are never split, so that they can be copied. */
-export function wrapWords(text: string, width: number): readonly string[] {
-  const lines: string[] = [];
-  let line = '';
-  for (const word of text.match(/ *(?:`[^`]*`|[^ ])+/g) ?? []) {
-    const extendedLine = line + word;
-    if (line !== '' && widthOf(extendedLine) > width) {
-      lines.push(line);
-      line = word.trimStart();
-    } else {
-      line = extendedLine.trimStart();
-    }
-  }
-  return [...lines, line];
 }
 
 /** Minimum width to wrap to. A narrower terminal breaks the lines itself. */
@@ -186,7 +170,7 @@ export function wrapLines(text: string, terminalWidth: number | null, indent?: n
     // Colour codes have no width.
     if (widthOf(stripVTControlCharacters(line)) <= terminalWidth) return line;
     const start = indent ?? /^ *(?:- )?/.exec(line)?.[0].length ?? 0;
-    const wrappedLines = wrapWords(line.slice(start), Math.max(minWrapWidth, terminalWidth - start));
+    const wrappedLines = wrap(line.slice(start), Math.max(minWrapWidth, terminalWidth - start));
     return line.slice(0, start) + wrappedLines.join(`\n${' '.repeat(start)}`);
   });
   return lines.join('\n');

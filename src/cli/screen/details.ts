@@ -1,5 +1,5 @@
 import { formatElapsed, formatLocalTime } from '../../base/console-text.ts';
-import { shorten, wrap } from '../../base/text/width.ts';
+import { shorten, wrapToFit } from '../../base/text/width.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import { listShownAttempts } from '../../view/attempts.ts';
@@ -56,7 +56,7 @@ function wrapField(row: ReportRow, width: number, maxLines: number): readonly st
   const paragraphs = isMessage
     ? row.text.slice(0, 2 * width * maxLines).split(Number.isFinite(maxLines) ? /\n+/ : '\n')
     : [rowText(row)];
-  const lines = paragraphs.flatMap((text) => wrap(span(text).text, width));
+  const lines = paragraphs.flatMap((text) => wrapToFit(span(text).text, width));
   // Never cut off a command to run, or the result behind the name of a check.
   const staysWhole = !isMessage && (row.text.includes('`') || row.subject !== undefined);
   if (lines.length <= maxLines || staysWhole) return lines;

@@ -1,13 +1,13 @@
 /** Lays out the mesh's notices. */
 import { pluralize } from '../../base/console-text.ts';
-import { shorten, wrap } from '../../base/text/width.ts';
+import { shorten, wrapToFit } from '../../base/text/width.ts';
 import { groupHeadings } from '../../view/groups.ts';
 import type { MeshNotice } from '../../view/notices/mesh-notices.ts';
 import { type Line, span, toneStyles } from './terminal/text.ts';
 
 function renderNotice({ text, tone }: MeshNotice, width: number, maxLines = Number.POSITIVE_INFINITY): readonly Line[] {
   const textWidth = Math.max(1, width - 3);
-  const lines = wrap(span(tone === 'act' ? `${groupHeadings.person}: ${text}` : text).text, textWidth);
+  const lines = wrapToFit(span(tone === 'act' ? `${groupHeadings.person}: ${text}` : text).text, textWidth);
   const shown =
     lines.length <= maxLines
       ? lines

@@ -1,4 +1,4 @@
-import { wrap } from '../../base/text/width.ts';
+import { wrapToFit } from '../../base/text/width.ts';
 import { listAuctionRows } from '../../view/report/auction-rows.ts';
 import { fieldLines, historyLines, peerDetailLines, workFields } from './details.ts';
 import { renderAllNotices } from './notices.ts';
@@ -38,7 +38,7 @@ function diffLines(state: ScreenState): readonly Line[] {
   if (state.diff === null || state.diff.task !== selectedTask(state)?.id) return [[span(' …', 'dim')]];
   const [summary = '', ...lines] = state.diff.lines;
   return [
-    ...wrap(span(summary).text, Math.max(10, state.columns - 1)).map((part): Line => [span(` ${part}`, 'dim')]),
+    ...wrapToFit(span(summary).text, Math.max(10, state.columns - 1)).map((part): Line => [span(` ${part}`, 'dim')]),
     ...lines.map((line): Line => [span(` ${line}`, ...diffStyles(line))]),
   ];
 }
@@ -77,6 +77,6 @@ const helpLines = (width: number): readonly Line[] => [
   ...keyHelp.map(([key, description]): Line => [span(`  ${key.padEnd(10)}`, 'bold'), span(description)]),
   ...helpNotes.flatMap((note): readonly Line[] => [
     [],
-    ...wrap(note, Math.max(10, Math.min(width, 80) - 3)).map((line): Line => [span(`  ${line}`)]),
+    ...wrapToFit(note, Math.max(10, Math.min(width, 80) - 3)).map((line): Line => [span(`  ${line}`)]),
   ]),
 ];

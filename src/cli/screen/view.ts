@@ -1,5 +1,5 @@
 import { formatLocalTime, pluralize } from '../../base/console-text.ts';
-import { shorten, widthOf, wrap } from '../../base/text/width.ts';
+import { shorten, widthOf, wrapToFit } from '../../base/text/width.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { latestShownNumberOf } from '../../view/attempts.ts';
 import { listAuctionRows } from '../../view/report/auction-rows.ts';
@@ -102,7 +102,7 @@ function renderFooter(state: ScreenState): readonly Line[] {
   if (notice === null || isEditingFilter) return [renderFooterLine(state)];
   return notice
     .split('\n')
-    .flatMap((line) => wrap(` ${span(line).text}`, columns))
+    .flatMap((line) => wrapToFit(` ${span(line).text}`, columns))
     .map((text) => [{ text, styles: ['bold'] }]);
 }
 
@@ -206,11 +206,13 @@ function renderLog(state: ScreenState, width: number, height: number): readonly 
   const reasonLines =
     log.unavailableReason === null || end < logEndLine(state)
       ? []
-      : wrap(span(log.unavailableReason).text, Math.max(1, width - 1));
+      : wrapToFit(span(log.unavailableReason).text, Math.max(1, width - 1));
   const lines = reasonLines.map((part): Line => [span(` ${part}`, 'dim')]);
   for (let index = end - 1; index >= log.firstLineNumber && lines.length < height; index -= 1) {
     const { text } = span(log.lines[index - log.firstLineNumber] ?? '');
-    lines.unshift(...wrap(text, Math.max(1, width - 1)).map((part): Line => [span(' '), { text: part, styles: [] }]));
+    lines.unshift(
+      ...wrapToFit(text, Math.max(1, width - 1)).map((part): Line => [span(' '), { text: part, styles: [] }]),
+    );
   }
   return lines.slice(-height);
 }

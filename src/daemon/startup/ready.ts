@@ -1,6 +1,6 @@
 import { type ChosenAgents, type ExecutorChoiceFailure, formatExecutor } from '../../agents/executors/choose.ts';
 import { sanitizeLine, sanitizeName } from '../../base/console-text.ts';
-import { wrap } from '../../base/text/width.ts';
+import { wrapToFit } from '../../base/text/width.ts';
 import type { TokenCheckResult } from '../../forge/open.ts';
 import type { ForgeAddress } from '../../forge/server.ts';
 import type { PeerService } from '../../peer/service.ts';
@@ -70,7 +70,7 @@ export function overviewText(
     ...(firstStart === null ? [] : [morePcsRow(firstStart.joinCode)]),
   ];
   const lines = rows.flatMap(([label, text]) =>
-    wrap(sanitizeLine(text), Math.max(20, (columns ?? defaultColumns) - labelWidth - 2)).map(
+    wrapToFit(sanitizeLine(text), Math.max(20, (columns ?? defaultColumns) - labelWidth - 2)).map(
       (line, index) => `  ${(index === 0 ? label : '').padEnd(labelWidth)}${line}`,
     ),
   );

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { shorten, widthOf, wrap } from '../../../src/base/text/width.ts';
+import { shorten, widthOf, wrapToFit } from '../../../src/base/text/width.ts';
 import { describeStatus } from '../../../src/cli/output/describe-status.ts';
 import { DiffFeed } from '../../../src/cli/screen/diff-feed.ts';
 import type { ScreenInput } from '../../../src/cli/screen/model.ts';
@@ -280,21 +280,21 @@ it('text is cut and broken between characters, by the columns that they take', (
   expect(shorten('漢字漢字', 8)).toBe('漢字漢字');
   expect(shorten('漢字漢字', 6)).toBe('漢字…');
   expect(shorten('abc', 0)).toBe('');
-  expect(wrap('one two three', 8)).toEqual(['one two', 'three']);
-  expect(wrap('in /home/ann/api-token', 20)).toEqual(['in', '/home/ann/api-token']);
-  expect(wrap('   /home/ann/api-token', 20)[0]).toBe('   /home/ann/api-tok');
-  expect(wrap('漢字漢字漢', 4)).toEqual(['漢字', '漢字', '漢']);
+  expect(wrapToFit('one two three', 8)).toEqual(['one two', 'three']);
+  expect(wrapToFit('in /home/ann/api-token', 20)).toEqual(['in', '/home/ann/api-token']);
+  expect(wrapToFit('   /home/ann/api-token', 20)[0]).toBe('   /home/ann/api-tok');
+  expect(wrapToFit('漢字漢字漢', 4)).toEqual(['漢字', '漢字', '漢']);
 });
 
 it('a command is never cut: it stays whole, or is left out', () => {
   expect(shorten('paused (run `peer resume` there)', 20)).toBe('paused…');
   expect(shorten('run `peer resume`, then wait', 20)).toBe('run `peer resume`,…');
-  expect(wrap('kept there: `peer retry 5804a` continues', 24)).toEqual([
+  expect(wrapToFit('kept there: `peer retry 5804a` continues', 24)).toEqual([
     'kept there:',
     '`peer retry 5804a`',
     'continues',
   ]);
-  expect(wrap('`git fetch origin main`', 12)).toEqual(['`git fetch', 'origin main`']);
+  expect(wrapToFit('`git fetch origin main`', 12)).toEqual(['`git fetch', 'origin main`']);
 });
 
 it.each([60, 80, 140, 200])('at %i columns, what to type about a failed task is shown whole', (columns) => {
