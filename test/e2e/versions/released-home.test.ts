@@ -442,6 +442,49 @@ describe.skipIf(lacksGitea || whyNotReleased !== null)(whyNotReleased ?? onGitea
   });
 });
 
+it("release 0.12.0's open objection blocks the merge after an update, until its PC has passed the change", async ({
+  skip,
+}) => {
+  if (whyNotReleased !== null) skip(whyNotReleased);
+  const starts = ['desktop', 'laptop'].map((name) => ({
+    name,
+    program: releasedProgram('0.12.0'),
+    env: name === 'desktop' ? { STRICT: 'only-on-the-desktop' } : {},
+    config: { maxFixes: 0, passEnv: ['STRICT'] },
+  }));
+  await using scene = await Scene.start(starts, 'echo go away > greeting.txt', { requiredChecks: ['lint'] });
+  const [{ github }, desktop, laptop] = [scene, scene.peer('desktop'), scene.peer('laptop')];
+  scene.push('main', 'Makefile', 'test:\n\ttest -z "$$STRICT" || grep -q hel greeting.txt\n\t@echo "ok 1 - greets"\n');
+  await laptop.json(['pause']);
+  const rejected = await laptop.done(await scene.submit('desktop', 7));
+  expect(rejected).toMatchObject({ worker: desktop.id, result: { verified: false } });
+  await desktop.end('SIGTERM');
+  await laptop.json(['resume']);
+  const pull = () => github.pulls()[0] ?? expect.unreachable();
+  const head = scene.push(pull().head, 'greeting.txt', 'hello\n');
+  await laptop.json(['watch', '--repo', slug, '--auto-merge']);
+  const tasks = async () => (await laptop.status()).tasks;
+  const listTesters = async () =>
+    (await tasks()).flatMap(({ result, worker }) => (result?.verified && result.commit === head ? worker : []));
+  await waitFor(
+    'the fix has passed on the laptop',
+    async () => (await listTesters()).some((id) => id === laptop.id),
+    tasks,
+  );
+
+  await laptop.update();
+  github.discussion().check(head, [{ name: 'lint', log: null, conclusion: 'success' }]);
+  await laptop.taskWhere(rejected.id, 'only the objection blocks the merge', ({ result }) => {
+    const { checks, mergeReason } = result?.pullRequest ?? {};
+    return checks === 'passed' && mergeReason === 'open-objection';
+  });
+  expect(pull().state).toBe('open');
+
+  await desktop.update();
+  await waitFor('the merge', () => pull().state === 'merged', tasks);
+  expect(await listTesters()).toContain(desktop.id);
+});
+
 const dayMs = 24 * 3_600_000;
 
 const asksOnce = `
