@@ -309,6 +309,26 @@ function unrunRules(sources: readonly Source[]): readonly string[] {
   return sources.flatMap(({ path, code }) => (code.match(call) ?? []).map((name) => `${path} does not run ${name}`));
 }
 
+/** These folders decide what the mesh does. The others also handle the versions of tools. */
+const meshFolders = ['src/protocol', 'src/election', 'src/peer', 'src/daemon', 'src/watch', 'src/view', 'src/cli'];
+/** These files only carry the list of versions to the updater and to the notice, or count its entries. */
+const versionCarriers = [
+  'src/peer/core/mesh/membership.ts',
+  'src/peer/core/view.ts',
+  'src/peer/control/status-json.ts',
+  'src/daemon/run-peer.ts',
+];
+
+const versionBlind: Rule = ({ path, code }) => {
+  if (!isUnder(path, meshFolders) || isUnder(path, ['src/daemon/updater'])) return [];
+  const uses: readonly (readonly [what: string, isUsed: boolean])[] = [
+    ['names a version', /['"`]0\.\d+\.\d+['"`]|\/\^\d\\\./.test(code)],
+    ['compares a version', /advert\??\.version(?: [=!<>]|\.)|[=!]== [\w.]*advert\??\.version/.test(code)],
+    ["reads the mesh's versions", /\.versions\(/.test(code) && !versionCarriers.includes(path)],
+  ];
+  return uses.flatMap(([what, isUsed]) => (isUsed ? what : []));
+};
+
 const rules = {
   pure,
   runsNothing,
@@ -322,6 +342,7 @@ const rules = {
   exportsByName,
   supervised,
   walksNoLinks,
+  versionBlind,
 } satisfies Record<string, Rule>;
 
 const violations = (rule: Rule, sources: readonly Source[]): readonly string[] =>
@@ -337,6 +358,10 @@ describe('the source', () => {
 
   it('is pure in the protocol, the election and the core', () => {
     expect(violations(rules.pure, sources)).toEqual([]);
+  });
+
+  it("compares the mesh's versions only to update, and to warn", () => {
+    expect(violations(rules.versionBlind, sources)).toEqual([]);
   });
 
   it('reads and judges a pipeline without running anything', () => {
@@ -499,6 +524,10 @@ describe('the rules', () => {
     ['supervised', 'src/cli/a.ts', 'const save = async () => {};\nsetTimeout(() => void save());'],
     ['supervised', 'src/cli/a.ts', 'on(() => void run().catch(log));'],
     ['walksNoLinks', 'src/git/a.ts', "readdir(join(a, 'b'), { recursive: true });"],
+    ['versionBlind', 'src/protocol/a.ts', 'const isOld = /^0\\.[0-8]\\./.test(version);'],
+    ['versionBlind', 'src/watch/a.ts', "const isOld = isBefore(version, '0.12.0');"],
+    ['versionBlind', 'src/peer/core/a.ts', 'const isOther = advert.version !== config.version;'],
+    ['versionBlind', 'src/watch/a.ts', 'const isMixed = new Map(view.versions()).size > 1;'],
     ['exportsByName', 'src/cli/a.ts', 'export default 1;'],
     ['exportsByName', 'src/cli/a.ts', "export * from './b.ts';"],
   ])('%s reports %s with %s', (rule, path, text) => {
@@ -521,6 +550,8 @@ describe('the rules', () => {
     ['libp2pOnlyInTheNetwork', 'src/peer/home/identity.ts', "import { keys } from '@libp2p/crypto/keys';"],
     ['forgeNeutral', 'src/view/a.ts', "const text = noGitHub ? 'GitHub wants GITHUB_TOKEN' : 'github';"],
     ['walksNoLinks', 'src/git/a.ts', 'readdir(a, { recursive: true, withFileTypes: true });'],
+    ['versionBlind', 'src/daemon/updater/a.ts', "const oldest = '0.12.0';"],
+    ['versionBlind', 'src/cli/a.ts', "const version = advert?.version ?? '';\nlisten('0.0.0.0');"],
     ['supervised', 'src/cli/a.ts', 'const add = (): void => void list.push(1);'],
     ['timeless', 'test/a.test.ts', 'expect(until).toBeLessThan(Date.now() + 1);'],
   ])('%s accepts %s with %s', (rule, path, text) => {

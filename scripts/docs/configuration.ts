@@ -104,7 +104,6 @@ const stateFolder: Readonly<Record<Exclude<keyof Home, 'folder'>, string>> = {
   runFlags: internal,
   knownPulls: internal,
   legacyPulls: internal,
-  idlePulls: internal,
   scratch: internal,
 };
 

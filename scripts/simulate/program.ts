@@ -41,7 +41,7 @@ const profile = (fallback: (typeof Profiles)[number]): Option =>
 const beside = (): Option =>
   new Option(
     '--beside <version>',
-    'half of the peers have another version, such as 0.10.0. released: the oldest one in use; later: one that knows more',
+    `half of the peers have another version: ${OtherVersions[0]}, or a later one that knows more`,
   ).argParser(createChoiceParser(OtherVersions));
 const minutes = (usually: string): Option =>
   new Option('--minutes <n>', `virtual minutes of tasks and faults (${usually})`).argParser(lengthIn('minutes'));
@@ -143,7 +143,7 @@ Examples:
   npm run simulate -- --peers 5 --specialties backend,frontend --timeline run.html
   npm run simulate -- --pc tower:backend:capacity=2,speed=2 --pc laptop:frontend
   npm run simulate:swarm -- --seeds 500 --profile hostile
-  npm run simulate:swarm -- --beside released
+  npm run simulate:swarm -- --beside ${OtherVersions[0]}
   npm run simulate:mutants
   npm run simulate:scaling
   npm run simulate:seeds

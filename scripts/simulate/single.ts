@@ -1,6 +1,5 @@
 import { writeFileSync } from 'node:fs';
 import type { OtherVersion, Pc, Profile, RunOptions, RunResult } from '../../test/sim/result.ts';
-import { whyNotBeside } from '../../test/sim/scenario/versions.ts';
 import type { Context } from './context.ts';
 import type { Mutant } from './mutants/mutant.ts';
 import { MutantThread } from './mutants/thread.ts';
@@ -86,8 +85,6 @@ function runOptions(flags: SingleFlags): RunOptions {
     throw new UsageError('the profile members has no tasks: leave out --pc, or choose another profile');
   if ((profile === 'commuter' || profile === 'nights' || profile === 'vendor') && pcs !== undefined)
     throw new UsageError(`the profile ${profile} has its own PCs: leave out --pc`);
-  const obstacle = whyNotBeside(profile, beside);
-  if (obstacle !== null) throw new UsageError(obstacle);
   if (engine === 'libp2p' && (peers < 1 || peers > mostLivePeers || tasks < 1)) {
     throw new UsageError(`--engine libp2p runs 1 to ${mostLivePeers} peers with one task or more: say how many`);
   }

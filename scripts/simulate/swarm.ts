@@ -1,6 +1,5 @@
 import { availableParallelism } from 'node:os';
 import { NamedEvents, type OtherVersion, type Profile } from '../../test/sim/result.ts';
-import { whyNotBeside } from '../../test/sim/scenario/versions.ts';
 import type { Context } from './context.ts';
 import { SeedPool } from './pool.ts';
 import { agentTimeText, count, duration, percent, plural } from './report/format.ts';
@@ -8,7 +7,6 @@ import { Progress } from './report/progress.ts';
 import { type Failure, type SwarmSummary, Tally, usualMs } from './report/tally.ts';
 import { type ExitCode, ExitCodes, violationText } from './report/violations.ts';
 import type { SwarmRun } from './swarm-thread.ts';
-import { UsageError } from './usage.ts';
 
 export interface SwarmFlags {
   readonly seeds: number;
@@ -26,8 +24,6 @@ export interface SwarmFlags {
 /** Runs many seeds in parallel. Prints failures as they occur, and a summary at the end. */
 export async function swarm(flags: SwarmFlags, context: Context): Promise<void> {
   const { profile, peers, tasks, seeds, firstSeed } = flags;
-  const obstacle = whyNotBeside(profile, flags.beside);
-  if (obstacle !== null) throw new UsageError(obstacle);
   const common: SwarmRun = {
     profile,
     peers,

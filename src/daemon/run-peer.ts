@@ -203,7 +203,15 @@ async function startForgeJobs(peer: RunningPeer): Promise<RunningWatcher> {
   await importLegacyEndedPulls(service, home.legacyPulls);
   const knownPulls = await KnownPulls.open(home.knownPulls, () => service.view().pulls());
   resources.defer(knownPulls.keepSaving());
-  const watcher = startWatching(context, service, offer.catalogue, log, peer.updateTimes, knownPulls, peer.settings);
+  const watcher = startWatching(
+    context,
+    service,
+    offer.catalogue,
+    log,
+    peer.replyRulesSince,
+    knownPulls,
+    peer.settings,
+  );
   resources.defer(() => watcher.close());
   resources.defer(startProgressReporter(context, service, watcher.hasQuota));
   return watcher;

@@ -293,11 +293,6 @@ export interface CommitChecks {
   readonly checks: readonly PullCheck[];
   /** False if this login may not read some kinds of checks. */
   readonly isComplete: boolean;
-  /**
-   * The time of the earliest check or run that has not passed and does not count, but that counted before version 0.3.0:
-   * one that belongs to a review, or a newer run for which an older one stands.
-   */
-  readonly excusedSince?: WallMs | undefined;
 }
 
 export const maxPullsByAuthor = 100;

@@ -22,7 +22,7 @@ export interface ForgeAddress {
   readonly name: string;
   /** The base URL of the website and of git remotes, without a trailing slash. */
   readonly url: string;
-  /** The `server` in this forge's tasks. Absent for GitHub, whose tasks older PCs must understand. */
+  /** The `server` in this forge's tasks. Absent for GitHub. */
   readonly id?: string;
   /** The environment variable that sets `url`. */
   readonly urlVariable: string;

@@ -304,7 +304,7 @@ function FileDiff({ file }: { file: parseDiff.File }) {
 
 /** The end of the log. A phone lays out this much without a pause. */
 const maxLogLength = 100_000;
-/** No log is this long, so `nextOffset` tells its size. A PC with an older version repeats the offset instead. */
+/** No log is this long, so `nextOffset` tells its size. */
 const pastTheEnd = 2 ** 30;
 
 function Log({ id, attempt }: { id: string; attempt: number }) {
@@ -319,7 +319,7 @@ function Log({ id, attempt }: { id: string; attempt: number }) {
           unavailable: messageOf(error),
         }));
         if ('unavailable' in chunk) setState((old) => ({ ...old, note: chunk.unavailable }));
-        else if (isProbe) offset = Math.max(0, (chunk.nextOffset % pastTheEnd) - maxLogLength);
+        else if (isProbe) offset = Math.max(0, chunk.nextOffset - maxLogLength);
         else {
           setState((old) => ({ text: (old.text + visible(chunk.text)).slice(-maxLogLength), note: '' }));
           if (chunk.end) return;

@@ -57,8 +57,7 @@ export const isReviewTransfer = (name: string): boolean => name.startsWith(trans
 
 /**
  * Lets an agent on another PC review finished work. Reviews reuse the file transfer protocol: the requester uploads the
- * request under a unique file name, then downloads the answer under the same name. Peers on older versions reject the
- * upload.
+ * request under a unique file name, then downloads the answer under the same name.
  *
  *   put review/ID request ─→ accepted | rejected       get review/ID ─→ progress… result
  */
@@ -90,7 +89,7 @@ export class Reviews {
           onUpdate(latestUpdate);
         }
       } catch {
-        // The peer runs an older version, is busy or has disconnected. Try the next peer.
+        // The peer is busy or has disconnected. Try the next peer.
         signal.throwIfAborted();
       }
       spentUsd = latestUpdate.costUsd ?? spentUsd;

@@ -170,10 +170,7 @@ export type DeclineGroup = z.infer<typeof declineGroupSchema>;
 /** Decline groups, sorted by the number of missing specialties, in ascending order. */
 export const declineGroupsSchema = z.array(declineGroupSchema).max(Limits.declineGroups);
 
-/**
- * Maximum size of a `subject`. Older peers do not know a task result's `testProblem` field, and accept at most 256
- * bytes of unknown fields per object. The result's other optional fields also need room.
- */
+/** Maximum size of a `subject`. */
 export const maxSubjectBytes = 160;
 
 /**

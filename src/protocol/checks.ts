@@ -80,8 +80,8 @@ export const maxPackedChecks = 16;
 export const maxCommandLength = 60;
 
 /**
- * The checks of a result, each as its command, its result and its reason. The form is compact, because older peers pass
- * on only `Limits.unknownFields` bytes of a result's new fields.
+ * The checks of a result, each as its command, its result and its reason. The form is compact, because every
+ * tombstone and claim holds it.
  */
 export type PackedChecks = [command: string, result: number, reason?: number | undefined][];
 
@@ -114,7 +114,7 @@ export interface CheckRow {
 
 /**
  * Whether a job's `command` has the form `job: step`, which programs written for 0.8.0 expect for these results. A job
- * that has failed or passed keeps its bare name, because merge rules match those rows by name, also on older PCs.
+ * that has failed or passed keeps its bare name, because merge rules match those rows by name.
  */
 export const isNamedWithStep = ({ result, reason }: Pick<CheckRow, 'result' | 'reason'>): boolean =>
   result === 'fails-on-base' || result === 'not-comparable' || (result === 'not-run' && reason === 'too-slow');
@@ -141,6 +141,6 @@ export const unpackChecks = (result: {
 
 /** The workflow that a repository writes for the mesh. It replaces those of its CI. */
 export const checksFile = '.peer/checks.yml';
-/** Such a file is reported, and not read: only `checksFile` is protected from an agent's changes, also on older PCs. */
+/** Such a file is reported, and not read: only `checksFile` is protected from an agent's changes. */
 export const isMisnamedChecksFile = (path: string): boolean =>
   path !== checksFile && /^\.peer\/checks?\.ya?ml$/i.test(path);

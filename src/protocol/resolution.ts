@@ -35,7 +35,7 @@ const precedence = { dismissed: 0, taken: 1, closed: 2, merged: 3 } as const;
  */
 const fakeRepositoryPrefix = '_/';
 
-/** Encodes a resolution as the status of a fake pull request, because older peers can read that shape too. */
+/** Encodes a resolution as the status of a fake pull request, which is how it travels. */
 export const encodeResolution = (task: TaskId, { state, at, by }: Resolution): PullRequestStatus => ({
   repository: `${fakeRepositoryPrefix}${task}` as WatchKey,
   number: 1,

@@ -48,8 +48,8 @@ export const costsJsonSchema = z.object({
   costs: z.array(costRowSchema),
   /** The first day for which this PC knows all costs. Absent if it has missed none. */
   knownFrom: z.iso.date().optional(),
-  /** What became of the mesh's pull requests. An older peer omits the field. */
-  outcomes: z.array(outcomeRowSchema).optional(),
+  /** What became of the mesh's pull requests. */
+  outcomes: z.array(outcomeRowSchema),
   /** The same for other people's pull requests that the mesh has tested or repaired, by the day of its first result. */
   othersOutcomes: z.array(outcomeRowSchema).optional(),
   /** The first day for which this PC knows all pull requests. Absent if it has missed none. */

@@ -28,15 +28,7 @@ export type EndOfApproval =
   | { readonly type: 'newer-commit'; readonly commit: string }
   | { readonly type: 'change-undone'; readonly path: string; readonly agentMessage?: string | undefined }
   | WithoutDetails<
-      | 'newer-stop'
-      | 'newer-request'
-      | 'bot-review'
-      | 'reopened'
-      | 'retargeted'
-      | 'unconfirmed'
-      | 'cancelled-earlier'
-      | 'older-rules'
-      | 'not-only-bot'
+      'newer-stop' | 'newer-request' | 'bot-review' | 'reopened' | 'retargeted' | 'cancelled-earlier' | 'not-only-bot'
     >;
 
 /** The warnings about the mesh's own results. `concerns/` finds them. */

@@ -311,7 +311,7 @@ export const taskJsonSchema = z.object({
         })
         .exactOptional(),
       /**
-       * Whether the change's tests fail without its other files. Null if that is not known. An older peer omits the field.
+       * Whether the change's tests fail without its other files. Null if that is not known.
        */
       proof: z.enum(Proofs).nullable().exactOptional(),
       /** Why a change with new tests has no `proof`. */

@@ -269,9 +269,7 @@ export function findMergeReason(work: Work): MergeReasonType | null {
   if (pull === null) return null;
   const { review, checks, unknownSince } = pull;
   const polled = polledReasonOf(pull);
-  // An older poller takes a wait for a failure, and overlooks the objections to earlier commits.
-  const isOverlooked = polled === null || polled === 'draft' || polled === 'tests-failed' || rowOf(polled).isReady;
-  if (awaitsOtherPc(work) && isOverlooked) return 'awaits-author';
+  if (awaitsOtherPc(work) && (polled === null || rowOf(polled).isReady)) return 'awaits-author';
   if (polled !== null && !rowOf(polled).isReady) return polled;
   if (head?.verdict === 'unchecked') return polled === null ? 'rechecking' : 'unapproved-untested';
   if (unknownSince !== undefined) return 'forge-pending';
@@ -280,7 +278,7 @@ export function findMergeReason(work: Work): MergeReasonType | null {
   return review === 'changes-requested' ? 'changes-requested' : null;
 }
 
-/** Only an approved pull request gets these reasons. It has no place in line under an older poller, or while it waits for a PC. */
+/** Only an approved pull request gets these reasons. It has no place in line while it waits for a PC. */
 const reasonsInLine: readonly (MergeReasonType | null)[] = [
   'other-pull-first',
   'updating',

@@ -67,7 +67,7 @@ it('a year is shown by month, and a narrow terminal is enough', () => {
 
 it('`peer cost` asks the peer for the days that are wanted, and refuses others', async () => {
   await using world = new CliWorld();
-  await world.serve(new FakeService(), { ...stubControlDeps, readCosts: () => ({ costs: [...rows] }) });
+  await world.serve(new FakeService(), { ...stubControlDeps, readCosts: () => ({ costs: [...rows], outcomes: [] }) });
   const costs = async (...args: readonly string[]): Promise<unknown> => {
     expect(await world.run(['cost', ...args, '--json'])).toBe(0);
     return JSON.parse(world.stdout.pop() ?? '');
@@ -84,7 +84,7 @@ it('`peer cost` names the day from which it knows all costs, if it is asked abou
   await using world = new CliWorld();
   await world.serve(new FakeService(), {
     ...stubControlDeps,
-    readCosts: () => ({ costs: [], knownFrom: '2026-03-01' }),
+    readCosts: () => ({ costs: [], outcomes: [], knownFrom: '2026-03-01' }),
   });
   for (const month of ['2026-03', '2026-02']) await world.run(['cost', '--month', month]);
   expect(world.stdout.slice(1)).toEqual([

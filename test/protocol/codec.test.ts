@@ -209,7 +209,6 @@ describe('a hello', () => {
         lowest: 7,
         highest: 9,
         role: 'archive',
-        givesWay: true,
         name: 'laptop',
         version: '4.1.0',
         polls: ['0123456789abcdef'],

@@ -220,7 +220,7 @@ export const messages: { readonly [Type in Message['type']]: MessageOf<Type> } =
     key: { key: new Uint8Array(32), change: null },
     reply: true,
   },
-  'sync-root': { type: 'sync-root', root: 'ff', watches: 'ee' },
+  'sync-root': { type: 'sync-root', root: 'ff', watches: 'ee', members: '' },
   'sync-buckets': { type: 'sync-buckets', buckets: ['00', 'ff'] },
   'sync-entries': {
     type: 'sync-entries',

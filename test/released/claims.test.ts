@@ -6,10 +6,10 @@ import { pathToFileURL } from 'node:url';
 import { expect, it } from 'vitest';
 import { claimWithOpenTask, holder, name, startServer, summary, task } from '../daemon/claims/support.ts';
 import { releasedFolder, whyNotReleased } from '../support/programs/other-programs.ts';
-import { isBefore, releases } from '../support/programs/releases.ts';
+import { isBefore, latestRelease, releases } from '../support/programs/releases.ts';
 
 it.skipIf(whyNotReleased !== null).each(releases.filter((release) => !isBefore(release, '0.5.0')))(
-  whyNotReleased ?? "release %s and this version read, respect and replace each other's claims",
+  whyNotReleased ?? 'this version reads, respects and replaces the claims of release %s',
   async (release) => {
     const { connect, stored } = await startServer();
     const { href } = pathToFileURL(join(releasedFolder(release), 'src/daemon/claims/claim-client.ts'));
@@ -20,6 +20,7 @@ it.skipIf(whyNotReleased !== null).each(releases.filter((release) => !isBefore(r
     expect(await current.read()).toMatchObject(refs);
     expect(await current.write(null)).toEqual({ type: 'conflict' });
     expect(await current.write(stored()[0], claimWithOpenTask)).toMatchObject({ type: 'written' });
+    if (release !== latestRelease) return;
     const read = await released.read();
     expect(read).toMatchObject(refs);
     // That flag would keep the release from taking the task over.

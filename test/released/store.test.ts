@@ -1,7 +1,7 @@
 // @module-tag slow
 // @module-tag ci
 
-import { cp, mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
+import { cp, mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -10,18 +10,9 @@ import type { DurableRecord } from '../../src/peer/core/step/stored.ts';
 import { createSignatureVerifier } from '../../src/peer/home/identity.ts';
 import { restoreState } from '../../src/peer/restore.ts';
 import { createLevelStore } from '../../src/peer/store/level-store.ts';
-import { taskStateSchema } from '../../src/protocol/state.ts';
 import { releasedFolder, whyNotReleased } from '../support/programs/other-programs.ts';
-import { isBefore, type Release, releases } from '../support/programs/releases.ts';
-import {
-  everyKind,
-  peerA,
-  someQuota,
-  someRegister,
-  someTombstone,
-  someWatch,
-  taskOf,
-} from '../support/store/stored-records.ts';
+import { latestRelease, type Release } from '../support/programs/releases.ts';
+import { everyKind, peerA, someQuota, someTombstone, someWatch, taskOf } from '../support/store/stored-records.ts';
 
 /** State folders of a PC called alpha. The first version that had each format has written them, in two starts. */
 const homes = join(import.meta.dirname, 'homes');
@@ -65,7 +56,7 @@ describe('a store of each released format', async () => {
   });
 });
 
-describe.skipIf(whyNotReleased !== null)(whyNotReleased ?? 'the released program, on the store of this one', () => {
+describe.skipIf(whyNotReleased !== null)(whyNotReleased ?? 'the previous release, on the store of this one', () => {
   const fill = async (records: readonly DurableRecord[]): Promise<void> => {
     const store = createLevelStore(join(home, 'store'));
     await store.open();
@@ -79,7 +70,7 @@ describe.skipIf(whyNotReleased !== null)(whyNotReleased ?? 'the released program
     return program.createLevelStore(join(home, 'store'));
   };
 
-  it.each(releases)('%s: reads everything that it can understand', async (release) => {
+  it('reads everything after a rollback', async () => {
     await fill([
       ...everyKind(taskOf('a')),
       { kind: 'peer', peer: peerA, name: 'desk', addresses: ['/ip4/10.0.0.1'] },
@@ -88,32 +79,13 @@ describe.skipIf(whyNotReleased !== null)(whyNotReleased ?? 'the released program
       { kind: 'tombstone', tombstone: someTombstone('b') },
       { kind: 'watch', key: someWatch.key, entry: someWatch },
     ]);
-    const store = await released(release);
+    const store = await released(latestRelease);
     const contents = await store.open();
     await store.close();
     expect(contents).toMatchObject({
       unreadable: [],
-      [isBefore(release, '366a1b9d') ? 'loss' : 'dataLoss']: null,
+      dataLoss: null,
     });
     for (const list of Object.values(contents.stored)) expect(list).toHaveLength(1);
-  });
-
-  const { accepted } = someRegister(1);
-  const notes = [{ key: 'comment-7', by: 'ann', at: 5, text: 'The left one. '.repeat(20) }];
-  it.each([
-    ['what people say', { ...accepted?.value, notes }],
-    ['a value that only newer programs know', { ...accepted?.value, phase: { name: 'paused' } }],
-  ])('f9048fa5: refuses it, and changes nothing, if a vote contains %s', async (_, state) => {
-    const value = taskStateSchema.parse(state);
-    const register = { ...someRegister(1), accepted: accepted && { ...accepted, value } };
-    await fill([...everyKind(taskOf('a')), { kind: 'register', task: taskOf('a'), register }]);
-    const writes = await readFile(join(home, 'store.writes'), 'utf8');
-    await expect((await released('f9048fa5')).open()).rejects.toMatchObject({ code: 'newer-format' });
-    expect(await readFile(join(home, 'store.writes'), 'utf8')).toBe(writes);
-    const store = createLevelStore(join(home, 'store'));
-    const { stored, unreadable, dataLoss } = await store.open();
-    await store.close();
-    expect({ unreadable, loss: dataLoss }).toEqual({ unreadable: [], loss: null });
-    expect(stored.registers).toEqual([{ task: taskOf('a'), register }]);
   });
 });

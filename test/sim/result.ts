@@ -1,7 +1,7 @@
 /** The options and results of a seeded run: the simulator's interface for its tools and tests. */
 
 import type { Cause } from '../../src/protocol/causes.ts';
-import { releases } from '../support/programs/releases.ts';
+import { latestRelease } from '../support/programs/releases.ts';
 
 export const Profiles = [
   'calm',
@@ -22,8 +22,8 @@ export const Profiles = [
  */
 export type Profile = (typeof Profiles)[number];
 
-/** `released`: the oldest version that people may still run. `later`: has an outcome that today's version does not know. */
-export const OtherVersions = ['released', ...releases.slice(1), 'later'] as const;
+/** The previous release, or a `later` version with an outcome that today's version does not know. */
+export const OtherVersions = [latestRelease, 'later'] as const;
 export type OtherVersion = (typeof OtherVersions)[number];
 
 /**

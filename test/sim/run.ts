@@ -2,6 +2,7 @@ import { maxAdvertsPerSecond } from '../../src/peer/core/mesh/membership.ts';
 import type { Phase } from '../../src/protocol/state.ts';
 import { defaultTiming } from '../../src/protocol/timing.ts';
 import type { TaskId } from '../../src/protocol/values/ids.ts';
+import { latestRelease } from '../support/programs/releases.ts';
 import { type CheckTraits, flawless, VirtualChecks } from './forge/checks.ts';
 import { VirtualClaimRefs } from './forge/claim-refs.ts';
 import { FollowUps } from './forge/follow-ups.ts';
@@ -14,7 +15,6 @@ import { Observers } from './observers/observers.ts';
 import type { PeerSpec } from './observers/records.ts';
 import { Survivors } from './observers/survivors.ts';
 import { Trace } from './observers/trace.ts';
-import { programOf } from './pc/programs.ts';
 import { EventQueue } from './queue.ts';
 import { Random } from './random.ts';
 import type { Pc, RunOptions, RunResult, Traffic } from './result.ts';
@@ -28,7 +28,7 @@ import { People, submitMs } from './scenario/people.ts';
 import { type Traits, traitsOf } from './scenario/profile.ts';
 import { Replacement } from './scenario/replacement.ts';
 import { runVendorNight } from './scenario/vendor/run.ts';
-import { whyNotBeside } from './scenario/versions.ts';
+import { otherVersion } from './scenario/versions.ts';
 import { peerIdOf, World } from './world.ts';
 
 const taskCounts = [3, 6, 10, 15] as const;
@@ -55,11 +55,6 @@ const pollMs = 10_000;
 
 const ended: readonly Phase['name'][] = ['done', 'failed', 'cancelled'];
 
-/** The released version cannot store what people say while an agent works. */
-const lostOnReleased = ['I17'];
-/** Older versions bid in another order, and publish moved work untested. */
-const lostBesideAny = ['I19', 'I27'];
-
 interface Unended {
   readonly task: TaskId;
   readonly name: string;
@@ -67,8 +62,6 @@ interface Unended {
 
 /** One run: a phase with faults and submissions, then a phase without faults in which every task must end. */
 export function run(options: RunOptions): RunResult {
-  const obstacle = whyNotBeside(options.profile, options.beside);
-  if (obstacle !== null) throw new Error(obstacle);
   if (options.profile === 'vendor') return runVendorNight(options);
   if (options.profile === 'nights') return runNights(options);
   if (options.profile === 'commuter') return runCommuterWeek(options);
@@ -103,10 +96,7 @@ class Run {
     this.#traits = { ...traits, agents: { ...traits.agents, workMs: options.workMs ?? traits.agents.workMs } };
     const losesDisk = options.pcs === undefined && this.#random.fork('disks').chance(traits.faults?.lostDisks ?? 0);
     this.#pcs = options.pcs ?? drawPcs(options, this.#random.fork('pcs'), losesDisk ? 1 : 0);
-    this.#observers = new Observers(peerIdOf, this.#traits.faults === null, [
-      ...(options.beside === 'released' ? lostOnReleased : []),
-      ...(options.beside ? lostBesideAny : []),
-    ]);
+    this.#observers = new Observers(peerIdOf, this.#traits.faults === null);
     const { agents, wire, maintainers, conditions, faults, money, people } = this.#traits;
     this.#hasHoliday = this.#random.fork('holidays').chance(people.holidays);
     const queue = new EventQueue();
@@ -201,10 +191,9 @@ class Run {
     const memories = this.#random.fork('memories');
     const forgets = faults !== null && memories.chance(0.3);
     const versions = this.#random.fork('versions');
-    const other = beside && programOf(beside);
-    // The released version has no limit, and watchers could not submit every issue in time.
+    // Under the limit, watchers could not submit every issue in time.
     const isWatched = this.#random.fork('watches').chance(people.watches);
-    const isCrowded = !beside && !isWatched && this.#random.fork('crowds').chance(people.crowds);
+    const isCrowded = !isWatched && this.#random.fork('crowds').chance(people.crowds);
     return this.#pcs.map(({ name, specialties, capacity, speed, hasSandbox }, index) => ({
       later: losesDisk && index === this.#pcs.length - 1,
       name,
@@ -221,7 +210,7 @@ class Run {
       ...(forgets && { endedKept: memories.pick([0, 1, 3]) }),
       ...(isCrowded && { openTasks: 2 }),
       longQueueLength: drawLongQueueLength(this.#random.fork('long queues')),
-      ...(other && versions.chance(0.5) && { program: other }),
+      ...(beside && versions.chance(0.5) && otherVersion(beside)),
       ...(helpers.chance(0.3) && { agents: [{ name: 'script' }, { name: 'other' }] as const }),
     }));
   }
@@ -229,7 +218,7 @@ class Run {
   /** Some people update a PC with the released version during the run. */
   #updateSome(): void {
     const random = this.#random.fork('updates');
-    if (this.#options.beside !== 'released') return;
+    if (this.#options.beside !== latestRelease) return;
     for (const name of this.#world.names)
       if (random.chance(0.5))
         this.#world.queue.after(random.between(0, this.#options.durationMs), () => this.#world.update(name));
@@ -246,7 +235,7 @@ class Run {
       mix: pcs !== undefined ? 'even' : specialties !== undefined ? 'some required' : 'random',
       ...(isBacklog === true && { backlogAtMs: metMs }),
       traits: this.#traits.people,
-      withdrawals: this.#options.beside === undefined ? this.#traits.people.cancels : 0,
+      withdrawals: this.#traits.people.cancels,
       priorityChanges: this.#options.peers === 0 ? 0.2 : 0,
     });
     this.#observers.add(people);

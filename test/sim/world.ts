@@ -78,7 +78,6 @@ export class World implements Records {
   readonly sent: Records['sent'] = [];
   readonly names: readonly string[];
   /** Whether its peers have several versions. */
-  readonly isMixed: boolean;
   readonly traffic: TrafficCounter;
   readonly #driver: Driver;
   readonly #ids: readonly PeerId[];
@@ -89,7 +88,6 @@ export class World implements Records {
     const own = new Random(options.seed ?? 1);
     const random = options.random ?? (() => own);
     this.names = specs.map(({ name }) => name);
-    this.isMixed = specs.some(({ program }) => program !== undefined);
     this.#ids = this.names.map(peerIdOf);
     this.traffic = new TrafficCounter(options.traffic ?? false);
     this.#driver = new Driver({
@@ -106,7 +104,7 @@ export class World implements Records {
       observer: options.observer ?? null,
       trace: options.trace ?? null,
       onEffect: options.onEffect ?? null,
-      isMixed: this.isMixed,
+      isMixed: specs.some(({ program }) => program !== undefined),
     });
     for (const { name, later } of specs) if (later !== true) this.start(name);
   }
@@ -265,7 +263,6 @@ export class World implements Records {
   command(name: string, command: Command): string {
     this.#commands += 1;
     const id = `command-${this.#commands}` as CommandId;
-    if (this.#node(name).program.lacks.includes(command.type)) return id;
     this.#driver.observe({ at: this.nowMs, peer: name, type: 'asked', id, command });
     this.#driver.input(this.#node(name), { type: 'command', id, command });
     return id;

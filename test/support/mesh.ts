@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { ControlClient, ControlError } from '../../src/peer/control/client.ts';
 import { errorJsonSchema, type StatusJson } from '../../src/peer/control/schemas/peer.ts';
 import { socketPath } from '../../src/peer/home/socket.ts';
-import { backfillStatuses } from '../../src/view/status.ts';
+import { withStatus } from '../../src/view/status.ts';
 import type { TaskJson } from '../../src/view/task-json.ts';
 import { type CliOptions, type CliResult, CliRun, type Env, runCli } from './cli.ts';
 import { findLeaks, secretsOf } from './secrets/leaks.ts';
@@ -288,3 +288,11 @@ export const outcomesOf = ({ attempts }: Pick<TaskJson, 'attempts'>): readonly (
   attempts.map(({ outcome }) => outcome).filter((outcome) => outcome !== 'lapsed' && outcome !== 'refused');
 
 const randomKey = (): string => Buffer.from(crypto.getRandomValues(new Uint8Array(32))).toString('hex');
+
+/** The earliest releases, which tests start to write state folders, send tasks without `status`. */
+function backfillStatuses(reply: unknown): unknown {
+  if (Array.isArray(reply)) return reply.map(backfillStatuses);
+  if (typeof reply !== 'object' || reply === null) return reply;
+  if ('cancelPending' in reply) return 'status' in reply ? reply : withStatus(reply as Omit<TaskJson, 'status'>);
+  return Object.fromEntries(Object.entries(reply).map(([name, value]) => [name, backfillStatuses(value)]));
+}

@@ -34,11 +34,11 @@ it.each(Object.entries(examples))('the notice "%s" reaches the status and the sc
 });
 
 it('a small screen shows the most important notices, counts the others, and has a key for all', () => {
-  const kinds = ['absent', 'claim', 'waiting-issues', 'budget', 'no-sandbox', 'refused', 'problem'] as const;
+  const kinds = ['absent', 'claim', 'waiting-issues', 'extra-usage', 'no-sandbox', 'refused', 'problem'] as const;
   const status = statusWith(Object.assign({}, ...kinds.map((kind) => examples[kind][1])));
   expect(screenOf(status).split('\n').slice(1, 7)).toEqual([
     expect.stringContaining('Needs you: no PC watches'),
-    ...(['refused', 'no-sandbox', 'budget', 'waiting-issues'] as const).map((kind) =>
+    ...(['refused', 'no-sandbox', 'extra-usage', 'waiting-issues'] as const).map((kind) =>
       expect.stringContaining(examples[kind][0]),
     ),
     ' 2 more notices. To read all notices in full, press n.',
@@ -81,15 +81,6 @@ describe('issues that wait without a task', () => {
   ])('share one notice: %j', (waiting, text, tone) => {
     expect(listMeshNotices(statusWith({ waitingIssues: [{ repository, ...waiting }] }), nowMs)).toEqual([
       { kind: 'waiting-issues', text: `acme/shop: ${text}`, tone },
-    ]);
-  });
-
-  it('are only counted if an older version polls', () => {
-    const queues = [{ repository, waiting: 2, maxOpen: 1 }];
-    const textOf = (change: Partial<StatusJson>) => listMeshNotices(statusWith(change), nowMs).map(({ text }) => text);
-    expect(textOf({ queues })).toEqual(['acme/shop: 2 issues wait for a free slot (--max-open 1)']);
-    expect(textOf({ queues, waitingIssues: [{ repository, queued: listOf(4, 5) }] })).toEqual([
-      'acme/shop: #4 and #5 wait for a free slot (--max-open 1)',
     ]);
   });
 });

@@ -31,7 +31,7 @@ export const waitsForAnswer = {
 type Example = readonly [text: string, change: Partial<StatusJson>];
 
 export function listNoticeExamples(nowMs: number): Readonly<Record<MeshNoticeKind, Example>> {
-  const { peers, spend, names } = healthyStatus();
+  const { peers, names } = healthyStatus();
   const gamma = '12D3KooWgamma' as PeerId;
   const now = new Date(nowMs).toISOString();
   const onBeta = (change: Partial<PeerJson>) => ({
@@ -49,10 +49,6 @@ export function listNoticeExamples(nowMs: number): Readonly<Record<MeshNoticeKin
     refused: ['ooWgamma: update it', { refused: [{ peer: gamma, reason: 'update it' }] }],
     'no-sandbox': ['no sandbox on beta', onBeta({ sandbox: null })],
     'extra-usage': ['work on beta was billed as extra usage', { tasks: [{ ...answer, attempts: [billed] }] }],
-    budget: [
-      "on beta ignores the mesh's daily budget",
-      { spend: { ...spend, meshBudget: { setBy: alpha, ignoredBy: [beta] } } },
-    ],
     'waiting-issues': ['Acme/Widgets: #2 waits until #1 is closed', waitsForAnswer],
     unavailable: [
       'beta is unavailable: it has spent the budget for today',
@@ -72,7 +68,7 @@ export function listNoticeExamples(nowMs: number): Readonly<Record<MeshNoticeKin
       onBeta({ noGitHub: { reason: '', why: { code: 'token-rejected' } } }),
     ],
     absent: ['off or out of reach: gamma', { names: { ...names, [gamma]: 'gamma' }, versions: { [gamma]: '0.1.0' } }],
-    versions: ['versions: 0.2.0 on ', { versions: { [alpha]: '0.2.0', [beta]: '0.1.0' } }],
+    versions: ['different versions: 0.2.0 on ', { versions: { [alpha]: '0.2.0', [beta]: '0.1.0' } }],
     alone: ['No other PC was found', { peers: peers.filter(({ self }) => self), names: {} }],
   };
 }

@@ -57,6 +57,5 @@ export const localPc: LocalPc = {
   id: 'alpha' as PeerId,
   server: undefined,
   specialists: new Set(),
-  updatedAt: 0,
   replyRulesSince: 0,
 };

@@ -127,8 +127,8 @@ export const parseBorrowedCopy = (copy: BorrowedSpecialist): readonly LoadedSpec
   parseCopy(copy, `from ${copy.from.name}`);
 
 /**
- * Embeds the user's matching specialist in a task's requirements, so that every PC can use it, also one with an older
- * release. `home` is the peer's state folder.
+ * Embeds the user's matching specialist in a task's requirements, so that every PC can use it.
+ * `home` is the peer's state folder.
  */
 export async function embedUserSpecialist(
   requires: Draft['requires'],

@@ -33,7 +33,7 @@ export function toPortableFile({
   return ['---', ...lines, '---', prompt].join('\n');
 }
 
-/** 0.10.0 shares the whole file. Returns the text as it is if it defines no specialist. */
+/** A document of 0.10.0 has the whole file. Returns the text as it is if it defines no specialist. */
 export function normalizeSharedFile({ name, file }: { readonly name: string; readonly file: string }): string {
   const parsed = parseSpecialist(file, name);
   return 'specialist' in parsed ? toPortableFile(parsed.specialist) : file;

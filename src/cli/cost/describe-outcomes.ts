@@ -14,8 +14,6 @@ export function describeOutcomes(
   from: string,
   columns: number | null = null,
 ): string | null {
-  // A peer that still runs an older version.
-  if (allOutcomes === undefined) return null;
   const forgeCosts = allCosts.filter(({ day, repository }) => day >= outcomesFrom && isOnForge(repository));
   const costs = forgeCosts.flatMap((row) => {
     const costUsd = row.othersUsd === undefined ? row.costUsd : remainingUsd(row.costUsd ?? 0, row.othersUsd);

@@ -3,7 +3,6 @@ import { usageError } from '../../base/exit.ts';
 import { type Context, clientOf } from '../context.ts';
 import { print } from '../output/print.ts';
 import { describeMembers, describeRemoval } from './describe.ts';
-import { fetchMembers } from './fetch-members.ts';
 
 export function addMembersCommand(program: Command, context: Context): void {
   program
@@ -12,7 +11,7 @@ export function addMembersCommand(program: Command, context: Context): void {
     .option('--json', 'as JSON')
     .addHelpText('after', '\nExamples:\n  peer members')
     .action(async ({ json }: { readonly json?: boolean }) => {
-      const members = await fetchMembers(context);
+      const members = await clientOf(context).call('members');
       print<'members'>(context, json, members, describeMembers(members, context.columns));
     });
 }
@@ -43,9 +42,6 @@ PC again, use \`peer invite\`.`,
     )
     .action(async (pc: string | undefined, { codes = false, json }: RemoveFlags) => {
       if (codes === (pc !== undefined)) throw usageError('specify either one PC from `peer members` or --codes');
-      // Fail early if the local peer is too old for member commands. Its `not-found` reply to the removal would look
-      // like an unknown PC name.
-      await fetchMembers(context);
       const result = await clientOf(context).call('removeMember', { body: { name: pc ?? null } });
       print<'remove'>(context, json, result, describeRemoval(result, context.env));
     });

@@ -257,10 +257,9 @@ function listWarnings(state: ReviewState): readonly Finding[] {
   const { work, pull, notices, botFindings, removedCommit, requiredChecks, missingChecks, nowMs } = state;
   const lists = notices.flatMap(({ body }) => {
     const marker = parsePullMarker(body);
-    return marker?.type === 'warnings' || marker?.type === 'overdue-checks' ? { marker, body } : [];
+    return marker?.type === 'warnings' ? { marker, body } : [];
   });
-  const isListed = ({ key }: KeyedWarning): boolean =>
-    lists.some(({ marker }) => marker.type === 'warnings' && marker.keys.includes(key));
+  const isListed = ({ key }: KeyedWarning): boolean => lists.some(({ marker }) => marker.keys.includes(key));
   // The missing result of a required check is no warning, because no approval can accept it.
   const checks = pull.checks.filter(({ name }) => !requiredChecks.has(name));
   const present = [

@@ -47,7 +47,6 @@ export function printSubmission(
     case 'note-pending':
       throw failedError(
         'your message is not delivered yet, because too few of the PCs that store the task have answered. ' +
-          'Perhaps they are off, or one of them runs an older version. ' +
           'The peer on this PC keeps it, also across a restart, and delivers it when the task continues. ' +
           'If no peer runs on this PC, start one and send the message again.',
       );

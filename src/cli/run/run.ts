@@ -78,7 +78,6 @@ function ignoreHours(client: ControlClient): FollowGuard {
     const { id, waiting } = task;
     if (seenIds.has(id) && waiting === null) return task;
     seenIds.add(id);
-    // An older peer has no such route, and never this cause.
     if ((await fetchUnavailableCause(client))?.code !== 'off-hours') return task;
     await client.call('ignoreHours', { id });
     const isOver = waiting?.type === 'declined' && waiting.declined.every(({ why }) => why.code === 'off-hours');

@@ -35,7 +35,7 @@ export async function countPcs(context: Context): Promise<number> {
     return pcs.length + off.length;
   } catch (error) {
     if (!(error instanceof ControlError) || error.code !== 'not-found') throw error;
-    const reason = 'the peer here has an older version, or "takeUpdates": false in config.json';
+    const reason = 'this PC has "takeUpdates": false in config.json';
     throw usageError(`${reason}. Run this command on another PC, or run \`peer update\` without --all.`);
   }
 }

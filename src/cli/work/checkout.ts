@@ -50,7 +50,7 @@ export async function checkout(
   if (clone === null) throw wrongFolderError('this folder is not in a git clone');
   const fetchWork = () => withProgress(context, 'fetching the saved work', requestWork(context, client, namedTask));
   let { repository, work, lineage } = await fetchWork();
-  const task = lineage === undefined ? namedTask : await client.task(lineage.task);
+  const task = await client.task(lineage.task);
   const remote = await findRemoteFor(repository, clone, context);
   // Accept a fork of the task's repository: its URL differs, but it contains the base commit.
   if (remote === null && !(work?.base && (await hasCommit(work.base, clone.options))))
@@ -92,9 +92,7 @@ export async function checkout(
   }
   if (takeOverResult === 'unanswered') {
     const hint = `Try again, or cancel the task with \`peer cancel ${shortTaskId(task.id)}\`.`;
-    throw failedError(
-      `could not take over the task, because the PCs that store it are offline or run an older version. ${hint}`,
-    );
+    throw failedError(`could not take over the task, because the PCs that store it are offline. ${hint}`);
   }
 }
 
@@ -147,11 +145,11 @@ async function importAndCheckOut(
   );
   if (pack !== null) await importPack(pack, options);
   const remoteName = fetchContext.cloneRemote?.name ?? null;
-  const publishedBranch = lineage?.continues?.branch ?? null;
-  const { localBranch = null, commit: handedOver = null } = lineage?.handover ?? {};
+  const publishedBranch = lineage.continues?.branch ?? null;
+  const { localBranch = null, commit: handedOver = null } = lineage.handover ?? {};
   const request = {
     commit: work.commit,
-    taskIds: [...(lineage?.tasks ?? []), task.id],
+    taskIds: [...lineage.tasks, task.id],
     // If this clone is the task's repository, the mesh pushes to it, and git refuses a push to the current branch.
     name: (remoteName && (work.branch ?? publishedBranch)) ?? `task/${shortTaskId(task.id)}`,
     ownBranch: localBranch,

@@ -8,7 +8,7 @@ import { gitOutputOrNull, isAncestor } from '../../git/git-queries.ts';
 import { findLocalClone, type LocalClone } from '../../git/local/clone.ts';
 import { findParentBranch, type LocalBranch, readCurrentBranch } from '../../git/local/target.ts';
 import { type RemoteBranches, readRemoteBranches } from '../../git/remote/branches.ts';
-import { type ControlClient, ControlError } from '../../peer/control/client.ts';
+import type { ControlClient } from '../../peer/control/client.ts';
 import type { LineageJson } from '../../peer/control/schemas/work.ts';
 import { formatRepository } from '../../protocol/task/repository.ts';
 import type { ContinuedBranch } from '../../protocol/task/source.ts';
@@ -115,14 +115,10 @@ async function findEarlierWork(
       (task.id === taskId || task.result?.branch === name),
   );
   if (found === undefined) return null;
-  // An older peer on this PC does not know the route.
-  const lineage = await requestLineage(client, found).catch((error: unknown) => {
-    if (error instanceof ControlError) return null;
-    throw error;
-  });
-  const task = lineage && (await client.task(lineage.task));
-  const isOver = task?.status === 'merged' || task?.status === 'closed';
-  return lineage && task && !isOver ? { task, lineage } : null;
+  const lineage = await requestLineage(client, found);
+  const task = await client.task(lineage.task);
+  const isOver = task.status === 'merged' || task.status === 'closed';
+  return isOver ? null : { task, lineage };
 }
 
 /**

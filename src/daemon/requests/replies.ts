@@ -23,7 +23,6 @@ const errorCodes: Partial<Record<ReplyRefusal['type'], ControlError['code']>> = 
   'just-ended': 'conflict',
   publishing: 'conflict',
   full: 'conflict',
-  outdated: 'conflict',
   'long-note': 'bad-request',
 };
 

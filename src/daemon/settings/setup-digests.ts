@@ -6,7 +6,7 @@ import { secrets } from '../../base/secrets/secrets.ts';
 export const isSetupDigest = (value: unknown): boolean =>
   typeof value === 'string' && /^sha256:[\da-f]{16}$/.test(value);
 
-/** Keeps `false`, and a digest. The masked text that 0.10.0 shares gets the same digest as its command. */
+/** Keeps `false`, and a digest. The masked text in a document of 0.10.0 gets the same digest as its command. */
 export function toSetupDigest(value: unknown): unknown {
   if (typeof value !== 'string' || isSetupDigest(value)) return value;
   const masked = secrets.redactRegistered(toComparableCommand(value));

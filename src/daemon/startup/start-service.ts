@@ -15,7 +15,6 @@ import type { Identity } from '../../peer/home/identity.ts';
 import { allKeysOf, commitSecretOf, firstKeyOf } from '../../peer/home/mesh.ts';
 import { listLeftovers } from '../../peer/home/scratch.ts';
 import { readStoreLoss } from '../../peer/home/store-loss.ts';
-import type { UpdateTimes } from '../../peer/home/update-time.ts';
 import { recordStart } from '../../peer/home/update-time.ts';
 import { createLibp2pNetwork } from '../../peer/network/libp2p.ts';
 import type { Network } from '../../peer/network/network.ts';
@@ -24,6 +23,7 @@ import type { PeerService } from '../../peer/service.ts';
 import { startPeer } from '../../peer/start.ts';
 import type { Store } from '../../peer/store/store.ts';
 import { mayHaveParts } from '../../protocol/parts/orders.ts';
+import type { WallMs } from '../../protocol/values/ids.ts';
 import { hostIdSchema } from '../../protocol/values/ids.ts';
 import { namesOf } from '../../protocol/watching/repository-names.ts';
 import { findWatchOf, watchKeyOf } from '../../protocol/watching/watch.ts';
@@ -47,7 +47,7 @@ export interface StartedService {
   readonly service: PeerService;
   readonly store: Store;
   readonly isFirstStart: boolean;
-  readonly updateTimes: UpdateTimes;
+  readonly replyRulesSince: WallMs;
   readonly rollout: Rollout | null;
   readonly settings: LiveSettings;
 }
@@ -67,8 +67,8 @@ export async function startService(
   const { identity, store, restoredState } = await openPeerState(home, log);
   secrets.register('the key of this peer', identity.privateKey.raw.subarray(0, 32));
   // The store is now locked, so no other peer uses this state folder.
-  const { incarnation, stored } = restoredState;
-  const updateTimes = await recordStart(home, { incarnation, hasWatches: stored.watches.length > 0 });
+  const { incarnation } = restoredState;
+  const replyRulesSince = await recordStart(home, incarnation);
   setUndeletableFolder(home.undeletable);
   for (const path of await listLeftovers(home)) await cleanUp(path);
   setTraceFolder(home.scratch);
@@ -185,7 +185,7 @@ export async function startService(
       log(isJson ? 'info' : 'debug', 'executor', { executor: agent.executor.name, why: agent.choiceReason });
     for (const { reason } of agentChoice.unavailable) log(isJson ? 'warn' : 'debug', 'no-executor', { reason });
   }
-  return { service, store, isFirstStart: incarnation === 1, updateTimes, rollout, settings };
+  return { service, store, isFirstStart: incarnation === 1, replyRulesSince, rollout, settings };
 }
 
 const createNetwork = (

@@ -25,11 +25,10 @@ export interface PackageVersion {
   readonly version: string;
 }
 
-const packageJsonSchema = z.object({
-  name: z.literal('issue-mesh'),
-  version: z.string().max(50),
-  bundleDependencies: z.unknown().optional(),
-});
+/** An earlier version could misread the store, and for example run a task without its plan. */
+const oldestVersion = '0.12.0';
+
+const packageJsonSchema = z.object({ name: z.literal('issue-mesh'), version: z.string().max(50) });
 
 export const tarballPathOf = ({ programs }: Pick<Home, 'programs'>, hash: string): string =>
   join(programs, hash, 'package.tgz');
@@ -45,9 +44,10 @@ export async function inspectPackage(tarball: string): Promise<PackageVersion> {
   const packageJson = packageJsonSchema.safeParse(parseJson(stdout)).data;
   if (packageJson === undefined)
     throw usageError('this is not a package of issue-mesh: `npm pack` in its checkout makes one');
-  // Reject the first release, which has no `peer update`. It is the only release without `bundleDependencies`.
-  if (packageJson.bundleDependencies === undefined)
-    throw usageError('this version has no `peer update`, so there would be no way back: install it with npm instead');
+  if (packageJson.version.localeCompare(oldestVersion, 'en', { numeric: true }) < 0)
+    throw usageError(
+      `version ${packageJson.version} could misread this PC's tasks: use a package of ${oldestVersion} or later`,
+    );
   return { hash: await hashFile(tarball), version: packageJson.version };
 }
 

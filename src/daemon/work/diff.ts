@@ -242,8 +242,10 @@ async function withWork<T>(
   return { ...result, work, ageText: `${formatWorkAge(work)}${isEnded(task) ? '' : '; the task has not ended'}` };
 }
 
+type ShownWork = Omit<CurrentWork, 'lineage'> & Partial<CurrentWork>;
+
 /** Describes published commits as work that has no bundle and no lineage. */
-const describeRange = (task: TaskJson, { repository, base, commit }: DiffRange): CurrentWork => ({
+const describeRange = (task: TaskJson, { repository, base, commit }: DiffRange): ShownWork => ({
   repository,
   work: { branch: task.result?.branch ?? null, base, commit, at: lastChangeTimeOf(task), bundle: null },
 });
@@ -252,7 +254,7 @@ const describeRange = (task: TaskJson, { repository, base, commit }: DiffRange):
  * Returns the handed-over head, so that the diff shows what was added to it. If a merge or a rebase has brought in others'
  * changes since, returns the commit at which the work leaves the branch that it aims at.
  */
-async function findDiffBase({ lineage, targetTip }: CurrentWork, { base, commit }: Diff['work'], options: GitOptions) {
+async function findDiffBase({ lineage, targetTip }: ShownWork, { base, commit }: Diff['work'], options: GitOptions) {
   const head = lineage?.handover?.commit;
   if (head !== undefined && (await hasCommit(head, options)) && (await isAncestor(head, commit, options))) {
     if ((await gitOutput(['rev-list', '--merges', '-1', commit, `^${head}`], options)) === '') return head;
@@ -269,7 +271,7 @@ const historyDepth = 100;
  */
 async function createScratchRepository(
   context: Pick<ProcessContext, 'env' | 'cwd'>,
-  { repository, lineage, targetTip }: CurrentWork,
+  { repository, lineage, targetTip }: ShownWork,
   work: Diff['work'],
   scratchDir: string,
   signal?: AbortSignal,

@@ -26,7 +26,7 @@ export async function readChecks(
   now: WallMs,
   selection: CheckSelection = defaultCheckSelection,
 ) {
-  const { checks, isComplete, excusedSince } = await reviews.listChecks(commit);
+  const { checks, isComplete } = await reviews.listChecks(commit);
   const stateOf = ({ name, state, pendingSince = now }: PullCheck): PullCheck['state'] => {
     // Only a user can sign off a commit, so no agent may try to fix that check.
     if (state === 'failed' && /\bDCO\b|\bsign(?:ed)?[ -]?off\b/i.test(name)) return 'stopped';
@@ -37,7 +37,6 @@ export async function readChecks(
     checks: counted.map((check) => ({ ...check, state: stateOf(check) })),
     failedReviewChecks: checks.filter((check) => check.state === 'failed' && isUncountedReview(check, selection)),
     isComplete,
-    excusedSince,
     hasCi: checks.some(({ isAuxiliary }) => !isAuxiliary),
   };
 }

@@ -35,7 +35,7 @@ export const indentMarkers = (text: string): string => text.replaceAll(/^<!-- is
 
 const sectionPattern = /^<!-- issue-mesh:verdict .*?^<!-- issue-mesh:end -->/ms;
 
-/** Older PCs begin the description with a verdict that has no markers: a headline, a table, and logs. */
+/** Earlier versions began the description with a verdict that has no markers: a headline, a table, and logs. */
 const unmarkedPattern =
   /(?<=^(?:Closes #\d+\.\s+)?)(?:Verified: |\*\*Not ready: |Not verified: ).*(?:\s+\|.*|\s+(`{3,})[\s\S]*?\n\1|\s+(?:`.*|It fails without the change too\. These failures are new):(?=\s+(?:```|It fails)))*/;
 
@@ -72,7 +72,7 @@ export const withSection = (body: string, section: VerdictSection): string =>
 
 const maxListedResolutions = 10;
 const maxListedPaths = 10;
-/** The paths have a marker of their own, because older PCs read the marker with the commits. */
+/** The paths have a marker of their own, beside the one with the commits. */
 const resolutionsPattern = /(?:<!-- issue-mesh:paths (\S+) --> )?<!-- issue-mesh:conflict ([\da-f ]+) -->[ \r]*$/m;
 const conflictLinePattern = /^.*<!-- issue-mesh:conflict [\da-f ]*-->\s*/gm;
 

@@ -17,7 +17,8 @@ export type PullMarker =
   | { readonly type: 'unfixable-check'; readonly cause: string }
   | { readonly type: 'no-agent'; readonly taskKey: string }
   | { readonly type: 'requirement'; readonly needs: string }
-  | { readonly type: 'approval-cancelled'; readonly approvalId: number }
+  /** Null stands for every approval before the comment. */
+  | { readonly type: 'approval-cancelled'; readonly approvalId: number | null }
   | {
       readonly type: 'not-merged';
       readonly approvalId: number;
@@ -31,13 +32,6 @@ export type PullMarker =
       readonly approvedAt: number;
       readonly askedAt: number | null;
     };
-
-/** Only versions up to 0.2 wrote these. They waited for some CI checks that no longer count. */
-type OldMarker =
-  | { readonly type: 'blocked-by-ci'; readonly approvalId: number; readonly commit: string | null }
-  | { readonly type: 'overdue-checks'; readonly commit: string; readonly wereRunning: boolean };
-
-export type PostedMarker = PullMarker | OldMarker;
 
 /** Returns the text inside the marker. */
 export function markerIdOf(marker: PullMarker): string {
@@ -112,7 +106,7 @@ const renamedReasons = new Map([
   ['outrun', 'base-too-busy'],
 ]);
 
-type Parser = readonly [pattern: RegExp, toMarker: (first: string, second: string) => PostedMarker];
+type Parser = readonly [pattern: RegExp, toMarker: (first: string, second: string) => PullMarker];
 
 /** The first pattern that matches applies. */
 const parsers: readonly Parser[] = [
@@ -125,10 +119,12 @@ const parsers: readonly Parser[] = [
   [/^no agent for (.+)$/, (taskKey) => ({ type: 'no-agent', taskKey })],
   [/^warnings (\d+) (.*)$/, (id, keys) => ({ type: 'warnings', approvalId: Number(id), keys: keys.split(' ') })],
   [/^not merged (\d+) ended$/, (id) => ({ type: 'approval-cancelled', approvalId: Number(id) })],
+  // Versions up to 0.2 waited for some CI checks that no longer count. An update must not merge what they have held.
   [
-    /^not merged (\d+) (?:ci|(?:approval|startup|cancelled) (\S+))$/,
-    (id, commit) => ({ type: 'blocked-by-ci', approvalId: Number(id), commit: commit || null }),
+    /^not merged (\d+) (?:ci|(?:approval|startup|cancelled) \S+)$/,
+    (id) => ({ type: 'approval-cancelled', approvalId: Number(id) }),
   ],
+  [/^(?:silence|missing-checks) \S+ /, () => ({ type: 'approval-cancelled', approvalId: null })],
   [
     /^not merged (\d+) (\S+)$/,
     (id, reason) => ({
@@ -138,14 +134,10 @@ const parsers: readonly Parser[] = [
       commit: null,
     }),
   ],
-  [
-    /^(silence|missing-checks) (\S+) /,
-    (name, commit) => ({ type: 'overdue-checks', commit, wereRunning: name === 'silence' }),
-  ],
 ];
 
 /** Returns the marker of a comment, as written by any version. Returns null for a marker that no rule reads. */
-export function parsePullMarker(body: string): PostedMarker | null {
+export function parsePullMarker(body: string): PullMarker | null {
   const id = parseOnceMarker(body) ?? '';
   for (const [pattern, toMarker] of parsers) {
     const match = pattern.exec(id);
@@ -154,7 +146,7 @@ export function parsePullMarker(body: string): PostedMarker | null {
   return null;
 }
 
-export const isSameMarker = (posted: PostedMarker | null, marker: PullMarker): boolean =>
+export const isSameMarker = (posted: PullMarker | null, marker: PullMarker): boolean =>
   posted?.type === marker.type && markerIdOf(posted) === markerIdOf(marker);
 
 /** Returns the marker as an older version has spelled it in one of these comments, so that it is not posted again. */

@@ -77,11 +77,11 @@ export function createControlApp(service: PeerService, onStop: OnStop, deps: Con
     peers: () => peersJson(service, watchService),
     node: () => nodeJson(service),
     costs: ({ query: { from = '', to = '9' } }) => {
-      const all: Costs = readCosts?.() ?? { costs: [...allCosts(tasksJson(service.view()), Date.now())] };
+      const all: Costs = readCosts?.() ?? { costs: [...allCosts(tasksJson(service.view()), Date.now())], outcomes: [] };
       const isWanted = ({ day }: { readonly day: string }): boolean => day >= from && day <= to;
-      const outcomes = all.outcomes && { outcomes: all.outcomes.filter(isWanted) };
+      const outcomes = all.outcomes.filter(isWanted);
       const others = all.othersOutcomes && { othersOutcomes: all.othersOutcomes.filter(isWanted) };
-      return { ...all, costs: all.costs.filter(isWanted), ...outcomes, ...others, names: peersJson(service).names };
+      return { ...all, costs: all.costs.filter(isWanted), outcomes, ...others, names: peersJson(service).names };
     },
     events: createEventStreamHandler(service),
     metrics: (_, c) => c.text(formatMetrics(service, new Date()), 200, { 'content-type': metricsContentType }),

@@ -75,7 +75,7 @@ export const spendJson = ({ here: localSpend, meshUsd, budgets, meshBudget }: Sp
   meshUsd,
   dailyBudgetUsd: budgets.dailyUsd,
   meshDailyBudgetUsd: budgets.meshDailyUsd,
-  ...(meshBudget && { meshBudget }),
+  ...(meshBudget && { meshBudget: { ...meshBudget, ignoredBy: [] } }),
 });
 
 /** Returns the mesh status without the tasks. */

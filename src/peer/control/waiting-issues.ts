@@ -3,7 +3,7 @@ import { pullIdOf } from '../../protocol/watching/watch.ts';
 import type { View } from '../core/view.ts';
 import type { PeersJson } from './schemas/peer.ts';
 
-/** The poller repeats its report every 5 minutes. A poller of an older version would never replace it. */
+/** The poller repeats its report every 5 minutes. */
 const reportTtlMs = 15 * 60_000;
 
 /** Returns the issues that wait without a task. Without a poller, nobody knows whether they still do. */

@@ -41,8 +41,6 @@ export interface Home {
   readonly costs: string;
   /** Written only by older releases: the pull requests that users have merged, closed, deleted or dismissed. */
   readonly legacyPulls: string;
-  /** A cache that only older releases use. */
-  readonly idlePulls: string;
   /** The LevelDB folder. Only one process can lock it at a time. */
   readonly store: string;
   /** Holds the path of the user's own clone of each repository. */
@@ -71,7 +69,7 @@ export interface Home {
   readonly watchedNames: string;
   /** Exists from a loss of the store until the lost data is back. */
   readonly storeLoss: string;
-  /** Holds the time at which this PC was updated from a version before 0.3.0. */
+  /** Holds the time at which this PC first ran 0.7.0 or later. */
   readonly updateTime: string;
 }
 
@@ -125,7 +123,6 @@ export function locateHome(env: Environment): Home {
     costs: join(folder, 'costs'),
     knownPulls: join(folder, 'pull-statuses.json'),
     legacyPulls: join(folder, 'pulls.json'),
-    idlePulls: join(folder, 'resting-pulls.json'),
     store: join(folder, 'store'),
     clones: join(folder, 'clones'),
     mirrors: join(folder, 'mirrors'),

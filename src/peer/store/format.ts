@@ -11,8 +11,6 @@ import { tombstoneSchema } from '../../protocol/tombstone.ts';
 import { noteSchema } from '../../protocol/values/attempt/notes.ts';
 import { decodeCbor, encodeCbor } from '../../protocol/values/cbor.ts';
 import { type GenerationId, peerIdSchema, type TaskId, taskIdSchema, wallMsSchema } from '../../protocol/values/ids.ts';
-import { Limits } from '../../protocol/values/limits.ts';
-import { isNewerPlaceholder } from '../../protocol/values/newer.ts';
 import { totalCostSchema } from '../../protocol/values/schemas.ts';
 import { watchEntrySchema } from '../../protocol/watching/watch.ts';
 import {
@@ -24,15 +22,14 @@ import {
 import { StoreError, type UnreadableRecord } from './store.ts';
 
 /**
- * The newest on-disk record format that this release can read.
+ * The newest on-disk record format, which this release writes. It reads all earlier ones.
  *
- * A record's key is `<kind>!<id>`. Its value is CBOR `{ v, data }`, where `v` is the minimum format version needed to
- * read the data:
+ * A record's key is `<kind>!<id>`. Its value is CBOR `{ v, data }`, where `v` is the format version:
  *
  * 1. the initial format
- * 2. adds long user notes, and union variants that older releases do not know
+ * 2. adds long user notes, and placeholders for unknown union variants
  *
- * Increment the version only for a new record kind, or for data that an older release could misread. A release refuses
+ * Increment the version only for a new record kind, or for data that the previous release could misread. A release refuses
  * to open a store with a newer format and leaves it untouched, so no votes are lost. `test/released/store.test.ts` has
  * a store of each released format.
  *
@@ -40,15 +37,6 @@ import { StoreError, type UnreadableRecord } from './store.ts';
  * before the peer starts, and then atomically replace the original.
  */
 const newestFormatVersion = 2;
-
-const getMinFormatVersion = (data: unknown): number => (needsFormatV2(data) ? 2 : 1);
-
-function needsFormatV2(value: unknown): boolean {
-  if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return false;
-  if (isNewerPlaceholder(value)) return true;
-  if ('notes' in value && encodeCbor({ notes: value.notes }).length > Limits.unknownFields) return true;
-  return Object.values(value).some(needsFormatV2);
-}
 
 export type BatchOperation =
   | { readonly type: 'put'; readonly key: string; readonly value: Uint8Array }
@@ -193,7 +181,7 @@ export const createQuarantineOperations = (key: string, value: Uint8Array | unde
 function createPutOperation(key: string, schema: z.ZodType, data: unknown): BatchOperation {
   const parsed = schema.safeParse(data);
   if (!parsed.success) throw new Error(`bug: ${key} is not fit to be stored: ${z.prettifyError(parsed.error)}`);
-  return { type: 'put', key, value: encodeCbor({ v: getMinFormatVersion(data), data }) };
+  return { type: 'put', key, value: encodeCbor({ v: newestFormatVersion, data }) };
 }
 
 export interface ParsedStore {

@@ -1,5 +1,5 @@
 /**
- * A plan is a question with more room. Older peers reject a state with a long text, but every version stores and
+ * A plan is a question with more room. A state has no room for a long text, but every peer stores and
  * forwards a task's history. So the worker adds the plan to the history in parts, and its outcome has the length.
  * Any other last message of an agent travels in the same parts, which every released version keeps out of sight.
  */

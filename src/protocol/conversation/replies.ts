@@ -1,4 +1,4 @@
-/** A reply is stored twice: whole in the task's conversation, and as an excerpt in `answers`, which older peers read. */
+/** A reply is stored twice: whole in the task's conversation, and as an excerpt in `answers`. */
 
 import type { Draft } from '../task/draft.ts';
 import { type Note, versionOfNote } from '../values/attempt/notes.ts';
@@ -79,7 +79,7 @@ function fitReplies(replies: readonly Reply[], maxBytes: number): readonly Reply
 }
 
 /**
- * Adds an excerpt for older peers, which accept only three entries. So short texts without a question share an entry, and
+ * Adds an excerpt to `answers`, which has only three entries. So short texts without a question share an entry, and
  * the entry with the plan goes last.
  */
 export function withAnswer(draft: Draft, entry: Answer): Draft {

@@ -17,7 +17,7 @@ const maxExcerptLength = 1_400;
 
 /**
  * Returns an entry for `answers` with text from the forge. Every worker gives saved work another turn if `answers` has
- * changed. An older worker's resumed agent reads nothing else, and would take unwrapped text for an instruction.
+ * changed. An agent that reads only this text would take unwrapped text for an instruction.
  */
 export const toForgeNews = (text: string, taskId: string) => ({
   question: '',

@@ -15,7 +15,7 @@ export const declineSchema = extensible({
 export type Decline = z.infer<typeof declineSchema>;
 
 const fractionSchema = z.number().min(0).max(1);
-/** The criteria behind a bid's score, each from 0 to 1. Older peers send no `fit` and no `idleCores`. */
+/** The criteria behind a bid's score, each from 0 to 1. Stored bids may lack `fit` and `idleCores`. */
 export const scorePartsSchema = z.object({
   /** 0 if the peer is unfit for the repository, otherwise 1. */
   fit: fractionSchema.exactOptional(),
@@ -25,7 +25,7 @@ export const scorePartsSchema = z.object({
   idleCores: fractionSchema.exactOptional(),
   /** 1 if the peer already has a clone of the repository (a warm start), otherwise 0. */
   warm: fractionSchema,
-  /** Older peers require this field, and send their success rate. This version always sends 0.5. */
+  /** Always 0.5. Only 0.12.0 requires this field. */
   success: fractionSchema,
 });
 export type ScoreParts = z.infer<typeof scorePartsSchema>;

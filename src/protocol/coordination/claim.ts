@@ -30,7 +30,7 @@ export const claimHolderSchema = z.object({
   sees: z.array(peerIdSchema).max(Limits.peersPerClaim).readonly(),
   /** False while the worker reaches too few electors to publish its work. */
   hasQuorum: z.boolean(),
-  /** Set while the attempt waits for a free slot. An older PC takes it for a running attempt. */
+  /** Set while the attempt waits for a free slot. */
   isReservation: z.literal(true).optional(),
 });
 export type ClaimHolder = z.infer<typeof claimHolderSchema>;
@@ -48,7 +48,7 @@ type OpenTask = z.infer<typeof openTaskSchema>;
 export interface Claim {
   readonly holder: ClaimHolder | null;
   readonly ends: z.infer<typeof endsSchema>;
-  /** Versions before 0.9.0 ignore this field, and drop it when they write. */
+  /** The tasks that have not ended (C10). */
   readonly open?: readonly OpenTask[] | undefined;
   /** Only set by a reader. The holder counts even if this version cannot read the ends. */
   readonly hasUnreadableEnds?: true;

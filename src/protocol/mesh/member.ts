@@ -28,8 +28,7 @@ const memberSchema = extensible({
   overrides: z.array(z.string().max(12)).max(Limits.overriddenRemovals).readonly().optional(),
   /**
    * Only in an admission to an open mesh: a PC that the author has met, and the guest perhaps never will. It grants
-   * nothing, but the PC that closes the mesh treats it as one that it has met itself. An entry names only one PC,
-   * because older versions accept at most 256 bytes of unknown fields.
+   * nothing, but the PC that closes the mesh treats it as one that it has met itself. An entry names only one PC.
    */
   met: namedPeerSchema.optional(),
 });

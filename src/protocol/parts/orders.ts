@@ -1,9 +1,6 @@
 /**
  * An order tells the poller what a person wants of an issue's parts. It is a task, so it is stored and reaches every PC
  * as any other does. No PC works on it: the poller writes it into the record on the forge, and ends it.
- *
- * To an older PC, an order is a plan that needs a specialty which nobody has. So it starts no agent there either, and a
- * `/peer` that such a PC reads on the parent only asks for a new plan.
  */
 
 import { withConversation } from '../conversation/conversation.ts';

@@ -11,7 +11,7 @@ import { Limits } from '../values/limits.ts';
 export const PartStates = ['unmade', 'waiting', 'started', 'ended', 'skipped', 'done'] as const;
 export type PartState = (typeof PartStates)[number];
 
-/** The issue and the state of each part, as the poller tells every PC. Small enough for an older PC to pass it on. */
+/** The issue and the state of each part, as the poller tells every PC. */
 export const partsStatusSchema = z
   .array(z.tuple([z.int().positive().nullable(), z.enum(PartStates)]))
   .max(Limits.parts);

@@ -1,6 +1,6 @@
 /**
- * The names and the first error of tests that fail without the change too. A result has no room for them, because older
- * peers pass on only 256 bytes of its new fields. So they travel in the task's history, where older peers just list them.
+ * The names and the first error of tests that fail without the change too. They travel in the task's history, so that the
+ * result stays small.
  */
 import type { TaskState } from '../state.ts';
 import type { TaskHistoryEvent } from '../summary.ts';

@@ -25,10 +25,10 @@ export const knownRepositorySchema = z.discriminatedUnion('type', [
 ]);
 export type Repository = z.infer<typeof knownRepositorySchema>;
 
-/** These types hide a repository on a forge from older peers. See `encodeDraft`. */
-export const hiddenTypes = { adopted: 'github-adopted', elsewhere: 'other-forge', withOthers: 'forge-with' };
+/** Tasks that were signed before 0.13.0 may have these types for a repository on a forge. */
+const formerTypes = ['github-adopted', 'other-forge', 'forge-with'];
 export const repositorySchema = z.preprocess(
-  (value) => (hasType(value) && Object.values(hiddenTypes).includes(value.type) ? { ...value, type: 'github' } : value),
+  (value) => (hasType(value) && formerTypes.includes(value.type) ? { ...value, type: 'github' } : value),
   openUnion<Repository>(knownRepositorySchema, 'type', { type: 'git', url: 'newer' }),
 );
 

@@ -25,7 +25,7 @@ export const budgetSchema = z.number().positive().max(Limits.sumUsd);
 /** The forge's ids of the other repositories that a task may read. Unlike a name, an id never passes to another repository. */
 export const otherRepositoryIdsSchema = z.array(z.int().positive()).max(Limits.otherRepositories).readonly();
 
-/** The added and the deleted lines of a change. A pair, because older peers limit the bytes of new fields. */
+/** The added and the deleted lines of a change. */
 export const lineCountsSchema = z.tuple([z.int().nonnegative(), z.int().nonnegative()]);
 export type LineCounts = z.infer<typeof lineCountsSchema>;
 

@@ -31,10 +31,7 @@ export type MergeWait = (typeof MergeWaits)[number];
  */
 export type HoldCause = 'change' | 'base' | 'removed' | 'author';
 
-/**
- * The code of the problem of a result that waits for an author. Such a result has `verified: false`, so that older
- * releases, which do not know the code, block the merge too.
- */
+/** The code of the problem of a result that waits for an author. Such a result has `verified: false`. */
 export const awaitsAuthorCode = 'awaits-author';
 
 /** A rule that reads `checks` needs its rows in `listDecidingChecks` of `agents/testing/with-verdict.ts`. */

@@ -1,6 +1,6 @@
 /**
  * The poller tells every PC which issues wait without a task. They travel as the status of a fake pull request, which
- * older peers cache and pass on, and which belongs to no task. No real repository has the owner `_`.
+ * peers cache and pass on, and which belongs to no task. No real repository has the owner `_`.
  */
 import { encodeCbor } from '../values/cbor.ts';
 import type { WallMs } from '../values/ids.ts';
@@ -25,7 +25,7 @@ export const encodeQueue = (key: WatchKey, lists: WaitingIssueLists, at: WallMs)
 
 const maxListed = 100;
 
-/** Shortens the longest list until the fields fit into `Limits.unknownFields`. The oldest release knows neither. */
+/** Shortens the longest list until the fields fit into `Limits.unknownFields`. */
 function fitLists(lists: WaitingIssueLists): { readonly queued: number; readonly waiting: WaitingIssues } {
   const excerpts = Object.entries(lists)
     .filter(([, items]) => items.length > 0)

@@ -142,7 +142,7 @@ function isInVain(step: TaskJson, { checkedBy }: HeadChecks): boolean {
   const { result, author, isRetest } = step;
   if (result === null) return true;
   if (checkedBy === null || (author ?? isRetest) === undefined || classifyResult(result) === 'failed') return false;
-  // Under an older leader, an older PC may take a task that is reserved for another one.
+  // Another PC may have taken the task, as after the removal of the one that it was reserved for.
   const isWrongPc = !isRetest && author?.peer !== testerOf(step);
   return isWrongPc || !isConclusive(result);
 }

@@ -8,7 +8,6 @@ export interface MeshStatus {
   readonly peers: readonly PeerJson[];
   readonly names: Readonly<Record<string, string>>;
   readonly versions: Readonly<Record<string, string>>;
-  readonly spend: { readonly meshBudget?: { readonly setBy: string; readonly ignoredBy: readonly string[] } };
   readonly lost: readonly { readonly peer: string; readonly name: string; readonly lostAt: string }[];
   readonly claims?: readonly { readonly key: string; readonly name: string; readonly isRunning: boolean }[];
   readonly refused: readonly { readonly peer: string; readonly reason: string }[];

@@ -23,24 +23,21 @@ const formatWait = (issues: Excerpt, reason: string): string =>
 
 /** As in `acme/shop: #19 waits until #18 is closed; #20 and #21 wait for a free slot (--max-open 2)`. */
 export function describeWaitingIssues({ waitingIssues = [], queues = [] }: MeshStatus): readonly StatusLabel[] {
-  const repositories = new Set([...waitingIssues, ...queues].map(({ repository }) => repository));
-  return [...repositories].flatMap((name): StatusLabel | [] => {
-    const { blocked, blockers, circular, queued, deferred }: WaitingIssues =
-      waitingIssues.find(({ repository }) => repository === name) ?? {};
-    // A poller of an older version only counts its queue.
-    const queue = queues.find(({ repository }) => repository === name);
-    const untilClosed = blockers && `until ${formatIssues(blockers)} ${blockers.count === 1 ? 'is' : 'are'} closed`;
-    const texts = [
-      circular && `${formatWait(circular, 'for each other')}, so remove one of these dependencies`,
-      blocked &&
-        (untilClosed || blocked.count !== circular?.count) &&
-        formatWait(blocked, untilClosed ?? 'for other issues'),
-      queue &&
-        formatWait(queued ?? { count: queue.waiting, first: [] }, `for a free slot (--max-open ${queue.maxOpen})`),
-      deferred && formatWait(deferred, 'for a later poll'),
-    ].filter(Boolean);
-    return texts.length === 0 ? [] : { text: `${name}: ${texts.join('; ')}`, tone: circular ? 'act' : 'plain' };
-  });
+  return waitingIssues.flatMap(
+    ({ repository: name, blocked, blockers, circular, queued, deferred }): StatusLabel | [] => {
+      const queue = queues.find(({ repository }) => repository === name);
+      const untilClosed = blockers && `until ${formatIssues(blockers)} ${blockers.count === 1 ? 'is' : 'are'} closed`;
+      const texts = [
+        circular && `${formatWait(circular, 'for each other')}, so remove one of these dependencies`,
+        blocked &&
+          (untilClosed || blocked.count !== circular?.count) &&
+          formatWait(blocked, untilClosed ?? 'for other issues'),
+        queue && queued && formatWait(queued, `for a free slot (--max-open ${queue.maxOpen})`),
+        deferred && formatWait(deferred, 'for a later poll'),
+      ].filter(Boolean);
+      return texts.length === 0 ? [] : { text: `${name}: ${texts.join('; ')}`, tone: circular ? 'act' : 'plain' };
+    },
+  );
 }
 
 /** Marks the answers that other issues wait for. The mesh closes no issue that it has only answered. */

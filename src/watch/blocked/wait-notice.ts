@@ -29,7 +29,6 @@ function formatCycle(cycle: readonly number[]): string {
   return `These issues wait for each other, so none of them can start: ${path}. Remove one of these dependencies.`;
 }
 
-/** An older poller reads it as a notice about blockers, finds none, and starts the issue. */
 export const toQueueNotice = (maxOpen: number): MarkedComment =>
   toProgressComment(
     `${blockedMarker}\n**issue-mesh** is waiting for a free slot, because this repository allows only ${pluralize(maxOpen, 'issue')} in progress or in review at a time. When a pull request is merged or closed, work starts on the issue that was labelled first.\n\nTo start now, comment \`/peer\`.`,

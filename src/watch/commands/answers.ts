@@ -28,7 +28,7 @@ export function toAnswer(command: Command, text: string): MarkedComment {
   return { marker, body: `${marker}\n${intro}${text}`, isFinal: true };
 }
 
-/** The record also has an answer's marker, so that an older PC does not answer the same comment. */
+/** The record also has an answer's marker, so that the comment counts as answered. */
 export function toStopRecord(stop: Command, text: string): MarkedComment {
   const marker = stopMarker(stop);
   const body = stop.source === 'comment' ? `${answerMarker(keyOf(stop))}\n${text}\n\n${marker}` : `${marker}\n${text}`;

@@ -48,7 +48,7 @@ export function listWithdrawnRequests(failed: KnownTask | null, news: readonly P
 export function withWorkOf(draft: Draft, failed: KnownTask | null, news: readonly Passage[]): Draft {
   if (failed === null) return draft;
   const { id } = failed.task;
-  // An older worker's agent reads only this excerpt, so it leaves out the context, such as linked issues.
+  // This excerpt is short, so it leaves out the context, such as linked issues.
   const words = joinPassages(news.filter((passage) => isRequestPassage(passage) || isPost(passage)));
   return withConversation(withAnswer(draft, toForgeNews(words, id)), {
     resumes: id,

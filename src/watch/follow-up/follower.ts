@@ -280,8 +280,7 @@ export class Follower {
     const waits = [reason && rowOf(reason).wire, lastStatus?.merge];
     if (waits.includes('unprotected') || reason === 'bot-rebases')
       return Math.floor(this.#deps.now() / (2 * rulesTtlMs));
-    // The digest of an older poller does not show that the pull request waits in line.
-    return reason === undefined && waits.includes('turn');
+    return false;
   }
 
   /** Reads the state of a pull request. A caller that must not merge omits `repository`, which turns `mayMerge` off. */
@@ -316,7 +315,6 @@ export class Follower {
       isMeshFull: pullTasks.isFull(),
       ...(pullTasks.otherSide.exists() && { knowsEndOf: (task: TaskId) => pullTasks.otherSide.knowsEndOf(task) }),
       hasUnreadClaims: pullTasks.otherSide.hasUnreadClaims(forge.name),
-      updatedAt: pullTasks.pc.updatedAt,
       replyRulesSince: pullTasks.pc.replyRulesSince,
       mayMerge: repository !== undefined && !trackedPull.needsPerson && read.fork === null,
       autoMerge: this.#autoMergeOf(trackedPull, repository),

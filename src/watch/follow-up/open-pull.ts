@@ -65,8 +65,6 @@ export interface OpenPull extends Pick<Pull, PullFacts | PullFlags | 'openedAt'>
   /** The failed checks of review bots on the head commit. They are not among `checks`. */
   readonly failedReviewChecks?: readonly PullCheck[];
   readonly areChecksComplete: boolean;
-  /** When the first check appeared that this version ignores, but that versions up to 0.2 waited for before a merge. */
-  readonly excusedSince?: WallMs;
   /** Set if the head commit has no checks, and is so old that the forge may have deleted its checks. */
   readonly haveChecksExpired?: true;
   /** The latest decision of each reviewer. */
@@ -113,18 +111,12 @@ export const describePull = (repository: RepositoryName, pull: Pull) => ({
 
 /** @throws ForgeError */
 export async function readPullChecks(reviews: Reviews, pull: Pull, now: WallMs, selection: CheckSelection) {
-  const { checks, failedReviewChecks, isComplete, hasCi, excusedSince } = await readChecks(
-    reviews,
-    pull.head,
-    now,
-    selection,
-  );
+  const { checks, failedReviewChecks, isComplete, hasCi } = await readChecks(reviews, pull.head, now, selection);
   const haveChecksExpired = !hasCi && (await reviews.haveChecksExpired?.(pull));
   return {
     checks,
     failedReviewChecks,
     areChecksComplete: isComplete,
-    ...(excusedSince !== undefined && { excusedSince }),
     ...(haveChecksExpired && { haveChecksExpired }),
   };
 }

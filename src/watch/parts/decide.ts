@@ -45,7 +45,7 @@ export interface PartFacts extends Part {
 
 /**
  * - `stopped`: by a person, or because the parent is closed.
- * - `whole`: the parent has got a pull request of its own, as from an older PC that has carried out the whole plan.
+ * - `whole`: the parent has got a pull request of its own.
  * - `last`: the parts are over, and the last agent has its task.
  */
 export type Phase = 'running' | 'stopped' | 'whole' | 'last' | 'ended';

@@ -1,4 +1,4 @@
-/** What the agent of a part, and the last agent, read as their issue. An older PC's agent gets nothing else. */
+/** What the agent of a part, and the last agent, read as their issue. */
 import { clip } from '../../base/lines.ts';
 import { nullIfNotFound } from '../../forge/errors.ts';
 import { visibleText, visibleTitle } from '../../forge/text/issue-text.ts';

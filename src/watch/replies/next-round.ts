@@ -94,7 +94,7 @@ function withOptions(draft: Draft, { options = {} }: PersonReply): Draft {
 
 interface Words {
   readonly reply: ReturnType<typeof toReply>;
-  /** For older peers, whose agents read only `answers`. It also has the comments before the reply. */
+  /** The excerpt for `answers`. It also has the comments before the reply. */
   readonly excerpt: string;
 }
 

@@ -115,7 +115,7 @@ export class Replies {
       : { key: randomBytes(8).toString('hex'), by: null, at: forgeTimeOf(this.#openForge()), text };
     const { type } = await this.#mesh.send({ type: 'note', task, note });
     if (type === 'noted' || type === 'note-pending') return { type: 'sent', result: { type, task }, notices: [] };
-    return refuse(type === 'publishing' || type === 'full' || type === 'outdated' ? type : 'just-ended');
+    return refuse(type === 'publishing' || type === 'full' ? type : 'just-ended');
   }
 
   async #startNextRound(round: NextRound, reply: PersonReply): Promise<ReplyOutcome> {

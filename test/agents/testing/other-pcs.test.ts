@@ -105,7 +105,7 @@ describe("another PC's test command", () => {
     expect([verified, isDraft, report]).toMatchObject([
       false,
       true,
-      { commands: { awaited: { author: documentOf('desktop').peer } }, isConfigured: true },
+      { commands: { awaited: { author: documentOf('desktop').peer } } },
     ]);
     expect(log).toMatch(
       /the test command of desktop, gave no result on laptop, because `only-on-desktop` is missing there\..*Switch on or resume desktop\..*`peer retry` for this task.*`peer remove desktop`.*`peer config set verify COMMAND --repo \S+` on laptop/s,
@@ -142,15 +142,6 @@ describe("another PC's test command", () => {
       undefined,
     ]);
     expect(body).toContain('Work from a sandbox does not go to that PC, which has none.');
-  });
-
-  it('says which older member keeps the work from moving', async () => {
-    const { log, body } = await work(explains, borrowing('only-on-desktop'), {
-      ...jobFor(taskOnServer()),
-      olderPc: 'attic',
-    });
-    expect(log).toContain('did not move to another PC for testing, because attic was last seen with a version before');
-    expect(body).toContain('because a PC of the mesh was last seen');
   });
 
   it('is named in a note if an own command has replaced it, unless both are the same', async () => {

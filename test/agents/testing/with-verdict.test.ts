@@ -1,13 +1,11 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { z } from 'zod';
 import { toCheckRows } from '../../../src/agents/testing/verdict-text.ts';
 import { withVerdict } from '../../../src/agents/testing/with-verdict.ts';
 import { type CheckReport, createVerdict, toVerifiedFlag, type Verdict } from '../../../src/project/judge/verdict.ts';
 import { maxSubjectBytes } from '../../../src/protocol/causes.ts';
-import { CheckResults, OldTestResults, unpackChecks } from '../../../src/protocol/checks.ts';
+import { CheckResults, unpackChecks } from '../../../src/protocol/checks.ts';
 import { resultSchema } from '../../../src/protocol/state.ts';
-import { extensible } from '../../../src/protocol/values/bounds.ts';
 import { decodeCbor, encodeCbor } from '../../../src/protocol/values/cbor.ts';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import {
@@ -23,14 +21,8 @@ import { piecesOfWork } from '../../../src/view/work.ts';
 import { failureWith, finishedWith, verdicts } from '../../view/results.ts';
 
 const commit = 'a'.repeat(40) as CommitId;
-const firstReleaseSchema = extensible({
-  branch: z.string(),
-  commit: z.string(),
-  pullRequest: z.null(),
-  verified: z.boolean(),
-});
 
-test('a result with any checks is one that the first release accepts, and it keeps the failures first', () => {
+test('a result with any checks is valid, and keeps the failures first', () => {
   const check = fc.record({
     name: fc.string({ unit: 'grapheme', maxLength: 100 }),
     folder: fc.constant(''),
@@ -51,26 +43,12 @@ test('a result with any checks is one that the first release accepts, and it kee
         subjectBytes % 2 === 0 ? null : { code: 'hidden-path' as const, subject: 'x'.repeat(subjectBytes) };
       const done = withVerdict({ type: 'done', result, costUsd: null }, createVerdict('failed', { checks, problem }));
       const sent = decodeCbor(encodeCbor(done.type === 'done' && done.result));
-      expect(firstReleaseSchema.safeParse(sent).error).toBeUndefined();
       const { checks: kept = [], omittedChecks = 0 } = resultSchema.parse(sent);
-      if (problem !== null) return;
       expect(kept.length + omittedChecks).toBe(checks.length);
       if (checks.some(({ result }) => result === 'failed'))
         expect(unpackChecks({ checks: kept })[0]?.result).toBe('failed');
     }),
   );
-});
-
-test.each(['x', '😀'])('what the old tests say fits beside the longest other fields, made of %s', (letter) => {
-  const secondLook = { by: 'b'.repeat(50), remarks: 99 };
-  const result = { branch: 'b', commit, forkPoint: commit, pullRequest: null, verified: false, secondLook };
-  const problem = { code: 'hidden-path' as const, subject: letter.repeat(maxSubjectBytes / Buffer.byteLength(letter)) };
-  const verdict = createVerdict('failed', { problem, oldTests: { result: 'unknown', paths: [], failureLines: [] } });
-  const done = withVerdict({ type: 'done', result, costUsd: null }, verdict);
-  expect(firstReleaseSchema.parse(done.type === 'done' && done.result)).toMatchObject({
-    oldTests: OldTestResults.indexOf('unknown'),
-    testProblem: { code: 'hidden-path', subject: expect.stringMatching(`^(${letter})+…$`) },
-  });
 });
 
 test.each([
@@ -99,7 +77,7 @@ test('packing keeps what the rules decide on, with up to 100 checks', () => {
     fc.property(verdicts, (verdict) => {
       const result = { branch: 'b', commit, pullRequest: null, verified: false, ...published };
       const done = withVerdict({ type: 'done', result, costUsd: null }, verdict);
-      resultSchema.parse(firstReleaseSchema.parse(done.type === 'done' && done.result));
+      resultSchema.parse(done.type === 'done' && done.result);
 
       const packed = finishedWith(verdict, { published }).result ?? expect.unreachable();
       const full = {

@@ -46,8 +46,6 @@ describe('`peer config`', () => {
     configure({ capacity: 2, model: 'sonnet' });
     await receive(desktop());
     await receive(documentOf('attic', { verify: { 'acme/app': 'expired' } }), 31 * 24 * hourMs);
-    const olderVersion = { name: 'mini', version: '0.9.0', at: wallMs(Date.now()) };
-    await receive(documentOf('mini', { verify: { 'acme/app': 'downgraded' } }), hourMs, { olderVersion });
     await receive(documentOf('sold', { verify: { 'acme/app': 'removed' } }), hourMs, { role: 'outsider' });
 
     expect(await world.run(['config'])).toBe(0);
@@ -68,7 +66,6 @@ describe('`peer config`', () => {
       model            (not set)                            desktop (as of 2 h ago)
 
       The settings of attic no longer apply: they are from 31 d ago.
-      mini runs 0.9.0, and ignores the settings of other PCs: run \`peer update --all\`.
       Other settings have their defaults. To change ~/config.json, run \`peer config set KEY VALUE\`."
     `);
   });

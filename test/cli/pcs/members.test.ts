@@ -35,13 +35,13 @@ it('two PCs of one name are told apart by their ids', () => {
 
 it('`peer remove` names what the PC leaves behind', () => {
   const left = { watches: ['acme/widgets'], program: '0.2.0' };
-  const text = describeRemoval({ removed: 'laptop', outdated: [], members: [], unsaved: null, ...left }, {});
+  const text = describeRemoval({ removed: 'laptop', members: [], unsaved: null, ...left }, {});
   expect(text).toContain('To stop, run `peer unwatch --repo acme/widgets`.');
   expect(text).toContain('laptop installed the version of issue-mesh that runs on this PC (0.2.0)');
 });
 
 it('`peer remove` names the PCs that have not received the new key', () => {
-  const text = describeRemoval({ removed: 'old', outdated: [], members: [], unsaved: null, unreached: ['laptop'] }, {});
+  const text = describeRemoval({ removed: 'old', members: [], unsaved: null, unreached: ['laptop'] }, {});
   expect(text).toMatch(/laptop cannot be reached.*may repeat the work/);
 });
 
@@ -52,5 +52,5 @@ it.each([
     'its Gitea token: https://git.example.org/user/settings/applications\n',
   ],
 ])('`peer remove` names the token page of the forge in use: %j', (env, text) => {
-  expect(describeRemoval({ removed: 'old', outdated: [], members: [], unsaved: null }, env)).toContain(text);
+  expect(describeRemoval({ removed: 'old', members: [], unsaved: null }, env)).toContain(text);
 });

@@ -462,7 +462,8 @@ it.each([
     result: { ...result, proof: 'fails-without' },
   });
   const queues = [{ repository: 'acme/widgets', waiting: 5, maxOpen: 1 }];
-  const status = { ...statusJson(new FakeService()), tasks: [task], queues };
+  const waitingIssues = [{ repository: 'acme/widgets', queued: { count: 5, first: [] } }];
+  const status = { ...statusJson(new FakeService()), tasks: [task], queues, waitingIssues };
   const lines = renderScreen(stateOf(status, columns, 24)).map(plainText);
   expect(lines.join()).toContain('5 issues wait for a free slot');
   expect(lines.join()).toContain('Rewrite the checkout as a state');

@@ -8,7 +8,7 @@ import { socketPath } from '../../../src/peer/home/socket.ts';
 import { cancel, setPriority } from '../../../src/protocol/state.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { issueKey } from '../../../src/protocol/values/task-key.ts';
-import { alpha, beta, FakeService, makeView } from '../../peer/control/fake-service.ts';
+import { alpha, FakeService, makeView } from '../../peer/control/fake-service.ts';
 import { type FakeGitHub, startFakeGitHub } from '../../support/fake-github/server.ts';
 import { makeBareRepository } from '../../support/git/repository.ts';
 import { CliWorld } from '../world.ts';
@@ -86,11 +86,9 @@ it('only a priority that is given changes the task, also back to normal', async 
   expect(changes()).toMatchObject([{ priority: 'normal' }]);
 });
 
-it.each([
-  [[beta], /not changed: \w*beta runs an older version.* Run `peer update` there/],
-  [[], /not changed: too few of the PCs/],
-])('a change that no leader confirms fails, and says why', async (outdated, message) => {
-  leaderReply = { type: 'priority-unchanged', outdated };
+it('a change that no leader confirms fails, and says why', async () => {
+  const message = /not changed: too few of the PCs/;
+  leaderReply = { type: 'priority-unchanged' };
   expect(await submit('7 --priority high')).toBe(1);
   expect(world.stderr[0]).toMatch(message);
   await expect(post({ priority: 'high' })).rejects.toMatchObject({

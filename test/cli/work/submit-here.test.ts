@@ -4,7 +4,6 @@ import { generateKeyPairSync, randomBytes } from 'node:crypto';
 import { readFileSync, rmSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
-import { ControlError } from '../../../src/peer/control/errors.ts';
 import { runAgent } from '../../git/support.ts';
 import { endedAs } from '../../peer/control/fake-service.ts';
 import { git } from '../../support/git/repository.ts';
@@ -355,14 +354,4 @@ it('sends a conversation without its secrets, and never overwrites it when it co
   expect(readFileSync(join(project, `${session}.jsonl`), 'utf8')).toBe(own);
   expect(await resume()).toBe(command);
   expect(await desk.handOver(laptop, '--session', '../x')).toMatchObject({ code: 2 });
-});
-
-it('says to restart a peer that is too old for a handover', async () => {
-  write(laptop, { 'parser.ts': 'two\n' });
-  desk.service.reply = () => {
-    throw new ControlError('not-found', 'there is no POST /api/handovers');
-  };
-  const { code, stderr } = await desk.handOver(laptop);
-  expect(code).toBe(1);
-  expect(stderr).toContain('the peer on this PC runs an older version: run `peer restart`');
 });

@@ -20,9 +20,8 @@ class Pc {
   readonly id: PeerId;
   readonly disk = new Map<PeerId, PcRecord>();
   readonly warnings: string[] = [];
-  /** Null while the PC is off, or runs an older release. */
+  /** Null while the PC is off. */
   exchange: SettingsExchange | null = null;
-  isOlder = false;
   meshId = 'mesh';
   clockOffsetMs = 0;
   command = 'none';
@@ -109,7 +108,6 @@ class ExchangeWorld {
       [...pc.disk.values()],
     );
     pc.exchange = exchange;
-    pc.isOlder = false;
     await this.edit(pc, pc.command);
     await Promise.all(this.#neighboursOf(pc).map(({ id }) => exchange.synchronize(id)));
   }
@@ -117,14 +115,6 @@ class ExchangeWorld {
   async edit(pc: Pc, command: string): Promise<void> {
     pc.command = command;
     await pc.exchange?.publish(pc.name, sharing({ verify: { 'acme/app': command } }));
-  }
-
-  /** The PCs that are on see it come back with an older release. */
-  async downgrade(pc: Pc): Promise<void> {
-    pc.exchange = null;
-    pc.isOlder = true;
-    const seen = { name: pc.name, version: '0.9.0', at: wallMs(this.nowMs + pc.clockOffsetMs) };
-    for (const other of this.#neighboursOf(pc)) await other.exchange?.recordOlderVersion(pc.id, seen);
   }
 
   /** Lets the time pass, runs each PC's periodic job, and waits until no request is under way. */
@@ -165,18 +155,6 @@ describe("a PC's settings", () => {
     expect(laptop.applying).toEqual({ desktop: 'make check' });
     await world.settle(hourMs);
     expect(laptop.applying).toEqual({});
-  });
-
-  it('end with a downgrade, also on a PC that has not seen it, and return with an update', async () => {
-    const { world, desktop, laptop, tower } = await startThree();
-    await world.downgrade(desktop);
-    await world.start(tower);
-    await world.settle();
-    expect([laptop.applying, tower.applying]).toEqual([{ tower: 'none' }, { laptop: 'none' }]);
-    await world.settle();
-    await world.start(desktop);
-    await world.settle();
-    expect(tower.applying).toMatchObject({ desktop: 'make check' });
   });
 
   it('end with its removal from the mesh', async () => {
@@ -257,14 +235,13 @@ it.each(Array.from({ length: 40 }, (_, index) => index + 1))(
     world.lossRate = 0.1;
     for (let step = 1; step <= 80; step += 1) {
       const pc = random.pick(world.pcs);
-      const event = random.weighted({ start: 6, stop: 2, edit: 8, downgrade: 1, removal: 0.3, pause: 3 });
+      const event = random.weighted({ start: 6, stop: 2, edit: 8, removal: 0.3, pause: 3 });
       // The first two PCs are never on together.
       const rival = pc === first ? second : pc === second ? first : null;
       if (event === 'start' && rival !== null) rival.exchange = null;
       if (event === 'start') await world.start(pc);
       if (event === 'stop') pc.exchange = null;
       if (event === 'edit') await world.edit(pc, String(step));
-      if (event === 'downgrade') await world.downgrade(pc);
       if (event === 'removal' && world.pcs.indexOf(pc) > 2) world.removed.add(pc.id);
       if (event === 'pause') await world.settle(random.whole(1, 48) * hourMs);
       world.nowMs += 1;
@@ -284,10 +261,10 @@ it.each(Array.from({ length: 40 }, (_, index) => index + 1))(
     await world.start(relay);
     for (const round of ['tell', 'hear'])
       for (const pc of members) {
-        await (pc.isOlder ? world.downgrade(pc) : world.start(pc));
+        await world.start(pc);
         await world.settle();
-        const authors = [relay, ...members].filter((one) => one !== pc && !one.isOlder);
-        if (round === 'hear' && !pc.isOlder)
+        const authors = [relay, ...members].filter((one) => one !== pc);
+        if (round === 'hear')
           expect(pc.applying).toEqual(Object.fromEntries(authors.map(({ name, command }) => [name, command])));
         pc.exchange = null;
       }

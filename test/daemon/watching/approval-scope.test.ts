@@ -18,21 +18,6 @@ function retarget(mesh: Mesh, base: string): void {
   mesh.github.retargetPull(mesh.number, base);
 }
 
-const endRun = (
-  mesh: Mesh,
-  event: 'pull_request' | 'pull_request_review',
-  conclusion: 'cancelled' | 'action_required',
-) => mesh.github.discussion().workflowRun(mesh.head(), { id: 9, event, status: 'completed', conclusion });
-
-const awaitApprovalOfReviewRun = (mesh: Mesh): void => endRun(mesh, 'pull_request_review', 'action_required');
-const cancelNewerTwin = (mesh: Mesh): void => endRun(mesh, 'pull_request', 'cancelled');
-
-function skipNewerReviewRun(mesh: Mesh): void {
-  awaitApprovalOfReviewRun(mesh);
-  const run = { id: 10, event: 'pull_request_review', status: 'completed', conclusion: 'skipped' } as const;
-  mesh.github.discussion().workflowRun(mesh.head(), run);
-}
-
 function closeAndReopen({ github, number }: Mesh): void {
   github.closePull(number);
   github.reopenPull(number);
@@ -95,69 +80,18 @@ describe('what was refused stays refused', () => {
     expect(await mesh.reason()).toBe('merged');
   });
 
-  test.each([
-    ['ended', 'cancelled-earlier'],
-    ['ci', 'older-rules'],
-  ])('a `/peer merge` with the answer `%s`, also where `--auto-merge` needs no approval', async (topic, reason) => {
-    await using mesh = await startWithPull();
-    const id = await mesh.say('/peer merge');
-    await mesh.say(`Not merged.\n\n<!-- issue-mesh: not merged ${id} ${topic} -->`, 'mesh-bot');
-    mesh.passCi();
-    expect(await mesh.reason()).toBe(reason);
-    await mesh.say('/peer merge');
-    expect(await mesh.reason()).toBe('merged');
-  });
-
-  test('an approving review that an older PC has held for CI without a comment', async () => {
-    await using mesh = await startWithPull({ requiredChecks: [] }, 'any-branch');
-    await mesh.settle();
-    awaitApprovalOfReviewRun(mesh);
-    mesh.approve();
-    await mesh.clock.pass(60_000);
-    const first = mesh.service.tasks()[0] ?? expect.unreachable();
-    const { reason, digest, ...status } = first.pull ?? expect.unreachable();
-    mesh.service.change({ ...first, pull: { ...status, merge: 'ci', checks: 'failed', at: mesh.clock.now() } });
-    expect([await mesh.reason(), mesh.notices()]).toEqual([
-      'cancelled-earlier',
-      [expect.stringContaining('because an older version')],
-    ]);
-  });
-
-  /** The PC restarts with a new version, so it has no status from the older one. Returns the pull request's state. */
-  async function pollAfterUpdate(mesh: Mesh, updatedAt: number) {
-    const poll = mesh.start('alpha', updatedAt);
-    for (const _ of [1, 2]) await poll();
-    return mesh.pull().state;
-  }
-
-  describe.each([
-    ['a review’s run that waits for approval', awaitApprovalOfReviewRun],
-    ['such a run, and a newer one that was skipped', skipNewerReviewRun],
-    ['a cancelled run whose older twin has passed', cancelNewerTwin],
-  ])('`--auto-merge` with %s', (_, addRun) => {
-    test('if the only PC was updated since', async () => {
+  test.each(['not merged ID ended', 'not merged ID ci', 'not merged ID startup 1f3a', 'silence 1f3a lint'])(
+    'a `/peer merge` with the answer `%s`, also where `--auto-merge` needs no approval',
+    async (marker) => {
       await using mesh = await startWithPull();
+      const id = await mesh.say('/peer merge');
+      await mesh.say(`Not merged.\n\n<!-- issue-mesh: ${marker.replace('ID', `${id}`)} -->`, 'mesh-bot');
       mesh.passCi();
-      addRun(mesh);
-      await mesh.clock.pass(60_000);
-      const updatedAt = mesh.clock.now();
-      expect([await pollAfterUpdate(mesh, updatedAt), mesh.notices()]).toEqual([
-        'open',
-        [expect.stringContaining('because an older version')],
-      ]);
+      expect(await mesh.reason()).toBe('cancelled-earlier');
       await mesh.say('/peer merge');
-      expect(await pollAfterUpdate(mesh, updatedAt)).toBe('merged');
-    });
-
-    test('but not if the run is newer than the update', async () => {
-      await using mesh = await startWithPull();
-      const updatedAt = mesh.clock.now();
-      await mesh.clock.pass(60_000);
-      mesh.passCi();
-      addRun(mesh);
-      expect(await pollAfterUpdate(mesh, updatedAt)).toBe('merged');
-    });
-  });
+      expect(await mesh.reason()).toBe('merged');
+    },
+  );
 
   test('a stranger’s `/peer merge`, if the first attempt to react to it has failed', async () => {
     await using mesh = await start();

@@ -34,7 +34,7 @@ test('with four open pull requests and ten cancelled tasks, neither an idle hour
   for (const view of service.tasks()) service.change({ ...view, pull: null });
   const before = github.requests.length;
   expect
-    .soft(await countCharged(mesh.start('alpha', 0, await openKnownPulls()), 10), 'restart')
+    .soft(await countCharged(mesh.start('alpha', await openKnownPulls()), 10), 'restart')
     .toBeLessThanOrEqual(maxRequests);
   expect(github.requests.slice(before).filter(({ path }) => /\/(issues|pulls)\/\d/.test(path))).toEqual([]);
 });

@@ -67,10 +67,10 @@ export async function watchedMesh(
     return number;
   };
 
-  /** A peer that has just started on the PC of this name, after an update at `updatedAt`. Returns its poll, which takes 30 seconds. */
-  const start = (pc: string, updatedAt = 0, knownPulls?: KnownPulls) => {
+  /** A peer that has just started on the PC of this name. Returns its poll, which takes 30 seconds. */
+  const start = (pc: string, knownPulls?: KnownPulls) => {
     const env = setup.env();
-    const connected = connectMesh(world.context(env).env, service, () => {}, { updatedAt, knownPulls });
+    const connected = connectMesh(world.context(env).env, service, () => {}, { knownPulls });
     const mesh = { ...connected, listTesters: () => [...testers.values()] };
     const watcher = new RepositoryWatcher(
       watch,

@@ -121,13 +121,6 @@ test('a merge ends a follow-up, but keeps the work that a person has asked for, 
   );
 });
 
-test('no saved work is promised while a PC of 0.6.0 may still cancel the follow-up', () => {
-  const state = { ...assign(initialState, 'w' as PeerId, wallMs(1)), checkpoint: { commit } as Checkpoint };
-  const service = new FakeService(makeView('Answer', { state }, { repository, key: running.task.body.key, source }));
-  service.versions = () => [['w' as PeerId, '0.6.0']];
-  expect(issuesOf(service).listFollowUps('github:acme/widgets!12:')[0]).not.toHaveProperty('savedWorkOf');
-});
-
 test('a round that the end of its pull request has stopped needs no person', () => {
   const key = 'github:acme/widgets#7' as TaskKey;
   const state = endedAs({ type: 'failed', reason: storedReasons['pull-ended'], final: true });

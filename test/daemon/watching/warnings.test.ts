@@ -3,8 +3,6 @@
 
 import { describe, expect, test } from 'vitest';
 import { OldTestResults } from '../../../src/protocol/checks.ts';
-import { encodeCbor } from '../../../src/protocol/values/cbor.ts';
-import { Limits } from '../../../src/protocol/values/limits.ts';
 import { git } from '../../support/git/repository.ts';
 import { branch, startWithOthersPull, startWithPull } from './open-pull.ts';
 
@@ -127,31 +125,15 @@ test('checks that may have expired are a warning', async () => {
   expect(await mesh.reason()).toBe('merged');
 });
 
-test('a `/peer merge` after an older version’s comment on an overdue check still suffices', async () => {
+test('a `/peer merge` after the comment of 0.2 on an overdue check gets today’s warning first', async () => {
   await using mesh = await start();
   mesh.github.discussion().workflowRun(mesh.head(), { id: 1, status: 'queued' });
   await mesh.clock.pass(61 * minute);
   await mesh.say(`It has waited an hour.\n\n<!-- issue-mesh: silence ${mesh.head()} 0 -->`, 'mesh-bot');
   await mesh.say('/peer merge');
-  expect(await mesh.reason()).toBe('merged');
-});
-
-test('a status with a long reason fits into the fields that the oldest release passes on', async () => {
-  await using mesh = await start();
-  endRun(mesh, 1, 'ü'.repeat(200), 'action_required');
+  expect(await mesh.reason()).toBe('check-stalled');
   await mesh.say('/peer merge');
-  await mesh.settle();
-  const { repository, number, state, checks, review, isStopped, at, ...newer } =
-    mesh.service.tasks()[0]?.pull ?? expect.unreachable();
-  const largest = {
-    ...newer,
-    size: [999_999, 999_999],
-    hasRequest: true,
-    digest: 'f'.repeat(16),
-    merge: 'expectations',
-  };
-  expect(newer.waitsFor).toMatch(/ü…$/);
-  expect(encodeCbor(largest).length).toBeLessThanOrEqual(Limits.unknownFields);
+  expect(await mesh.reason()).toBe('merged');
 });
 
 describe('a refusal by the forge', () => {

@@ -8,7 +8,7 @@ import { stubControlDeps } from '../../../src/peer/control/app.ts';
 import { watchKeyOf } from '../../../src/protocol/watching/watch.ts';
 import { CliWorld } from '../../cli/world.ts';
 import { Setup } from '../../forge/github/setup.ts';
-import { alpha, beta, FakeService, makeView } from '../../peer/control/fake-service.ts';
+import { alpha, FakeService, makeView } from '../../peer/control/fake-service.ts';
 import { git } from '../../support/git/repository.ts';
 import { waitFor } from '../../support/wait.ts';
 
@@ -224,20 +224,6 @@ test('`--ignore-check` may be repeated, keeps commas, and stays until `--no-igno
   }
   expect(await watch('--no-ignore-check')).toBe(0);
   expect(world.stdout.pop()).not.toContain('do not count');
-});
-
-test.each([
-  ['0.2.0', true],
-  ['0.10.0', false],
-])('a PC with version %s that polls is a problem: %s', async (version, isProblem) => {
-  expect(await watch('--ignore-check upload')).toBe(0);
-  service.watched = service.watched.map((view) => ({ ...view, poller: { peer: beta, name: 'beta' } }));
-  service.versions = () => [[beta, version]];
-  for (const command of ['watch', 'status']) {
-    await world.run([command]);
-    const text = [...world.stdout.splice(0), ...world.stderr.splice(0)].join(' ').replaceAll(/\s+/g, ' ');
-    expect(/beta polls Acme\/Widgets with issue-mesh .* without --ignore-check/.test(text), text).toBe(isProblem);
-  }
 });
 
 test('`--backlog` starts the oldest label first, and obeys `--max-open`', async () => {

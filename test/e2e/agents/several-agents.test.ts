@@ -2,7 +2,6 @@ import { expect, it } from 'vitest';
 import { outcomesOf } from '../../support/mesh.ts';
 import { conversation, says, turn, usageLimit, uses } from '../../support/messages-api/script.ts';
 import { MessagesApi } from '../../support/messages-api/server.ts';
-import { releasedProgram, whyNotReleased } from '../../support/programs/other-programs.ts';
 import { waitFor } from '../../support/wait.ts';
 import { generalists, Scene } from '../support.ts';
 
@@ -41,26 +40,4 @@ it('if the first agent reaches its limit on all PCs, the second one finishes its
   expect(next.attempts.at(-1)?.outcome).toBe('done');
   const { stdout } = await scene.peer('alpha').cli(['status']);
   expect(stdout).toMatch(/agents of beta: anthropic is paused until .*, command takes new work/);
-});
-
-it.skipIf(whyNotReleased !== null)('the released program on another PC understands which agent works', async () => {
-  const command = ['--command', 'echo b > b.txt'];
-  const several = { name: 'alpha', args: ['--executor', 'anthropic,command', ...command] };
-  const released = { name: 'beta', program: releasedProgram('f9048fa5'), args: [...command, '--capacity', '0'] };
-  await using api = await new MessagesApi(() => usageLimit(Math.ceil(Date.now() / 1_000) + 3_600)).start();
-  const env = { ANTHROPIC_BASE_URL: api.url, ANTHROPIC_API_KEY: 'sk-ant-alpha', LOG_LEVEL: 'debug' };
-  await using scene = await Scene.start(
-    [
-      { ...several, env },
-      { ...released, env },
-    ],
-    [],
-  );
-  const seen = async () => (await scene.status('beta')).peers.find(({ name }) => name === 'alpha')?.executor;
-  expect(await seen()).toBe('anthropic');
-  const done = await scene.done('beta', await scene.submit('beta'));
-  expect(outcomesOf(done)).toEqual(['quota', 'done']);
-  await waitFor('beta sees the other agent', async () => (await seen()) === 'command');
-  const events = scene.peer('beta').events();
-  expect(events.filter(({ event }) => event === 'bad-frame' || event === 'bad-message')).toEqual([]);
 });

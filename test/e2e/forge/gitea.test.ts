@@ -8,7 +8,6 @@ import { GiteaRepository, workflow } from '../../support/gitea/repository.ts';
 import { lacksGitea, onGitea, useGitea } from '../../support/gitea/server.ts';
 import { Mesh, type PeerProcess } from '../../support/mesh.ts';
 import { freePort } from '../../support/network/free-port.ts';
-import { releasedProgram, whyNotReleased } from '../../support/programs/other-programs.ts';
 import { waitFor } from '../../support/wait.ts';
 
 interface Watches {
@@ -135,10 +134,10 @@ describe.skipIf(lacksGitea)(onGitea('a mesh on the real Gitea'), () => {
     ]);
   });
 
-  it.skipIf(whyNotReleased !== null)('leaves its work to the PCs that name the same Gitea', async () => {
+  it('leaves its work to the PCs that name the same Gitea', async () => {
     const repository = await GiteaRepository.create(gitea, undefined, { private: true });
     const issue = await repository.openIssue('Fix the greeting');
-    // Neither of the others may ask its own forge for this repository. If it did, it would get an answer.
+    // The other PC must not ask its own forge for this repository. If it did, it would get an answer.
     const gitHub = {
       GITHUB_SERVER_URL: gitea.url,
       GITHUB_API_URL: `${gitea.url}/api/v1`,
@@ -147,7 +146,6 @@ describe.skipIf(lacksGitea)(onGitea('a mesh on the real Gitea'), () => {
     await using mesh = await Mesh.start([
       { name: 'alpha', args: agentArgs, env: gitea.envOf() },
       { name: 'beta', args: agentArgs, env: gitHub },
-      { name: 'older', args: agentArgs, env: gitHub, program: releasedProgram('366a1b9d') },
     ]);
     const alpha = mesh.peer('alpha');
     expect(await alpha.cli(['pause'])).toMatchObject({ code: 0 });
@@ -161,10 +159,10 @@ describe.skipIf(lacksGitea)(onGitea('a mesh on the real Gitea'), () => {
     const { id } = JSON.parse(submitted.stdout) as { id: string };
     let told = '';
     await waitFor(
-      'all three have declined',
+      'both have declined',
       async () => {
         told = (await alpha.cli(['task', id])).stdout;
-        return told.includes('beta is set up for') && told.includes('older ');
+        return told.includes('beta is set up for');
       },
       () => told,
     );

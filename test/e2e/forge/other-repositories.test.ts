@@ -5,7 +5,6 @@ import { git } from '../../support/git/repository.ts';
 import { GiteaRepository } from '../../support/gitea/repository.ts';
 import { lacksGitea, onGitea, useGitea } from '../../support/gitea/server.ts';
 import { Mesh, type PeerProcess, type TaskJson } from '../../support/mesh.ts';
-import { releasedProgram, whyNotReleased } from '../../support/programs/other-programs.ts';
 import { waitFor } from '../../support/wait.ts';
 
 /** No file may have it beforehand. The sandbox shows the peer's packages, among which the runner caches this file. */
@@ -172,26 +171,5 @@ describe.skipIf(lacksGitea)(onGitea('--with'), () => {
     const { code, stdout } = await peer.cli(['doctor', '--repo', web.slug, '--with', api.slug, '--json']);
     expect(stdout).toMatch(new RegExp(`${api.slug} at \\w{10}, in ../${api.name}.*would be verified`));
     expect(code).toBe(0);
-  });
-
-  it.skipIf(whyNotReleased !== null)('leaves an older PC its other work', async () => {
-    const { api, web } = await createPair();
-    await using mesh = await Mesh.start(
-      [
-        { name: 'alpha', args: agentArgs },
-        { name: 'older', args: agentArgs, program: releasedProgram('0a5c521f') },
-      ],
-      gitea.envOf(),
-    );
-    const [alpha, older] = [mesh.peer('alpha'), mesh.peer('older')];
-    const { stderr } = await alpha.cli(['watch', '--repo', web.slug, '--with', api.slug]);
-    expect(stderr).toContain('needs a newer version of issue-mesh on older');
-    await alpha.cli(['pause']);
-    const id = await submit(alpha, web, 'echo 1 > a.txt', '--with', api.slug);
-    const plain = await alpha.done(await submit(alpha, api, 'echo 1 > a.txt'));
-    expect(plain.attempts.map(({ worker }) => worker)).toEqual([older.id]);
-    expect((await alpha.task(id)).attempts).toEqual([]);
-    await alpha.cli(['resume']);
-    expect((await alpha.done(id)).attempts.map(({ worker }) => worker)).toEqual([alpha.id]);
   });
 });

@@ -1,8 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { expect, it } from 'vitest';
 import { git } from '../../support/git/repository.ts';
-import { releasedProgram, whyNotReleased } from '../../support/programs/other-programs.ts';
 import { cloneIn, inClone } from '../person.ts';
 import { Scene } from '../support.ts';
 
@@ -30,25 +29,4 @@ it('work goes to the mesh from a PC whose peer is off, and comes back when the a
   await here('checkout', '7');
   expect(git(other, 'rev-parse', 'HEAD')).toBe(done.result?.commit);
   expect(git(clone, 'status', '--porcelain')).toBe('?? parser.txt');
-});
-
-describe.skipIf(whyNotReleased !== null)(whyNotReleased ?? 'in a mesh with a released program', () => {
-  it('the oldest never works on what a person has handed over, and they can take it back', async () => {
-    await using scene = await Scene.start(
-      [{ name: 'laptop' }, { name: 'desktop' }, { name: 'old', program: releasedProgram('f9048fa5') }],
-      agent,
-    );
-    for (const name of ['laptop', 'desktop']) await scene.peer(name).cli(['pause']);
-    const clone = cloneIn(scene.mesh.folder, scene);
-    writeFileSync(join(clone, 'parser.txt'), 'begun\n');
-    const sent = await inClone(scene.peer('laptop'), clone)('submit', '--here', '--prompt', 'Finish the parser');
-    expect(sent.stderr).toContain('your work is on desktop:');
-    const id = sent.stdout.trim();
-    await scene.task('desktop', id, 'no PC takes it', ({ waiting }) => waiting?.type === 'declined');
-    const other = cloneIn(scene.mesh.folder, scene, 'other');
-    await inClone(scene.peer('desktop'), other)('checkout', id, '--take');
-    expect(readFileSync(join(other, 'parser.txt'), 'utf8')).toBe('begun\n');
-    expect(await scene.peer('desktop').task(id)).toMatchObject({ status: 'continued', attempt: 0 });
-    await scene.mesh.connected();
-  });
 });

@@ -9,6 +9,7 @@ import { GiteaRepository } from '../../support/gitea/repository.ts';
 import { lacksGitea, onGitea, useGitea } from '../../support/gitea/server.ts';
 import { Mesh, type PeerProcess, type TaskJson } from '../../support/mesh.ts';
 import { releasedProgram, whyNotReleased } from '../../support/programs/other-programs.ts';
+import { latestRelease } from '../../support/programs/releases.ts';
 import { TerminalRun } from '../../support/system/terminal.ts';
 import { waitFor } from '../../support/wait.ts';
 import { Scene, slug } from '../support.ts';
@@ -129,7 +130,7 @@ it('`peer config set verify` binds the next attempt on another PC, until `unset`
 });
 
 it.skipIf(whyNotReleased !== null)(
-  whyNotReleased ?? '0.9.0 starts with an edited file and shared settings, and its own then bind no other PC',
+  whyNotReleased ?? 'after a rollback, the previous release reads an edited file and shares its settings',
   async () => {
     await using scene = await Scene.start([pc('alpha'), pc('beta')], greets);
     scene.push('main', 'Makefile', files.Makefile);
@@ -138,11 +139,11 @@ it.skipIf(whyNotReleased !== null)(
     await change(alpha, 'set', 'verify', 'grep helo greeting.txt');
     await alpha.json(['config', 'set', 'planReservePercent', '20%']);
 
-    await alpha.update(releasedProgram('0.9.0'));
+    await alpha.update(releasedProgram(latestRelease));
     await scene.mesh.connected();
 
-    expect([await isVerifiedOn(scene, 'alpha'), await isVerifiedOn(scene, 'beta')]).toEqual([false, true]);
-    expect(await beta.json(['config'])).toMatchObject({ olderPcs: [{ name: 'alpha', version: '0.9.0' }] });
-    expect(alpha.log).not.toContain('settings');
+    expect([await isVerifiedOn(scene, 'alpha'), await isVerifiedOn(scene, 'beta')]).toEqual([false, false]);
+    await change(beta, 'set', 'verify', 'test -e shared-later');
+    await waitFor('the new setting', async () => (await alpha.cli(['config'])).stdout.includes('shared-later'));
   },
 );

@@ -6,9 +6,7 @@ import { isEnded } from '../../../src/view/text/task-text.ts';
 import { GiteaRepository } from '../../support/gitea/repository.ts';
 import { lacksGitea, onGitea, useGitea } from '../../support/gitea/server.ts';
 import { Mesh } from '../../support/mesh.ts';
-import { releasedProgram, whyNotReleased } from '../../support/programs/other-programs.ts';
 import { waitFor } from '../../support/wait.ts';
-import { Scene, slug } from '../support.ts';
 
 const files = {
   Makefile: 'test:\n\t@sh test.sh\n',
@@ -75,24 +73,3 @@ describe.skipIf(lacksGitea)(onGitea('four PCs, of which one lacks a library and 
     expect(stdout).not.toContain('--fix');
   });
 });
-
-it.skipIf(whyNotReleased !== null)(
-  whyNotReleased ?? 'a new priority fails, and names the PC, if an older version leads the task',
-  async () => {
-    await using scene = await Scene.start([{ name: 'alpha', program: releasedProgram('0.3.0') }], 'true');
-    const alpha = scene.peer('alpha');
-    await alpha.json(['pause']);
-    // The task is stored by `alpha` alone, so no other PC can lead it.
-    const id = await scene.submit('alpha');
-    const { GITHUB_API_URL, GITHUB_SERVER_URL, GITHUB_TOKEN } = alpha.env;
-    const args = ['--command', 'true', '--capacity', '0'];
-    const beta = scene.mesh.add({ name: 'beta', args }, { GITHUB_API_URL, GITHUB_SERVER_URL, GITHUB_TOKEN });
-    await beta.start();
-    await beta.taskWhere(id, 'beta knows the leader', ({ leader, waiting }) => leader !== null || waiting !== null);
-
-    const { code, stderr } = await beta.cli(['submit', '7', '--repo', slug, '--priority', 'high']);
-
-    expect([code, stderr]).toEqual([1, expect.stringContaining('not changed: alpha runs an older version')]);
-    expect((await beta.task(id)).priority).toBe('normal');
-  },
-);

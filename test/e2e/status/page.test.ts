@@ -481,7 +481,7 @@ describe.skipIf(program === null)('the page, in Chromium if it is on the PATH', 
     };
     for (const [text, example] of Object.values(examples)) await show(example, text);
 
-    const kinds = ['no-sandbox', 'budget', 'lost', 'claim'] as const;
+    const kinds = ['no-sandbox', 'versions', 'lost', 'claim'] as const;
     const tasks = [answer, ...morningStatus(Date.now()).tasks];
     await show(Object.assign({ tasks }, waitsForAnswer, ...kinds.map((kind) => examples[kind][1])), '2 more notices');
     expect(await page.locator('.notice:visible').count()).toBe(3);

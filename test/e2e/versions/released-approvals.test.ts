@@ -72,45 +72,10 @@ it.skipIf(whyNotReleased !== null)(
     github.comment(control, 'acme', '/peer merge');
     // Older pull requests have their turn first.
     await until('a new approval has merged', () => stateOf(control) === 'merged');
-    await until('each has an answer', () => waiting.every((pull) => answersOn(pull).length === 3));
     expect([...refused, byStranger].map(stateOf)).toEqual(['open', 'open', 'open', 'open', 'open']);
-    expect(answersOn(waiting[0] ?? 0).at(-1)?.body).toContain('because an older version');
 
     github.comment(waiting[0] ?? 0, 'acme', '/peer merge');
     await until('the new rules apply to a new approval', () => stateOf(waiting[0] ?? 0) === 'merged');
     expect(github.violations()).toEqual([]);
-  },
-);
-
-it.skipIf(whyNotReleased !== null)(
-  whyNotReleased ?? 'an update of the only PC merges nothing that release 0.2.0 has held without a comment',
-  async () => {
-    const webhooks = await Webhooks.create();
-    const starts = webhooks.starts().slice(0, 1);
-    await using scene = await Scene.start(
-      starts.map((start) => ({ ...start, program: releasedProgram('0.2.0') })),
-      'cat > /dev/null; echo hello > greeting.txt',
-      { requiredChecks: ['test'] },
-    );
-    const [{ github }, alpha] = [scene, scene.peer('alpha')];
-    const pull = () => github.pulls()[0];
-    const until = (what: string, condition: () => boolean | Promise<boolean>) =>
-      waitFor(what, () => webhooks.send('alpha', examples['check_suite completed']).then(condition), pull);
-    await alpha.json(['watch', '--repo', slug, '--auto-merge']);
-    github.addIssue({ number: 7, title: 'Greet people' });
-    await alpha.json(['submit', '--repo', slug, '--issue', '7']);
-    await until('the pull request', () => pull() !== undefined);
-    const { number, head: branch } = pull() ?? expect.unreachable();
-    const head = git(scene.bare, 'rev-parse', branch);
-    const ci = github.discussion();
-    ci.workflowRun(head, { id: 9, event: 'pull_request_review', status: 'completed', conclusion: 'action_required' });
-    ci.check(head, [{ name: 'test', step: 'Run', log: '', conclusion: 'success' }]);
-
-    await alpha.update();
-    const isAnswered = () => github.comments(number).some(({ body }) => body.includes('because an older version'));
-    await until('an answer or a merge', () => isAnswered() || pull()?.state === 'merged');
-    expect(pull()?.state).toBe('open');
-    github.comment(number, 'acme', '/peer merge');
-    await until('the new rules apply to a new approval', () => pull()?.state === 'merged');
   },
 );

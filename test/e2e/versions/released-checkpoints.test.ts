@@ -7,66 +7,60 @@ import { Scene } from '../support.ts';
 
 const agent = 'echo run >> runs.txt; echo "Rebuild the index."';
 
-describe.skipIf(whyNotReleased !== null).each(['an update', 'going back'])(
-  'after %s, between this version and release 0.4.0',
-  (direction) => {
-    async function start(verifyIn: (folder: string) => string) {
-      const [before, after] =
-        direction === 'an update' ? [releasedProgram('0.4.0')] : [undefined, releasedProgram('0.4.0')];
-      const scene = await Scene.start(
-        [{ name: 'alpha', args: ['--sandbox', 'off'], ...(before && { program: before }) }],
-        agent,
-      );
-      const alpha = scene.peer('alpha');
-      const { folder } = scene.mesh;
-      const submit = async () =>
-        (
-          await alpha.json<{ id: string }>([
-            'submit',
-            '--prompt',
-            'Add a line',
-            '--repo',
-            scene.bare,
-            '--verify',
-            verifyIn(folder),
-          ])
-        ).id;
-      return {
-        scene,
-        alpha,
-        folder,
-        submit,
-        switchVersion: () => alpha.update(after),
-        [Symbol.asyncDispose]: () => scene[Symbol.asyncDispose](),
-      };
-    }
+describe.skipIf(whyNotReleased !== null)(whyNotReleased ?? 'after an update from release 0.4.0', () => {
+  async function start(verifyIn: (folder: string) => string) {
+    const scene = await Scene.start(
+      [{ name: 'alpha', args: ['--sandbox', 'off'], program: releasedProgram('0.4.0') }],
+      agent,
+    );
+    const alpha = scene.peer('alpha');
+    const { folder } = scene.mesh;
+    const submit = async () =>
+      (
+        await alpha.json<{ id: string }>([
+          'submit',
+          '--prompt',
+          'Add a line',
+          '--repo',
+          scene.bare,
+          '--verify',
+          verifyIn(folder),
+        ])
+      ).id;
+    return {
+      scene,
+      alpha,
+      folder,
+      submit,
+      [Symbol.asyncDispose]: () => scene[Symbol.asyncDispose](),
+    };
+  }
 
-    it('finished work is published with its message and its verdict, without an agent or checks', async () => {
-      await using pc = await start((folder) => `echo checked >> ${folder}/checks`);
-      const hook = join(pc.scene.bare, 'hooks', 'pre-receive');
-      mkdirSync(dirname(hook), { recursive: true });
-      writeFileSync(hook, '#!/bin/sh\nexit 1\n', { mode: 0o755 });
-      const id = await pc.submit();
-      await pc.alpha.taskWhere(id, 'a refused push', ({ state }) => state === 'failed');
-      const checks = readFileSync(join(pc.folder, 'checks'), 'utf8');
-      rmSync(hook);
-      await pc.switchVersion();
-      const { result, summary } = await pc.alpha.done((await pc.alpha.json<{ id: string }>(['retry', id])).id);
-      expect([result?.verified, summary]).toEqual([true, 'Rebuild the index.']);
-      expect(pc.scene.fileAt(result?.commit ?? '', 'runs.txt')).toBe('run\n');
-      expect(readFileSync(join(pc.folder, 'checks'), 'utf8')).toBe(checks);
-    });
+  it('finished work is published with its message and its verdict, without an agent or checks', async () => {
+    await using pc = await start((folder) => `echo checked >> ${folder}/checks`);
+    const hook = join(pc.scene.bare, 'hooks', 'pre-receive');
+    mkdirSync(dirname(hook), { recursive: true });
+    writeFileSync(hook, '#!/bin/sh\nexit 1\n', { mode: 0o755 });
+    const id = await pc.submit();
+    await pc.alpha.taskWhere(id, 'a refused push', ({ state }) => state === 'failed');
+    const checks = readFileSync(join(pc.folder, 'checks'), 'utf8');
+    rmSync(hook);
+    await pc.alpha.update();
+    const { result, summary } = await pc.alpha.done((await pc.alpha.json<{ id: string }>(['retry', id])).id);
+    expect([result?.verified, summary]).toEqual([true, 'Rebuild the index.']);
+    expect(pc.scene.fileAt(result?.commit ?? '', 'runs.txt')).toBe('run\n');
+    expect(readFileSync(join(pc.folder, 'checks'), 'utf8')).toBe(checks);
+  });
 
-    it('an agent goes on with work that was stopped during the checks of its repair', async () => {
-      await using pc = await start(
-        (folder) => `case $(grep -c run runs.txt) in 1) exit 1 ;; 2) touch ${folder}/checking; sleep 600 ;; esac`,
-      );
-      const id = await pc.submit();
-      await waitFor('the checks', () => existsSync(join(pc.folder, 'checking')));
-      await pc.switchVersion();
-      const { result } = await pc.alpha.done(id);
-      expect(result?.verified).toBe(true);
-      expect(pc.scene.fileAt(result?.commit ?? '', 'runs.txt')).toBe('run\nrun\nrun\n');
-    });
-  },
-);
+  it('an agent goes on with work that was stopped during the checks of its repair', async () => {
+    await using pc = await start(
+      (folder) => `case $(grep -c run runs.txt) in 1) exit 1 ;; 2) touch ${folder}/checking; sleep 600 ;; esac`,
+    );
+    const id = await pc.submit();
+    await waitFor('the checks', () => existsSync(join(pc.folder, 'checking')));
+    await pc.alpha.update();
+    const { result } = await pc.alpha.done(id);
+    expect(result?.verified).toBe(true);
+    expect(pc.scene.fileAt(result?.commit ?? '', 'runs.txt')).toBe('run\nrun\nrun\n');
+  });
+});

@@ -15,7 +15,7 @@ if grep -q '"title": "Hopeless' "$PEER_TASK_FILE"; then echo 'Which one?'; exit 
 echo hello >> greeting.txt`;
 
 it.skipIf(whyNotReleased !== null)(
-  whyNotReleased ?? "release 0a5c521f's labels, stops and refusals start and merge nothing, whichever version polls",
+  whyNotReleased ?? "release 0a5c521f's labels, stops and refusals start and merge nothing after an update",
   async () => {
     let ageMs = 0;
     const older = releasedProgram('0a5c521f');
@@ -81,15 +81,13 @@ it.skipIf(whyNotReleased !== null)(
         .map(({ id, title }) => `${title} ${id}`);
     const before = await listWork();
 
-    for (const program of [undefined, older, undefined]) {
-      await alpha.update(program);
+    for (const _ of ['the update', 'a restart']) {
+      await alpha.update();
       await untilPolled();
       expect((await listWork()).toSorted()).toEqual(before.toSorted());
       expect(github.pulls().map(({ number, state }) => [number, state])).toEqual(
         [update, stoppedPull, closedPull].map((number) => [number, 'open']),
       );
-      // After any restart, the older version itself forgets that it has refused the label.
-      if (hasSaid(closed, 'was closed at that time')) github.change('closed', closed, 'acme');
     }
     expect([(await tasks()).filter(isRecheck), github.violations()]).toEqual([[], []]);
   },

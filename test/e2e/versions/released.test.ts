@@ -2,18 +2,14 @@
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import type { StatusJson } from '../../../src/peer/control/schemas/peer.ts';
 import type { PeerProcess, TaskJson } from '../../support/mesh.ts';
-import { mixedReleases, releasedProgram, whyNotReleased } from '../../support/programs/other-programs.ts';
-import { isBefore, latestRelease, type Release, releases } from '../../support/programs/releases.ts';
-import { isLongRun, leftToLongRun } from '../../support/vitest/long-run.ts';
+import { releasedProgram, whyNotReleased } from '../../support/programs/other-programs.ts';
+import { latestRelease, releases } from '../../support/programs/releases.ts';
 import { waitFor } from '../../support/wait.ts';
-import { letGo, untilLetGo } from '../held-agents.ts';
 import { beginWork, cloneIn } from '../person.ts';
 import { Scene, slug } from '../support.ts';
-import { commented, labeled, Webhooks } from '../webhooks.ts';
 
 const issues = {
   question: { number: 20, title: 'Which greeting' },
@@ -84,154 +80,34 @@ describe.skipIf(whyNotReleased !== null)(whyNotReleased ?? 'after the released p
     },
   );
 
-  it.each(mixedReleases)(
-    '%s: PCs with either version continue the work of a killed one, and know the same',
-    async (release) => {
-      await using scene = await startMixed(release);
-      const { peers } = scene.mesh;
-      await succeeds(scene.peer('new'), 'submit', '20', '--repo', slug);
-      await succeeds(scene.peer('old'), 'submit', '22', '--repo', slug, '--requires', 'design');
-      await handsOver(scene, 'old', 'new', issues.fromOld.number);
-      await scene.mesh.makeWhole();
-      await handsOver(scene, 'new', 'old', issues.fromNew.number);
-      await scene.mesh.makeWhole();
+  it('latest: PCs with either version continue the work of a killed one, and know the same', async () => {
+    await using scene = await startMixed();
+    const { peers } = scene.mesh;
+    await succeeds(scene.peer('new'), 'submit', '20', '--repo', slug);
+    await succeeds(scene.peer('old'), 'submit', '22', '--repo', slug, '--requires', 'design');
+    await handsOver(scene, 'old', 'new', issues.fromOld.number);
+    await scene.mesh.makeWhole();
+    await handsOver(scene, 'new', 'old', issues.fromNew.number);
+    await scene.mesh.makeWhole();
 
-      const known = async () => Promise.all(peers.map(async (peer) => (await tasksOf(peer)).map(endOf).toSorted()));
-      const all = [
-        'acme/widgets#20 failed: Hi or hello?',
-        'acme/widgets#22 open',
-        'acme/widgets#24 done',
-        'acme/widgets#25 done',
-      ];
-      await waitFor('all know the same', async () => (await known()).every((one) => `${one}` === `${all}`), known);
-    },
-  );
+    const known = async () => Promise.all(peers.map(async (peer) => (await tasksOf(peer)).map(endOf).toSorted()));
+    const all = [
+      'acme/widgets#20 failed: Hi or hello?',
+      'acme/widgets#22 open',
+      'acme/widgets#24 done',
+      'acme/widgets#25 done',
+    ];
+    await waitFor('all know the same', async () => (await known()).every((one) => `${one}` === `${all}`), known);
+  });
 
   it('latest: it continues work that was handed over to this version', async () => {
-    await using scene = await startMixed(latestRelease);
+    await using scene = await startMixed();
     await handsOver(scene, 'new', 'old', issues.fromNew.number, beginWork(cloneIn(scene.mesh.folder, scene)));
-  });
-
-  it('366a1b9d: it shares handed-over work with this version, but takes none whose commits it would squash', async ({
-    skip,
-  }) => {
-    skip(!isLongRun, leftToLongRun);
-    await using scene = await startMixed('366a1b9d');
-    const clone = beginWork(cloneIn(scene.mesh.folder, scene));
-    await handsOver(scene, 'new', 'old', issues.fromNew.number, clone);
-    await scene.mesh.makeWhole();
-    const updated = scene.peer('new');
-    await succeeds(updated, 'pause');
-    const { code, stdout, stderr } = await updated.cli(['submit', `${issues.fromOld.number}`, '--here'], {
-      cwd: clone,
-    });
-    expect([code, stderr]).toEqual([1, expect.stringContaining('no other PC has your work')]);
-    const id = stdout.trim();
-    const explain = async () => (await updated.cli(['task', id])).stdout;
-    await waitFor('the older PC declines', async () => (await explain()).includes('old has an older version'), explain);
-    await succeeds(updated, 'resume');
-    const { attempts } = await updated.taskWhere(id, 'it has begun', (task) => task.attempts.length > 0);
-    expect(attempts.map(({ worker }) => scene.peer(worker).name)).toEqual(['new']);
-  });
-
-  it('366a1b9d: it leads a task that needs a plan and passes the plan on, but never works on it', async ({ skip }) => {
-    skip(!isLongRun, leftToLongRun);
-    const steps = Array.from({ length: 400 }, (_, index) => `Step ${index} of a long plan.`).join('\n');
-    const plans = "if grep -q 'Plan first'; then seq -f 'Step %g of a long plan.' 0 399; else echo x > done.txt; fi";
-    const program = releasedProgram('366a1b9d');
-    const starts = [{ name: 'old', program }, { name: 'new' }, { name: 'late' }, { name: 'witness', program }];
-    await using scene = await Scene.start(starts, plans);
-    const [old, updated, late] = [scene.peer('old'), scene.peer('new'), scene.peer('late')];
-    await late.end('SIGTERM');
-    await succeeds(updated, 'pause');
-    const id = (await succeeds(updated, 'submit', '7', '--repo', slug, '--plan')).trim();
-    const explain = () => succeeds(updated, 'task', id);
-    await waitFor('the older PCs decline', async () => (await explain()).includes('an older version'), explain);
-    await succeeds(updated, 'resume');
-    const { leader, history } = await old.taskWhere(id, 'it asks', ({ question }) => question != null);
-    expect(history.findLast(({ event }) => event === 'ended')?.by ?? leader).not.toBe(updated.id);
-
-    // An answer on the older PC is no approval, whatever it says.
-    await succeeds(old, 'answer', id, 'approve');
-    const asked = await waitFor('a second plan', async () =>
-      (await tasksOf(old)).find(({ round, question }) => round === 2 && question != null),
-    );
-    await updated.end('SIGTERM');
-    await late.start();
-    await late.taskWhere(asked.id, 'the plan has come from an older PC', (task) => 'plan' in task);
-    expect(await late.json(['task', asked.id])).toMatchObject({ plan: steps });
-    expect(Object.keys(scene.branches())).toEqual(['main']);
-    const approved = await late.json<{ id: string }>(['answer', asked.id, '--approve']);
-    const { attempts } = await old.done(approved.id);
-    expect(attempts.map(({ worker }) => scene.peer(worker).name)).toEqual(['late']);
-  });
-
-  // Release 479453b2 knows plans.
-  it.each(mixedReleases.filter((release) => isBefore(release, '479453b2')))(
-    '%s: the work that it starts is replaced if it needs a plan',
-    async (release) => {
-      const webhooks = await Webhooks.create();
-      const [first, second] = webhooks.starts();
-      const starts = [
-        { ...first, name: 'alpha', program: releasedProgram(release) },
-        { ...second, name: 'beta' },
-      ];
-      await using scene = await Scene.start(
-        starts,
-        "if grep -q 'Plan first'; then echo Steps; else exec sleep 600; fi",
-      );
-      const { github } = scene;
-      await succeeds(scene.peer('alpha'), 'watch', '--repo', slug);
-      const list = () => scene.peer('beta').json<{ status: string; plan?: string }[]>(['tasks']);
-      // If the updated PC polls too, both may ask for a plan.
-      const whenMorePlansThan = (count: number) =>
-        waitFor(
-          `there are over ${count} plans, and no other work`,
-          async () => {
-            const tasks = await list();
-            const plans = tasks.filter(({ plan }) => plan === 'Steps');
-            return plans.length > count && tasks.every(({ status }) => status !== 'working') && plans.length;
-          },
-          list,
-        );
-      for (const label of ['peer:plan', 'peer']) github.label(7, label, 'acme');
-      await webhooks.send('alpha', labeled(7, 'acme'));
-      const count = await whenMorePlansThan(0);
-      github.label(7, 'peer:plan', 'acme', 'unlabeled');
-      // GitHub's times have whole seconds.
-      await delay(1_000);
-      await webhooks.send('alpha', commented(7, github.comment(7, 'acme', '/peer'), 'acme', '/peer'));
-      await whenMorePlansThan(count);
-      expect(Object.keys(scene.branches())).toEqual(['main']);
-    },
-  );
-
-  it('words for an agent stay with the updated PCs: another one still follows the task, and says what it cannot do', async () => {
-    const starts = [{ name: 'new' }, { name: 'old', program: releasedProgram('f9048fa5') }];
-    await using scene = await Scene.start(starts, untilLetGo('cat >> heard.txt; echo fixed'));
-    const [updated, old] = [scene.peer('new'), scene.peer('old')];
-    await old.end('SIGTERM');
-    const id = await scene.submit('new', 7);
-    await updated.taskWhere(id, 'an agent works', ({ progress }) => progress?.text === 'working');
-    await succeeds(updated, 'retry', '7', 'Take the left one.');
-    await old.start();
-    const hasJoined = ({ electors }: TaskJson): boolean => electors?.length === 2;
-    await updated.taskWhere(id, 'the older PC stores the task, too', hasJoined);
-    await old.taskWhere(id, 'the older PC shows the task', ({ state }) => state === 'assigned');
-    const refused = await updated.cli(['retry', '7', 'No, the right one.']);
-    expect(refused).toMatchObject({ code: 1, stderr: expect.stringContaining('runs an older version') });
-    await waitFor('it is done', async () => {
-      letGo(scene.mesh);
-      return (await tasksOf(old)).every(hasEnded);
-    });
-    const { result } = await old.done(id);
-    expect(scene.fileAt(result?.commit ?? '', 'heard.txt').split('Take the left one.')).toHaveLength(2);
-    expect(scene.pullsFor(7)).toBe(1);
   });
 });
 
-async function startMixed(release: Release): Promise<Scene> {
-  const program = releasedProgram(release);
+async function startMixed(): Promise<Scene> {
+  const program = releasedProgram(latestRelease);
   const args = ['--checkpoint-every', '1s'];
   const starts = [
     { name: 'old', args, program },

@@ -1,7 +1,7 @@
 import { beforeAll, expect, it } from 'vitest';
 import type { PeerProcess, StatusJson, TaskJson } from '../../support/mesh.ts';
 import { freePort } from '../../support/network/free-port.ts';
-import { laterProgram, nextProgram, releasedProgram, whyNotReleased } from '../../support/programs/other-programs.ts';
+import { laterProgram, nextProgram } from '../../support/programs/other-programs.ts';
 import { waitFor } from '../../support/wait.ts';
 import { letGo, untilLetGo } from '../held-agents.ts';
 import { Scene, slug } from '../support.ts';
@@ -47,31 +47,6 @@ it('while only one PC is updated, both stay quiet and a labelled issue gets one 
   await alpha.update(program);
   await isDone(alpha);
 });
-
-it.skipIf(whyNotReleased !== null)(
-  'beside an updated PC, the released program works on labelled issues, and ignores what it does not know',
-  async () => {
-    const released = { name: 'gamma', program: releasedProgram('f9048fa5'), env: { LOG_LEVEL: 'debug' } };
-    await using scene = await Scene.start([{ name: 'alpha' }, { name: 'beta' }, released], agent);
-    const [alpha, beta, gamma] = [scene.peer('alpha'), scene.peer('beta'), scene.peer('gamma')];
-    scene.github.addIssue({ number: 10, title: 'Issue 10' });
-    await watch(scene);
-    await beta.update(program);
-    await pollerOn(alpha, 'beta');
-    await pollerOn(beta, 'gamma');
-    await pollerOn(gamma, 'gamma');
-
-    scene.github.label(10, 'peer', 'acme');
-    await isDone(gamma);
-    await isDone(alpha);
-    expect(scene.pullsFor(10)).toBe(1);
-    expect((await beta.status()).tasks).toEqual([]);
-
-    const unknown = { level: 'debug', peer: alpha.id, reason: expect.stringContaining('type') };
-    expect(eventsOf(gamma, 'bad-message')).toContainEqual(expect.objectContaining(unknown));
-    expect(eventsOf(gamma, 'bad-frame')).toEqual([]);
-  },
-);
 
 it('a task that ends on an updated PC in a way that its leader does not know is not done again', async () => {
   const starts = [

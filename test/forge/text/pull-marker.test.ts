@@ -45,10 +45,10 @@ test.each<readonly [string, PullMarker]>([
 
 test.each<readonly [string, unknown]>([
   ...readMarkers,
-  ['not merged 7 ci', { type: 'blocked-by-ci', approvalId: 7, commit: null }],
-  ['not merged 7 startup abc', { type: 'blocked-by-ci', approvalId: 7, commit: 'abc' }],
-  ['silence abc 0', { type: 'overdue-checks', commit: 'abc', wereRunning: true }],
-  ['missing-checks abc 0', { type: 'overdue-checks', commit: 'abc', wereRunning: false }],
+  ['not merged 7 ci', { type: 'approval-cancelled', approvalId: 7 }],
+  ['not merged 7 startup abc', { type: 'approval-cancelled', approvalId: 7 }],
+  ['silence abc 0', { type: 'approval-cancelled', approvalId: null }],
+  ['missing-checks abc 0', { type: 'approval-cancelled', approvalId: null }],
   ['from a newer version', null],
 ])('the marker `%s` is read from the last line of a comment', (id, marker) => {
   expect(parsePullMarker(`Text.\n\n${markerWith(id)}`)).toEqual(marker);

@@ -101,9 +101,8 @@ it("shows the surviving history's message, or else that of the losing one", () =
 });
 
 it.each([
-  [{ canWrite: false, isWritten: false, olderPcs: [] }, /^desktop may .* not stored at the git server/],
-  [{ canWrite: true, isWritten: true, olderPcs: ['attic'] }, /^attic may .* before 0\.9\.0/],
-  [{ canWrite: true, isWritten: true, olderPcs: [] }, /^$/],
+  [{ canWrite: false, isWritten: false }, /^desktop may .* not stored at the git server/],
+  [{ canWrite: true, isWritten: true }, /^$/],
   [null, /^$/],
 ])('warns of a request only if a missing PC may overlook it: %j', async (reach, warning) => {
   const { service, view } = awayFromDesktop();
@@ -113,7 +112,7 @@ it.each([
 
 it('waits for the write of a request before it warns', async () => {
   const { service, view } = awayFromDesktop();
-  const reach = { canWrite: true, isWritten: false, olderPcs: [] };
+  const reach = { canWrite: true, isWritten: false };
   service.requestReach = () => reach;
   const warnings = awaitRequestInClaim(service, view.task.id);
   reach.isWritten = true;

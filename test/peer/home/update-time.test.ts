@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
@@ -13,28 +13,23 @@ function openFolder() {
     rmSync(folder, { recursive: true });
   });
   const path = join(folder, 'updated-at');
-  const start = (incarnation: number, hasWatches = true) => {
+  const start = (incarnation: number) => {
     now.mockReturnValue(incarnation * 1_000);
-    return recordStart({ updateTime: path }, { incarnation, hasWatches });
+    return recordStart({ updateTime: path }, incarnation);
   };
   return { start, path };
 }
 
-test('a new PC was never updated, also once it has watches', async () => {
-  const { start } = openFolder();
-  expect([await start(1, false), await start(2)].map(({ updatedAt }) => updatedAt)).toEqual([0, 0]);
-});
-
-test('the time of an update outlasts restarts, until an older version has run again', async () => {
-  const { start } = openFolder();
-  expect([await start(5), await start(6), await start(8)].map(({ updatedAt }) => updatedAt)).toEqual([
-    5_000, 5_000, 8_000,
-  ]);
-});
-
-test('the rules for replies apply from the first start, and anew after a rollback to 0.6.0', async () => {
+test('the rules for replies apply from the first start, and anew if 0.6.0 has run since', async () => {
   const { start, path } = openFolder();
-  expect([await start(1), await start(2)].map(({ replyRulesSince }) => replyRulesSince)).toEqual([1_000, 1_000]);
+  expect([await start(1), await start(2)]).toEqual([1_000, 1_000]);
   writeFileSync(path, '3 0\n');
-  expect(await start(4)).toEqual({ updatedAt: 0, replyRulesSince: 4_000 });
+  expect(await start(4)).toBe(4_000);
+});
+
+test('the file stays as 0.12.0 reads it after a rollback', async () => {
+  const { start, path } = openFolder();
+  writeFileSync(path, '3 2000 1000\n');
+  await start(4);
+  expect(readFileSync(path, 'utf8')).toBe('4 2000 1000\n');
 });

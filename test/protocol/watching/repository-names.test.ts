@@ -5,7 +5,7 @@ import { encodeCbor } from '../../../src/protocol/values/cbor.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { Limits } from '../../../src/protocol/values/limits.ts';
 import { type ForgeIdentity, namesOf, withFormerNames } from '../../../src/protocol/watching/repository-names.ts';
-import { excessBytesOf, formerNamesOf, type Watch, watchSchema } from '../../../src/protocol/watching/watch.ts';
+import { formerNamesOf, type Watch, watchSchema } from '../../../src/protocol/watching/watch.ts';
 
 function nameOf(slug: string) {
   const [owner = '', name = ''] = slug.split('/');
@@ -13,9 +13,9 @@ function nameOf(slug: string) {
 }
 
 /** The watch of the repository `id`, which has had these names, oldest first. */
-function watchOf(id: number, [first = '', ...later]: readonly string[], fits?: (watch: Watch) => boolean): Watch {
+function watchOf(id: number, [first = '', ...later]: readonly string[]): Watch {
   let watch: Watch = { ...nameOf(first), id, label: 'peer', since: wallMs(0), bots: [], budgetUsd: null };
-  for (const slug of later) watch = withFormerNames({ ...watch, ...nameOf(slug) }, watch, fits);
+  for (const slug of later) watch = withFormerNames({ ...watch, ...nameOf(slug) }, watch);
   return watch;
 }
 
@@ -35,14 +35,11 @@ test('`formerly` is the last name, and `earlier` never has the current one', () 
   expect([back.formerly, back.earlier]).toEqual(['team/app', undefined]);
 });
 
-test('the oldest names are dropped, so that older PCs can read the watch', () => {
+test('the oldest names are dropped, so that the watch stays valid', () => {
   const names = Array.from({ length: 40 }, (_, index) => `organization/name-${index}`);
   const watch = watchSchema.parse(watchOf(1, names));
   expect(encodeCbor({ earlier: watch.earlier }).length).toBeLessThanOrEqual(Limits.unknownFields);
   expect(formerNamesOf(watch)).toEqual(names.toReversed().slice(1, 13));
-  const small = watchOf(1, names, (candidate) => excessBytesOf(candidate) === 0);
-  expect(excessBytesOf(small)).toBe(0);
-  expect(formerNamesOf(small)).toEqual(names.toReversed().slice(1, 12));
 });
 
 test('a setting under the newest name wins, also if it is `false`', () => {

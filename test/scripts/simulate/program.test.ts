@@ -203,17 +203,6 @@ describe('a swarm', () => {
     expect([swarmExitCode(summary), swarmText(summary)]).toEqual([code, expect.stringMatching(says)]);
   });
 
-  it.each(['members', 'commuter', 'nights', 'vendor'])(
-    'refuses %s beside a release without its rules',
-    async (name) => {
-      for (const command of ['swarm --profile', '--profile'])
-        expect(await told(`${command} ${name} --beside 0.8.0`)).toMatchObject({
-          code: 2,
-          err: expect.stringMatching(/--beside 0\.9\.0/),
-        });
-    },
-  );
-
   it('stops early when interrupted, and lists the seeds that were running', async () => {
     const { code, out } = await told('swarm --seeds 100 --workers 1 --peers 9', {}, 100);
     expect(code).toBe(130);

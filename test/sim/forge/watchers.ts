@@ -55,7 +55,7 @@ export class Watchers {
     this.#random = random;
     this.#observer = observer;
     this.#followUps = followUps;
-    this.#newer = !world.isMixed && random.fork('newer').chance(newerShare) ? peerIdOf('newer') : null;
+    this.#newer = random.fork('newer').chance(newerShare) ? peerIdOf('newer') : null;
     this.#isNewerUp = !random.fork('newer is late').chance(lateShare);
   }
 
@@ -91,8 +91,7 @@ export class Watchers {
   /** Suspends a poller, as Ctrl-Z does, and shows the oracles who polls without it, and after it has continued. */
   suspendPoller(living: readonly string[]): void {
     const poller = living.find((name) => this.#world.watches(name).some(({ isOurs }) => isOurs));
-    // Released versions keep waiting for it.
-    if (poller === undefined || this.#world.isMixed) return;
+    if (poller === undefined) return;
     const others = living.filter((name) => name !== poller);
     this.#world.pause(poller);
     this.#world.runFor(takeoverMs);
@@ -133,8 +132,7 @@ export class Watchers {
   #watchOf(name: string): Watch {
     this.#edits += 1;
     const watch = { owner: 'Acme', name, label: `peer-${this.#edits}`, since: wallMs(0), bots: [], budgetUsd: null };
-    // Older peers take no task with other repositories, and may be the only ones left.
-    return name === repositories[0] && !this.#world.isMixed ? { ...watch, with: otherRepositoryIds } : watch;
+    return name === repositories[0] ? { ...watch, with: otherRepositoryIds } : watch;
   }
 
   #at(afterMs: number, names: readonly string[], act: (name: string) => void): void {

@@ -16,9 +16,8 @@ export class Observers implements Observer {
   readonly log = new EventLog();
   readonly #others: Observer[] = [];
 
-  /** `exempt`: the invariants that do not hold in this run. */
-  constructor(idOf: IdOf = peerIdOf, isPeaceful = false, exempt: readonly string[] = []) {
-    this.judge = new Judge(idOf, isPeaceful, exempt);
+  constructor(idOf: IdOf = peerIdOf, isPeaceful = false) {
+    this.judge = new Judge(idOf, isPeaceful);
     this.failovers = new Failovers(idOf);
     this.named = new NamedEventCounter(this.judge.registers);
   }

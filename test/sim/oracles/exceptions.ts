@@ -72,12 +72,6 @@ export const Exceptions = {
   'request-unwritten': ['I39'],
   /** Finished work has moved to a PC that can test or publish it. That PC repairs it with the models that it has. */
   'moved-for-tests': ['I42'],
-  /**
-   * I17 does not hold beside the oldest release. I19 and I27 need version 0.4 on all PCs, and the simulator excuses
-   * them beside any other version. A PC with 0.9.0 takes over no task whose model it lacks (I35), and blames a task for
-   * the outage of its model (I40). It substitutes a model as soon as a claim ends (I42).
-   */
-  'older-release': ['I17', 'I19', 'I27', 'I35', 'I40', 'I42'],
 } as const satisfies Record<string, readonly string[]>;
 export type Exception = keyof typeof Exceptions;
 

@@ -64,7 +64,6 @@ export class Judge implements Observer {
   readonly findings: Finding[] = [];
   readonly registers: GrowingRegisters;
   readonly #electorates: Electorates;
-  readonly #exempt: readonly string[];
   readonly #idOf: IdOf;
   readonly #progress: Progress;
   readonly #oracles: Observer[];
@@ -73,8 +72,7 @@ export class Judge implements Observer {
   readonly #excusedTasks = new Map<string, Set<TaskId | null>>();
   #awaitedAuthor: AuthorsAnswer | null = null;
 
-  constructor(idOf: IdOf = peerIdOf, isPeaceful = false, exempt: readonly string[] = []) {
-    this.#exempt = exempt;
+  constructor(idOf: IdOf = peerIdOf, isPeaceful = false) {
     this.#idOf = idOf;
     this.#electorates = new Electorates(idOf);
     const report = (finding: Finding): void => this.#note(finding);
@@ -137,11 +135,7 @@ export class Judge implements Observer {
     }
     if (facts.abilities === null) return;
     this.#oracles.push(
-      new NoNeedlessSubstitute(
-        report,
-        (peer, task, at) => agents.findPcWithModel(peer, task, at - settledMs),
-        facts.olderPcs,
-      ),
+      new NoNeedlessSubstitute(report, (peer, task, at) => agents.findPcWithModel(peer, task, at - settledMs)),
     );
   }
 
@@ -204,7 +198,6 @@ export class Judge implements Observer {
   }
 
   #findException({ invariant, task, exception = null }: Finding): Exception | null {
-    if (this.#exempt.includes(invariant)) return 'older-release';
     return task !== null && withinOneHistory.includes(invariant) ? this.#electorates.exceptionFor(task) : exception;
   }
 }

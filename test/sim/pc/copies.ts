@@ -109,9 +109,7 @@ export class VirtualCopies {
     this.#host.after(from, takesMs, () =>
       this.#pass(from, to, () => {
         const view = to.core?.view(to.clock.read(this.#host.nowMs));
-        const isExpected = to.program.lacks.includes('sender of a copy')
-          ? view?.needsCheckpoints(task)
-          : view?.acceptsCheckpoint(task, blob, from.id);
+        const isExpected = view?.acceptsCheckpoint(task, blob, from.id);
         const isWanted = isExpected === true && !to.checkpoints.isFull;
         if (isWanted) this.keep(to, task, blob);
         this.#pass(to, from, () => settle(isWanted));

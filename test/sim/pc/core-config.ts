@@ -1,3 +1,4 @@
+import manifest from '../../../package.json' with { type: 'json' };
 import type { CoreConfig } from '../../../src/peer/core/step/io.ts';
 import type { HostId } from '../../../src/protocol/values/ids.ts';
 import { openedMembers } from '../network/opened.ts';
@@ -15,7 +16,7 @@ export function configOf(
     role: spec.role ?? 'peer',
     name: spec.called ?? spec.name,
     host: `host-${spec.name}` as HostId,
-    version: spec.advertisedVersion ?? '0.5.0',
+    version: spec.advertisedVersion ?? manifest.version,
     specialties: spec.specialties ?? ['general'],
     capacity: spec.capacity ?? 1,
     executor: {
@@ -38,8 +39,6 @@ export function configOf(
     sign: () => new Uint8Array(64),
     random: random(`core ${spec.name} ${incarnation}`).next,
     idleCoresAtStart: spec.idleCores ?? 4,
-    // The core of 0.4.0 calls this function instead.
-    ...(spec.program && { idleCores: () => spec.idleCores ?? 4 }),
     sandbox: spec.sandbox ?? null,
     fitness: (repository) => agents.fitness(spec.name, repository),
   };

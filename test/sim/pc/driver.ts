@@ -53,13 +53,12 @@ export class Driver {
   readonly #nodes: readonly Node[];
   readonly #boots: Random;
   readonly #copies: VirtualCopies;
-  readonly #values: SeenValues;
+  readonly #values = new SeenValues();
 
   constructor(parts: DriverParts) {
     this.#parts = parts;
     this.#boots = parts.random('boots');
     this.#nodes = [...parts.nodes.values()];
-    this.#values = new SeenValues(this.#nodes.map(({ spec }) => spec.program ?? today));
     this.doors = new Doors(this, parts.queue);
     this.network = parts.network({
       peers: [...parts.nodes.keys()],
@@ -136,7 +135,7 @@ export class Driver {
 
   agentReport(node: Node, run: RunId, told: AgentReport): void {
     const report = node.program.report?.(told) ?? told;
-    if (!node.agents.has(run) || node.program.lacks.includes(report.type)) return;
+    if (!node.agents.has(run)) return;
     if (report.type === 'ready') {
       this.observe({ at: this.nowMs, peer: node.name, type: 'wants-grant', run, step: report.step });
     } else if (report.type === 'checkpoint') {
@@ -391,7 +390,7 @@ export class Driver {
 
   #noteRemoved(node: Node, task: TaskId, keepsNewest = false): void {
     const { wallMs } = this.now(node);
-    const dropsSession = !keepsNewest && !node.program.lacks.includes('kept sessions');
+    const dropsSession = !keepsNewest;
     this.observe({ at: this.nowMs, peer: node.name, type: 'checkpoints-removed', task, wallMs, dropsSession });
   }
 

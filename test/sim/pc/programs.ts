@@ -1,23 +1,20 @@
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { Core } from '../../../src/peer/core/core.ts';
-import type { CoreConfig, ReceivedGossip } from '../../../src/peer/core/step/io.ts';
+import type { ReceivedGossip } from '../../../src/peer/core/step/io.ts';
 import type { StoredRegister } from '../../../src/peer/core/step/stored.ts';
-import type { CoreView } from '../../../src/peer/core/view.ts';
 import type { AgentReport } from '../../../src/protocol/agent.ts';
 import { decodeGossip, decodeHello } from '../../../src/protocol/codec.ts';
 import type { Hello } from '../../../src/protocol/mesh/hello.ts';
-import type { MembershipStatus } from '../../../src/protocol/mesh/member.ts';
 import type { Gossip } from '../../../src/protocol/messages.ts';
 import { type SignedRecord, type Task, verifyTask } from '../../../src/protocol/record.ts';
 import type { TaskState } from '../../../src/protocol/state.ts';
 import { decodeCbor, encodeCbor } from '../../../src/protocol/values/cbor.ts';
-import type { Now, PeerId, TaskId } from '../../../src/protocol/values/ids.ts';
+import type { TaskId } from '../../../src/protocol/values/ids.ts';
 import { decodeFrame, frameDecoderOf } from '../../support/network/frames.ts';
-import { isBefore, oldestRelease, type Release } from '../../support/programs/releases.ts';
+import type { Release } from '../../support/programs/releases.ts';
 import { aboutNow, type Incoming, openedMembers } from '../network/opened.ts';
 import type { Outgoing } from '../observers/records.ts';
-import type { OtherVersion } from '../result.ts';
 
 /** A version of the product: its core, and what it reads and writes. */
 export interface Program {
@@ -29,8 +26,6 @@ export interface Program {
   readonly openTask: typeof verifyTask;
   /** What it makes of an agent's report. */
   readonly report?: (report: AgentReport) => AgentReport;
-  /** Inputs, commands, reports and checks that it does not have. */
-  readonly lacks: readonly string[];
 }
 
 export const today: Program = {
@@ -40,101 +35,39 @@ export const today: Program = {
   decodeGossip,
   decodeHello,
   openTask: verifyTask,
-  lacks: [],
 };
 
-const loaded = new Map<OtherVersion, Program>();
+type Version = Release | 'later';
+
+const loaded = new Map<Version, Program>();
 
 /** Must be called before a run with this version. @throws if this clone lacks the released one. */
-export async function load(version: OtherVersion | undefined): Promise<void> {
+export async function load(version: Version | undefined): Promise<void> {
   if (version === undefined) return;
-  loaded.set(version, version === 'later' ? later : await released(version === 'released' ? oldestRelease : version));
+  loaded.set(version, version === 'later' ? later : await released(version));
 }
 
-export function programOf(version: OtherVersion): Program {
+export function programOf(version: Version): Program {
   const program = loaded.get(version);
   if (program === undefined) throw new Error(`the ${version} version is not loaded`);
   return program;
 }
 
-/** What each release has added, and all releases before it therefore lack. */
-const additions: readonly (readonly [Release | 'unreleased', readonly string[]])[] = [
-  ['92942b66', ['note', 'incompatible-peer', 'sender of a copy', 'admit', 'remove-member', 'newer causes']],
-  ['479453b2', ['kept sessions']],
-  ['0.4.0', ['prioritize', 'tested']],
-  ['0.8.0', ['polled', 'afresh']],
-  ['0.9.0', ['turn-finished', 'quota-window', 'ignore-hours']],
-  ['unreleased', []],
-];
-
-const releasedModules = [
-  'peer/core/core.ts',
-  'protocol/codec.ts',
-  'protocol/record.ts',
-  'protocol/timing.ts',
-  'protocol/values/cbor.ts',
-];
+const releasedModules = ['peer/core/core.ts', 'protocol/codec.ts', 'protocol/record.ts', 'protocol/values/cbor.ts'];
 
 async function released(release: Release): Promise<Program> {
   const { releasedFolder, whyNotReleased } = await import('../../support/programs/other-programs.ts');
   if (whyNotReleased !== null) throw new Error(whyNotReleased);
   const parts = releasedModules.map((file) => import(pathToFileURL(join(releasedFolder(release), 'src', file)).href));
   const exports = Object.assign({}, ...(await Promise.all(parts)));
-  const hasOldNames = isBefore(release, '366a1b9d');
   // Only a release's own encoder recognizes its placeholders for newer values, and forwards the originals.
-  const renamed = hasOldNames
-    ? { Core: withCurrentNames(exports) }
-    : { openTask: exports.verifyTask, toBytes: exports.encodeCbor };
-  // Older releases bring their own `decodeFrame`.
   return {
-    decodeFrame: frameDecoderOf(exports),
     ...exports,
-    ...renamed,
-    lacks: additions.flatMap(([since, names]) => (since === 'unreleased' || isBefore(release, since) ? names : [])),
+    decodeFrame: frameDecoderOf(exports),
+    openTask: exports.verifyTask,
+    toBytes: exports.encodeCbor,
   };
 }
-
-interface ReleasedCore {
-  leads(task: TaskId, now: Now): boolean;
-  standing?: Core['membershipStatusOf'];
-  view(now: Now): {
-    keepsWork(task: TaskId): boolean;
-    takesCopy?: CoreView['acceptsCheckpoint'];
-    fate?: CoreView['retentionStatus'];
-  };
-}
-
-interface ReleasedExports {
-  readonly Core: new (config: object, ...state: readonly unknown[]) => ReleasedCore;
-  readonly defaultTiming: object;
-}
-
-/** The simulator calls a core by today's names. An older core keeps its own timing, apart from the length of a day. */
-const withCurrentNames = ({ Core: Released, defaultTiming }: ReleasedExports) =>
-  class extends Released {
-    constructor(config: CoreConfig, ...state: readonly unknown[]) {
-      const timing = { ...defaultTiming, budgetDayMs: config.timing.budgetDayMs };
-      super({ ...config, aptitude: config.fitness, timing }, ...state);
-    }
-
-    isLeaderOf(task: TaskId, now: Now): boolean {
-      return this.leads(task, now);
-    }
-
-    /** The oldest release has no member list, and lets every peer in. */
-    membershipStatusOf(peer: PeerId): MembershipStatus {
-      return this.standing?.(peer) ?? 'member';
-    }
-
-    override view(now: Now) {
-      const view = super.view(now);
-      return Object.assign(view, {
-        needsCheckpoints: view.keepsWork,
-        acceptsCheckpoint: view.takesCopy,
-        retentionStatus: view.fate,
-      });
-    }
-  };
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -194,24 +127,14 @@ function taskIn(record: SignedRecord, to: Program): { readonly type: 'task'; rea
  */
 export class SeenValues {
   readonly #known = new Map<string, TaskState>();
-  readonly #losesNewerCauses: boolean;
-
-  /** The first release stores a cause that it does not know as `other`. Beside it, the two count as one value. */
-  constructor(programs: readonly Program[]) {
-    this.#losesNewerCauses = programs.some(({ lacks }) => lacks.includes('newer causes'));
-  }
 
   seen(task: TaskId, register: StoredRegister, program: Program): StoredRegister {
     const { accepted, initial } = register;
     if (accepted === null) return register;
-    const encoded = program.toBytes(accepted.value);
-    const bytes = Buffer.from(this.#losesNewerCauses ? withoutNewerCauses(encoded) : encoded).toString('latin1');
+    const bytes = Buffer.from(program.toBytes(accepted.value)).toString('latin1');
     const key = [task, initial?.generation?.id, bytes].join(' ');
     const value = this.#known.get(key) ?? accepted.value;
     this.#known.set(key, value);
     return { ...register, accepted: { ...accepted, value } };
   }
 }
-
-const withoutNewerCauses = (bytes: Uint8Array): Uint8Array =>
-  encodeCbor(changed(decodeCbor(bytes), (one) => (one.code === 'work-moved' ? { code: 'other' } : one)));

@@ -37,7 +37,7 @@ export class Holiday {
   /** `absent` are the peers that come back only now. */
   pass(absent: readonly string[]): void {
     const present = this.#world.names.filter((name) => this.#world.isUp(name));
-    const merged = this.#world.isMixed ? [] : this.#mergeAll(present);
+    const merged = this.#mergeAll(present);
     this.#world.leap(lengthMs);
     if (this.#random.chance(crashShare)) this.#crash(this.#random.pick(present));
     for (const name of absent)

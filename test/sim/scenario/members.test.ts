@@ -2,10 +2,7 @@
 // @module-tag ci
 
 import { expect, it } from 'vitest';
-import { encodeCbor } from '../../../src/protocol/values/cbor.ts';
-import { Limits } from '../../../src/protocol/values/limits.ts';
 import { whyNotReleased } from '../../support/programs/other-programs.ts';
-import { openedMembers } from '../network/opened.ts';
 import { load, programOf } from '../pc/programs.ts';
 import { run } from '../run.ts';
 import { peerIdOf, World } from '../world.ts';
@@ -20,7 +17,7 @@ const leaked = (world: World, sinceMs: number) =>
 
 const remove = (world: World, on: string, name: string): void => {
   const reply = world.reply(world.command(on, { type: 'remove-member', peer: peerIdOf(name), key }));
-  expect(reply).toEqual({ type: 'member-removed', outdated: [] });
+  expect(reply).toEqual({ type: 'member-removed' });
 };
 
 it('a stolen PC gets nothing from the moment in which it is removed, and the others go on', () => {
@@ -118,25 +115,6 @@ it.skipIf(whyNotReleased !== null)('a PC keeps the first PC, which has invited w
   world.start('ada');
   world.runFor(30_000);
   expect(world.peers('cid')).toEqual(['ada', 'cid']);
-});
-
-it.skipIf(whyNotReleased !== null)('an older version accepts admissions that name a PC with a long name', async () => {
-  await load('479453b2');
-  const program = programOf('479453b2');
-  const world = new World([
-    { name: 'ada', called: '語'.repeat(100) },
-    { name: 'bea', program },
-  ]);
-  world.runFor(5_000);
-  world.reply(world.command('ada', { type: 'admit', peer: peerIdOf('cid'), name: 'cid' }));
-  world.runFor(1_000);
-  const entries = world.sent.flatMap(({ message }) =>
-    message.type === 'members' ? openedMembers(message.members) : [],
-  );
-  const sizes = entries.map(({ body: { met } }) => encodeCbor({ met: met ?? null }).length);
-  expect(Math.max(...sizes)).toBeGreaterThan(120);
-  expect(Math.max(...sizes)).toBeLessThanOrEqual(Limits.unknownFields);
-  expect(world.members('bea')).toBe(world.members('ada'));
 });
 
 it('an invitation brings along no PC that its author met after the mesh had closed', () => {

@@ -32,7 +32,7 @@ export interface Plan {
   readonly mix: 'even' | 'random' | 'some required';
   /** The share of tasks whose priority somebody changes. */
   readonly priorityChanges?: number;
-  /** The share of the rounds with earlier work whose request somebody deletes. An older leader would cancel them. */
+  /** The share of the rounds with earlier work whose request somebody deletes. */
   readonly withdrawals?: number;
   /** If set, all tasks are submitted at this time. */
   readonly backlogAtMs?: number;

@@ -57,7 +57,7 @@ export class Replacement {
     if (dispensable.length === 0) return;
     this.lost = this.#random.pick(dispensable);
     faults.abandon(this.lost);
-    this.#isStolen = !this.#world.isMixed && this.#random.chance(stolenShare) && this.#world.steal(this.lost);
+    this.#isStolen = this.#random.chance(stolenShare) && this.#world.steal(this.lost);
     if (this.#isStolen) this.#prowl(this.lost);
     else if (this.#world.isUp(this.lost)) this.#world.kill(this.lost);
     this.#observer.see({ at: this.#world.nowMs, peer: this.lost, type: 'replaced', by: this.#newcomer });

@@ -3,11 +3,7 @@ import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, r
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { supportedProtocols } from '../../../src/protocol/mesh/hello.ts';
-import { isLongRun } from '../vitest/long-run.ts';
-import { commits, latestRelease, oldestRelease, type Release, releases } from './releases.ts';
-
-/** The releases that run in one mesh with this version. */
-export const mixedReleases: readonly Release[] = isLongRun ? releases : [oldestRelease, latestRelease];
+import { commits, type Release } from './releases.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 /** Below the project, so that the program finds the packages that are installed there. */

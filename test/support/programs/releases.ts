@@ -1,7 +1,6 @@
 /**
- * The versions that people may still run, or have data from. Later versions must open their state folders and work with
- * their peers. They are in order. Seven releases had the version 0.1.0, so those are named by commit. Remove a release
- * only when it is no longer supported.
+ * Every release, in order. This version must open the state folders of all, and share a mesh with the latest. Seven releases
+ * had the version 0.1.0, so those are named by commit.
  */
 export const commits = {
   f9048fa5: 'f9048fa57bdc5bc888439be3fb1c85dd26a82b5f',
@@ -25,7 +24,6 @@ export const commits = {
 } as const;
 export type Release = keyof typeof commits;
 export const releases = Object.keys(commits) as readonly Release[];
-export const oldestRelease = releases[0] as Release;
 export const latestRelease = releases.at(-1) as Release;
 export const isBefore = (release: Release, other: Release): boolean =>
   releases.indexOf(release) < releases.indexOf(other);

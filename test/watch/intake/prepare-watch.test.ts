@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
 import { openForge } from '../../../src/forge/open.ts';
-import { watchSchema } from '../../../src/protocol/watching/watch.ts';
 import { prepareWatch } from '../../../src/watch/intake/prepare-watch.ts';
 import { name, Setup } from '../../forge/github/setup.ts';
 
@@ -42,14 +41,4 @@ test('ignored checks stay until they are replaced, and must fit into the watch',
   expect((await prepareWatch(server, { ...name, ignoredChecks: [] }, watch)).watch.ignored).toBeUndefined();
   const tooMany = prepareWatch(server, { ...name, ignoredChecks: ['é'.repeat(70), 'ü'.repeat(70)] }, watch);
   await expect(tooMany).rejects.toThrow(/--ignore-check need more than 256 bytes together/);
-});
-
-test('options that each fit are too large together only for an older PC', async () => {
-  await using setup = await Setup.start({ labels: ['peer', 'peer:plan'] });
-  const options = { ...name, ignoredChecks: ['a'.repeat(100), 'b'.repeat(100)], reviewBots: ['copilot', 'codex'] };
-  const prepare = (olderPcs: readonly string[]) => prepareWatch(openForge(setup.env()), options, null, olderPcs);
-  expect(watchSchema.parse((await prepare([])).watch).ignored).toHaveLength(2);
-  await expect(prepare(['attic (0.5.0)'])).rejects.toThrow(
-    /too large for the version on attic .*: update issue-mesh there/,
-  );
 });

@@ -140,7 +140,7 @@ export class WatchedWorld implements AsyncDisposable {
     if (command.type === 'submit') this.onStart(command.draft.key);
     if (command.type !== 'prioritize') return this.#mesh.carryOut(command);
     this.prioritized.push(`${this.#mesh.task(command.task)?.task.body.key} ${command.priority}`);
-    return this.hasMajority ? this.#mesh.carryOut(command) : { type: 'priority-unchanged', outdated: [] };
+    return this.hasMajority ? this.#mesh.carryOut(command) : { type: 'priority-unchanged' };
   }
 
   /** By key. */

@@ -1,16 +1,10 @@
 import { expect, test } from 'vitest';
-import { type ConversationWorld, inWorld, type WorldOptions } from '../conversation/world.ts';
+import { type ConversationWorld, inWorld } from '../conversation/world.ts';
 import { anna, mallory } from '../week/forge.ts';
 
 const critic = { login: 'critic[bot]', id: 9, isBot: true };
 const phasesOf = ({ tasks }: ConversationWorld): readonly string[] => tasks.map(({ state }) => state.phase.name);
 const sessionOf = ({ agent }: ConversationWorld): string => agent.turn?.session.text ?? '';
-
-const withOlderPc: WorldOptions = {
-  service: (service) => ({
-    view: () => Object.assign(service.view(), { versions: () => [[service.self, '0.6.0'] as const] }),
-  }),
-};
 
 /** Writes a comment, waits until its agent works, and deletes it. */
 async function sayAndDelete(world: ConversationWorld, text: string): Promise<void> {
@@ -20,18 +14,14 @@ async function sayAndDelete(world: ConversationWorld, text: string): Promise<voi
   await world.pass();
 }
 
-test.each([
-  ['current PCs', {}],
-  ['an older PC', withOlderPc],
-])('a deleted answer becomes a note, and its round goes on, with %s', (_, options) =>
+test('a deleted answer becomes a note, and its round goes on', () =>
   inWorld(async (world) => {
     await world.start();
     await world.endTurn('asks');
     await sayAndDelete(world, '/peer Up.');
     expect(phasesOf(world)).toEqual(['failed', 'assigned']);
     expect(sessionOf(world)).toMatch(/was deleted, and no longer counts.*\n\n> Up\./);
-  }, options),
-);
+  }));
 
 test("a round's only request ends it when deleted, and the next round has the earlier work", () =>
   inWorld(async (world) => {
@@ -44,15 +34,6 @@ test("a round's only request ends it when deleted, and the next round has the ea
     expect(world.agent.turn?.job.saved).not.toBeNull();
     expect(world.ledger.violations).toEqual([]);
   }));
-
-test('an older PC would delete that work, so the round goes on there', () =>
-  inWorld(async (world) => {
-    await world.start();
-    await world.endTurn('quits');
-    await sayAndDelete(world, '/peer Use floats.');
-    expect(phasesOf(world)).toEqual(['failed', 'assigned']);
-    expect(sessionOf(world)).toContain('no longer counts');
-  }, withOlderPc));
 
 test.each([
   ['no other request', 'cancelled', () => {}],

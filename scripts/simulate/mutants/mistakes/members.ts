@@ -33,7 +33,7 @@ export const memberMutants: readonly Mutant[] = [
       },
       {
         file: 'src/peer/core/mesh/members.ts',
-        find: 'if (digest === undefined || digest === this.digest ||',
+        find: 'if (digest === this.digest ||',
         replace: 'if (digest !== null ||',
       },
     ],

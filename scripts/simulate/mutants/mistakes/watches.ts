@@ -28,12 +28,12 @@ export const watchMutants: readonly Mutant[] = [
   },
   {
     id: 'grant-not-recorded',
-    mistake: "Watches: a task does not record the watch's other repositories, so an older peer would take it",
+    mistake: "Watches: a task does not record the watch's other repositories",
     breaks: ['I26'],
     edits: [
       {
         file: 'src/peer/core/requests/submissions.ts',
-        find: '(isWatched ? watch.with : draft.with)',
+        find: 'isWatched ? (watch.with ?? (draft.with && [])) : draft.with',
         replace: 'draft.with',
       },
     ],

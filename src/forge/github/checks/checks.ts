@@ -1,6 +1,5 @@
 import { z } from 'zod';
 import { stripControlCharacters } from '../../../base/lines.ts';
-import { type WallMs, wallMs } from '../../../protocol/values/ids.ts';
 import { ForgeError, nullIfInaccessible } from '../../errors.ts';
 import { isReviewCheck } from '../../review-bots.ts';
 import type { CheckAddress, CommitChecks, FailureDetails, PullCheck } from '../../reviews.ts';
@@ -16,7 +15,7 @@ import {
   workflowRunSchema,
 } from '../schemas.ts';
 import { FailedJobs } from './jobs.ts';
-import { hasRunPassed, isAuxiliaryRun, keepNewestRuns, listPassedOverRuns, toRunCheck } from './workflow-runs.ts';
+import { hasRunPassed, isAuxiliaryRun, keepNewestRuns, toRunCheck } from './workflow-runs.ts';
 
 /** GitHub answers 403 if a person or another poller has already asked for the rerun. It gives that refusal no code. */
 function ignoreRunningRerun(error: unknown): void {
@@ -118,15 +117,6 @@ const withOutage = (check: PullCheck, outage: PullCheck['outage']): PullCheck =>
     ? { ...check, state: 'stopped', obstacle: 'outage', outage, hasNoResult: true }
     : check;
 
-function findExcusedSince(checks: readonly PullCheck[], workflowRuns: readonly WorkflowRun[]): WallMs | undefined {
-  const auxiliary = checks.filter(({ isAuxiliary, state }) => isAuxiliary && state !== 'passed');
-  // A job in the queue has no time of its own.
-  const timeOf = ({ heardAt, workflowId }: PullCheck) =>
-    heardAt ?? workflowRuns.find(({ workflow_id }) => workflow_id === workflowId)?.updated_at ?? [];
-  const times = [...auxiliary.flatMap(timeOf), ...listPassedOverRuns(workflowRuns).map(({ updated_at }) => updated_at)];
-  return times.length === 0 ? undefined : wallMs(Math.min(...times));
-}
-
 interface CheckList extends CommitChecks {
   /** Whether all that the token can read has passed, also the workflow runs that newer ones have replaced. */
   readonly hasAllPassed: boolean;
@@ -165,7 +155,6 @@ export class Checks {
       // An Enterprise Server without Actions answers 404, and so hides no run.
       isComplete: runs !== null && statuses !== null && !absences.isForbidden('actions'),
       hasAllPassed,
-      excusedSince: findExcusedSince(checks, workflowRuns),
     };
   }
 

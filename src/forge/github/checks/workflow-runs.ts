@@ -47,15 +47,6 @@ export function keepNewestRuns(runs: readonly WorkflowRun[]): readonly WorkflowR
   return [...new Map(sorted.map((run) => [seriesOf(run), run])).values()];
 }
 
-/** Lists the runs that have not passed, and in whose place `keepNewestRuns` keeps an older or a skipped run. */
-export function listPassedOverRuns(runs: readonly WorkflowRun[]): readonly WorkflowRun[] {
-  const keptRuns = new Map(keepNewestRuns(runs).map((run) => [seriesOf(run), run]));
-  return runs.filter((run) => {
-    const kept = keptRuns.get(seriesOf(run)) ?? run;
-    return !hasRunPassed(run) && (run.id > kept.id || kept.conclusion === 'skipped');
-  });
-}
-
 type Outcome = Pick<PullCheck, 'state' | 'obstacle' | 'hasNoResult'>;
 
 /** Returns what a run adds to its jobs, or null if they tell it all. A run has no log, so it is never `failed`. */

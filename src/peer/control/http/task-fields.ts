@@ -67,7 +67,7 @@ export const taskFieldDescriptions: Readonly<Record<string, string>> = {
   'result.details.omissions':
     'What the commit lacks, by kind. Like the lists of test files, tests and lint settings, each has the first `names` and the `count` of all.',
   'result.details.settings':
-    'Set if the settings of the `pc` that ran the checks may explain the result: the test commands of other PCs that are `awaited`, `borrowed` or `replaced`, the files that only another PC lends (`unlent`), or the `olderPc` whose version has kept the work from moving.',
+    'Set if the settings of the `pc` that ran the checks may explain the result: the test commands of other PCs that are `awaited`, `borrowed` or `replaced`, or the files that only another PC lends (`unlent`).',
   'result.details.largeFolders': 'The new folders of more than 100 files. They block nothing.',
   'result.details.registryFiles':
     'The files in which the change names a package registry of the PC that made it. They block nothing.',

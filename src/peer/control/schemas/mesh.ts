@@ -52,8 +52,6 @@ export const removalRequestSchema = z.strictObject({ name: z.string().nullable()
 export const removalResultSchema = z.object({
   /** Name of the removed PC. Null if only the mesh key was rotated. */
   removed: z.string().nullable(),
-  /** Names of PCs whose release is too old to receive the new mesh key. They are locked out until they are updated. */
-  outdated: z.array(z.string()),
   /** Names of the PCs that have not received the change. Absent if there are none. */
   unreached: z.array(z.string()).exactOptional(),
   /**

@@ -24,7 +24,7 @@ export const spendJsonSchema = z.object({
   dailyBudgetUsd: costUsdSchema,
   /** The lowest setting on any PC. */
   meshDailyBudgetUsd: costUsdSchema,
-  /** The PC that has this setting, and the PCs whose older version obeys only its own setting. */
+  /** The PC that has this setting. `ignoredBy` is always empty. */
   meshBudget: z.object({ setBy: peerIdSchema, ignoredBy: z.array(peerIdSchema).readonly() }).exactOptional(),
 });
 export type SpendJson = z.infer<typeof spendJsonSchema>;
@@ -193,11 +193,8 @@ export const submitReplySchema = z.discriminatedUnion('type', [
 ]);
 export type SubmitReplyJson = z.infer<typeof submitReplySchema>;
 
-/**
- * Identifies the task that a request acted on, so that a user notices a mistyped number. Peers on older versions omit
- * the title.
- */
-const taskReferenceFields = { task: taskIdSchema, title: z.string().optional() };
+/** Identifies the task that a request acted on, so that a user notices a mistyped number. */
+const taskReferenceFields = { task: taskIdSchema, title: z.string() };
 
 export const cancelReplySchema = z.object({
   /**
@@ -269,5 +266,4 @@ export const diffReplySchema = z.object({
 });
 
 export const pageLinkRequestSchema = z.strictObject({ write: z.boolean().default(false) });
-/** An older peer omits `write`, and its links only read. */
-export const pageLinkSchema = z.object({ url: z.url(), write: z.boolean().default(false) });
+export const pageLinkSchema = z.object({ url: z.url(), write: z.boolean() });

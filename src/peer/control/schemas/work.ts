@@ -43,11 +43,11 @@ export const lineageSchema = z.object({
 });
 export type LineageJson = z.infer<typeof lineageSchema>;
 
-/** `work` is null if nothing was saved or the saved work has been deleted. Older peers send no `lineage`. */
+/** `work` is null if nothing was saved or the saved work has been deleted. */
 export const workJsonSchema = z.object({
   repository: knownRepositorySchema,
   work: workSchema.nullable(),
-  lineage: lineageSchema.optional(),
+  lineage: lineageSchema,
 });
 export type WorkJson = z.infer<typeof workJsonSchema>;
 

@@ -45,7 +45,7 @@ export function doneResultJson(view: TaskView, result: TaskResult): ResultJson {
 }
 
 /**
- * Gives the result of a PC with 0.10.0 the wait that this version would have published. That release names a borrowed
+ * Gives a stored result of 0.10.0 the wait that this version would have published. That release names a borrowed
  * command without a result only in the details. If this PC has missed them, the result stays unverified, as on that PC.
  */
 function withOlderWait(json: ResultJson): ResultJson {

@@ -30,7 +30,7 @@ const maxOpenBytes = Limits.claim / 2;
 
 /**
  * Carries typed requests through claims to the PCs that are out of reach (C10). Every PC writes what it misses in the
- * claim, so a crash, or an older PC that drops the field, needs no handling of its own.
+ * claim, so a crash needs no handling of its own.
  */
 export class ClaimedRequests {
   readonly #deps: ClaimedRequestsDeps;

@@ -137,7 +137,7 @@ export class Auctions {
     return { decision, answers };
   }
 
-  /** W6: an older PC also bids for a task that is reserved for an author. */
+  /** W6 and W7: only the PC for which a task is reserved may win it. */
   #withoutOtherBids(
     answers: ReadonlyMap<PeerId, BidAnswer>,
     state: TaskState,

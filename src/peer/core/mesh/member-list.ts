@@ -22,8 +22,7 @@ import { Limits } from '../../../protocol/values/limits.ts';
 export interface MemberList {
   readonly key: MeshKey;
   /**
-   * All admissions and removals. The entries that are in effect come last, because older releases keep only the last
-   * entry per peer.
+   * All admissions and removals. The entries that are in effect come last.
    */
   readonly entries: readonly MemberListEntry[];
   /** The entry that is in effect for each peer: an admission or a removal. */

@@ -35,13 +35,13 @@ export interface StoredTaskState extends TaskAnnotations {
   readonly story: readonly TaskHistoryEvent[];
   /** Each peer's bid or decline from the last call for bids. */
   readonly answers: readonly RankedAnswer[];
-  /** How a user resolved the ended task. Older releases ignore this field, so a downgrade is safe. */
+  /** How a user resolved the ended task. */
   readonly resolution?: Resolution | undefined;
-  /** The last report of the running attempt, with its cost. Older releases ignore this field too. */
+  /** The last report of the running attempt, with its cost. */
   readonly progress?: Progress | undefined;
 }
 
-/** What only this peer records about a task. Older releases ignore these fields. */
+/** What only this peer records about a task. */
 export interface TaskAnnotations {
   readonly salvaged?: SalvagedWork | undefined;
   /** Set while this peer must still write the task's end into its claim. */
@@ -74,7 +74,7 @@ export interface StoredPeer {
   readonly version?: string | undefined;
   /** When the peer was last seen, accurate to one day. */
   readonly heardAt?: WallMs | undefined;
-  /** Whether the peer's software can store notes (users' messages to a task). Missing in records before 0.8.0. */
+  /** Only 0.12.0 reads this field, after a rollback. */
   readonly supportsNotes?: boolean | undefined;
   /** Missing in records before 0.11.0. */
   readonly hasSandbox?: boolean | undefined;

@@ -10,7 +10,7 @@ const blankStatus = { checks: null, review: null, isStopped: false } as const;
 
 /**
  * Asks a neighbour how a pull request has ended. The query is the status "open at time 0", which is older than any real
- * status. So an older peer ignores it.
+ * status. So it replaces none.
  */
 export const toEndQuery = (pull: PullRef): PullRequestStatus => ({
   ...pull,

@@ -38,7 +38,7 @@ const packetLossThreshold = 2;
 const minRefusalBackoffMs = 60_000;
 const maxRefusalBackoffMs = 60 * 60_000;
 /**
- * After a refusal, this peer ignores further invalid hellos for this long. An old version redials immediately after
+ * After a refusal, this peer ignores further invalid hellos for this long. A peer may redial immediately after
  * each refusal, so answering every hello would cause an endless loop.
  */
 const refusalCooldownMs = 30_000;

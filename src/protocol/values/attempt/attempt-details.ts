@@ -2,10 +2,7 @@ import { z } from 'zod';
 import { peerIdSchema } from '../ids.ts';
 import { costSchema, modelSchema } from '../schemas.ts';
 
-/**
- * Optional details that a worker reports about an attempt. Keep them small: together with the attempt's `agent` field,
- * they must fit in `Limits.unknownFields` bytes, because older peers do not know these fields.
- */
+/** Optional details that a worker reports about an attempt. New fields must fit in `Limits.unknownFields` bytes. */
 export const attemptDetailsShape = {
   /** The last model that the agent used, if it reported one. */
   model: modelSchema.optional().catch(undefined),

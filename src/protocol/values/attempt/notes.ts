@@ -21,10 +21,7 @@ export const noteSchema = z.object({
 });
 export type Note = Readonly<z.infer<typeof noteSchema>>;
 
-/**
- * Notes as stored in a task's state. An entry may be only a key. The text is stripped for older peers, which treat
- * `notes` as an unknown field and reject it if it is large.
- */
+/** Notes as stored in a task's state. An entry that was stored beside the first release may be only a key. */
 export const storedNotesSchema = z.array(z.union([noteSchema, z.object({ key: noteKeySchema })])).max(Limits.notes);
 export const noteKeysSchema = z.array(noteKeySchema).max(Limits.notes);
 

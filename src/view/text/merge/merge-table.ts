@@ -23,7 +23,7 @@ export interface MergeRow<Reason = MergeReason> {
   readonly kind: 'wait' | 'warning' | 'blocker' | 'approval';
   /** Who must act. */
   readonly actor: 'you' | 'CI' | 'the mesh' | 'the bot' | 'another PC';
-  /** The released value of the field `merge`, which older PCs read too. `consent` also leaves the merge queue. */
+  /** The released value of the field `merge`, which programs and 0.12.0 read. `consent` also leaves the merge queue. */
   readonly wire: MergeWait;
   /** For a badge or a heading. */
   readonly label: string;
@@ -75,14 +75,14 @@ const namesOf = (checks: readonly NamedCheck[]): readonly string[] => [...new Se
 const needsResult = ({ checks }: { readonly checks: readonly NamedCheck[] }): string =>
   `a result from ${namesOf(checks).join(', ')}`;
 
-/** The released `waitsFor` is for older PCs and programs. People read `text`, which also says why. */
+/** The released `waitsFor` is for programs. People read `text`, which also says why. */
 const asksForRecheck = (text: string) => ({
   text,
   needs: () => 'a `/peer merge`, which checks it again first',
   phrase: () => text,
 });
 
-/** An older PC sends only `wire`, which is then read as the first row that has this value. */
+/** A later version's reason is read as the first row with the same `wire`. */
 export const mergeTable: MergeTable = {
   'not-approved': { ...ready, text: 'merge the pull request, or comment `/peer merge` (or run `peer merge`)' },
   'by-hand': {
@@ -143,12 +143,6 @@ export const mergeTable: MergeTable = {
     text: 'closing the pull request has cancelled the approval, so comment `/peer merge` again (or run `peer merge`)',
     needs: () => 'a new `/peer merge`, because it was closed and reopened',
   },
-  /** Only a poller with 0.11.0 gives this reason. */
-  unconfirmed: {
-    ...cancelled,
-    text: 'the test command that the approval waited for has not passed, so read the new result and comment `/peer merge` again (or run `peer merge`)',
-    needs: () => 'a `/peer merge` after the new result of the checks',
-  },
   retargeted: {
     ...cancelled,
     text: 'a change of the base branch has cancelled the approval, so comment `/peer merge` again (or run `peer merge`)',
@@ -165,11 +159,6 @@ export const mergeTable: MergeTable = {
     ...cancelled,
     text: 'the mesh has reported that the approval was cancelled, so comment `/peer merge` again (or run `peer merge`)',
     needs: () => 'a new `/peer merge`, because its approval was cancelled',
-  },
-  'older-rules': {
-    ...cancelled,
-    text: 'a version before 0.3.0 has held the merge because of CI, so comment `/peer merge` again (or run `peer merge`)',
-    needs: () => 'a new `/peer merge`, because an older version of issue-mesh held it for CI',
   },
   'not-only-bot': {
     ...cancelled,

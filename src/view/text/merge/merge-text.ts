@@ -19,7 +19,7 @@ export function describeWait(type: MergeReasonType, needs: string | undefined): 
 export const toLowerLabel = ({ label }: MergeRow): string =>
   label.replace(/^[A-Z](?![A-Z])/, (first) => first.toLowerCase());
 
-/** An older PC sends no reason, and a newer one may send one that this version does not know. */
+/** A newer PC may send a reason that this version does not know. */
 function readReason({ mergeReason, merge, waitsFor, checks }: PullJson): MergeReasonType | null {
   const known = mergeReasonTypes.find((type) => type === mergeReason);
   if (known !== undefined) return known;

@@ -23,7 +23,7 @@ export function bidText({ parts, decline }: BidJson, requires: readonly string[]
   if (decline !== null) return `declined: ${causeText(decline.why, decline, formatLocalTime)}`;
   const { fit, specialty = 0, freeSlots = 0, idleCores, warm } = parts;
   const [slotCount, coreCount] = [freeSlotsOf(freeSlots), coresOf(idleCores ?? 0)];
-  // An older PC sends no `idleCores`, and the share of its slots in place of their number.
+  // A stored bid of an earlier version has no `idleCores`, and the share of its slots in place of their number.
   const room = [
     `${pluralize(slotCount, 'free slot')}${slotCount === maxFreeSlots ? ' or more' : ''}`,
     coreCount === 0 ? 'no idle core' : `about ${pluralize(coreCount, 'idle core')}`,

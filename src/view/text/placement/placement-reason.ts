@@ -62,7 +62,7 @@ function explainWinningBid(
   if (competingBid.score === 0)
     return `${competitorName} has handed this work over, or cannot continue its conversation`;
   const leadIn = (part: string): number => (winningBid.parts[part] ?? 0) - (competingBid.parts[part] ?? 0);
-  // An older version sends only some of the parts, and adds them up in its own way.
+  // A stored bid of an earlier version has only some of the parts, and another sum.
   const decisive = ScoreCriteria.find(
     ({ part }) => part in winningBid.parts && part in competingBid.parts && leadIn(part) !== 0,
   );

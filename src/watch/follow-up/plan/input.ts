@@ -2,7 +2,7 @@
 import type { PastHolds } from '../../../forge/pulls/hold.ts';
 import type { MergeRefusal } from '../../../forge/pulls/merge-refusal.ts';
 import type { MergeRules, QueueState, ThreadStatus } from '../../../forge/reviews.ts';
-import { isSameMarker, type PostedMarker, type PullMarker } from '../../../forge/text/pull-marker.ts';
+import { isSameMarker, type PullMarker } from '../../../forge/text/pull-marker.ts';
 import type { Comment } from '../../../forge/tracker.ts';
 import { type CommitId, type TaskId, type WallMs, wallMs } from '../../../protocol/values/ids.ts';
 import { chooseNextAnswer, type NextAnswer, type Tester } from '../../../view/concerns/answers.ts';
@@ -16,7 +16,7 @@ import type { Clearance } from './merge-line/arrange.ts';
 
 /** A comment that the mesh has posted with `commentOnce`. */
 export interface Notice extends Pick<Comment, 'id' | 'at'> {
-  readonly marker: PostedMarker;
+  readonly marker: PullMarker;
 }
 
 /** The state of an open pull request on the forge and in the mesh, at one poll. */
@@ -52,8 +52,6 @@ export interface PullSnapshot extends DesiredPullState {
   readonly hasUnreadClaims?: boolean;
   /** Set if a person has started `peer run` for the pull request. */
   readonly isAskedNow?: true;
-  /** When this PC was updated from a version before 0.3.0. */
-  readonly updatedAt?: number | undefined;
   /** See `LocalPc`. */
   readonly replyRulesSince?: number;
   /** False if only a person may merge this pull request. */

@@ -1,7 +1,7 @@
 import { nullIfNotFound } from '../../../forge/errors.ts';
 import type { TaskKey, WallMs } from '../../../protocol/values/ids.ts';
 import type { Priority } from '../../../protocol/values/names.ts';
-import { formatTaskKey, issueKey } from '../../../protocol/values/task-key.ts';
+import { issueKey } from '../../../protocol/values/task-key.ts';
 import type { Mesh } from '../../mesh/mesh.ts';
 import { listIssuesWithOpenTask, lookupOf } from '../../mesh/mesh-tasks.ts';
 import { findTaskToPrioritize } from '../../tasks/priority.ts';
@@ -45,7 +45,5 @@ export class PriorityLabelChanges {
 async function prioritize(mesh: Mesh, key: TaskKey, priority: Priority, labelledAt: WallMs): Promise<boolean> {
   const task = findTaskToPrioritize(lookupOf(mesh), key, priority, labelledAt);
   const result = task && (await mesh.send({ type: 'prioritize', task, priority }));
-  if (result?.type !== 'priority-unchanged') return true;
-  if (result.reason !== null) mesh.warn(`${formatTaskKey(key)} keeps its priority: ${result.reason}`);
-  return result.reason !== null;
+  return result?.type !== 'priority-unchanged';
 }

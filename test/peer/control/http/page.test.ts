@@ -26,14 +26,10 @@ it.each<PageAccess>(['read', 'write'])('a key to %s ends after 90 days or with t
   expect(new PageAuthenticator('another token').accessOf(key, 1)).toBeNull();
 });
 
-it('the sign-ins of older releases last, but not for ever', () => {
-  const sign = (purpose: string) => createHmac('sha256', token).update(`${purpose}\n`).digest('base64url');
+it('a key that an earlier release has issued stays valid', () => {
   const atMs = Date.parse('2026-12-26');
-  const keys = [sign('issue-mesh page'), `${atMs}.${sign(`issue-mesh write ${atMs}`)}`];
-  const after = (days: number) =>
-    keys.map((key) => new PageAuthenticator(token).accessOf(key, atMs + days * 86_400_000));
-  expect(after(89)).toEqual(['read', 'write']);
-  expect(after(100)).toEqual([null, null]);
+  const key = `${atMs}.${createHmac('sha256', token).update(`issue-mesh write ${atMs}\n`).digest('base64url')}`;
+  expect(new PageAuthenticator(token).accessOf(key, atMs + 1)).toBe('write');
 });
 
 describe('over HTTP', () => {
@@ -55,8 +51,8 @@ describe('over HTTP', () => {
   });
   afterEach(() => served[Symbol.asyncDispose]());
 
-  const redeem = (code: string, origin = served.url, more = '&cookie=no'): Promise<Response> =>
-    served.ask('/sign-in', { method: 'POST', headers: { authorization: '', origin }, body: `code=${code}${more}` });
+  const redeem = (code: string, origin = served.url): Promise<Response> =>
+    served.ask('/sign-in', { method: 'POST', headers: { authorization: '', origin }, body: `code=${code}` });
 
   /** The headers that the page sends afterwards. */
   async function signIn(access: PageAccess, origin = served.url) {
@@ -80,22 +76,6 @@ describe('over HTTP', () => {
   it('a read-only sign-in cannot act, by any route', async () => {
     expect(await reachableWith(await signIn('read'))).toEqual(reading);
     expect(service.commands).toEqual([]);
-  });
-
-  it('a program that signs in as with older releases gets a cookie, which only reads', async () => {
-    const { headers } = await redeem(served.signInCode('write'), pageUrl.origin, '');
-    expect(headers.get('set-cookie')).toMatch(/; HttpOnly; Secure; SameSite=Strict$/);
-    const [cookie = ''] = headers.get('set-cookie')?.split(';') ?? [];
-    expect(await reachableWith({ cookie, origin: served.url, authorization: '' })).toEqual(reading);
-    // An open page of an older release reloads on this status.
-    expect((await served.ask('/page/events', { headers: { cookie, authorization: '' } })).status).toBe(401);
-  });
-
-  it('a browser that has a key loses the cookie of an older release', async () => {
-    const { headers } = await served.ask('/api/peers', {
-      headers: { ...(await signIn('read')), cookie: 'issue-mesh=a' },
-    });
-    expect(headers.get('set-cookie')).toMatch(/^issue-mesh=; Max-Age=0; Path=\//);
   });
 
   it('nginx is told not to buffer the events', async () => {

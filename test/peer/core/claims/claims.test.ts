@@ -428,7 +428,7 @@ it('a PC without a task’s model does not overtake the PC that has it when a cl
     { name: 'desktop', agents: [claude] },
     { name: 'server', agents: [codex] },
   ] as const;
-  const home = new Household(pcs.map((pc) => ({ ...pc, advertisedVersion: '0.9.0' })));
+  const home = new Household(pcs);
   home.submit('desktop', 7, 'opus');
   home.wait(0.1);
   home.submit('desktop', 8, 'opus');

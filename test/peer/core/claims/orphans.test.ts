@@ -49,7 +49,7 @@ describe('O1: a task whose majority is away', () => {
     const task = home.submit('desktop', 1, 'opus');
     home.shutAllDown();
     home.world.start('laptop', { agents: [{ name: 'codex', vendor: 'openai' }] });
-    if (early.includes('attic')) home.world.start('attic', { advertisedVersion: '0.9.0' });
+    if (early.includes('attic')) home.world.start('attic');
     home.wait(4);
     expect([new Set(home.takeovers), home.agents]).toEqual([new Set([task]), worker]);
   });
@@ -78,7 +78,7 @@ describe('O1: a task whose majority is away', () => {
     for (const name of ['desktop', 'server', 'cellar']) home.world.kill(name);
     const start = wallMs(home.world.wallMs('laptop') + 5 * minuteMs);
     const workingPeriodAt = () => ({ start, end: wallMs(start + dayMs) });
-    home.world.start('attic', { advertisedVersion: '0.9.0', workingPeriodAt });
+    home.world.start('attic', { workingPeriodAt });
     home.wait(2);
     home.resume('laptop');
     home.wait(5);

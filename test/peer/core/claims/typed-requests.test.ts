@@ -100,18 +100,6 @@ describe('C10: a request on a pull request', () => {
   });
 
   it.each([
-    ['0.8.0', ['laptop']],
-    ['0.9.0', []],
-    ['0.10.0', []],
-  ])('lists a missing PC with version %s as older: %j', (advertisedVersion, olderPcs) => {
-    const home = withoutLaptop();
-    home.world.start('laptop', { advertisedVersion });
-    home.wait(0.1);
-    home.shutDown('laptop');
-    expect(reachAt(home, 'desktop', requestChange(home, 'desktop'))?.olderPcs).toEqual(olderPcs);
-  });
-
-  it.each([
     ['number', Limits.openTasksPerClaim, 'Small'],
     ['size', 4, 'x'.repeat(60_000)],
   ])('causes no further writes beyond the limit on the %s of open tasks', (_, room, prompt) => {

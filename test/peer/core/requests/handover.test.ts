@@ -1,8 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Checkpoint } from '../../../../src/protocol/checkpoint.ts';
-import { verifyTask } from '../../../../src/protocol/record.ts';
+import { repositorySchema } from '../../../../src/protocol/task/repository.ts';
 import { sourceSchema } from '../../../../src/protocol/task/source.ts';
-import { decodeCbor } from '../../../../src/protocol/values/cbor.ts';
 import { type BlobId, wallMs } from '../../../../src/protocol/values/ids.ts';
 import { violations } from '../../../sim/oracles/oracles.ts';
 import { readyToPush, someCommit } from '../../../sim/pc/script.ts';
@@ -37,31 +36,13 @@ describe("a task that begins with a person's work", () => {
     }
   });
 
-  it('has a kind of source that older versions do not know, also if a client sends it', () => {
-    const world = new World([...five, { name: 'client', role: 'client' }], { agent: () => [] });
-    const task = handOver(world);
-    handOver(world, {}, 'client');
-    const source = { type: 'prompt-continued' };
-    expect(world.sent.find(({ message }) => message.type === 'submit')?.message).toMatchObject({ draft: { source } });
-    const signed = world.task('alpha', task)?.task.signed ?? expect.unreachable();
-    expect(decodeCbor(signed.bytes)).toMatchObject({ source });
-    expect(verifyTask(signed, () => true)).toMatchObject({ body: { source: { type: 'prompt', handover } } });
+  it.each(['prompt-handover', 'prompt-continued'])('is still read if it was signed as %s', (type) => {
+    expect(sourceSchema.parse({ type, handover })).toEqual({ type: 'prompt', handover });
   });
 
-  it('on a person’s own pull request has a repository that older versions do not follow up on', () => {
-    const world = new World(five, { agent: () => [] });
-    world.runFor(100);
-    const repository = { type: 'github', owner: 'acme', name: 'tools' } as const;
-    const continues = { branch: 'lexer', pull: { number: 12, url: 'https://x/12' }, adopted: true } as const;
-    const task = submitted(world, world.submit('alpha', { repository, source: { type: 'prompt', continues } }));
-    const { signed, body } = world.task('beta', task)?.task ?? expect.unreachable();
-    const unknownKinds = { repository: { type: 'github-adopted' }, source: { type: 'prompt-continued' } };
-    expect(decodeCbor(signed.bytes)).toMatchObject(unknownKinds);
-    expect(body.repository).toEqual(repository);
-  });
-
-  it('is still read in the form that older versions sign', () => {
-    expect(sourceSchema.parse({ type: 'prompt-handover', handover })).toEqual({ type: 'prompt', handover });
+  it.each(['github-adopted', 'other-forge', 'forge-with'])('is still read with a repository signed as %s', (type) => {
+    const name = { owner: 'acme', name: 'tools' };
+    expect(repositorySchema.parse({ type, ...name })).toEqual({ type: 'github', ...name });
   });
 
   it('waits for an agent that can continue its conversation', () => {

@@ -29,11 +29,9 @@ const taskMadeAt = (ms: number): Task =>
 const first = taskMadeAt(0);
 const second = taskMadeAt(1);
 
-const audience = { downgradeForOldPeers: (state: TaskState) => state, allSupportNotes: () => true };
-
 /** A catalogue with both tasks in the given states. */
 function knowing(states: readonly (readonly [TaskId, TaskState])[]): Catalogue {
-  const catalogue = new Catalogue({ knowledge: [], registers: [], tombstones: [] }, [first, second], audience);
+  const catalogue = new Catalogue({ knowledge: [], registers: [], tombstones: [] }, [first, second]);
   states.forEach(([task, state], index) => {
     const version = { ballot: { number: 1, peer: alpha, incarnation: 1 }, seq: index };
     catalogue.applySummary({ task, version, state, leader: null, stalled: null, answers: [], story: [] }, step());
@@ -53,7 +51,7 @@ describe('the list of waiting tasks', () => {
     const generation = { number: 1, id: 'a'.repeat(16) as GenerationId, electorate: [alpha], forced: false };
     const initial = { ...assigned, generation };
     const registers = [{ task: first.id, register: { initial, promised: null, accepted: null } }];
-    const catalogue = new Catalogue({ knowledge: [], registers, tombstones: [] }, [first, second], audience);
+    const catalogue = new Catalogue({ knowledge: [], registers, tombstones: [] }, [first, second]);
     expect(catalogue.waitingTasks().map(({ task }) => task.id)).toEqual([second.id]);
   });
 });
@@ -111,23 +109,4 @@ describe('a summary', () => {
     expect(catalogue.applySummary(old, step())).toBe(false);
     expect(catalogue.get(first.id)).toMatchObject({ state: { phase: { name: 'assigned' } }, stalled: null, story });
   });
-});
-
-it.each([
-  ["an old peer's later event runs", false, 1_000, null],
-  ["an old peer's earlier event gives way", false, -1_000, first.id],
-  ["a current peer's later event gives way", true, 1_000, first.id],
-])('in the round of a cancelled task, %s', (_, isCurrent, afterMs, winner) => {
-  const trigger = { event: 'comment', by: 'anna', at: wallMs(at + afterMs) } as const;
-  const source = { type: 'issue' as const, number: 7, url: 'u', author: 'anna', labels: [], trigger };
-  const twin = signTask({ ...second.body, source }, () => new Uint8Array(64));
-  const membership = { ...audience, allSupportNotes: () => isCurrent };
-  const catalogue = new Catalogue({ knowledge: [], registers: [], tombstones: [] }, [first, twin], membership);
-  const version = { ballot: { number: 1, peer: alpha, incarnation: 1 }, seq: 0 };
-  const state = cancel(assigned, 'a person asked', null, at);
-  catalogue.applySummary(
-    { task: first.id, version, state, leader: null, stalled: null, answers: [], story: [] },
-    step(),
-  );
-  expect(winnerOver(catalogue, twin)).toBe(winner);
 });

@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { findPeerProblems, formatProblem } from '../../../../src/peer/problems.ts';
 import { wallMs } from '../../../../src/protocol/values/ids.ts';
 import { Limits, maxAcceptedNumber } from '../../../../src/protocol/values/limits.ts';
 import { type Watch, type WatchEntry, watchKeyHashOf, watchKeyOf } from '../../../../src/protocol/watching/watch.ts';
@@ -307,22 +306,4 @@ describe('the poller of a watched repository', () => {
       expect(names).toContain(pollers(world)[0]);
     });
   });
-});
-
-it.each([
-  ['0.5.0', ['Tools'], [expect.stringMatching(/^beta has an older version .* acme\/large: update issue-mesh there$/)]],
-  ['0.6.0', ['Large', 'Tools'], []],
-])('a PC with %s that comes later gets the watches %j', (advertisedVersion, received, problems) => {
-  const world = new World([
-    { name: 'alpha', advertisedVersion: '0.8.0' },
-    { name: 'beta', advertisedVersion, later: true },
-  ]);
-  watch(world, 'alpha', watchOf('Tools'));
-  watch(world, 'alpha', { ...watchOf('Large'), base: 'b'.repeat(200), ignored: ['c'.repeat(200)] });
-  world.start('beta');
-  world.runFor(120_000);
-  expect(Object.keys(labels(world, 'beta'))).toEqual(received);
-  const alpha = { self: peerIdOf('alpha'), mesh: 'home', view: () => world.view('alpha') ?? expect.unreachable() };
-  const found = findPeerProblems(alpha, { isRefused: false, obstacles: [], throttledPeers: [] });
-  expect(found.map(formatProblem)).toEqual(problems);
 });

@@ -18,7 +18,7 @@ const status500 = { ...overloaded, mayBeTaskFault: true } as const;
 
 /** Alpha has Claude, unless `changes` says otherwise. Agents work until a test reports for them. */
 function start(changes: Partial<PeerSpec> = {}, ...others: readonly PeerSpec[]) {
-  const world = new World([{ name: 'alpha', agents: [claude], advertisedVersion: '0.9.0', ...changes }, ...others], {
+  const world = new World([{ name: 'alpha', agents: [claude], ...changes }, ...others], {
     agent: endlessAgent,
   });
   world.runFor(100);
@@ -262,7 +262,7 @@ describe('a task for Opus beside an idle PC with Codex', () => {
     const world = new World(
       [
         { name: 'beta', agents: [codex] },
-        { name: 'alpha', agents: [claude], advertisedVersion: '0.9.0' },
+        { name: 'alpha', agents: [claude] },
       ],
       { agent: endlessAgent },
     );
@@ -326,9 +326,8 @@ it('advertises the last reading of a subscription until its reset, and bids what
 describe('the lowest budget of the mesh', () => {
   function spent() {
     const scene = start(
-      { agents: [{ name: 'key' }], meshDailyUsd: 50, advertisedVersion: '0.9.0' },
-      { name: 'beta', capacity: 0, meshDailyUsd: 1, advertisedVersion: '0.9.0' },
-      { name: 'attic', capacity: 0, advertisedVersion: '0.8.0' },
+      { agents: [{ name: 'key' }], meshDailyUsd: 50 },
+      { name: 'beta', capacity: 0, meshDailyUsd: 1 },
     );
     scene.world.command('alpha', { type: 'spend', usd: 2 });
     scene.world.runFor(minute);
@@ -342,8 +341,7 @@ describe('the lowest budget of the mesh', () => {
     world.start('alpha');
     world.runFor(5_000);
     expect(causes(submit())).toContain('mesh-budget');
-    const { setBy, ignoredBy = [] } = world.spend('alpha').meshBudget ?? {};
-    expect([setBy ?? [], ignoredBy].flat().map((peer) => world.nameOf(peer))).toEqual(['beta', 'attic']);
+    expect(world.nameOf(world.spend('alpha').meshBudget?.setBy ?? expect.unreachable())).toBe('beta');
     expect(advert()?.spentToday?.meshBudgetUsd).toBe(50);
   });
 

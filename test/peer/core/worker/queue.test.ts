@@ -7,10 +7,8 @@ import type { Draft } from '../../../../src/protocol/task/draft.ts';
 import type { TaskId } from '../../../../src/protocol/values/ids.ts';
 import type { Priority } from '../../../../src/protocol/values/names.ts';
 import type { PeerSpec } from '../../../sim/observers/records.ts';
-import { load, programOf } from '../../../sim/pc/programs.ts';
 import { readyToPush } from '../../../sim/pc/script.ts';
-import { peerIdOf, World } from '../../../sim/world.ts';
-import { whyNotReleased } from '../../../support/programs/other-programs.ts';
+import { World } from '../../../sim/world.ts';
 import { five, outcomes, stateAt, submitted, untilPhase } from '../support.ts';
 
 const minuteMs = 60_000;
@@ -147,27 +145,11 @@ describe("a waiting task's priority", () => {
     const backlog = new Backlog(five.slice(0, 3));
     const task = backlog.add('first');
     for (const name of ['beta', 'gamma']) backlog.world.kill(name);
-    expect(backlog.prioritize(task, 'high')).toEqual({ type: 'priority-unchanged', outdated: [] });
+    expect(backlog.prioritize(task, 'high')).toEqual({ type: 'priority-unchanged' });
     backlog.world.runFor(10_000);
     backlog.world.start('beta');
     backlog.world.runFor(10_000);
     const view = backlog.world.task('alpha', task);
     expect(view && priorityOf(view.task.body, view.state)).toBe('normal');
   });
-
-  it.skipIf(whyNotReleased !== null)(
-    whyNotReleased ?? 'names the older PC that leads the task and cannot change it',
-    async () => {
-      await load('0.3.0');
-      const older = { name: 'alpha', capacity: 0, program: programOf('0.3.0') };
-      const world = new World([older, { name: 'beta' }, { name: 'gamma', capacity: 0 }], { agent: () => [] });
-      world.runFor(100);
-      const task = submitted(world, world.submit('alpha'));
-      world.runFor(2_000);
-      expect(world.reply(world.command('beta', { type: 'prioritize', task, priority: 'high' }))).toEqual({
-        type: 'priority-unchanged',
-        outdated: [peerIdOf('alpha')],
-      });
-    },
-  );
 });

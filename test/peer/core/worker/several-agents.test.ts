@@ -1,9 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { AgentReport } from '../../../../src/protocol/agent.ts';
 import { checkpointSchema } from '../../../../src/protocol/checkpoint.ts';
-import { encodeCbor } from '../../../../src/protocol/values/cbor.ts';
 import { type TaskId, type WallMs, wallMs } from '../../../../src/protocol/values/ids.ts';
-import { Limits } from '../../../../src/protocol/values/limits.ts';
 import type { PeerSpec } from '../../../sim/observers/records.ts';
 import { violations } from '../../../sim/oracles/oracles.ts';
 import { endlessAgent, someCommit } from '../../../sim/pc/script.ts';
@@ -116,12 +114,6 @@ describe('a PC with two agents', () => {
     world.until('the plan is back', () => world.running('beta').length === 1, 2 * minute);
     expect(used(world)).toEqual(['plan', 'key', 'plan']);
     expect(world.started.map(({ job }) => job.spendableUsd)).toEqual([2, 2, 2]);
-  });
-
-  it('keeps its advert readable for released programs, which accept few unknown bytes', () => {
-    const names = ['claude-code', 'anthropic', 'command', 'codex'];
-    const all = names.map((name) => ({ name, until: 1_800_000_000_000 }));
-    expect(encodeCbor({ agents: all }).length).toBeLessThan(Limits.unknownFields * 0.6);
   });
 });
 

@@ -15,7 +15,6 @@ import { Wire } from '../../../sim/forge/wire.ts';
 import { Workers } from '../../../sim/forge/workers.ts';
 import type { PeerSpec } from '../../../sim/observers/records.ts';
 import { violations } from '../../../sim/oracles/oracles.ts';
-import { load, programOf } from '../../../sim/pc/programs.ts';
 import { draftOf } from '../../../sim/pc/script.ts';
 import { EventQueue } from '../../../sim/queue.ts';
 import { Random } from '../../../sim/random.ts';
@@ -23,7 +22,6 @@ import type { Lack } from '../../../sim/result.ts';
 import { run } from '../../../sim/run.ts';
 import { traitsOf } from '../../../sim/scenario/profile.ts';
 import { peerIdOf, World } from '../../../sim/world.ts';
-import { whyNotReleased } from '../../../support/programs/other-programs.ts';
 import { declinesAt, stateAt, submitted } from '../support.ts';
 
 const minuteMs = 60_000;
@@ -213,11 +211,6 @@ describe('work that its PC cannot judge', () => {
     }
     expect(mesh.finish(task)).toMatchObject({ path: 'studio tower', verified: true });
     expect(mesh.world.peerView('tower', 'tower')?.advert.unavailable?.why.code).toBe('agent-fails');
-  });
-
-  it.skipIf(whyNotReleased !== null)(whyNotReleased ?? 'does not move to a PC with an older version', async () => {
-    await load('0.3.0');
-    expect(new Mesh([studio, { ...tower, program: programOf('0.3.0') }]).finish().path).toBe('studio');
   });
 
   it('goes to at most two other PCs, and a check that fails everywhere moves nothing for a day', () => {
@@ -411,30 +404,22 @@ it('two unfit PCs beside three good ones verify every task, and no agent runs tw
 });
 
 describe('PCs with different test commands', () => {
-  const current = { advertisedVersion: '0.10.0' };
-  const borrower: TestPc = { name: 'studio', commandRole: 'borrower', lacks: 'job', ...current };
-  const author: TestPc = { name: 'desktop', commandRole: 'author', ...current };
+  const borrower: TestPc = { name: 'studio', commandRole: 'borrower', lacks: 'job' };
+  const author: TestPc = { name: 'desktop', commandRole: 'author' };
 
   it('neither clear nor blame each other, so the saved verdict is published', () => {
     const mesh = new Mesh([
       { name: 'studio', lacks: 'job' },
-      { name: 'desktop', lacks: 'all but its command', ...current },
+      { name: 'desktop', lacks: 'all but its command' },
     ]);
     expect(mesh.finish()).toEqual({ path: 'studio desktop', verified: true, testCounts: [0, 20] });
     expect([mesh.unfit(), violations(mesh.world)]).toEqual([[], []]);
   });
 
   it('move work whose borrowed command cannot run to the author of that command, past a better bid', () => {
-    const mesh = new Mesh([borrower, { ...tower, ...current }, author]);
+    const mesh = new Mesh([borrower, tower, author]);
     expect(mesh.finish()).toMatchObject({ path: 'studio desktop', verified: true });
     expect([mesh.unfit(), violations(mesh.world)]).toEqual([[], []]);
-  });
-
-  it('keep such work away from an older version, which would verify it without the command, even if that PC is off', () => {
-    const mesh = new Mesh([borrower, author, { ...tower, advertisedVersion: '0.9.0' }]);
-    mesh.world.kill('tower');
-    mesh.world.runFor(minuteMs);
-    expect(mesh.finish()).toMatchObject({ path: 'studio', verified: false });
   });
 
   it("never take a command that waits for its author for the repository's fault", () => {
@@ -461,7 +446,7 @@ describe('PCs with different test commands', () => {
   };
 
   it('leave a recheck to its author, even while that PC is off, and whatever specialty the work has required', () => {
-    const mesh = new Mesh([borrower, { ...tower, ...current }, author]);
+    const mesh = new Mesh([borrower, tower, author]);
     mesh.world.kill('desktop');
     const task = mesh.submit({ ...only('frontend'), ...reservedRecheck });
     mesh.world.runFor(40 * minuteMs);
@@ -471,7 +456,7 @@ describe('PCs with different test commands', () => {
   });
 
   it("give a person's retest to any PC if its author goes off before it has started", () => {
-    const mesh = new Mesh([borrower, { ...tower, ...current }, author]);
+    const mesh = new Mesh([borrower, tower, author]);
     const reservation = { peer: peerIdOf('desktop'), command: authorCommand.id };
     const continues = { branch: 'a', pull: null, testsFirst: true, onlyTests: true, author: reservation } as const;
     const retest = { source: { type: 'prompt', continues } } as const;
@@ -481,18 +466,12 @@ describe('PCs with different test commands', () => {
   });
 
   it('give such a recheck to any PC once its author is removed', () => {
-    const mesh = new Mesh([borrower, { ...tower, ...current }, author]);
+    const mesh = new Mesh([borrower, tower, author]);
     mesh.world.kill('desktop');
     const task = mesh.submit(reservedRecheck);
     mesh.world.runFor(minuteMs);
     mesh.world.command('studio', { type: 'remove-member', peer: peerIdOf('desktop'), key: new Uint8Array(32).fill(1) });
     expect(mesh.finish(task).path).toMatch(/^studio/);
-  });
-
-  it.skipIf(whyNotReleased !== null)(whyNotReleased ?? 'ignore a better bid of 0.10.0 for such a recheck', async () => {
-    await load('0.10.0');
-    const mesh = new Mesh([borrower, { ...tower, ...current, program: programOf('0.10.0') }, author]);
-    expect(mesh.finish(mesh.submit(reservedRecheck)).path).toBe('desktop');
   });
 });
 

@@ -20,8 +20,6 @@ export interface Abilities {
 
 export interface ClaimFacts {
   readonly members: readonly string[];
-  /** The PCs with release 0.9.0. */
-  readonly olderPcs: readonly string[];
   /** Null if every PC can always do every task. */
   readonly abilities: Abilities | null;
   /** The PC with a test command that no other PC can run. */

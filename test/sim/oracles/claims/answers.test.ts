@@ -38,7 +38,7 @@ it.each([
   const judge = new Judge();
   const hasModel = (peer: string): boolean => pcsWithModel.includes(peer);
   const abilities = { hasModel, ableSince: () => 0, withinHoursSince: () => 0 };
-  judge.watchClaims({ members: ['laptop', 'desktop', 'server'], olderPcs: [], abilities });
+  judge.watchClaims({ members: ['laptop', 'desktop', 'server'], abilities });
   for (const observation of history) judge.see(observation);
   expect(judge.findings.some(({ invariant }) => invariant === 'I34')).toBe(isViolated);
 });

@@ -13,7 +13,7 @@ type ShownTask = ObservationOf<'shows-open-tasks'>['tasks'][number];
 /** Returns `violated`, the exception that the judge has counted, or `holds`. */
 function judge(invariant: string, ...history: readonly Observation[]): string {
   const oracles = new Judge();
-  oracles.watchClaims({ members: ['alpha', 'beta'], olderPcs: [], abilities: null });
+  oracles.watchClaims({ members: ['alpha', 'beta'], abilities: null });
   for (const observation of [recorded(), ...history].sort((a, b) => a.at - b.at)) oracles.see(observation);
   if (oracles.findings.some((finding) => finding.invariant === invariant)) return 'violated';
   return Object.keys(oracles.exceptions).find((name) => name.startsWith(`${invariant} `)) ?? 'holds';

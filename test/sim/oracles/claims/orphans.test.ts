@@ -13,7 +13,7 @@ const minuteMs = 60_000;
 
 function breaks(invariant: string, ...history: readonly Observation[]): boolean {
   const judge = new Judge();
-  judge.watchClaims({ members: ['alpha', 'beta'], olderPcs: [], abilities: null });
+  judge.watchClaims({ members: ['alpha', 'beta'], abilities: null });
   for (const observation of [recorded(), ...history]) judge.see(observation);
   return judge.findings.some((finding) => finding.invariant === invariant);
 }

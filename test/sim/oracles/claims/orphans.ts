@@ -120,10 +120,9 @@ export class NoTaskIsLeft implements Observer {
       const reservedAt = this.#reservedAt.get(requestOf(task.body)) ?? 0;
       if (at - Math.max(since, reservedAt, this.#agents.ableSince(peer, task)) < maxIdleMs) continue;
       const text = `${peer} is idle, and does not start it`;
-      const isOlder = lacksModel && this.#agents.facts.olderPcs.includes(peer);
       const hasLaterRound = task.body.round < (this.#latestRounds.get(task.body.key) ?? 0);
       const isSuperseded = hasLaterRound && stalled?.type === 'unreachable' && stalled.takeover === 'ended-elsewhere';
-      const exception = isSuperseded ? 'later-round' : isOlder ? 'older-release' : null;
+      const exception = isSuperseded ? 'later-round' : null;
       this.#report({ invariant: 'I35', at, task: task.id, text, exception });
       waitingSince.delete(task.id);
     }

@@ -22,8 +22,6 @@ const localRunKeyOf = (peer: string, run: RunId): LocalRunKey => `${peer} ${run}
 export interface OutageFacts {
   /** The tasks that always provoke a server error. */
   readonly badTasks: ReadonlySet<TaskKey>;
-  /** The PCs with release 0.9.0, which takes the outage of one model for the task's fault. */
-  readonly olderPcs: readonly string[];
   /** Whether a task may fail for other reasons than its model. */
   readonly doAgentsFail: boolean;
 }
@@ -57,15 +55,8 @@ export class SurvivedOutages implements Observer {
       ({ number, worker, outcome }) =>
         outcome?.type === 'failed' && this.#refusedRuns.has(`${worker} ${runIdOf(task, number)}`),
     );
-    for (const { number, worker } of lost) {
-      const exception = this.#facts.olderPcs.some((name) => peerIdOf(name) === worker) ? 'older-release' : null;
-      this.#report({
-        invariant: 'I40',
-        at,
-        task,
-        text: `an outage or a limit has failed attempt ${number}`,
-        exception,
-      });
+    for (const { number } of lost) {
+      this.#report({ invariant: 'I40', at, task, text: `an outage or a limit has failed attempt ${number}` });
     }
     if (phase.name === 'failed' && lost.length === 0 && !this.#facts.doAgentsFail)
       this.#report({ invariant: 'I40', at, task, text: `has failed: ${phase.reason}` });
@@ -133,11 +124,8 @@ type FindPcWithModel = (peer: string, task: Task, at: number) => string | undefi
 export class NoNeedlessSubstitute implements Observer {
   readonly #report: Report;
   readonly #findPcWithModel: FindPcWithModel;
-  /** Release 0.9.0 does not wait for a PC that has declined because of a claim. */
-  readonly #olderPcs: readonly string[];
 
-  constructor(report: Report, findPcWithModel: FindPcWithModel, olderPcs: readonly string[] = []) {
-    this.#olderPcs = olderPcs;
+  constructor(report: Report, findPcWithModel: FindPcWithModel) {
     this.#report = report;
     this.#findPcWithModel = findPcWithModel;
   }
@@ -149,8 +137,7 @@ export class NoNeedlessSubstitute implements Observer {
     if (agent === undefined || hasModel(agent, task.body.model)) return;
     const able = this.#findPcWithModel(peer, task, at);
     const text = `runs on ${agent}, although ${able} has ${task.body.model}`;
-    const ofRelease = this.#olderPcs.includes(peer) ? 'older-release' : null;
-    const exception = job.isMoved ? 'moved-for-tests' : ofRelease;
+    const exception = job.isMoved ? 'moved-for-tests' : null;
     if (able !== undefined) this.#report({ invariant: 'I42', at, task: task.id, text, exception });
   }
 }

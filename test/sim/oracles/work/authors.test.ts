@@ -17,7 +17,7 @@ const recheck = signTask(
 /** Whether the history violates I44. `beta` is the author. */
 function isViolated(...history: readonly Observation[]): boolean {
   const judge = new Judge();
-  judge.watchClaims({ members: ['alpha', 'beta'], olderPcs: [], abilities: null, author: 'beta' });
+  judge.watchClaims({ members: ['alpha', 'beta'], abilities: null, author: 'beta' });
   for (const observation of [recorded(), recorded(recheck), ...history]) judge.see(observation);
   return judge.findings.some(({ invariant }) => invariant === 'I44');
 }

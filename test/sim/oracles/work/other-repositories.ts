@@ -4,7 +4,7 @@ import type { Observation, Observer } from '../../observers/observation.ts';
 import type { Report } from '../oracle.ts';
 
 /**
- * I26: a task that the poller submits records the other repositories of the watch, which hides it from older peers. All
+ * I26: a task that the poller submits records the other repositories of the watch. All
  * edits of one watch have the same list in a simulated run.
  */
 export class RecordedGrants implements Observer {

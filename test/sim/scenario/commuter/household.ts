@@ -19,7 +19,7 @@ import { Equipment } from '../nights/equipment.ts';
 import { drawLongQueueLength } from '../pcs.ts';
 import { traitsOf } from '../profile.ts';
 import { maxBackoffMs, Vendors } from '../vendor/vendors.ts';
-import { listOlderPcs, withVersions } from '../versions.ts';
+import { withVersions } from '../versions.ts';
 import { CommuterRepository } from './repository.ts';
 
 const metMs = 5_000;
@@ -27,8 +27,6 @@ const stretchMs = 60_000;
 /** The time limit of I5 for each issue that is left after the week. */
 const issueMs = 10 * 60_000;
 const bugShare = 0.25;
-/** Work does not move to an author while a member advertises a version without shared settings (W5). */
-const advertisedVersion = '0.11.0';
 
 const { calm } = traitsOf;
 const agents: AgentTraits = {
@@ -57,7 +55,7 @@ interface Habits {
   readonly retiredShare: number;
   /** If set, the PCs have unequal agents, budgets and working hours, and the models have troubles for this many days. */
   readonly troubledDays?: number;
-  /** The share of runs in which one PC has a test command that no other PC can run. Older releases get none. */
+  /** The share of runs in which one PC has a test command that no other PC can run. */
   readonly authorShare?: number;
   /** Runs the days. At their end, all PCs are on and at home. */
   live(household: Household): void;
@@ -70,7 +68,7 @@ export function runHousehold(options: RunOptions, habits: Habits): RunResult {
   const root = new Random(seed).fork(profile);
   const random = (purpose: string): Random => root.fork(purpose);
   const equalPcs = drawPcs(options, pcRange, random('pcs'));
-  const hasAuthor = options.beside === undefined && random('has author').chance(authorShare);
+  const hasAuthor = random('has author').chance(authorShare);
   const pcs = hasAuthor ? withAuthor(equalPcs, random('roles')) : equalPcs;
   const author = pcs.find(({ commandRole }) => commandRole === 'author')?.name ?? null;
   const names = pcs.map(({ name }) => name);
@@ -91,7 +89,7 @@ export function runHousehold(options: RunOptions, habits: Habits): RunResult {
   );
   const maintainers = new Maintainers(queue, random('maintainers'), forge, { ...calm.maintainers, comments: 0.35 });
   const longQueueLength = drawLongQueueLength(random('long queues'));
-  const plainSpecs = pcs.map((pc) => ({ ...pc, longQueueLength, ...(hasAuthor && { advertisedVersion }) }));
+  const plainSpecs = pcs.map((pc) => ({ ...pc, longQueueLength }));
   const versionedSpecs = withVersions(plainSpecs, options.beside, random('versions'));
   const times = troubledDays && {
     startsWithinMs: (troubledDays - 0.5) * dayMs,
@@ -117,9 +115,8 @@ export function runHousehold(options: RunOptions, habits: Habits): RunResult {
   const repository = new CommuterRepository(world, random('repository'), followUps, offlinePcs);
   const costs = new ReportedCosts();
   for (const observer of [maintainers, followUps, repository, costs]) observers.add(observer);
-  const olderPcs = listOlderPcs(specs);
-  observers.judge.watchClaims({ members: world.names, olderPcs, abilities: equipment, author });
-  observers.judge.watchOutages({ badTasks: new Set(), olderPcs, doAgentsFail: true });
+  observers.judge.watchClaims({ members: world.names, abilities: equipment, author });
+  observers.judge.watchOutages({ badTasks: new Set(), doAgentsFail: true });
   equipment?.attach(world);
   if (equipment !== null) observers.add(equipment);
   const setOnline = (peer: string, isOnline: boolean): void => {

@@ -139,7 +139,7 @@ export class AgentLimits {
 
   /**
    * Returns the account and its limit, to advertise to other peers. Omits limits learned from other peers, because each
-   * peer advertises and withdraws only its own. Omits the limits of families, because an older peer would stop all work.
+   * peer advertises and withdraws only its own. Omits the limits of families, because an advertised limit stops all work.
    */
   toAdvert(now: WallMs): Advert['account'] {
     if (this.#account === null) return undefined;
@@ -206,7 +206,7 @@ export class AgentLimits {
     return wallMs(Math.min(Math.ceil(until ?? now + this.#timing.quotaRetryMs), now + maxLimitDurationMs));
   }
 
-  /** For example `claude-code 1f3a reserve opus`. Older releases read only the keys without a family. */
+  /** For example `claude-code 1f3a reserve opus`. */
   #keyOf(kind: LimitKind, family: string | null): string {
     const parts = [this.agent.name, this.#account, kind === 'limit' ? null : kind, family];
     return parts.filter((part) => part !== null).join(' ');

@@ -34,7 +34,7 @@ export const areListed = ({ notices }: PlanInput, warnings: readonly KeyedWarnin
  * Returns the mesh's comments from before the last `/peer merge`, which accepts the warnings that they list. Returns an
  * empty list if there is no valid approval by a person.
  */
-export function listAnsweredNotices(input: PlanInput, state: ApprovalState): readonly Notice[] {
+function listAnsweredNotices(input: PlanInput, state: ApprovalState): readonly Notice[] {
   if (state.type !== 'given' || isAutomatic(state.approval)) return [];
   const commandId = findMergeCommand(input)?.id ?? 0;
   return input.notices.filter(({ id }) => id < commandId);

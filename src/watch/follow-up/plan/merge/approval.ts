@@ -12,7 +12,7 @@ import { facts } from '../../facts/table.ts';
 import { isComment, type Post } from '../../open-pull.ts';
 import { listExhaustedThreads, listOpenRequests } from '../../pull-to-task.ts';
 import { buildFollowUpContext, withoutHandledComments } from '../context.ts';
-import type { Notice, PlanInput } from '../input.ts';
+import type { PlanInput } from '../input.ts';
 import { hasReceived, listWriterPosts, wasWithdrawn } from '../posts.ts';
 import { endOf } from '../recheck.ts';
 import { findHeadAt, findPusher, isBareRetryOfRepair, isBefore, isPushListLagging, traceRepairs } from './heads.ts';
@@ -136,7 +136,6 @@ function* judgeApproval(input: PlanInput, approval: Approval): Rule<ApprovalStat
   if (reset && !isBefore(reset, momentOf(approval))) return cancelled(approval, { type: reset.type });
   const state = yield* judgeCommits(input, approval);
   if (state.type !== 'given') return state;
-  if (wasBlockedByOlderVersion(input, approval)) return cancelled(approval, { type: 'older-rules' });
   return wasReportedAsCancelled(input, approval) ? cancelled(approval, { type: 'cancelled-earlier' }) : state;
 }
 
@@ -150,28 +149,10 @@ export function wasReportedAsCancelled({ notices }: PlanInput, { type, id, at }:
   return notices.some(
     ({ marker, at: reportedAt }) =>
       marker.type === 'approval-cancelled' &&
-      (marker.approvalId === id || type === 'implied' || (type === 'label' && reportedAt > at)),
+      (marker.approvalId === id ||
+        type === 'implied' ||
+        ((type === 'label' || marker.approvalId === null) && reportedAt > at)),
   );
-}
-
-/**
- * Whether a version up to 0.2 blocked this approved merge because of CI. Those versions waited for some checks that are
- * now ignored. The caller cancels such an approval, so that updating issue-mesh does not cause a surprise merge.
- */
-function wasBlockedByOlderVersion(input: PlanInput, approval: Approval): boolean {
-  const { pull, notices, trackedPull, updatedAt = 0 } = input;
-  const commandId = findMergeCommand(input)?.id ?? 0;
-  const reportsBlock = ({ id, marker }: Notice): boolean => {
-    if (marker.type === 'overdue-checks') return marker.commit === pull.head && id > commandId;
-    if (marker.type !== 'blocked-by-ci' || (marker.commit ?? pull.head) !== pull.head) return false;
-    return marker.approvalId === approval.id || approval.type === 'implied';
-  };
-  if (notices.some(reportsBlock)) return true;
-  // Versions up to 0.2 could also wait for a check without commenting. So test whether the approval and a check that is
-  // now ignored both existed when such a version last polled. Only those versions sent a status without `reason`.
-  const { merge, reason, at = 0 } = trackedPull.lastStatus ?? {};
-  const polledUntil = Math.max(updatedAt, merge && reason === undefined ? at : 0);
-  return approval.type !== 'label' && approval.at < polledUntil && (pull.excusedSince ?? Infinity) <= polledUntil;
 }
 
 const momentOf = ({ type, id, at }: Approval): TimelineEvent => ({ at, ...(type === 'command' && { sequence: id }) });

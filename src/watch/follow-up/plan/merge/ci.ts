@@ -7,7 +7,7 @@ import { facts } from '../../facts/table.ts';
 import type { OpenPull } from '../../open-pull.ts';
 import type { PlanInput } from '../input.ts';
 import { awaitsRerun } from '../outages.ts';
-import { isAccepted, type KeyedWarning, listAnsweredNotices, withKey } from './acceptance.ts';
+import { isAccepted, type KeyedWarning, withKey } from './acceptance.ts';
 import { type ApprovalState, approvalOf } from './approval.ts';
 import { findLastPushTime, listHeads } from './heads.ts';
 import { isExpected, listAbsentChecks, listEarlierCommits, mayCiStillStart, type OpenCheck } from './missing-checks.ts';
@@ -39,7 +39,7 @@ export function* judgeCi(input: PlanInput, state: ApprovalState): Rule<CiState> 
   const stuck = [...failures.map(({ check }) => check), ...unfinished.filter(({ hasNoResult }) => hasNoResult)];
   const open = [
     ...stuck.map((check) => ({ ...toStuckRun(input, check), isOverdue: !isRequiredRerunAwaited(input, check) })),
-    ...listRunningChecks(input, state, pushedAt),
+    ...listRunningChecks(input, pushedAt),
     ...(yield* listMissingChecks(input, state)),
   ].filter((one) => mergeRules.requiredChecks.has(one.check.name) || !isAccepted(input, state, one));
   const overdue = open.filter(({ isOverdue }) => isOverdue);
@@ -145,15 +145,6 @@ function toStuckRun({ pull }: Pick<PlanInput, 'pull'>, check: PullCheck): OpenCh
   return { ...withKey({ type, checks: [check] }, pull.head, check.name), check, isOverdue: true };
 }
 
-/**
- * Versions up to 0.2 listed overdue checks in a comment, and a later `/peer merge` meant "merge without them". Returns
- * when the last comment that was accepted in this way was posted, or 0.
- */
-const findOldAcceptanceTime = (input: PlanInput, state: ApprovalState, checks: 'running' | 'any'): number =>
-  listAnsweredNotices(input, state).findLast(
-    ({ marker }) => marker.type === 'overdue-checks' && (checks === 'any' || marker.wereRunning),
-  )?.at ?? 0;
-
 /** If a job waits for approval, its workflow run is listed as waiting too. Only the run gets a warning. */
 const waitsWithItsRun = ({ pull, mergeRules }: PlanInput, { name, state, workflowId }: PullCheck): boolean =>
   state === 'waiting' &&
@@ -161,12 +152,11 @@ const waitsWithItsRun = ({ pull, mergeRules }: PlanInput, { name, state, workflo
   pull.checks.some((run) => run.obstacle === 'approval' && run.workflowId === workflowId);
 
 /** Running checks become overdue together, once none of them has reported anything for an hour. */
-function listRunningChecks(input: PlanInput, state: ApprovalState, pushedAt: number): readonly OpenCheck[] {
-  const { pull, mergeRules, now } = input;
-  const acceptedAt = findOldAcceptanceTime(input, state, 'running');
-  const running = pull.checks
-    .filter((check) => isUnfinished(check) && !check.hasNoResult && !waitsWithItsRun(input, check))
-    .filter(({ name, heardAt = pushedAt }) => heardAt >= acceptedAt || mergeRules.requiredChecks.has(name));
+function listRunningChecks(input: PlanInput, pushedAt: number): readonly OpenCheck[] {
+  const { pull, now } = input;
+  const running = pull.checks.filter(
+    (check) => isUnfinished(check) && !check.hasNoResult && !waitsWithItsRun(input, check),
+  );
   const isOverdue = running.every(({ heardAt = pushedAt }) => now - heardAt >= runningCheckTimeoutMs);
   return running.map((check) => ({ ...toStall(pull, check), check, isOverdue }));
 }
@@ -174,9 +164,7 @@ function listRunningChecks(input: PlanInput, state: ApprovalState, pushedAt: num
 /** Lists the expected checks that the head commit does not have yet. */
 function* listMissingChecks(input: PlanInput, state: ApprovalState): Rule<readonly OpenCheck[]> {
   const heads = yield* listHeads(input);
-  const acceptedAt = findOldAcceptanceTime(input, state, 'any');
-  const firstIndex = heads.findLastIndex(({ at }) => at < acceptedAt);
-  const commits = listEarlierCommits(heads.slice(Math.max(firstIndex, 0)));
+  const commits = listEarlierCommits(heads);
   const earlier = commits.length === 0 ? null : yield* facts.firstCheckedOf(commits);
   // GitHub starts no workflow for a pull request with a conflict.
   const workflows = input.pull.isMergeable === false ? null : yield* facts.unstartedWorkflows();

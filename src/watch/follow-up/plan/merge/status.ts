@@ -7,8 +7,7 @@ import type { PlanInput } from '../input.ts';
 import type { MergeDecision } from './decide.ts';
 
 /**
- * The size limit for `reason` and `waitsFor` together. Older versions drop a status if the fields that they do not know
- * exceed `Limits.unknownFields`.
+ * The size limit for `reason` and `waitsFor` together.
  */
 const maxReasonBytes = 100;
 
