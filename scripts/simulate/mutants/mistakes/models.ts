@@ -55,7 +55,7 @@ const mistakes: readonly Mutant[] = [
     breaks: ['I5'],
     edits: [
       inWorker('bidder.ts', '    this.#correctDeclines(step);\n', ''),
-      inWorker('model-waits.ts', 'unavailable !== null && !isTemporary(unavailable.why)', 'false'),
+      inWorker('model-waits.ts', 'unavailable === null || isTemporary(unavailable.why)', 'true'),
     ],
   },
 ];
