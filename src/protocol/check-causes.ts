@@ -42,7 +42,7 @@ export interface CauseRow {
   readonly isGuess?: true;
   /** Set if people can act on it, so that the check's row is not folded away. */
   readonly isShown?: true;
-  /** For a check's row. It is true without the subject. */
+  /** For a check's row and the API's list of reasons. It is true without the subject. */
   readonly brief: string;
   /** Follows "Not verified:". By default, `brief`. */
   problem?(subject: string, pc: string): string;
@@ -63,7 +63,7 @@ const missing = {
   error: (subject: string) => `${subject} is missing`,
 } as const;
 
-const causeTable: Readonly<Record<CheckProblem['code'], CauseRow>> = {
+export const causeTable: Readonly<Record<CheckProblem['code'], CauseRow>> = {
   'blocked-host': {
     ...ofSandbox,
     isShown: true,

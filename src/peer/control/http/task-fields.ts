@@ -2,6 +2,8 @@
  * What the OpenAPI document says about the fields of a task. The texts are not on the schema in `view/task-json.ts`,
  * because every command loads that schema, and only this document needs them.
  */
+import { causeTable } from '../../../protocol/check-causes.ts';
+import { CheckReasons } from '../../../protocol/checks.ts';
 import { mergeReasonTypes, rowOf } from '../../../view/text/merge/merge-table.ts';
 
 /** OpenAPI descriptions are CommonMark. */
@@ -12,6 +14,8 @@ const mergeReasons = mergeReasonTypes.map((type) => {
   const { kind, actor, wire, text } = rowOf(type);
   return `\`${type}\` (${kind}; who must act: ${actor}; \`merge\` is \`${wire}\`): ${text}`;
 });
+
+const checkReasons = CheckReasons.map((code) => `\`${code}\`: ${causeTable[code].brief}`);
 
 /** By the path of the field in the schema `Task`. */
 export const taskFieldDescriptions: Readonly<Record<string, string>> = {
@@ -42,20 +46,10 @@ export const taskFieldDescriptions: Readonly<Record<string, string>> = {
   'result.checks.command': 'The command, or the name of the job.',
   'result.checks.result':
     '`passed`, `failed`, `removed`, `fails-on-base`, `not-comparable`, `no-tests`, `not-run`, `ci-only`, `untouched`, or `waiting` for the PC that has configured the command.',
-  'result.checks.reason': withList('Why the check did not work on this PC, or why some of its steps were skipped.', [
-    '`blocked-host`, `no-route`, `local-service`, `hidden-path`: The sandbox blocks a host, an IP address, a port of this PC or a file that the check needs.',
-    '`missing-program`, `missing-version`, `no-sandbox`: This PC lacks a program, a version or a sandbox that the check needs.',
-    '`missing-variable`: The test command of another PC reads a variable that is not set on this PC.',
-    '`memory-limit`, `process-limit`: The check exceeds a limit of this PC.',
-    '`ci-service`, `ci-variable`, `ci-step`: The check needs a service, a variable or an earlier step that only CI provides.',
-    '`secret`, `sudo`, `expression`, `other-system`: The check needs a secret, root access, a value that only CI knows, or another operating system.',
-    '`action`: The step is an action that the peer does not run.',
-    '`publishes`: The step deploys or publishes something, or its job has the permission `id-token: write`.',
-    '`unreadable`: The step uses syntax that the peer does not know.',
-    '`download`: A download failed.',
-    '`too-slow`: The check takes too long.',
-    '`fails-on-base`: The check also fails without the change.',
-  ]),
+  'result.checks.reason': withList(
+    'Why the check did not work on this PC, or why some of its steps were skipped.',
+    checkReasons,
+  ),
   'result.checks.missingProgram': 'The program that a check which has not run lacks. Only in `details`.',
   'result.checks.tests': 'The number of passing tests, if the output reports it.',
   'result.checks.skipped': 'The number of skipped tests, if any.',
