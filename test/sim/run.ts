@@ -15,6 +15,7 @@ import { Observers } from './observers/observers.ts';
 import type { PeerSpec } from './observers/records.ts';
 import { Survivors } from './observers/survivors.ts';
 import { Trace } from './observers/trace.ts';
+import { programOf } from './pc/programs.ts';
 import { EventQueue } from './queue.ts';
 import { Random } from './random.ts';
 import type { Pc, RunOptions, RunResult, Traffic } from './result.ts';
@@ -28,7 +29,6 @@ import { People, submitMs } from './scenario/people.ts';
 import { type Traits, traitsOf } from './scenario/profile.ts';
 import { Replacement } from './scenario/replacement.ts';
 import { runVendorNight } from './scenario/vendor/run.ts';
-import { otherVersion } from './scenario/versions.ts';
 import { peerIdOf, World } from './world.ts';
 
 const taskCounts = [3, 6, 10, 15] as const;
@@ -210,7 +210,7 @@ class Run {
       ...(forgets && { endedKept: memories.pick([0, 1, 3]) }),
       ...(isCrowded && { openTasks: 2 }),
       longQueueLength: drawLongQueueLength(this.#random.fork('long queues')),
-      ...(beside && versions.chance(0.5) && otherVersion(beside)),
+      ...(beside && versions.chance(0.5) && { program: programOf(beside) }),
       ...(helpers.chance(0.3) && { agents: [{ name: 'script' }, { name: 'other' }] as const }),
     }));
   }

@@ -26,8 +26,6 @@ export interface PeerSpec {
   readonly noGitHub?: () => Cause | null;
   readonly freeDiskBytes?: () => number;
   readonly forgeClockOffsetMs?: () => number;
-  /** The number that it tells the others, whatever its program is. */
-  readonly advertisedVersion?: string;
   /** Its budgets, in USD. */
   readonly dailyUsd?: number;
   readonly meshDailyUsd?: number | undefined;

@@ -1,4 +1,3 @@
-import manifest from '../../../package.json' with { type: 'json' };
 import type { CoreConfig } from '../../../src/peer/core/step/io.ts';
 import type { HostId } from '../../../src/protocol/values/ids.ts';
 import { openedMembers } from '../network/opened.ts';
@@ -7,7 +6,7 @@ import type { Node } from './node.ts';
 
 /** What the live peer reads from its settings. */
 export function configOf(
-  { spec, id, incarnation, mesh }: Node,
+  { spec, id, incarnation, mesh, program }: Node,
   { timing, random, agents, claimRefs }: Pick<DriverParts, 'timing' | 'random' | 'agents' | 'claimRefs'>,
 ): CoreConfig {
   return {
@@ -16,7 +15,7 @@ export function configOf(
     role: spec.role ?? 'peer',
     name: spec.called ?? spec.name,
     host: `host-${spec.name}` as HostId,
-    version: spec.advertisedVersion ?? manifest.version,
+    version: program.version,
     specialties: spec.specialties ?? ['general'],
     capacity: spec.capacity ?? 1,
     executor: {

@@ -391,7 +391,8 @@ export class Driver {
   #noteRemoved(node: Node, task: TaskId, keepsNewest = false): void {
     const { wallMs } = this.now(node);
     const dropsSession = !keepsNewest;
-    this.observe({ at: this.nowMs, peer: node.name, type: 'checkpoints-removed', task, wallMs, dropsSession });
+    const { version } = node.program;
+    this.observe({ at: this.nowMs, peer: node.name, type: 'checkpoints-removed', task, wallMs, dropsSession, version });
   }
 
   #noteEnded(node: Node, run: RunId, how: string): void {

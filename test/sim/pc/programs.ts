@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import manifest from '../../../package.json' with { type: 'json' };
 import { Core } from '../../../src/peer/core/core.ts';
 import type { ReceivedGossip } from '../../../src/peer/core/step/io.ts';
 import type { StoredRegister } from '../../../src/peer/core/step/stored.ts';
@@ -18,6 +19,7 @@ import type { Outgoing } from '../observers/records.ts';
 
 /** A version of the product: its core, and what it reads and writes. */
 export interface Program {
+  readonly version: string;
   readonly Core: typeof Core;
   readonly toBytes: (value: unknown) => Uint8Array;
   readonly decodeFrame: typeof decodeFrame;
@@ -29,6 +31,7 @@ export interface Program {
 }
 
 export const today: Program = {
+  version: manifest.version,
   Core,
   toBytes: encodeCbor,
   decodeFrame,
@@ -63,6 +66,7 @@ async function released(release: Release): Promise<Program> {
   // Only a release's own encoder recognizes its placeholders for newer values, and forwards the originals.
   return {
     ...exports,
+    version: release,
     decodeFrame: frameDecoderOf(exports),
     openTask: exports.verifyTask,
     toBytes: exports.encodeCbor,
@@ -76,6 +80,7 @@ const postponed = 'postponed';
 
 const later: Program = {
   ...today,
+  version: '99.0.0',
   report: (report) => (report.type === 'failed' && !report.final ? { ...report, reason: postponed } : report),
   toBytes: (value) =>
     encodeCbor(

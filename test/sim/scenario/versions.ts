@@ -3,11 +3,6 @@ import { programOf } from '../pc/programs.ts';
 import type { Random } from '../random.ts';
 import type { OtherVersion } from '../result.ts';
 
-export const otherVersion = (beside: OtherVersion): Pick<PeerSpec, 'program' | 'advertisedVersion'> => ({
-  program: programOf(beside),
-  advertisedVersion: beside === 'later' ? '99.0.0' : beside,
-});
-
 /** Gives the other version to about half of the PCs. Of two or more PCs, at least one has each version. */
 export function withVersions<Spec extends PeerSpec>(
   specs: readonly Spec[],
@@ -16,5 +11,5 @@ export function withVersions<Spec extends PeerSpec>(
 ): readonly Spec[] {
   const count = beside === undefined ? 0 : random.whole(1, Math.max(1, specs.length - 1));
   const others = random.shuffled(specs).slice(0, count);
-  return specs.map((spec) => (beside && others.includes(spec) ? { ...spec, ...otherVersion(beside) } : spec));
+  return specs.map((spec) => (beside && others.includes(spec) ? { ...spec, program: programOf(beside) } : spec));
 }
