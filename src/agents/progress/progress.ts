@@ -3,7 +3,7 @@
  * `../driver.ts` performs that step, and `transitions.ts` records what the step has found.
  */
 import { z } from 'zod';
-import { verdictSchema } from '../../project/judge/verdict.ts';
+import { storedVerdictSchema } from '../../project/judge/stored-verdict.ts';
 import { commitIdSchema } from '../../protocol/values/ids.ts';
 import { discrepancySchema } from '../prompt/discrepancies.ts';
 import { noOmissions, omissionsSchema } from '../publish/omissions.ts';
@@ -81,7 +81,7 @@ const answerSchema = z.discriminatedUnion('type', [
 export type Answer = z.infer<typeof answerSchema>;
 
 const checkSchema = z.object({
-  verdict: verdictSchema,
+  verdict: storedVerdictSchema,
   /** The tip of the base branch, and the merge with it that the verdict is about. */
   base: z.object({ branch: z.string(), commit: commitIdSchema }),
   merge: z.enum(['needless', 'clean', 'conflict']),

@@ -416,31 +416,39 @@ it("release 0.10.0's copy of another PC's settings applies after an update, whil
   expect([await isVerified('Be polite'), await isVerified('Be rude')]).toEqual([true, false]);
 });
 
-describe.skipIf(lacksGitea || whyNotReleased !== null)(whyNotReleased ?? onGitea('release 0.11.0'), () => {
-  const gitea = useGitea();
+describe.skipIf(lacksGitea || whyNotReleased !== null)(
+  whyNotReleased ?? onGitea('a release that borrows test commands'),
+  () => {
+    const gitea = useGitea();
 
-  it('has drafts that wait for another PC, and after an update only the one that passes there is merged', async () => {
-    const pcs = ['desktop', 'laptop'].map((name) => ({ name, program: releasedProgram('0.11.0') }));
-    await using scene = await AuthorScene.start(gitea, pcs);
-    const [desktop, laptop] = [scene.mesh.peer('desktop'), scene.mesh.peer('laptop')];
-    await desktop.end('SIGTERM');
-    const [feature, bug] = [await scene.workOn('feature1', 'laptop'), await scene.workOn('bug1', 'laptop')];
-    expect(feature.task.result?.awaitedCommands).toHaveLength(1);
+    it.for(['0.10.0', '0.11.0'] as const)(
+      '%s has drafts that wait for another PC, and after an update only the one that passes there is merged',
+      async (release, { skip }) => {
+        if (release === '0.10.0' && whyNotOlder !== null) skip(whyNotOlder);
+        const pcs = ['desktop', 'laptop'].map((name) => ({ name, program: releasedProgram(release) }));
+        await using scene = await AuthorScene.start(gitea, pcs);
+        const [desktop, laptop] = [scene.mesh.peer('desktop'), scene.mesh.peer('laptop')];
+        await desktop.end('SIGTERM');
+        const [feature, bug] = [await scene.workOn('feature1', 'laptop'), await scene.workOn('bug1', 'laptop')];
 
-    await laptop.update();
-    for (const { task } of [feature, bug])
-      expect((await laptop.task(task.id)).result?.awaitedCommands).toEqual(task.result?.awaitedCommands);
-    await laptop.json(['watch', '--repo', scene.repository.slug]);
-    for (const change of [feature, bug]) {
-      expect(await scene.approve(change)).toContain('waits for');
-      expect(await scene.stateOf(change)).toBe('draft, Not verified: it waits');
-    }
+        await laptop.update();
+        for (const { task } of [feature, bug])
+          expect((await laptop.task(task.id)).result?.awaitedCommands).toEqual(
+            task.result?.awaitedCommands ?? [expect.any(Number)],
+          );
+        await laptop.json(['watch', '--repo', scene.repository.slug]);
+        for (const change of [feature, bug]) {
+          expect(await scene.approve(change)).toContain('waits for');
+          expect(await scene.stateOf(change)).toBe('draft, Not verified: it waits');
+        }
 
-    await desktop.update();
-    await scene.reaches(feature, 'merged, Verified');
-    await scene.reaches(bug, 'draft, Not ready');
-  });
-});
+        await desktop.update();
+        await scene.reaches(feature, 'merged, Verified');
+        await scene.reaches(bug, 'draft, Not ready');
+      },
+    );
+  },
+);
 
 it("release 0.12.0's open objection blocks the merge after an update, until its PC has passed the change", async ({
   skip,
@@ -574,14 +582,13 @@ it("release 479453b2's waiting plan, schedule and sign-in go on after an update"
   const body = new URLSearchParams({ code: /[\w-]+$/.exec(url)?.[0] ?? '' });
   const signIn = await fetch(`${page}/sign-in`, { method: 'POST', body, headers: { origin: page } });
   const { key } = (await signIn.json()) as { key: string };
-  const [cookie = ''] = signIn.headers.get('set-cookie')?.split(';') ?? [];
 
   await alpha.update();
   expect(await alpha.task(planned)).toMatchObject({ status: 'needs-answer', plan: 'Copy the stamp.' });
   const approval = await fetch(`${page}/api/tasks/${planned}/retry`, {
     method: 'POST',
     body: JSON.stringify({ approve: true }),
-    headers: { origin: page, cookie, authorization: `Bearer ${key}`, 'content-type': 'application/json' },
+    headers: { origin: page, authorization: `Bearer ${key}`, 'content-type': 'application/json' },
   });
   const reply = (await approval.json()) as { task: string };
   expect(approval.ok, JSON.stringify(reply)).toBe(true);

@@ -118,13 +118,12 @@ it("a PC's partial install is no check that the next PC must pass", () => {
 
 describe('a verdict that was made with other test commands', () => {
   const own = { testCommands: { ids: [7], isOnly: true } };
-  const borrowed = {
-    testCommands: { ids: [7], isOnly: false },
-    borrowedChecks: [{ name: 'make check', id: 7, pc: 'desktop', peer: 'desktop' as PeerId }],
-  };
+  const check = { name: 'make check', id: 7, pc: 'desktop', peer: 'desktop' as PeerId, outcome: 'waiting' } as const;
+  const borrowed = { testCommands: { ids: [7], isOnly: false }, borrowedChecks: [check] };
+  const borrowedPass = { ...borrowed, borrowedChecks: [{ ...check, outcome: 'passed' } as const] };
   const borrowedTwice = {
     testCommands: { ids: [7, 8], isOnly: false },
-    borrowedChecks: [...borrowed.borrowedChecks, { name: 'lint', id: 8, pc: 'server', peer: 'server' as PeerId }],
+    borrowedChecks: [check, { ...check, name: 'lint', id: 8, pc: 'server', peer: 'server' as PeerId }],
   };
   const none = { testCommands: { ids: [], isOnly: false } };
   const [works, lacks] = [row('make check', 'passed'), row('make check', 'not-run', because('missing-program'))];
@@ -132,7 +131,12 @@ describe('a verdict that was made with other test commands', () => {
 
   it.each<[string, Verdict, Verdict, boolean]>([
     ['has not run the command', { ...excused(lacks), ...own }, { ...passed(tests(3)), ...none }, false],
-    ['has run the command, and more', { ...excused(lacks), ...own }, { ...passed(tests(3), works), ...borrowed }, true],
+    [
+      'has run the command, and more',
+      { ...excused(lacks), ...own },
+      { ...passed(tests(3), works), ...borrowedPass },
+      true,
+    ],
     ['is that of its author', { ...excused(tests(3), lacks), ...borrowed }, { ...passed(works), ...own }, true],
     [
       'is that of its author, beside an unjudged check',
