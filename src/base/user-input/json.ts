@@ -93,6 +93,7 @@ function describeError({ error, offset, length }: ParseError, text: string): str
   if (code === 'CommaExpected' && text[offset] === '}') return messages.CloseBracketExpected;
   const symbol = code === 'InvalidSymbol' ? text.slice(offset, offset + length) : '';
   if (symbol.startsWith('#')) return 'begin a comment with //, not with #';
+  if (/^-?(?:NaN|Infinity)$/.test(symbol)) return 'a number must be finite, and written in digits';
   if (symbol.startsWith('```')) return 'remove the Markdown fence around it';
   if (/[\s\p{Cf}]/u.test(symbol)) return 'a no-break space or an invisible character: type the line again';
   return messages[code];
