@@ -1,5 +1,7 @@
 import { randomUUID } from 'node:crypto';
+import { buffer } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
+import { limitBytes, toChunks } from '../base/chunks.ts';
 import { findMissingSpecialties } from '../election/placement/eligibility.ts';
 import type { Task } from '../protocol/record.ts';
 import {
@@ -100,18 +102,12 @@ export class Reviews {
   async *#requestFrom(peer: PeerId, request: ReviewRequest): AsyncGenerator<ReviewUpdate> {
     const { network } = this.#deps;
     const name = `${transferPrefix}${randomUUID()}`;
-    await network.put(peer, name, singleChunk(encodeCbor(request)));
+    await network.put(peer, name, toChunks(encodeCbor(request)));
     for await (const chunk of network.get(peer, name)) yield reviewUpdateSchema.parse(decodeCbor(chunk));
   }
 
   async onPut(from: PeerId, name: string, chunks: Chunks): Promise<void> {
-    const receivedChunks: Uint8Array[] = [];
-    for await (const chunk of chunks) {
-      receivedChunks.push(chunk);
-      if (receivedChunks.reduce((total, { length }) => total + length, 0) > maxRequestBytes)
-        throw new Error('too large');
-    }
-    const request = reviewRequestSchema.parse(decodeCbor(Buffer.concat(receivedChunks)));
+    const request = reviewRequestSchema.parse(decodeCbor(await buffer(limitBytes(chunks, maxRequestBytes))));
     if (
       !this.#deps.peers().some((peer) => peer.self && isAvailable(peer) && hasAgent(peer, request.agent)) ||
       this.#pendingRequests.size > 0
@@ -173,7 +169,3 @@ const hasAgent = ({ advert: { executor, agents = [] } }: PeerView, agent: string
 
 const addNullable = (a: number | null, b: number | null): number | null =>
   a === null || b === null ? (a ?? b) : a + b;
-
-async function* singleChunk(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
-  yield bytes;
-}

@@ -1,3 +1,5 @@
+import { buffer } from 'node:stream/consumers';
+import { limitBytes } from '../../base/chunks.ts';
 import type { Environment } from '../../base/process-context.ts';
 
 export type Fetch = (url: string, init: RequestInit) => Promise<Response>;
@@ -44,14 +46,7 @@ export async function download(fetch: Fetch, url: string, token: string | null =
     // Without access to a file, a forge redirects to its login page.
     if (!response.ok || response.body === null || /^(?:.*\/user)?\/login$/.test(new URL(response.url).pathname))
       return null;
-    const chunks: Uint8Array[] = [];
-    let length = 0;
-    for await (const chunk of response.body) {
-      length += chunk.length;
-      if (length > maxDownloadBytes) return null;
-      chunks.push(chunk);
-    }
-    return Buffer.concat(chunks);
+    return await buffer(limitBytes(response.body, maxDownloadBytes));
   } catch {
     return null;
   }

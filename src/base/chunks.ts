@@ -1,11 +1,12 @@
-/** Helpers for the payloads of `Network.put` and `Network.get`. */
+/** Streams of bytes, such as a download or the payloads of `Network.put` and `Network.get`. */
 import { Readable } from 'node:stream';
 
 export class TooLargeError extends Error {
   override readonly name = 'TooLargeError';
 }
 
-export const toChunks = (payload: string): AsyncIterable<Uint8Array> => Readable.from([Buffer.from(payload)]);
+export const toChunks = (payload: string | Uint8Array): AsyncIterable<Uint8Array> =>
+  Readable.from([Buffer.from(payload)]);
 
 /** @throws TooLargeError during the iteration. */
 export async function* limitBytes(chunks: AsyncIterable<Uint8Array>, maxBytes: number): AsyncGenerator<Uint8Array> {
