@@ -32,6 +32,7 @@ import { formatProblem } from '../peer/problems.ts';
 import { findMicromamba } from '../project/run/tools/micromamba.ts';
 import { findTools } from '../sandbox/files/tools.ts';
 import { probeWakeLock } from '../sandbox/processes/keep-awake.ts';
+import { explainSecretScripts } from '../sandbox/sharing.ts';
 import { agentsText, unavailableText } from '../view/text/peer-text.ts';
 import { checkOtherPcs } from './config/doctor-rows.ts';
 import type { Context } from './context.ts';
@@ -227,16 +228,23 @@ async function checkSecretPermissions(home: Home, env: Environment): Promise<Fin
 }
 
 /** Lists what a sandbox shows of the user's home, such as `~/.nvm/{alias,versions}`. */
-async function listSharedHomePaths(home: Home, env: Environment): Promise<Finding> {
+async function listSharedHomePaths(home: Home, env: Environment): Promise<readonly Finding[]> {
   const userHome = env.HOME || homedir();
   const { allowPaths = [] } = await loadNormalizedConfig(env, home, () => {}).catch(() => ({ allowPaths: [] }));
-  const { roots } = await findTools(env, userHome);
-  const paths = [...roots, ...allowPaths].map((path) => path.replace(`${userHome}/`, '~/')).toSorted();
+  const tools = await findTools(env, userHome);
+  const hidden = await explainSecretScripts(
+    tools,
+    allowPaths.map((path) => path.replace(/^~(?=\/)/, userHome)),
+  );
+  const paths = [...tools.roots, ...allowPaths].map((path) => path.replace(`${userHome}/`, '~/')).toSorted();
   const groups = [...Map.groupBy(new Set(paths.filter((path) => path.startsWith('~/'))), (path) => dirname(path))].map(
     ([folder, group]) => (group.length === 1 ? group[0] : `${folder}/{${group.map((path) => basename(path))}}`),
   );
   const listed = groups.length === 0 ? 'nothing else' : groups.join(' ');
-  return goodFinding(sanitizeLine(`a sandbox shows the paths in --command and personal MCP servers, and ${listed}`));
+  return [
+    goodFinding(sanitizeLine(`a sandbox shows the paths in --command and personal MCP servers, and ${listed}`)),
+    ...hidden.map((text) => warningFinding(sanitizeLine(text))),
+  ];
 }
 
 async function checkToolInstaller(home: Home, env: Environment): Promise<Finding> {

@@ -6,7 +6,8 @@ import { isFile } from '../base/files/inspect.ts';
 import type { Environment } from '../base/process-context.ts';
 import { secretsInVariable } from '../base/secrets/values.ts';
 import { configAddCommand } from '../base/user-input/config-command.ts';
-import { isWithin } from './files/visible-files.ts';
+import { findTools, type Tools } from './files/tools.ts';
+import { exceptWithin, isWithin } from './files/visible-files.ts';
 import type { ProcessLimits } from './limits/limits.ts';
 import { certificateVariables } from './processes/environment.ts';
 import { prepareSupervisor } from './processes/supervised.ts';
@@ -43,7 +44,14 @@ export async function withSharedAccess(
     open: (onDenied) => {
       const sandbox = sandboxes.open(onDenied);
       prepareSupervisor(settings.limits);
-      const shared = withConfine(sandbox, (command, needs, attemptPaths) => {
+      let hasNamedScripts = sandboxes.name === null;
+      const shared = withConfine(sandbox, async (command, needs, attemptPaths) => {
+        if (needs.isAgent === true && !hasNamedScripts) {
+          hasNamedScripts = true;
+          const tools = await findTools({ PATH: command.env.PATH }, homedir());
+          for (const text of await explainSecretScripts(tools, [...needs.readablePaths, ...readablePaths]))
+            onDenied(text);
+        }
         const passed = passedEnv.filter(([name]) => needs.passedNamePattern?.test(name) ?? true);
         return sandbox.confine(
           { ...command, env: { ...Object.fromEntries(passed), ...command.env }, limits: settings.limits },
@@ -54,6 +62,14 @@ export async function withSharedAccess(
       return { ...shared, passesSecrets };
     },
   };
+}
+
+/** Says which scripts a sandbox with these `readablePaths` hides because of their tokens. */
+export async function explainSecretScripts({ secretScripts }: Tools, readablePaths: readonly string[]) {
+  const { hiddenPaths } = await exceptWithin({ roots: [], hiddenPaths: secretScripts }, readablePaths);
+  return hiddenPaths.map(
+    (path) => `the sandbox hides ${path}, because it contains a token: if agents may read it, ${allowPathText(path)}`,
+  );
 }
 
 async function filterExisting(paths: readonly string[]): Promise<readonly string[]> {

@@ -187,6 +187,19 @@ describe.skipIf(reason !== null)('a home full of tools', () => {
     expect(await run(['bin'], [], [join(home, 'bin')])).toEqual([join(home, 'bin/settings')]);
   });
 
+  it('hides a script with a token, also behind a link or in an installation, unless allowPaths has it', async () => {
+    const scripts = ['bin/deploy', 'dotfiles/linked', '.pyenv/versions/3.13/bin/upload'];
+    for (const path of scripts) program(path, `TOKEN=${['ghp', 'a1B2'.repeat(9)].join('_')} echo ${marker}`);
+    secret('dotfiles/notes');
+    symlinkSync(join(home, 'dotfiles/linked'), place('bin/linked'));
+    for (const path of ['bin/plain', '.pyenv/versions/3.13/bin/other'])
+      program(path, 'TOKEN=$(cat ~/token) ; echo ran');
+    const folders = ['bin', '.pyenv/versions/3.13/bin'];
+    expect(await run(folders, ['plain 2> /dev/null; other 2> /dev/null'])).toEqual(['ran', 'ran']);
+    const paths = scripts.map((path) => join(home, path));
+    expect((await run(folders, [], paths)).toSorted()).toEqual(paths.toSorted());
+  });
+
   it("shows the downloads of tools and the person's git name", async () => {
     const tools = ['node/corepack/v1/pnpm', 'node-gyp', 'ms-playwright', 'puppeteer/chrome', 'Cypress'];
     for (const tool of tools) writeFileSync(place(`.cache/${tool}/1/a`), `${tool}\n`);

@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
@@ -54,6 +54,25 @@ it('agents get the variables, paths and limits that the user sets, and the certi
     },
   ]);
   expect(seen[0]?.command.env).not.toHaveProperty('GITHUB_TOKEN');
+});
+
+it("the task's log names a script that is hidden because of its token, once, unless allowPaths has it", async () => {
+  const script = join(realpathSync(folder), 'bin', 'deploy');
+  mkdirSync(join(folder, 'bin'));
+  writeFileSync(script, `TOKEN=${['ghp', 'a1B2'.repeat(9)].join('_')}\n`, { mode: 0o755 });
+  const logOf = async (allowPaths: readonly string[]) => {
+    const log: string[] = [];
+    const settings = { passEnv: [], allowPaths, limits: { tasks: 100, memoryBytes: null } };
+    const shared = await withSharedAccess({ name: 'test', open: () => noSandbox }, settings, {});
+    const sandbox = shared.open((line) => log.push(line));
+    const env = { PATH: join(folder, 'bin') };
+    const command = { file: 'agent', args: [], cwd: folder, env, processTag: 'm', stdin: '/dev/null' };
+    const paths = { clone: folder, repositoryName: 'a', writableDirs: [], readableDirs: [], stateDir: folder };
+    for (const isAgent of [true, true])
+      await sandbox.confine(command, { readablePaths: [], writablePaths: [], hosts: [], isAgent }, paths);
+    return log;
+  };
+  expect([await logOf([]), await logOf([script])]).toEqual([[expect.stringContaining(`hides ${script}`)], []]);
 });
 
 it('files beside the agent’s program that the sandbox hides are reported, until their folder is shared', async () => {

@@ -15,6 +15,7 @@ import {
   type IsTooBroad,
   isBinFolder,
 } from './installations.ts';
+import { isScriptWithToken } from './secret-scripts.ts';
 import { isSystemPath } from './system-files.ts';
 import { isWithin, type SharedFiles, tryRealpath } from './visible-files.ts';
 
@@ -22,6 +23,8 @@ import { isWithin, type SharedFiles, tryRealpath } from './visible-files.ts';
 export interface Tools extends SharedFiles {
   /** PATH and the variables that point to toolchains, with real paths. */
   readonly variables: Readonly<Record<string, string>> & { readonly PATH: string };
+  /** The scripts on PATH that stay hidden, because they have a token in them. */
+  readonly secretScripts: readonly string[];
 }
 
 /** Environment variables that point to an installation. */
@@ -61,6 +64,7 @@ class ToolFiles {
   readonly #hiddenPaths = new Set<string>();
   /** The roots of which everything belongs to a tool. Of the others, only the programs do. */
   readonly #wholeRoots = new Set<string>();
+  readonly #secretScripts = new Set<string>();
   readonly #visitedFolders = new Set<string>();
 
   constructor(isTooBroad: IsTooBroad) {
@@ -106,11 +110,14 @@ class ToolFiles {
       const path = join(folder, entry.name);
       if (entry.isSymbolicLink()) await this.#addLinkTarget(await tryRealpath(path));
       else if (!isWhole && (entry.name.startsWith('.') || !(await isExecutable(path)))) this.#hiddenPaths.add(path);
+      else if (isScriptWithToken(path)) this.#secretScripts.add(path);
     }
   }
 
   async #addLinkTarget(file: string): Promise<void> {
-    if (isSystemPath(file) || this.#isWhole(file) || !(await isExecutable(file))) return;
+    if (isSystemPath(file) || !(await isExecutable(file))) return;
+    if (isScriptWithToken(file)) this.#secretScripts.add(file);
+    if (this.#isWhole(file) || this.#secretScripts.has(file)) return;
     await this.add([file]);
     // A program may start the others of its installation, such as the `python` of its virtual environment.
     const folder = dirname(file);
@@ -121,12 +128,20 @@ class ToolFiles {
     return [...this.#wholeRoots].some((root) => isWithin(realPath, root));
   }
 
-  list(): SharedFiles {
+  list(): Omit<Tools, 'variables'> {
     const allRoots = [...this.#roots];
-    const hiddenPaths = [...this.#hiddenPaths].filter((path) => !this.#roots.has(path));
+    const secretScripts = [...this.#secretScripts];
+    // Hide a script below each root that shows it, also one that is a link.
+    const shownScripts = secretScripts.flatMap((script) =>
+      allRoots.flatMap((root) => {
+        const realRoot = realpathOrNull(root) ?? root;
+        return isWithin(script, realRoot) ? [script, join(root, relative(realRoot, script))] : [];
+      }),
+    );
+    const hiddenPaths = [...new Set([...this.#hiddenPaths, ...shownScripts])].filter((path) => !this.#roots.has(path));
     const isCovered = (path: string): boolean =>
       allRoots.some((root) => path.startsWith(`${root}/`)) && !hiddenPaths.some((hidden) => isWithin(path, hidden));
-    return { roots: allRoots.filter((root) => !isCovered(root)), hiddenPaths };
+    return { roots: allRoots.filter((root) => !isCovered(root)), hiddenPaths, secretScripts };
   }
 }
 

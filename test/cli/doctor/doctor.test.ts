@@ -76,6 +76,16 @@ describe('peer doctor', () => {
     );
   });
 
+  it('names a script that a sandbox hides because of its token', async ({ skip }) => {
+    skip((await whyNoSandbox()) !== null, 'no sandbox works here');
+    using world = new CliWorld();
+    const bin = join(world.folder, 'bin');
+    mkdirSync(bin);
+    writeFileSync(join(bin, 'deploy'), `TOKEN=${['ghp', 'a1B2'.repeat(9)].join('_')}\n`, { mode: 0o755 });
+    await world.run(['doctor'], { HOME: world.folder, PATH: `${bin}:${process.env.PATH}` });
+    expect(world.stdout.join('\n')).toMatch(/^! +your home +the sandbox hides \S+deploy, .*allowPaths/m);
+  });
+
   it('does not list a part of the home if agents see all of it', async () => {
     await using world = new CliWorld();
     mkdirSync(world.home);
@@ -240,7 +250,7 @@ describe('peer doctor', () => {
     vi.unstubAllEnvs();
     const lines = world.stdout.join('\n');
     expect(lines).toMatch(
-      /^! +sandbox +agents can read all your files: bubblewrap is not installed: `sudo apt install/m,
+      /^! +sandbox +this PC has no sandbox, so it takes no work: bubblewrap is not installed: .*sandbox off`/m,
     );
     expect(lines).toMatch(/^BAD +sandbox +\S+config\.json:1: "sandbox" requires one: bubblewrap is not installed/m);
   });
@@ -263,7 +273,7 @@ describe('peer doctor', () => {
     await world.run(['doctor']);
     vi.unstubAllEnvs();
     expect(world.stdout.join('\n')).toMatch(
-      /^! +sandbox +agents can read all your files: bubblewrap is not installed/m,
+      /^! +sandbox +this PC has no sandbox, so it takes no work: bubblewrap is not installed/m,
     );
   });
 
