@@ -1,7 +1,8 @@
-import { type ChildProcess, spawn } from 'node:child_process';
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { delimiter, dirname } from 'node:path';
+import { delimiter, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { readFileOrEmpty } from '../../src/base/files/inspect.ts';
 import { noMachineGitConfig } from './git/machine-config.ts';
 import { livenessChecks, patientMs, waitFor } from './wait.ts';
 
@@ -37,6 +38,20 @@ export interface CliOptions {
   /** Another `peer` program to run instead of the built one. It needs a shebang. */
   readonly bin?: string | undefined;
   readonly nodeArgs?: readonly string[];
+  /** Set to test what a PC without a sandbox does by default. */
+  readonly needsSandbox?: boolean;
+}
+
+let hasBubblewrap: boolean | undefined;
+
+/** The agents of tests and of the demo are scripts of this project, so they may run on a PC without a sandbox. */
+export function allowMissingSandbox(args: readonly string[], { PEER_HOME, HOME = '' }: Env): readonly string[] {
+  const [command = '', ...rest] = args;
+  if (!['start', 'run'].includes(command) || rest.some((arg) => arg.startsWith('--sandbox'))) return args;
+  hasBubblewrap ??=
+    spawnSync('bwrap', ['--unshare-all', '--ro-bind', '/', '/', '--proc', '/proc', 'true']).status === 0;
+  const isChosen = readFileOrEmpty(join(PEER_HOME ?? join(HOME, '.issue-mesh'), 'config.json')).includes('"sandbox"');
+  return hasBubblewrap || isChosen ? args : [command, '--sandbox', 'auto', ...rest];
 }
 
 /** A `peer` command in a process of its own, and what it has printed so far. */
@@ -49,9 +64,9 @@ export class CliRun {
   readonly #death = (): string | null =>
     this.ownEnd && `the peer with the pid ${this.child.pid} has ${this.ownEnd}:\n${this.stderr.slice(-3_000)}`;
 
-  constructor(args: readonly string[], env: Env, { cwd, bin, nodeArgs = [] }: CliOptions = {}) {
+  constructor(args: readonly string[], env: Env, { cwd, bin, nodeArgs = [], needsSandbox }: CliOptions = {}) {
     const [program, first] = bin === undefined ? [testedNode, [...nodeArgs, cliPath]] : [bin, []];
-    this.child = spawn(program, [...first, ...args], {
+    this.child = spawn(program, [...first, ...(needsSandbox ? args : allowMissingSandbox(args, env))], {
       env: cleanEnv(env),
       stdio: ['ignore', 'pipe', 'pipe'],
       ...(cwd === undefined ? {} : { cwd }),

@@ -31,8 +31,6 @@ export class PeerProcess {
   readonly home: string;
   readonly env: Env;
   #args: readonly string[];
-  /** Tests and the demo also run on a PC without a sandbox, because their agents are scripts of this project. */
-  readonly #sandboxArgs: readonly string[];
   readonly #defaultProgram: string | undefined;
   #program: string | undefined;
   /** One for each start. */
@@ -47,7 +45,6 @@ export class PeerProcess {
     this.home = home;
     this.env = { ...env, ...start.env, PEER_HOME: home };
     this.#args = start.args ?? [];
-    this.#sandboxArgs = start.config !== undefined && 'sandbox' in start.config ? [] : ['--sandbox', 'auto'];
     if (start.config === undefined) return;
     mkdirSync(home, { recursive: true, mode: 0o700 });
     writeFileSync(join(home, 'config.json'), JSON.stringify(start.config));
@@ -83,7 +80,7 @@ export class PeerProcess {
 
   /** Resolves when the process has printed `ready`. */
   async start(): Promise<void> {
-    const args = ['start', '--name', this.name, '--log-format', 'json', ...this.#sandboxArgs, ...this.#args];
+    const args = ['start', '--name', this.name, '--log-format', 'json', ...this.#args];
     const run = new CliRun(args, this.env, { bin: this.#program ?? this.#defaultProgram });
     this.#runs.push(run);
     const ready = await run.ready();

@@ -13,7 +13,7 @@ import { standIn } from '../../support/system/stand-in.ts';
 
 const folder = useFolder();
 const peer = (args: readonly string[], env: Env = {}) =>
-  runCli(args, { HOME: folder.path, PEER_HOME: join(folder.path, 'one'), ...env });
+  runCli(args, { HOME: folder.path, PEER_HOME: join(folder.path, 'one'), ...env }, { needsSandbox: 'PATH' in env });
 const start = ['start', '--background', '--no-mdns', '--listen', '127.0.0.1:0', '--command', 'true'];
 const status = async () => JSON.parse((await peer(['status', '--json'])).stdout);
 
