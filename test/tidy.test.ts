@@ -174,7 +174,7 @@ const layers: readonly (readonly [folder: string, mayImport: readonly string[]])
   ['src/peer', ['src/peer', 'src/view', 'src/election', 'src/protocol', 'src/base']],
   ['src/forge', ['src/forge', 'src/git', 'src/protocol', 'src/base']],
   ['src/watch', ['src/watch', 'src/forge', 'src/view', 'src/protocol', 'src/base']],
-  ['src/sandbox', ['src/sandbox', 'src/protocol', 'src/base']],
+  ['src/sandbox', ['src/sandbox', 'src/ecosystems', 'src/protocol', 'src/base']],
   ['src/ecosystems', ['src/ecosystems', 'src/base']],
   ['src/git', ['src/git', 'src/ecosystems', 'src/sandbox', 'src/protocol', 'src/base']],
   ['src/project', ['src/project', 'src/git', 'src/ecosystems', 'src/sandbox', 'src/protocol', 'src/base']],

@@ -100,6 +100,7 @@ const stateFolder: Readonly<Record<Exclude<keyof Home, 'folder'>, string>> = {
   updateTime: internal,
   pauseMarker: internal,
   sandboxMarker: internal,
+  registryCertificate: internal,
   sentNotifications: internal,
   runFlags: internal,
   knownPulls: internal,

@@ -103,11 +103,24 @@ export interface CiWords {
   readonly setupActions: RegExp | null;
 }
 
+/** The hosts that a language's tools download from, by who may reach them. */
+export interface Registries {
+  /** They only serve files, so every command may reach them. */
+  readonly open?: readonly string[];
+  /** npm's registries, which take uploads too. Every command may reach them through the sandbox's `DownloadFilter`. */
+  readonly filtered?: readonly string[];
+  /** They take uploads, or fetch from any server that a request names. Only a repository with such a project gets them. */
+  readonly forOwnProjects?: readonly string[];
+  /** What the setup of such a repository keeps of the public network if it has the user's secrets. */
+  readonly forSetup?: readonly string[];
+}
+
 /** All that the peer knows about one kind of project. Patterns match paths relative to the project. */
 export interface Ecosystem {
   readonly name: string;
   /** Matches the name of a file that marks its folder as a project, such as `package.json`. */
   readonly markerFilePattern: RegExp;
+  readonly registries: Registries;
   readonly sources: RegExp;
   /** Matches the files that the install depends on, in any folder: manifests, lock files and settings. */
   readonly inputs: RegExp;

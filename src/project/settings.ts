@@ -33,8 +33,11 @@ export interface ProjectSettings {
   readonly unlentFiles?: readonly { readonly path: string; readonly pc: string }[];
   /** The local files that are copied ("lent") into the clone. Maps each path in the clone to a path on this PC. */
   readonly lend: Readonly<Record<string, string>>;
-  /** What the setup of a trusted branch may reach: any public host, or only the sandbox's allow-list. */
-  readonly setupNetwork: 'public' | 'allowed';
+  /**
+   * What the setup of a trusted branch may reach: any public host, or only the sandbox's allow-list. Null is like
+   * `public`, except that a setup with secrets gets only its languages' download hosts.
+   */
+  readonly setupNetwork: 'public' | 'allowed' | null;
 }
 
 /** The user's install settings on this PC. Both maps are keyed by repository: `owner/name`, URL or path. */
@@ -64,5 +67,5 @@ export function testCommandsOf({ verify, borrowedCommands = [] }: ProjectSetting
   return { ids: commands.map(testCommandIdOf).toSorted((a, b) => a - b), isOnly: verify !== null };
 }
 
-export const defaultSetup: SetupSettings = { commands: {}, lend: {}, network: 'public', installTools: true };
+export const defaultSetup: SetupSettings = { commands: {}, lend: {}, network: null, installTools: true };
 export const defaultVerify: VerifySettings = { commands: {}, maxFixes: 2 };

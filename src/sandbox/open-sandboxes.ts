@@ -74,13 +74,14 @@ async function openBubblewrap(options: SandboxOptions): Promise<OpenSandboxesRes
   // sandbox.
   const { Bubblewrap, probeBubblewrap } = await import('./bubblewrap.ts');
   const { NetworkNamespace } = await import('./network/namespace.ts');
+  const { withDownloadFilter } = await import('./network/npm/with-download-filter.ts');
   const deps = { ...commonDeps(options), bwrapPath, nsenter };
   const probed = await probeBubblewrap(deps);
   if (typeof probed === 'string') return noSandboxResult(await explainBubblewrapFailure(probed));
   const weakness = explainBubblewrapWeakness(probed);
   const open: SandboxFactory['open'] = (onDenied) => {
     NetworkNamespace.prepare(bwrapPath);
-    return new Bubblewrap(deps, onDenied);
+    return withDownloadFilter(new Bubblewrap(deps, onDenied), deps, onDenied);
   };
   return { type: 'sandbox', sandboxes: { name: 'bubblewrap', open }, ...(weakness !== null && { weakness }) };
 }
@@ -88,15 +89,17 @@ async function openBubblewrap(options: SandboxOptions): Promise<OpenSandboxesRes
 export async function openRuntime(options: SandboxOptions): Promise<OpenSandboxesResult> {
   const executable = await findExecutable(peerPathFolders(), options.runtimeExecutable ?? 'srt');
   if (executable === null) return noSandboxResult(`sandbox-runtime is not installed: ${runtimeInstallHint}`);
-  const [{ RuntimeSandbox }, { probeRuntime }] = await Promise.all([
+  const [{ RuntimeSandbox }, { probeRuntime }, { withDownloadFilter }] = await Promise.all([
     import('./runtime/runtime.ts'),
     import('./runtime/probe.ts'),
+    import('./network/npm/with-download-filter.ts'),
   ]);
   const deps = { ...commonDeps(options), runtimePath: await realpath(executable), allowsServers: true, isMac };
   const failure = await probeRuntime(deps);
   if (failure !== null)
     return noSandboxResult(`sandbox-runtime does not work here: ${failure}: try ${runtimeInstallHint}`);
-  const open: SandboxFactory['open'] = (onDenied) => new RuntimeSandbox(deps, onDenied);
+  const open: SandboxFactory['open'] = (onDenied) =>
+    withDownloadFilter(new RuntimeSandbox(deps, onDenied), deps, onDenied);
   return { type: 'sandbox', sandboxes: { name: 'sandbox-runtime', isInPlace: true, open } };
 }
 

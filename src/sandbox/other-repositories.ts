@@ -26,13 +26,14 @@ export function withOtherRepositories(sandbox: Sandbox, { others = [], stateDir 
   // For a GitHub URL, npm first asks this host for a tarball. It uses git only after an HTTP error, such as a 404.
   const hosts = others.some(({ url }) => new URL(url).host === 'github.com') ? ['codeload.github.com'] : [];
   return withConfine(sandbox, async (command, needs, paths) => {
+    const sharedHosts = [...(needs.sharedHosts ?? []), ...hosts];
     // A database server gets no repository. But it may be the first command, which sets up the sandbox's network.
-    if (paths.stateDir !== stateDir) return sandbox.confine(command, { ...needs, sharedHosts: hosts }, paths);
+    if (paths.stateDir !== stateDir) return sandbox.confine(command, { ...needs, sharedHosts }, paths);
     variables ??= prepare();
     const readablePaths = [...needs.readablePaths, configFile, ...others.map(({ mirrorDir }) => mirrorDir)];
     return sandbox.confine(
       { ...command, env: { ...command.env, ...(await variables) } },
-      { ...needs, readablePaths, sharedHosts: hosts },
+      { ...needs, readablePaths, sharedHosts },
       paths,
     );
   });

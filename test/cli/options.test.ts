@@ -67,7 +67,7 @@ describe('the options of a peer', () => {
       checkpointEveryMs: 60_000,
       verify: { commands: {}, maxFixes: 2 },
       signOff: {},
-      setup: { commands: {}, lend: {}, network: 'public', installTools: true },
+      setup: { commands: {}, lend: {}, network: null, installTools: true },
       sandbox: null,
       allowHosts: [],
       allowPaths: [],

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { AllowList, normalizeHost, parseTarget } from '../../src/sandbox/network/allow-list.ts';
-import { defaultRegistryHosts } from '../../src/sandbox/network/registries.ts';
+import { defaultRegistryHosts, publicRegistryHosts } from '../../src/sandbox/network/registries.ts';
 
 describe('an allow-list', () => {
   it.each([
@@ -49,15 +49,31 @@ describe('an allow-list', () => {
 
   it('has each registry that docs/reference/sandbox.md names', () => {
     const names = 'nodejs npmjs yarnpkg pypi crates golang rubygems maven gradle nuget packagist hex'.split(' ');
-    expect(names.filter((name) => !defaultRegistryHosts.some((host) => host.includes(`${name}.`)))).toEqual([]);
+    expect(names.filter((name) => !publicRegistryHosts.some((host) => host.includes(`${name}.`)))).toEqual([]);
   });
 
   it('has the hosts from which the build of a default Next.js application downloads its fonts', () => {
     expect(defaultRegistryHosts).toEqual(expect.arrayContaining(['fonts.googleapis.com', 'fonts.gstatic.com']));
   });
 
-  it.each(defaultRegistryHosts)('of the package registries allows %s', (name) => {
-    expect(new AllowList(defaultRegistryHosts).permissionFor({ host: name, port: 443 })).toBe('public');
+  it.each(['rubygems.org', 'plugins.gradle.org', 'proxy.golang.org', 'sum.golang.org'])(
+    'lacks %s by default',
+    (host) => {
+      expect(new AllowList(defaultRegistryHosts).permissionFor({ host, port: 443 })).toBeNull();
+    },
+  );
+
+  it.each<[allowHosts: string[], ownRegistries: string[], isFiltered: boolean]>([
+    [[], [], true],
+    [[], ['registry.npmjs.org:443'], true],
+    [['registry.npmjs.org'], [], false],
+    [['*.npmjs.org'], [], false],
+    [['*'], [], false],
+  ])('with %j and the own registries %j, filters npm: %s', (allowHosts, own, isFiltered) => {
+    const list = new AllowList([...defaultRegistryHosts, ...allowHosts], own);
+    for (const port of [80, 443])
+      expect(list.allowsOnlyDownloads({ host: 'registry.npmjs.org', port })).toBe(isFiltered);
+    expect(list.allowsOnlyDownloads({ host: 'pypi.org', port: 443 })).toBe(false);
   });
 });
 

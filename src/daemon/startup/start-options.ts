@@ -59,7 +59,7 @@ export const resolveAttemptSettings = (config: Config): OwnAttemptSettings => ({
   setup: {
     commands: config.setup ?? {},
     lend: config.lend ?? {},
-    network: config.setupNetwork ?? settings.setupNetwork.default,
+    network: config.setupNetwork ?? null,
     installTools: config.installTools ?? settings.installTools.default,
   },
 });

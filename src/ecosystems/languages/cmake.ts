@@ -9,6 +9,7 @@ import { fileNamed, parts } from '../file-parts.ts';
 const cmakeBuildFolder = '.cmake-cache';
 export const cmake: Ecosystem = {
   name: 'CMake',
+  registries: {},
   markerFilePattern: /^CMakeLists\.txt$/,
   sources: /\.(?:c|cc|cpp|cxx|h|hh|hpp)$/,
   inputs: /(?:^|\/)CMakeLists\.txt$|\.cmake$/,

@@ -11,6 +11,7 @@ const findDotnetTarget = (project: Tree): string =>
 
 export const dotnet: Ecosystem = {
   name: '.NET',
+  registries: { open: ['api.nuget.org'] },
   markerFilePattern: /\.(?:slnx?|[cf]sproj)$/,
   sources: /\.[cf]s$/,
   inputs: /\.(?:slnx?|[cf]sproj|props|targets)$|(?:^|\/)(?:global\.json|packages\.lock\.json|nuget\.config)$/i,

@@ -3,6 +3,7 @@ import { createCommand, type Ecosystem } from '../ecosystem.ts';
 
 export const elixir: Ecosystem = {
   name: 'Elixir',
+  registries: { open: ['repo.hex.pm', 'builds.hex.pm'] },
   markerFilePattern: /^mix\.exs$/,
   sources: /\.exs?$/,
   inputs: /(?:^|\/)mix\.(?:exs|lock)$/,

@@ -4,6 +4,11 @@ const cgoFilePattern = /\.(?:[ach]|cc|cpp|hpp|inc)$/;
 
 export const go: Ecosystem = {
   name: 'Go',
+  registries: {
+    forOwnProjects: ['proxy.golang.org', 'sum.golang.org'],
+    // The proxy redirects the downloads of large modules.
+    forSetup: ['storage.googleapis.com'],
+  },
   markerFilePattern: /^go\.mod$/,
   sources: /\.go$/,
   inputs: /(?:^|\/)go\.(?:mod|sum|work)$/,

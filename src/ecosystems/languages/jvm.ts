@@ -21,8 +21,11 @@ const jvmTestPattern = /(?:^|\/)(?:src\/\w*[tT]est\w*|tests?)\/.*\.(?:java|kt|sc
 const jvmLintSettings = /(?:checkstyle|detekt)[\w-]*\.(?:xml|yml)/;
 const hasJvmTests = (project: Tree): boolean => project.pathsMatching(jvmTestPattern).length > 0;
 
+const mavenCentral = ['repo.maven.apache.org', 'repo1.maven.org'];
+
 export const maven: Ecosystem = {
   name: 'Maven',
+  registries: { open: mavenCentral },
   markerFilePattern: /^pom\.xml$/,
   sources: jvmSourcePattern,
   inputs: /(?:^|\/)(?:pom\.xml$|\.mvn\/)/,
@@ -68,6 +71,12 @@ const gradleOptions = '--no-daemon --no-build-cache --console=plain --continue';
 /** Gradle is skipped if the project also has a pom.xml, because both builds run the same tests. */
 export const gradle: Ecosystem = {
   name: 'Gradle',
+  registries: {
+    open: mavenCentral,
+    forOwnProjects: ['plugins.gradle.org', 'plugins-artifacts.gradle.org'],
+    // The wrapper is redirected to a release on GitHub. The last host has Android's packages.
+    forSetup: ['services.gradle.org', 'github.com', 'release-assets.githubusercontent.com', 'dl.google.com'],
+  },
   markerFilePattern: /^(?:build|settings)\.gradle(?:\.kts)?$/,
   sources: jvmSourcePattern,
   inputs: /\.gradle(?:\.kts)?$|(?:^|\/)gradle(?:\.properties$|\/)/,

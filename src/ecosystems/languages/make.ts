@@ -10,6 +10,7 @@ const matchNothing = /(?!)/;
  */
 export const make: Ecosystem = {
   name: 'Make',
+  registries: {},
   markerFilePattern: /^(?:GNUm|m|M)akefile$/,
   sources: matchNothing,
   inputs: matchNothing,

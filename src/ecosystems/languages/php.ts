@@ -18,6 +18,7 @@ async function findMirroredFolders(project: Tree): Promise<readonly string[]> {
 
 export const php: Ecosystem = {
   name: 'PHP',
+  registries: { open: ['repo.packagist.org'], forSetup: ['api.github.com', 'codeload.github.com'] },
   markerFilePattern: /^composer\.json$/,
   sources: /\.php$/,
   inputs: /(?:^|\/)(?:composer(?:\.[\w-]+)?\.(?:json|lock)|auth\.json)$/,

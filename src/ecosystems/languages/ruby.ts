@@ -2,6 +2,7 @@ import { alwaysSeparate, createCommand, type Ecosystem } from '../ecosystem.ts';
 
 export const ruby: Ecosystem = {
   name: 'Ruby',
+  registries: { forOwnProjects: ['rubygems.org', 'index.rubygems.org'] },
   markerFilePattern: /^Gemfile$/,
   sources: /\.rb$/,
   inputs: /(?:^|\/)(?:Gemfile(?:\.lock)?|\.ruby-version)$|\.gem(?:spec)?$/,

@@ -19,6 +19,7 @@ async function testsAllCratesByDefault(project: Tree): Promise<boolean> {
 
 export const rust: Ecosystem = {
   name: 'Rust',
+  registries: { open: ['index.crates.io', 'static.crates.io'], forSetup: ['static.rust-lang.org'] },
   markerFilePattern: /^Cargo\.toml$/,
   sources: /\.rs$/,
   inputs: /(?:^|\/)(?:Cargo\.(?:toml|lock)|rust-toolchain(?:\.toml)?|\.cargo\/config(?:\.toml)?)$/,

@@ -29,6 +29,12 @@ const packageManagers: readonly PackageManager[] = ['npm', 'pnpm', 'yarn', 'bun'
 
 export const javascript: Ecosystem = {
   name: 'JavaScript',
+  registries: {
+    filtered: ['registry.npmjs.org', 'registry.yarnpkg.com'],
+    // corepack gets Yarn 2 and later, node-gyp its headers, and `next build` the fonts of `next/font/google`.
+    open: ['repo.yarnpkg.com', 'nodejs.org', 'fonts.googleapis.com', 'fonts.gstatic.com'],
+    forSetup: ['codeload.github.com', 'binaries.prisma.sh', 'download.cypress.io', 'cdn.cypress.io'],
+  },
   markerFilePattern: /^package\.json$/,
   sources: /\.(?:[cm]?[jt]sx?|vue|svelte)$/,
   // The pattern also matches the sources of native addons, so that this project's tests count for them.

@@ -21,6 +21,7 @@ const manifestNames = ['pyproject.toml', 'setup.py', 'setup.cfg'];
 
 export const python: Ecosystem = {
   name: 'Python',
+  registries: { open: ['pypi.org', 'files.pythonhosted.org'], forSetup: ['download.pytorch.org'] },
   markerFilePattern: /^(?:pyproject\.toml|setup\.(?:py|cfg)|requirements[\w.-]*\.txt|pytest\.ini|tox\.ini|manage\.py)$/,
   sources: /\.pyi?$/,
   // Includes the sources of native extensions, so that this project's tests count for them.

@@ -30,6 +30,8 @@ export interface Home {
    * Marker file that is created when the peer starts with a sandbox, and removed when the user turns the sandbox off.
    */
   readonly sandboxMarker: string;
+  /** The sandbox makes this certificate for npm's registry, and makes it again if it is missing. */
+  readonly registryCertificate: string;
   /** The log of a peer that runs in the background. */
   readonly log: string;
   readonly apiToken: string;
@@ -116,6 +118,7 @@ export function locateHome(env: Environment): Home {
     lastOptions: join(folder, 'last-options.json'),
     pauseMarker: join(folder, 'paused'),
     sandboxMarker: join(folder, 'had-sandbox'),
+    registryCertificate: join(folder, 'registry-certificate.json'),
     log: join(folder, 'peer.log'),
     apiToken: join(folder, 'api-token'),
     signInSalt: join(folder, 'sign-in-salt'),

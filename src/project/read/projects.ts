@@ -52,6 +52,12 @@ const ancestorsOf = (path: string): readonly string[] =>
 export const hasProjectFiles = (files: readonly GitFileEntry[]): boolean =>
   files.some(({ path }) => isMarkerFile(path));
 
+/** Returns the ecosystems that have a project anywhere among these files, also among examples and documents. */
+export function listLanguages(root: Tree): readonly Ecosystem[] {
+  const names = [...new Set(root.pathsMatching({ test: isMarkerFile }).map(nameOf))];
+  return ecosystems.filter(({ markerFilePattern }) => names.some((name) => markerFilePattern.test(name)));
+}
+
 const anyMarkerFilePattern = new RegExp(ecosystems.map(({ markerFilePattern }) => markerFilePattern.source).join('|'));
 const nameOf = (path: string): string => path.slice(path.lastIndexOf('/') + 1);
 const isMarkerFile = (path: string): boolean => anyMarkerFilePattern.test(nameOf(path));

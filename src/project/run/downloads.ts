@@ -28,7 +28,7 @@ async function downloadFor(job: Job, base: Target, { checkouts, deadline, label 
 
 /** Returns the downloader of the jobs that share this base commit. A job gets one more run on each commit. */
 export function createDownloader(base: Target, { settings }: Checkouts): Downloader | undefined {
-  if (settings.setupNetwork !== 'public' || base.source) return undefined;
+  if (settings.setupNetwork === 'allowed' || base.source) return undefined;
   const downloadedIds = new Set<string>();
   const answeredKeys = new Set<string>();
   let latest: Promise<unknown> = Promise.resolve();

@@ -5,6 +5,7 @@ import { parse as parseToml, stringify as tomlText } from 'smol-toml';
 import { parse as parseYaml, stringify as yamlText } from 'yaml';
 import { parseJson } from '../../base/parse-json.ts';
 import type { Environment } from '../../base/process-context.ts';
+import { projectRegistryHosts } from '../network/registries.ts';
 import { findExecutable } from '../processes/search-path.ts';
 import { findInInstallation } from './installations.ts';
 import { isWithin } from './visible-files.ts';
@@ -18,7 +19,7 @@ export interface RegistrySettings {
   readonly files: Readonly<Record<string, string>>;
   readonly variables: Readonly<Record<string, string>>;
   readonly urls: readonly string[];
-  /** The registries' `host:port` entries for the sandbox's network allow-list. */
+  /** The registries' `host:port` entries for the sandbox's allow-list, without those that only some repositories get. */
   readonly hosts: readonly string[];
 }
 
@@ -196,7 +197,7 @@ export async function readRegistrySettings(home: string, env: Environment): Prom
     files,
     variables,
     urls: [...new Set(urls.map(({ href }) => href))],
-    hosts: [...new Set(urls.map(toHostEntry))],
+    hosts: [...new Set(urls.filter(({ hostname }) => !projectRegistryHosts.includes(hostname)).map(toHostEntry))],
   };
 }
 

@@ -22,7 +22,11 @@ interface AllowListEntry {
   readonly isWildcard: boolean;
   /** Null means the default ports, 80 and 443. */
   readonly port: number | null;
+  readonly isForDownloads?: true;
 }
+
+/** `downloadsFrom` is a host that gets only the requests that `DownloadFilter` lets through. */
+export type AllowListItem = string | { readonly downloadsFrom: string };
 
 export const defaultPorts: readonly number[] = [80, 443];
 
@@ -40,19 +44,29 @@ export class AllowList {
 
   readonly #registries: readonly AllowListEntry[];
 
-  constructor(entries: readonly string[], userRegistries: readonly string[] = []) {
+  constructor(entries: readonly AllowListItem[], userRegistries: readonly string[] = []) {
     this.isOpenToPublic = entries.includes(anyPublicHost);
     this.#registries = userRegistries.flatMap((text) => parseEntry(text) ?? []);
-    this.#entries = [...entries.flatMap((text) => parseEntry(text) ?? []), ...this.#registries];
+    this.#entries = [...entries.flatMap((item) => parseItem(item) ?? []), ...this.#registries];
   }
 
   /** Returns how the target is allowed, or null if it is denied. */
   permissionFor({ host, port }: NetworkTarget): TargetPermission | null {
-    const matches = this.#entries.filter((entry) => matchesHost(entry, host) && portsOf(entry).includes(port));
+    const matches = this.#match({ host, port });
     const exactMatches = matches.filter(isSpecificService);
     if (exactMatches.length === 0 && matches.some((entry) => entry.port !== null)) return 'lan';
     if (exactMatches.length === 0) return matches.length === 0 ? null : 'public';
     return !isLoopback(host) && exactMatches.every((entry) => this.#registries.includes(entry)) ? 'registry' : 'named';
+  }
+
+  /** A public registry does not become the user's own because a file such as `~/.npmrc` names it. */
+  allowsOnlyDownloads(target: NetworkTarget): boolean {
+    const matches = this.#match(target).filter((entry) => !this.#registries.includes(entry));
+    return !this.isOpenToPublic && matches.length > 0 && matches.every(({ isForDownloads }) => isForDownloads);
+  }
+
+  #match({ host, port }: NetworkTarget): readonly AllowListEntry[] {
+    return this.#entries.filter((entry) => matchesHost(entry, host) && portsOf(entry).includes(port));
   }
 
   portsOf(host: string): readonly number[] {
@@ -84,6 +98,11 @@ const isSpecificService = ({ host, port, isWildcard }: AllowListEntry): boolean 
 
 export const isLoopback = (host: string): boolean =>
   host === 'localhost' || (ipaddr.isValid(host) && ipaddr.process(host).range() === 'loopback');
+
+const parseItem = (item: AllowListItem): AllowListEntry | null =>
+  typeof item === 'string'
+    ? parseEntry(item)
+    : { host: item.downloadsFrom, isWildcard: false, port: null, isForDownloads: true };
 
 function parseEntry(text: string): AllowListEntry | null {
   if (text === anyPublicHost) return null;

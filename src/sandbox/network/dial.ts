@@ -3,6 +3,7 @@ import http from 'node:http';
 import https from 'node:https';
 import { connect, isIP, type LookupFunction, type Socket } from 'node:net';
 import { unescape as percentDecode } from 'node:querystring';
+import type { Duplex } from 'node:stream';
 import ipaddr from 'ipaddr.js';
 import { getProxyForUrl } from 'proxy-from-env';
 import { type AllowList, defaultPorts, type NetworkTarget } from './allow-list.ts';
@@ -30,7 +31,7 @@ export class DeniedError extends Error {
 }
 
 /** Opens a connection. Rejects with DeniedError or a network error. */
-export type Dial = (target: NetworkTarget) => Promise<Socket>;
+export type Dial = (target: NetworkTarget) => Promise<Duplex>;
 
 const connectTimeoutMs = 30_000;
 

@@ -122,8 +122,8 @@ export class Gateway {
     if (host === 'localhost') return '127.0.0.1';
     const ports = this.#allowList.portsOf(host);
     const { isOpenToPublic } = this.#allowList;
-    if (ports.length === 0 && !isOpenToPublic && !this.#options.publicAccess.isOpen) {
-      this.#options.onDenied(host, new DeniedError('it is not on the allow-list', host));
+    if (ports.length === 0 && !isOpenToPublic && !this.#options.publicAccess.covers(host)) {
+      this.#options.onDenied(host, this.#options.publicAccess.deny(host));
       return null;
     }
     // A setup leaves half of the names to the agent.

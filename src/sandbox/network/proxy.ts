@@ -3,6 +3,7 @@ import {
   createServer,
   type IncomingHttpHeaders,
   type IncomingMessage,
+  type RequestOptions,
   request,
   type ServerResponse,
   STATUS_CODES,
@@ -70,34 +71,15 @@ export class ForwardProxy {
     const target = { host, port: Number(url.port || 80) };
     try {
       const socket = await this.#dial(clientRequest, target, clientResponse);
-      const { method = 'GET' } = clientRequest;
-      const headers = {
-        ...endToEndHeaders(clientRequest.headers),
-        ...framingHeaders(clientRequest.headers),
-        host: url.host,
-        connection: 'close',
-      };
-      const upstreamRequest = request({
-        method,
-        path: `${url.pathname}${url.search}`,
-        headers,
-        createConnection: () => socket,
-      });
-      pipeline(clientRequest, upstreamRequest, () => {});
-      const upstreamResponse = await awaitResponse(upstreamRequest);
-      clientResponse.writeHead(
-        upstreamResponse.statusCode ?? 502,
-        upstreamResponse.statusMessage,
-        endToEndHeaders(upstreamResponse.headers),
-      );
-      pipeline(upstreamResponse, clientResponse, () => {});
+      const options = { path: `${url.pathname}${url.search}`, createConnection: () => socket };
+      await forwardRequest(clientRequest, clientResponse, options, url.host);
     } catch (error) {
       sendError(clientResponse, ...this.#toErrorResponse(target, error));
     }
   }
 
   /** Opens a connection that closes when the client closes. */
-  async #dial({ headers }: IncomingMessage, target: NetworkTarget, client: Duplex | ServerResponse): Promise<Socket> {
+  async #dial({ headers }: IncomingMessage, target: NetworkTarget, client: Duplex | ServerResponse): Promise<Duplex> {
     const socket = await this.#options.selectDialer(headers['proxy-authorization'])(target);
     socket.on('error', () => socket.destroy());
     client.once('close', () => socket.destroy());
@@ -111,6 +93,30 @@ export class ForwardProxy {
     this.#options.onDenied(target, error);
     return [403, `the sandbox blocks connections to ${target.host}:${target.port}: ${reason}`];
   }
+}
+
+/** Passes a request on to `host`, and streams the response back. Without an `agent`, the connection then closes. */
+export async function forwardRequest(
+  clientRequest: IncomingMessage,
+  clientResponse: ServerResponse,
+  options: Pick<RequestOptions, 'path' | 'agent' | 'createConnection'>,
+  host: string,
+): Promise<void> {
+  const headers = {
+    ...endToEndHeaders(clientRequest.headers),
+    ...framingHeaders(clientRequest.headers),
+    host,
+    connection: options.agent === undefined ? 'close' : 'keep-alive',
+  };
+  const upstreamRequest = request({ ...options, method: clientRequest.method, headers });
+  pipeline(clientRequest, upstreamRequest, () => {});
+  const upstreamResponse = await awaitResponse(upstreamRequest);
+  clientResponse.writeHead(
+    upstreamResponse.statusCode ?? 502,
+    upstreamResponse.statusMessage,
+    endToEndHeaders(upstreamResponse.headers),
+  );
+  pipeline(upstreamResponse, clientResponse, () => {});
 }
 
 /** Waits for the response. Rejects if the server switches protocols or closes the connection instead. */

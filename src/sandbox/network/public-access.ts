@@ -1,29 +1,51 @@
-import { isIP, type Socket } from 'node:net';
+import { isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
+import type { Duplex } from 'node:stream';
 import ipaddr from 'ipaddr.js';
 import { AllowList, defaultPorts, type NetworkTarget } from './allow-list.ts';
 import { createDialer, DeniedError, type Dial, formatTarget, isPublicAddress, type Lookup } from './dial.ts';
+import type { DownloadFilter } from './npm/download-filter.ts';
+
+interface Grant {
+  /** Null stands for every public host. */
+  readonly hosts: readonly string[] | null;
+  readonly onHost: (host: string) => void;
+  readonly sockets: Set<Duplex>;
+}
 
 /**
- * Lets a sandbox reach any public host by HTTP or HTTPS for a while, besides its allow-list. The setup of a trusted
- * branch gets this, because tools download from hosts that no list covers.
+ * Decides which public hosts a sandbox reaches by HTTP or HTTPS, besides its allow-list. The setup of a trusted branch gets
+ * more of them for a while, because tools download from hosts that no list covers.
  */
 export class PublicAccess {
-  #grant: { readonly onHost: (host: string) => void; readonly sockets: Set<Socket> } | null = null;
+  /** Without it, the hosts that are only for downloads stay closed. */
+  downloadFilter: Pick<DownloadFilter, 'connect'> | null = null;
+  #grant: Grant | null = null;
 
-  get isOpen(): boolean {
-    return this.#grant !== null;
+  covers(host: string): boolean {
+    return this.#grant !== null && (this.#grant.hosts?.includes(host) ?? true);
   }
 
-  /** Opens the access for `action`, and then closes its connections. `onHost` is called once for each host. */
-  async during<T>(action: () => Promise<T>, onHost: (host: string) => void): Promise<T> {
-    const hosts = new Set<string>();
-    const sockets = new Set<Socket>();
+  /** Returns the error for a host that is not allowed. */
+  deny(missingEntry: string): DeniedError {
+    const hint = this.#grant?.hosts
+      ? ', and a setup that has your secrets gets other hosts only after `peer config set setupNetwork public`'
+      : '';
+    return new DeniedError(`it is not on the allow-list${hint}`, missingEntry);
+  }
+
+  /**
+   * Opens `hosts`, or else all public hosts, for `action`, and then closes its connections. `onHost` is called once for
+   * each host.
+   */
+  async during<T>(action: () => Promise<T>, onHost: Grant['onHost'], hosts: Grant['hosts'] = null): Promise<T> {
+    const reported = new Set<string>();
+    const sockets = new Set<Duplex>();
     const reportOnce = (host: string): void => {
-      if (!hosts.has(host)) onHost(host);
-      hosts.add(host);
+      if (!reported.has(host)) onHost(host);
+      reported.add(host);
     };
-    this.#grant = { onHost: reportOnce, sockets };
+    this.#grant = { hosts, onHost: reportOnce, sockets };
     try {
       return await action();
     } finally {
@@ -32,26 +54,31 @@ export class PublicAccess {
     }
   }
 
-  /** Like `createDialer`, but also connects to public hosts while the access is open, or if the list allows them all. */
+  /** Like `createDialer`, but also connects to the hosts of an open access, and filters those for downloads. */
   createDialer(allowList: AllowList, lookup: Lookup): Dial {
+    const dialListed = createDialer(allowList, lookup);
     return async (target) => {
-      const grant = this.#grant;
+      const grant = this.covers(target.host) ? this.#grant : null;
       const isExtra = allowList.permissionFor(target) === null && defaultPorts.includes(target.port);
-      if (isExtra && allowList.isOpenToPublic) return dialPublicHost(target, lookup);
-      if (grant === null || !isExtra) return createDialer(allowList, lookup)(target);
-      const socket = await dialPublicHost(target, lookup);
+      if (!isExtra && !allowList.allowsOnlyDownloads(target)) return dialListed(target);
+      if (allowList.isOpenToPublic) return dialPublicHost(target, lookup);
+      if (grant === null) {
+        if (isExtra || this.downloadFilter === null) throw this.deny(target.host);
+        return this.downloadFilter.connect(target, dialListed);
+      }
+      const socket = await (isExtra ? dialPublicHost(target, lookup) : dialListed(target));
       if (this.#grant !== grant) {
         socket.destroy();
-        throw new DeniedError('it is not on the allow-list', target.host);
+        throw this.deny(target.host);
       }
-      grant.onHost(target.host);
+      if (isExtra) grant.onHost(target.host);
       grant.sockets.add(socket);
       return socket.once('close', () => grant.sockets.delete(socket));
     };
   }
 }
 
-async function dialPublicHost(target: NetworkTarget, lookup: Lookup): Promise<Socket> {
+async function dialPublicHost(target: NetworkTarget, lookup: Lookup): Promise<Duplex> {
   const { host } = target;
   // Behind a proxy, this PC may resolve only the names of its own network. The proxy then resolves the others.
   const addresses = await lookup(host).catch(() => []);

@@ -5,7 +5,7 @@
 import { homedir } from 'node:os';
 import { basename } from 'node:path';
 import { escapeRegExp } from '../../../base/lines.ts';
-import { defaultRegistryHosts } from '../../../sandbox/network/registries.ts';
+import { publicRegistryHosts } from '../../../sandbox/network/registries.ts';
 import { pathsChangedFromAllParents } from '../../file-entries.ts';
 import type { GitOptions } from '../../git.ts';
 import { gitOutputOrNull, splitNul } from '../../git-queries.ts';
@@ -19,7 +19,7 @@ async function listOwnRegistries(): Promise<readonly URL[]> {
   // Its parsers are slow to load.
   const { readRegistrySettings } = await import('../../../sandbox/files/registry-settings.ts');
   const { urls } = await readRegistrySettings(homedir(), process.env);
-  return urls.map((url) => new URL(url)).filter(({ host }) => !defaultRegistryHosts.includes(host));
+  return urls.map((url) => new URL(url)).filter(({ host }) => !publicRegistryHosts.includes(host));
 }
 
 /** Finds the changed lock files that are alone in naming a registry. Any address on its host counts, such as an archive's. */

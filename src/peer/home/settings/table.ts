@@ -188,10 +188,9 @@ export const settings = {
   },
   setupNetwork: {
     type: t.oneOf(['public', 'allowed']),
-    default: 'public',
     isLive: true,
     description:
-      'Which hosts [the setup of the default branch](sandbox.md#network-access-during-the-setup) may reach. Even with `allowed`, the peer downloads a missing [browser](../guides/tests.md#run-browser-tests) from the hosts of Playwright. To prevent that, run `playwright install` in your own clone first, or use a mirror.',
+      'Which hosts [the setup of the default branch](sandbox.md#network-access-during-the-setup) may reach. Unless this is set, a setup reaches every public host only if it has no passed or lent secret. Even with `allowed`, the peer downloads a missing [browser](../guides/tests.md#run-browser-tests) from the hosts of Playwright. To prevent that, run `playwright install` in your own clone first, or use a mirror.',
   },
   installTools: {
     type: t.boolean,

@@ -21,7 +21,11 @@ export class AgentCheckout extends Checkout {
   }
 
   get initialState(): StateBeforeChange {
-    return { baselineFiles: this.options.baselineFiles, installs: this.setup.record.installs };
+    return {
+      baselineFiles: this.options.baselineFiles,
+      installs: this.setup.record.installs,
+      languages: this.languages,
+    };
   }
 
   /** Whether it has started with just these files of the trusted branch. */

@@ -1,14 +1,19 @@
 import { z } from 'zod';
 import { oneLine } from '../../../base/lines.ts';
 import { parseJsonAs } from '../../../base/parse-json.ts';
-import { createCommand, type ProjectCommand, withInstallOptions } from '../../../ecosystems/ecosystem.ts';
+import {
+  createCommand,
+  type Ecosystem,
+  type ProjectCommand,
+  withInstallOptions,
+} from '../../../ecosystems/ecosystem.ts';
 import { Tree } from '../../../ecosystems/tree.ts';
 import { type GitFileEntry, isGitlink } from '../../../git/file-entries.ts';
 import { awakeTime } from '../../../sandbox/limits/awake-clock.ts';
 import { withOtherRepositories } from '../../../sandbox/other-repositories.ts';
-import { noSandbox, type Sandbox, sandboxHomeOf } from '../../../sandbox/sandbox.ts';
+import { noSandbox, type Sandbox, sandboxHomeOf, withConfine } from '../../../sandbox/sandbox.ts';
 import { jobsOf, type Pipeline, type Step, usualStrategyOf } from '../../pipeline.ts';
-import { findProjects, type Project } from '../../read/projects.ts';
+import { findProjects, listLanguages, type Project } from '../../read/projects.ts';
 import type { CommandFailure } from '../../results.ts';
 import type { ProjectSettings } from '../../settings.ts';
 import type { Programs } from '../programs.ts';
@@ -51,6 +56,7 @@ export interface CheckoutOptions extends ShellOptions, WarmCheckoutOptions {
 export interface StateBeforeChange {
   readonly baselineFiles: readonly GitFileEntry[] | undefined;
   readonly installs: Installs;
+  readonly languages: readonly Ecosystem[];
   readonly findBaselineCommand?: FindInstallCommand;
 }
 
@@ -109,6 +115,8 @@ export abstract class Checkout implements AsyncDisposable {
   /** How long the detected builds of the checks have taken. */
   buildMs = 0;
   readonly setup: Setup;
+  /** Those from before the agent's change, so that an agent cannot open a registry by adding a `Gemfile`. */
+  protected readonly languages: readonly Ecosystem[];
   protected readonly options: InspectedWorkingCopy;
   protected readonly warm: WarmCheckout;
   readonly #builds = new Map<string, CommandFailure | null>();
@@ -121,9 +129,18 @@ export abstract class Checkout implements AsyncDisposable {
     this.tree = tree;
     this.pipeline = pipeline;
     this.toolchain = toolchain;
+    const { files, built } = options.workingCopy;
+    const { beforeChange: before } = options;
+    const treeOf = (otherFiles = files) => (otherFiles === files ? tree : Tree.of(tree.clone, otherFiles));
+    const baselineTree = treeOf(options.baselineFiles ?? before?.baselineFiles);
+    this.languages = before?.languages ?? listLanguages(baselineTree);
+    const sharedHosts = this.languages.flatMap(({ registries }) => registries.forOwnProjects ?? []);
+    const withOthers = withOtherRepositories(options.sandbox, options.paths);
     this.services = new Services({
       ...options,
-      sandbox: withOtherRepositories(options.sandbox, options.paths),
+      sandbox: withConfine(withOthers, (command, needs, paths) =>
+        withOthers.confine(command, { ...needs, sharedHosts }, paths),
+      ),
     });
     this.sandbox = withToolchain(this.services.sandbox, toolchain);
     this.shell = new Shell({ ...options, sandbox: this.sandbox });
@@ -135,9 +152,6 @@ export abstract class Checkout implements AsyncDisposable {
       isTrusted: options.workingCopy.isTrusted,
       listLentPaths: () => this.lentPaths,
     });
-    const { files, built } = options.workingCopy;
-    const { beforeChange: before } = options;
-    const treeOf = (otherFiles = files) => (otherFiles === files ? tree : Tree.of(tree.clone, otherFiles));
     this.#baseTree = built && treeOf(built.files);
     this.warm = new WarmCheckout(options);
     this.setup = new Setup({
@@ -150,7 +164,7 @@ export abstract class Checkout implements AsyncDisposable {
       customCommand: customSetup,
       isCustomByUser: typeof options.settings.setup === 'string',
       submodulePaths: files.filter(({ modeAndId }) => isGitlink(modeAndId)).map(({ path }) => path),
-      baselineTree: treeOf(options.baselineFiles ?? before?.baselineFiles),
+      baselineTree,
       baselineInstalls: before?.installs,
       findBaselineCommand: before?.findBaselineCommand,
       attemptStartedAtMs: options.programs.startedAtMs,
@@ -221,12 +235,14 @@ export abstract class Checkout implements AsyncDisposable {
 
   protected withPublicAccess<T>(action: () => Promise<T>, hosts?: Set<string>): Promise<T> {
     const { settings, sandbox, workingCopy, onNotice } = this.options;
-    const access = workingCopy.isTrusted && settings.setupNetwork === 'public' ? sandbox.publicAccess : undefined;
+    const access = workingCopy.isTrusted && settings.setupNetwork !== 'allowed' ? sandbox.publicAccess : undefined;
+    const isLimited = this.hasSecrets && settings.setupNetwork !== 'public';
+    const fixedHosts = isLimited ? this.languages.flatMap(({ registries }) => registries.forSetup ?? []) : null;
     const onHost = (host: string): void => {
       hosts?.add(host);
       onNotice(`the setup downloads from ${host}`);
     };
-    return access?.during(action, onHost) ?? action();
+    return access?.during(action, onHost, fixedHosts) ?? action();
   }
 
   protected saveSetup(builds: readonly SetupStep[], maxBehindCount: number, lastJobInstallMs?: number): Promise<void> {

@@ -16,12 +16,14 @@
  *
  * If a setup cannot build on the warm checkout, even during a step, `retryCold` repeats the whole job in a fresh clone.
  */
+
 import { DisposeStack } from '../../../base/files/dispose-stack.ts';
 import { Tree } from '../../../ecosystems/tree.ts';
 import type { OpenWorkspaceRequest } from '../../../git/workspace/open-request.ts';
 import type { WorkingCopies } from '../../../git/workspace/working-copies.ts';
 import type { Sandbox } from '../../../sandbox/sandbox.ts';
 import { planWarmUp, type WarmUpMoment } from '../../plan/setup.ts';
+import { listLanguages } from '../../read/projects.ts';
 import { type PipelineRequest, readPipeline } from '../../read/read-pipeline.ts';
 import { WarmSetupError } from '../setup/installer.ts';
 import type { InstallNeeds } from '../setup/setup.ts';
@@ -137,7 +139,10 @@ export class Checkouts {
       hasLowPriority,
       beforeChange: before && {
         ...before,
-        ...(base && { findBaselineCommand: this.#findBaseCommand.bind(this, base) }),
+        ...(base && {
+          findBaselineCommand: this.#findBaseCommand.bind(this, base),
+          languages: [...before.languages, ...listLanguages(base.tree)],
+        }),
       },
     });
     return { ...inspected, resources: resources.move() };

@@ -8,6 +8,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { defaultSetup } from '../../../../src/project/settings.ts';
+import { withSharedAccess } from '../../../../src/sandbox/sharing.ts';
 import { PathForge } from '../../../agents/path-forge.ts';
 import { person, savedWork } from '../../../agents/support.ts';
 import { damages, describes, installs } from '../../../git/base/damage.ts';
@@ -22,7 +23,7 @@ afterEach(() => {
 });
 
 const locked = { 'package.json': '{}', 'package-lock.json': '{}\n', '.gitignore': 'node_modules\nbuild\n' };
-const withSetup = (command: string, network: 'public' | 'allowed' = 'public') => ({
+const withSetup = (command: string, network: 'public' | 'allowed' | null = null) => ({
   setup: { commands: { [pc.origin]: command }, lend: {}, network, installTools: false },
 });
 
@@ -269,6 +270,39 @@ describe.skipIf(reason !== null)("the setup's access to public hosts", () => {
     const { seen, log } = await work('node get.js files.test > seen.txt', options, { verify });
     expect(seen).toBe('got reached');
     expect(new Set(log.match(/^got .*/gm))).toEqual(new Set(['got blocked']));
+  });
+
+  test.each(['passed', 'lent'])(
+    'shrinks to the fixed hosts for a %s secret, unless the owner wants it',
+    async (kind) => {
+      const plain = (await useHosts()).sandboxes;
+      const token = `made-up-${crypto.randomUUID()}`;
+      const sharing = { passEnv: ['SHOP_KEY'], allowPaths: [], limits: { tasks: 4_096, memoryBytes: null } };
+      const sandboxes = kind === 'passed' ? await withSharedAccess(plain, sharing, { SHOP_KEY: token }) : plain;
+      writeFileSync(join(pc.folder, 'env'), `SHOP_KEY=${token}\n`);
+      const lend = kind === 'lent' ? { [pc.origin]: { '.env': join(pc.folder, 'env') } } : {};
+      pc.personPushes({ 'example/composer.json': '{}' });
+      const run = (network: 'public' | null) => {
+        const gets = ['api.github.com', 'storage.googleapis.com', 'files.test'].map((host) => `node get.js ${host}`);
+        const { setup } = withSetup(`${gets.join('; ')} # ${network}`, network);
+        return work('node get.js api.github.com > seen.txt', { sandboxes, setup: { ...setup, lend } });
+      };
+      const limited = await run(null);
+      expect([...limited.said('got'), limited.seen]).toEqual(['reached', 'blocked', 'blocked', 'got blocked']);
+      expect(limited.log).toMatch(/files\.test: .*`peer config set setupNetwork public`/);
+      expect((await run('public')).said('got')).toEqual(['reached', 'reached', 'reached']);
+    },
+  );
+
+  test('includes a registry that takes uploads only if the repository had such a project before the change', async () => {
+    const options = { sandboxes: (await useHosts()).sandboxes, ...withSetup('true') };
+    const verify = 'node get.js rubygems.org';
+    const agent = 'touch Gemfile; { node get.js rubygems.org; node get.js proxy.golang.org; } > seen.txt';
+    const without = await work(agent, options, { verify });
+    expect([without.seen, new Set(without.said('got'))]).toEqual(['got blocked\ngot blocked', new Set(['blocked'])]);
+    pc.personPushes({ 'docs/Gemfile': '' });
+    const withRuby = await work(agent, options, { verify });
+    expect([withRuby.seen, new Set(withRuby.said('got'))]).toEqual(['got reached\ngot blocked', new Set(['reached'])]);
   });
 
   test('is not given to saved work', async () => {
