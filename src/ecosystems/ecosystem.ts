@@ -101,6 +101,18 @@ export interface CiWords {
   readonly builds: RegExp | null;
   /** The actions that only prepare a machine or keep its files. Any other may change what passes. */
   readonly setupActions: RegExp | null;
+  /** The keys of a matrix that choose its version, without a suffix such as `-version`. */
+  readonly versionKeys: RegExp | null;
+}
+
+/** What a job may run without a sandbox, besides tests, linters and builds. The patterns are like those of `CiWords`. */
+export interface PlainCommands {
+  /** The installs that do just what the warm checkout has done, if only options follow, such as `npm ci`. */
+  readonly bareInstalls: RegExp | null;
+  /** The starts of the other installs that write only to the clone and to a download cache. */
+  readonly installs: RegExp | null;
+  /** The programs that run each argument as a task, so that every task must be plain: `rake db:drop test`. */
+  readonly taskLists: RegExp | null;
 }
 
 /** The hosts that a language's tools download from, by who may reach them. */
@@ -138,6 +150,7 @@ export interface Ecosystem {
   /** Matches the programs that run only its tests. Null if any language may drive them, as with C. */
   readonly runners: RegExp | null;
   readonly ciWords: CiWords;
+  readonly plainCommands: PlainCommands;
   /** Each matches the name in a line that reports a failed test, for runners that use none of the common forms. */
   readonly failedTestNames?: readonly RegExp[];
   /** Each matches whole names of files that configure its tests. */

@@ -1,4 +1,4 @@
-import type { CiWords, Ecosystem } from './ecosystem.ts';
+import type { CiWords, Ecosystem, PlainCommands } from './ecosystem.ts';
 import { cmake } from './languages/cmake.ts';
 import { dotnet } from './languages/dotnet.ts';
 import { elixir } from './languages/elixir.ts';
@@ -27,9 +27,14 @@ export const ecosystems: readonly Ecosystem[] = [
   make,
 ];
 
-/** Returns the source of a pattern that matches these words of any language. */
-export const anyCiWord = (kind: keyof CiWords): string =>
-  `(?:${ecosystems.flatMap(({ ciWords }) => ciWords[kind]?.source ?? []).join('|')})`;
+/** Returns the source of a pattern that matches what it matches in any language. */
+const inAnyLanguage = (patternOf: (ecosystem: Ecosystem) => RegExp | null): string =>
+  `(?:${ecosystems.flatMap((ecosystem) => patternOf(ecosystem)?.source ?? []).join('|')})`;
+
+export const anyCiWord = (kind: keyof CiWords): string => inAnyLanguage(({ ciWords }) => ciWords[kind]);
+
+export const anyPlainCommand = (kind: keyof PlainCommands): string =>
+  inAnyLanguage(({ plainCommands }) => plainCommands[kind]);
 
 /** The folders below the home in which any program may keep a cache. Checks keep only the `sharedCaches` there. */
 export const sharedCacheFolders: readonly string[] = ['.cache', 'Library/Caches'];

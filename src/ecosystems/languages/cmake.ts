@@ -26,7 +26,9 @@ export const cmake: Ecosystem = {
     builders: null,
     builds: /cmake /,
     setupActions: null,
+    versionKeys: null,
   },
+  plainCommands: { bareInstalls: null, installs: null, taskLists: null },
   lintSettings: [/\.clang-(?:tidy|format)/],
   sharedFiles: [
     {

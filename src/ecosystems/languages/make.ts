@@ -30,7 +30,9 @@ export const make: Ecosystem = {
     builders: null,
     builds: /make(?: (?:all|build|-j\S*))*$/,
     setupActions: /actions\/(?:setup-\w+|cache(?:\/\w+)?|upload-artifact)|step-security\/harden-runner/,
+    versionKeys: null,
   },
+  plainCommands: { bareInstalls: null, installs: null, taskLists: /make|just|task/ },
   // The scripts that a test command usually calls.
   testSettings: [/(?:run|all|ci|check|verify|(?:run)?tests?(?:[_-][\w-]+)?)\.sh|(?:scripts?|bin)\/test/],
   lintSettings: [/\.pre-commit-config\.yaml|\.shellcheckrc/],

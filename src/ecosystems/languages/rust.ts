@@ -36,7 +36,9 @@ export const rust: Ecosystem = {
     builders: /cargo/,
     builds: /cargo (?:build|doc|test)/,
     setupActions: /dtolnay\/rust-toolchain|Swatinem\/rust-cache/,
+    versionKeys: /rust|toolchain/,
   },
+  plainCommands: { bareInstalls: null, installs: /cargo fetch/, taskLists: null },
   // cargo, also with `-q`, and nextest.
   failedTestNames: [
     /(?<=^test ).+(?= \.\.\. FAILED$)/,

@@ -58,6 +58,12 @@ export const javascript: Ecosystem = {
     builds:
       /(?:p?npm|yarn|bun)(?: run)? (?:build(?: |$)|docs?\b|bench|size|pack)|(?:npx )?(?:tsc|playwright install)\b/,
     setupActions: /pnpm\/(?:action-)?setup|oven-sh\/setup-bun|biomejs\/setup-biome/,
+    versionKeys: /node(?:js)?|bun|deno/,
+  },
+  plainCommands: {
+    bareInstalls: /npm (?:ci|i|install|clean-install)|yarn(?: install)?|(?:pnpm|bun) (?:ci|i|install)/,
+    installs: null,
+    taskLists: /turbo/,
   },
   compileErrorLine: /\berror TS\d{4,5}: /,
   testSettings: [

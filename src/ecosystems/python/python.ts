@@ -46,6 +46,13 @@ export const python: Ecosystem = {
     builds: /uv (?:build|doc)|python3? -m build/,
     setupActions:
       /astral-sh\/setup-uv|hynek\/setup-cached-uv|snok\/install-poetry|abatilo\/actions-poetry|pdm-project\/setup-pdm/,
+    versionKeys: /python|py/,
+  },
+  plainCommands: {
+    bareInstalls: null,
+    installs:
+      /(?:poetry|pdm) (?:install|sync)|uv sync|(?:python3? -m )?pip3? install(?: (?:-r \S+|--group \S+|-[eqU]|--upgrade|\.\S*))+$/,
+    taskLists: null,
   },
   // unittest, and the headings of pytest, whose summary may be off.
   failedTestNames: [/(?<=^(?:FAIL|ERROR): )\w+ \(\S+\)/, /(?<=^_+ )(?!ERROR collecting ).+(?= _+$)/],

@@ -1,10 +1,12 @@
 /** Takes one small project of each language through detection, counting and the guards. It starts no program. */
+import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { listCommands } from '../../../src/ecosystems/script.ts';
 import { ecosystems } from '../../../src/ecosystems/table.ts';
 import { ecosystemOf, findRole } from '../../../src/project/read/commands/commands.ts';
 import { findCheckEdits } from '../../../src/project/read/test-edits.ts';
 import { TestCounter } from '../../../src/project/run/output/test-count.ts';
+import { readCase } from '../cases.ts';
 import { pipelineOf, type Texts, treeOf } from '../support.ts';
 
 interface Example {
@@ -94,7 +96,7 @@ test('each language has an example', () => {
   expect(Object.keys(examples)).toEqual(ecosystems.map(({ name }) => name));
 });
 
-describe.each(ecosystems)('$name', ({ name, runners, summaryLines }) => {
+describe.each(ecosystems)('$name', ({ name, markerFilePattern, runners, summaryLines }) => {
   const { files = {}, command = '', output = null } = examples[name] ?? {};
   const start = treeOf(files);
 
@@ -114,6 +116,22 @@ describe.each(ecosystems)('$name', ({ name, runners, summaryLines }) => {
   test('has that command recognized in CI', () => {
     const found = listCommands(command, '').map((one) => [findRole(one), ecosystemOf(one)]);
     expect(found).toEqual([['test', runners === null ? undefined : name]]);
+  });
+
+  test('may run that command as a job without a sandbox', async () => {
+    const { pipeline } = await readCase({
+      files: { ...files, '.peer/checks.yml': { jobs: { test: { steps: [{ run: command }] } } } },
+      change: { 'new.txt': '' },
+      pc: { isConfined: false, isInPlace: true },
+    });
+    expect(pipeline.problem).toBeNull();
+  });
+
+  test('has its file in the table of docs/reference/setup.md', () => {
+    const page = readFileSync(new URL('../../../docs/reference/setup.md', import.meta.url), 'utf8');
+    const firstCells = page.match(/^\| [^|]*/gm)?.join('') ?? '';
+    const fileNames = [...firstCells.matchAll(/`([^`]+)`/g)].map(([, fileName = '']) => fileName);
+    expect(fileNames).toContainEqual(expect.stringMatching(markerFilePattern));
   });
 
   test('has its tests counted, if its runner prints a count', () => {

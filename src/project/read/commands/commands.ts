@@ -3,7 +3,7 @@
 import { posix } from 'node:path';
 import type { ProjectCommand } from '../../../ecosystems/ecosystem.ts';
 import type { ScriptCommand } from '../../../ecosystems/script.ts';
-import { anyCiWord, ecosystems } from '../../../ecosystems/table.ts';
+import { anyCiWord, anyPlainCommand, ecosystems } from '../../../ecosystems/table.ts';
 
 /**
  * Tools and scripts name the act: `npm publish`, `./deploy.sh`, `semantic-release`, `docker build --push`. A script can
@@ -135,8 +135,9 @@ export function coversCommand(command: ScriptCommand, own: OwnCommand): boolean 
 }
 
 /** An install of a project's packages that does just what the warm checkout has done. */
-export const plainInstallPattern =
-  /^(?:npm (?:ci|i|install|clean-install)|yarn(?: install)?|(?:pnpm|bun) (?:ci|i|install)|(?:bundle|composer) install)(?: +(?!-g|--global|--prefix)-\S+)*$/;
+export const plainInstallPattern = new RegExp(
+  String.raw`^${anyPlainCommand('bareInstalls')}(?: +(?!-g|--global|--prefix)-\S+)*$`,
+);
 
 /** The toolchain takes their place. */
 export const toolInstallPattern =

@@ -7,6 +7,7 @@
 import { posix } from 'node:path';
 import { oneLine } from '../../../base/lines.ts';
 import { listSimpleCommands, type SimpleCommand } from '../../../ecosystems/script.ts';
+import { anyPlainCommand } from '../../../ecosystems/table.ts';
 import { nameService } from '../../results.ts';
 import {
   ecosystemOf,
@@ -20,11 +21,9 @@ import { isLinter } from '../commands/linters.ts';
 import type { CiJob, CiStep } from './workflow.ts';
 
 /** Installs that write only to the clone and to a download cache. A step's `pip` is that of the clone's `.venv`. */
-const projectInstallPatterns = [
-  plainInstallPattern,
-  /^(?:(?:poetry|pdm) (?:install|sync)|uv sync|go mod download|cargo fetch|dotnet restore|mix deps\.get)(?: |$)/,
-  /^(?:python3? -m )?pip3? install(?: (?:-r \S+|--group \S+|-[eqU]|--upgrade|\.\S*))+$/,
-];
+const projectInstallPatterns = [plainInstallPattern, new RegExp(`^${anyPlainCommand('installs')}(?: |$)`)];
+
+const taskListPattern = new RegExp(String.raw`^(?:\./|bin/)?${anyPlainCommand('taskLists')}$`);
 
 /** An argument that sets a variable, names a server, or leads out of the clone. */
 const outwardWordPattern =
@@ -66,9 +65,7 @@ const isLifecyclePhase = ({ words: [program = ''] }: SimpleCommand, name: string
 
 /** Splits `make db-reset test` into one command for each task, so that the tests excuse no other task. */
 function splitIntoTasks(command: SimpleCommand): readonly SimpleCommand[] {
-  const at = command.words.findIndex((word) =>
-    /^(?:\.\/|bin\/)?(?:make|just|task|rake|rails|turbo|mvnw?|gradlew?)$/.test(word),
-  );
+  const at = command.words.findIndex((word) => taskListPattern.test(word));
   const [runner = '', ...args] = command.words.slice(at);
   const isOptionValue = (index: number): boolean => /^(?:-[Cfjx]|-pl|--tests|--filter)$/.test(args[index - 1] ?? '');
   const tasks = args.filter((word, index) => !/^-|\/|^(?:clean|run)$/.test(word) && !isOptionValue(index));

@@ -1,5 +1,6 @@
 import { posix } from 'node:path';
 import { clip } from '../../../base/lines.ts';
+import { anyCiWord } from '../../../ecosystems/table.ts';
 import type { CheckCause } from '../../../protocol/check-causes.ts';
 import { checksFile, isMisnamedChecksFile } from '../../../protocol/checks.ts';
 import { preparingActionPattern } from '../commands/commands.ts';
@@ -125,8 +126,7 @@ function findPublishingRight(
 const crossTargetPattern = /\b(?!x86_64-unknown-linux-gnu\b)\w+-unknown-[\w-]+/;
 
 /** Such as `node` and `python-version`. */
-const versionKeyPattern =
-  /^(?:node(?:js)?|bun|deno|python|py|go(?:lang)?|ruby|java|jdk|php|rust|toolchain|dotnet|elixir|otp)(?:[-_]?version)?$/i;
+const versionKeyPattern = new RegExp(`^${anyCiWord('versionKeys')}(?:[-_]?version)?$`, 'i');
 
 /** The keys of a matrix that choose the version of a tool, by their name or as the input of a setup action. */
 function findVersionKeys({ steps }: JobSyntax, entries: readonly Values[]): readonly string[] {
