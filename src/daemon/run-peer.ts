@@ -10,6 +10,7 @@ import { HomeError } from '../peer/home/errors.ts';
 import { type Home, openHome } from '../peer/home/home.ts';
 import { createMeshCredentials, loadMesh } from '../peer/home/mesh.ts';
 import { saveName, saveNameAfterConflict } from '../peer/home/name.ts';
+import { registerSecretSettings } from '../peer/home/settings/secret-values.ts';
 import type { PeerService } from '../peer/service.ts';
 import { snapshotInstalledFiles } from '../sandbox/processes/install-snapshot.ts';
 import { watchForgeClock } from './checks/forge-clock.ts';
@@ -25,8 +26,8 @@ import { stderrWriter } from './log/stderr-writer.ts';
 import { startLoggingFailures, watchProblems } from './log/watch-problems.ts';
 import { createFirstMesh } from './mesh/first-mesh.ts';
 import { MeshFileWriter } from './mesh/mesh-file-writer.ts';
-import { createCustomChannel, createDesktopChannel } from './notify/channels.ts';
-import { type Channels, sendOnce, startNotifier } from './notify/notifier.ts';
+import { createChannels } from './notify/channels.ts';
+import { sendOnce, startNotifier } from './notify/notifier.ts';
 import { startProgressReporter } from './progress-reporter.ts';
 import { restorePause } from './requests/pause.ts';
 import type { RunningPeer } from './running-peer.ts';
@@ -142,8 +143,7 @@ async function launchPeer(startRequest: StartRequest, { config, options, offer }
   // Cache the GitHub login now: the peer needs it to bid for tasks, and `gh` is slow.
   await openForge(context.env).hasLogin();
   const { meshFile, isNewMesh } = await openMesh(startRequest, options);
-  // Redact the notification target: a webhook URL often contains a token.
-  secrets.registerVariables({ notify: options.notify.customTarget ?? undefined });
+  registerSecretSettings(config);
 
   const stopped = Promise.withResolvers<boolean>();
   // Prevent an unhandled rejection until the caller awaits the promise.
@@ -222,7 +222,7 @@ async function startNotifications(
   httpApi: HttpApi | null,
 ): Promise<void> {
   const pageOf = (id: string) => httpApi && taskPageUrl(httpApi, id);
-  const channels = createChannels(options, context);
+  const channels = createChannels(options.notify, context.env);
   resources.defer(watchForgeClock(openForge(context.env), (notice) => sendOnce(channels, notice, log)));
   resources.defer(
     await startNotifier(service, {
@@ -234,8 +234,3 @@ async function startNotifications(
     }),
   );
 }
-
-const createChannels = ({ notify }: StartOptions, { env }: ProcessContext): Channels => ({
-  desktop: notify.desktop ? createDesktopChannel(env) : null,
-  custom: notify.customTarget === null ? null : createCustomChannel(notify.customTarget, env),
-});

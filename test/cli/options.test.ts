@@ -81,7 +81,7 @@ describe('the options of a peer', () => {
       claims: true,
       takeUpdates: true,
       keepAwake: true,
-      notify: { desktop: true, customTarget: null },
+      notify: { desktopNotifications: true },
       http: null,
       webhook: null,
       workingHours: null,
@@ -138,16 +138,13 @@ describe('the options of a peer', () => {
       checkpointEveryMs: 300_000,
       verify,
       setup: { commands: steps.setup, lend: steps.lend, network: 'allowed', installTools: false },
-      notify: { desktop: true, customTarget: 'tell-me' },
+      notify: { desktopNotifications: true, notify: 'tell-me' },
       http: { host: '127.0.0.1', port: 8080 },
       webhook: { host: '127.0.0.1', port: 8081 },
       logFormat: 'text',
     });
     expect(resolveStartOptions({ ...flags, http: null }, asConfig).http).toBeNull();
-    expect(resolveStartOptions(flags, { desktopNotifications: false }).notify).toEqual({
-      desktop: false,
-      customTarget: null,
-    });
+    expect(resolveStartOptions(flags, { desktopNotifications: false }).notify).toEqual({ desktopNotifications: false });
     const given = {
       name: 'given',
       capacity: 0,
@@ -167,7 +164,7 @@ describe('the options of a peer', () => {
       peers: ['/ip4/10.0.0.2/tcp/1'],
       command: 'agent',
       mdns: false,
-      notify: { desktop: false, customTarget: null },
+      notify: {},
       logFormat: 'json',
     });
   });

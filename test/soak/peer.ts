@@ -92,7 +92,7 @@ const service = await startPeer({
 const book = await openCostLedger(service, { path: home.costs, log: () => {} });
 await startNotifier(service, {
   path: home.sentNotifications,
-  channels: { desktop: null, custom: null },
+  channels: [],
   log: () => {},
 });
 await serveControl(service, socketPath(home), () => {}, { ...stubControlDeps, readCosts: book.read });

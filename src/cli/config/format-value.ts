@@ -2,15 +2,15 @@ import { sanitizeLine } from '../../base/console-text.ts';
 import { maskAssignments } from '../../base/secrets/commands.ts';
 import { formatJson } from '../../base/user-input/json-edit.ts';
 import { isSetupDigest } from '../../daemon/settings/setup-digests.ts';
+import { maskSecret } from '../../peer/home/settings/secret-values.ts';
 import type { SettingValue } from './compare.ts';
 
-/** Leaves out a specialist's text, and masks secrets. Who knows the target of `notify` can read or send its messages. */
+/** Leaves out a specialist's text, and masks secrets. */
 export function toShownValue({ setting, value }: Pick<SettingValue, 'setting' | 'value'>): unknown {
   if (setting === 'specialist') return { model: Object(value).model ?? 'default' };
-  if (typeof value !== 'string') return value;
-  if (setting === 'setup' && isSetupDigest(value)) return '(a command that only that PC shows)';
-  if (setting !== 'notify') return maskAssignments(value);
-  return /^https?:/i.test(value) ? `${URL.parse(value)?.origin}/***` : maskAssignments(value).replace(/\s.*/s, ' ***');
+  if (setting === 'setup' && typeof value === 'string' && isSetupDigest(value))
+    return '(a command that only that PC shows)';
+  return maskSecret(setting, typeof value === 'string' ? maskAssignments(value) : value);
 }
 
 export function formatValue(value: unknown): string {

@@ -7,6 +7,7 @@ import { parseJsonc } from '../../base/user-input/json.ts';
 import { type JsonPath, nestUnder } from '../../base/user-input/json-edit.ts';
 import { configSchema } from '../../peer/home/config.ts';
 import type { ConfigEdit, RawConfig } from '../../peer/home/config-edit.ts';
+import { maskSecret } from '../../peer/home/settings/secret-values.ts';
 import { type Setting, settings } from '../../peer/home/settings/table.ts';
 import type { RepositoryNames } from '../../protocol/watching/repository-names.ts';
 import type { SettingKey } from './arguments.ts';
@@ -39,8 +40,7 @@ export function parseValue({ name, field, repository }: SettingTarget, text: str
   const value = candidates.find((one) => configSchema.safeParse(nestUnder([name, ...inner], one)).success);
   if (value !== undefined) return value;
   const key = field === null ? name : `${name}.${field}`;
-  // `NAME=value` may hold a secret.
-  const shown = JSON.stringify(clip(name === 'passEnv' ? text.replace(/=.*/s, '=…') : text, 60));
+  const shown = JSON.stringify(clip(String(maskSecret(name, text)), 60));
   const expected = (field !== null && type.expectedItem) || type.expected;
   const command = type.example && configSetCommand(name, type.example, repository === null ? {} : { repository });
   throw usageError(

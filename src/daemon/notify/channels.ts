@@ -5,12 +5,20 @@ import type { ProcessContext } from '../../base/process-context.ts';
 import { type RunResult, run } from '../../base/processes/run.ts';
 import { isMac } from '../../base/systems/macos.ts';
 import { createProxyAwareFetch } from '../../forge/http/http.ts';
+import type { Config } from '../../peer/home/config.ts';
+import type { ChannelSetting } from '../../peer/home/settings/table.ts';
 import type { Notice } from './notice.ts';
 
 export const deliveryTimeoutMs = 10_000;
 
 /** Delivers a notification. Returns an error message, or null on success. */
-export type Channel = (notice: Notice, signal: AbortSignal) => Promise<string | null>;
+export type Deliver = (notice: Notice, signal: AbortSignal) => Promise<string | null>;
+
+export interface Channel {
+  /** The setting that has switched it on. */
+  readonly setting: ChannelSetting;
+  readonly deliver: Deliver;
+}
 
 /**
  * Environment variables that `notify-send` and `osascript` need to reach the desktop session. Only these are passed, so
@@ -30,7 +38,7 @@ const appleScript = ['on run argv', 'display notification (item 2 of argv) with 
 
 /** Shows desktop notifications with `osascript` or `notify-send`. Fails without a desktop session. */
 export const createDesktopChannel =
-  (env: ProcessContext['env'], usesAppleScript = isMac): Channel =>
+  (env: ProcessContext['env'], usesAppleScript = isMac): Deliver =>
   async ({ title, text: message, page }, signal) => {
     const text = page === null ? message : `${message}\n${page}`;
     const sessionEnv = Object.fromEntries(sessionVariables.map((name) => [name, env[name]]));
@@ -42,7 +50,7 @@ export const createDesktopChannel =
   };
 
 /** Creates the user's configured channel: a webhook if `target` is an HTTP URL, otherwise a shell command. */
-export const createCustomChannel = (target: string, env: ProcessContext['env']): Channel =>
+export const createCustomChannel = (target: string, env: ProcessContext['env']): Deliver =>
   /^https?:\/\//i.test(target) ? createWebhookChannel(target, env) : createCommandChannel(target, env);
 
 /**
@@ -50,7 +58,7 @@ export const createCustomChannel = (target: string, env: ProcessContext['env']):
  * line, which prevents shell injection.
  */
 const createCommandChannel =
-  (commandLine: string, env: ProcessContext['env']): Channel =>
+  (commandLine: string, env: ProcessContext['env']): Deliver =>
   async (notice, signal) => {
     const input = `${JSON.stringify(notice)}\n`;
     const options = { env: { ...env, ...noticeVariables(notice) }, input, signal, timeoutMs: deliveryTimeoutMs };
@@ -66,7 +74,7 @@ export const noticeVariables = ({ event, title, text, url, page }: Notice): Read
 });
 
 /** POSTs the notification as JSON. Errors name only the host, because the full URL often contains a token. */
-function createWebhookChannel(url: string, env: ProcessContext['env']): Channel {
+function createWebhookChannel(url: string, env: ProcessContext['env']): Deliver {
   // A webhook is often on the local network, so it uses a proxy only if Node's own `fetch` would.
   const webhookFetch = createProxyAwareFetch(env.NODE_USE_ENV_PROXY === '1' ? env : {});
   return async (notice, signal) => {
@@ -104,4 +112,26 @@ function describeFailure({ failed, timedOut, reason, stderr }: RunResult): strin
   if (!failed) return null;
   const lastStderrLine = oneLine(lastLine(stderr), 200);
   return lastStderrLine === '' ? reason : `${reason}: ${lastStderrLine}`;
+}
+
+type ChannelValues = { readonly [Name in ChannelSetting]: Exclude<Config[Name], false | undefined> };
+
+/** How each channel delivers, given the value of its setting. */
+const channelTable: {
+  readonly [Name in ChannelSetting]: (value: ChannelValues[Name], env: ProcessContext['env']) => Deliver;
+} = {
+  desktopNotifications: (_, env) => createDesktopChannel(env),
+  notify: createCustomChannel,
+};
+
+/** Returns the channels whose settings have a value other than false. */
+export function createChannels(config: Pick<Config, ChannelSetting>, env: ProcessContext['env']): readonly Channel[] {
+  const create = <Name extends ChannelSetting>(setting: Name, value: ChannelValues[Name]): Channel => ({
+    setting,
+    deliver: channelTable[setting](value, env),
+  });
+  return (Object.keys(channelTable) as ChannelSetting[]).flatMap((setting) => {
+    const value = config[setting];
+    return value ? create(setting, value) : [];
+  });
 }

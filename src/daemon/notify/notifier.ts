@@ -3,6 +3,7 @@ import { messageOf } from '../../base/exit.ts';
 import { spawnJob } from '../../base/supervisor.ts';
 import { tasksJson } from '../../peer/control/json.ts';
 import type { Log } from '../../peer/driver.ts';
+import { findSetting } from '../../peer/home/settings/table.ts';
 import type { PeerService } from '../../peer/service.ts';
 import { activePhase, endTimeOf } from '../../protocol/state.ts';
 import type { TaskId } from '../../protocol/values/ids.ts';
@@ -20,18 +21,10 @@ const defaultWaitNoticeDelayMs = 60_000;
 const defaultRetryAfterMs = 30_000;
 const maxRetryDurationMs = 10 * 60_000;
 
-/** The notification channels. A null channel is disabled. */
-export interface Channels {
-  /** Notifies about work that began on this PC. */
-  readonly desktop: Channel | null;
-  /** The user's command or webhook. Notifies about all work of the mesh. */
-  readonly custom: Channel | null;
-}
-
 interface NotifierOptions {
   /** The file that records sent notifications. */
   readonly path: string;
-  readonly channels: Channels;
+  readonly channels: readonly Channel[];
   readonly log: Log;
   /** Returns a task's address on the page, if this peer serves one. */
   readonly pageOf?: (id: TaskId) => string | null;
@@ -41,11 +34,25 @@ interface NotifierOptions {
   readonly retryAfterMs?: number;
 }
 
+/** A channel that is on by default, as the desktop is on a server, may fail without anybody missing it. */
+const isOptional = ({ setting }: Channel): boolean => findSetting(setting)?.default !== undefined;
+
+/** Other channels tell only about the work that began on this PC. */
+const coversAllTasks = ({ setting }: Channel): boolean => findSetting(setting)?.reach === 'all-tasks';
+
+const nameOf = ({ setting }: Channel): string => `"${setting}" in config.json`;
+
+/** Returns whether the notification was delivered. */
+async function deliverOrLog(channel: Channel, notice: Notice, signal: AbortSignal, log: Log): Promise<boolean> {
+  const error = await channel.deliver(notice, signal);
+  if (error) log(isOptional(channel) ? 'debug' : 'warn', 'notify', { reason: `${nameOf(channel)} failed: ${error}` });
+  return !error;
+}
+
 /** Sends a notification about this PC itself, without a retry. */
-export async function sendOnce({ desktop, custom }: Channels, notice: Notice, log: Log): Promise<void> {
+export async function sendOnce(channels: readonly Channel[], notice: Notice, log: Log): Promise<void> {
   const { signal } = new AbortController();
-  const [, error] = await Promise.all([desktop?.(notice, signal), custom?.(notice, signal)]);
-  if (error) log('warn', 'notify', { reason: `"notify" in config.json failed: ${error}` });
+  await Promise.all(channels.map((channel) => deliverOrLog(channel, notice, signal, log)));
 }
 
 /** Sends notifications when work is ready, has ended or needs the user. Returns a function that stops the notifier. */
@@ -71,23 +78,24 @@ export async function startNotifier(
     await save();
     if (isRepeat || (await isOwnDoing(work))) return;
     const notice = toNotice(work, news, options.pageOf?.(work.current.id) ?? null);
-    const { desktop, custom } = channels;
-    const [desktopError, customChannelError] = await Promise.all([
-      work.origin.submitter === service.self ? desktop?.(notice, shutdown.signal) : null,
-      custom?.(notice, shutdown.signal),
-    ]);
-    if (desktopError) log('debug', 'notify', { reason: `could not show a desktop notification: ${desktopError}` });
-    if (!customChannelError) return;
-    log('warn', 'notify', { reason: `"notify" in config.json failed: ${customChannelError}` });
+    const sendThrough = async (channel: Channel): Promise<void> => {
+      const isDelivered = await deliverOrLog(channel, notice, shutdown.signal, log);
+      if (!isDelivered && !isOptional(channel)) retryLater(channel, notice, news.topic);
+    };
+    const isOwnWork = work.origin.submitter === service.self;
+    await Promise.all(channels.filter((channel) => isOwnWork || coversAllTasks(channel)).map(sendThrough));
+  };
+
+  const retryLater = (channel: Channel, notice: Notice, topic: string): void => {
     // Skip the retry if a newer notification on its topic has superseded this one.
     const retry = async (): Promise<void> => {
       const retryError =
-        sentNotifications.lastSent(news.topic) === notice.event ? await custom?.(notice, shutdown.signal) : null;
+        sentNotifications.lastSent(topic) === notice.event ? await channel.deliver(notice, shutdown.signal) : null;
       if (retryError) throw new Error(retryError);
     };
     const retryUntil = AbortSignal.any([shutdown.signal, AbortSignal.timeout(maxRetryDurationMs)]);
     setTimeout(
-      () => retryUntil.aborted || spawnJob('"notify" in config.json', retry, { retryUntil }),
+      () => retryUntil.aborted || spawnJob(nameOf(channel), retry, { retryUntil }),
       options.retryAfterMs ?? defaultRetryAfterMs,
     ).unref();
   };

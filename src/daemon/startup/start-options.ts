@@ -7,7 +7,7 @@ import { type HttpAddress, parseHttpAddress, toMultiaddr } from '../../peer/home
 import type { ExecutorSetting, LogFormat, SandboxModes } from '../../peer/home/choices.ts';
 import type { Config } from '../../peer/home/config.ts';
 import { defaultPeerName } from '../../peer/home/name.ts';
-import { settings } from '../../peer/home/settings/table.ts';
+import { type ChannelSetting, settingRows, settings } from '../../peer/home/settings/table.ts';
 import { defaultMaxThreads } from '../../sandbox/limits/limits.ts';
 
 export interface StartFlags {
@@ -162,9 +162,8 @@ const resolveListeners = (flags: StartFlags, config: Config) => ({
 
 const resolveDesktopOptions = (flags: StartFlags, config: Config) => ({
   keepAwake: flags.keepAwake && (config.keepAwake ?? settings.keepAwake.default),
-  notify: {
-    desktop: flags.notify && (config.desktopNotifications ?? settings.desktopNotifications.default),
-    /** The user's notification command or webhook URL. */
-    customTarget: flags.notify ? (config.notify ?? null) : null,
-  },
+  /** The values of the settings that switch on a notification channel. */
+  notify: Object.fromEntries(
+    settingRows.flatMap(([name, row]) => (flags.notify && row.isChannel ? [[name, config[name] ?? row.default]] : [])),
+  ) as Pick<Config, ChannelSetting>,
 });

@@ -1,5 +1,6 @@
 import { findClosestWord } from '../../base/text/closest-word.ts';
 import type { SchemaIssue } from './json-file.ts';
+import { maskSecret } from './settings/secret-values.ts';
 import { findSetting, settingNames } from './settings/table.ts';
 
 const maxValueLength = 60;
@@ -46,8 +47,7 @@ const formatPath = (path: SchemaIssue['path']): string =>
 function formatValueAtPath(path: SchemaIssue['path'], rawConfig: unknown): string {
   let value = rawConfig;
   for (const key of path) value = Object(value)[key];
-  // Users may write `NAME=value` instead of `NAME`. Redact the value, which may be a secret.
-  return toTruncatedJson(path[0] === 'passEnv' && typeof value === 'string' ? value.replace(/=.*/s, '=…') : value);
+  return toTruncatedJson(maskSecret(String(path[0]), value));
 }
 
 function toTruncatedJson(value: unknown): string {

@@ -66,7 +66,11 @@ test('each outage causes one notification, however many tasks and attempts it hi
     return null;
   };
   const peer = { self: service.self, view: () => service, subscribe: service.subscribe.bind(service) };
-  const options = { path: join(folder.path, 'told.json'), channels: { desktop: null, custom }, log: () => {} };
+  const options = {
+    path: join(folder.path, 'told.json'),
+    channels: [{ setting: 'notify', deliver: custom } as const],
+    log: () => {},
+  };
   using _ = { [Symbol.dispose]: await startNotifier(peer, options) };
   const listOutages = () => notices.filter(({ event }) => event === 'waiting');
   /** The notification about a failed task shows that the notifier has seen the changes before it. */

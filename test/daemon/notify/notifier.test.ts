@@ -4,9 +4,9 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { createCustomChannel, createDesktopChannel } from '../../../src/daemon/notify/channels.ts';
+import { createCustomChannel, createDesktopChannel, type Deliver } from '../../../src/daemon/notify/channels.ts';
 import type { Notice } from '../../../src/daemon/notify/notice.ts';
-import { type Channels, startNotifier } from '../../../src/daemon/notify/notifier.ts';
+import { startNotifier } from '../../../src/daemon/notify/notifier.ts';
 import type { TaskView } from '../../../src/peer/core/step/io.ts';
 import { initialState } from '../../../src/protocol/state.ts';
 import { type CommitId, type PeerId, type TaskKey, wallMs } from '../../../src/protocol/values/ids.ts';
@@ -39,11 +39,16 @@ const failedAt = (title: string, at: number) =>
 const failedNow = (title: string) => failedAt(title, Date.now() + 1_000);
 const open = (title: string) => makeView(title);
 
-async function start(service: FakeService, channels: Partial<Channels>, self: PeerId = service.self, waitingMs = 0) {
+type Channels = { readonly desktop?: Deliver; readonly custom?: Deliver };
+
+async function start(service: FakeService, { desktop, custom }: Channels, self: PeerId = service.self, waitingMs = 0) {
   const peer = { self, view: () => service, subscribe: service.subscribe.bind(service) };
   const stop = await startNotifier(peer, {
     path: join(folder, 'notifications.json'),
-    channels: { desktop: null, custom: null, ...channels },
+    channels: [
+      ...(desktop ? [{ setting: 'desktopNotifications', deliver: desktop } as const] : []),
+      ...(custom ? [{ setting: 'notify', deliver: custom } as const] : []),
+    ],
     log: (level, _, { reason }) => logged.push(`${level} ${reason}`),
     waitNoticeDelayMs: waitingMs,
   });
@@ -184,7 +189,7 @@ it('a notice that could not be delivered is sent again', async () => {
   const sent: string[] = [];
   const own = async ({ event }: Notice) => (sent.push(event) === 1 ? 'the phone is off' : null);
   const options = { path: join(folder, 'notifications.json'), log: () => {}, retryAfterMs: 0 };
-  stops.push(await startNotifier(service, { ...options, channels: { desktop: null, custom: own } }));
+  stops.push(await startNotifier(service, { ...options, channels: [{ setting: 'notify', deliver: own }] }));
   service.change(failedNow('one'));
   await waitFor('the second try', () => sent.length === 2);
   expect(sent).toEqual(['failed', 'failed']);
@@ -215,7 +220,9 @@ describe('a pull request with a follow-up', () => {
     const events: string[] = [];
     const custom = async ({ event }: Notice) => (events.push(event) > 0 ? null : '');
     const options = { path: join(folder, 'notifications.json'), log: () => {}, fetchLogin: async () => 'me' };
-    stops.push(await startNotifier(service, { ...options, channels: { desktop: null, custom } }));
+    stops.push(
+      await startNotifier(service, { ...options, channels: [{ setting: 'notify', deliver: custom } as const] }),
+    );
     for (const [index, views] of changes.entries()) {
       for (const view of views) service.change(view);
       service.change(makeView(`end ${index}`, { state: failedNow('end').state }, {}, 2_000));
@@ -231,7 +238,9 @@ describe('a pull request with a follow-up', () => {
     const titles: string[] = [];
     const custom = async ({ title }: Notice) => (titles.push(title) > 0 ? null : '');
     const options = { path: join(folder, 'notifications.json'), log: () => {}, waitNoticeDelayMs: 0 };
-    stops.push(await startNotifier(service, { ...options, channels: { desktop: null, custom } }));
+    stops.push(
+      await startNotifier(service, { ...options, channels: [{ setting: 'notify', deliver: custom } as const] }),
+    );
     const endedAt = wallMs(Date.now() - 3 * 24 * 3_600_000);
     service.change({ ...issue, state: { ...issue.state, endedAt }, pull: pull as TaskView['pull'] });
     await waitFor('the notice', () => titles.length > 0);

@@ -67,7 +67,7 @@ describe('config.json', () => {
     ],
     [
       '{"notify": "https://example org/"}',
-      ': "notify": "https://example org/" is not valid: expected a command line, or an address such as "https://example.org/hook"',
+      ': "notify": "https://…/***" is not valid: expected a command line, or an address such as "https://example.org/hook"',
     ],
     ['{"command": 7}', ': "command": 7 is not valid: expected a command line of 1 to 10000 characters'],
     ['{"listen": [""]}', ': "listen": "" is not valid: expected an address such as 192.168'],

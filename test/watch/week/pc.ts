@@ -84,7 +84,9 @@ export async function startPc({ name, pollMs, wire, onNotice, onBug, tell, ...op
   const stops = [
     () => watcher.close(),
     startProgressReporter(context, service, () => true),
-    ...(onNotice ? [await startNotifier(service, { path: name, channels: { desktop: null, custom }, log })] : []),
+    ...(onNotice
+      ? [await startNotifier(service, { path: name, channels: [{ setting: 'notify', deliver: custom } as const], log })]
+      : []),
   ];
   return {
     onPollerChange: () => {

@@ -23,7 +23,7 @@ interface Flag {
  */
 export type Reach = 'mesh' | 'tasks' | 'all-tasks' | 'named' | 'listed' | 'this-pc';
 
-export interface Setting {
+interface SettingRow {
   readonly type: t.SettingType;
   /** Defaults to `this-pc`. */
   readonly reach?: Reach;
@@ -36,6 +36,15 @@ export interface Setting {
   /** Markdown, for docs/reference/configuration.md. */
   readonly description: string;
 }
+
+/** A secret is masked in `peer config`, in errors and in the log, and no other PC gets it. */
+type Secrecy =
+  | { readonly isSecret: false }
+  | { readonly isSecret: true; readonly type: t.SettingType<string>; readonly reach?: 'this-pc' | 'all-tasks' };
+
+/** `isChannel` marks a setting that switches on a way to send notifications. Its row must say whether it is secret. */
+export type Setting = SettingRow &
+  ((Partial<Secrecy> & { readonly isChannel?: never }) | (Secrecy & { readonly isChannel: true; readonly flag: Flag }));
 
 const executorFlag: Flag = {
   usage: '--executor <which>',
@@ -329,6 +338,8 @@ export const settings = {
   },
   notify: {
     type: t.commandOrUrl,
+    isChannel: true,
+    isSecret: true,
     ifUnset: 'none',
     flag: noNotifyFlag,
     reach: 'all-tasks',
@@ -336,6 +347,8 @@ export const settings = {
   },
   desktopNotifications: {
     type: t.boolean,
+    isChannel: true,
+    isSecret: false,
     default: true,
     flag: noNotifyFlag,
     description: 'Whether this PC shows notifications about the tasks that you submit here.',
@@ -364,6 +377,10 @@ export const settings = {
 } as const satisfies Record<string, Setting>;
 
 export type SettingName = keyof typeof settings;
+
+export type ChannelSetting = {
+  [Name in SettingName]: (typeof settings)[Name] extends { isChannel: true } ? Name : never;
+}[SettingName];
 
 export const settingRows = Object.entries(settings) as readonly (readonly [SettingName, Setting])[];
 

@@ -39,6 +39,8 @@ export interface SettingType<Value = unknown> {
   readonly fromText?: (text: string, cwd: string) => unknown;
   /** A value to type, if `expected` has none. */
   readonly example?: string;
+  /** Set if the value may be a command line, of which only parts can be secret. */
+  readonly mayBeCommand?: true;
   readonly isPerRepository?: true;
   /** The type of each repository's value. */
   readonly entry?: SettingType;
@@ -179,6 +181,7 @@ export const commandOrUrl: SettingType<string> = {
       .regex(/^[^\0]*\S[^\0]*$/)
       .refine((text) => !/^https?:\/\//i.test(text) || URL.canParse(text)),
   expected: 'a command line, or an address such as "https://example.org/hook"',
+  mayBeCommand: true,
 };
 
 export const commandOrNone: SettingType<string | false> = {
