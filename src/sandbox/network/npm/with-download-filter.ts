@@ -69,7 +69,8 @@ export function withDownloadFilter(
     for (const certificate of certificates) roots.add(certificate);
     const text = `${[...certificates, (await loadCertificate(peerHome)).authority].join('\n')}\n`;
     const key = `${stateDir}\n${text}`;
-    const file = join(stateDir, `roots-${bundles.size + 1}.pem`);
+    const count = [...bundles.keys()].filter((other) => other.startsWith(`${stateDir}\n`)).length;
+    const file = join(stateDir, `roots-${count + 1}.pem`);
     const write = async (): Promise<string> => {
       await mkdir(stateDir, { recursive: true, mode: 0o700 });
       await writeFile(file, text);
