@@ -54,3 +54,14 @@ it.each([
 ])('`peer remove` names the token page of the forge in use: %j', (env, text) => {
   expect(describeRemoval({ removed: 'old', members: [], unsaved: null }, env)).toContain(text);
 });
+
+it('`peer remove` points at the PCs that the removed one has invited, and at no others', () => {
+  const members = [
+    { name: 'guest', by: 'laptop' },
+    { name: 'server', by: 'desktop' },
+    { name: 'desktop', by: null },
+  ];
+  const findPointers = (removed: string | null) =>
+    describeRemoval({ removed, members, unsaved: null }, {}).match(/`peer remove .*`/g);
+  expect([findPointers('laptop'), findPointers(null)]).toEqual([["`peer remove 'guest'`"], null]);
+});
