@@ -30,12 +30,12 @@ export async function startHttpApiIfEnabled(
 export const pageHandlers = (http: HttpApi | null, home: Pick<Home, 'signInSalt'>): Handlers => ({
   pageLink: ({ body: { write } }) => {
     if (http === null) {
-      const fix = 'stop it, then start it with --http 8080, or with --http 0.0.0.0:8080 for your phone';
+      const fix = 'stop it, then start it with --http 8080, or with its Tailscale address for your phone';
       throw new ControlError('conflict', `the peer serves no page: ${fix}`);
     }
     const url = pageAddress(http, write);
     if (write && http.pageUrl === null && !isPrivateHost(url.hostname)) {
-      const fix = 'start the peer with --http 0.0.0.0:8080, or with its Tailscale address';
+      const fix = 'give --http the Tailscale address of this PC';
       throw new ControlError(
         'conflict',
         `the way to ${url.host} is not encrypted, so the page cannot act there: ${fix}`,
