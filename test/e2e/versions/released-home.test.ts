@@ -439,7 +439,8 @@ describe.skipIf(lacksGitea || whyNotReleased !== null)(
         await laptop.json(['watch', '--repo', scene.repository.slug]);
         for (const change of [feature, bug]) {
           expect(await scene.approve(change)).toContain('waits for');
-          expect(await scene.stateOf(change)).toBe('draft, Not verified: it waits');
+          // The description is the one that the release has written.
+          expect(await scene.stateOf(change)).toBe(`draft, Not verified${release === '0.10.0' ? '' : ': it waits'}`);
         }
 
         await desktop.update();
