@@ -117,6 +117,12 @@ describe.skipIf((await whyNoSandbox()) !== null)("npm's registry in a sandbox", 
     expect([await say('npm view tiny version'), denied]).toEqual([['1.2.3'], []]);
   });
 
+  it('takes a cafile in /etc, and only its certificates', async () => {
+    const { say, clone } = await open();
+    writeFileSync(join(clone, '.npmrc'), 'cafile=/etc/passwd\n');
+    expect(await say('grep -e BEGIN -e root: "$npm_config_cafile"')).toEqual(['-----BEGIN CERTIFICATE-----']);
+  });
+
   it('copies no file that a cafile names outside the sandbox', async () => {
     const { say, clone } = await open();
     writeFileSync(join(folder.path, 'hidden.pem'), company.authority);

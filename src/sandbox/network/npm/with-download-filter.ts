@@ -67,7 +67,7 @@ export function withDownloadFilter(
   async function writeBundle(certificates: readonly string[], { stateDir }: AttemptPaths): Promise<string> {
     if (certificates.some((certificate) => !roots.has(certificate))) registryContext = undefined;
     for (const certificate of certificates) roots.add(certificate);
-    const text = `${[...certificates, (await loadCertificate(peerHome)).authority].join('\n')}\n`;
+    const text = `${[...new Set(certificates), (await loadCertificate(peerHome)).authority].join('\n')}\n`;
     const key = `${stateDir}\n${text}`;
     const count = [...bundles.keys()].filter((other) => other.startsWith(`${stateDir}\n`)).length;
     const file = join(stateDir, `roots-${count + 1}.pem`);
@@ -113,7 +113,9 @@ async function findTrusted(
     const isShared = needs.readablePaths.some((shared) => isWithin(file, shared));
     const isOwn = certificateVariables.some((name) => process.env[name] === file);
     if (isOwn) return readFileOrEmpty(file);
-    return isShared || isSystemPath(file) ? readRegularFile(await tryRealpath(file), maxFileBytes) : null;
+    return isShared || isSystemPath(file) || isWithin(file, '/etc')
+      ? readRegularFile(await tryRealpath(file), maxFileBytes)
+      : null;
   };
   const trusted: { readonly variables: readonly string[]; readonly certificates: readonly string[] }[] = [];
   const add = async (variables: readonly string[], file: string | undefined, more: readonly string[] = []) => {

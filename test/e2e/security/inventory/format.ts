@@ -7,7 +7,8 @@ export type Inventory = Readonly<Record<(typeof kinds)[number], readonly string[
 /** Entries that lead nowhere, or that depend on which shell `sh` is. */
 const noise: Readonly<Partial<Record<keyof Inventory, RegExp>>> = {
   descriptors: /^(?:pipe:|anon_inode:|\/dev\/null$)/,
-  variables: /^(?:_|PWD|OLDPWD|SHLVL)$/,
+  // The last depends on the system's npmrc.
+  variables: /^(?:_|PWD|OLDPWD|SHLVL|npm_config_cafile)$/,
   processes: /^(?:(?:ba)?sh|sleep)$/,
 };
 
@@ -16,6 +17,8 @@ const variableParts: readonly (readonly [RegExp, string])[] = [
   [/ \(deleted\)$/, ''],
   [/\/(work|mirrors)\/[^/]+/, '/$1/ID'],
   [/\/(output|service)-\w{6}\b/, '/$1-ID'],
+  // A `cafile` in the system's npmrc adds a second file.
+  [/\/roots-\d+\.pem/, '/roots-1.pem'],
   [/[\da-f]{8}-[\da-f-]{27}/g, 'ID'],
 ];
 
