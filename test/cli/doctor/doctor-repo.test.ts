@@ -49,7 +49,7 @@ it.each([
   expect((await rehearse(repositoryWith({ 'package.json': manifest }))).stdout).toMatch(row);
 });
 
-it('shows the output of what fails, and names one way out', async () => {
+it.skipIf((await whyNoSandbox()) !== null)('shows the output of what fails, and names one way out', async () => {
   const repo = repositoryWith({ Makefile: 'test:\n\t@echo no calendar; false\n' });
   const { code, stdout, stderr } = await rehearse(repo);
   expect([code, stderr]).toEqual([1, expect.stringContaining('  no calendar')]);

@@ -74,6 +74,7 @@ describe.skipIf(reason !== null)(reason ?? 'the first run on a PC', () => {
     },
   ])('the doctor, `peer start` and `peer run` say what is lost with a $sandbox sandbox', async ({ script, loss }) => {
     standIn(at('bin'), 'bwrap', script());
+    writeFiles(at(''), { 'peer/config.json': '{"sandbox": "auto"}' });
     const repository = makeBareRepository(at('r.git'), { greeting: 'helo' });
     expect(await findChecks('sandbox')).toMatchObject([{ state: 'warning', detail: expect.stringMatching(loss) }]);
     expect((await peer('start', '--check')).stderr).toMatch(loss);
