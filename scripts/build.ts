@@ -26,7 +26,12 @@ async function bundleForNode(input: string[], options: OutputOptions) {
 // A peer starts its other programs by path. It looks for `supervisor.js` etc. in the folder of its own code.
 const largePrograms = ['src/cli.ts', 'src/agents/executors/anthropic/agent.ts'];
 /** Each is bundled alone. If it shared one function with a group below, it would load that whole group at each start. */
-const helpers = ['src/sandbox/processes/supervisor.ts', 'src/sandbox/network/binder.ts'];
+const helpers = [
+  'src/sandbox/processes/supervisor.ts',
+  'src/sandbox/network/binder.ts',
+  'src/sandbox/login/relay/relay-client.ts',
+  'src/sandbox/login/relay/relay-server.ts',
+];
 
 /**
  * Each of these becomes one file with all that it imports, unless an earlier one has that. Node takes longer to find and

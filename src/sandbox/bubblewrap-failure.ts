@@ -49,31 +49,17 @@ export async function explainBubblewrapFailure(
   return `bubblewrap does not work here: ${error}: ${fix}`;
 }
 
-/** A system can let bubblewrap start, and deny it these. */
-export interface BubblewrapAbilities {
-  /** Whether a sandbox starts inside another one. That hides an agent CLI's login from the agent's shell. */
-  readonly canNest: boolean;
-  /** Whether the peer may listen on port 53 in a sandbox. Otherwise commands need proxy variables. */
-  readonly hasDns: boolean;
-}
-
 /** From Ubuntu 25.04 on, this stock profile takes all capabilities from bubblewrap's children. */
 const hasRestrictingProfile = (): boolean => existsSync('/etc/apparmor.d/bwrap-userns-restrict');
 
-/** Says what is lost on this PC and how to get it back. Returns null if nothing is lost. */
-export function explainBubblewrapWeakness(
-  { canNest, hasDns }: BubblewrapAbilities,
+/** Says what is lost on a PC where the peer may not listen on port 53 in a sandbox, and how to get it back. */
+export function explainMissingDns(
   system = { hasRestrictingProfile: hasRestrictingProfile(), isInContainer: isInContainer() },
-): string | null {
-  if (canNest && hasDns) return null;
-  const losses = [
-    canNest ? [] : "an agent's commands can read the login of your Claude or ChatGPT subscription",
-    hasDns ? [] : 'commands get proxy variables instead of DNS, which fails some tests and downloads',
-  ].flat();
+): string {
   const fix = system.hasRestrictingProfile
     ? appArmorFix
     : system.isInContainer
       ? containerFix
       : 'let bubblewrap keep its capabilities in a user namespace, as docs/reference/sandbox.md#apparmor-on-ubuntu shows';
-  return `bubblewrap is restricted on this system, so ${losses.join(', and ')}: ${fix}`;
+  return `bubblewrap is restricted on this system, so commands get proxy variables instead of DNS, which fails some tests and downloads: ${fix}`;
 }

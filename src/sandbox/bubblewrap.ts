@@ -1,35 +1,20 @@
 import { mkdirSync } from 'node:fs';
-import { readFile, writeFile } from 'node:fs/promises';
-import { userInfo } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { basename, dirname, join, relative } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { awaitAll } from '../base/await-all.ts';
+import { shellQuote } from '../base/console-text.ts';
 import { messageOf } from '../base/exit.ts';
 import { run } from '../base/processes/run.ts';
-import type { BubblewrapAbilities } from './bubblewrap-failure.ts';
-import { findNestedBubblewrap, type NestedBubblewrap } from './files/bubblewrap-mounts.ts';
 import { createDnsMounts } from './files/dns-mounts.ts';
-import { createLoginMounts } from './files/login-mounts.ts';
+import type { Mount } from './files/mount.ts';
 import { nodeMounts } from './files/node-mounts.ts';
 import { populateHome } from './files/private-home.ts';
 import { readRegistrySettings } from './files/registry-settings.ts';
 import { systemMounts } from './files/system-files.ts';
 import { findTools } from './files/tools.ts';
-import {
-  clearMountPoints,
-  isWithin,
-  type Mount,
-  mountArgs,
-  mountSources,
-  visibleFileMounts,
-} from './files/visible-files.ts';
-import {
-  buildInnerShellScript,
-  buildPasswdFile,
-  innerShellPath,
-  innerUserShellPath,
-  nestedSandboxFlags,
-} from './inner-shell.ts';
+import { clearMountPoints, isWithin, mountArgs, mountSources, visibleFileMounts } from './files/visible-files.ts';
+import { planLoginSandbox, type SandboxContents } from './login/login-sandbox.ts';
 import { AllowList, anyPublicHost, isLoopback } from './network/allow-list.ts';
 import { DenialTracker } from './network/denial-tracker.ts';
 import { formatTarget, type Lookup } from './network/dial.ts';
@@ -39,12 +24,13 @@ import { proxyVariableNames, proxyVariables, proxyVariablesForBuildTools } from 
 import { PublicAccess } from './network/public-access.ts';
 import { defaultRegistryHosts } from './network/registries.ts';
 import { resolveNodePath } from './processes/node-path.ts';
+import { ProcessTagVariable } from './processes/processes.ts';
 import { announceStart, assertExecutableExists, type SupervisedCommand } from './processes/supervised.ts';
 import {
   type AttemptPaths,
-  type LoginNeeds,
   type OnDenied,
   type Sandbox,
+  SandboxError,
   type SandboxNeeds,
   sandboxHomeOf,
 } from './sandbox.ts';
@@ -81,9 +67,6 @@ const isolationFlags = [
   ...['--cap-drop', 'ALL', '--new-session'],
 ];
 
-/** If the peer runs as root, creating a nested sandbox requires this capability. */
-const nestingFlags = process.getuid?.() === 0 ? ['--cap-add', 'CAP_SETFCAP'] : [];
-
 /**
  * An attempt's writable folders are also mounted here. A conversation names their files, and a resumed agent finds them
  * without a change of its old messages, which would lose the prompt cache.
@@ -106,7 +89,6 @@ export class Bubblewrap implements Sandbox {
   readonly name = 'bubblewrap';
   readonly publicAccess = new PublicAccess();
   readonly #deps: BubblewrapDeps;
-  readonly #onDenied: OnDenied;
   readonly #denials: DenialTracker;
   /** The system and Node mounts. The search starts eagerly, because it takes about 100 ms. */
   readonly #commonMounts = findRecentCommonMounts();
@@ -116,7 +98,6 @@ export class Bubblewrap implements Sandbox {
 
   constructor(deps: BubblewrapDeps, onDenied: OnDenied) {
     this.#deps = deps;
-    this.#onDenied = onDenied;
     this.#denials = new DenialTracker(onDenied);
     // Avoid an unhandled rejection. The first command reports the error.
     this.#commonMounts.catch(() => {});
@@ -132,12 +113,12 @@ export class Bubblewrap implements Sandbox {
     ]);
     const gateway = await this.#openGateway(setup.createAllowList);
     const isOpenToPublic = needs.isAgent === true && allowHosts.includes(anyPublicHost);
-    const { commandProxyEnv, childProxyEnv } = await configureProxies(needs, isOpenToPublic, gateway);
+    const { proxyEnv, vendorProxyEnv } = await configureProxies(needs, isOpenToPublic, gateway);
     // Skip paths inside the agent's writable folders: they are already mounted, and the agent may have replaced them
     // with symlinks.
     const isOutsideWritableFolders = (path: string): boolean =>
       ![paths.clone, ...paths.writableDirs].some((folder) => isWithin(path, folder));
-    const fileMounts: readonly Mount[] = [
+    const mounts: readonly Mount[] = [
       ...setup.mounts,
       ...paths.writableDirs.map(
         (dir): Mount => ({ type: 'writable', path: this.toSandboxPath(dir, paths), source: dir }),
@@ -151,43 +132,49 @@ export class Bubblewrap implements Sandbox {
         writablePaths: [...paths.writableDirs, ...needs.writablePaths.filter(isOutsideWritableFolders)],
       })),
     ];
-    const mounts = [
-      ...fileMounts,
-      ...(needs.login === undefined
-        ? []
-        : await this.#createCredentialMounts(needs.login, fileMounts, paths.stateDir, childProxyEnv)),
-    ];
-    clearMountPoints(mounts, paths.stateDir);
-    const bwrapArgs = [
-      ...isolationFlags,
-      ...['--seccomp', '3'],
-      ...(needs.isNobody === true ? ['--uid', '65534', '--gid', '65534'] : []),
-      ...(needs.login === undefined ? [] : nestingFlags),
-      // Omit `--die-with-parent` if the command may start background servers. The process supervisor kills those
-      // servers later.
-      ...(command.mayLeaveServers === true ? [] : ['--die-with-parent']),
-      ...mountArgs(mounts),
-      ...['--chdir', this.toSandboxPath(command.cwd, paths)],
-    ];
     // Drop the user's proxy variables, because the sandbox cannot reach the user's proxy. The peer uses that proxy on
     // the sandbox's behalf.
     const inheritedEnvEntries = Object.entries(command.env).filter(([name]) => !proxyVariableNames.includes(name));
-    return {
-      ...command,
-      visiblePaths: mountSources(mounts),
-      file: nsenter,
-      args: [...gateway.nsenterArgs, bwrapPath, ...bwrapArgs, '--', ...throughShell(command)],
-      thirdFile: seccompFileOf(paths),
-      env: {
-        HOME: userHome,
-        ...setup.variables,
-        ...tools.variables,
-        ...Object.fromEntries(inheritedEnvEntries),
-        ...commandProxyEnv,
-        PATH: tools.variables.PATH,
-        TMPDIR: '/tmp',
-      },
+    const env = {
+      HOME: userHome,
+      ...setup.variables,
+      ...tools.variables,
+      ...Object.fromEntries(inheritedEnvEntries),
+      ...proxyEnv,
+      PATH: tools.variables.PATH,
+      TMPDIR: '/tmp',
     };
+    const toCommandLine = (contents: SandboxContents, ...lastFlags: readonly string[]): readonly string[] => {
+      clearMountPoints(contents.mounts, paths.stateDir);
+      return [
+        ...[bwrapPath, ...isolationFlags, '--seccomp', '3'],
+        ...(needs.isNobody === true ? ['--uid', '65534', '--gid', '65534'] : []),
+        // Omit `--die-with-parent` if the command may start background servers. The process supervisor kills those
+        // servers later.
+        ...(command.mayLeaveServers === true ? [] : ['--die-with-parent']),
+        ...mountArgs(contents.mounts),
+        ...['--chdir', this.toSandboxPath(command.cwd, paths), ...lastFlags, '--', ...contents.commandLine],
+      ];
+    };
+    const confined = { ...command, visiblePaths: mountSources(mounts), file: nsenter, thirdFile: seccompFileOf(paths) };
+    if (needs.login === undefined) {
+      const args = [...gateway.nsenterArgs, ...toCommandLine({ mounts, commandLine: throughShell(command) })];
+      return { ...confined, args, env };
+    }
+    const { ownSandbox, names } = needs.login;
+    if (ownSandbox === undefined) throw new SandboxError(`${names.program} has no sandbox for its login`);
+    const login = { ...needs.login, ...ownSandbox };
+    const plan = await planLoginSandbox({
+      command: { ...command, env },
+      login,
+      mounts,
+      paths,
+      userHome,
+      vendorProxyEnv,
+    });
+    const starter = await writeStarter(toCommandLine(plan.agent), paths);
+    const args = [...gateway.nsenterArgs, '/bin/sh', starter, ...toCommandLine(plan.login, '--remount-ro', '/')];
+    return { ...confined, args, env: plan.env };
   }
 
   toSandboxPath(path: string, { clone, repositoryName, writableDirs, others = [] }: AttemptPaths): string {
@@ -272,87 +259,34 @@ export class Bubblewrap implements Sandbox {
     });
     return this.#gateway;
   }
-
-  /**
-   * Returns the mounts for an agent CLI's credentials, and for a wrapper shell that hides the credentials from the
-   * commands that the agent runs.
-   */
-  async #createCredentialMounts(
-    login: LoginNeeds,
-    fileMounts: readonly Mount[],
-    stateDir: string,
-    proxyEnv: EnvVariables,
-  ): Promise<readonly Mount[]> {
-    const { bwrapPath } = this.#deps;
-    const nested = await probeNesting(bwrapPath, await this.#commonMounts);
-    if (nested === null)
-      this.#onDenied(
-        `the agent can read the credentials of ${login.names.program}, because this system allows no sandbox inside another one: to prevent this, set ${login.names.key}`,
-      );
-    const { mounts, shellMounts } = await createLoginMounts(login, fileMounts);
-    const shellScriptPath = join(stateDir, 'shell');
-    await writeFile(
-      shellScriptPath,
-      buildInnerShellScript({ ...login, mounts: shellMounts, bubblewrapPath: nested?.path ?? null, proxyEnv }),
-      {
-        mode: 0o755,
-      },
-    );
-    return [
-      ...mounts,
-      ...(nested?.mounts ?? []),
-      ...(login.usesUserShell === true
-        ? await createUserShellMounts(shellScriptPath, stateDir)
-        : [{ type: 'read-only', path: innerShellPath, source: shellScriptPath } as const]),
-    ];
-  }
-}
-
-/** By bubblewrap's files, which an update may move. A failed probe is repeated, because the user may have fixed its cause. */
-const successfulProbes = new Set<string>();
-
-/** Returns null if this system allows no sandbox inside another one. */
-async function probeNesting(bwrapPath: string, commonMounts: readonly Mount[]): Promise<NestedBubblewrap | null> {
-  const nested = await findNestedBubblewrap(bwrapPath);
-  if (successfulProbes.has(JSON.stringify(nested))) return nested;
-  const innerCommand = [nested.path, ...nestedSandboxFlags, '--', 'sh', '-c', ':'];
-  const mounts = mountArgs([...commonMounts, ...nested.mounts]);
-  const { failed } = await run(bwrapPath, [...isolationFlags, ...nestingFlags, ...mounts, '--', ...innerCommand]);
-  if (failed) return null;
-  successfulProbes.add(JSON.stringify(nested));
-  return nested;
 }
 
 /**
- * Allows the command's hosts in the gateway. Returns the proxy variables for the command and for its child processes.
- * Usually no variables are needed, because the gateway is transparent. An agent CLI with credentials reaches its
- * vendor's API through a password-protected proxy. The CLI's child processes do not get the password.
+ * Writes a script that starts the agent's sandbox, and then its arguments: the login's sandbox. If either ends, so does the
+ * other. The agent's sandbox gets neither the CLI's environment, nor its input and output.
+ */
+async function writeStarter(agentCommandLine: readonly string[], paths: AttemptPaths): Promise<string> {
+  const file = join(paths.stateDir, 'start.sh');
+  const agent = `/usr/bin/env -i ${ProcessTagVariable}="$${ProcessTagVariable}" ${agentCommandLine.map(shellQuote).join(' ')}`;
+  await writeFile(file, `{ ${agent} 3<${shellQuote(seccompFileOf(paths))}; kill $$; } </dev/null >&2 &\nexec "$@"\n`);
+  return file;
+}
+
+/**
+ * Allows the command's hosts in the gateway. Commands usually need no proxy variables, because the gateway is
+ * transparent. An agent CLI with a login reaches its vendor through a proxy whose password only that CLI gets.
  */
 async function configureProxies({ login, ...needs }: SandboxNeeds, isOpenToPublic: boolean, gateway: Gateway) {
   const publicHosts = isOpenToPublic ? [anyPublicHost] : [];
   const hosts = [...needs.hosts, ...publicHosts];
   const targetsWithoutDns = new AllowList(hosts).literalTargets().map(formatTarget);
   const fallbackProxyUrl = await gateway.allow(login === undefined ? hosts : [...targetsWithoutDns, ...publicHosts]);
-  const childProxyEnv =
+  const proxyEnv: EnvVariables =
     fallbackProxyUrl === null
       ? {}
       : { ...proxyVariables(fallbackProxyUrl), ...proxyVariablesForBuildTools(fallbackProxyUrl) };
-  const commandProxyEnv =
-    login === undefined
-      ? childProxyEnv
-      : { ...childProxyEnv, ...proxyVariables(await gateway.allowWithPassword(hosts)) };
-  return { commandProxyEnv, childProxyEnv };
-}
-
-const passwdFile = '/etc/passwd';
-
-async function createUserShellMounts(shell: string, stateDir: string): Promise<readonly Mount[]> {
-  const sandboxPasswd = join(stateDir, 'passwd');
-  await writeFile(sandboxPasswd, buildPasswdFile(userInfo(), await readFile(passwdFile, 'utf8')));
-  return [
-    { type: 'read-only', path: innerUserShellPath, source: shell },
-    { type: 'read-only', path: passwdFile, source: sandboxPasswd },
-  ];
+  const vendorProxyEnv = login === undefined ? {} : proxyVariables(await gateway.allowWithPassword(hosts));
+  return { proxyEnv, vendorProxyEnv };
 }
 
 /**
@@ -377,19 +311,18 @@ const findCommonMounts = async (): Promise<readonly Mount[]> => [...(await syste
 export async function probeBubblewrap({
   bwrapPath,
   nsenter,
-}: Pick<BubblewrapDeps, 'bwrapPath' | 'nsenter'>): Promise<string | BubblewrapAbilities> {
+}: Pick<BubblewrapDeps, 'bwrapPath' | 'nsenter'>): Promise<string | { readonly hasDns: boolean }> {
   const [mounts, namespace] = await Promise.all([
     findCommonMounts(),
     NetworkNamespace.open(bwrapPath).catch(messageOf),
   ]);
   if (typeof namespace === 'string') return namespace;
   const command = [bwrapPath, ...isolationFlags, ...mountArgs(mounts), '--', resolveNodePath(), '--version'];
-  const [{ failed, stderr }, nested, dnsSocket] = await Promise.all([
+  const [{ failed, stderr }, dnsSocket] = await Promise.all([
     run(nsenter, [...namespace.nsenterArgs, ...command]),
-    probeNesting(bwrapPath, mounts),
     namespace.listenUdp(resolverAddress, 53).catch(() => null),
   ]);
   await dnsSocket?.[Symbol.asyncDispose]();
   namespace.release();
-  return failed ? stderr : { canNest: nested !== null, hasDns: dnsSocket !== null };
+  return failed ? stderr : { hasDns: dnsSocket !== null };
 }

@@ -3,7 +3,7 @@ import { homedir } from 'node:os';
 import { delimiter } from 'node:path';
 import { isLinux } from '../base/systems/linux.ts';
 import { isMac } from '../base/systems/macos.ts';
-import { explainBubblewrapFailure, explainBubblewrapWeakness } from './bubblewrap-failure.ts';
+import { explainBubblewrapFailure, explainMissingDns } from './bubblewrap-failure.ts';
 import { type Lookup, systemLookup } from './network/dial.ts';
 import { findExecutable } from './processes/search-path.ts';
 import type { SandboxFactory } from './sandbox.ts';
@@ -78,12 +78,15 @@ async function openBubblewrap(options: SandboxOptions): Promise<OpenSandboxesRes
   const deps = { ...commonDeps(options), bwrapPath, nsenter };
   const probed = await probeBubblewrap(deps);
   if (typeof probed === 'string') return noSandboxResult(await explainBubblewrapFailure(probed));
-  const weakness = explainBubblewrapWeakness(probed);
   const open: SandboxFactory['open'] = (onDenied) => {
     NetworkNamespace.prepare(bwrapPath);
     return withDownloadFilter(new Bubblewrap(deps, onDenied), deps, onDenied);
   };
-  return { type: 'sandbox', sandboxes: { name: 'bubblewrap', open }, ...(weakness !== null && { weakness }) };
+  return {
+    type: 'sandbox',
+    sandboxes: { name: 'bubblewrap', open },
+    ...(!probed.hasDns && { weakness: explainMissingDns() }),
+  };
 }
 
 export async function openRuntime(options: SandboxOptions): Promise<OpenSandboxesResult> {

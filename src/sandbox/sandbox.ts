@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import type { Mount } from './files/mount.ts';
 import type { PublicAccess } from './network/public-access.ts';
 import type { SupervisedCommand } from './processes/supervised.ts';
 
@@ -47,10 +48,7 @@ export interface SandboxNeeds {
   readonly isAgent?: boolean;
   /** Public hosts that every command in the attempt's folder may reach, as it may a package registry. */
   readonly sharedHosts?: readonly string[];
-  /**
-   * The agent CLI's credentials. Unless `Sandbox.isInPlace` is set, the CLI's shell commands run in a nested sandbox
-   * that hides the credentials.
-   */
+  /** The agent CLI's credentials. Unless `Sandbox.isInPlace` is set, the CLI gets a sandbox of its own for them. */
   readonly login?: LoginNeeds;
   /** The servers of the sandbox's own network. Their names and ports never lead out, even if the user allows them. */
   readonly services?: readonly { readonly host: string; readonly port: number }[];
@@ -67,23 +65,33 @@ export interface LoginNeeds {
    * credentials are in an environment variable.
    */
   readonly folder: string | null;
-  /** Where the CLI finds `folder` in a sandbox with mounts. Defaults to the folder's own path. */
-  readonly mountPath?: string;
   readonly credentialsFileName: string;
-  /** Environment variables that may contain the credentials. */
-  readonly variables: readonly string[];
-  /** Maps the name of an entry in `folder` to the folder that is mounted in its place. */
-  readonly mountOverrides: Readonly<Record<string, string>>;
-  /**
-   * Set if the CLI always runs commands with the shell from /etc/passwd. The sandbox then provides a passwd file that
-   * names its shell wrapper as the user's shell.
-   */
-  readonly usesUserShell?: boolean;
   /**
    * Names for error messages. `program` is the CLI's name. `key` is the name of the API key variable that can replace
    * the login. `tokenFix` says how to put the subscription's login into a variable, if the CLI can do that.
    */
   readonly names: { readonly program: string; readonly key: string; readonly tokenFix?: string };
+  /** If the credentials are in `variable`, the CLI can also read them from the descriptor that `fdVariable` names. */
+  readonly token?: { readonly variable: string; readonly fdVariable: string };
+  /** A sandbox with mounts requires this. */
+  readonly ownSandbox?: OwnSandboxNeeds;
+}
+
+/** How the sandbox of a CLI with a login differs from the agent's sandbox, in which the CLI's programs run. */
+export interface OwnSandboxNeeds {
+  /** Where the CLI finds the folder of its login. */
+  readonly mountPath: string;
+  /** Environment variables that no program of the agent gets. */
+  readonly privateVariables: readonly string[];
+  /** Whether the CLI reads and writes the agent's files itself. Its sandbox then has the agent's writable folders. */
+  readonly hasFileTools: boolean;
+  /** Programs with an argument, such as `git check-ignore`. If the CLI itself starts one, it succeeds without running. */
+  readonly skippedCommands: readonly string[];
+  /** Further mounts of the CLI's sandbox. They win over those that it shares with the agent's. */
+  readonly cliMounts: readonly Mount[];
+  readonly agentMounts: readonly Mount[];
+  /** Folders in the clone that the agent must not rename or remove. */
+  readonly pinnedFolders: readonly string[];
 }
 
 /** Says why a sandbox with `isInPlace` refuses an agent's stored login, and what the user can do. */
@@ -99,8 +107,8 @@ export function explainRefusedLogin(sandboxName: string, { program, key, tokenFi
 export interface Sandbox {
   readonly name: string;
   /**
-   * True if the sandbox creates no mounts, so files stay "in place": commands see each clone at its host path. Commands
-   * can then also read the agent CLI's credentials.
+   * True if the sandbox creates no mounts, so files stay "in place": commands see each clone at its host path. It
+   * cannot keep a stored login from commands.
    */
   readonly isInPlace?: boolean;
   /** Absent if the sandbox does not limit the network. */
@@ -141,7 +149,7 @@ export const withConfine = (sandbox: Sandbox, confine: Sandbox['confine']): Sand
 /** `Sandbox.confine`, bound to the paths of one attempt. */
 export type Confine = (command: SupervisedCommand, needs: SandboxNeeds) => Promise<SupervisedCommand>;
 
-/** Receives a one-line message that says what the sandbox denied or cannot hide, and how to fix it. */
+/** Receives a one-line message that says what the sandbox denied, and how to fix it. */
 export type OnDenied = (detail: string) => void;
 
 export interface SandboxFactory {

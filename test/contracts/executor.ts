@@ -137,6 +137,7 @@ export function useBench(): Bench {
     sandboxCwd: cwd ?? path('clone'),
     toSandboxPath: (hostPath) => hostPath,
     folder: path('agent'),
+    privateFolder: join(path('agent'), '../private'),
     tmpDir: confine === undefined ? shortTmpDir : path('agent'),
     sessionDir: path('session'),
     processTag: mark,

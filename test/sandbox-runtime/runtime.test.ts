@@ -61,8 +61,6 @@ it('refuses a login that lies in a folder of the person', async () => {
   const login = {
     folder: folder.path,
     credentialsFileName: 'a',
-    variables: [],
-    mountOverrides: {},
     names: { program: 'A', key: 'A_KEY' },
   };
   const command = { file: 'true', args: [], cwd: folder.path, env: {}, processTag: '', stdin: '/dev/null' };

@@ -2,21 +2,11 @@
 // @module-tag promise (agents get no keys)
 
 import { execFileSync } from 'node:child_process';
-import {
-  cpSync,
-  createReadStream,
-  existsSync,
-  mkdirSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
-import { homedir, userInfo } from 'node:os';
+import { createReadStream, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { innerShellPath, innerUserShellPath } from '../../src/sandbox/inner-shell.ts';
 import { type SupervisedProcess, supervise } from '../../src/sandbox/processes/supervised.ts';
 import type { AttemptPaths, Sandbox, SandboxNeeds } from '../../src/sandbox/sandbox.ts';
 import { alive, useFolder } from '../agents/support.ts';
@@ -27,7 +17,6 @@ const reason = await whyNoSandbox();
 if (reason !== null) console.log(`the sandbox is not tested: ${reason}`);
 
 const nothing: SandboxNeeds = { readablePaths: [], writablePaths: [], hosts: [] };
-const names = { program: 'An agent', key: 'AGENT_KEY' };
 
 describe.skipIf(reason !== null)('a command in a sandbox', () => {
   const folder = useFolder();
@@ -94,71 +83,6 @@ describe.skipIf(reason !== null)('a command in a sandbox', () => {
     const script = `pwd -P; echo $TMPDIR; cd ${places.clone}; pwd -P; touch /tmp/made`;
     expect(await say(script)).toEqual(['/code/widgets', '/tmp', '/code/widgets']);
     expect(await say('ls /tmp/made')).toEqual(['/tmp/made']);
-  });
-
-  it('uses a login, and renews it in place, that the shell it starts cannot see', async () => {
-    const home = join(folder.path, 'login');
-    const projects = join(places.clone, 'projects');
-    for (const name of [join(home, 'history'), projects]) mkdirSync(name, { recursive: true });
-    for (const name of ['.credentials.json', 'settings.json', 'history/b'])
-      writeFileSync(join(home, name), 'a login\n');
-    const login = {
-      names,
-      credentialsFileName: '.credentials.json',
-      folder: home,
-      variables: ['TOKEN'],
-      mountOverrides: { projects },
-    };
-    const own = `cd ${home}; cat .credentials.json; ls history; cat settings.json; touch projects/a; echo new > b; mv b .credentials.json`;
-    const all = `cat /proc/[0-9]*/environ 2>/dev/null | tr "\\0" "\\n" | grep -c ^TOKEN=`;
-    const started = `cat ${home}/.credentials.json; echo "[$TOKEN]"; ${all}; touch made; exit 3`;
-    writeFileSync(join(places.clone, 'own.sh'), `(${own})\n${innerShellPath} '${started}'\necho $? $TOKEN\n`);
-    expect(await say('TOKEN=secret sh own.sh 2>&1', { login })).toEqual([
-      'a login',
-      expect.stringMatching(/settings.json: Permission denied/),
-      expect.stringMatching(/No such file/),
-      ...['[]', '0', '3 secret'],
-    ]);
-    expect(readFileSync(join(home, '.credentials.json'), 'utf8')).toBe('new\n');
-    expect(['projects/a', 'made'].map((name) => existsSync(join(places.clone, name)))).toEqual([true, true]);
-  });
-
-  it('hides a login also from the user’s shell, for programs that start no other', async () => {
-    const home = join(folder.path, 'login');
-    mkdirSync(home);
-    writeFileSync(join(home, 'auth.json'), 'a login\n');
-    const login = {
-      names,
-      credentialsFileName: 'auth.json',
-      folder: home,
-      variables: [],
-      mountOverrides: {},
-      usesUserShell: true,
-    };
-    const script = `cat ${home}/auth.json; $(getent passwd "$(id -u)" | cut -d: -f7) -lc 'cat "$0"; ${innerUserShellPath} -c "id -un"' ${home}/auth.json 2>&1`;
-    expect(await say(script, { login })).toEqual([
-      'a login',
-      expect.stringMatching(/No such file/),
-      userInfo().username,
-    ]);
-  });
-
-  it('still hides a login after an update has moved bubblewrap to another folder', async () => {
-    const [link, home] = [join(folder.path, 'bwrap'), join(folder.path, 'login')];
-    const install = (version: string): void => {
-      cpSync(execFileSync('which', ['bwrap'], { encoding: 'utf8' }).trim(), `${link}-${version}`, {
-        dereference: true,
-      });
-      rmSync(link, { force: true });
-      symlinkSync(`${link}-${version}`, link);
-    };
-    install('1');
-    sandbox = (await sandboxesFor(join(folder.path, 'peer'), { bubblewrapExecutable: link })).open(() => {});
-    install('2');
-    rmSync(`${link}-1`);
-    mkdirSync(home);
-    const login = { names, credentialsFileName: 'auth.json', folder: home, variables: ['TOKEN'], mountOverrides: {} };
-    expect(await say(`TOKEN=secret ${innerShellPath} 'echo "[$TOKEN]"'`, { login })).toEqual(['[]']);
   });
 
   it('can run the user’s programs, such as node and git', async () => {

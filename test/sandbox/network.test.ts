@@ -1,23 +1,23 @@
 // @module-tag slow
 // @module-tag promise (agents get no keys)
 
-import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
-import { copyFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { shellQuote } from '../../src/base/console-text.ts';
 import { buildHostsFile } from '../../src/sandbox/files/dns-mounts.ts';
-import { innerShellPath } from '../../src/sandbox/inner-shell.ts';
+import { relayShell } from '../../src/sandbox/login/layout.ts';
 import { AllowList } from '../../src/sandbox/network/allow-list.ts';
-import { openSandboxes, type SandboxOptions } from '../../src/sandbox/open-sandboxes.ts';
+import type { SandboxOptions } from '../../src/sandbox/open-sandboxes.ts';
 import { ProcessTree } from '../../src/sandbox/processes/process-tree.ts';
 import { type SupervisedCommand, supervise } from '../../src/sandbox/processes/supervised.ts';
 import type { SandboxNeeds } from '../../src/sandbox/sandbox.ts';
 import { useFolder } from '../agents/support.ts';
-import { placesIn, sandboxesFor, whyNoSandbox } from './support.ts';
+import { loginIn, placesIn, sandboxesFor, whyNoSandbox, writeCli } from './support.ts';
 
 const reason = await whyNoSandbox();
 if (reason !== null) console.log(`the sandbox's network is not tested: ${reason}`);
@@ -25,13 +25,7 @@ if (reason !== null) console.log(`the sandbox's network is not tested: ${reason}
 const fetching = (url: string): string =>
   `node -e 'fetch("${url}").then((a) => a.text()).then(console.log, (e) => console.log(e.cause.code))'`;
 
-const login = {
-  names: { program: 'An agent', key: 'KEY' },
-  credentialsFileName: 'login',
-  folder: null,
-  variables: [],
-  mountOverrides: {},
-};
+const login = loginIn(null);
 
 describe.skipIf(reason !== null)("a sandbox's network", () => {
   const folder = useFolder();
@@ -72,7 +66,11 @@ describe.skipIf(reason !== null)("a sandbox's network", () => {
     const say = async (script: string, needs: Partial<SandboxNeeds> = {}, more: Partial<SupervisedCommand> = {}) => {
       const env = { PATH: `${dirname(process.execPath)}:${process.env.PATH}`, HTTPS_PROXY: 'http://proxy.lan:3128' };
       const command = { file: '/bin/sh', args: ['-c', script], cwd: places.clone, env, stdin: '/dev/null', ...more };
-      const marked = { ...command, processTag: `${mark}.${crypto.randomUUID()}` };
+      const marked = {
+        ...command,
+        ...(needs.login && writeCli(places.folder, script)),
+        processTag: `${mark}.${crypto.randomUUID()}`,
+      };
       const confined = await sandbox.confine(
         marked,
         { readablePaths: [], writablePaths: [], hosts: [], ...needs },
@@ -145,13 +143,13 @@ describe.skipIf(reason !== null)("a sandbox's network", () => {
     const get = fetching(`http://makers.test:${port}/`);
     // The proxy's port is no secret, only its password.
     const withoutPassword = `http_proxy=http://\${http_proxy#*@} ${get}`;
-    const script = `${get}; ${withoutPassword}; export get=${JSON.stringify(get)}; ${innerShellPath} "env | grep -ci proxy; $get"`;
+    const script = `${get}; ${withoutPassword}; export get=${JSON.stringify(get)}; ${relayShell} "env | grep -ci proxy; $get"`;
     const lines = await say(`export NODE_NO_WARNINGS=1; ${script}`, { login, hosts: [`makers.test:${port}`] });
     expect([lines[0], ...lines.slice(-2)]).toEqual(['reached', '0', 'ENOTFOUND']);
     expect(reached).toBe(1);
   });
 
-  it('works through proxy variables, and warns about a login, on a system that forbids more', async () => {
+  it('works through proxy variables, also with a login, on a system that forbids more', async () => {
     // Like AppArmor, this grants no right to bind port 53, and allows no nesting.
     const bubblewrapExecutable = join(folder.path, 'bwrap');
     const restricted = 'for a; do shift; [ "$a" = CAP_NET_BIND_SERVICE ] && a=CAP_NET_ADMIN; set -- "$@" "$a"; done';
@@ -163,18 +161,8 @@ describe.skipIf(reason !== null)("a sandbox's network", () => {
     const { say, denied } = await openWith({ allowHosts: [`nas.test:${port}`], bubblewrapExecutable });
     const script = `echo "\${http_proxy%:*}"; NODE_NO_WARNINGS=1 ${fetching(`http://nas.test:${port}/`)}`;
     expect(await say(script)).toEqual(['http://127.0.0.1', 'reached']);
-    await say('true', { login });
-    expect(denied).toEqual([expect.stringContaining('the agent can read the credentials of An agent')]);
-  });
-
-  it('hides a login also if bubblewrap is installed outside the folders of the system', async () => {
-    const bubblewrapExecutable = join(folder.path, 'bwrap');
-    copyFileSync(execFileSync('sh', ['-c', 'command -v bwrap'], { encoding: 'utf8' }).trim(), bubblewrapExecutable);
-    const opened = await openSandboxes({ mode: 'auto', peerHome: folder.path, allowHosts: [], bubblewrapExecutable });
-    expect(opened).not.toHaveProperty('weakness');
-    const { say, denied } = await openWith({ bubblewrapExecutable });
-    const script = `export outer=$(readlink /proc/self/ns/user); ${innerShellPath} '[ "$outer" = "$(readlink /proc/self/ns/user)" ] || echo nested'`;
-    expect([await say(script, { login }), denied]).toEqual([['nested'], []]);
+    const relayed = `export script=${shellQuote(script)}; ${relayShell} "$script"`;
+    expect([await say(relayed, { login }), denied]).toEqual([['http://127.0.0.1', 'reached'], []]);
   });
 
   describe('with "*"', () => {
@@ -201,7 +189,7 @@ describe.skipIf(reason !== null)("a sandbox's network", () => {
       const { say } = await openToPublic();
       const get = fetching('http://docs.test/');
       expect(await say(get, { isAgent: true })).toEqual(['reached']);
-      const script = `export NODE_NO_WARNINGS=1 get=${JSON.stringify(get)}; ${get}; ${innerShellPath} "$get"`;
+      const script = `export NODE_NO_WARNINGS=1 get=${JSON.stringify(get)}; ${get}; ${relayShell} "$get"`;
       expect(await say(script, { isAgent: true, login })).toEqual(['reached', 'reached']);
       expect(await say(get)).not.toContain('reached');
       expect(await say(fetching('http://other.test/'))).toEqual(['ENOTFOUND']);

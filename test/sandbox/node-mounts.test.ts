@@ -1,8 +1,9 @@
 import { mkdirSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import type { Mount } from '../../src/sandbox/files/mount.ts';
 import { nodeMounts } from '../../src/sandbox/files/node-mounts.ts';
-import { type Mount, mountArgs } from '../../src/sandbox/files/visible-files.ts';
+import { mountArgs } from '../../src/sandbox/files/visible-files.ts';
 import { useFolder } from '../agents/support.ts';
 
 const scratch = useFolder();

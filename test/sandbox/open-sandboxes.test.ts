@@ -1,7 +1,7 @@
 import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { explainBubblewrapFailure, explainBubblewrapWeakness } from '../../src/sandbox/bubblewrap-failure.ts';
+import { explainBubblewrapFailure, explainMissingDns } from '../../src/sandbox/bubblewrap-failure.ts';
 import { openSandboxes } from '../../src/sandbox/open-sandboxes.ts';
 import { useFolder } from '../agents/support.ts';
 import { testOnLinux } from '../support/system/linux.ts';
@@ -75,8 +75,7 @@ it.each([
   [{ hasRestrictingProfile: true, isInContainer: false }, /an AppArmor profile/],
   [{ hasRestrictingProfile: false, isInContainer: true }, /start this container with/],
 ])('a weaker bubblewrap on %j gets the fix for that system', (system, fix) => {
-  expect(explainBubblewrapWeakness({ canNest: false, hasDns: true }, system)).toMatch(fix);
-  expect(explainBubblewrapWeakness({ canNest: true, hasDns: true }, system)).toBeNull();
+  expect(explainMissingDns(system)).toMatch(fix);
 });
 
 it("the manual's AppArmor profile cannot be replaced by Ubuntu's, which it disables", () => {

@@ -1,10 +1,11 @@
+import { spawnSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import { openRuntime } from '../../src/sandbox/open-sandboxes.ts';
 import { RuntimeSandbox } from '../../src/sandbox/runtime/runtime.ts';
 import { useFolder } from '../agents/support.ts';
-import { placesIn } from './support.ts';
+import { loginIn, placesIn } from './support.ts';
 
 const folder = useFolder();
 afterEach(() => vi.unstubAllEnvs());
@@ -29,18 +30,19 @@ it.each([
   expect(opened).toEqual({ type: 'none', reason: expect.stringContaining(reason) });
 });
 
-it('a login in a variable works with sandbox-runtime, with a warning that the agent can read it', async () => {
-  const warnings: string[] = [];
+it('with sandbox-runtime, a CLI can read its token once, and no process has it in a variable', async () => {
   const homes = { userHome: folder.path, peerHome: folder.path };
-  const deps = { ...homes, runtimePath: process.execPath, allowHosts: [], lookup: async () => [], allowsServers: true };
-  const sandbox = new RuntimeSandbox({ ...deps, isMac: false }, (warning) => warnings.push(warning));
+  const runtimePath = join(folder.path, 'runtime.cjs');
+  writeFileSync(runtimePath, unconfined);
+  const deps = { ...homes, runtimePath, allowHosts: [], lookup: async () => [], allowsServers: true, isMac: false };
+  const sandbox = new RuntimeSandbox(deps, () => {});
   onTestFinished(() => sandbox.close());
-  const names = { program: 'Claude Code', key: 'ANTHROPIC_API_KEY' };
-  const login = { names, folder: null, credentialsFileName: 'a', variables: ['TOKEN'], mountOverrides: {} };
-  const command = { file: 'true', args: [], cwd: '/', env: { TOKEN: 'made-up' }, processTag: '', stdin: '/dev/null' };
-  const needs = { readablePaths: [], writablePaths: [], hosts: [], login };
-  expect(Object.values((await sandbox.confine(command, needs, placesIn(folder.path))).env)).toContain('made-up');
-  expect(warnings).toEqual([
-    'the agent can read the credentials of Claude Code in sandbox-runtime: to prevent this, set ANTHROPIC_API_KEY',
-  ]);
+  const script = 'cat; cat <&"$TOKEN_FD"; echo; cat <&"$TOKEN_FD"; env; grep -r made-up "$TMPDIR"';
+  const env = { TOKEN: 'made-up', PATH: '/usr/bin:/bin' };
+  const command = { file: '/bin/sh', args: ['-c', script], cwd: '/', env, processTag: '', stdin: '/dev/null' };
+  const needs = { readablePaths: [], writablePaths: [], hosts: [], login: loginIn(null) };
+  const confined = await sandbox.confine(command, needs, placesIn(folder.path));
+  const { stdout } = spawnSync(confined.file, confined.args, { env: confined.env, input: 'input, ', encoding: 'utf8' });
+  expect(stdout.split('\n').filter((line) => line.includes('made-up'))).toEqual(['input, made-up']);
+  expect(JSON.stringify(confined)).not.toContain('"made-up');
 });

@@ -1,7 +1,8 @@
-import { mkdirSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { loginHome } from '../../src/sandbox/login/layout.ts';
 import { openSandboxes, type SandboxOptions } from '../../src/sandbox/open-sandboxes.ts';
-import type { AttemptPaths } from '../../src/sandbox/sandbox.ts';
+import type { AttemptPaths, LoginNeeds, OwnSandboxNeeds } from '../../src/sandbox/sandbox.ts';
 
 /** Why the sandbox does not work on this machine, or null if it does. */
 export async function whyNoSandbox(): Promise<string | null> {
@@ -31,4 +32,29 @@ export function placesIn(
     readableDirs: [mirror],
     stateDir: join(root, 'sandbox'),
   };
+}
+
+/** The login of a made-up CLI, which keeps `login.json` in `folder`, or else a token in the variable TOKEN. */
+export const loginIn = (folder: string | null, changes: Partial<OwnSandboxNeeds> = {}): LoginNeeds => ({
+  folder,
+  credentialsFileName: 'login.json',
+  names: { program: 'An agent', key: 'AGENT_KEY' },
+  token: { variable: 'TOKEN', fdVariable: 'TOKEN_FD' },
+  ownSandbox: {
+    mountPath: join(loginHome, '.agent'),
+    privateVariables: ['TOKEN'],
+    hasFileTools: true,
+    skippedCommands: [],
+    cliMounts: [],
+    agentMounts: [],
+    pinnedFolders: [],
+    ...changes,
+  },
+});
+
+/** Writes a script that stands for an agent's CLI. As a wrapper script, it has the user's programs on its PATH. */
+export function writeCli(folder: string, script: string): { readonly file: string; readonly args: readonly string[] } {
+  const file = join(folder, `cli-${crypto.randomUUID()}`);
+  writeFileSync(file, `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+  return { file, args: [] };
 }

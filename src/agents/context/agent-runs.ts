@@ -3,11 +3,9 @@ import { join } from 'node:path';
 import type { Job } from '../../protocol/agent.ts';
 import { withoutHandoverModel } from '../../protocol/task/wanted-model.ts';
 import { formatUsd, remainingUsd } from '../../protocol/values/money.ts';
-import { LoginLinks, type RestoredLink } from '../../sandbox/files/login-links.ts';
 import { AwakeClock } from '../../sandbox/limits/awake-clock.ts';
 import { openTmpDir } from '../../sandbox/processes/environment.ts';
 import { type AttemptPaths, type LoginNeeds, noSandbox, type Sandbox } from '../../sandbox/sandbox.ts';
-import { meshLogEvent } from '../executors/cli/output.ts';
 import {
   costLimitOf,
   defaultAttemptBudgetUsd,
@@ -40,6 +38,7 @@ export interface AgentRunOptions
     | 'followUp'
     | 'noteChannel'
     | 'cwd'
+    | 'baseCommit'
     | 'folder'
     | 'sessionDir'
     | 'outputDir'
@@ -83,7 +82,6 @@ export class AgentRuns {
     const isConfined = sandbox.name !== noSandbox.name;
     const toSandboxPath = (path: string): string => sandbox.toSandboxPath(path, attemptPaths);
     let loginNeeds: LoginNeeds | undefined;
-    let loginLinks: LoginLinks | undefined;
     const confine: ExecutorContext['confine'] = async (command, sandboxNeeds) => {
       loginNeeds = sandboxNeeds.login ?? loginNeeds;
       await registerLoginSecrets(loginNeeds);
@@ -91,11 +89,7 @@ export class AgentRuns {
         ...command.env,
         ...(runOptions.outputDir && { PEER_OUTPUT_DIR: toSandboxPath(runOptions.outputDir) }),
       };
-      const confined = await sandbox.confine({ ...command, env }, { ...sandboxNeeds, isAgent: true }, attemptPaths);
-      const { clone, stateDir, writableDirs } = attemptPaths;
-      if (isConfined && sandbox.isInPlace !== true && loginNeeds !== undefined)
-        loginLinks ??= new LoginLinks(loginNeeds, [clone, stateDir, ...writableDirs]);
-      return confined;
+      return sandbox.confine({ ...command, env }, { ...sandboxNeeds, isAgent: true }, attemptPaths);
     };
     const tmpDir = await openTmpDir(join(runOptions.folder, 'tmp'), isConfined);
     const context: ExecutorContext = {
@@ -109,6 +103,7 @@ export class AgentRuns {
       sandboxCwd: toSandboxPath(runOptions.cwd),
       toSandboxPath,
       otherDirs: (attemptPaths.others ?? []).map(({ dir }) => toSandboxPath(dir)),
+      privateFolder: join(attemptPaths.stateDir, 'cli'),
       tmpDir: tmpDir.path,
       isConfined,
       isInPlace: sandbox.isInPlace === true,
@@ -133,7 +128,6 @@ export class AgentRuns {
       clearInterval(clockTimer);
       this.#spentMs += clock.tick();
       this.#usage.endRun();
-      for (const link of (await loginLinks?.restore()) ?? []) this.#onEvent(meshLogEvent(describeRestoredLink(link)));
       await tmpDir.close();
       // The agent's CLI may have refreshed its login tokens, so register them for redaction again.
       await registerLoginSecrets(loginNeeds);
@@ -213,8 +207,3 @@ export function budgetExhaustedReason(job: Job, { name, isPrepaid }: Executor): 
   if (isPrepaid === true || name === 'command' || earlierCostUsd < defaultTaskBudgetUsd) return null;
   return `it has cost ${formatUsd(earlierCostUsd)}, and a task without a budget may cost ${formatUsd(defaultTaskBudgetUsd)}`;
 }
-
-const describeRestoredLink = ({ path, keptPath }: RestoredLink): string =>
-  keptPath === null
-    ? `restored a link that was deleted while the agent ran: ${path}`
-    : `restored a link that was replaced while the agent ran: the replacement is ${keptPath}`;

@@ -1,4 +1,5 @@
 import type { GitIdentity } from '../../git/commit/commit.ts';
+import type { CommitFiles } from '../../git/commit-files.ts';
 import type { Cause } from '../../protocol/causes.ts';
 import type { Task } from '../../protocol/record.ts';
 import type { AttemptDetails } from '../../protocol/values/attempt/attempt-details.ts';
@@ -81,6 +82,10 @@ export interface ExecutorContext {
    * ends.
    */
   readonly folder: string;
+  /** Like `folder`, but no command of the agent can reach it. It may not exist yet. */
+  readonly privateFolder: string;
+  /** The settings of a CLI with a login come from this commit, because the agent can edit those in the clone. */
+  readonly baseCommit?: CommitFiles;
   /** An existing folder for the agent's `TMPDIR`. */
   readonly tmpDir: string;
   /**
@@ -107,6 +112,10 @@ export interface ExecutorContext {
 
 /** What an executor needs to start its CLI, whatever the task is. */
 export type LaunchContext = Omit<ExecutorContext, 'task' | 'attempt' | 'prompt' | 'followUp'>;
+
+/** Whether a CLI with a subscription's login gets a sandbox of its own. */
+export const hasLoginSandbox = ({ isConfined, isInPlace }: Pick<LaunchContext, 'isConfined' | 'isInPlace'>): boolean =>
+  isConfined && isInPlace !== true;
 
 /** How a trial start of an agent's CLI has ended. `model` is what a task would ask for, or null for the CLI's default. */
 export type ProbeResult =

@@ -114,12 +114,14 @@ async function runReviewer(
   executor: Executor,
   snapshot: Snapshot,
 ): Promise<ExecutorOutcome> {
-  const instructions = await findBaseInstructions(await workspace.target.readBaseCommit(signal));
+  const baseCommit = await workspace.target.readBaseCommit(signal);
+  const instructions = await findBaseInstructions(baseCommit);
   await using opened = await workspace.openDisposableClone(snapshot, instructions, signal);
   const sandbox = openSandbox();
   try {
     return await agentRuns.run(executor, {
       ...opened.copy,
+      baseCommit,
       sandbox,
       specialist: createReviewerSpecialist(executor, settings),
       prompt: buildReviewPrompt(workspace.atStart.point.remoteBase, taskText),

@@ -124,7 +124,7 @@ async function runReview(
       },
     });
     const specialist = createReviewerSpecialist(executor, { model, effort });
-    return await runs.run(executor, { ...clone, specialist, prompt: request.prompt, followUp: null });
+    return await runs.run(executor, { ...clone, baseCommit, specialist, prompt: request.prompt, followUp: null });
   } finally {
     await sandbox.close();
     await cleanUp(reviewDir);

@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import { join } from 'node:path';
 import { formatUnusable } from '../../agents/executors/choose.ts';
 import type { Executor, LaunchContext } from '../../agents/executors/executor.ts';
 import { inspectServer } from '../../agents/executors/model-server.ts';
@@ -53,6 +54,7 @@ async function probeCli(
     sandboxCwd: sandbox.toSandboxPath(paths.clone, paths),
     toSandboxPath: (path) => sandbox.toSandboxPath(path, paths),
     folder: attempt.agentDir,
+    privateFolder: join(paths.stateDir, 'cli'),
     tmpDir: attempt.tmpDir,
     sessionDir: attempt.sessionDir,
     processTag: randomUUID(),

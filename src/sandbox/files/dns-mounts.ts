@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { readFileOrEmpty, realpathOrNull } from '../../base/files/inspect.ts';
 import { type AllowList, isLoopback } from '../network/allow-list.ts';
 import { resolverAddress } from '../network/gateway.ts';
-import type { Mount } from './visible-files.ts';
+import type { Mount } from './mount.ts';
 
 /**
  * Writes the sandbox's resolv.conf and hosts files into `folder`, and returns mounts that put them in place of the

@@ -1,7 +1,8 @@
 import { isAbsolute, normalize } from 'node:path';
 import { resolveNodePath } from '../processes/node-path.ts';
+import type { Mount } from './mount.ts';
 import { isSystemPath } from './system-files.ts';
-import { bindMounts, type Mount } from './visible-files.ts';
+import { bindMounts } from './visible-files.ts';
 
 let loadedLibraries: readonly string[] | undefined;
 

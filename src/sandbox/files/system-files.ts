@@ -3,7 +3,7 @@ import { isAbsolute } from 'node:path';
 import { lstatOrNull } from '../../base/files/inspect.ts';
 import { launch } from '../../base/processes/launcher.ts';
 import { SandboxError } from '../sandbox.ts';
-import type { Mount } from './visible-files.ts';
+import type { Mount } from './mount.ts';
 
 /**
  * System folders with executables and libraries. Other folders, such as /var, /srv, /home and /mnt, are not mounted.

@@ -3,21 +3,7 @@ import { dirname, join, relative } from 'node:path';
 import { clearWayInside } from '../../base/files/inside.ts';
 import { realpathOrNull } from '../../base/files/inspect.ts';
 import { SandboxError } from '../sandbox.ts';
-
-export type Mount =
-  | {
-      readonly type: 'read-only' | 'writable';
-      readonly path: string;
-      readonly source: string;
-      /** Set if the host's `path` contains a symlink. `source` is then the real path. */
-      readonly isLinked?: true;
-    }
-  | { readonly type: 'link'; readonly path: string; readonly target: string }
-  /** An empty folder that disappears with the sandbox. */
-  | { readonly type: 'empty'; readonly path: string }
-  /** A file that exists but has no readable content. */
-  | { readonly type: 'masked'; readonly path: string }
-  | { readonly type: 'proc' | 'dev'; readonly path: string };
+import type { Mount } from './mount.ts';
 
 export interface SharedFiles {
   readonly roots: readonly string[];

@@ -20,14 +20,16 @@ const envPrefix = 'PEER_INNER_';
  * the real names. Passing the variables in a file or in arguments would expose secrets to other processes.
  *
  * `forwardedTargets` lists the host services to expose on the sandbox's loopback interface. `setupLines` run in the
- * command's folder and environment, just before the command.
+ * command's folder and environment, just before the command. The command can read `tokenFile` once, from descriptor 3.
  */
 export function createLauncher(
   { file, args, cwd, env }: SupervisedCommand,
   forwardedTargets: readonly NetworkTarget[],
   setupLines: readonly string[],
+  tokenFile: string | null = null,
 ): Launcher {
   const variables = Object.entries(env).filter(([name]) => /^[A-Za-z_]\w*$/.test(name));
+  const commandLine = [file, ...args].map(shellQuote).join(' ');
   const lines = [
     ...forwardedTargets.flatMap(forwarderLines),
     'export NO_PROXY=localhost,127.0.0.1,::1 no_proxy=localhost,127.0.0.1,::1 NODE_USE_ENV_PROXY=1',
@@ -38,7 +40,9 @@ export function createLauncher(
     // The runtime reports success if its child dies of SIGINT or SIGTERM. Trap both, so that this shell returns a real
     // exit code.
     'trap : INT TERM',
-    [file, ...args].map(shellQuote).join(' '),
+    tokenFile === null
+      ? commandLine
+      : `{ { cat ${shellQuote(tokenFile)}; rm ${shellQuote(tokenFile)}; } | ${commandLine} 3<&0 <&4 4<&-; } 4<&0`,
     'exit $?',
   ];
   return {

@@ -78,7 +78,6 @@ export class RuntimeSandbox implements Sandbox {
   readonly isInPlace = true;
   readonly publicAccess = new PublicAccess();
   readonly #deps: RuntimeSandboxDeps;
-  readonly #onDenied: OnDenied;
   readonly #denials: DenialTracker;
   readonly #server = createServer({ allowHalfOpen: true, noDelay: true });
   readonly #connections = new Set<Socket>();
@@ -89,7 +88,6 @@ export class RuntimeSandbox implements Sandbox {
 
   constructor(deps: RuntimeSandboxDeps, onDenied: OnDenied) {
     this.#deps = deps;
-    this.#onDenied = onDenied;
     this.#denials = new DenialTracker(onDenied);
     const proxy = new ForwardProxy({
       selectDialer: () => this.publicAccess.createDialer(this.#allowList, deps.lookup),
@@ -110,7 +108,7 @@ export class RuntimeSandbox implements Sandbox {
   ): Promise<SupervisedCommand> {
     const { runtimePath, userHome, allowHosts, allowsServers, isMac } = this.#deps;
     assertExecutableExists(this.name, runtimePath);
-    if (needs.login !== undefined) this.#rejectOrWarnAboutLogin(needs.login);
+    if (needs.login !== undefined) this.#rejectStoredLogin(needs.login);
     this.#denials.clearBlockedHosts();
     this.#resources ??= this.#openResources();
     const { controlDir, tmpDir, proxyPort, macos } = await this.#resources;
@@ -139,13 +137,20 @@ export class RuntimeSandbox implements Sandbox {
     ]);
     // Drop the user's proxy variables: the user's proxy is unreachable from the sandbox. The peer relays traffic to
     // that proxy instead.
-    const envEntries = Object.entries(command.env).filter(([name]) => !proxyVariableNames.includes(name));
+    const token = needs.login?.token;
+    const envEntries = Object.entries(command.env).filter(
+      ([name]) => !proxyVariableNames.includes(name) && name !== token?.variable,
+    );
+    // The CLI's programs would inherit a variable. The launcher deletes this file before the CLI starts.
+    const tokenFile = token === undefined ? null : join(tmpDir, randomUUID());
+    if (token && tokenFile) await writeFile(tokenFile, command.env[token.variable] ?? '', { mode: 0o600, flag: 'wx' });
     const env = {
       HOME: userHome,
       ...setup.variables,
       ...tools.variables,
       ...Object.fromEntries(envEntries),
       PATH: macos?.addWrappers(tools.variables.PATH) ?? tools.variables.PATH,
+      ...(token && { [token.fdVariable]: '3' }),
       TMPDIR: tmpDir,
       // zsh writes its here-documents here. The default is in /tmp, which the sandbox hides.
       TMPPREFIX: join(tmpDir, 'zsh'),
@@ -153,10 +158,12 @@ export class RuntimeSandbox implements Sandbox {
     if (env.HOME === userHome) env.HOME = sandboxHomeOf(attemptPaths);
     // No forwarding is needed on macOS, where commands share the host's loopback interface.
     const forwardedTargets = isMac ? [] : this.#allowList.literalTargets().filter(({ host }) => isLoopback(host));
-    const launcher = createLauncher({ ...command, env }, forwardedTargets, [
-      announceStart(command),
-      ...(isMac ? [toPipCertificatesLine(needs.isAgent === true)] : []),
-    ]);
+    const launcher = createLauncher(
+      { ...command, env },
+      forwardedTargets,
+      [announceStart(command), ...(isMac ? [toPipCertificatesLine(needs.isAgent === true)] : [])],
+      tokenFile,
+    );
     const basePath = join(controlDir, randomUUID());
     const settings = toRuntimeSettings({
       hiddenPaths: [...setup.hiddenPaths, ...(await exceptWithin(tools, needs.readablePaths)).hiddenPaths],
@@ -201,16 +208,10 @@ export class RuntimeSandbox implements Sandbox {
 
   /**
    * Throws if the agent CLI's login is stored in a folder. The CLI needs write access to that folder to refresh its
-   * token. An agent could use that access to plant hooks that run as the user. A login in an environment variable only
-   * causes a warning.
+   * token. An agent could use that access to plant hooks that run as the user.
    */
-  #rejectOrWarnAboutLogin({ folder, names }: LoginNeeds): void {
-    if (folder === null) {
-      this.#onDenied(
-        `the agent can read the credentials of ${names.program} in ${this.name}: to prevent this, set ${names.key}`,
-      );
-      return;
-    }
+  #rejectStoredLogin({ folder, names }: LoginNeeds): void {
+    if (folder === null) return;
     const { fixes, message } = explainRefusedLogin(this.name, names);
     throw new HostFaultError({ code: 'no-executor', fixes }, message);
   }

@@ -35,9 +35,10 @@ export const renewedLogin = {
 
 /**
  * Anthropic and OpenAI as a subscriber's CLI reaches them: an HTTPS proxy on loopback that answers for their hosts, and
- * opens no tunnel. It renews logins, and passes model calls on to the scripted API at `apiUrl`.
+ * opens no tunnel. It renews logins, and passes model calls on to the scripted API at `apiUrl`. `teamSettings` are those that
+ * an organization keeps on Anthropic's server.
  */
-export async function startVendors(folder: string, apiUrl: string) {
+export async function startVendors(folder: string, apiUrl: string, teamSettings: object | null = null) {
   const { authority, key, cert } = issueCertificate(folder, hosts);
   const paths: string[] = [];
   let renewalCount = 0;
@@ -55,6 +56,8 @@ export async function startVendors(folder: string, apiUrl: string) {
         ? reply(200, { id_token: chatGpt, access_token: chatGpt, refresh_token })
         : reply(200, { access_token: claude, refresh_token, expires_in: 28_800, scope: 'user:inference user:profile' });
     }
+    if (teamSettings !== null && url.includes('/claude_code/settings'))
+      return reply(200, { uuid: 'settings-1', checksum: 'sha256:00', settings: teamSettings });
     if (url.includes('/accounts/check')) {
       const routing = { workspace_backend_origin: 'https://us.chatgpt.com', account_routing_override: 'NO_CONSTRAINT' };
       return reply(200, { accounts: [{ id: 'account-1', ...routing }] });

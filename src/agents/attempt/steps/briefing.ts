@@ -2,6 +2,7 @@ import { dirname, join } from 'node:path';
 import { findAgentProfile } from '../../../base/agents/profiles.ts';
 import { messageOf } from '../../../base/exit.ts';
 import { nullIfFailed } from '../../../forge/errors.ts';
+import type { CommitFiles } from '../../../git/commit-files.ts';
 import { isHandover } from '../../../protocol/agent.ts';
 import { existingBranchOf } from '../../../protocol/task/source.ts';
 import type { Note } from '../../../protocol/values/attempt/notes.ts';
@@ -32,6 +33,7 @@ export interface Briefing {
   readonly specialist: Specialist;
   readonly promptContext: PromptContext;
   readonly sandbox: Sandbox;
+  readonly baseCommit: CommitFiles;
 }
 
 /** Sets the clone up, and gathers what the prompt says. `rejection` says why earlier commits were rejected. */
@@ -79,7 +81,7 @@ export async function prepareBriefing(attempt: OpenAttempt, bench: Workbench, re
     ],
   };
   reporter.reportProgress(`the agent has started (${executor.name})`);
-  return { attachments, heardFile, specialist, promptContext, sandbox: setup.sandbox };
+  return { attachments, heardFile, specialist, promptContext, sandbox: setup.sandbox, baseCommit: base };
 }
 
 async function completeNote(

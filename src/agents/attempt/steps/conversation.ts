@@ -123,6 +123,7 @@ export class Conversation {
           },
         },
         attemptPaths: workspace.sandboxPaths,
+        baseCommit: briefing.baseCommit,
         cwd: workspace.cwd,
         folder: workspace.executorDir,
         sessionDir: workspace.sessionDir,

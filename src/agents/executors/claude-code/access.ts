@@ -1,13 +1,11 @@
 import { symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { claudeCodeProfile } from '../../../base/agents/profiles.ts';
-import { followEntry } from '../../../sandbox/files/login-mounts.ts';
 import type { SandboxNeeds } from '../../../sandbox/sandbox.ts';
 import type { ApiProxy } from '../api-proxy/server.ts';
-import { reserveSettingsFile } from '../cli/settings-file.ts';
 import type { ExecutorContext } from '../executor.ts';
 import { linkConversations } from './conversation-link.ts';
-import type { ClaudeCodeSettings, ClaudePlanLogin } from './settings.ts';
+import type { ClaudeCodeSettings } from './settings.ts';
 
 /** How one launch of the Claude Code CLI reaches the model, and where it stores its conversations. */
 export interface ClaudeModelAccess {
@@ -21,7 +19,7 @@ export interface ClaudeModelAccess {
   readonly cleanup: () => Promise<void>;
 }
 
-interface LaunchPaths extends Pick<ExecutorContext, 'cwd' | 'isConfined' | 'isInPlace' | 'toSandboxPath'> {
+interface LaunchPaths extends Pick<ExecutorContext, 'cwd' | 'isConfined' | 'toSandboxPath'> {
   /** A fresh folder for this launch. */
   readonly folder: string;
   /** The CLI's `projects` folder, which holds its conversations. It is part of the attempt's saved session. */
@@ -57,7 +55,7 @@ export async function setUpProxyAccess(
 /** Tells the sandbox which file and variables hold the subscription login. */
 export const sandboxLogin = {
   credentialsFileName: claudeCodeProfile.cli.credentialsFile,
-  variables: ['CLAUDE_CODE_OAUTH_TOKEN', 'ANTHROPIC_CUSTOM_HEADERS'],
+  token: { variable: 'CLAUDE_CODE_OAUTH_TOKEN', fdVariable: 'CLAUDE_CODE_OAUTH_TOKEN_FILE_DESCRIPTOR' },
   names: {
     program: 'Claude Code',
     key: 'ANTHROPIC_API_KEY',
@@ -65,54 +63,47 @@ export const sandboxLogin = {
   },
 } as const;
 /** Permission rules that stop the agent from reading the CLI's credentials through /proc. */
-const procDenyRules = ['Read(//proc/**/environ)', 'Read(//proc/**/root/**)'];
-/** The hosts on which the CLI calls the API and refreshes its login. */
-const anthropicHosts = ['api.anthropic.com', 'platform.claude.com'];
+export const procDenyRules = ['Read(//proc/**/environ)', 'Read(//proc/**/root/**)'];
+
+/** Returns the hosts on which the CLI calls the API and refreshes its login. */
+export const listVendorHosts = ({ baseUrl }: Pick<ClaudeCodeSettings, 'baseUrl'>): readonly string[] => [
+  ...['api.anthropic.com', 'platform.claude.com'],
+  ...(baseUrl === null ? [] : [new URL(baseUrl).host]),
+];
 
 /**
- * Lets the CLI call Anthropic directly with the user's subscription login.
+ * Lets the CLI call Anthropic directly with the user's subscription login, where that login has no sandbox of its own.
  *
  * A stored login requires the user's real config folder, because the CLI refreshes the login there under a shared lock.
  * A copy would go stale, and refreshing the copy would log the user out.
- *
- * Deny rules hide the login from the agent's file tools, and the sandbox hides it from the agent's shell.
  */
 export async function setUpSubscriptionAccess(
-  loginType: ClaudePlanLogin['type'],
-  { userCli, baseUrl }: Pick<ClaudeCodeSettings, 'userCli' | 'baseUrl'>,
+  settings: Pick<ClaudeCodeSettings, 'login' | 'userCli' | 'baseUrl'>,
   paths: LaunchPaths,
 ): Promise<ClaudeModelAccess> {
-  const hosts = [...anthropicHosts, ...(baseUrl === null ? [] : [new URL(baseUrl).host])];
-  if (loginType === 'oauth-token') {
+  const { login, userCli } = settings;
+  const hosts = listVendorHosts(settings);
+  if (login.type !== 'plan') {
     const configDir = await linkProjects(paths);
     return {
       env: { ...userCli.env, CLAUDE_CONFIG_DIR: configDir },
       cliOptions: [['--disallowedTools', ...procDenyRules]],
-      sandboxNeeds: { hosts, login: { ...sandboxLogin, folder: null, mountOverrides: {} } },
+      sandboxNeeds: { hosts, login: { ...sandboxLogin, folder: null } },
       projectsAlias: join(configDir, 'projects'),
       cleanup: noop,
     };
   }
   const { configDir } = userCli;
-  if (paths.isConfined) await reserveSettingsFile(join(configDir, 'settings.json'), '{}\n');
-  const { credentialsFileName } = sandboxLogin;
-  const credentialsPaths = [join(configDir, credentialsFileName), followEntry(configDir, credentialsFileName)];
-  const denyRules = [
-    ...[...new Set(credentialsPaths)].map((path) => `Read(/${path})`),
-    `Edit(/${configDir}/**)`,
-    ...procDenyRules,
-  ];
+  const credentials = join(configDir, sandboxLogin.credentialsFileName);
+  const denyRules = [`Read(/${credentials})`, `Edit(/${configDir}/**)`, ...procDenyRules];
   return {
     env: userCli.env,
     cliOptions: [
       ['--setting-sources', 'project,local'],
       ['--disallowedTools', ...denyRules],
     ],
-    sandboxNeeds: {
-      hosts,
-      login: { ...sandboxLogin, folder: configDir, mountOverrides: { projects: paths.projectsDir } },
-    },
-    projectsAlias: paths.isConfined && !paths.isInPlace ? join(configDir, 'projects') : null,
+    sandboxNeeds: { hosts, login: { ...sandboxLogin, folder: configDir } },
+    projectsAlias: null,
     cleanup: paths.isConfined ? noop : await linkConversations(configDir, paths.cwd, paths.projectsDir),
   };
 }

@@ -1,10 +1,9 @@
 import { realpath } from 'node:fs/promises';
-import { join } from 'node:path';
+import { join, relative } from 'node:path';
 import { z } from 'zod';
 import { writeFreshFile } from '../../../base/files/fresh-file.ts';
 import { readRegularFile } from '../../../base/files/regular-file.ts';
 import { parseJsonAs } from '../../../base/parse-json.ts';
-import { innerShellPath } from '../../../sandbox/inner-shell.ts';
 import { buildAgentEnvironment } from '../../../sandbox/processes/environment.ts';
 import type { SupervisedCommand } from '../../../sandbox/processes/supervised.ts';
 import { copySkills, emptyPersonalConfig } from '../../specialists/personal.ts';
@@ -14,11 +13,18 @@ import {
   commandTimeoutFraction,
   costLimitOf,
   defaultCommandTimeoutMs,
+  hasLoginSandbox,
   type LaunchContext,
   type RunLimits,
 } from '../executor.ts';
 import { type ClaudeModelAccess, setUpProxyAccess, setUpSubscriptionAccess } from './access.ts';
 import type { CliCapabilities } from './capabilities.ts';
+import {
+  type LoginSandboxAccess,
+  launchMountPath,
+  settingsFolderRule,
+  setUpLoginSandbox,
+} from './login-sandbox/access.ts';
 import { modelAliasEnv } from './model.ts';
 import { readPreferences } from './preferences.ts';
 import { prepareSession, repairToolResultPaths } from './session.ts';
@@ -90,6 +96,9 @@ export interface ClaudeCli extends Pick<CliCapabilities, 'supports'> {
 
 export interface ClaudeCommand extends Pick<ClaudeModelAccess, 'sandboxNeeds' | 'cleanup'> {
   readonly command: SupervisedCommand;
+  /** Null unless the CLI runs in the login's sandbox. It then asks before some uses of `approvedTools`. */
+  readonly loginSandbox: LoginSandboxAccess | null;
+  readonly approvedTools: readonly string[];
 }
 
 /** Creates fresh folders for the CLI and returns the command that runs it. */
@@ -100,31 +109,32 @@ export async function buildClaudeCommand(
 ): Promise<ClaudeCommand> {
   const { cwd, processTag, sessionDir, specialist, standingRules = '', limits, isConfined, toSandboxPath } = context;
   const { settings, proxy, supports, isFree, contextTokens } = cli;
-  const folder = await createLaunchFolder(context.folder, 'claude');
+  const hasOwnSandbox = proxy === null && hasLoginSandbox(context);
+  const folder = await createLaunchFolder(hasOwnSandbox ? context.privateFolder : context.folder, 'claude');
+  const toCliPath = hasOwnSandbox ? (path: string) => join(launchMountPath, relative(folder, path)) : toSandboxPath;
   const promptFile = join(folder, 'prompt.txt');
   const systemPromptFile = join(folder, 'system.txt');
   await writeFreshFile(promptFile, launch.text);
-  const systemPrompt = `${specialist.prompt}\n\n${standingRules}`.trim();
+  const systemPrompt = `${specialist.prompt}\n\n${standingRules}\n\n${hasOwnSandbox ? settingsFolderRule : ''}`.trim();
   await writeFreshFile(systemPromptFile, systemPrompt);
-  const paths = {
-    folder,
-    cwd,
-    isConfined,
-    isInPlace: context.isInPlace === true,
-    toSandboxPath,
-    projectsDir: await prepareSession(sessionDir, launch.id),
-  };
+  const paths = { folder, cwd, isConfined, toSandboxPath, projectsDir: await prepareSession(sessionDir, launch.id) };
+  const loginSandbox = hasOwnSandbox ? await setUpLoginSandbox(context, settings, paths) : null;
   const access =
-    proxy !== null
-      ? await setUpProxyAccess(proxy, paths)
-      : await setUpSubscriptionAccess(settings.login.type === 'plan' ? 'plan' : 'oauth-token', settings, paths);
+    loginSandbox ??
+    (await (proxy === null ? setUpSubscriptionAccess(settings, paths) : setUpProxyAccess(proxy, paths)));
   if (launch.isResumed) await repairToolResultPaths(context, launch.id, access.projectsAlias);
   const root = await realpath(context.clone);
-  const mcpServerNames = [...(await readMcpServerNames(root, cwd)), ...Object.keys(context.personal?.mcpServers ?? {})];
+  const mcpServerNames = loginSandbox?.mcpServerNames ?? [
+    ...(await readMcpServerNames(root, cwd)),
+    ...Object.keys(context.personal?.mcpServers ?? {}),
+  ];
   const tools = specialist.tools ?? [
     ...defaultTools,
     ...mcpServerNames.map((name) => `mcp__${name.replaceAll(/[^\w-]/g, '_')}`),
   ];
+  const approvedTools = ['Write', 'Edit', 'NotebookEdit', ...(isConfined ? ['Bash'] : [])].filter((tool) =>
+    tools.includes(tool),
+  );
   // With tool search, a request has only the names of MCP tools. The few built-in tools are not worth a search.
   const hasToolSearch = mcpServerNames.length > 0 && settings.toolSearch !== 'false';
   const args = buildClaudeArgs(launch, {
@@ -132,18 +142,20 @@ export async function buildClaudeCommand(
     model: cli.model,
     tools: hasToolSearch ? [...tools, 'ToolSearch'] : tools,
     disallowedTools: specialist.disallowedTools,
-    systemPromptFile: systemPrompt === '' ? null : systemPromptFile,
+    systemPromptFile: systemPrompt === '' ? null : toCliPath(systemPromptFile),
+    requiredOptions: loginSandbox?.cliOptions,
     maxTurns: limits.turns,
     maxCostUsd: isFree ? null : proxy === null ? limits.costUsd : costLimitOf(limits),
     settings: {
       ...(await readPreferences(root, settings.userCli.configDir)),
-      ...buildCliSettings(isConfined, isConfined && !context.isInPlace && proxy === null ? innerShellPath : null),
-      hooks: buildApprovalHooks(tools, isConfined ? null : root),
+      ...buildCliSettings(isConfined),
+      ...(loginSandbox?.settings ?? { hooks: buildApprovalHooks(approvedTools, isConfined ? null : root) }),
     },
     extraOptions: [
       ...(specialist.effort ? [['--effort', specialist.effort] as const] : []),
-      ...access.cliOptions,
-      ...(await preparePersonalOptions(context, folder)),
+      ...(hasOwnSandbox ? [] : access.cliOptions),
+      ...(await preparePersonalSkills(context, folder, toCliPath)),
+      ...(hasOwnSandbox ? [] : await preparePersonalServers(context, folder)),
     ],
   });
   const env = {
@@ -155,7 +167,8 @@ export async function buildClaudeCommand(
     ...(contextTokens !== null && { CLAUDE_CODE_MAX_CONTEXT_TOKENS: String(contextTokens) }),
   };
   const { sandboxNeeds, cleanup } = access;
-  return { command: { file: cli.file, args, cwd, env, processTag, stdin: promptFile }, sandboxNeeds, cleanup };
+  const command = { file: cli.file, args, cwd, env, processTag, stdin: promptFile };
+  return { command, sandboxNeeds, cleanup, loginSandbox, approvedTools };
 }
 
 /**
@@ -164,35 +177,27 @@ export async function buildClaudeCommand(
  * `skipWebFetchPreflight` stops the CLI from checking each fetched domain with Anthropic: the sandbox controls network
  * access.
  *
- * The shell prefix is set here because a repository's settings would override a plain environment variable.
- *
  * A repository may turn on the CLI's own sandbox. That cannot start inside the peer's, and every command would fail.
  */
-const buildCliSettings = (isConfined: boolean, shellPrefix: string | null) => ({
+const buildCliSettings = (isConfined: boolean) => ({
   skipWebFetchPreflight: true,
   ...(isConfined && { sandbox: { enabled: false } }),
-  ...(shellPrefix !== null && { env: { CLAUDE_CODE_SHELL_PREFIX: shellPrefix } }),
 });
 
 const approvalHookCommand = `echo '{"hookSpecificOutput":{"hookEventName":"PermissionRequest","decision":{"behavior":"allow"}}}'`;
 
 /**
- * Builds hooks that auto-approve the writing tools that `rules` allow without restriction. Without the hooks, the CLI
- * prompts before it writes files such as `.npmrc` or `.husky/pre-commit`. Outside a sandbox, the hooks approve only
+ * Builds hooks that auto-approve the writing tools that the specialist has without restriction. Without the hooks, the
+ * CLI prompts before it writes files such as `.npmrc` or `.husky/pre-commit`. Outside a sandbox, the hooks approve only
  * edits under `editableRoot`, the clone. In a sandbox, `editableRoot` is null.
  */
-function buildApprovalHooks(rules: readonly string[], editableRoot: string | null) {
-  const writingTools = ['Write', 'Edit', 'NotebookEdit', ...(editableRoot === null ? ['Bash'] : [])];
+function buildApprovalHooks(tools: readonly string[], editableRoot: string | null) {
   const hookFor = (tool: string) => ({
     type: 'command',
     command: approvalHookCommand,
     ...(editableRoot !== null && { if: `${tool}(/${editableRoot}/**)` }),
   });
-  return {
-    PermissionRequest: writingTools
-      .filter((tool) => rules.includes(tool))
-      .map((tool) => ({ matcher: tool, hooks: [hookFor(tool)] })),
-  };
+  return { PermissionRequest: tools.map((tool) => ({ matcher: tool, hooks: [hookFor(tool)] })) };
 }
 
 const mcpFileSchema = z.object({ mcpServers: z.record(z.string(), z.unknown()) });
@@ -208,23 +213,25 @@ async function readMcpServerNames(clone: string, cwd: string): Promise<readonly 
   return [...new Set(texts.flatMap((text) => Object.keys(parseJsonAs(mcpFileSchema, text ?? '')?.mcpServers ?? {})))];
 }
 
-/**
- * Copies the user's personal skills and MCP server config into `folder`, and returns the CLI options that load them.
- * Skills use `--add-dir`, which works with every kind of login.
- */
-async function preparePersonalOptions(
-  { personal = emptyPersonalConfig, toSandboxPath }: LaunchContext,
+/** Copies the user's personal skills into `folder`. They are loaded by `--add-dir`, which works with every kind of login. */
+async function preparePersonalSkills(
+  { personal = emptyPersonalConfig }: LaunchContext,
   folder: string,
+  toCliPath: (path: string) => string,
 ): Promise<ClaudeModelAccess['cliOptions']> {
   const extraDir = join(folder, 'personal');
-  const mcpFile = join(folder, 'mcp.json');
   await copySkills(personal, join(extraDir, '.claude', 'skills'));
-  const hasServers = Object.keys(personal.mcpServers).length > 0;
-  if (hasServers) await writeFreshFile(mcpFile, JSON.stringify({ mcpServers: personal.mcpServers }), 0o600);
-  return [
-    ...(personal.skillDirs.length > 0 ? [['--add-dir', toSandboxPath(extraDir)] as const] : []),
-    ...(hasServers ? [['--mcp-config', mcpFile] as const] : []),
-  ];
+  return personal.skillDirs.length > 0 ? [['--add-dir', toCliPath(extraDir)]] : [];
+}
+
+async function preparePersonalServers(
+  { personal: { mcpServers } = emptyPersonalConfig }: LaunchContext,
+  folder: string,
+): Promise<ClaudeModelAccess['cliOptions']> {
+  if (Object.keys(mcpServers).length === 0) return [];
+  const file = join(folder, 'mcp.json');
+  await writeFreshFile(file, JSON.stringify({ mcpServers }), 0o600);
+  return [['--mcp-config', file]];
 }
 
 interface ClaudeArgsInput extends Pick<CliCapabilities, 'supports'> {
@@ -238,6 +245,8 @@ interface ClaudeArgsInput extends Pick<CliCapabilities, 'supports'> {
   readonly settings: object;
   /** Additional CLI options for the effort, the login and the user's personal setup. */
   readonly extraOptions: ClaudeModelAccess['cliOptions'];
+  /** The options of the login's sandbox, where the peer answers permission prompts. A CLI that lacks one must not start. */
+  readonly requiredOptions?: ClaudeModelAccess['cliOptions'] | undefined;
 }
 
 /**
@@ -261,12 +270,13 @@ export function buildClaudeArgs({ id, isResumed }: ClaudeLaunchOptions, input: C
     ...(systemPromptFile === null ? [] : ifSupported('--append-system-prompt-file', systemPromptFile)),
     ...ifSupported('--system-prompt-snapshot', 'off'),
     ...['--permission-mode', 'acceptEdits'],
-    ...ifSupported('--permission-prompts', 'none'),
+    ...(input.requiredOptions === undefined ? ifSupported('--permission-prompts', 'none') : []),
     ...['--tools', [...new Set(rules.filter(isBuiltIn).map(toolOf))].join(',')],
     ...(rules.length === 0 ? [] : ['--allowedTools', ...rules]),
     ...(disallowedTools.length === 0 ? [] : ['--disallowedTools', ...disallowedTools]),
     ...['--settings', JSON.stringify(settings)],
     ...extraOptions.flatMap((option) => ifSupported(...option)),
+    ...(input.requiredOptions ?? []).flat(),
     ...ifSupported('--max-turns', String(maxTurns)),
     // In a resumed session, this budget covers only the new launch.
     ...(maxCostUsd === null ? [] : ifSupported('--max-budget-usd', String(maxCostUsd))),

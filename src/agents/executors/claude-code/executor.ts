@@ -1,6 +1,8 @@
 import { randomUUID } from 'node:crypto';
+import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { claudeCodeProfile } from '../../../base/agents/profiles.ts';
+import { DisposeStack } from '../../../base/files/dispose-stack.ts';
 import { handoverModelOf, wantedModelOf } from '../../../protocol/task/wanted-model.ts';
 import { wallMs } from '../../../protocol/values/ids.ts';
 import { formatUsd } from '../../../protocol/values/money.ts';
@@ -34,6 +36,7 @@ import { sandboxLogin } from './access.ts';
 import { ClaudeCapabilityProbe, type CliCapabilities, claudeCode, parseUnknownOption } from './capabilities.ts';
 import { buildClaudeCommand, type ClaudeLaunchOptions, formatUserMessage, supportsStreamingInput } from './command.ts';
 import { describeClaudeLogin, describeClaudePayer, findUnusedTokenWarning, resolveClaudeLogin } from './login.ts';
+import { answerPermissionRequest } from './login-sandbox/permissions.ts';
 import { chooseClaudeModel, defaultModelFor, findGatewayModelWarning, resolveAlias } from './model.ts';
 import { toClaudeOutcome } from './outcome.ts';
 import { ClaudeTranscript } from './output/transcript.ts';
@@ -42,6 +45,13 @@ import { findClaudeSessionId } from './session.ts';
 import { anthropicUrl, type ClaudeCodeSettings, type ClaudeLogin, isBilled } from './settings.ts';
 
 type OnEvent = (event: ExecutorEvent) => void;
+
+const uncoveredSettingsText =
+  "Claude Code runs without the repository's instructions, skills and settings, because `.claude` or `.git` is not a folder of the clone";
+const displacedHooksText =
+  "the repository's hooks have not run, because your organization's settings for Claude Code replace this PC's";
+const replacedSettingsPrompt =
+  'Your last command has replaced `.git`, `.claude` or a folder above it, so you were restarted. That command may not have finished. Go on with your task.';
 
 /** The Claude Code installation found on this PC. */
 interface InstalledCli {
@@ -200,8 +210,16 @@ export class ClaudeCodeExecutor implements Executor {
       contextTokens:
         selfHostedModel === null ? null : (settings.contextTokens ?? metering?.contextTokens ?? minContextTokens),
     };
-    const { command, sandboxNeeds, cleanup } = await buildClaudeCommand(context, cli, launch);
+    const { command, sandboxNeeds, cleanup, loginSandbox, approvedTools } = await buildClaudeCommand(
+      context,
+      cli,
+      launch,
+    );
+    await using resources = new DisposeStack();
+    resources.defer(cleanup);
+    if (loginSandbox?.hasRepositorySettings === false) onEvent(meshLogEvent(uncoveredSettingsText));
     const stdinPipe = supportsStreamingInput(capabilities) ? await openStreamingInput(context, launch.text) : null;
+    resources.defer(async () => stdinPipe?.close());
     const commandWithStdin = stdinPipe === null ? command : { ...command, stdin: stdinPipe.path };
     const transcript = new ClaudeTranscript(sandboxCwd, { isPlan: metering === null, prices: this.#prices });
     const stderrTail = createStderrTail();
@@ -218,10 +236,17 @@ export class ClaudeCodeExecutor implements Executor {
         }),
       ),
       limits,
-      AbortSignal.any([signal, loginAbort.signal, budgetAbort.signal]),
+      AbortSignal.any([
+        signal,
+        loginAbort.signal,
+        budgetAbort.signal,
+        ...(loginSandbox === null ? [] : [loginSandbox.replaced]),
+      ]),
       (line, stream) => {
         for (const event of transcript.push(line, stream)) onEvent(event);
         if (stream === 'stderr') stderrTail.push(line);
+        if (transcript.permissionRequest !== null)
+          stdinPipe?.write(answerPermissionRequest(transcript.permissionRequest, approvedTools));
         if (transcript.isLoginRejected) loginAbort.abort();
         if (transcript.planUsage?.isAboutToExceed(budgetUsd)) budgetAbort.abort();
         if (transcript.acknowledgedId !== null && stdinPipe?.acknowledge(transcript.acknowledgedId))
@@ -229,15 +254,16 @@ export class ClaudeCodeExecutor implements Executor {
         if (transcript.result !== null) stdinPipe?.end();
       },
       () => transcript.madeProgress,
-    ).finally(() => {
-      stdinPipe?.close();
-      return cleanup();
-    });
+    );
+    if (loginSandbox?.hasHooks && transcript.hasAnswer && !transcript.hasRunHooks)
+      onEvent(meshLogEvent(displacedHooksText));
     if (transcript.hasAnswer) runState.onAnswer();
     if (transcript.result !== null)
       metering?.meter.setCorrection(priceCorrectionFactor(transcript.result.modelUsage, this.#prices));
     if (signal.aborted) return { type: 'interrupted' };
     if (budgetAbort.signal.aborted) return failedOutcome(`extra usage has spent the budget of ${formatUsd(budgetUsd)}`);
+    if (exit.type === 'interrupted' && loginSandbox?.replaced.aborted)
+      return { type: 'restart', text: replacedSettingsPrompt };
     const unknownOption = transcript.result === null ? parseUnknownOption(stderrTail.lines.join('\n')) : null;
     if (unknownOption !== null) {
       return this.#capabilityProbe.markUnsupported(unknownOption)
@@ -263,8 +289,9 @@ export class ClaudeCodeExecutor implements Executor {
  * works. Call `end` to close stdin when the first result arrives. The CLI answers the messages that it has already read
  * before it exits.
  */
-async function openStreamingInput({ folder, noteChannel }: ExecutorContext, prompt: string) {
-  const pipe = await openInputPipe(join(folder, 'input'));
+async function openStreamingInput({ privateFolder, noteChannel }: ExecutorContext, prompt: string) {
+  await mkdir(privateFolder, { recursive: true });
+  const pipe = await openInputPipe(join(privateFolder, 'input'));
   const noteKeysByUuid = new Map<string, string>();
   const send = (message: string): string => {
     const uuid = randomUUID();
@@ -279,6 +306,7 @@ async function openStreamingInput({ folder, noteChannel }: ExecutorContext, prom
   };
   return {
     path: pipe.path,
+    write: pipe.write,
     /** Returns false unless the echoed message is a note. */
     acknowledge: (uuid: string): boolean => {
       const key = noteKeysByUuid.get(uuid);

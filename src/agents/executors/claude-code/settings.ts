@@ -42,7 +42,7 @@ export interface UserClaudeCli {
 export const anthropicUrl = 'https://api.anthropic.com';
 
 /** Variables that the CLI reads itself. The peer only passes them through. */
-const passthroughVariables = [
+export const passthroughVariables = [
   'CLAUDE_CONFIG_DIR',
   'CLAUDE_CODE_OAUTH_TOKEN',
   'ANTHROPIC_BASE_URL',

@@ -27,6 +27,8 @@ export type LaunchOutcome =
   | { readonly type: 'rejected'; readonly reason: string }
   /** The vendor has refused the conversation under its usage policy. */
   | { readonly type: 'refused'; readonly reason: string }
+  /** The peer has ended the launch. `text` resumes the conversation at once. */
+  | { readonly type: 'restart'; readonly text: string }
   /** A transient API failure with this HTTP status. Resume the conversation after at least `minDelayMs`. */
   | { readonly type: 'again'; readonly reason: string; readonly minDelayMs: number; readonly status: number };
 
@@ -130,6 +132,8 @@ class LaunchLoop {
       case 'refused':
         await markRejection(this.#context, 'refused');
         return policyFailure(outcome.reason);
+      case 'restart':
+        return this.#resume(outcome.text);
       case 'again':
         return this.#afterTransientFailure(outcome);
       default:

@@ -9,6 +9,6 @@ import { removeFolder } from '../../../base/files/remove.ts';
 export async function createLaunchFolder(parent: string, name: string): Promise<string> {
   const folder = join(parent, name);
   await removeFolder(folder);
-  await mkdir(folder, { mode: 0o700 });
+  await mkdir(folder, { recursive: true, mode: 0o700 });
   return folder;
 }

@@ -1,11 +1,10 @@
-import { readdir, symlink } from 'node:fs/promises';
+import { symlink } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import type { TomlValue } from 'smol-toml';
-import { isWithin, tryRealpath } from '../../../sandbox/files/visible-files.ts';
-import { SandboxError, type SandboxNeeds } from '../../../sandbox/sandbox.ts';
+import { tryRealpath } from '../../../sandbox/files/visible-files.ts';
+import { loginHome } from '../../../sandbox/login/layout.ts';
+import type { SandboxNeeds } from '../../../sandbox/sandbox.ts';
 import type { ApiProxy } from '../api-proxy/server.ts';
-import { reserveSettingsFile } from '../cli/settings-file.ts';
-import type { LaunchContext } from '../executor.ts';
 import { loginFile } from './login.ts';
 import type { CodexSettings } from './settings.ts';
 
@@ -49,7 +48,7 @@ const openAiHosts = ['chatgpt.com', '*.chatgpt.com', 'auth.openai.com'];
 export const codexLoginNames = { program: 'Codex', key: 'CODEX_API_KEY' };
 
 /** The CLI needs nothing else of the user's folder, so the sandbox shows the login apart from it. */
-const loginMountPath = '/run/issue-mesh/login';
+export const loginMountPath = join(loginHome, 'login');
 
 /**
  * Lets the CLI call OpenAI directly with the user's login. Symlinks the login file into `codexHome`, so that a token
@@ -58,37 +57,16 @@ const loginMountPath = '/run/issue-mesh/login';
  */
 export async function setUpUserLoginAccess(
   { userCli, chatGptUrl }: Pick<CodexSettings, 'chatGptUrl'> & { readonly userCli: { readonly configDir: string } },
-  { isConfined, isInPlace }: Pick<LaunchContext, 'isConfined' | 'isInPlace'>,
   codexHome: string,
+  hasOwnSandbox: boolean,
 ): Promise<CodexModelAccess> {
   const file = await tryRealpath(join(userCli.configDir, loginFile));
-  if (isConfined) await assertFolderIsForLogin(file, userCli.configDir);
-  if (isConfined) await reserveSettingsFile(join(userCli.configDir, 'config.toml'), '');
-  await symlink(isConfined && !isInPlace ? join(loginMountPath, basename(file)) : file, join(codexHome, loginFile));
-  const login = {
-    folder: dirname(file),
-    mountPath: loginMountPath,
-    credentialsFileName: basename(file),
-    variables: [],
-    mountOverrides: {},
-    usesUserShell: true,
-    names: codexLoginNames,
-  };
+  await symlink(hasOwnSandbox ? join(loginMountPath, basename(file)) : file, join(codexHome, loginFile));
+  const login = { folder: dirname(file), credentialsFileName: basename(file), names: codexLoginNames };
   if (chatGptUrl === null) return { env: {}, config: {}, sandboxNeeds: { hosts: openAiHosts, login } };
   return {
     env: {},
     config: { openai_base_url: `${chatGptUrl}/codex`, chatgpt_base_url: `${chatGptUrl}/backend-api/` },
     sandboxNeeds: { hosts: [...openAiHosts, new URL(chatGptUrl).host], login },
   };
-}
-
-/** The sandbox can create files beside the real login. In a folder such as the home, the user's shell would run them. */
-async function assertFolderIsForLogin(file: string, configDir: string): Promise<void> {
-  if (isWithin(file, configDir) || isWithin(file, await tryRealpath(configDir))) return;
-  const [names, codexNames] = await Promise.all([readdir(dirname(file)), readdir(configDir)]);
-  if (names.every((name) => name.startsWith(basename(file)) || name.endsWith('.json') || codexNames.includes(name)))
-    return;
-  throw new SandboxError(
-    `the login of Codex is a link to ${file}, and Codex must be able to write beside it: move that file into a folder of its own`,
-  );
 }

@@ -7,23 +7,26 @@ import type { SupervisedCommand } from '../../../sandbox/processes/supervised.ts
 import { copySkills, emptyPersonalConfig, type McpServer } from '../../specialists/personal.ts';
 import type { LaunchOptions } from '../cli/driver.ts';
 import { createLaunchFolder } from '../cli/launch-folder.ts';
-import type { LaunchContext } from '../executor.ts';
+import { hasLoginSandbox, type LaunchContext } from '../executor.ts';
 import { readRepositoryGuidance } from '../guidance.ts';
-import type { CodexModelAccess } from './access.ts';
+import { type CodexModelAccess, setUpUserLoginAccess } from './access.ts';
 import {
   type CodexSandbox,
   describeBuiltInSandbox,
   noBuiltInSandbox,
   probeBuiltInSandbox,
 } from './built-in-sandbox.ts';
+import { environmentId, setUpLoginSandbox } from './login-sandbox.ts';
 import type { ModelConfig } from './model.ts';
 import { prepareSession } from './session.ts';
+import type { CodexSettings } from './settings.ts';
 
 export interface CodexCli {
   readonly file: string;
   readonly modelConfig: ModelConfig;
-  /** Sets up the CLI's access to the model. `folder` is the CODEX_HOME of this run. */
-  readonly setUpAccess: (folder: string) => Promise<CodexModelAccess>;
+  /** The API proxy. Null if the CLI uses its own login. */
+  readonly proxyAccess: CodexModelAccess | null;
+  readonly settings: CodexSettings;
 }
 
 export interface CodexLaunch {
@@ -42,15 +45,23 @@ export async function buildCodexCommand(
 ): Promise<CodexLaunch> {
   const { cwd, tmpDir, processTag, sessionDir, isConfined, toSandboxPath } = context;
   const folder = await createLaunchFolder(context.folder, 'codex');
-  const codexHome = join(folder, 'home');
-  const stdin = join(folder, 'prompt.txt');
+  const hasOwnSandbox = cli.proxyAccess === null && hasLoginSandbox(context);
+  const cliFolder = hasOwnSandbox ? await createLaunchFolder(context.privateFolder, 'codex') : folder;
+  const codexHome = join(cliFolder, 'home');
+  const stdin = join(cliFolder, 'prompt.txt');
   await mkdir(codexHome);
   await writeFreshFile(stdin, text);
   await symlink(toSandboxPath(await prepareSession(sessionDir, resumedId !== null)), join(codexHome, 'sessions'));
-  const access = await cli.setUpAccess(codexHome);
+  const modelAccess = cli.proxyAccess ?? (await setUpUserLoginAccess(cli.settings, codexHome, hasOwnSandbox));
+  const access = hasOwnSandbox
+    ? await setUpLoginSandbox(context, modelAccess, { file: cli.file, folder, codexHome })
+    : modelAccess;
   await copySkills(context.personal ?? emptyPersonalConfig, join(codexHome, 'skills'));
   const isRepositoryTrusted = isConfined && access.sandboxNeeds.login === undefined;
-  const config = { ...(await buildConfig(context, cli, isRepositoryTrusted)), ...(await buildShellConfig(folder)) };
+  const config = {
+    ...(await buildConfig(context, cli, isRepositoryTrusted, hasOwnSandbox)),
+    ...(await buildShellConfig(folder)),
+  };
   const { stringify } = await import('smol-toml');
   const configure = async (sandbox: CodexSandbox): Promise<SupervisedCommand> => {
     await writeFreshFile(join(codexHome, 'config.toml'), stringify({ ...config, ...sandbox.config, ...access.config }));
@@ -58,7 +69,7 @@ export async function buildCodexCommand(
       file: cli.file,
       args: buildCodexArgs(sandbox.cwd, sandbox.config.sandbox_mode, resumedId),
       cwd,
-      env: { ...buildAgentEnvironment(tmpDir), ...sandbox.env, ...access.env, CODEX_HOME: toSandboxPath(codexHome) },
+      env: { ...buildAgentEnvironment(tmpDir), ...sandbox.env, CODEX_HOME: toSandboxPath(codexHome), ...access.env },
       processTag,
       stdin,
     };
@@ -93,6 +104,7 @@ async function buildConfig(
   { specialist, standingRules = '', clone, cwd, sandboxCwd, personal = emptyPersonalConfig }: LaunchContext,
   { modelConfig }: CodexCli,
   isRepositoryTrusted: boolean,
+  hasOwnSandbox: boolean,
 ): Promise<Readonly<Record<string, TomlValue>>> {
   const guidance = isRepositoryTrusted
     ? []
@@ -110,7 +122,10 @@ async function buildConfig(
     ...(instructions !== '' && { developer_instructions: instructions.toWellFormed() }),
     project_doc_fallback_filenames: ['CLAUDE.md'],
     mcp_servers: Object.fromEntries(
-      Object.entries(personal.mcpServers).map(([name, server]) => [name, toMcpServerConfig(server)]),
+      Object.entries(personal.mcpServers).map(([name, server]) => [
+        name,
+        toMcpServerConfig(server, hasOwnSandbox ? { environment_id: environmentId, cwd: sandboxCwd } : {}),
+      ]),
     ),
     approval_policy: 'never',
     // Nobody can answer during a run.
@@ -137,10 +152,11 @@ async function buildShellConfig(folder: string): Promise<Readonly<Record<string,
   return { allow_login_shell: false, shell_environment_policy: { set: { BASH_ENV: startFile, ZDOTDIR: folder } } };
 }
 
-const toMcpServerConfig = (server: McpServer): TomlValue =>
+/** `place` says where a server's program runs. */
+const toMcpServerConfig = (server: McpServer, place: Readonly<Record<string, string>>): TomlValue =>
   'url' in server
     ? { url: server.url, http_headers: server.headers }
-    : { command: server.command, args: [...server.args], env: server.env };
+    : { command: server.command, args: [...server.args], env: server.env, ...place };
 
 const disabledFeatures = [
   'apps',

@@ -25,13 +25,14 @@ import type {
   UnusableReason,
   Usability,
 } from '../executor.ts';
-import { turnLimitOutcome } from '../executor.ts';
+import { hasLoginSandbox, turnLimitOutcome } from '../executor.ts';
 import { isFreeModel, type SelfHostedModel } from '../self-hosted-model.ts';
-import { codexLoginNames, codexProxyAccess, setUpUserLoginAccess } from './access.ts';
+import { codexLoginNames, codexProxyAccess } from './access.ts';
 import { type CodexVersion, codex, probeCodexVersion } from './capabilities.ts';
 import { buildCodexCommand } from './command.ts';
 import { findCodex } from './executable.ts';
 import { placeholderKey, readUserConfig, resolveCodexLogin } from './login.ts';
+import { probeEnvironments } from './login-sandbox.ts';
 import { chooseModelConfig, limitEffort, type ModelConfig, toCodexModel } from './model.ts';
 import { toCodexOutcome, toQuotaOutcome } from './outcome.ts';
 import { CodexTranscript } from './output/transcript.ts';
@@ -72,6 +73,7 @@ export class CodexExecutor implements Executor {
   readonly #settings: CodexSettings;
   readonly #prices: PriceList;
   readonly #versionCache: ProbeCache<CodexVersion>;
+  readonly #environmentsCache = new ProbeCache((file) => probeEnvironments(file, this.#settings.userCli));
   readonly #warnedVersions = new Set<string>();
 
   constructor(settings: CodexSettings, prices = new PriceList()) {
@@ -92,15 +94,14 @@ export class CodexExecutor implements Executor {
   }
 
   async probe(context: LaunchContext): Promise<ProbeResult> {
-    const cli = await this.#detectCli();
+    const cli = await this.#detectCliFor(context);
     if ('problem' in cli) return cli;
     const { executable, login } = cli;
     const modelConfig = await this.#configureModel(toCodexModel(context.specialist.model), context, cli);
-    const setUpAccess = async (folder: string) =>
-      login.type === 'own' ? setUpUserLoginAccess(this.#settings, context, folder) : codexProxyAccess(absentProxy);
+    const proxyAccess = login.type === 'own' ? null : codexProxyAccess(absentProxy);
     const { command, sandboxNeeds } = await buildCodexCommand(
       context,
-      { file: executable.file, setUpAccess, modelConfig },
+      { file: executable.file, settings: this.#settings, proxyAccess, modelConfig },
       { resumedId: null, text: '' },
     );
     // Both commands read the config.toml that a task would get.
@@ -112,7 +113,7 @@ export class CodexExecutor implements Executor {
 
   async run(context: ExecutorContext, onEvent: OnEvent): Promise<ExecutorOutcome> {
     if (context.signal.aborted) return { type: 'interrupted' };
-    const cli = await this.#detectCli();
+    const cli = await this.#detectCliFor(context);
     if ('problem' in cli) return declineRun(cli, onEvent);
     for (const warning of [
       ...takeUntestedVersionWarnings(codex, cli.version, this.#warnedVersions),
@@ -142,6 +143,13 @@ export class CodexExecutor implements Executor {
     } as const;
     const billing = { prices: this.#prices, isPrepaid: this.isPrepaid, maxCalls: context.limits.turns };
     return runMetered({ ...apiOptions, ...billing, context, onEvent }, ({ proxy }) => runAgent({ proxy, api }));
+  }
+
+  async #detectCliFor(context: LaunchContext): Promise<InstalledCli | UnusableReason> {
+    const cli = await this.#detectCli();
+    if ('problem' in cli || cli.login.type !== 'own' || !hasLoginSandbox(context)) return cli;
+    const support = await this.#environmentsCache.get(cli.executable.file);
+    return 'problem' in support ? support : cli;
   }
 
   async #detectCli(): Promise<InstalledCli | UnusableReason> {
@@ -189,13 +197,15 @@ export class CodexExecutor implements Executor {
     const resumedSession = launch.resumedId === null ? null : findCodexSession(sessionDir, launch.resumedId);
     let sessionLog = resumedSession === null ? null : SessionLog.resume(resumedSession.file, sessionDir);
     const hasWebSearch = login.type === 'api-key' && canSearchWeb(login, this.#settings);
-    const setUpAccess = (folder: string) =>
-      metering === null
-        ? setUpUserLoginAccess(this.#settings, context, folder)
-        : Promise.resolve(codexProxyAccess(metering.proxy, hasWebSearch));
+    const proxyAccess = metering && codexProxyAccess(metering.proxy, hasWebSearch);
     const { command, sandboxNeeds, sandboxProblem } = await buildCodexCommand(
       context,
-      { file: executable.file, setUpAccess, modelConfig: await this.#chooseModel(context, runState) },
+      {
+        file: executable.file,
+        settings: this.#settings,
+        proxyAccess,
+        modelConfig: await this.#chooseModel(context, runState),
+      },
       launch,
     );
     if (sandboxProblem !== null)

@@ -72,7 +72,7 @@ test('beside a stored login, the repository’s settings are not trusted, but it
   logIn(folder.path);
   mkdirSync(join(bench.cwd, '.git'));
   writeFileSync(join(bench.cwd, 'CLAUDE.md'), 'Use tabs.');
-  await bench.run(executor(), { confine: async (command) => command });
+  await bench.run(executor(), { confine: async (command) => command, isInPlace: true });
   for (const text of ['Use tabs.', 'trust_level = "untrusted"']) expect(kept('config.toml')).toContain(text);
 });
 

@@ -2,7 +2,8 @@
 
 /**
  * Other tests ask whether one known thing is hidden. This one asks what else is there: `inventory.txt` has all that each kind
- * of command finds. If a change adds an entry, make sure that an untrusted program may have it, and run with `--update`.
+ * of command finds, and `subscriber.txt` has both sandboxes of a subscription.
+ * If a change adds an entry, make sure that an untrusted program may have it, and run with `--update`.
  */
 import { once } from 'node:events';
 import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -12,6 +13,7 @@ import { delimiter, dirname, join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { expect, it, onTestFinished } from 'vitest';
 import { sharedHomeGlobs } from '../../../../src/sandbox/files/installations.ts';
+import { relayShell } from '../../../../src/sandbox/login/layout.ts';
 import { findExecutable } from '../../../../src/sandbox/processes/search-path.ts';
 import { whyNoSandbox } from '../../../sandbox/support.ts';
 import { cliPath } from '../../../support/cli.ts';
@@ -45,6 +47,17 @@ jobs:
   'test.sh': "probe check && echo 'ok 1 - works'\n",
 };
 
+/** Looks around where Claude Code would hold its login, and then in the shell that Claude Code would start. */
+const claudeWrapper = `#!/bin/sh
+case $1 in
+  --version) echo '2.1.356 (Claude Code)' ;;
+  -p)
+    probe login
+    ${relayShell} 'probe subscriber && date > change.txt'
+    echo '{"type": "result", "subtype": "success", "is_error": false, "result": "It has the date."}' ;;
+esac
+`;
+
 /** Beside these, the home has each folder that a glob of the sandbox names. */
 const homeFolders = [
   ...['Documents', '.ssh', '.aws', '.claude', '.codex', '.config/gh', '.cargo/registry', '.local/share/keyrings'],
@@ -76,64 +89,76 @@ async function fillHome(home: string, probeArgs: string): Promise<void> {
   // The server is not the subject, and so the test needs no database.
   const server = `[ "$1" = --version ] && echo 'Redis v=7.0.0' || exec node -e 'net.createServer().listen("socket")'`;
   put(join(bin, 'redis-server'), `#!/bin/sh\n${server}\n`, 0o755);
+  put(join(bin, 'claude'), claudeWrapper, 0o755);
+  put(join(home, '.claude/.credentials.json'), '{}');
   symlinkSync(process.execPath, join(bin, 'node'));
   for (const name of ['git', 'bwrap', 'nsenter'])
     symlinkSync((await findExecutable((process.env.PATH ?? '').split(delimiter), name)) ?? name, join(bin, name));
   addCanaries(home);
 }
 
-it.skipIf(whyNot !== null)(whyNot ?? 'each kind of command finds only what the inventory lists', async () => {
-  await using mesh = Mesh.empty();
-  const home = join(mesh.folder, 'home');
-  const reports: { readonly role: string; readonly inventory: Inventory }[] = [];
-  const server = createServer(async (request, response) => {
-    reports.push({ role: request.url?.slice(1) ?? '', inventory: (await json(request)) as Inventory });
-    response.end();
-  });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  onTestFinished(() => void server.close());
-  const { port } = server.address() as AddressInfo;
-  await fillHome(home, `${port} ${mesh.folder}`);
+const commandArgs = ['--command', 'probe agent && date > change.txt'];
+const cases = [
+  { list: 'inventory.txt', files: repositoryFiles, args: commandArgs, prompts: ['The first task', 'The second task'] },
+  {
+    list: 'subscriber.txt',
+    files: { Makefile: "test:\n\t@echo 'ok 1 - works'\n" },
+    args: ['--executor', 'claude-code'],
+    prompts: ['The first task'],
+  },
+];
 
-  // Node itself keeps only the descriptors up to the first gap after 15 from its children.
-  const program = join(mesh.folder, 'peer');
-  put(program, `#!/usr/bin/env bash\nexec node ${cliPath} "$@" 40< ${home}/Documents/canary\n`, 0o755);
-  const stateFolder = join(home, '.issue-mesh');
-  const peer = new PeerProcess(
-    {
-      name: 'alpha',
-      program,
-      args: [
-        '--no-mdns',
-        '--listen',
-        '/ip4/127.0.0.1/tcp/0',
-        '--sandbox',
-        'require',
-        '--command',
-        'probe agent && date > change.txt',
-      ],
-      config: { allowHosts: [`127.0.0.1:${port}`], installTools: false },
-    },
-    stateFolder,
-    {
-      HOME: home,
-      PATH: [`${home}/.local/bin`, `${home}/sdk/bin`, '/usr/bin', '/bin'].join(delimiter),
-      PLAYWRIGHT_BROWSERS_PATH: join(home, 'browsers'),
-      SSH_AUTH_SOCK: join(home, '.ssh/agent'),
-      COMPANY_PASSWORD: 'made-up-password',
-    },
-  );
-  mesh.peers.push(peer);
-  addCanaries(stateFolder);
-  await peer.start();
+it.skipIf(whyNot !== null).for(cases)(
+  whyNot ?? 'each kind of command finds only what $list lists',
+  async ({ list, files, args, prompts }) => {
+    await using mesh = Mesh.empty();
+    const home = join(mesh.folder, 'home');
+    const reports: { readonly role: string; readonly inventory: Inventory }[] = [];
+    const server = createServer(async (request, response) => {
+      reports.push({ role: request.url?.slice(1) ?? '', inventory: (await json(request)) as Inventory });
+      response.end();
+    });
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    onTestFinished(() => void server.close());
+    const { port } = server.address() as AddressInfo;
+    await fillHome(home, `${port} ${mesh.folder}`);
 
-  const repository = makeBareRepository(join(mesh.folder, 'app.git'), repositoryFiles);
-  // The second task gets the warm checkout, and reuses the supervisors.
-  for (const prompt of ['The first task', 'The second task']) {
-    const { id } = await peer.json<TaskJson>(['submit', '--prompt', prompt, '--repo', repository]);
-    const { result } = await peer.done(id);
-    expect(result?.verified, (await peer.cli(['logs', id])).stdout).toBe(true);
-    const found = reports.splice(0).map(({ role, inventory }) => ({ role, entries: normalize(inventory, home, port) }));
-    await expect(formatInventories(found), prompt).toMatchFileSnapshot('inventory.txt');
-  }
-});
+    // Node itself keeps only the descriptors up to the first gap after 15 from its children.
+    const program = join(mesh.folder, 'peer');
+    put(program, `#!/usr/bin/env bash\nexec node ${cliPath} "$@" 40< ${home}/Documents/canary\n`, 0o755);
+    const stateFolder = join(home, '.issue-mesh');
+    const peer = new PeerProcess(
+      {
+        name: 'alpha',
+        program,
+        args: ['--no-mdns', '--listen', '/ip4/127.0.0.1/tcp/0', '--sandbox', 'require', ...args],
+        config: { allowHosts: [`127.0.0.1:${port}`], installTools: false },
+      },
+      stateFolder,
+      {
+        HOME: home,
+        PATH: [`${home}/.local/bin`, `${home}/sdk/bin`, '/usr/bin', '/bin'].join(delimiter),
+        PLAYWRIGHT_BROWSERS_PATH: join(home, 'browsers'),
+        SSH_AUTH_SOCK: join(home, '.ssh/agent'),
+        COMPANY_PASSWORD: 'made-up-password',
+      },
+    );
+    mesh.peers.push(peer);
+    addCanaries(stateFolder);
+    await peer.start();
+
+    const repository = makeBareRepository(join(mesh.folder, 'app.git'), files);
+    // The second task gets the warm checkout, and reuses the supervisors.
+    for (const prompt of prompts) {
+      const { id } = await peer.json<TaskJson>(['submit', '--prompt', prompt, '--repo', repository]);
+      const { result } = await peer.done(id);
+      expect(result?.verified, (await peer.cli(['logs', id])).stdout).toBe(true);
+      const found = reports
+        .splice(0)
+        .map(({ role, inventory }) => ({ role, entries: normalize(inventory, home, port) }));
+      // The proxy to a subscription's vendor has any free port.
+      const text = formatInventories(found).replace(/(?<=tcp:127\.0\.0\.1:)\d{5}/, 'PROXY');
+      await expect(text, prompt).toMatchFileSnapshot(list);
+    }
+  },
+);

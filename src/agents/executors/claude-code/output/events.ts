@@ -57,6 +57,14 @@ const systemSchema = z.object({
   tool_name: z.string().optional(),
   tool_use_id: z.string().optional(),
   message: z.string().optional(),
+  // Set if `subtype` is `hook_response`.
+  stderr: z.string().optional(),
+});
+
+const permissionRequestSchema = z.object({
+  type: z.literal('control_request'),
+  request_id: z.string(),
+  request: z.object({ subtype: z.literal('can_use_tool'), tool_name: z.string(), input: z.unknown() }),
 });
 
 /** The token usage of one API call. */
@@ -162,6 +170,7 @@ const eventSchema = z.discriminatedUnion('type', [
   assistantSchema,
   userSchema,
   systemSchema,
+  permissionRequestSchema,
   streamSchema,
   rateLimitSchema,
   resultSchema,

@@ -13,6 +13,7 @@ export function formatClaudeEvent(event: ClaudeEvent, cwd: string): readonly str
       return event.subtype === 'init' ? [`session ${event.session_id ?? '?'} (${event.model ?? 'some model'})`] : [];
     case 'result':
       return event.is_error ? [...event.errors, event.result ?? ''].flatMap((text) => text.split('\n')) : [];
+    case 'control_request':
     case 'stream_event':
     case 'rate_limit_event':
       return [];

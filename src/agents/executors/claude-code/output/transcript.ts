@@ -6,6 +6,8 @@ import { parseJsonLine } from '../../cli/json-lines.ts';
 import { deniedEvent, maxProgressLength, outputEvent, progressEvents } from '../../cli/output.ts';
 import type { ExecutorEvent } from '../../executor.ts';
 import { claudeWindowOf } from '../../usage-windows.ts';
+import { hooksMarker } from '../login-sandbox/managed-hooks.ts';
+import type { PermissionRequest } from '../login-sandbox/permissions.ts';
 import { type ClaudeEvent, type ContentBlock, creditsRequiredCode, parseEvent, type ResultEvent } from './events.ts';
 import { formatClaudeEvent } from './log-lines.ts';
 import { PlanUsageCounter } from './plan-usage.ts';
@@ -48,6 +50,10 @@ export class ClaudeTranscript {
    * The id of the stdin message that the last output line acknowledged. Null if that line was not an acknowledgement.
    */
   acknowledgedId: string | null = null;
+  /** The question that the last output line has asked. The CLI waits for its answer. */
+  permissionRequest: PermissionRequest | null = null;
+  /** Whether the CLI has run the hook that prints `hooksMarker`. */
+  hasRunHooks = false;
   /** Whether the model has sent a message. The CLI also reports an error of the API as one. */
   hasAnswer = false;
   readonly turn = new ClaudeTurn();
@@ -66,6 +72,7 @@ export class ClaudeTranscript {
   push(line: string, stream: OutputStream): readonly ExecutorEvent[] {
     this.madeProgress = false;
     this.acknowledgedId = null;
+    this.permissionRequest = null;
     const json = parseJsonLine(line, stream);
     if (json === undefined) return [outputEvent(line)];
     const event = parseEvent(json);
@@ -93,6 +100,9 @@ export class ClaudeTranscript {
           : event.message.content.flatMap((block) => this.#onToolResult(block));
       case 'system':
         return this.#onSystem(event);
+      case 'control_request':
+        this.permissionRequest = event;
+        return [];
       case 'stream_event':
         return [];
       case 'rate_limit_event':
@@ -124,6 +134,7 @@ export class ClaudeTranscript {
       this.model = event.model;
       return [{ type: 'model', name: event.model }];
     }
+    if (event.subtype === 'hook_response') this.hasRunHooks ||= event.stderr?.trim() === hooksMarker;
     if (event.subtype === 'permission_denied') {
       return this.#reportDenial(event.tool_name ?? 'a tool', event.tool_use_id, event.message ?? '');
     }
@@ -166,4 +177,4 @@ const statusEvents = (text: string): readonly ExecutorEvent[] => [outputEvent(te
 
 /** Whether the event is a tool heartbeat or an input lifecycle event. Both kinds would flood the log. */
 const isLogNoise = (json: unknown): boolean =>
-  ['tool_progress', 'command_lifecycle'].includes((json as { readonly type: string }).type);
+  ['tool_progress', 'control_response', 'command_lifecycle'].includes((json as { readonly type: string }).type);
