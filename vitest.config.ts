@@ -30,12 +30,7 @@ const selectFrom = (files: string[]): string[] =>
     : [...new Set([...withTag('promise', files), ...withTag('ci', files)])];
 
 /** These modules spawn our own programs. Tests use the built ones, which start two to three times as fast. */
-const spawners = [
-  'sandbox/processes/supervised.ts',
-  'sandbox/bubblewrap.ts',
-  'sandbox/login/relay/relay.ts',
-  'agents/executors/anthropic/executor.ts',
-];
+const spawners = ['sandbox/processes/supervised.ts', 'sandbox/bubblewrap.ts', 'agents/executors/anthropic/executor.ts'];
 
 const builtPrograms = {
   name: 'built-programs',

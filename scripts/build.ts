@@ -29,7 +29,6 @@ const largePrograms = ['src/cli.ts', 'src/agents/executors/anthropic/agent.ts'];
 const helpers = [
   'src/sandbox/processes/supervisor.ts',
   'src/sandbox/network/binder.ts',
-  'src/sandbox/login/relay/relay-client.ts',
   'src/sandbox/login/relay/relay-server.ts',
 ];
 

@@ -1,5 +1,5 @@
 /** What an executor must know about the login's sandbox. `login-sandbox.ts` describes that sandbox. */
-import { relayedPrefix } from './relay/frames.ts';
+import { relayedPrefix } from './relay/protocol.ts';
 
 type Variables = Readonly<Record<string, string>>;
 
