@@ -70,7 +70,7 @@ describe.skipIf(reason !== null)(reason ?? 'the first run on a PC', () => {
       // As AppArmor does: no capabilities for bubblewrap's children, and no sandbox inside another one.
       sandbox: 'weaker',
       script: () => `exec bash -c '[ -e ${at('r.git')} ] && exec ${bwrap()} "\${@/#--cap-add/--cap-drop}"' - "$@"`,
-      loss: /can read the login .* proxy variables .*: ./,
+      loss: /commands get proxy variables .*: ./,
     },
   ])('the doctor, `peer start` and `peer run` say what is lost with a $sandbox sandbox', async ({ script, loss }) => {
     standIn(at('bin'), 'bwrap', script());
