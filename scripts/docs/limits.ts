@@ -10,6 +10,7 @@ import { defaultAttemptBudgetUsd, defaultTaskBudgetUsd } from '../../src/agents/
 import { maxGuidanceBytes } from '../../src/agents/executors/guidance.ts';
 import { reviewTimeoutMs } from '../../src/agents/review/review-change.ts';
 import { maxSpecialistFileBytes, maxFiles as maxSpecialists } from '../../src/agents/specialists/read-specialists.ts';
+import { EvidenceLimits, formatLimit } from '../../src/base/evidence-limits.ts';
 import { maxReviewedDiffBytes } from '../../src/cli/merge/session.ts';
 import { retentionMs as costRetentionMs } from '../../src/daemon/costs/ledger.ts';
 import { invitationTtlMs } from '../../src/daemon/mesh/routes.ts';
@@ -40,7 +41,6 @@ import { defaultTiming } from '../../src/protocol/timing.ts';
 import { Limits } from '../../src/protocol/values/limits.ts';
 import { minFreeBytes as minFreeMemoryBytes } from '../../src/sandbox/limits/limits.ts';
 import { attentionPeriodMs, pullTrackingMs } from '../../src/view/groups.ts';
-import { maxDependencies } from '../../src/watch/blocked/parse-dependencies.ts';
 import { maxCommandAgeMs } from '../../src/watch/commands/horizon.ts';
 import { maxOpinionBytes } from '../../src/watch/conversation/opinions.ts';
 import { maxBodyBytes as maxMentionBytes, maxMentions } from '../../src/watch/conversation/read/linked-issues.ts';
@@ -88,7 +88,6 @@ limit only if its row names a setting.
 | Time that a PC stays unfit for a repository | [${duration(defaultTiming.checkFaultMs)}](../guides/placement.md#unfit-pcs) | |
 | Messages that you can send to a working agent | ${Limits.notes} for each task | |
 | Unfinished tasks submitted from one PC | ${Limits.openTasks} | |
-| Dependencies in an issue's description | [${maxDependencies}](../guides/issues.md#control-the-order-of-issues) | |
 | Parts in a plan | [2 to ${Limits.parts}](../guides/parts.md#split-an-issue-into-several-pull-requests) | |
 | Schedules in one repository | [${maxSchedules}](../guides/schedules.md#how-schedules-run) | |
 | Shortest time between two runs of a schedule | [1 hour](../guides/schedules.md#how-schedules-run) | |
@@ -147,6 +146,17 @@ limit only if its row names a setting.
 | Specialist files | ${count(maxSpecialists)} files of ${size(maxSpecialistFileBytes)} each. A guessed specialist reaches other PCs only up to ${size(Limits.specialist)}. |
 | The settings and specialists that one PC shares | ${size(maxDocumentBytes)} |
 | Warm checkouts | [${size(maxBaseBytes)} each, and ${size(maxTotalBaseBytes)} in total](setup.md#disk-space) |
+
+## Evidence
+
+The peer reads all that decides a test result, a merge, the start of a task, or which files it publishes. Above one of these
+limits, the result is "Not verified", or the mesh waits, and a message names the limit.
+
+| Limit for | Value |
+| --- | --- |
+${Object.values(EvidenceLimits)
+  .map((limit) => `| ${limit.name.replace(/^./, (first) => first.toUpperCase())} | ${formatLimit(limit)} |`)
+  .join('\n')}
 
 ## How long data is kept
 

@@ -295,7 +295,10 @@ export interface CommitChecks {
   readonly isComplete: boolean;
 }
 
-export const maxPullsByAuthor = 100;
+/** Whether a list of pull requests, newest first, has all that `listPullsBy` promises. */
+export const reachesBack = (pulls: readonly Pull[], author: string, since: number): boolean =>
+  (pulls.at(-1)?.openedAt ?? 0) < since &&
+  (pulls.length >= 1_000 || pulls.filter((pull) => pull.author === author).length >= 100);
 
 /** A repository's pull requests. See `server.ts` for the rules of all methods. */
 export interface Reviews {
@@ -307,16 +310,16 @@ export interface Reviews {
    */
   listPullsFrom(branch: string, isThorough?: boolean): Promise<readonly Pull[]>;
   /**
-   * Lists an account's newest `maxPullsByAuthor` pull requests from branches of the repository itself, in any state,
-   * newest first. It may miss those that are not among the repository's newest 1,000.
+   * Lists an account's pull requests from branches of the repository itself, in any state, newest first: all that were
+   * opened since that time, and at least its newest 100 among the repository's newest 1,000.
    */
-  listPullsBy(author: string): Promise<readonly Pull[]>;
+  listPullsBy(author: string, since?: number): Promise<readonly Pull[]>;
   /** Lists the open pull requests from branches of the repository itself. */
   listOpenPulls(): Promise<readonly Pull[]>;
   /** Counts the merged ones among the last few closed pull requests into this branch. */
   countMergesInto(branch: string): Promise<number>;
   listCommitMessages(pull: number): Promise<readonly string[]>;
-  /** Lists the last pushes to a pull request's branch, oldest first. It may lag. Null if the forge does not say. */
+  /** Lists the pushes to a pull request's branch, oldest first. It may lag. Null if the forge does not say. */
   listPushes(pull: Pick<Pull, 'number' | 'branch' | 'openedAt'>): Promise<readonly Push[] | null>;
   /** With `type`, finds the last one of that type. */
   findLastReset(pull: number, type?: PullReset['type']): Promise<PullReset | null>;

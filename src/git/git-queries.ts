@@ -1,3 +1,4 @@
+import { EvidenceLimits, enforceLimit } from '../base/evidence-limits.ts';
 import { type CommitId, commitIdSchema } from '../protocol/values/ids.ts';
 import type { LineCounts } from '../protocol/values/schemas.ts';
 import { GitError, type GitOptions, git, quietFetchArgs } from './git.ts';
@@ -10,15 +11,16 @@ export const gitOutput = async (args: readonly string[], options: GitOptions): P
 export const gitList = async (args: readonly string[], options: GitOptions): Promise<readonly string[]> =>
   splitNul((await git(args, options)).stdout);
 
-/** Runs git and returns its stdout as it is. Drops the chunks that follow the first `maxBytes`. */
-export async function gitBytes(args: readonly string[], options: GitOptions, maxBytes = Infinity): Promise<Buffer> {
+/** Runs git and returns its stdout as it is. With a `fileName`, the limit for a file applies, and its error has that name. */
+export async function gitBytes(args: readonly string[], options: GitOptions, fileName?: string): Promise<Buffer> {
   const chunks: Buffer[] = [];
   let bytes = 0;
   const onOutput = (chunk: Buffer): void => {
-    if (bytes < maxBytes) chunks.push(chunk);
     bytes += chunk.length;
+    if (fileName === undefined || bytes <= EvidenceLimits.file.max) chunks.push(chunk);
   };
   await git(args, { ...options, onOutput });
+  if (fileName !== undefined) enforceLimit('file', bytes, fileName);
   return Buffer.concat(chunks);
 }
 
@@ -107,9 +109,11 @@ export async function fetchById(gitDir: string, commit: CommitId, options: GitOp
   await git(['-c', 'protocol.version=2', ...quietFetchArgs, '--', gitDir, commit], options);
 }
 
-/** Returns the text of a file in a commit, or null if there is none. Reads at most 2 MiB. */
+/** Returns the text of a file in a commit, or null if there is none. @throws LimitError */
 export async function readCommitFile(commit: string, path: string, options: GitOptions): Promise<string | null> {
-  const content = await gitBytes(['cat-file', 'blob', `${commit}:${path}`], options, 2 * 1024 ** 2).catch(() => null);
+  const content = await gitBytes(['cat-file', 'blob', `${commit}:${path}`], options, path).catch((error) =>
+    error instanceof GitError && error.code === 'failed' ? null : Promise.reject(error),
+  );
   options.signal?.throwIfAborted();
   return content?.toString() ?? null;
 }

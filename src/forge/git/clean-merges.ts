@@ -9,7 +9,6 @@ import type { Pull } from '../reviews.ts';
 
 /** A merge whose sides parted longer ago is not recognized. */
 const maxHistoryCommits = 2_000;
-const maxMerges = 20;
 const timeoutMs = 5 * 60_000;
 
 /**
@@ -38,7 +37,7 @@ export async function findCleanMerges(
     ['--filter=tree:0', `--depth=${maxHistoryCommits}`],
     [`+refs/heads/${branch}:refs/head`, `+refs/heads/${base}:refs/base`],
   );
-  const logArgs = ['log', '--first-parent', '--merges', '--max-parents=2', `-${maxMerges}`, '--format=%H %T %P'];
+  const logArgs = ['log', '--first-parent', '--merges', '--max-parents=2', '--format=%H %T %P'];
   const log = await gitOutput([...logArgs, 'refs/base..refs/head'], history);
   const merges = [];
   for (const line of log.split('\n').filter(Boolean)) {

@@ -1,13 +1,8 @@
 import { createTempFolder } from '../../base/files/temp-folder.ts';
 import type { GitRemote } from '../../git/git.ts';
-import { gitBytes } from '../../git/git-queries.ts';
+import { gitBytes, readCommitFile } from '../../git/git-queries.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { fetchCommits } from './fetch-commits.ts';
-
-/** A bot makes one commit. The others are repairs, or merges of the base branch. */
-const maxCommits = 20;
-/** Enough for the largest lock files. */
-const maxBytes = 16 * 1024 ** 2;
 
 /**
  * Returns the patches of the commits of pull requests, without merges. `commitCounts` says how many commits the pull
@@ -21,15 +16,15 @@ export async function* readPatches(
   scratchDir: string,
 ): AsyncGenerator<readonly [head: CommitId, patch: string]> {
   await using folder = await createTempFolder('updates-', scratchDir);
-  const depth = Math.min(Math.max(...commitCounts.values()), maxCommits);
+  const depth = Math.max(...commitCounts.values());
   const options = await fetchCommits(remote, [...commitCounts.keys()], folder.path, depth + 1);
   const format = ['--patch', '--unified=1', '--full-index', '--no-color', '--no-renames', '--no-ext-diff'];
   for (const [head, count] of commitCounts) {
-    const range = ['--first-parent', `--max-count=${Math.min(count, depth)}`, head];
+    const range = ['--first-parent', `--max-count=${count}`, head];
     const commits = (await gitBytes(['rev-list', ...range], options)).toString();
     // `diff-tree` shows nothing for a merge commit.
     const args = ['-c', 'core.quotePath=false', 'diff-tree', '--stdin', '-r', '--no-commit-id', ...format];
-    yield [head, (await gitBytes(args, { ...options, input: commits }, maxBytes)).toString()];
+    yield [head, (await gitBytes(args, { ...options, input: commits }, `the change of ${head}`)).toString()];
   }
 }
 
@@ -43,9 +38,6 @@ export async function readFiles(
   await using folder = await createTempFolder('updates-', scratchDir);
   const options = await fetchCommits(remote, [commit], folder.path);
   const texts = new Map<string, string>();
-  for (const path of paths) {
-    const content = await gitBytes(['cat-file', 'blob', `${commit}:${path}`], options, maxBytes).catch(() => '');
-    texts.set(path, content.toString());
-  }
+  for (const path of paths) texts.set(path, (await readCommitFile(commit, path, options)) ?? '');
   return texts;
 }

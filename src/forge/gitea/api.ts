@@ -1,4 +1,5 @@
 import type { z } from 'zod';
+import { enforceLimit } from '../../base/evidence-limits.ts';
 import type { Environment } from '../../base/process-context.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { clockOf } from '../clock.ts';
@@ -60,16 +61,21 @@ export class GiteaApi extends ForgeApi {
     return this.parse(schema, await this.send({ method: 'GET', path, query }));
   }
 
-  /** Reads a list page by page. */
-  async list<T>(schema: z.ZodType<readonly T[]>, path: string, query: Query = {}, maxPages = 200): Promise<T[]> {
+  /** Reads a list page by page, to its end or until the items so far are enough. */
+  async list<T>(
+    schema: z.ZodType<readonly T[]>,
+    path: string,
+    query: Query = {},
+    isEnough = (_items: readonly T[], _pageCount: number) => false,
+  ): Promise<T[]> {
     const items: T[] = [];
-    for (let page = 1; page <= maxPages; page += 1) {
+    for (let page = 1; ; page += 1) {
       const answer = await this.send({ method: 'GET', path, query: { ...query, page, limit: pageSize } });
       const pageItems = this.parse(schema, answer);
-      items.push(...pageItems);
-      if (pageItems.length === 0 || items.length >= Number(answer.headers.get('x-total-count') ?? Infinity)) break;
+      enforceLimit('forgeList', items.push(...pageItems), path);
+      const total = Number(answer.headers.get('x-total-count') ?? Infinity);
+      if (pageItems.length === 0 || items.length >= total || isEnough(items, page)) return items;
     }
-    return items;
   }
 
   async readFile(path: string): Promise<string> {

@@ -101,13 +101,14 @@ export async function fetchFailureDetails(
 
 /** Gitea 1.25 lists the runs only to an owner. Only the newest runs can belong to a check that has just failed. */
 async function fetchLog(api: GiteaApi, path: string, runPage: string, jobPage: string): Promise<string | null> {
+  const isRun = ({ html_url }: { readonly html_url: string }): boolean => html_url.endsWith(runPage);
   const runs = await api.list(
     runsSchema.transform(({ workflow_runs }) => workflow_runs),
     `${path}/actions/runs`,
     {},
-    4,
+    (found) => found.some(isRun),
   );
-  const run = runs.find(({ html_url }) => html_url.endsWith(runPage));
+  const run = runs.find(isRun);
   if (run === undefined) return null;
   const jobs = await api.list(
     jobsSchema.transform(({ jobs }) => jobs),

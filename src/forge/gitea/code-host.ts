@@ -174,13 +174,13 @@ export class GiteaCodeHost implements CodeHost {
       mergesSchema,
       `${this.#path}/pulls`,
       { state: 'closed', sort: 'recentupdate' },
-      1,
+      () => true,
     );
     for (const pull of pulls.filter(({ merged_at }) => Date.parse(merged_at ?? '') >= committedAt)) {
       const path = `${this.#path}/pulls/${pull.number}/commits`;
       const query = { verification: 'false', files: 'false' };
       const commits =
-        this.#mergedCommits.get(path) ?? (await nullIfNotFound(this.#api.list(commitsSchema, path, query, 5))) ?? [];
+        this.#mergedCommits.get(path) ?? (await nullIfNotFound(this.#api.list(commitsSchema, path, query))) ?? [];
       setBounded(this.#mergedCommits, path, commits, 2 * pageSize);
       if (commits.some(({ sha }) => sha === commit)) return [pull];
     }

@@ -48,7 +48,7 @@ export class Conflicts {
   }
 
   async #hasCommonFile({ number, base, merge_base }: GiteaPull): Promise<boolean> {
-    const own = await this.#api.list(filesSchema, `${this.#path}/pulls/${number}/files`, {}, 20);
+    const own = await this.#api.list(filesSchema, `${this.#path}/pulls/${number}/files`);
     const paths = new Set(own.flatMap(({ filename, previous_filename }) => [filename, previous_filename]));
     const { commits } = await this.#api.get(comparisonSchema, `${this.#path}/compare/${merge_base}...${base.sha}`);
     return commits.some(({ files }) => files.some(({ filename }) => paths.has(filename)));

@@ -6,7 +6,6 @@ import {
   type CheckAddress,
   countApprovals,
   type MergeRules,
-  maxPullsByAuthor,
   type NewPull,
   type Pull,
   type PullCheck,
@@ -14,6 +13,7 @@ import {
   type Push,
   type Reviews,
   type RuleState,
+  reachesBack,
   type ThreadStatus,
   toSizeField,
   withoutCancelledTwins,
@@ -86,29 +86,29 @@ export class GiteaReviews implements Reviews {
     return { ...ownPull, fork };
   }
 
-  /** Gitea cannot filter by branch. Of the closed pull requests, this reads the 100 that changed last, or else 2,000. */
+  /** Gitea cannot filter by branch. Of the closed pull requests, this reads the 100 that changed last, or else all. */
   async listPullsFrom(branch: string, isThorough = false): Promise<readonly Pull[]> {
     // In this order, no pull request is missed that is closed between the two requests.
     const pulls = [...(await this.#listPulls({ state: 'open' })), ...(await this.#listClosedPulls({}, 2))];
     const isFromBranch = (pull: GiteaPull): boolean => hasOwnBranch(pull) && pull.head.label === branch;
-    if (isThorough && !pulls.some(isFromBranch)) pulls.push(...(await this.#listClosedPulls({}, 40)));
+    if (isThorough && !pulls.some(isFromBranch)) pulls.push(...(await this.#listClosedPulls({}, Infinity)));
     const fromBranch = pulls.filter(isFromBranch);
     const byNumber = new Map(fromBranch.map((pull) => [pull.number, this.#toPull(pull)]));
     return [...byNumber.values()].sort((a, b) => b.number - a.number);
   }
 
-  async listPullsBy(author: string): Promise<readonly Pull[]> {
-    const list = async (maxPages: number) =>
-      (await this.#listPulls({ state: 'all', poster: author }, maxPages))
-        .filter(hasOwnBranch)
-        .map((pull) => this.#toPull(pull));
-    const newest = await list(2);
+  async listPullsBy(author: string, since = Infinity): Promise<readonly Pull[]> {
+    const isEnough = (pulls: readonly GiteaPull[]): boolean =>
+      reachesBack(
+        pulls.map((pull) => this.#toPull(pull)),
+        author,
+        since,
+      );
     // Older servers ignore `poster`, and list everybody's pull requests.
-    const pulls = newest.every((pull) => pull.author === author) ? newest : await list(20);
-    return pulls
-      .filter((pull) => pull.author === author)
-      .sort((a, b) => b.number - a.number)
-      .slice(0, maxPullsByAuthor);
+    return (await this.#listPulls({ state: 'all', poster: author }, isEnough))
+      .filter((pull) => hasOwnBranch(pull) && pull.user === author)
+      .map((pull) => this.#toPull(pull))
+      .sort((a, b) => b.number - a.number);
   }
 
   async listOpenPulls(): Promise<readonly Pull[]> {
@@ -122,7 +122,7 @@ export class GiteaReviews implements Reviews {
 
   async listCommitMessages(pull: number): Promise<readonly string[]> {
     const query = { verification: 'false', files: 'false' };
-    const commits = await this.#api.list(listOf(commitSchema), `${this.#path}/pulls/${pull}/commits`, query, 5);
+    const commits = await this.#api.list(listOf(commitSchema), `${this.#path}/pulls/${pull}/commits`, query);
     return commits.map(({ commit }) => commit.message);
   }
 
@@ -332,12 +332,15 @@ export class GiteaReviews implements Reviews {
     };
   }
 
-  #listPulls(query: Readonly<Record<string, string>>, maxPages?: number): Promise<readonly GiteaPull[]> {
-    return this.#api.list(listOf(pullSchema), `${this.#path}/pulls`, query, maxPages);
+  #listPulls(
+    query: Readonly<Record<string, string>>,
+    isEnough?: (pulls: readonly GiteaPull[], pageCount: number) => boolean,
+  ): Promise<readonly GiteaPull[]> {
+    return this.#api.list(listOf(pullSchema), `${this.#path}/pulls`, query, isEnough);
   }
 
   #listClosedPulls(query: Readonly<Record<string, string>>, maxPages: number): Promise<readonly GiteaPull[]> {
-    return this.#listPulls({ ...query, state: 'closed', sort: 'recentupdate' }, maxPages);
+    return this.#listPulls({ ...query, state: 'closed', sort: 'recentupdate' }, (_, page) => page >= maxPages);
   }
 
   #findBranch(name: string): Promise<z.infer<typeof branchSchema> | null> {

@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { commitIdSchema } from '../../protocol/values/ids.ts';
+import { nullIfNotFound } from '../errors.ts';
 import { type GiteaApi, pageSize } from './api.ts';
 import { accountSchema, issueSchema, listOf, timeSchema } from './schemas.ts';
 
@@ -19,20 +20,32 @@ const entrySchema = z.object({
 
 export type Timeline = readonly z.infer<typeof entrySchema>[];
 
-/**
- * Reads all that has happened to an issue or pull request, oldest first. Gitea drops line comments and private
- * references from a page after it has cut it, and counts only that page. So only two empty pages in a row are the end.
- */
-export async function fetchTimeline(api: GiteaApi, repositoryPath: string, issue: number): Promise<Timeline> {
+/** Gitea cannot show some entries, such as a reference from a deleted issue. */
+const pageSchema = listOf(entrySchema.nullable()).transform((page) => page.filter((entry) => entry !== null));
+const reviewsSchema = listOf(z.object({ comments_count: z.int() }));
+const settingsSchema = z.object({ max_response_items: z.int().positive() });
+
+/** Reads all that has happened to an issue or pull request, oldest first. */
+export async function fetchTimeline(api: GiteaApi, repository: string, issue: number): Promise<Timeline> {
+  const path = `${repository}/issues/${issue}/timeline`;
+  // Without `page`, Gitea 1.25 ignores `limit`, and sends the whole timeline. Later versions obey it.
+  const unpaged = await api.get(pageSchema, path, { limit: 1 });
+  if (unpaged.length > 1) return unpaged;
+  // Gitea drops line comments and private references from a page after it has cut it, and counts only that page. So the
+  // end is a run of empty pages that the line comments cannot fill.
+  const emptyPages = 2 + (await countPagesOfLineComments(api, `${repository}/pulls/${issue}`));
   const entries = new Map<number, Timeline[number]>();
-  const path = `${repositoryPath}/issues/${issue}/timeline`;
-  for (let page = 1, lastUsedPage = 0; page <= lastUsedPage + 2; page += 1) {
-    // Gitea cannot show some entries, such as a reference from a deleted issue.
-    for (const entry of await api.get(listOf(entrySchema.nullable()), path, { page, limit: pageSize })) {
-      if (entry === null || entries.has(entry.id)) continue;
+  for (let page = 1, lastUsedPage = 0; page <= lastUsedPage + emptyPages; page += 1)
+    for (const entry of await api.get(pageSchema, path, { page, limit: pageSize })) {
+      if (!entries.has(entry.id)) lastUsedPage = page;
       entries.set(entry.id, entry);
-      lastUsedPage = page;
     }
-  }
   return [...entries.values()];
+}
+
+async function countPagesOfLineComments(api: GiteaApi, pullPath: string): Promise<number> {
+  const reviews = (await nullIfNotFound(api.list(reviewsSchema, `${pullPath}/reviews`))) ?? [];
+  const count = reviews.reduce((sum, one) => sum + one.comments_count, 0);
+  if (count === 0) return 0;
+  return Math.floor(count / Math.min(pageSize, (await api.get(settingsSchema, '/settings/api')).max_response_items));
 }

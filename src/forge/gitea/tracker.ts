@@ -95,9 +95,14 @@ export class GiteaTracker implements Tracker {
     );
   }
 
-  async listCommentsSince(since: WallMs, maxRequests?: number): Promise<readonly Comment[]> {
+  async listCommentsSince(since: WallMs, maxRequests = Infinity): Promise<readonly Comment[]> {
     const path = `${this.#path}/issues/comments`;
-    const listed = await this.#api.list(listOf(commentSchema), path, { since: toIsoSeconds(since) }, maxRequests);
+    const listed = await this.#api.list(
+      listOf(commentSchema),
+      path,
+      { since: toIsoSeconds(since) },
+      (_, page) => page >= maxRequests,
+    );
     const comments = listed.map((comment) => this.#toComment(comment));
     for (const comment of comments)
       this.#api.knownComments.remember(`${this.#path}/issues/${comment.issue}`, [comment]);

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { enforceLimit } from '../../base/evidence-limits.ts';
 import { oneLine } from '../../base/lines.ts';
 import { ForgeError, nullIfNotFound } from '../errors.ts';
 import type { Answer, ApiRequest, Query } from '../http/api.ts';
@@ -58,28 +59,19 @@ export class RepositoryClient {
     return this.api.parse(schema, await this.write('POST', path, body));
   }
 
-  /** Reads all pages of a list. */
-  async list<T>(item: z.ZodType<T>, path: string, query: Query = {}, options: ListOptions = {}): Promise<readonly T[]> {
-    const items: T[] = [];
-    for await (const page of this.#pages(path, query, options)) items.push(...this.api.parse(z.array(item), page));
-    return items;
-  }
-
-  /** Reads a list until `count` of its items match, and returns those. */
-  async listMatching<T>(
+  /** Reads a list to its end, or until the items so far are enough. */
+  async list<T>(
     item: z.ZodType<T>,
     path: string,
-    query: Query,
-    { isMatch, count, maxPages }: { isMatch(item: T): boolean; readonly count: number; readonly maxPages: number },
+    query: Query = {},
+    { isEnough, ...options }: ListOptions & { isEnough?(items: readonly T[]): boolean } = {},
   ): Promise<readonly T[]> {
-    const matches: T[] = [];
-    let pageCount = 0;
-    for await (const page of this.#pages(path, query)) {
-      matches.push(...this.api.parse(z.array(item), page).filter(isMatch));
-      pageCount += 1;
-      if (matches.length >= count || pageCount >= maxPages) break;
+    const items: T[] = [];
+    for await (const page of this.#pages(path, query, options)) {
+      enforceLimit('forgeList', items.push(...this.api.parse(z.array(item), page)), path);
+      if (isEnough?.(items)) break;
     }
-    return matches.slice(0, count);
+    return items;
   }
 
   /** Reads a list that is sorted newest first, as far as its items are recent. Returns them oldest first. */

@@ -74,6 +74,9 @@ export const editsQuery = queryAbout(
       ...(lastEditedAt === null ? [] : [{ editedAt: lastEditedAt, editor }]),
       ...userContentEdits,
       ...timelineItems.map(({ createdAt, actor }) => ({ editedAt: createdAt, editor: actor })),
+      // Anybody may have made the edits beyond a full page. Those of the text are older, and those of the title newer.
+      ...userContentEdits.slice(99).map(({ editedAt }) => ({ editedAt, editor: null })),
+      ...timelineItems.slice(99).map(({ createdAt }) => ({ editedAt: createdAt, editor: null })),
     ]),
 );
 
@@ -95,7 +98,7 @@ export const closingPullsQuery = queryAbout(
   'issue',
   {
     name: 'Solutions',
-    fields: `closedByPullRequestsReferences(first: 10) { nodes { ${linkedPullFields} } }`,
+    fields: `closedByPullRequestsReferences(first: 100) { nodes { ${linkedPullFields} } }`,
     problem: 'which pull requests close the issue',
   },
   z.object({ closedByPullRequestsReferences: nodes(linkedPullSchema) }),
@@ -144,7 +147,7 @@ export const reviewersQuery = {
     {
       name: 'Reviewers',
       fields:
-        'reviewDecision reviewRequests(first: 20) { nodes { asCodeOwner requestedReviewer { ... on User { login } } } }',
+        'reviewDecision reviewRequests(first: 100) { nodes { asCodeOwner requestedReviewer { ... on User { login } } } }',
       problem: 'whose review is required',
     },
     z.object({

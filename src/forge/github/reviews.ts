@@ -1,11 +1,11 @@
 import { z } from 'zod';
 import { nullIfInaccessible, nullIfNotFound } from '../errors.ts';
 import {
-  maxPullsByAuthor,
   type Pull,
   type PullReset,
   type Push,
   type Reviews,
+  reachesBack,
   type ThreadStatus,
   withReviewTimes,
 } from '../reviews.ts';
@@ -13,7 +13,7 @@ import { loginOf } from '../tracker.ts';
 import { Checks } from './checks/checks.ts';
 import { haveChecksExpired } from './checks/expired-checks.ts';
 import { listUnstartedWorkflows } from './checks/unstarted-workflows.ts';
-import { pageSize, type RepositoryClient } from './client.ts';
+import type { RepositoryClient } from './client.ts';
 import { Fingerprints } from './fingerprints.ts';
 import { createMergeQueue, fetchRuleState, merge, rethrowWorkflowRefusal } from './merging.ts';
 import {
@@ -58,15 +58,11 @@ export function createReviews(client: RepositoryClient): Reviews {
       // Filter again: if GitHub cannot parse `head`, it ignores the filter and lists every pull request.
       return pulls.filter((pull) => pull.branch === branch && pull.fork === null).sort((a, b) => b.number - a.number);
     },
-    listPullsBy(author) {
+    async listPullsBy(author, since = Infinity) {
       // This list cannot be filtered by author. It is sorted newest first.
-      const isMatch = (pull: Pull): boolean => pull.author === author && pull.fork === null;
-      return client.listMatching(
-        pullSchema,
-        '/pulls',
-        { state: 'all' },
-        { isMatch, count: maxPullsByAuthor, maxPages: 10 },
-      );
+      const isEnough = (pulls: readonly Pull[]): boolean => reachesBack(pulls, author, since);
+      const pulls = await client.list(pullSchema, '/pulls', { state: 'all' }, { isEnough });
+      return pulls.filter((pull) => pull.author === author && pull.fork === null);
     },
     listOpenPulls: async () =>
       (await client.list(pullSchema, '/pulls', { state: 'open' })).filter(({ fork }) => fork === null),
@@ -150,12 +146,18 @@ async function listPushes(
   client: RepositoryClient,
   { branch, openedAt }: Pick<Pull, 'branch' | 'openedAt'>,
 ): Promise<readonly Push[] | null> {
-  const query = { ref: `refs/heads/${branch}`, per_page: pageSize };
-  const activities = await nullIfInaccessible(client.get(z.array(activitySchema), '/activity', query));
   // A bot uses one branch name for many pull requests.
-  const createdAt =
-    activities?.find(({ activity_type: type, timestamp }) => type === 'branch_creation' && timestamp <= openedAt)
-      ?.timestamp ?? 0;
+  const isCreation = ({ activity_type: type, timestamp }: z.infer<typeof activitySchema>): boolean =>
+    type === 'branch_creation' && timestamp <= openedAt;
+  const activities = await nullIfInaccessible(
+    client.list(
+      activitySchema,
+      '/activity',
+      { ref: `refs/heads/${branch}` },
+      { isEnough: (all) => all.some(isCreation) },
+    ),
+  );
+  const createdAt = activities?.find(isCreation)?.timestamp ?? 0;
   const pushes = activities?.filter((one) => one.activity_type !== 'branch_deletion' && one.timestamp >= createdAt);
   return pushes?.map(toPush).reverse() ?? null;
 }

@@ -3,7 +3,7 @@ import { ForgeError, nullIfInaccessible } from '../errors.ts';
 import { slugOf } from '../names.ts';
 import { type CommitRules, patternSchema, type RulePattern, satisfiesPattern } from '../patterns.ts';
 import type { MergeRules } from '../reviews.ts';
-import { pageSize, type RepositoryClient } from './client.ts';
+import type { RepositoryClient } from './client.ts';
 import { linearHistoryQuery, protectionPatternQuery, usualMergeMethodQuery } from './queries.ts';
 import { type BranchRule, branchSchema, repositorySchema, ruleSchema } from './schemas.ts';
 
@@ -13,7 +13,7 @@ import { type BranchRule, branchSchema, repositorySchema, ruleSchema } from './s
  */
 const fetchBranchRules = async (client: RepositoryClient, branch: string): Promise<readonly BranchRule[]> =>
   (await client.absences.readUnlessAbsent('rulesets', () =>
-    client.get(z.array(ruleSchema), `/rules/branches/${encodeURIComponent(branch)}`, { per_page: pageSize }),
+    client.list(ruleSchema, `/rules/branches/${encodeURIComponent(branch)}`),
   )) ?? [];
 
 const parseRuleParameters = <T>(rules: readonly BranchRule[], type: string, schema: z.ZodType<T>): readonly T[] =>

@@ -4,12 +4,12 @@ import type { CommitId } from '../../protocol/values/ids.ts';
 import { setBounded } from '../../protocol/values/set-bounded.ts';
 import { readFiles, readPatches } from '../git/update-patches.ts';
 import { PullRequestForge } from '../pull-request-forge.ts';
-import { maxPullsByAuthor, type Pull } from '../reviews.ts';
+import type { Pull } from '../reviews.ts';
 import type { ForgeRepository } from '../server.ts';
 import { hasVersions, listRepeatedVersions, listSharedDependencies, parseUpdate, type Update } from './update.ts';
 
 /** Enough for several bots and base branches. */
-const maxCachedUpdates = 5 * maxPullsByAuthor;
+const maxCachedUpdates = 10_000;
 
 /** A pull request that updates one of the same dependencies. */
 export interface RelatedUpdate extends Pick<Pull, 'number' | 'state' | 'endedAt'> {
@@ -30,15 +30,16 @@ export class UpdateHistory {
 
   /**
    * Lists the related updates among the author's last pull requests into the same base branch, newest first. The list
-   * includes `pull` itself, unless the author has no other pull request.
+   * includes `pull` itself, unless the author has no other pull request. It misses none that was opened after `since`.
    *
    * @throws ForgeError or GitError
    */
   async listRelated(
     pull: Pick<Pull, 'number' | 'author' | 'base' | 'head'>,
     baseTip: CommitId | null,
+    since: number,
   ): Promise<readonly RelatedUpdate[]> {
-    const listed = await this.#forge.reviews.listPullsBy(pull.author);
+    const listed = await this.#forge.reviews.listPullsBy(pull.author, since);
     const others = listed.filter(({ number, base }) => number !== pull.number && base === pull.base);
     if (others.length === 0) return [];
     const updateOf = await this.#readUpdates([pull, ...others]);

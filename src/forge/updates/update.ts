@@ -41,7 +41,7 @@ const namelessPattern = /^(?:\W|version|tag|ref|rev)*$/i;
 const commonFieldPattern =
   /^"?(?:checksum|content-hash|reference|time|specifier|engines|node|php|python-versions)"?\s*[:=]/;
 
-/** A minified file may be one huge line, on which the patterns would be slow. */
+/** A minified file may be one huge line, on which the patterns would be slow. Its rest counts as a version. */
 const maxLineLength = 500;
 
 const withoutVersions = (line: string): string => line.replace(versionPattern, '').trim().replace(/,$/, '');
@@ -53,7 +53,7 @@ function toVersionLine(path: string, wholeLine: string, previousLine = ''): Vers
   const isEntry = namelessPattern.test(rest);
   const subject = isEntry ? `${withoutVersions(previousLine.slice(0, maxLineLength))} ${rest}` : rest;
   const version = (line.match(versionPattern) ?? []).map((one) => one.replace(/^[<>=~^\s]+/, '')).join(' ');
-  return { path, subject, version, isEntry };
+  return { path, subject, version: version + wholeLine.slice(line.length), isEntry };
 }
 
 /** Reads the added or the removed lines of patches that have at least one line of context. */

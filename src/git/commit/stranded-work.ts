@@ -147,9 +147,8 @@ async function compareSubmodules({ request, work }: Comparison): Promise<readonl
 
 export async function readPatchOf(change: Change, paths: readonly string[], options: GitOptions): Promise<string> {
   const diffArgs = ['--literal-pathspecs', 'diff-tree', '-r', '-p', '--binary', '--no-ext-diff', '--no-textconv'];
-  return String(
-    await gitBytes([...diffArgs, ...change, '--', ...paths.slice(0, maxPatchFiles)], options, maxPatchBytes),
-  );
+  const patch = await gitBytes([...diffArgs, ...change, '--', ...paths.slice(0, maxPatchFiles)], options);
+  return patch.toString('utf8', 0, maxPatchBytes);
 }
 
 /** Returns the part of the changes that the clone lacks, or null if it has them all. */

@@ -1,3 +1,4 @@
+import { LimitError, orLimitError } from '../../base/evidence-limits.ts';
 import { nullIfRefused } from '../../forge/errors.ts';
 import { type IssueName, isSameRepository, type RepositoryName, referenceTo } from '../../forge/names.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
@@ -19,11 +20,14 @@ export interface Blockage {
   readonly blockers: readonly string[];
   /** Set if the issue waits for itself. Each of these issues waits for the next, and the last for the first. */
   readonly cycle?: readonly number[];
+  /** Says which limit has kept the blockers from being read. */
+  readonly exceededLimit?: string;
 }
 
 /** Asking for the pull requests that close an issue is expensive. */
 const closingPullsTtlMs = 10 * 60_000;
 const maxCachedIssues = 1_000;
+const unreadBlockers = 'the work that its description lists';
 
 /** Finds out which issues and pull requests must be closed before a labelled issue starts. */
 export class Blockers {
@@ -58,7 +62,8 @@ export class Blockers {
   /** Without `current`, the description may come from the cache. @throws ForgeError */
   async read(issue: number, current?: Issue): Promise<Blockage> {
     if (current !== undefined) this.#described.update(issue, current);
-    const blockers = await this.#fetch(issue);
+    const blockers = await orLimitError(this.#fetch(issue));
+    if (blockers instanceof LimitError) return { blockers: [unreadBlockers], exceededLimit: blockers.message };
     const names = await this.#toQuotableNames(blockers);
     this.#waitsFor.set(issue, blockers);
     const cycle = this.#findCycle(issue);
@@ -73,7 +78,8 @@ export class Blockers {
   /** Names the open issues that an issue depends on, whether or not it waits for them. @throws ForgeError */
   async readDependencies(issue: number): Promise<readonly string[]> {
     this.#described.invalidate(issue);
-    return this.#toQuotableNames(await this.#fetchDependencies(issue));
+    const dependencies = await orLimitError(this.#fetchDependencies(issue));
+    return dependencies instanceof LimitError ? [unreadBlockers] : this.#toQuotableNames(dependencies);
   }
 
   async #toQuotableNames(issues: readonly IssueName[]): Promise<readonly string[]> {

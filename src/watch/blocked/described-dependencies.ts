@@ -1,3 +1,4 @@
+import { enforceLimit } from '../../base/evidence-limits.ts';
 import { nullIfRefused } from '../../forge/errors.ts';
 import type { IssueName } from '../../forge/names.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
@@ -26,13 +27,15 @@ export class DescribedDependencies {
     this.#now = now;
   }
 
-  /** @throws ForgeError, but not for a reference that is missing: the caller would take its own issue for deleted. */
+  /** @throws LimitError or ForgeError, but not for a reference that is missing: the caller would take its own issue for deleted. */
   async listOpen(number: number): Promise<readonly IssueName[]> {
     this.#expire();
     const { name, tracker } = this.#forge;
     const key = issueKey(name, number);
     const issue = this.#issues.get(key) ?? this.#toCached(await tracker.fetchIssue(number));
     this.#issues.set(key, issue);
+    // Each costs a request, and the issue's author need not have write access.
+    enforceLimit('dependencies', issue.dependencies.length, `#${number}`);
     const dependencies = await Promise.all(issue.dependencies.map((reference) => this.#read(reference)));
     return dependencies.flatMap((dependency) => (dependency?.state === 'open' ? dependency : []));
   }

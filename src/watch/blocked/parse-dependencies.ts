@@ -2,12 +2,12 @@
  * Finds what a description says that its issue depends on. A wrong guess keeps the issue from starting, so only
  * references that directly follow "Depends on" or "Blocked by" count. This file is pure.
  */
-import { type IssueName, isSameIssue } from '../../forge/names.ts';
+
+import type { IssueName } from '../../forge/names.ts';
 import { visibleProse } from '../../forge/text/issue-text.ts';
 import { findMentions, type MentionContext } from '../../forge/text/mentions.ts';
 import type { Issue } from '../../forge/tracker.ts';
-
-export const maxDependencies = 10;
+import { issueKey } from '../../protocol/values/task-key.ts';
 
 /** The optional words cannot change the subject, as in "This issue is currently blocked by". */
 const keywordPattern =
@@ -31,14 +31,11 @@ export function parseDependencies(
   issue: Pick<Issue, 'repository' | 'number' | 'body' | 'parent'>,
   forge: MentionContext,
 ): readonly IssueName[] {
-  const found: IssueName[] = [];
-  for (const list of findLists(toLines(issue.body)))
-    for (const reference of leadingReferences(list, forge)) {
-      if ([issue, issue.parent ?? issue, ...found].some((known) => isSameIssue(known, reference))) continue;
-      found.push(reference);
-      if (found.length === maxDependencies) return found;
-    }
-  return found;
+  const keyOf = ({ repository, number }: IssueName) => issueKey(repository, number);
+  const references = [...findLists(toLines(issue.body))].flatMap((list) => [...leadingReferences(list, forge)]);
+  const found = new Map(references.map((reference) => [keyOf(reference), reference]));
+  for (const own of [issue, issue.parent ?? issue]) found.delete(keyOf(own));
+  return [...found.values()];
 }
 
 function toLines(body: string): readonly ProseLine[] {

@@ -15,9 +15,9 @@ const toProgressComment = (text: string): MarkedComment => ({
   body: `${progressMarker}\n${text}`,
 });
 
-export function toWaitNotice({ blockers, cycle }: Blockage): MarkedComment {
+export function toWaitNotice({ blockers, cycle, exceededLimit }: Blockage): MarkedComment {
   const paragraphs = [
-    `${blockedMarker}\n**issue-mesh** ${formatBlockers(blockers)}.`,
+    `${blockedMarker}\n**issue-mesh** ${exceededLimit ? `waits, because ${exceededLimit}` : formatBlockers(blockers)}.`,
     ...(cycle === undefined ? [] : [formatCycle(cycle)]),
     'To start now, comment `/peer`.',
   ];

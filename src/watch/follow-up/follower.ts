@@ -320,7 +320,7 @@ export class Follower {
       autoMerge: this.#autoMergeOf(trackedPull, repository),
       clearance: this.#mergeLines.clearanceOf(pull.number, pull.base),
     };
-    return { snapshot, loaders: this.#reader.loadersFor(snapshot, repository?.base) };
+    return { snapshot, loaders: this.#reader.loadersFor(snapshot, repository) };
   }
 
   /** Tells people that the pull request has ended before the mesh did what they asked for. */

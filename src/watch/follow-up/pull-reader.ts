@@ -27,7 +27,7 @@ import { endOf, hasFoundConflict, isVerdictCurrent } from './plan/recheck.ts';
 import { listAnswers } from './plan/requests/answers.ts';
 import type { CommandSource } from './pull-commands.ts';
 import type { PullTasks } from './pull-tasks.ts';
-import type { FollowUpTask, TrackedPull } from './tracked-pull.ts';
+import type { FollowedRepository, FollowUpTask, TrackedPull } from './tracked-pull.ts';
 
 export interface ReaderDeps {
   readonly forge: ForgeRepository;
@@ -114,13 +114,14 @@ export class PullReader {
     };
   }
 
-  loadersFor({ pull, mergeRules }: PullSnapshot, watchBase: string | undefined): FactLoaders {
+  loadersFor({ pull, mergeRules }: PullSnapshot, watch: FollowedRepository | undefined): FactLoaders {
     const { forge, pullTasks, now, commands } = this.#deps;
     return {
       forge,
       commands,
       updates: this.#updates,
-      watchBase,
+      watchBase: watch?.base,
+      watchedSince: watch?.since ?? Infinity,
       checks: new BaseChecks(forge, pull.base, this.#checkSelectionOf(mergeRules), now),
       warn: (problem) => pullTasks.warnAutoMergeProblem(forge.name, `#${pull.number}: ${problem}`),
     };

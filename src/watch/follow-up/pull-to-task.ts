@@ -103,26 +103,30 @@ export const listExhaustedThreads = (pull: OpenPull, context: FollowUpContext): 
 /** Lists the requests that have no answer, including those that a task has tried and failed to answer. */
 export function listOpenRequests(pull: OpenPull, context: FollowUpContext) {
   const isForOtherBot = createBotMentionMatcher(otherBotNames(pull));
-  const threadRequests = listThreadRequests(pull, context)
-    .filter(({ isExhausted }) => !isExhausted)
-    .slice(0, Limits.reviewThreads);
+  const threadRequests = listThreadRequests(pull, context).filter(({ isExhausted }) => !isExhausted);
   const reviews = pull.reviews
     .filter((comment) => !isNonActionable(comment.body) && !isMeshPullComment(comment.body) && !isForOtherBot(comment))
-    .filter((review) => context.canRequestWork(review.by) && context.isAdmitted(review) && !context.hasReply(review.id))
-    .slice(0, Limits.reviewThreads);
+    .filter(
+      (review) => context.canRequestWork(review.by) && context.isAdmitted(review) && !context.hasReply(review.id),
+    );
   return { threadRequests, reviews };
 }
 
+const byTime = (a: Pick<LineComment, 'at' | 'id'>, b: typeof a): number => a.at - b.at || a.id - b.id;
+
 function findReviewNeed(pull: OpenPull, context: FollowUpContext): FollowUpNeed | null {
-  const { threadRequests, reviews } = listOpenRequests(pull, context);
-  const newestRequest = [...threadRequests.map(({ request }) => request), ...reviews]
-    .toSorted((a, b) => a.at - b.at || a.id - b.id)
-    .at(-1);
+  const open = listOpenRequests(pull, context);
+  // One task takes the newest requests. The others stay open for the next task.
+  const threadRequests = open.threadRequests
+    .toSorted((a, b) => byTime(a.request, b.request))
+    .slice(-Limits.reviewThreads);
+  const reviews = open.reviews.toSorted(byTime).slice(-Limits.reviewThreads);
+  const newestRequest = [...threadRequests.map(({ request }) => request), ...reviews].toSorted(byTime).at(-1);
   if (newestRequest === undefined) return null;
   const { at, body } = newestRequest;
   const isSubmitted = reviews.some((review) => review.at === at) || at <= (pull.reviewedAt ?? 0);
   if (!isSubmitted && !hasPeerCommand(body) && context.now - at < lineCommentDebounceMs) return null;
-  const threads = threadRequests.map(({ thread }) => thread);
+  const threads = open.threadRequests.filter((one) => threadRequests.includes(one)).map(({ thread }) => thread);
   return { kind: 'reviews', key: keyOf(pull, 'review', `${newestRequest.id}`), threads, reviews };
 }
 

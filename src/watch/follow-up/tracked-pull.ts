@@ -84,4 +84,5 @@ export interface FollowUpDraft {
   readonly priority?: 'high';
 }
 
-export type FollowedRepository = Pick<Watch, 'owner' | 'name' | 'budgetUsd' | 'autoMerge' | 'anyBranch' | 'base'>;
+export type FollowedRepository = Pick<Watch, 'owner' | 'name' | 'budgetUsd' | 'autoMerge' | 'anyBranch' | 'base'> &
+  Partial<Pick<Watch, 'since'>>;

@@ -243,7 +243,7 @@ function reviewsContract(start: () => Promise<ForgeWorld>, { lacksFiles, lacksSt
     expect(await reviews.listPullsBy(world.logins.writer)).toEqual([]);
     expect(await reviews.listPullsBy(world.logins.mesh)).toMatchObject([next, { head }].map(({ head }) => ({ head })));
     if (lacksFiles) return;
-    const related = await new UpdateHistory(world.forge).listRelated(next, null);
+    const related = await new UpdateHistory(world.forge).listRelated(next, null, 0);
     expect(related).toMatchObject([{ number: next.number }, { number, state: 'merged', isReverted: false }]);
   });
 

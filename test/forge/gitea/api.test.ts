@@ -52,6 +52,7 @@ test('a timeline is read to its end, also where it comes in pages of which one i
   const entry = (id: number) => ({ ...label, id, old_title: '', new_title: '', ref_action: 'none' });
   const pages = [[entry(1)], null, [entry(2)]];
   const { forge } = await serve(({ url = '' }, response) => {
+    if (url.includes('/reviews')) return void response.writeHead(404).end('{}');
     const page = pages[Number(/page=(\d+)/.exec(url)?.[1] ?? 1) - 1] ?? null;
     response.setHeader('x-total-count', page?.length ?? 0).end(JSON.stringify(page));
   });
@@ -101,4 +102,26 @@ test("a repository's URL in GITEA_SERVER_URL is not blamed on the token", async 
   const { url, env } = await serve((_, response) => response.writeHead(404).end('Not found.\n'));
   const forge = openForge({ ...env, GITEA_SERVER_URL: `${url}/acme/widgets` });
   await expect(forge.fetchLoginName()).rejects.toThrow(`set GITEA_SERVER_URL to Gitea's home page, such as ${url},`);
+});
+
+test('a timeline in pages is read beyond the empty pages of many line comments', async () => {
+  const common = { body: '', created_at: '2026-01-01T00:00:00Z', old_title: '', new_title: '', ref_action: 'none' };
+  const [push, retarget] = ['pull_push', 'change_target_branch'].map((type, id) => ({ ...common, type, id }));
+  const rows = [push, ...Array(160).fill(undefined), retarget];
+  const { forge } = await serve(({ url = '' }, response) => {
+    const { pathname, searchParams } = new URL(url, 'http://gitea');
+    const [page, size] = [Number(searchParams.get('page') ?? 1), Math.min(20, Number(searchParams.get('limit')))];
+    const list = pathname.endsWith('/reviews') ? [{ comments_count: 160 }] : rows;
+    const items = list.slice((page - 1) * size, page * size).filter(Boolean);
+    response.end(JSON.stringify(pathname.endsWith('/settings/api') ? { max_response_items: 20 } : items));
+  });
+  expect(await forge.repository(widgets).reviews.findLastReset(7)).toMatchObject({ type: 'retargeted' });
+});
+
+test('a list without an end is refused at the limit', async () => {
+  const page = JSON.stringify(Array(20_000).fill({ name: 'bug' }));
+  const { forge } = await serve((_, response) => response.end(page));
+  await expect(forge.repository(widgets).tracker.createLabel('peer', '', 'ededed')).rejects.toThrow(
+    'exceeds the limit of 100,000 for entries in one list from the forge',
+  );
 });

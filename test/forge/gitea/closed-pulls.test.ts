@@ -12,8 +12,8 @@ test('a thorough search finds a pull request after which 300 others have ended',
     base: { repo_id: 1 },
   });
   const closed = [...Array.from({ length: 300 }, (_, index) => pullFrom('update', index + 2)), pullFrom('parent', 1)];
-  const list = async (_schema: unknown, _path: string, { state }: { state: string }, maxPages = 1) =>
-    state === 'open' ? [] : closed.slice(0, 50 * maxPages);
+  const list = async (_schema: unknown, _path: string, _query: object, isEnough?: (...args: unknown[]) => boolean) =>
+    isEnough === undefined ? [] : closed.slice(0, isEnough([], 2) ? 100 : undefined);
   const reviews = new GiteaReviews({ list } as unknown as GiteaApi, '');
   expect(await reviews.listPullsFrom('parent')).toEqual([]);
   expect(await reviews.listPullsFrom('parent', true)).toMatchObject([{ number: 1 }]);

@@ -76,3 +76,13 @@ test('a merge makes the references count at once', async () => {
   blockers.refresh(() => true, 1);
   expect(await blockers.read(2)).toEqual({ blockers: [] });
 });
+
+test('an issue with more dependencies than the limit waits, and names the limit', async () => {
+  const references = Array.from({ length: 101 }, (_, index) => `#${index + 2}`);
+  await using world = await labelAll(`Depends on ${references.join(', ')}`);
+  expect(started(world)).toBe('');
+  expect(noticeOn(world, 1)).toContain("waits, because #1 exceeds the limit of 100 for dependencies in an issue's");
+  world.github.editIssue(1, 'Nothing', 'anna');
+  await world.clock.pass(dependenciesTtlMs);
+  expect(started(world)).toBe('#1');
+});

@@ -61,7 +61,7 @@ test.each([
   'Depends on #100 and #99',
 ])('%j depends on nothing', (body) => expect(parse(body)).toBe(''));
 
-test('only the first ten references count', () => {
+test('every reference counts, once', () => {
   const references = Array.from({ length: 12 }, (_, index) => `#${index + 1}`);
-  expect(parse(`Depends on #99, ${references.join(', ')}`)).toBe(references.slice(0, 10).join(' '));
+  expect(parse(`Depends on #99, ${references.join(', ')}, #1`)).toBe(references.join(' '));
 });

@@ -283,3 +283,12 @@ test('the prompt is a text that every model takes, even if a log was cut in the 
   const prompt = joinPassages(listFollowUpPassages(pull, need, { failedChecks }));
   expect([prompt.includes('🚀!'), prompt.isWellFormed()]).toEqual([true, true]);
 });
+
+test('of more open requests than one task takes, the newest start it', () => {
+  const comments = Array.from({ length: 60 }, (_, index) => comment(index + 1));
+  const isHandled = (key: TaskKey) => key.endsWith(':50');
+  expect(findNeed({ ...pull, comments }, known({ isHandled }))).toMatchObject({
+    key: expect.stringMatching(/review:60$/),
+    threads: { length: 50 },
+  });
+});

@@ -93,7 +93,7 @@ async function readVersions(entries: readonly (string | null)[], options: Option
   const texts: string[] = [];
   for (const entry of entries) {
     if (!entry?.startsWith('100') || modeOf(entry) !== modeOf(entries[0])) return null;
-    const bytes = await gitBytes(['cat-file', 'blob', blobIdOf(entry)], options, maxFileBytes);
+    const bytes = await gitBytes(['cat-file', 'blob', blobIdOf(entry)], options);
     if (bytes.length >= maxFileBytes || bytes.includes(0) || !isUtf8(bytes)) return null;
     texts.push(bytes.toString());
   }

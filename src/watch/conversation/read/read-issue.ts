@@ -1,3 +1,4 @@
+import { LimitError, orLimitError } from '../../../base/evidence-limits.ts';
 import { clip } from '../../../base/lines.ts';
 import { stripInvisible } from '../../../base/text/invisible.ts';
 import { forgeTimeOf } from '../../../forge/clock.ts';
@@ -145,7 +146,9 @@ export async function fetchIssueWithBlockers(
   described.update(number, fetched);
   const [issue, blockers, pulls] = await Promise.all([
     readSnapshot(forge, fetched, { allComments }),
-    nullIfFailed(listOpenBlockers(forge, number, described)),
+    nullIfFailed(orLimitError(listOpenBlockers(forge, number, described))).then((one) =>
+      one instanceof LimitError ? null : one,
+    ),
     nullIfFailed(forge.tracker.listClosingPulls(number)),
   ]);
   return {

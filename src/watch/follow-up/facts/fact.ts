@@ -13,6 +13,8 @@ export interface FactLoaders {
   readonly forge: ForgeRepository;
   readonly checks: BaseChecks;
   readonly updates: UpdateHistory;
+  /** When the mesh began to watch the repository. */
+  readonly watchedSince: number;
   readonly commands: Pick<CommandSource, 'listUpdateDecisions'>;
   /** The base branch that the user has chosen with `peer watch --base`. */
   readonly watchBase: string | undefined;

@@ -200,7 +200,7 @@ export const facts = {
   }),
   /** The bot's recent pull requests that update one of the same dependencies as this one. */
   relatedUpdates: defineFact({
-    load: (source) => orWarn(source, source.updates.listRelated(source.pull, source.baseTip)),
+    load: (source) => orWarn(source, source.updates.listRelated(source.pull, source.baseTip, source.watchedSince)),
     key: byHead,
     lifetimeMs: fiveMinutes,
     isReloadedBeforeMerge: true,

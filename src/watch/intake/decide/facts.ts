@@ -30,6 +30,7 @@ export interface Lookups {
   /** The open issues and pull requests that the issue waits for, such as `#5`. */
   readonly blockers?: Blockage['blockers'];
   readonly cycle?: Blockage['cycle'];
+  readonly exceededLimit?: string;
   /** Whether the merge of the mesh's own pull request has closed the issue last. */
   readonly isClosedByOwnMerge?: boolean;
   readonly pulls?: Readonly<Record<number, PullState>>;

@@ -113,7 +113,7 @@ function areLabelsDeleted(requests: readonly Command[], facts: IssueFacts): bool
 
 /** Blockers come first, because they may outlast the queue. But an issue in the queue costs no request until its turn. */
 function findWait(command: Command, facts: IssueFacts): Decision | Query | null {
-  const { blockers, cycle, timeline } = facts;
+  const { blockers, cycle, exceededLimit, timeline } = facts;
   const full = hasFreeSlot(facts.slots) ? undefined : facts.slots;
   const queued = full && ({ type: 'queued', ...factsOf(command), ...full } as const);
   const hasQueueNotice = full && isWaiting(facts) && timeline.waitNotice?.body === toQueueNotice(full.maxOpen).body;
@@ -121,7 +121,7 @@ function findWait(command: Command, facts: IssueFacts): Decision | Query | null 
   if (blockers === undefined) return { topic: 'blockers' };
   if (blockers.length > 0)
     return {
-      actions: [{ type: 'wait', command, blockers, ...(cycle && { cycle }) }],
+      actions: [{ type: 'wait', command, blockers, ...(cycle && { cycle }), ...(exceededLimit && { exceededLimit }) }],
       reason: { type: 'blocked', ...factsOf(command), blockers },
     };
   return queued ? { actions: [{ type: 'queue', command, maxOpen: queued.maxOpen }], reason: queued } : null;

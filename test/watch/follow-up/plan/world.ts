@@ -162,6 +162,7 @@ export class PullWorld {
         forge,
         checks,
         updates: new UpdateHistory(forge),
+        watchedSince: 0,
         commands: commandsOf([]),
         watchBase: undefined,
         warn: () => {},
