@@ -78,10 +78,11 @@ function parseMapping(yaml: string, firstLine: number): Fields | null {
 
 /**
  * Matches a line that starts a field of Claude Code's subagent format. Only known field names match,
- * because a description may contain lines such as `user: "Fix it"`.
+ * because a description may contain lines such as `user: "Fix it"`. So do misspellings such as `allowed-tools`, which
+ * need a warning.
  */
 const fieldStartPattern =
-  /^\s?(?:name|description|tools|disallowedTools|model|permissionMode|maxTurns|skills|mcpServers|hooks|memory|background|effort|isolation|color|initialPrompt)[:：]/;
+  /^\s?(?:name|description|(?:(?:[dD]isa|[aA])llowed[-_ ]?)?[tT]ools|[mM]odel|permissionMode|maxTurns|skills|mcpServers|hooks|memory|background|effort|isolation|color|initialPrompt)[:：]/;
 
 interface FieldBlock {
   readonly startLine: number;
@@ -102,7 +103,7 @@ function splitFieldBlocks(yamlLines: readonly string[], firstLine: number): read
  */
 function parseFieldBlock({ startLine, lines }: FieldBlock): Fields {
   const text = lines.join('\n').trimStart();
-  const [, name = '', value = ''] = /^(\w+)[:：]\s*(.*)$/s.exec(text) ?? [];
+  const [, name = '', value = ''] = /^([\w -]+)[:：]\s*(.*)$/s.exec(text) ?? [];
   const parsed = parseMapping(text, startLine);
   if (parsed !== null && name !== 'description') return parsed;
   const fieldValue = parsed?.values[name] ?? (name === 'description' ? value : (value.split('\n', 1)[0] ?? '')).trim();

@@ -196,3 +196,12 @@ function aliasBomb(): string {
       .join(', ')}]`;
   return ['a0: &a0 [x]', ...Array.from({ length: 9 }, (_, index) => line(index + 1))].join('\n');
 }
+
+it.each(['allowed-tools', 'allowedTools', 'Tools'])('warns about `%s` after a description with a colon', (key) => {
+  const parse = (description: string) =>
+    parseSpecialist(`---\nname: docs\ndescription: ${description}\n${key}: Read\n---\nWrite.`, 'docs');
+  expect(parse('Use when: asked')).toMatchObject({
+    specialist: { description: 'Use when: asked' },
+    warnings: [{ line: 4, message: `${key}: has no effect: write tools` }],
+  });
+});
