@@ -6,7 +6,12 @@ import type { Project } from './projects.ts';
 import type { CiJob } from './workflows/workflow.ts';
 
 /** These accept more than a plain install does, and leave no package out. `--omit=dev` would take the tests' packages. */
-const adoptedOptions = ['--legacy-peer-deps', '--force', '--ignore-engines', '--shamefully-hoist'];
+const managersByOption: Readonly<Record<string, readonly string[]>> = {
+  '--legacy-peer-deps': ['npm'],
+  '--force': ['npm', 'pnpm', 'yarn', 'bun'],
+  '--ignore-engines': ['yarn'],
+  '--shamefully-hoist': ['pnpm'],
+};
 
 /** These change only what an install prints, where it caches, or how it treats the lock file. */
 const neutralOptionPattern =
@@ -21,7 +26,7 @@ const normalize = (word: string): string => (word === '-f' ? '--force' : word.re
 /** Whether the peer's install does all that this plain one does. */
 export const hasOnlyKnownOptions = ({ words }: ScriptCommand): boolean =>
   words.every(
-    (word) => !word.startsWith('-') || neutralOptionPattern.test(word) || adoptedOptions.includes(normalize(word)),
+    (word) => !word.startsWith('-') || neutralOptionPattern.test(word) || normalize(word) in managersByOption,
   );
 
 const installs = (command: ScriptCommand, { tree, install }: Project): boolean =>
@@ -34,7 +39,11 @@ export function findInstallOptions(project: Project, jobs: readonly CiJob[]): In
   const install = jobs
     .flatMap(({ steps }) => steps.flatMap(({ commands }) => commands))
     .find((command) => installs(command, project));
-  const options = adoptedOptions.filter((option) => install?.words.map(normalize).includes(option));
+  const [manager = '', ...words] = install?.words.map(normalize) ?? [];
+  // An old npm in CI ignores the options of other managers, and npm 12 refuses them.
+  const options = [...new Set(words)].filter(
+    (word) => word.startsWith('-') && managersByOption[word]?.includes(manager),
+  );
   if (project.install === null || options.length === 0) return null;
   return { projectId: project.id, folder: project.tree.folder, name: project.install.name, options };
 }

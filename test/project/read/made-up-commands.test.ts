@@ -25,9 +25,19 @@ describe('the options of an install', () => {
     ['npm install --force --global corepack', undefined],
     ['npm ci --prefix docs --force', undefined],
     ['yarn install --ignore-engines', undefined],
+    ['npm ci --ignore-engines --shamefully-hoist --force', ['--force']],
   ])('in `%s` give %j, also without a sandbox', async (install, expected) => {
     const files = workflow({ test: job([install, 'npm test']) });
     expect([await optionsOf(files), await optionsOf(files, false)]).toEqual([expected, expected]);
+  });
+
+  test.each([
+    ['yarn', '--ignore-engines'],
+    ['pnpm', '--shamefully-hoist'],
+  ])('of %s are only its own', async (manager, option) => {
+    const manifest = JSON.stringify({ packageManager: `${manager}@1.0.0`, dependencies: { a: '1' } });
+    const ci = workflow({ test: job([`${manager} install --ignore-engines --shamefully-hoist --legacy-peer-deps`]) });
+    expect(await optionsOf({ 'package.json': manifest, ...ci })).toEqual([option]);
   });
 
   test('come from the job that runs the tests', async () => {
