@@ -16,6 +16,8 @@ export interface ScriptCommand {
   readonly folder: string;
   /** A here-document lies outside `text`, so such a command cannot be cut out. */
   readonly hasHereDoc: boolean;
+  /** What its package scripts are known to do, whatever their names say. */
+  readonly knownRole?: 'test' | 'lint' | undefined;
 }
 
 export function listCommands(script: string, stepFolder: string): readonly ScriptCommand[] {

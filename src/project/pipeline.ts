@@ -112,8 +112,9 @@ export interface Suite {
   readonly foreignTests?: readonly string[] | undefined;
   /** Empty if the project has no command of its own. */
   readonly primaryStrategy: readonly TestRun[];
-  /** A step of CI that is the command of the primary strategy with coverage or reporters, and may run in its place. */
-  readonly standIn?: TestRun;
+  readonly standIn?: StandIn;
+  /** Set if the primary strategy is one run of one test runner, which goes on after a failed test. */
+  readonly isOneWholeRun?: boolean | undefined;
   /** It decides only if the primary strategy fails on both commits. */
   readonly fallbackStrategy: readonly TestRun[];
   /** Whose test runner must have counted the tests of the fallback strategy. Null accepts any. */
@@ -130,6 +131,12 @@ export interface TestRun {
   readonly stepIds: readonly string[];
   /** Set if the job cannot run them as CI does. */
   readonly obstacle: CheckCause | null;
+}
+
+/** A step of CI that may run in place of the primary strategy, because it only adds coverage, reporters or other checks. */
+export interface StandIn extends TestRun {
+  /** Set if its scripts are known to run the same tests, so that no count needs to show that. */
+  readonly isSure?: true;
 }
 
 /** Steps that run in order, in a fresh working copy with services of their own. */

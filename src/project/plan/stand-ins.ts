@@ -1,17 +1,18 @@
 /**
  * The same tests run once on a change. CI's command, such as `npm test -- --coverage`, stands in for the project's own if
- * both have passed with equal counts on the base commit. At any sign that it runs less, the own command runs too.
+ * both have passed with equal counts on the base commit. A script that is known to run the own command needs no
+ * such counts. At any sign that the stand-in runs less, the own command runs too.
  */
-import { isBlamed } from '../judge/step.ts';
+import { hasRunTests, isBlamed } from '../judge/step.ts';
 import { hidesLostTests, listCountsBefore, skipsMore, stepsOf } from '../judge/suite.ts';
-import { isChecking, type Suite, stepIdsOf, type TestRun } from '../pipeline.ts';
-import { createEmptyResult, findStep } from '../results.ts';
+import { isChecking, type StandIn, type Suite, stepIdsOf } from '../pipeline.ts';
+import { createEmptyResult, findStep, lacksInstall } from '../results.ts';
 import { hasAnyStep } from './jobs.ts';
 import type { PlanState } from './state.ts';
 
 /** `open` means that a run is missing, and that no result speaks against the stand-in. */
 type Standing = 'holds' | 'open' | 'refuted';
-type SuiteWithStandIn = Suite & { readonly standIn: TestRun };
+type SuiteWithStandIn = Suite & { readonly standIn: StandIn };
 
 function judgeStandIn({ primaryStrategy, standIn }: SuiteWithStandIn, state: PlanState): Standing {
   const { basePipeline, change, start, baseEndings, knownJobs, edits } = state;
@@ -23,11 +24,17 @@ function judgeStandIn({ primaryStrategy, standIn }: SuiteWithStandIn, state: Pla
   if (edits.editsTestSettings || stepsOf(primaryStrategy, change).length > 0) return 'refuted';
   if (knownJobs[standIn.jobId]?.whyUnable || !stepIdsOf(both).every(canPassOnBase)) return 'refuted';
 
+  const [step] = stepsOf([standIn], change);
+  // A linter before the tests may have failed.
+  if (step?.type === 'failed' && !hasRunTests(step) && !lacksInstall(step)) return 'refuted';
+  if (standIn.isSure && step === undefined) return 'open';
+  if (standIn.isSure && step !== undefined)
+    return step.type === 'passed' || isBlamed(step, state) ? 'holds' : 'refuted';
+
   const [own, ofCi] = listCountsBefore(both, state);
   if ([own, ofCi].some((count) => count !== undefined && !count?.passed)) return 'refuted';
   if (own && ofCi && (own.passed !== ofCi.passed || own.skipped !== ofCi.skipped)) return 'refuted';
 
-  const [step] = stepsOf([standIn], change);
   if (step === undefined) return 'open';
   // Whatever the own command would say, the change fails.
   if (isBlamed(step, state)) return 'holds';
@@ -46,7 +53,9 @@ export const listStandIns = (state: PlanState, ...standings: readonly Standing[]
 /** The own commands whose count on the base commit is still missing. */
 export const listUnmeasuredIds = (state: PlanState): readonly string[] =>
   listStandIns(state, 'open')
-    .filter(({ primaryStrategy }) => listCountsBefore(primaryStrategy, state).includes(undefined))
+    .filter(
+      ({ primaryStrategy, standIn }) => !standIn.isSure && listCountsBefore(primaryStrategy, state).includes(undefined),
+    )
     .flatMap(({ primaryStrategy }) => stepIdsOf(primaryStrategy));
 
 /** Makes the stand-ins the primary strategies of their suites, and takes the own commands out of the pipeline. */

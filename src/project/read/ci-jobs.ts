@@ -125,7 +125,10 @@ function withoutInstalls(
   const installs = step.commands.filter((one) => findReplaced(one) || toolInstallPattern.test(one.text));
   if (installs.length === 0 || !canRun(step)) return [step];
   const script = withoutCommands(step.script, installs);
-  const commands = listCommands(script, step.folder);
+  const commands = listCommands(script, step.folder).map((one) => ({
+    ...one,
+    knownRole: step.commands.find(({ text, folder }) => text === one.text && folder === one.folder)?.knownRole,
+  }));
   return commands.every((command) => findRole(command) === 'shell') ? [] : [{ ...step, script, commands }];
 }
 

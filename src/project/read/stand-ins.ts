@@ -1,12 +1,13 @@
-/** Finds the step of CI that is a project's own test command with coverage or reporters. `plan/stand-ins.ts` decides on it. */
+/** Finds the step of CI that is a project's own test command and more. `plan/stand-ins.ts` decides on it. */
 import { posix } from 'node:path';
 import type { TestSuite } from '../../ecosystems/ecosystem.ts';
 import { readPackage } from '../../ecosystems/node/package.ts';
 import { listCommands, type ScriptCommand } from '../../ecosystems/script.ts';
 import type { Tree } from '../../ecosystems/tree.ts';
-import { stepIdsOf, type TestRun } from '../pipeline.ts';
+import { type StandIn, stepIdsOf } from '../pipeline.ts';
 import type { RoledJob } from './ci-jobs.ts';
 import { findRole, normalizeCommand } from './commands/commands.ts';
+import { findWholeRun } from './commands/script-programs.ts';
 import { commandIdOf, type OwnCommand } from './own-commands.ts';
 import { describeRun, failsWithCommand, type Strategies, toSubject } from './strategies.ts';
 import { findDifferences, findTestStep, listTestSteps, type TestStep } from './test-job.ts';
@@ -124,16 +125,21 @@ function isDecidedByCommand(testStep: TestStep): boolean {
   );
 }
 
-async function findStandIn(own: OwnCommand, jobs: readonly RoledJob[], commits: Commits): Promise<TestRun | undefined> {
+async function findStandIn(own: OwnCommand, jobs: readonly RoledJob[], commits: Commits): Promise<StandIn | undefined> {
   const testSteps = listTestSteps(jobs, toSubject(own));
   const chosen = findTestStep(jobs, toSubject(own));
   for (const one of testSteps.filter(isDecidedByCommand)) {
     const { job, step, command } = one;
     const { names, steps } = findDifferences(one, testSteps);
     const hasSameEnvironment = chosen && describeRun(one) === describeRun(chosen) && names.length + steps.length === 0;
-    const lacksBuild = own.command.build !== undefined && !job.steps.some(({ seemsToBuild }) => seemsToBuild);
-    if (!hasSameEnvironment || lacksBuild || command.folder !== own.command.folder) continue;
-    if (await runsOwnCommand(one, own, commits)) return { jobId: job.id, stepIds: [step.id], obstacle: null };
+    if (!hasSameEnvironment || command.folder !== own.command.folder) continue;
+    const run = { jobId: job.id, stepIds: [step.id], obstacle: null };
+    const whole = command.knownRole === 'test' ? await findWholeRun(command, own.command, commits.tree) : null;
+    const isBuilt =
+      own.command.build === undefined || whole?.builds || job.steps.some(({ seemsToBuild }) => seemsToBuild);
+    if (!isBuilt) continue;
+    if (whole !== null) return whole.prepares ? run : { ...run, isSure: true };
+    if (await runsOwnCommand(one, own, commits)) return run;
   }
   return undefined;
 }

@@ -5,7 +5,7 @@ import { messageOf } from '../../base/exit.ts';
 import { awakeTime } from '../../sandbox/limits/awake-clock.ts';
 import { type JudgeInput, judge } from '../judge/judge.ts';
 import type { Verdict } from '../judge/verdict.ts';
-import { hasOwnTime, type Job, type Pipeline, stepIdsOf, usualStrategyOf } from '../pipeline.ts';
+import { hasOwnTime, isChecking, type Job, type Pipeline, stepIdsOf, usualStrategyOf } from '../pipeline.ts';
 import { allowanceMsFor, orderJobs, tooSlow } from '../plan/allowance.ts';
 import { hasAnyStep, listTestIds } from '../plan/jobs.ts';
 import { createEmptyResult, isTimeout } from '../results.ts';
@@ -87,6 +87,12 @@ export async function rehearse(target: Target, start: StartingCommit, jobs: read
   }
 }
 
+/** A verdict needs such a job only if a stand-in fails. */
+const isReplaced = ({ steps }: Job, { suites }: Pipeline): boolean => {
+  const ids = stepIdsOf(suites.flatMap(({ standIn, primaryStrategy }) => (standIn?.isSure ? primaryStrategy : [])));
+  return steps.some(({ id }) => ids.includes(id)) && steps.filter(isChecking).every(({ id }) => ids.includes(id));
+};
+
 /** A rehearsal in the background. What it has learned stays, however it ends. */
 export class Rehearsal {
   readonly start: StartingCommit;
@@ -100,7 +106,7 @@ export class Rehearsal {
     const signal = AbortSignal.any([request.deadline.signal, this.#stop.signal]);
     const deadline = { ...request.deadline, signal };
     const lastCall = { signal: this.#lastCall.signal, wantedIds: this.#wantedIds };
-    const jobs = listUnknownJobs(target.pipeline, start);
+    const jobs = listUnknownJobs(target.pipeline, start).filter((job) => !isReplaced(job, target.pipeline));
     const run = async (): Promise<void> => {
       if (jobs.length === 0) return;
       // The attempt first prepares the working copy that the checks will use. The rehearsal uses the same one.

@@ -198,10 +198,11 @@ class Verification {
     return { run, results: { [job.id]: result }, testsMs, restMs };
   }
 
-  async #runOnChange({ type, job, part, testIds, restMs, awaitedFailures }: PlannedJob, deadline: Deadline) {
+  async #runOnChange({ type, job, part, testIds, restMs, awaitedFailures, failedIds }: PlannedJob, deadline: Deadline) {
     const { change, start, rehearsal, mustPass, onNotice } = this.#request;
     if (type === 'retry') {
-      onNotice(`${job.name} failed; running ${job.name} again, to rule out a flaky failure`);
+      const names = job.steps.filter(({ id }) => failedIds?.includes(id)).map(({ name }) => name);
+      onNotice(`running ${names.join(', ') || job.name} again, to rule out a flaky failure`);
       // A retry needs the whole PC.
       await rehearsal?.stop();
       start.remember(job, { whyUnable: undefined });

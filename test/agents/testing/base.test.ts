@@ -82,7 +82,7 @@ describe('a broken change', () => {
     // A failure runs once more before the agent is told, and not again for the same files.
     expect([runsIn(text), text.match(/^not ok/gm)?.length]).toEqual([2, 2]);
     expect(text).toMatch(
-      /running \w+ again, to rule out a flaky failure\n.*asking the agent for a fix \(request 1 of at most 2\)\n.*not asking the agent for another fix, because its last run changed nothing\n/s,
+      /running make test again, to rule out a flaky failure\n.*asking the agent for a fix \(request 1 of at most 2\)\n.*not asking the agent for another fix, because its last run changed nothing\n/s,
     );
   });
 

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { type RepositoryCase, readCase } from '../cases.ts';
 
 async function hasStandIn(files: RepositoryCase['files'], step: string | object, change: RepositoryCase['change']) {
@@ -59,4 +59,42 @@ test('the own command runs too if CI uses more workers', async () => {
   const { pipeline } = await readCase({ files: { 'pytest.ini': '' }, ci, change: { 'a.py': '' } });
   expect(pipeline.jobs.flatMap(({ steps }) => steps.map(({ name }) => name))).toEqual(['pytest', 'pytest -n auto']);
   expect(pipeline.suites[0]?.standIn).toBeUndefined();
+});
+
+describe('a script that CI calls', () => {
+  const read = async (verify: string, step = 'npm run verify', changed = verify) => {
+    const toFiles = (line: string) => ({
+      'package.json': { scripts: { test: 'jest', lint: 'eslint .', 'test:types': 'tsc --noEmit', verify: line } },
+    });
+    const ci = { ci: { steps: [step] } };
+    const { pipeline } = await readCase({ files: toFiles(verify), ci, change: { ...toFiles(changed), 'a.js': '' } });
+    const standIn = pipeline.suites[0]?.standIn;
+    return standIn ? (standIn.isSure ? 'replaces' : 'is counted') : pipeline.jobs.at(-1)?.steps.at(-1)?.role;
+  };
+
+  test.each([
+    ['npm run lint && npm test', 'replaces'],
+    ['eslint . && jest && npm run test:types', 'replaces'],
+    ['run-s lint test', 'replaces'],
+    ['node generate.js && npm test', 'is counted'],
+    ['npm test; npm run lint', 'check'],
+    ['npm run lint || npm test', 'check'],
+    ['npm run lint && npm test -- cart', 'check'],
+    ['npm run lint && ONLY=cart npm test', 'check'],
+    ['export ONLY=cart && npm test', 'check'],
+  ])('with `%s`: %s', async (verify, expected) => {
+    expect(await read(verify)).toBe(expected);
+  });
+
+  test('replaces the test command after an install in the same step', async () => {
+    expect(await read('npm run lint && npm test', 'npm ci\nnpm run verify')).toBe('replaces');
+  });
+
+  test('does not replace it if the change takes the tests out', async () => {
+    expect(await read('npm run lint && npm test', 'npm run verify', 'npm run lint')).toBe('test');
+  });
+
+  test('is no test because of its name, if it only lints', async () => {
+    expect(await read('', 'npm run test:types')).toBe('check');
+  });
 });

@@ -52,7 +52,8 @@ const preparingWordPattern =
 const lintWordPattern = new RegExp(`lint|^${anyCiWord('lintWords')}$`);
 const taskRunnerPattern = new RegExp(`^${anyCiWord('taskRunners')}$`);
 
-export function findRole({ words, text }: ScriptCommand): Role {
+export function findRole({ words, text, knownRole }: ScriptCommand): Role {
+  if (knownRole !== undefined) return knownRole;
   const [program = ''] = words;
   if (/^docker(?:-compose)?$/.test(program) || /(?:^|[\s;&|(])docker[ -](?:compose|exec|inspect|run)\b/.test(text))
     return 'docker';

@@ -32,7 +32,7 @@ export const isLinter = (command: ScriptCommand): boolean =>
   !hidesProgram(command) && linterPattern.test(command.words.join(' ').replace(launcherPattern, ''));
 
 /** Without `--noEmit`, TypeScript's compiler writes the files that the tests may run. */
-function leavesNothing(command: ScriptCommand): boolean {
+export function leavesNothing(command: ScriptCommand): boolean {
   const line = command.words.join(' ');
   const writes = command.text.includes('>') || (/\btsc\b/.test(line) && !/ --noEmit(?! false)(?: |$)/.test(line));
   const onlyPrints = !hidesProgram(command) && /^(?:echo|printf|true|:|cd|set)(?: |$)/.test(line);

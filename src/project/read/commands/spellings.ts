@@ -9,9 +9,6 @@
 import type { TestSuite } from '../../../ecosystems/ecosystem.ts';
 import { make } from '../../../ecosystems/languages/make.ts';
 import { javascript } from '../../../ecosystems/node/javascript.ts';
-import { readPackage } from '../../../ecosystems/node/package.ts';
-import { followLine, listProgramsOf } from '../../../ecosystems/node/scripts.ts';
-import { findOptionFor, toSingleRunWords } from '../../../ecosystems/node/watch.ts';
 import { listCommands, replaceCommands, type ScriptCommand, withoutCommands } from '../../../ecosystems/script.ts';
 import type { Tree } from '../../../ecosystems/tree.ts';
 import { checksFile } from '../../../protocol/checks.ts';
@@ -20,6 +17,7 @@ import { addsOnlyReportsTo } from '../stand-ins.ts';
 import type { CiJob, CiStep } from '../workflows/workflow.ts';
 import { coversCommand, findRole, isSameCommand } from './commands.ts';
 import { findSoleRecipe, readMakefile } from './make-recipes.ts';
+import { doTheSame, findKnownRole } from './script-programs.ts';
 
 interface Commits {
   readonly start: Tree;
@@ -40,9 +38,20 @@ export async function withOwnSpellings(jobs: readonly CiJob[], { before, after }
     (runsAsCi(step, job) ? respell(step, suites, commits) : [step]);
   const toJob = async (job: CiJob): Promise<CiJob> => {
     const steps = job.steps.map((step) => toSteps(step, job));
-    return { ...job, steps: (await Promise.all(steps)).flat() };
+    const respelled = (await Promise.all(steps)).flat();
+    return { ...job, steps: await Promise.all(respelled.map((step) => withKnownRoles(step, suites, commits.start))) };
   };
   return Promise.all(jobs.map((job) => (job.id.startsWith(checksFile) ? job : toJob(job))));
+}
+
+/** `npm run verify` may run the tests, and `npm run test:types` none. */
+async function withKnownRoles(step: CiStep, suites: readonly TestSuite[], start: Tree): Promise<CiStep> {
+  const commands = step.commands.map(async (command) =>
+    /^(?:p?npm|yarn|bun)$/.test(command.words[0] ?? '') && findRole(command) !== 'install'
+      ? { ...command, knownRole: await findKnownRole(command, suites, start) }
+      : command,
+  );
+  return { ...step, commands: await Promise.all(commands) };
 }
 
 /** Some projects set `CI: false`, so that warnings do not fail their build. */
@@ -136,21 +145,4 @@ function toWrittenStep(step: CiStep, command: ScriptCommand): CiStep {
     (one) => one !== command && !/^(?:cd|set|export|source|\.)$/.test(one.words[0] ?? ''),
   );
   return { ...withScript(step, withoutCommands(step.script, done)), id: `${step.id} as written`, key: null };
-}
-
-async function doTheSame(line: string, { name, folder }: TestSuite, root: Tree): Promise<boolean> {
-  const packages = { root: await readPackage(root.subtree(folder)), members: [] };
-  const listPrograms = async (text: string) => (await followLine(packages, text, folder)).flatMap(listProgramsOf);
-  const [ofCi, own] = [await listPrograms(line), await listPrograms(name)];
-  const describe = (programs: typeof own): string =>
-    JSON.stringify(
-      programs.map((one) => [
-        one.folder,
-        one.wrapper.filter((word) => word !== 'env' && word !== 'CI=true'),
-        one.call.length > 0 ? toSingleRunWords(one) : one.text,
-        one.redirects,
-        one.mustPass,
-      ]),
-    );
-  return ofCi.every((one) => findOptionFor(one) === undefined) && describe(ofCi) === describe(own);
 }
