@@ -1,6 +1,7 @@
 import { basename, dirname, join } from 'node:path';
 import { z } from 'zod';
 import { parseJsonAs } from '../../../base/parse-json.ts';
+import { locksSameVersions } from '../../../ecosystems/locked-versions.ts';
 import { ecosystems } from '../../../ecosystems/table.ts';
 import type { GitFileEntry } from '../../file-entries.ts';
 import { type GitOptions, git } from '../../git.ts';
@@ -60,21 +61,7 @@ export async function isIncidentalLockChange(change: LockFileChange, options: Gi
   const isInFolder = (changedPath: string): boolean => folder === '.' || changedPath.startsWith(`${folder}/`);
   if (changedPaths.some((changedPath) => basename(changedPath) === manifest && isInFolder(changedPath))) return false;
   if (isNew) return true;
-  // The change is incidental if the locked versions are the same. Deleting the lock file counts as deliberate.
-  const [before, after] = await Promise.all([
-    readLockedVersions(baseTree, path, options),
-    readLockedVersions(tree, path, options),
-  ]);
-  return after !== null && before === after;
-}
-
-/** Returns the sorted package versions in a lock file, or null if the file does not exist. */
-async function readLockedVersions(tree: string, path: string, options: GitOptions): Promise<string | null> {
-  const blob = await git(['cat-file', 'blob', `${tree}:${path}`], options).catch(() => null);
-  if (blob === null) return null;
-  // In a JSON lock file, match only the resolved `version` fields. Ignore the requested version ranges, because npm
-  // releases differ in which ones they write.
-  const pattern = path.endsWith('.json') ? /"version": *"[^"]+"/g : /\d+(?:\.\d+)+[\w.+-]*/g;
-  const text = blob.stdout.replaceAll(/^.*lockfile-?version.*$/gim, '');
-  return [...new Set(text.match(pattern) ?? [])].toSorted().join(' ');
+  const [before, after] = await Promise.all([baseTree, tree].map((one) => readCommitFile(one, path, options)));
+  // Deleting the lock file counts as deliberate.
+  return before != null && after != null && locksSameVersions(basename(path), before, after);
 }
