@@ -3,6 +3,8 @@ import { posix } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 import { AgentNames } from '../src/base/agents/profiles.ts';
+import { EvidenceLimits } from '../src/base/evidence-limits.ts';
+import { acceptedCuts } from './tidy-cuts.ts';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 
@@ -329,7 +331,50 @@ const versionBlind: Rule = ({ path, code }) => {
   return uses.flatMap(([what, isUsed]) => (isUsed ? what : []));
 };
 
+/** Their code decides a verdict, a merge, the start of a task, or which files are published. */
+const evidenceFolders = ['project', 'ecosystems', 'git', 'forge', 'watch', 'agents'].map((name) => `src/${name}`);
+/** By its name, a cap such as `maxListedFiles` only shortens a list that is shown, or bounds a cache. */
+const cap = String.raw`(?:this\.#)?\b(max(?!Listed|Shown|Cached)[A-Z]\w*|Limits\.\w+)\b(?<!Ms|Seconds)`;
+const cutPatterns = [
+  String.raw`\.(?:slice|splice|substring|take)\(\s*(?:0, |1 - |-)?${cap}`,
+  // The start of an id or a time is no cut.
+  String.raw`(?<!(?:[cC]ommit|[iI]d|head|task|Time|'hex'\)|UUID\(\)|ISOString\(\)|hash\w*\(.*\))\s*)\.(?:slice|splice|substring|take)\((?:0, |-)([3-9]|\d[\d_]+)\)(?!\.join\(' '\) ===)`,
+  String.raw`(?: <=?| >=?|===) (?:[\w.]+ [*+] )?${cap}(?![^;{]*?\)\s*(?:\{[^}]*)?throw\b)`,
+  String.raw`(?:--max-count=|--depth=|\x60-)\$\{(?:\d \* )?${cap}`,
+  String.raw`\bclip\(\w+, (maxMatched\w+)`,
+  String.raw`\b(head) -[cn]|\b(per_page): (?!1\b)|\b(first|last): (?!1\))\d+\)`,
+  // These return for a file that is too large what they return for a missing one.
+  String.raw`\b((?:read|copy)Regular(?:File|Bytes))\((?![^;]*Infinity)`,
+].map((source) => new RegExp(source, 'g'));
+
+const findCuts = ({ path, code }: Source): readonly string[] =>
+  isUnder(path, evidenceFolders)
+    ? [
+        ...new Set(
+          cutPatterns.flatMap((pattern) => [...code.matchAll(pattern)].map((match) => match.slice(1).join(''))),
+        ),
+      ]
+    : [];
+
+const exceptions = Object.values(acceptedCuts)
+  .flatMap((lines) => lines.flatMap((line) => line.split('; ')))
+  .flatMap((entry) => {
+    const [place = '', ...caps] = entry.split(' ');
+    if (caps.length === 0) return { entry, covers: (path: string, _: string) => isUnder(path, [`src/${place}`]) };
+    return caps.map((name) => ({
+      entry: `${place} ${name}`,
+      covers: (path: string, cut: string) => cut === name && path.endsWith(`/${place}`),
+    }));
+  });
+
+/** Code that gathers evidence reads all of it, or calls `enforceLimit`. */
+const cutsNoEvidence: Rule = (source) =>
+  findCuts(source)
+    .filter((cut) => !exceptions.some(({ covers }) => covers(source.path, cut)))
+    .map((cut) => `cuts at ${cut}: see src/base/evidence-limits.ts`);
+
 const rules = {
+  cutsNoEvidence,
   pure,
   runsNothing,
   decidesOnly,
@@ -362,6 +407,19 @@ describe('the source', () => {
 
   it("compares the mesh's versions only to update, and to warn", () => {
     expect(violations(rules.versionBlind, sources)).toEqual([]);
+  });
+
+  it('cuts no evidence, and has no exception that it does not need', () => {
+    expect(violations(rules.cutsNoEvidence, sources)).toEqual([]);
+    const cuts = sources.flatMap((source) => findCuts(source).map((cut) => [source.path, cut] as const));
+    const unused = exceptions.filter(({ covers }) => !cuts.some((cut) => covers(...cut)));
+    expect(unused.map(({ entry }) => entry)).toEqual([]);
+  });
+
+  it('has a test that expects the name of each limit on evidence', () => {
+    const tests = filesUnder('test');
+    const names = Object.values(EvidenceLimits).map(({ name }) => name);
+    expect(names.filter((name) => !tests.some(({ code }) => code.includes(`for ${name}`)))).toEqual([]);
   });
 
   it('reads and judges a pipeline without running anything', () => {
@@ -528,6 +586,13 @@ describe('the rules', () => {
     ['versionBlind', 'src/watch/a.ts', "const isOld = isBefore(version, '0.12.0');"],
     ['versionBlind', 'src/peer/core/a.ts', 'const isOther = advert.version !== config.version;'],
     ['versionBlind', 'src/watch/a.ts', 'const isMixed = new Map(view.versions()).size > 1;'],
+    ['cutsNoEvidence', 'src/project/a.ts', 'read(paths.slice(0, 30));'],
+    ['cutsNoEvidence', 'src/watch/a.ts', 'const newest = reviews.slice(-maxReviews);'],
+    ['cutsNoEvidence', 'src/project/run/output/errors-of-go.ts', 'if (lines.size < maxErrors) lines.add(line);'],
+    ['cutsNoEvidence', 'src/forge/a.ts', 'for (let page = 1; page <= maxPages; page += 1) read(page);'],
+    ['cutsNoEvidence', 'src/forge/a.ts', "client.get(schema, '/reviews', { per_page: 100 });"],
+    ['cutsNoEvidence', 'src/ecosystems/a.ts', "const text = (await readRegularFile(path, 1024)) ?? '';"],
+    ['cutsNoEvidence', 'src/git/a.ts', 'if (paths.length > maxPaths) return [];'],
     ['exportsByName', 'src/cli/a.ts', 'export default 1;'],
     ['exportsByName', 'src/cli/a.ts', "export * from './b.ts';"],
   ])('%s reports %s with %s', (rule, path, text) => {
@@ -552,6 +617,8 @@ describe('the rules', () => {
     ['walksNoLinks', 'src/git/a.ts', 'readdir(a, { recursive: true, withFileTypes: true });'],
     ['versionBlind', 'src/daemon/updater/a.ts', "const oldest = '0.12.0';"],
     ['versionBlind', 'src/cli/a.ts', "const version = advert?.version ?? '';\nlisten('0.0.0.0');"],
+    ['cutsNoEvidence', 'src/git/a.ts', 'if (paths.length > maxPaths) throw new Error(commit.slice(0, 7));'],
+    ['cutsNoEvidence', 'src/git/a.ts', 'show(paths.slice(0, maxListedPaths));'],
     ['supervised', 'src/cli/a.ts', 'const add = (): void => void list.push(1);'],
     ['timeless', 'test/a.test.ts', 'expect(until).toBeLessThan(Date.now() + 1);'],
   ])('%s accepts %s with %s', (rule, path, text) => {

@@ -7,7 +7,6 @@ import { maxImages } from '../../src/agents/executors/anthropic/conversation.ts'
 import { maxCommandTimeoutMs } from '../../src/agents/executors/anthropic/tools.ts';
 import { maxEventLength } from '../../src/agents/executors/cli/json-lines.ts';
 import { defaultAttemptBudgetUsd, defaultTaskBudgetUsd } from '../../src/agents/executors/executor.ts';
-import { maxGuidanceBytes } from '../../src/agents/executors/guidance.ts';
 import { reviewTimeoutMs } from '../../src/agents/review/review-change.ts';
 import { maxSpecialistFileBytes, maxFiles as maxSpecialists } from '../../src/agents/specialists/read-specialists.ts';
 import { EvidenceLimits, formatLimit } from '../../src/base/evidence-limits.ts';
@@ -130,7 +129,6 @@ limit only if its row names a setting.
 | A message from a terminal or the web page | ${size(Limits.reply)}, or ${count(Limits.answer)} characters for a working agent |
 | Mentioned issues that an agent gets | ${maxMentions} from the description and ${maxMentions} from comments, with ${size(maxMentionBytes)} each |
 | Line comments by bots that an agent gets | ${size(maxOpinionBytes)} |
-| An instruction file for the \`anthropic\` agent | ${size(maxGuidanceBytes)} |
 | One event in the output of an agent's CLI, such as a file that it has read | ${size(maxEventLength)} |
 | A diff that \`peer merge\` shows | ${size(maxReviewedDiffBytes)} |
 | CI logs that an agent gets as files | ${Limits.checkLogs} logs of ${count(maxWholeLogLength)} characters each |
@@ -150,7 +148,7 @@ limit only if its row names a setting.
 ## Evidence
 
 The peer reads all that decides a test result, a merge, the start of a task, or which files it publishes. Above one of these
-limits, the result is "Not verified", or the mesh waits, and a message names the limit.
+limits, the result is "Not verified", the mesh waits, or the attempt fails. The message names the limit.
 
 | Limit for | Value |
 | --- | --- |

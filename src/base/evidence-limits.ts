@@ -2,11 +2,21 @@
  * Evidence is what decides a verdict, a merge, the start of a task, or which files are published. Code that gathers it
  * reads all of it, or throws at one of these limits. It never goes on with a part, which `test/tidy.test.ts` checks.
  */
+
 import { CodedError } from './exit.ts';
+import { clipMiddle } from './lines.ts';
 
 /** Each is far above what real repositories have. `docs/reference/limits.md` lists them. */
 export const EvidenceLimits = {
   file: { name: 'a file that the peer reads whole', max: 100 * 1024 ** 2, unit: 'bytes' },
+  instructionFile: { name: 'an instruction file such as AGENTS.md', max: 256 * 1024, unit: 'bytes' },
+  /** Linux's limit for one argument is 128 KiB, and a step gets its script and all its variables in one. */
+  stepValue: {
+    name: 'the variables or one output that a step of CI gets from another',
+    max: 100 * 1024,
+    unit: 'bytes',
+  },
+  failureLines: { name: 'lines with errors in the output of a failed command', max: 200_000 },
   dependencies: { name: "dependencies in an issue's description", max: 100 },
   forgeList: { name: 'entries in one list from the forge', max: 100_000 },
 } as const satisfies Record<string, EvidenceLimit>;
@@ -30,7 +40,7 @@ export class LimitError extends CodedError<'over-limit'> {
   /** `subject` is what exceeds the limit, such as a path. */
   constructor(limitName: LimitName, subject: string) {
     const limit = EvidenceLimits[limitName];
-    super('over-limit', `${subject} exceeds the limit of ${formatLimit(limit)} for ${limit.name}`);
+    super('over-limit', `${clipMiddle(subject, 50)} exceeds the limit of ${formatLimit(limit)} for ${limit.name}`);
   }
 }
 

@@ -37,9 +37,11 @@ export class LineSplitter {
   }
 }
 
+const controlPattern = /[^\t -~\xa0-\uffff]/;
+
 /** Removes terminal escape sequences, and all control characters except tabs. */
 export const stripControlCharacters = (line: string): string =>
-  stripVTControlCharacters(line).replaceAll(/[^\P{Cc}\t]/gu, '');
+  controlPattern.test(line) ? stripVTControlCharacters(line).replaceAll(/[^\P{Cc}\t]/gu, '') : line;
 
 /** Collapses text into one line without control characters, truncated to `maxLength`. */
 export const oneLine = (text: string, maxLength: number): string =>

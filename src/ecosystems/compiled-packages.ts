@@ -5,10 +5,8 @@
 
 import { basename, dirname, join } from 'node:path';
 import { globInside } from '../base/files/glob.ts';
-import { readRegularFile } from '../base/files/regular-file.ts';
+import { readWholeFile } from '../base/files/regular-file.ts';
 import type { Tree } from './tree.ts';
-
-const maxLockFileBytes = 64 * 1024 ** 2;
 
 export const globInProject = (project: Tree, patterns: readonly string[]): readonly string[] =>
   globInside(project.clone, project.folder, patterns);
@@ -16,7 +14,7 @@ export const globInProject = (project: Tree, patterns: readonly string[]): reado
 /** A package of `Cargo.lock` without a `source` is a member of the workspace, or a path dependency. */
 async function readThirdPartyCrates(project: Tree): Promise<ReadonlySet<string>> {
   const { clone, folder } = project;
-  const lock = (await readRegularFile(join(clone, folder, 'Cargo.lock'), maxLockFileBytes, clone)) ?? '';
+  const lock = (await readWholeFile(clone, join(folder, 'Cargo.lock'))) ?? '';
   const { thirdParty = [], own = [] } = Object.groupBy(lock.split(/^\[\[package\]\]/m).slice(1), (entry) =>
     /^source = /m.test(entry.split(/^\[/m)[0] ?? '') ? 'thirdParty' : 'own',
   );

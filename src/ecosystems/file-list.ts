@@ -22,7 +22,7 @@ export class FileList {
 
   readonly modeAndIdByPath: ReadonlyMap<string, string>;
   readonly paths: readonly string[];
-  readonly #listsByFolder = new Map<string, FileList>();
+  #listsByFolder: ReadonlyMap<string, FileList> | undefined;
   readonly #pathsByPattern = new Map<string, readonly string[]>();
   readonly #pathsByTest = memoize((test: PathFilter['test']) => this.paths.filter((path) => test(path)));
 
@@ -33,15 +33,22 @@ export class FileList {
 
   /** Returns the files in a folder, with paths that are relative to it. */
   within(folder: string): FileList {
-    const known = this.#listsByFolder.get(folder);
-    if (known !== undefined) return known;
-    const prefix = `${folder}/`;
-    const files = new Map<string, string>();
-    for (const path of this.paths)
-      if (path.startsWith(prefix)) files.set(path.slice(prefix.length), this.modeAndIdByPath.get(path) ?? '');
-    const list = new FileList(files);
-    this.#listsByFolder.set(folder, list);
-    return list;
+    const [name = '', ...rest] = folder.split('/');
+    this.#listsByFolder ??= this.#splitByFolder();
+    const list = this.#listsByFolder.get(name) ?? new FileList(new Map());
+    return rest.length === 0 ? list : list.within(rest.join('/'));
+  }
+
+  /** One pass serves all folders. One for each would take quadratic time in a repository with thousands of packages. */
+  #splitByFolder(): ReadonlyMap<string, FileList> {
+    const filesByFolder = new Map<string, Map<string, string>>();
+    for (const [path, modeAndId] of this.modeAndIdByPath) {
+      const end = path.indexOf('/');
+      if (end === -1) continue;
+      const name = path.slice(0, end);
+      filesByFolder.set(name, (filesByFolder.get(name) ?? new Map()).set(path.slice(end + 1), modeAndId));
+    }
+    return new Map([...filesByFolder].map(([name, files]) => [name, new FileList(files)]));
   }
 
   filter(filter: PathFilter): readonly string[] {

@@ -1,16 +1,10 @@
-import { join, posix } from 'node:path';
+import { posix } from 'node:path';
 import { parse as parseToml } from 'smol-toml';
-import { readRegularFile } from '../base/files/regular-file.ts';
+import { readWholeFile } from '../base/files/regular-file.ts';
 import { FileList, type PathFilter, type TrackedFile } from './file-list.ts';
 
-/** Size limit for reading a file. Ample for any manifest. */
-const maxFileBytes = 1024 * 1024;
-
-/** Returns null if the file cannot be read. */
+/** Returns null if there is no such regular file. */
 export type FileReader = (file: TrackedFile) => Promise<string | null>;
-
-export const readCloneFile = (clone: string, path: string): Promise<string | null> =>
-  readRegularFile(join(clone, path), maxFileBytes, clone);
 
 /** The tracked files of a clone, or of one of its folders. Paths are relative to that folder. */
 export class Tree {
@@ -33,7 +27,7 @@ export class Tree {
   static of(
     clone: string,
     files: readonly TrackedFile[],
-    readFile: FileReader = ({ path }) => readCloneFile(clone, path),
+    readFile: FileReader = ({ path }) => readWholeFile(clone, path),
   ): Tree {
     return new Tree(clone, '', FileList.of(files), readFile);
   }
@@ -60,7 +54,7 @@ export class Tree {
     return this.#files.filter(filter);
   }
 
-  /** Reads an untrusted file safely. Returns an empty string if it is missing, too large or not a regular file. */
+  /** Reads an untrusted file safely. Returns an empty string if it is missing or not a regular file. @throws LimitError */
   async read(path: string): Promise<string> {
     const modeAndId = this.#files.modeAndIdByPath.get(path);
     const text =
@@ -70,15 +64,20 @@ export class Tree {
 
   /** Parses a TOML file. Returns an empty object if the file is malformed; the build tool reports that error later. */
   async readToml(path: string): Promise<unknown> {
-    return this.read(path)
-      .then(parseToml)
-      .catch(() => ({}));
+    const text = await this.read(path);
+    try {
+      return parseToml(text);
+    } catch {
+      return {};
+    }
   }
 
-  /** Whether the content of any of these files matches the pattern. Only the first 30 files are read. */
-  async anyContentMatches(paths: readonly string[], pattern: RegExp, maxFiles = 30): Promise<boolean> {
-    const texts = await Promise.all(paths.slice(0, maxFiles).map((path) => this.read(path)));
-    return texts.some((text) => pattern.test(text));
+  /** Whether the content of any of these files matches the pattern. It holds one file at a time, and skips links. */
+  async anyContentMatches(paths: readonly string[], pattern: RegExp): Promise<boolean> {
+    for (const path of paths)
+      if (!this.#files.modeAndIdByPath.get(path)?.startsWith('120000 ') && pattern.test(await this.read(path)))
+        return true;
+    return false;
   }
 
   /** Returns a hash of the paths and contents of the files that match the filter, or else of all. */
@@ -92,6 +91,10 @@ export class Tree {
 }
 
 export const isInFolder = (path: string, folder: string): boolean => folder === '' || path.startsWith(`${folder}/`);
+
+/** Returns the folders around a path, the innermost first, and the root last. */
+export const foldersAround = (path: string): readonly string[] =>
+  path === '' ? [] : [folderOf(path), ...foldersAround(folderOf(path))];
 
 /** Returns the parent folder, or an empty string for a file in the root. */
 export const folderOf = (path: string): string => path.slice(0, Math.max(0, path.lastIndexOf('/')));

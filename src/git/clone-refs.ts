@@ -2,7 +2,7 @@ import { dirname, join } from 'node:path';
 import { globInside } from '../base/files/glob.ts';
 import { listFilesInside } from '../base/files/inside.ts';
 import { exists, lstatOrNull, realpathOrNull } from '../base/files/inspect.ts';
-import { readRegularFile } from '../base/files/regular-file.ts';
+import { readWholeFile } from '../base/files/regular-file.ts';
 import { type CommitId, commitIdSchema } from '../protocol/values/ids.ts';
 
 /**
@@ -89,14 +89,12 @@ async function readStashes(gitDir: string, latest: CommitId | undefined): Promis
  */
 async function readAbandonedCommits(gitDir: string): Promise<readonly CommitTip[]> {
   const reflog = await readOrEmpty(gitDir, 'logs', 'HEAD');
-  const checkouts = [...reflog.matchAll(/\tcheckout: moving from ([0-9a-f]{40,64}) to /g)].slice(-maxAbandonedCommits);
+  const checkouts = [...reflog.matchAll(/\tcheckout: moving from ([0-9a-f]{40,64}) to /g)];
   return checkouts.flatMap(([, id = '']) => {
     const commit = commitOrNull(id);
     return commit === null ? [] : [{ description: `the commit ${id.slice(0, 10)}`, commit, isStash: false }];
   });
 }
-
-const maxAbandonedCommits = 20;
 
 /**
  * Whether HEAD moved from the commit `from` to the commit `to` only through `git commit`, with or without `--amend`. If
@@ -121,14 +119,11 @@ export interface Worktree extends Head {
   readonly exists: boolean;
 }
 
-/** Each one costs several git processes. */
-const maxWorktrees = 100;
-
 /** Lists the worktrees from `git worktree add`. */
 export async function readWorktrees(clone: string): Promise<readonly Worktree[]> {
   if (!(await hasGitFolder(clone))) return [];
   const gitDir = join(clone, '.git');
-  const names = globInside(gitDir, 'worktrees', ['*']).slice(0, maxWorktrees);
+  const names = globInside(gitDir, 'worktrees', ['*']);
   const worktrees = await Promise.all(
     names.map(async (name) => {
       const gitFilePath = (await readOrEmpty(gitDir, 'worktrees', name, 'gitdir')).trim();
@@ -223,10 +218,7 @@ async function readPackedRefs(gitDir: string): Promise<ReadonlyMap<string, Commi
   );
 }
 
-/** Maximum size of a file to read from `.git`. Far larger than any legitimate ref file. */
-const maxRefBytes = 4 * 1024 * 1024;
-
 const readOrEmpty = async (root: string, ...names: readonly string[]): Promise<string> =>
-  (await readRegularFile(join(root, ...names), maxRefBytes, root)) ?? '';
+  (await readWholeFile(root, join(...names))) ?? '';
 
 const commitOrNull = (text: string): CommitId | null => commitIdSchema.safeParse(text).data ?? null;

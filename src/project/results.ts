@@ -1,5 +1,6 @@
 /** What happened when the jobs of a pipeline ran on one commit, as plain data. `run/` makes it, and `judge/` reads it. */
 
+import type { LimitError } from '../base/evidence-limits.ts';
 import type { CheckCause } from '../protocol/check-causes.ts';
 import type { BrowserRequest, Pipeline, Service, Step, ToolRequest } from './pipeline.ts';
 
@@ -105,6 +106,8 @@ export interface CommandFailure {
 export interface FailureSummary {
   /** The failure lines as they were printed, grouped by their normalized text. */
   readonly failureLines: ReadonlyMap<string, readonly string[]>;
+  /** Maps each of those lines that has a monorepo tool's prefix to the line without it. */
+  readonly bareLines?: ReadonlyMap<string, string>;
   /** The keys of those lines that come from a test runner, and not from a log or a compiler. */
   readonly failedTestKeys?: readonly string[];
   /** The first error messages, for people to read. */
@@ -203,6 +206,8 @@ export const lacksInstall = (step: StepResult): boolean => step.type === 'failed
 /** The failure of such a step is that of the install or the build before it. */
 export const hasNotStarted = (step: StepResult): boolean =>
   step.type === 'failed' && (step.failure.stage === 'install' || step.failure.stage === 'build');
+
+export const toLimitCause = ({ message }: LimitError): CheckCause => ({ code: 'over-limit', subject: message });
 
 export const exceededLimitOf = (step: StepResult | undefined): CheckCause | undefined =>
   step?.type === 'failed' ? step.failure.exceededLimit : undefined;

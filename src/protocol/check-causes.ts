@@ -184,6 +184,7 @@ export const causeTable: Readonly<Record<CheckProblem['code'], CauseRow>> = {
     problem: (file) => `there is a mistake in ${file}`,
   },
 
+  'over-limit': { ...ofChange, isShown: true, brief: 'it exceeds a limit of the peer', problem: (message) => message },
   // No check has the remaining causes. Whether the work moves depends on the causes of its checks.
   'test-job': {
     ...ofEveryPc,

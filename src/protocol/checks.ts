@@ -48,6 +48,7 @@ export const CheckReasons = [
   'memory-limit',
   'process-limit',
   'missing-variable',
+  'over-limit',
 ] as const;
 export type CheckReason = (typeof CheckReasons)[number];
 

@@ -1,10 +1,10 @@
 import { join, relative } from 'node:path';
 import MarkdownIt from 'markdown-it';
+import { EvidenceLimits, enforceLimit } from '../../base/evidence-limits.ts';
 import { resolveInside } from '../../base/files/inside.ts';
+import { lstatOrNull } from '../../base/files/inspect.ts';
 import { readRegularBytes } from '../../base/files/regular-file.ts';
-import { decodeText, maxInputBytesPerTextByte } from '../../base/user-input/text-file.ts';
-
-export const maxGuidanceBytes = 64 * 1024;
+import { decodeAnyText } from '../../base/user-input/text-file.ts';
 
 /** A repository's instruction file for agents, such as AGENTS.md. */
 export interface Guidance {
@@ -36,17 +36,15 @@ export function listFoldersDownTo(clone: string, cwd: string): readonly string[]
   return [clone, ...names.map((_, index) => join(clone, ...names.slice(0, index + 1)))];
 }
 
-/** Returns null for a link that leads out of the clone, because the model would get a file of this PC. */
+/** Returns null for a link that leads out of the clone, because the model would get a file of this PC. @throws LimitError */
 export async function readGuidanceFile(clone: string, path: string): Promise<Guidance | null> {
   const realPath = resolveInside(clone, path);
-  const bytes =
-    realPath === null ? null : await readRegularBytes(realPath, maxInputBytesPerTextByte * maxGuidanceBytes, clone);
-  try {
-    const text = bytes && decodeText(bytes, { maxBytes: maxGuidanceBytes, replacesInvalidBytes: true }).trim();
-    return text ? { path: relative(clone, path), text } : null;
-  } catch {
-    return null;
-  }
+  const name = relative(clone, path);
+  if (realPath === null) return null;
+  enforceLimit('instructionFile', lstatOrNull(realPath)?.size ?? 0, name);
+  const bytes = await readRegularBytes(realPath, EvidenceLimits.instructionFile.max, clone);
+  const text = bytes && decodeAnyText(bytes).trim();
+  return text && !text.includes('\0') ? { path: name, text } : null;
 }
 
 const markdown = new MarkdownIt({ html: true });

@@ -8,7 +8,6 @@ import { normalizeModelName, normalizeToolRule, unknownModelWarning } from './kn
 import type { Specialist } from './specialist.ts';
 
 const maxDescriptionLength = 10_000;
-const maxTools = 200;
 
 /** A list of tools. Also accepts a map such as `{read: true}`, the format of other agent CLIs. */
 const toolsSchema = z.union([z.string(), z.array(z.string()), z.record(z.string(), z.boolean())]).nullish();
@@ -162,7 +161,7 @@ function parseTools({ values }: FrontMatter, field: 'tools' | 'disallowedTools',
     );
   }
   // Keep unknown tools: a newer Claude Code may have them.
-  return [...new Set(rules.filter(isSafeToolRule).map((rule) => normalizeToolRule(rule) ?? rule))].slice(0, maxTools);
+  return [...new Set(rules.filter(isSafeToolRule).map((rule) => normalizeToolRule(rule) ?? rule))];
 }
 
 /**

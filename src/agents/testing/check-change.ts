@@ -1,3 +1,4 @@
+import { LimitError, orLimitError } from '../../base/evidence-limits.ts';
 import { findLargeNewFolders } from '../../git/commit/checks/large-folders.ts';
 import { findFilesWithMirror } from '../../git/commit/checks/registry-mirrors.ts';
 import type { Snapshot } from '../../git/commit/work.ts';
@@ -6,6 +7,7 @@ import { inReviewOrder } from '../../git/workspace/review-order.ts';
 import { createVerdict, skipsOldTests, type Verdict } from '../../project/judge/verdict.ts';
 import { addOtherRepositories } from '../../project/read/needed-repositories.ts';
 import { findNotableChanges, withoutOtherManifestEdits } from '../../project/read/notable-changes.ts';
+import { toLimitCause } from '../../project/results.ts';
 import type { Deadline } from '../../project/run/shell/shell.ts';
 import { findForeignLines } from './agent-setup/foreign-lines.ts';
 import type { CheckHistory } from './check-history.ts';
@@ -54,7 +56,10 @@ export async function checkChange(
   const largeFolders = findLargeNewFolders(start.paths, change.changedPaths, (path) => change.tree.has(path));
   const hookJobs = history.hasHookFailed ? [createHookJob(base)] : [];
   const failedSuiteIds = new Set(history.failedSuiteIds);
-  const own = await checkout.withFreePorts(() => verifier.verify(change, hookJobs, failedSuiteIds, deadline), deadline);
+  const found = await orLimitError(
+    checkout.withFreePorts(() => verifier.verify(change, hookJobs, failedSuiteIds, deadline), deadline),
+  );
+  const own = found instanceof LimitError ? createVerdict('not-run', { problem: toLimitCause(found) }) : found;
   const annotated: Verdict = {
     ...own,
     ...describeSettings(own, context),

@@ -1,7 +1,8 @@
 /** The repository's pre-commit hook. A hook that fails on the agent's files becomes one of the checks. */
+
 import { join } from 'node:path';
 import { exists } from '../../base/files/inspect.ts';
-import { readRegularFile } from '../../base/files/regular-file.ts';
+import { readWholeFile } from '../../base/files/regular-file.ts';
 import { createCommand } from '../../ecosystems/ecosystem.ts';
 import { commandNotFoundCode } from '../../project/judge/step.ts';
 import type { Job } from '../../project/pipeline.ts';
@@ -16,7 +17,7 @@ const toHookCommand = (line: string) => createCommand({ folder: '' }, 'git hook 
 
 export async function hasCommitHook(clone: string): Promise<boolean> {
   const gitDir = join(clone, '.git');
-  const config = (await readRegularFile(join(gitDir, 'config'), 1024 * 1024, clone)) ?? '';
+  const config = (await readWholeFile(clone, '.git/config')) ?? '';
   return /hooksPath/i.test(config) || exists(join(gitDir, 'hooks', 'pre-commit'));
 }
 

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { relative } from 'node:path';
-import { type FileReader, readCloneFile, Tree } from '../../ecosystems/tree.ts';
+import { readWholeFile } from '../../base/files/regular-file.ts';
+import { type FileReader, Tree } from '../../ecosystems/tree.ts';
 import { gitOutput, readCommitFile } from '../../git/git-queries.ts';
 import type { ChangeTarget } from '../../git/workspace/merging/target-branch.ts';
 import type { WorkingCopyTarget } from '../../git/workspace/working-copies.ts';
@@ -34,7 +35,7 @@ export class CommitReader {
     const { workspace, signal } = this.#context;
     const read: FileReader = async ({ path, modeAndId }) => {
       // The agent's clone has most files, and reading it starts no process.
-      const text = await readCloneFile(workspace.clone, path).catch(() => null);
+      const text = await readWholeFile(workspace.clone, path).catch(() => null);
       if (text !== null && modeAndId.endsWith(blobIdOf(text))) return text;
       return readCommitFile(commit, path, { gitDir: source?.gitDir ?? workspace.mirror.dir, signal });
     };

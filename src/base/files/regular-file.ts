@@ -1,7 +1,10 @@
 import { closeSync, fstatSync, readFile, readFileSync, type Stats } from 'node:fs';
 import { utimes, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { openRegularFile } from './inside.ts';
+import { EvidenceLimits, enforceLimit, type LimitName } from '../evidence-limits.ts';
+import { openRegularFile, resolveInside } from './inside.ts';
+import { lstatOrNull } from './inspect.ts';
 
 /**
  * Reads a file that an untrusted process may have created. Returns null unless it is a regular file of at most
@@ -14,6 +17,19 @@ export const readRegularFile = async (path: string, maxBytes: number, root?: str
 
 export const readRegularBytes = async (path: string, maxBytes: number, root?: string): Promise<Buffer | null> =>
   (await read(path, maxBytes, root))?.bytes ?? null;
+
+/**
+ * Reads a file of evidence in an untrusted folder. Returns null only if there is no regular file at that path.
+ * @throws LimitError if the file is too large, or Error if it cannot be read.
+ */
+export async function readWholeFile(root: string, path: string, limit: LimitName = 'file'): Promise<string | null> {
+  const file = join(root, path);
+  const text = await readRegularFile(file, EvidenceLimits[limit].max, root);
+  const stats = text === null && resolveInside(root, file) !== null ? lstatOrNull(file) : null;
+  if (!stats?.isFile()) return text;
+  enforceLimit(limit, stats.size, path);
+  throw new Error(`${path} cannot be read`);
+}
 
 /** Copies an untrusted file and preserves its timestamps. Returns false where `readRegularFile` returns null. */
 export async function copyRegularFile(from: string, to: string, maxBytes: number, root?: string): Promise<boolean> {

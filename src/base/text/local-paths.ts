@@ -18,8 +18,11 @@ export function createPathShortener(folders: readonly string[], home = homedir()
   // `/root` alone may as well be the route of a server.
   const isUnmistakable = homeFolder.lastIndexOf('/') > 0;
   return (text) => {
-    const relative = inFolders ? text.replaceAll(inFolders, (_, slash) => (slash ? '' : '.')) : text;
-    if (inHome === null) return relative;
+    const relative =
+      inFolders && folders.some((folder) => text.includes(folder))
+        ? text.replaceAll(inFolders, (_, slash) => (slash ? '' : '.'))
+        : text;
+    if (inHome === null || !relative.includes(homeFolder)) return relative;
     return relative.replaceAll(inHome, (path, slash) => (slash ? '~/' : isUnmistakable ? '~' : path));
   };
 }

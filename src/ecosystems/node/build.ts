@@ -27,9 +27,6 @@ export async function needsBuild(pkg: NodePackage, members: readonly NodePackage
 
 const escapePattern = (text: string): string => text.replaceAll(/\W/g, '\\$&');
 
-/** Few packages have a `bin` that is not committed, so this search may read more test files than the others. */
-const maxFilesToSearchForProgram = 500;
-
 /** Whether a test, or the test script, names a `bin` of the package that is not committed, and so is build output. */
 async function testsNameBuiltProgram(tests: ScriptRun): Promise<boolean> {
   const { tree, manifest } = tests.pkg;
@@ -41,7 +38,7 @@ async function testsNameBuiltProgram(tests: ScriptRun): Promise<boolean> {
   const names = programs.flatMap((path) => [posix.basename(path), path.replace(/\.\w+$/, '')]);
   const pattern = new RegExp(`(?<![\\w-])(?:${names.map(escapePattern).join('|')})(?![\\w-])`);
   if (listPrograms({ ...tests, pre: null, post: null }).some(({ text }) => pattern.test(text))) return true;
-  return tree.anyContentMatches(tree.pathsMatching(testFilePattern), pattern, maxFilesToSearchForProgram);
+  return tree.anyContentMatches(tree.pathsMatching(testFilePattern), pattern);
 }
 
 /** These name an output folder to delete it, or to leave it out. */
@@ -61,14 +58,12 @@ export const lacksBuildOutput = (pkg: NodePackage): boolean =>
   findGeneratedFolders(pkg).some((folder) => !existsSync(join(pkg.tree.clone, pkg.tree.folder, folder)));
 
 /** Creates a predicate for workspace members that must be built because another member depends on them. */
-const createMustBuildPredicate =
-  (members: readonly NodePackage[]) =>
-  (member: NodePackage): boolean =>
-    hasGeneratedEntryPoint(member) &&
-    members.some(
-      ({ manifest }) =>
-        member.manifest.name in manifest.dependencies || member.manifest.name in manifest.devDependencies,
-    );
+function createMustBuildPredicate(members: readonly NodePackage[]) {
+  const names = new Set(
+    members.flatMap(({ manifest }) => Object.keys({ ...manifest.dependencies, ...manifest.devDependencies })),
+  );
+  return (member: NodePackage): boolean => names.has(member.manifest.name) && hasGeneratedEntryPoint(member);
+}
 
 /**
  * Whether the tests use build output: a command of the test script names an output folder, or a test file imports an output folder

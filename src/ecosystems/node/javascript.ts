@@ -1,4 +1,6 @@
+import { type Tree } from '../tree.ts';
 import { posix } from 'node:path';
+import { memoize } from '../../base/memoize.ts';
 import { createCommand, type Ecosystem, type InstallCommand, type TestSuite } from '../ecosystem.ts';
 import { jsonManifest } from '../file-parts.ts';
 import { lacksBuildOutput, needsBuild, testFilePattern } from './build.ts';
@@ -26,6 +28,8 @@ const lockFiles = {
 } as const;
 type PackageManager = keyof typeof lockFiles;
 const packageManagers: readonly PackageManager[] = ['npm', 'pnpm', 'yarn', 'bun'];
+
+const memberFoldersOf = memoize(async (tree: Tree) => new Set(await findMemberFolders(await readPackage(tree))));
 
 export const javascript: Ecosystem = {
   name: 'JavaScript',
@@ -120,8 +124,7 @@ export const javascript: Ecosystem = {
     // A manifest may only set the `type` of its folder's files.
     const isPackage =
       manifest.name !== '' || Object.keys({ ...manifest.scripts, ...dependenciesOf(manifest) }).length > 0;
-    const memberFolders = await findMemberFolders(await readPackage(outer));
-    return isPackage && !memberFolders.includes(posix.relative(outer.folder, inner.folder));
+    return isPackage && !(await memberFoldersOf(outer)).has(posix.relative(outer.folder, inner.folder));
   },
   isImplicitRootProject: hasTestsWithoutManifest,
   findLints: async (project) => findLints(await readPackage(project)),

@@ -2,7 +2,7 @@ import { posix } from 'node:path';
 import { z } from 'zod';
 import { memoize } from '../../base/memoize.ts';
 import { parseJsonAs } from '../../base/parse-json.ts';
-import { folderOf, isInFolder, type Tree } from '../tree.ts';
+import { folderOf, foldersAround, type Tree } from '../tree.ts';
 
 const dependencyMapSchema = z.record(z.string(), z.unknown()).catch({});
 const globsSchema = z.array(z.string());
@@ -43,10 +43,12 @@ export const readPackage = async (tree: Tree): Promise<NodePackage> => ({
 async function readPnpmGlobs(tree: Tree): Promise<readonly string[]> {
   if (!tree.has('pnpm-workspace.yaml')) return [];
   const { parse } = await import('yaml');
-  return tree
-    .read('pnpm-workspace.yaml')
-    .then((text) => packagesFieldSchema.parse(parse(text, { logLevel: 'silent' })))
-    .catch(() => []);
+  const text = await tree.read('pnpm-workspace.yaml');
+  try {
+    return packagesFieldSchema.parse(parse(text, { logLevel: 'silent' }));
+  } catch {
+    return [];
+  }
 }
 
 export async function findMemberFolders({ tree, manifest }: NodePackage): Promise<readonly string[]> {
@@ -108,8 +110,29 @@ const referencesOf = memoize(({ tree, manifest }: NodePackage): ReadonlySet<stri
   );
 });
 
-const dependsOn = (member: NodePackage, { manifest, tree }: NodePackage): boolean =>
-  referencesOf(member).has(manifest.name) || referencesOf(member).has(`${tree.folder}/`);
+/** Who needs whom in a workspace, in the order of the members. Comparing each pair would take quadratic time. */
+const graphOf = memoize((members: readonly NodePackage[]) => {
+  const entries = members.flatMap((member, index) =>
+    [member.manifest.name, `${member.tree.folder}/`].map((key) => ({ key, member, index })),
+  );
+  const byReference = Map.groupBy(entries, ({ key }) => key);
+  const neededBy = memoize((pkg: NodePackage): readonly NodePackage[] =>
+    [...referencesOf(pkg)]
+      .flatMap((key) => byReference.get(key) ?? [])
+      .toSorted((a, b) => a.index - b.index)
+      .map(({ member }) => member),
+  );
+  const edges = Map.groupBy(
+    members.flatMap((user) => neededBy(user).map((used) => ({ user, used }))),
+    ({ used }) => used,
+  );
+  const usersOf = (member: NodePackage) => edges.get(member)?.map(({ user }) => user) ?? [];
+  const ownersOf = (path: string) =>
+    foldersAround(path)
+      .flatMap((folder) => byReference.get(`${folder}/`) ?? [])
+      .map(({ member }) => member);
+  return { neededBy, usersOf, ownersOf };
+});
 
 /**
  * Returns the workspace members that contain changed files, and their transitive dependents. Returns all members if a
@@ -119,13 +142,12 @@ export function findAffectedMembers(
   members: readonly NodePackage[],
   changedPaths: readonly string[],
 ): readonly NodePackage[] {
-  const ownerLists = changedPaths.map((path) => members.filter(({ tree }) => isInFolder(path, tree.folder)));
+  const { ownersOf, usersOf } = graphOf(members);
+  const ownerLists = changedPaths.map(ownersOf);
   if (ownerLists.some((pathOwners) => pathOwners.length === 0)) return members;
   const affected = new Set(ownerLists.flat());
   // A Set iterator also visits elements added during the loop, so this finds transitive dependents.
-  for (const changed of affected) {
-    for (const member of members) if (dependsOn(member, changed)) affected.add(member);
-  }
+  for (const changed of affected) for (const user of usersOf(changed)) affected.add(user);
   return members.filter((member) => affected.has(member));
 }
 
@@ -133,11 +155,12 @@ export function findAffectedMembers(
 export function withDependencies(
   packages: readonly NodePackage[],
   members: readonly NodePackage[],
-  isEdge = dependsOn,
+  isEdge = (_user: NodePackage, _used: NodePackage) => true,
 ): ReadonlySet<NodePackage> {
   const found = new Set(packages);
   // A Set iterator also visits elements added during the loop.
-  for (const pkg of found) for (const member of members) if (isEdge(pkg, member)) found.add(member);
+  for (const pkg of found)
+    for (const member of graphOf(members).neededBy(pkg)) if (isEdge(pkg, member)) found.add(member);
   return found;
 }
 
@@ -152,11 +175,17 @@ export function inDependencyOrder(members: readonly NodePackage[]): readonly Nod
   const seen = new Set<NodePackage>();
   const listNeeded = memoize((member: NodePackage) => withDependencies([member], members, runsWith));
   const comesAfter = (member: NodePackage, other: NodePackage): boolean =>
-    dependsOn(member, other) && (runsWith(member, other) || !listNeeded(other).has(member));
+    runsWith(member, other) || !listNeeded(other).has(member);
   const visit = (member: NodePackage): readonly NodePackage[] => {
     if (seen.has(member)) return [];
     seen.add(member);
-    return [...members.filter((other) => comesAfter(member, other)).flatMap(visit), member];
+    return [
+      ...graphOf(members)
+        .neededBy(member)
+        .filter((other) => comesAfter(member, other))
+        .flatMap(visit),
+      member,
+    ];
   };
   return members.flatMap(visit);
 }

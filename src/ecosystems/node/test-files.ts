@@ -2,7 +2,7 @@
 import { shellQuote } from '../../base/console-text.ts';
 import { createCommand, type TestSuite } from '../ecosystem.ts';
 import { findMakeTestCommand, makefileNames } from '../makefile.ts';
-import { folderOf, isInFolder, type Tree } from '../tree.ts';
+import { folderOf, foldersAround, type Tree } from '../tree.ts';
 import { dependenciesOf, type NodePackage } from './package.ts';
 
 const runners = [
@@ -18,8 +18,8 @@ const foreignPattern = /(?:^|\/)(?:node_modules|vendor|(?:__)?fixtures?(?:__)?|t
 const typeTestPattern = /\.(?:test|spec)-d\.[cm]?[jt]sx?$/;
 const importPattern = /\b(?:from|import|require)[ (]*['"](bun:test|node:test|vitest)['"]/;
 
-/** Bounds the files that are read, and the length of the command line. */
-const maxFiles = 500;
+/** A command line has a limit. With more files than this, the runner searches for them itself. */
+const maxListedFiles = 500;
 
 const launchers: Readonly<Record<string, string>> = { npm: 'npx', pnpm: 'pnpm exec', yarn: 'yarn run', bun: 'bunx' };
 
@@ -40,14 +40,14 @@ export async function findImpliedSuites(
   manager: string,
 ): Promise<readonly TestSuite[]> {
   const { tree, manifest } = pkg;
-  const innerFolders = tree.pathsMatching(/\/package\.json$/).map(folderOf);
+  const innerFolders = new Set(tree.pathsMatching(/\/package\.json$/).map(folderOf));
   const candidates = tree
     .pathsMatching(candidatePattern)
     .filter((path) => !foreignPattern.test(path) && !typeTestPattern.test(path));
-  const ownFiles = candidates.filter((path) => !innerFolders.some((folder) => isInFolder(path, folder)));
+  const ownFiles = candidates.filter((path) => !foldersAround(path).some((folder) => innerFolders.has(folder)));
   if (ownFiles.length === 0 || (await mayMakeRunThem(tree)) || (await mayMakeRunThem(tree.root))) return [];
   const modules = new Map<string, string | undefined>();
-  for (const path of ownFiles.slice(0, maxFiles)) modules.set(path, importPattern.exec(await tree.read(path))?.[1]);
+  for (const path of ownFiles) modules.set(path, importPattern.exec(await tree.read(path))?.[1]);
   const filesOf = ({ module }: Runner) => ownFiles.filter((path) => modules.get(path) === module);
   const used = runners.filter((runner) => filesOf(runner).length > 0);
   const dependencies = { ...dependenciesOf(root.manifest), ...dependenciesOf(manifest) };
@@ -66,7 +66,7 @@ export async function findImpliedSuites(
     }[runner.module];
     // Node's own search misses `a.spec.js`. The other runners would also find the files of another runner or package.
     const needsFiles = runner.module === 'node:test' || used.length > 1 || ownFiles.length < candidates.length;
-    const files = needsFiles && ownFiles.length <= maxFiles ? filesOf(runner) : [];
+    const files = needsFiles && ownFiles.length <= maxListedFiles ? filesOf(runner) : [];
     const line = [name, ...files.map((path) => shellQuote(`./${path}`))].join(' ');
     return [{ ...createCommand(tree, name, line), isImplied: true }];
   });

@@ -3,19 +3,16 @@
  * managers' own commands for that will not do: npm and Yarn go by the names of the folders, Bun ignores `devDependencies`,
  * and all of them stop the tests for an application that no test needs.
  */
+
 import { posix } from 'node:path';
 import { shellQuote } from '../../base/console-text.ts';
 import { escapeRegExp } from '../../base/lines.ts';
+import { memoize } from '../../base/memoize.ts';
 import { createCommand, type ProjectCommand, type TestSuite } from '../ecosystem.ts';
+import { foldersAround } from '../tree.ts';
 import { needsBuild, testFilePattern } from './build.ts';
 import { inPackage, toQuotedPath, type Workspace } from './install.ts';
-import {
-  findAffectedMembers,
-  findTestScript,
-  inDependencyOrder,
-  type NodePackage,
-  withDependencies,
-} from './package.ts';
+import { findTestScript, inDependencyOrder, type NodePackage, withDependencies } from './package.ts';
 
 type BuiltWorkspace = Pick<Workspace, 'root' | 'members' | 'manager'>;
 
@@ -28,15 +25,22 @@ export async function findUntestedMembers(
 ): Promise<readonly NodePackage[]> {
   const hasTests = (member: NodePackage): boolean =>
     findTestScript(member) !== undefined || member.tree.pathsMatching(testFilePattern).length > 0;
-  const candidates = members.filter(({ tree }) => !findAffectedMembers(members, [`${tree.folder}/`]).some(hasTests));
-  const rootTestFiles = candidates.length === 0 ? [] : root.tree.pathsMatching(testFilePattern).slice(0, 100);
-  const rootTests = (await Promise.all(rootTestFiles.map((path) => root.tree.read(path)))).join('\n');
-  return candidates.filter(
-    ({ tree, manifest }) =>
-      !rootTests.includes(`/${posix.basename(tree.folder)}`) &&
-      !new RegExp(`['"]${escapeRegExp(manifest.name)}['"/]`).test(rootTests),
-  );
+  // A change of a member also affects the members around it.
+  const tested = withDependencies(members.filter(hasTests), members);
+  const testedFolders = new Set([...tested].map(({ tree }) => tree.folder));
+  let untested = members.filter(({ tree }) => !foldersAround(`${tree.folder}/`).some((one) => testedFolders.has(one)));
+  for (const path of root.tree.pathsMatching(testFilePattern)) {
+    if (untested.length === 0) break;
+    const text = await root.tree.read(path);
+    untested = untested.filter((member) => !namePatternOf(member).test(text));
+  }
+  return untested;
 }
+
+const namePatternOf = memoize(
+  ({ tree, manifest }: NodePackage) =>
+    new RegExp(`/${escapeRegExp(posix.basename(tree.folder))}|['"]${escapeRegExp(manifest.name)}['"/]`),
+);
 
 /** Returns the members with a `build` script: those that a test may need, and the others. */
 async function splitMembers({ root, members }: BuiltWorkspace) {
@@ -64,9 +68,8 @@ const toBuildLine = ({ root, manager }: BuiltWorkspace, member: NodePackage): st
 function toCombinedBuildLine(workspace: BuiltWorkspace, built: readonly NodePackage[]): string {
   const { root, members, manager } = workspace;
   // For npm, a folder also selects the members directly inside it.
-  const containsMember = ({ tree }: NodePackage): boolean =>
-    members.some((other) => posix.dirname(other.tree.folder) === tree.folder);
-  return manager === 'npm' && !built.some(containsMember)
+  const parents = new Set(members.map(({ tree }) => posix.dirname(tree.folder)));
+  return manager === 'npm' && !built.some(({ tree }) => parents.has(tree.folder))
     ? `npm run build ${built.map((member) => `-w ${toQuotedPath(root, member)}`).join(' ')}`
     : built.map((member) => toBuildLine(workspace, member)).join(' && ');
 }

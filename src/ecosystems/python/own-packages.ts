@@ -1,11 +1,13 @@
 /** The repository's own packages in a virtual environment. */
+
 import { basename, dirname, posix } from 'node:path';
 import { z } from 'zod';
 import { shellQuote } from '../../base/console-text.ts';
+import { readWholeFile } from '../../base/files/regular-file.ts';
 import { parseJsonAs } from '../../base/parse-json.ts';
 import { globInProject } from '../compiled-packages.ts';
 import { createCommand, type ProjectCommand } from '../ecosystem.ts';
-import { readCloneFile, type Tree } from '../tree.ts';
+import type { Tree } from '../tree.ts';
 import { readIndexOptions, readPyproject } from './manifests.ts';
 
 /** Installers write this `direct_url.json` for a package that they have built from a local folder: see PEP 610. */
@@ -26,7 +28,7 @@ interface LocalPackage {
 async function findLocalPackages(project: Tree): Promise<readonly LocalPackage[]> {
   const packages: LocalPackage[] = [];
   for (const path of globInProject(project, ['.venv/lib/*/site-packages/{*.dist-info/direct_url.json,*.egg-link}'])) {
-    const text = (await readCloneFile(project.clone, posix.join(project.folder, path))) ?? '';
+    const text = (await readWholeFile(project.clone, posix.join(project.folder, path))) ?? '';
     const origin = parseJsonAs(localOriginSchema, text);
     if (origin) {
       const name = basename(dirname(path)).replace(/-.*/, '');
@@ -46,7 +48,7 @@ export async function readOwnDependencies(project: Tree): Promise<string> {
   if (project.has('poetry.lock') || (await readPyproject(project)).tool.poetry !== undefined) return '';
   const packages = await findLocalPackages(project);
   const texts = await Promise.all(
-    packages.map(({ metadataPath }) => metadataPath && readCloneFile(project.clone, metadataPath)),
+    packages.map(({ metadataPath }) => metadataPath && readWholeFile(project.clone, metadataPath)),
   );
   return (texts.join('\n').match(/^Requires-Dist: .*/gm) ?? []).sort().join('\n');
 }

@@ -58,9 +58,6 @@ interface Comparison {
   readonly options: GitOptions;
 }
 
-const maxTips = 50;
-/** Each costs three git processes. The remaining files of a change count as missing if they differ at all. */
-const maxComparedFiles = 50;
 const maxPatchFiles = 500;
 const maxPatchBytes = 1024 ** 2;
 
@@ -95,7 +92,7 @@ async function keepAgentTips(allTips: readonly CommitTip[], { request, work }: C
   const input = tips.map(({ commit }) => `${commit}\n`).join('');
   const { stdout } = await git(['cat-file', '--batch-check'], { ...publishGitOptions(request), input });
   const outputLines = stdout.split('\n');
-  return tips.filter((_, i) => outputLines[i]?.endsWith(' missing')).slice(0, maxTips);
+  return tips.filter((_, i) => outputLines[i]?.endsWith(' missing'));
 }
 
 async function compareTip({ description, commit, isStash }: CommitTip, comparison: Comparison) {
@@ -174,10 +171,8 @@ async function findMissingPaths([from, to]: Change, { request, work, options }: 
   if (candidates.length === 0) return [];
   const changedInClone = new Set(await changedPaths(from, work.tree, options));
   const paths: string[] = [];
-  let comparedCount = 0;
   for (const { path } of candidates) {
-    if (changedInClone.has(path) && comparedCount < maxComparedFiles) {
-      comparedCount += 1;
+    if (changedInClone.has(path)) {
       const read = async (tree: string) => countLines((await readCommitFile(tree, path, options)) ?? '');
       if (containsChange(await read(from), await read(to), await read(work.tree))) continue;
     }

@@ -68,9 +68,6 @@ const artifactsSchema = z.object({
     .nullable(),
 });
 
-/** Maximum size of `artifacts.json`. Enough for a million files. */
-const maxArtifactsBytes = 256 * 1024 ** 2;
-
 /** Saves the list of artifacts for a later attempt that continues from this folder. */
 export async function writeArtifacts(root: string, { files, pack }: Artifacts): Promise<void> {
   const record: z.infer<typeof artifactsSchema> = { files: [...files], pack: pack && basename(pack) };
@@ -78,7 +75,7 @@ export async function writeArtifacts(root: string, { files, pack }: Artifacts): 
 }
 
 export async function readArtifacts(root: string): Promise<Artifacts> {
-  const text = await readRegularFile(join(root, 'artifacts.json'), maxArtifactsBytes);
+  const text = await readRegularFile(join(root, 'artifacts.json'), Infinity);
   const parsed = parseJsonAs(artifactsSchema, text ?? '');
   return parsed === null ? noArtifacts : { files: parsed.files, pack: parsed.pack && join(root, parsed.pack) };
 }

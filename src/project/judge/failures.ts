@@ -29,12 +29,16 @@ export const failureLinesOf = ({ summary }: CommandFailure): readonly string[] =
   ...new Set([...summary.failureLines.values()].flat()),
 ];
 
+/** Returns failure lines as the test runner has printed them, without a monorepo tool's prefix. */
+export const bareLinesOf = (failure: CommandFailure, lines = failureLinesOf(failure)): readonly string[] =>
+  lines.map((line) => failure.summary.bareLines?.get(line) ?? line);
+
 /**
  * Whether a test has run and failed, even if the output has no count. Go's `FAIL pkg [setup failed]` means that no test
  * of the package has run.
  */
 export function namesFailedTest(failure: CommandFailure): boolean {
-  const lines = failureLinesOf(failure);
+  const lines = bareLinesOf(failure);
   const isPlainFailure = (line: string): boolean => /^FAIL(?:ED)?:? \S/.test(line) && !/\[\w+ failed\]$/.test(line);
   return failure.stage === 'test' && (findTestName(lines) !== undefined || lines.some(isPlainFailure));
 }
@@ -84,12 +88,13 @@ export function withFirstError(
 
 /** Leaves out the failures that are not `added`, each with the indented lines below it. They would bury the new ones. */
 export function withoutOldFailures(failure: CommandFailure, output: string, added: readonly string[]): string {
-  const oldLines = new Set(failureLinesOf(failure).filter((line) => !added.includes(line)));
+  const addedLines = new Set(added);
+  const oldLines = new Set(failureLinesOf(failure).filter((line) => !addedLines.has(line)));
   let oldIndent = Infinity;
   const kept = output.split('\n').filter((line) => {
     const [text, indent] = [collapseSpaces(line), line.search(/\S/)];
     if (oldLines.has(text)) oldIndent = Math.min(indent, oldIndent);
-    else if (added.includes(text) || (text !== '' && indent <= oldIndent)) oldIndent = Infinity;
+    else if (addedLines.has(text) || (text !== '' && indent <= oldIndent)) oldIndent = Infinity;
     return oldIndent === Infinity;
   });
   return kept.join('\n').trim();
@@ -103,7 +108,8 @@ export function compareSummaries(now: CommandFailure['summary'], before: Command
   if (now.failureLines.size === 0) return { type: 'unclear' };
   const added = [...now.failureLines].flatMap(([key, lines]) => {
     const oldLines = before.failureLines.get(key) ?? [];
-    return lines.length > oldLines.length ? lines.filter((line) => !oldLines.includes(line)) : [];
+    const known = new Set(oldLines);
+    return lines.length > oldLines.length ? lines.filter((line) => !known.has(line)) : [];
   });
   return added.length === 0 ? { type: 'same' } : { type: 'worse', added };
 }

@@ -149,6 +149,10 @@ function decide(suites: readonly SuiteJudgement[], input: JudgeInput): Verdict {
     const total = holds.reduce((sum, one) => sum + (one.removedTests ?? 0), 0);
     return createVerdict(hold.type, { ...hold, removedTests: isAcceptable ? total : undefined });
   }
+  const limit = listSteps(change)
+    .map((step) => judgeStep(step, input).cause)
+    .find((one) => one?.code === 'over-limit');
+  if (limit !== undefined) return createVerdict('not-run', { problem: limit });
   const setupHost = findBlockedSetup(input);
   if (setupHost !== null) return createVerdict('not-run', { problem: setupHost });
   const passedIds = suites.filter((one) => one.hasPassed).map(({ suite }) => suite.id);

@@ -1,8 +1,9 @@
 /** Collects what a person needs to know about tests that fail without the change too. None of it decides anything. */
+
 import { clip } from '../../base/lines.ts';
 import { findStep, listSteps, type Results, type StepResult, skippedScriptsWarning } from '../results.ts';
 import { findNewlyBlockedHost } from './blocked-hosts.ts';
-import { failureLinesOf, listErrors, listTestNames } from './failures.ts';
+import { bareLinesOf, listErrors, listTestNames } from './failures.ts';
 import { type SuiteInput, type SuiteJudgement, stepsOf, sumCounts } from './suite.ts';
 import type { FailureReport, Verdict } from './verdict.ts';
 
@@ -11,7 +12,7 @@ const maxNames = 200;
 
 const listFailedTests = (step: StepResult | undefined): readonly string[] =>
   step?.type === 'failed'
-    ? [...(step.failure.summary.unloadedFiles ?? []), ...listTestNames(failureLinesOf(step.failure))]
+    ? [...(step.failure.summary.unloadedFiles ?? []), ...listTestNames(bareLinesOf(step.failure))]
     : [];
 
 /** Two commands may run the same tests, as `pytest` and a `make test` that calls it. One sign of that can be chance. */

@@ -5,7 +5,7 @@
 import { needsApproval } from '../../protocol/checks.ts';
 import { formatWithFolder, type TestRun } from '../pipeline.ts';
 import { hasPassed, type Results, runsTests, type StepResult } from '../results.ts';
-import { failureLinesOf } from './failures.ts';
+import { bareLinesOf } from './failures.ts';
 import { isFailedDownload, judgeStep } from './step.ts';
 import { chooseStrategy, hasLostCount, type SuiteInput, skipsMore, stepsOf } from './suite.ts';
 import { toProblemSubject, type Verdict } from './verdict.ts';
@@ -39,7 +39,7 @@ export function judgeOldTests(strategy: readonly TestRun[], old: Results, input:
       const isOld = [result, judgeStep(step, { ...input, change: old }).result].includes('fails-on-base');
       return isOld && step.tests?.passed ? noFailure : noResult;
     }
-    return { result: 'fail', failureLines: failure?.newFailures ?? failureLinesOf(step.failure) };
+    return { result: 'fail', failureLines: bareLinesOf(step.failure, failure?.newFailures) };
   });
   if (outcomes.some(({ result }) => result === 'fail'))
     return { result: 'fail', failureLines: outcomes.flatMap(({ failureLines }) => failureLines) };

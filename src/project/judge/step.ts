@@ -21,6 +21,7 @@ import {
 import { findNeededHost, findNewlyBlockedHost, isIncidentalDownload } from './blocked-hosts.ts';
 import { findBrowserCause } from './browsers.ts';
 import {
+  bareLinesOf,
   compareFailures,
   failureLinesOf,
   listErrors,
@@ -96,8 +97,10 @@ export const isBlamed = (step: StepResult, comparison: Comparison): boolean =>
 const stageOrder: readonly CommandStage[] = ['install', 'build', 'prepare', 'check', 'test'];
 
 /** Counts the failed tests, and names the first that `lines` report. */
-const failedTestsOf = ({ tests }: FailedStep, lines: readonly string[]): FailureReport['failedTests'] =>
-  tests?.failed === undefined ? undefined : { count: tests.failed, name: listTestNames(lines)[0] };
+const failedTestsOf = ({ tests, failure }: FailedStep, lines: readonly string[]): FailureReport['failedTests'] =>
+  tests?.failed === undefined
+    ? undefined
+    : { count: tests.failed, name: listTestNames(bareLinesOf(failure, lines))[0] };
 
 const reportOf = (step: FailedStep): FailureReport => ({
   ...toFailureReport(step.failure, step.folder),

@@ -19,7 +19,7 @@ import {
   type StepResult,
   type TestCount,
 } from '../results.ts';
-import { failureLinesOf, findTestName, namesFailedTest } from './failures.ts';
+import { bareLinesOf, findTestName, namesFailedTest } from './failures.ts';
 import { findFailedService, findMissingProgram, isBlamed, type Judgement, judgeStep } from './step.ts';
 import { type CheckReport, toProblemSubject, type Verdict } from './verdict.ts';
 
@@ -118,7 +118,7 @@ function endsBeforeTests(strategy: readonly TestRun[], input: SuiteInput): boole
   const oldFiles = new Set(filesBefore);
   // A script that fails is reported under its path too.
   const oldFailures = stepsOf(strategy, input.start).flatMap((step) =>
-    step.type === 'failed' ? failureLinesOf(step.failure) : [],
+    step.type === 'failed' ? bareLinesOf(step.failure) : [],
   );
   const hadTests = (path: string): boolean =>
     !oldFiles.has(path) &&
@@ -173,7 +173,7 @@ export function isLeftToCi(run: TestRun, { start }: Pick<SuiteInput, 'start'>): 
   const hasRunNone = (step: StepResult): boolean =>
     !(step.tests?.passed || step.tests?.failed) &&
     step.type === 'failed' &&
-    findTestName(failureLinesOf(step.failure)) === undefined &&
+    findTestName(bareLinesOf(step.failure)) === undefined &&
     !namesFailedTest(step.failure);
   return run.obstacle !== null || (steps.length > 0 && steps.every(hasRunNone));
 }

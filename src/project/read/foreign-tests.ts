@@ -11,9 +11,6 @@ import { isInFolder, type Tree } from '../../ecosystems/tree.ts';
 import { commandIdOf, findOwnCommands, type OwnCommand } from './own-commands.ts';
 import type { Project } from './projects.ts';
 
-/** A suite with more files to search is taken to refer to every folder. */
-const maxSearchedFiles = 2_000;
-
 const isAboutTests = (path: string): boolean =>
   mayHoldTests(path) || snapshotPattern.test(path) || testSettingsPattern.test(path);
 
@@ -34,7 +31,7 @@ async function refersTo(suite: Tree, folder: string): Promise<boolean> {
     String.raw`\b(?:from|import) (?:\w+\.)*${name}\b`,
   ];
   const paths = suite.paths.filter((path) => isAboutTests(path) || !/\/|\.md$|[.-]lock\b/.test(path));
-  return paths.length > maxSearchedFiles || suite.anyContentMatches(paths, new RegExp(references.join('|')), Infinity);
+  return suite.anyContentMatches(paths, new RegExp(references.join('|')));
 }
 
 /** Returns the paths by the id of the suite that they cannot affect. */

@@ -20,7 +20,6 @@ export interface OthersRequest {
   readonly pipeline: Pipeline;
 }
 
-const maxManifests = 50;
 /** `file:../api`, `path = "../api"`, `=> ../api` or `-e ../api`. Scripts, which may say `cd ..`, do not match. */
 const pathPattern =
   /(?:\b(?:file|link|portal):|\bpath *[=:] *["']|=> *|^(?:-e +|use +|\s*))((?:\.\.\/)+[\w.-]+)(?=[\s"'/,]|$)/gm;
@@ -43,9 +42,9 @@ async function findNeededRepositories(
   output: string,
 ): Promise<readonly string[]> {
   if (repository.type !== 'github' || !URL.canParse(url)) return [];
-  const paths = tree.paths
-    .filter((path) => !isInSideFolder(path) && ecosystems.some(({ inputs }) => inputs.test(path)))
-    .slice(0, maxManifests);
+  const paths = tree.paths.filter(
+    (path) => !isInSideFolder(path) && ecosystems.some(({ inputs }) => inputs.test(path)),
+  );
   const manifests = await Promise.all(paths.map(async (path) => ({ path, text: await tree.read(path) })));
   const folders = manifests.flatMap(({ path, text }) =>
     [...text.matchAll(pathPattern)].flatMap(

@@ -26,9 +26,7 @@ export const commandIdOf = ({ folder, name }: Pick<ProjectCommand, 'folder' | 'n
 
 /** Two ecosystems may yield the same command, for example if both run their tests through the Makefile. */
 const withoutRepeats = (all: readonly OwnCommand[]): readonly OwnCommand[] =>
-  all.filter(
-    (one, index) => index === all.findIndex(({ command }) => commandIdOf(command) === commandIdOf(one.command)),
-  );
+  [...Map.groupBy(all, ({ command }) => commandIdOf(command)).values()].flatMap((group) => group.slice(0, 1));
 
 /** A path with a trailing slash means a whole folder, and `/` means the repository root. */
 export async function findOwnCommands(
@@ -50,10 +48,11 @@ export async function findOwnCommands(
       tests.push({ command, project, isRequired: changed.includes(project), doubt });
     }
   }
+  const testIds = new Set(tests.map(({ command }) => commandIdOf(command)));
   // A Makefile usually runs the same tests as another project.
   const untouched = projects
     .flatMap(({ ecosystem, suites }) => (ecosystem === make ? [] : suites))
-    .filter((suite) => !tests.some(({ command }) => commandIdOf(command) === commandIdOf(suite)));
+    .filter((suite) => !testIds.has(commandIdOf(suite)));
   return { tests: withoutRepeats(tests), lints: withoutRepeats(lints), untouched, sources };
 }
 
@@ -68,9 +67,12 @@ export function withRemovedCommands(
     changedPaths.some((path) => isInFolder(path, folder)) && tree.subtree(folder).paths.length > 0;
   const findRemoved = (kind: 'suites' | 'lints', keyOf: (command: TestSuite) => string): readonly OwnCommand[] =>
     projects.before.flatMap((project) => {
-      const remaining = projects.after.flatMap((one) => (one.ecosystem === project.ecosystem ? one[kind] : []));
+      const remains = (command: TestSuite): boolean =>
+        projects.after.some(
+          (one) => one.ecosystem === project.ecosystem && one[kind].map(keyOf).includes(keyOf(command)),
+        );
       return project[kind]
-        .filter((command) => !command.isMadeUp && isTouched(command) && !remaining.map(keyOf).includes(keyOf(command)))
+        .filter((command) => !command.isMadeUp && isTouched(command) && !remains(command))
         .map((command) => ({ command, project: null, isRequired: true }));
     });
   return {

@@ -5,7 +5,7 @@ import type { Ecosystem, InstallCommand, TestSuite } from '../../ecosystems/ecos
 import { isInForeignFolder, isInSideFolder } from '../../ecosystems/folders.ts';
 import { make } from '../../ecosystems/languages/make.ts';
 import { ecosystems } from '../../ecosystems/table.ts';
-import { folderOf, isInFolder, type Tree } from '../../ecosystems/tree.ts';
+import { folderOf, foldersAround, isInFolder, type Tree } from '../../ecosystems/tree.ts';
 import type { GitFileEntry } from '../../git/file-entries.ts';
 import { ecosystemOf } from './commands/commands.ts';
 import { expandCommand } from './commands/expand-command.ts';
@@ -25,16 +25,13 @@ export interface Project {
   readonly lints: readonly TestSuite[];
 }
 
-/** Bounds the work in a repository with thousands of packages. */
-const maxProjectFolders = 200;
-
 /** Finds the projects of a repository. A project directly in `taskFolder` counts wherever it is. */
 export async function findProjects(
   root: Tree,
   taskFolder = '',
   changedPaths: readonly string[] = [],
 ): Promise<readonly Project[]> {
-  const touchedFolders = new Set(changedPaths.filter(isInSideFolder).flatMap(ancestorsOf));
+  const touchedFolders = new Set(changedPaths.filter(isInSideFolder).flatMap(foldersAround));
   const counts = (path: string): boolean =>
     (!isInForeignFolder(path) && (!isInSideFolder(path) || touchedFolders.has(folderOf(path)))) ||
     folderOf(path) === taskFolder;
@@ -44,9 +41,6 @@ export async function findProjects(
   );
   return projectsPerEcosystem.flat();
 }
-
-const ancestorsOf = (path: string): readonly string[] =>
-  path.includes('/') ? [folderOf(path), ...ancestorsOf(folderOf(path))] : [];
 
 /** Whether a repository may have a project, judged by the names of its files. */
 export const hasProjectFiles = (files: readonly GitFileEntry[]): boolean =>
@@ -65,8 +59,9 @@ const isMarkerFile = (path: string): boolean => anyMarkerFilePattern.test(nameOf
 /** Finds the folders of scripts that have tests, but no manifest. Tests within a project may need its build. */
 function findImplicitFolders(pattern: RegExp, testFiles: readonly string[], markerFiles: readonly string[]) {
   const folders = new Set(testFiles.flatMap((path) => pattern.exec(path)?.[1] ?? []));
+  const [withMarker, aroundMarker] = [new Set(markerFiles.map(folderOf)), new Set(markerFiles.flatMap(foldersAround))];
   return [...folders].filter(
-    (folder) => !markerFiles.some((path) => isInFolder(path, folder) || isInFolder(`${folder}/`, folderOf(path))),
+    (folder) => !aroundMarker.has(folder) && !foldersAround(folder).some((one) => withMarker.has(one)),
   );
 }
 
@@ -87,10 +82,12 @@ async function findEcosystemProjects(
     ...(ecosystem.isImplicitRootProject?.(root) ? [''] : []),
     ...[...markerFolders, ...implicitFolders].toSorted((a, b) => a.length - b.length),
   ]);
-  const projects: Project[] = [];
-  for (const folder of [...folders].slice(0, maxProjectFolders)) {
+  const projects = new Map<string, Project>();
+  for (const folder of folders) {
     const tree = root.subtree(folder);
-    const enclosingProject = projects.findLast((project) => isInFolder(folder, project.tree.folder));
+    const enclosingProject = foldersAround(folder)
+      .map((one) => projects.get(one))
+      .find(Boolean);
     if (enclosingProject !== undefined && (await ecosystem.isSeparateProject?.(tree, enclosingProject.tree)) !== true)
       continue;
     const [install, suites, lints = []] = await Promise.all([
@@ -98,9 +95,9 @@ async function findEcosystemProjects(
       ecosystem.findSuites(tree, null),
       ecosystem.findLints?.(tree),
     ]);
-    projects.push({ id: `${ecosystem.name} ${folder}`, ecosystem, tree, install, suites, lints });
+    projects.set(folder, { id: `${ecosystem.name} ${folder}`, ecosystem, tree, install, suites, lints });
   }
-  return projects;
+  return [...projects.values()];
 }
 
 /**

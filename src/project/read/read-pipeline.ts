@@ -1,4 +1,5 @@
 import { basename } from 'node:path/posix';
+import { LimitError, orLimitError } from '../../base/evidence-limits.ts';
 import { oneLine } from '../../base/lines.ts';
 import { createCommand } from '../../ecosystems/ecosystem.ts';
 import { make } from '../../ecosystems/languages/make.ts';
@@ -7,6 +8,7 @@ import { isInFolder, type Tree } from '../../ecosystems/tree.ts';
 import type { CheckCause } from '../../protocol/check-causes.ts';
 import { checksFile } from '../../protocol/checks.ts';
 import { isChecking, isProse, type Job, type Pipeline } from '../pipeline.ts';
+import { toLimitCause } from '../results.ts';
 import type { ProjectSettings } from '../settings.ts';
 import { addBorrowedCommands, toBorrowedSuite } from './borrowed-commands.ts';
 import { readBrowsers } from './browsers/ci-steps.ts';
@@ -58,6 +60,13 @@ export interface PipelineRequest
 
 /** Runs nothing, and reads nothing but the two trees. */
 export async function readPipeline(request: PipelineRequest): Promise<Pipeline> {
+  const pipeline = await orLimitError(readWholePipeline(request));
+  if (!(pipeline instanceof LimitError)) return pipeline;
+  const nothing = { tools: [], suites: [], jobs: [], untouched: [], sources: [], deploymentFiles: [] };
+  return { ...nothing, servicesStartedBy: 'nobody', problem: toLimitCause(pipeline) };
+}
+
+async function readWholePipeline(request: PipelineRequest): Promise<Pipeline> {
   const { start, tree, folder, settings, isConfined, isInPlace } = request;
   const servicesStartedBy = typeof settings.setup === 'string' ? 'setup' : isInPlace ? 'nobody' : 'peer';
   const pc: PcFacts = { isConfined, servicesStartedBy };

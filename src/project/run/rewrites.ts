@@ -5,9 +5,6 @@ import { shellQuote } from '../../base/console-text.ts';
 import { hashFile, isInsideClone } from '../../base/files/inspect.ts';
 import { ecosystems, isTestFile } from '../../ecosystems/table.ts';
 
-/** Bounds the work for a change that touches thousands of files. */
-const maxWatchedFiles = 500;
-
 /** Remembers the content of the change's files, and returns a function that lists those rewritten since. */
 export async function watchFiles(clone: string, paths: readonly string[]): Promise<() => Promise<readonly string[]>> {
   const hashOf = async (path: string): Promise<string | null> => {
@@ -15,7 +12,11 @@ export async function watchFiles(clone: string, paths: readonly string[]): Promi
     const isFile = (await lstat(file).catch(() => null))?.isFile() && (await isInsideClone(clone, file));
     return isFile ? hashFile(file).catch(() => null) : null;
   };
-  const hashAll = () => Promise.all(paths.slice(0, maxWatchedFiles).map(hashOf));
+  const hashAll = async () => {
+    const hashes: (string | null)[] = [];
+    for (const path of paths) hashes.push(await hashOf(path));
+    return hashes;
+  };
   const before = await hashAll();
   return async () => {
     const after = await hashAll();
@@ -40,7 +41,7 @@ export function guardLine(line: string, stepDir: string, lentPaths: readonly str
     `(${line}\n)`,
     'code=$?',
     ...lentFiles.map((file, index) => `mv -f ${dir}/lent-${index} ${file}`),
-    `${git} -c core.fileMode=false diff --name-only --ignore-submodules -z 2> /dev/null | head -c 100000 > ${dir}/changed`,
+    `${git} -c core.fileMode=false diff --name-only --ignore-submodules -z 2> /dev/null > ${dir}/changed`,
     'exit $code',
   ].join('\n');
 }
@@ -50,6 +51,11 @@ export const decidesTests = (path: string): boolean =>
   !/(?:^|\/)db\/\w*schema\.rb$/.test(path) &&
   (isTestFile(path) || ecosystems.some(({ sources, inputs }) => sources.test(path) || inputs.test(path)));
 
-/** Returns the line that undoes what a guarded line has done to these files. */
-export const restoreLine = (stepDir: string, paths: readonly string[]): string =>
-  `${gitIn(stepDir)} checkout-index --force -- ${paths.map(shellQuote).join(' ')}`;
+/** A command line has a limit. */
+const pathsPerLine = 200;
+
+/** Returns the lines that undo what a guarded line has done to these files. */
+export const listRestoreLines = (stepDir: string, paths: readonly string[]): readonly string[] =>
+  [...Map.groupBy(paths, (_, index) => Math.floor(index / pathsPerLine)).values()].map(
+    (some) => `${gitIn(stepDir)} checkout-index --force -- ${some.map(shellQuote).join(' ')}`,
+  );

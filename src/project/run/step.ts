@@ -4,22 +4,20 @@ import { randomUUID } from 'node:crypto';
 import { join, posix } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { shellQuote } from '../../base/console-text.ts';
-import { readRegularFile } from '../../base/files/regular-file.ts';
+import { enforceLimit, type LimitName } from '../../base/evidence-limits.ts';
+import { readWholeFile } from '../../base/files/regular-file.ts';
 import { createCommand, type TestSuite } from '../../ecosystems/ecosystem.ts';
 import type { CommandStep, Job, RunnerValues, ScriptStep, Step, Variables } from '../pipeline.ts';
 import type { CommandStage, StepResult } from '../results.ts';
 import { namesService } from '../service-kinds.ts';
 import type { Checkout } from './checkouts/checkout.ts';
-import { decidesTests, guardLine, restoreLine, watchFiles } from './rewrites.ts';
+import { decidesTests, guardLine, listRestoreLines, watchFiles } from './rewrites.ts';
 import { runnerFolder, runnerTempOf } from './shell/runner-folders.ts';
 import type { CommandResult, Deadline } from './shell/shell.ts';
 import { parseVariables, type TestShell, toActivationScript } from './variables.ts';
 
 /** Exit code that the generated test script uses for "no tests found". No test runner uses this value. */
 export const noTestsExitCode = 93;
-
-/** Linux's limit for one argument is 128 KiB, and all variables of a step are passed in one. */
-const maxCommandFileBytes = 100 * 1024;
 
 /** In CI, `actions/setup-python` gives a job a Python that it can install into. Here, that is the project's `.venv`. */
 const pythonSetup = `export VIRTUAL_ENV="$venv"
@@ -53,7 +51,10 @@ export class StepRunner {
   /** What earlier steps have written to `GITHUB_ENV` and `GITHUB_PATH`, and the context `steps`. */
   #env: Variables = {};
   #pathDirs: readonly string[] = [];
-  readonly #outcomes: Record<string, object> = {};
+  readonly #outcomes: Record<
+    string,
+    { readonly outcome: string; readonly conclusion: string; readonly outputs: Variables }
+  > = {};
   /** They undo what earlier steps have done to sources, newest first. Until the tests, a check may want to see that. */
   #restoreLines: readonly string[] = [];
   #previousStep: Step | null = null;
@@ -87,9 +88,9 @@ export class StepRunner {
   }
 
   async restoreSources(deadline: Deadline): Promise<void> {
-    const line = this.#restoreLines.join('\n');
+    const lines = this.#restoreLines;
     this.#restoreLines = [];
-    if (line !== '')
+    for (const line of lines)
       await this.#checkout.shell.run('prepare', createCommand({ folder: '' }, 'git restore', line), deadline);
   }
 
@@ -122,6 +123,10 @@ export class StepRunner {
           .map(([name, text]) => [name, resolveText(text, { ...known, env })])
           .filter(([, text]) => typeof text === 'string'),
       );
+    // A condition may use an output of any size.
+    const texts = [...Object.values(step.env), step.type === 'script' ? step.script : ''].join();
+    for (const [name, value] of Object.values(this.#outcomes).flatMap(({ outputs }) => Object.entries(outputs)))
+      if (texts.includes(`outputs.${name}`)) enforceLimit('stepValue', Buffer.byteLength(value), name);
     const outer = { ...fill(this.#job.env, {}), ...this.#env };
     const env = { ...outer, ...fill(step.env, outer) };
     const conditions = step.type === 'script' ? step.conditions : [];
@@ -204,17 +209,21 @@ export class StepRunner {
     const line = keepsSources ? guardLine(plainLine, stepDir, lentPaths) : plainLine;
     const command = { name: step.name, line, folder: '', program: null };
     const { failure, tests, outputs } = await checkout.shell.runCheck(stages[step.role], command, deadline, true);
-    const read = (name: string) => readStepFile(checkout.tree.clone, join(folder, name));
-    this.#env = { ...this.#env, ...parseVariables(await read('ENV')) };
-    this.#pathDirs = [...(await read('PATH')).split(/\r?\n/).filter(Boolean).toReversed(), ...this.#pathDirs];
+    const read = async (name: string, limit?: LimitName) =>
+      (await readWholeFile(checkout.tree.clone, join(folder, name), limit)) ?? '';
+    this.#env = { ...this.#env, ...parseVariables(await read('ENV', 'stepValue')) };
+    this.#pathDirs = [
+      ...(await read('PATH', 'stepValue')).split(/\r?\n/).filter(Boolean).toReversed(),
+      ...this.#pathDirs,
+    ];
     report(failure === null ? 'success' : 'failure', { ...outputs, ...parseVariables(await read('OUTPUT')) });
     const changed = (await read('changed')).split('\0').filter(Boolean);
     const restored = changed.filter(decidesTests);
-    if (restored.length > 0) this.#restoreLines = [restoreLine(stepDir, restored), ...this.#restoreLines];
+    this.#restoreLines = [...listRestoreLines(stepDir, restored), ...this.#restoreLines];
     const isPlain = !step.isBackground && Object.keys(step.env).length === 0 && this.#restoreLines.length === 0;
     if (!step.isOnlyLint) checkout.noteLastStep(failure === null && isPlain ? asBuild : null);
     // The tests of this very step have not seen what it has overwritten.
-    const overwrittenPaths = changed.filter((path) => step.role === 'test' || !restored.includes(path));
+    const overwrittenPaths = changed.filter((path) => step.role === 'test' || !decidesTests(path));
     if (failure !== null && step.mayFail && failure.exitCode !== null) this.#toleratedFailure = failure;
     // A step that only fails the job for an earlier one has nothing to say itself.
     else if (failure !== null)
@@ -294,7 +303,3 @@ const withNoTestsCheck = (suite: TestSuite): TestSuite =>
         ...suite,
         line: `(${suite.line}\n)\ncode=$?\nif ${suite.noTestsCheck}; then exit ${noTestsExitCode}; fi\nexit $code`,
       };
-
-async function readStepFile(clone: string, path: string): Promise<string> {
-  return (await readRegularFile(join(clone, path), maxCommandFileBytes, clone)) ?? '';
-}

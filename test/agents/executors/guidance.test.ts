@@ -109,3 +109,11 @@ test.each([
   expect(namesIn(await instructions.takeInitial())).toEqual(initial);
   expect(namesIn(await instructions.takeFor('a/b/c.ts'))).toEqual(later);
 });
+
+test('a long instruction file is read whole, and one above the limit is refused', async () => {
+  const root = clone();
+  writeFileSync(join(root, 'AGENTS.md'), `${'a'.repeat(100_000)} Use tabs.`);
+  expect(await promptIn('', root)).toContain('Use tabs.');
+  writeFileSync(join(root, 'AGENTS.md'), 'a'.repeat(300_000));
+  await expect(promptIn('', root)).rejects.toThrow('limit of 256 KiB for an instruction file such as AGENTS.md');
+});

@@ -81,7 +81,9 @@ test('an issue with more dependencies than the limit waits, and names the limit'
   const references = Array.from({ length: 101 }, (_, index) => `#${index + 2}`);
   await using world = await labelAll(`Depends on ${references.join(', ')}`);
   expect(started(world)).toBe('');
-  expect(noticeOn(world, 1)).toContain("waits, because #1 exceeds the limit of 100 for dependencies in an issue's");
+  expect(noticeOn(world, 1)).toContain(
+    "waits, because #1 exceeds the limit of 100 for dependencies in an issue's description",
+  );
   world.github.editIssue(1, 'Nothing', 'anna');
   await world.clock.pass(dependenciesTtlMs);
   expect(started(world)).toBe('#1');

@@ -1,4 +1,5 @@
-import { readCloneFile, type Tree } from '../../../ecosystems/tree.ts';
+import { readWholeFile } from '../../../base/files/regular-file.ts';
+import type { Tree } from '../../../ecosystems/tree.ts';
 import type { FailureReport } from '../../../project/judge/verdict.ts';
 
 /** The lines that a preparing step has written into a tracked file. */
@@ -12,7 +13,7 @@ export const linesOf = (text: string | null): readonly string[] =>
 
 export async function readForeignLines(clone: string, start: Tree, path: string): Promise<ForeignLines> {
   const own = new Set(linesOf(await start.read(path)));
-  return { path, lines: linesOf(await readCloneFile(clone, path)).filter((line) => !own.has(line)) };
+  return { path, lines: linesOf(await readWholeFile(clone, path)).filter((line) => !own.has(line)) };
 }
 
 const exitDescription =

@@ -4,8 +4,7 @@ import { gitList } from '../../git-queries.ts';
 import { defaultExcludes, patternToRegExp } from '../staging/default-excludes.ts';
 import type { CloneComparison } from './unpublished.ts';
 
-const maxPaths = 100;
-
+const pathsPerCommand = 200;
 const disposableFolderPattern =
   /(?:^|\/)(?:\.?te?mp|\.?scratch|dist|_?build|out|target|obj|coverage|vendor|\.?venv|\.(?:git|cache|next|nuxt|claude|codex))\//;
 const privateFilePattern = /^\.env|\.env$|\.local(?:\.|$)|\.(?:log|te?mp|bak|pem|key|db|sqlite3?)$/;
@@ -23,9 +22,13 @@ export async function keepIgnored(
   { clone, gitDir, commit, scratch, signal }: CloneComparison,
 ): Promise<readonly string[]> {
   const committedPaths = new Set((await listTreeFiles(commit, { gitDir, signal })).map(({ path }) => path));
-  const missingPaths = paths.filter((path) => !committedPaths.has(path)).slice(0, maxPaths);
-  if (missingPaths.length === 0) return [];
+  const missingPaths = [...new Set(paths)].filter((path) => !committedPaths.has(path));
   const options = withWorkTree({ gitDir, signal }, clone, join(scratch, 'empty-index'));
   const args = ['--literal-pathspecs', 'ls-files', '-z', '--others', '--ignored', '--exclude-standard'];
-  return (await gitList([...args, '--', ...missingPaths], options)).filter((path) => missingPaths.includes(path));
+  const ignored: string[] = [];
+  for (let start = 0; start < missingPaths.length; start += pathsPerCommand) {
+    const some = missingPaths.slice(start, start + pathsPerCommand);
+    ignored.push(...(await gitList([...args, '--', ...some], options)).filter((path) => some.includes(path)));
+  }
+  return ignored;
 }

@@ -56,7 +56,9 @@ export async function readTextChanges(request: ReadWorkRequest, changes: readonl
   };
   return changes.flatMap(({ path, before, after }): TextChange[] => {
     const text = textOf(after);
-    return after && text ? [{ path, mode: after.slice(0, 6), before: textOf(before), after: text }] : [];
+    return after && text
+      ? [{ path, mode: after.slice(0, after.indexOf(' ')), before: textOf(before), after: text }]
+      : [];
   });
 }
 

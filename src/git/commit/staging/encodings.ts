@@ -1,13 +1,10 @@
 import { lstat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { readRegularFile } from '../../../base/files/regular-file.ts';
+import { readWholeFile } from '../../../base/files/regular-file.ts';
 import type { GitFileEntry } from '../../file-entries.ts';
 import type { GitOptions } from '../../git.ts';
 import { gitList, gitOutput, gitSucceeds, readAttribute } from '../../git-queries.ts';
 import { publishGitOptions, type ReadWorkRequest } from '../import.ts';
-
-/** Maximum size of a file to check. A larger file is unlikely to be handwritten text. */
-const maxTextBytes = 16 * 1024 ** 2;
 
 /**
  * Finds new and changed files that have the `working-tree-encoding` attribute but were written as UTF-8. Stores them as
@@ -32,7 +29,7 @@ export async function storeUtf8Files(
   const files: GitFileEntry[] = [];
   for (const [path, encoding] of await readAttribute('working-tree-encoding', paths, indexOptions)) {
     if (['unspecified', 'unset'].includes(encoding)) continue;
-    const text = await readRegularFile(join(request.clone, path), maxTextBytes, request.clone);
+    const text = await readWholeFile(request.clone, path);
     // NUL bytes or invalid UTF-8 mean that the file really has another encoding.
     if (text === null || /[\0\uFFFD]/.test(text)) continue;
     const id = await gitOutput(['hash-object', '-w', '--no-filters', '--stdin'], { ...options, input: text });

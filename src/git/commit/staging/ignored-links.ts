@@ -1,11 +1,9 @@
-import { mkdir } from 'node:fs/promises';
+import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { copyRegularFile } from '../../../base/files/regular-file.ts';
+import { readWholeFile } from '../../../base/files/regular-file.ts';
 import { gitOutputOrNull, joinNul, splitNul } from '../../git-queries.ts';
 import { publishGitOptions, type ReadWorkRequest } from '../import.ts';
 import { parentFoldersOf } from './artifacts.ts';
-
-const maxGitignoreBytes = 1024 ** 2;
 
 /**
  * Returns the symlinks that `.gitignore` would ignore if they were folders. For example, the rule `vendor/` matches
@@ -22,7 +20,7 @@ export async function findIgnoredSymlinks(request: ReadWorkRequest, entries: rea
   for (const folder of new Set(['.', ...symlinks.flatMap(parentFoldersOf)])) {
     await mkdir(join(root, folder), { recursive: true });
     const path = join(folder, '.gitignore');
-    await copyRegularFile(join(clone, path), join(root, path), maxGitignoreBytes, clone);
+    await writeFile(join(root, path), (await readWholeFile(clone, path)) ?? '');
   }
   for (const symlink of symlinks) await mkdir(join(root, symlink), { recursive: true });
   const options = { ...publishGitOptions(request), cwd: root, env: { GIT_WORK_TREE: root }, input: joinNul(symlinks) };

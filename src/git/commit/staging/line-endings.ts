@@ -6,9 +6,6 @@ import type { TextChange } from '../checks/text-changes.ts';
 import { importTrees, publishGitOptions } from '../import.ts';
 import type { SnapshotRequest, Work } from '../work.ts';
 
-/** Maximum number of files whose line endings are restored. A larger change is rarely handwritten. */
-const maxChangedFiles = 500;
-
 /** Matches the text of a task that may be about line endings. For such a task, the agent's line endings are kept. */
 const lineEndingTaskPattern = /\bline[ -]?(?:end|break|feed)|\bcrlf\b|\beol\b|\^M|\\r|\bcarriage\b|\bdos2unix\b/i;
 
@@ -23,8 +20,7 @@ export async function restoreLineEndings(request: SnapshotRequest, work: Work, c
       (before?.lineEndings === 'lf' || before?.lineEndings === 'crlf') &&
       ![before.lineEndings, 'none'].includes(after.lineEndings),
   );
-  if (converted.length === 0 || converted.length > maxChangedFiles || lineEndingTaskPattern.test(request.taskText))
-    return { work, restoredPaths: [] };
+  if (converted.length === 0 || lineEndingTaskPattern.test(request.taskText)) return { work, restoredPaths: [] };
   const restoredFiles = [];
   for (const { path, mode, before, after } of converted) {
     const id = await convertLineEndings(after.id, before?.lineEndings === 'crlf', request);

@@ -1,7 +1,7 @@
 import { lstat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { awaitAll } from '../../../base/await-all.ts';
-import { copyRegularFile, readRegularFile } from '../../../base/files/regular-file.ts';
+import { copyRegularFile, readWholeFile } from '../../../base/files/regular-file.ts';
 import { FileList } from '../../../ecosystems/file-list.ts';
 import { readHead } from '../../clone-refs.ts';
 import {
@@ -28,9 +28,6 @@ import { findGeneratedFolders, isInAnyFolder } from './generated.ts';
 import { findIgnoredSymlinks } from './ignored-links.ts';
 import { findUnrecognizedWorktrees } from './worktrees.ts';
 
-/** Maximum size of the clone's `.git/info/exclude`. */
-const maxExcludeBytes = 1024 ** 2;
-
 /**
  * Stages what `git add --all` would stage in the clone, but in the peer's private index. That index starts as a copy of
  * the agent's index, so it includes the removals, mode changes and additions that the agent has staged.
@@ -43,7 +40,7 @@ export async function stageClone(
   const { clone, scratch, base } = request;
   const indexOptions = withWorkTree({ ...publishGitOptions(request), env }, clone, join(scratch, 'index'));
   const baseFiles = request.baseFiles ?? (await listTreeFiles(base, publishGitOptions(request)));
-  const agentExcludes = await readRegularFile(join(clone, '.git', 'info', 'exclude'), maxExcludeBytes, clone);
+  const agentExcludes = await readWholeFile(clone, '.git/info/exclude');
   const { paths: trackedPaths, modeAndIdByPath: baseVersions } = FileList.of(baseFiles);
   await writeDefaultExcludes(request.publishDir, baseFiles, agentExcludes ?? '');
   const initialEntries = await stageCaseRenames(

@@ -4,7 +4,7 @@ import { createCommand, type ProjectCommand } from '../../../ecosystems/ecosyste
 import { testFilePattern } from '../../../ecosystems/node/build.ts';
 import { dependenciesOf, readPackage } from '../../../ecosystems/node/package.ts';
 import { listCommands } from '../../../ecosystems/script.ts';
-import { folderOf, isInFolder, type Tree } from '../../../ecosystems/tree.ts';
+import { folderOf, foldersAround, type Tree } from '../../../ecosystems/tree.ts';
 import type { BrowserRequest } from '../../pipeline.ts';
 import type { OwnCommand, OwnCommands } from '../own-commands.ts';
 import type { Project } from '../projects.ts';
@@ -12,7 +12,6 @@ import type { Strategies } from '../strategies.ts';
 import { readTestArguments } from './ci-steps.ts';
 
 const configPattern = /(?:^|\/)playwright[\w.-]*\.config\.[cm]?[jt]s$/;
-const maxReadFiles = 500;
 
 /** Returns the projects that have Playwright, no test command, and no test files of another runner. */
 export async function findBrowserOnlyProjects(
@@ -31,16 +30,15 @@ export async function findBrowserOnlyProjects(
 /** A browser test may import Playwright through a file of fixtures, so its folder counts too. */
 async function hasOtherTestFiles(tree: Tree): Promise<boolean> {
   const paths = tree.pathsMatching(testFilePattern);
-  const browserTests: string[] = [];
-  for (const path of paths.slice(0, maxReadFiles))
-    if ((await tree.read(path)).includes('@playwright/test')) browserTests.push(path);
-  const folders = new Set(browserTests.map(folderOf));
-  for (const path of tree.pathsMatching(configPattern).slice(0, maxReadFiles)) {
+  const browserTests = new Set<string>();
+  for (const path of paths) if ((await tree.read(path)).includes('@playwright/test')) browserTests.add(path);
+  const folders = new Set([...browserTests].map(folderOf));
+  for (const path of tree.pathsMatching(configPattern)) {
     const [, testDir] = /\btestDir: *['"`]([\w./-]+?)\/?['"`]/.exec(await tree.read(path)) ?? [];
     if (testDir !== undefined) folders.add(posix.join(folderOf(path), testDir));
   }
   const isBrowserTest = (path: string): boolean =>
-    browserTests.includes(path) || [...folders].some((folder) => folder !== '' && isInFolder(path, folder));
+    browserTests.has(path) || foldersAround(path).some((folder) => folder !== '' && folders.has(folder));
   return !paths.every(isBrowserTest);
 }
 

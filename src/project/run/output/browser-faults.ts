@@ -7,6 +7,8 @@ const missingChannelPattern = /Chromium distribution '([a-z-]{1,20})' is not fou
 const missingLibrariesPattern =
   /Host system is missing dependencies to run browsers|\/(?:chromium|firefox|webkit)[\w.]*-\d+\/\S*: error while loading shared libraries/;
 
+export const browserFaultPatterns = [missingBuildPattern, missingChannelPattern, missingLibrariesPattern];
+
 /** Returns the entry of `FailureSummary.browserFaults` that a line of output stands for. */
 export const findBrowserFault = (line: string): string | undefined =>
   missingLibrariesPattern.test(line)

@@ -1,6 +1,7 @@
 import { ecosystems } from '../../../ecosystems/table.ts';
 import type { FailureSummary } from '../../results.ts';
-import { findBrowserFault } from './browser-faults.ts';
+import { browserFaultPatterns, findBrowserFault } from './browser-faults.ts';
+import { matchesAny } from './matches-any.ts';
 
 /** How shells, `make`, `env`, Go and Node report a program that they cannot start. */
 const missingProgramPatterns = [
@@ -33,8 +34,18 @@ const rustupErrorPattern = /^error: (?:could not (?:create|download) |.*toolchai
 
 const compileErrorPatterns = ecosystems.flatMap(({ compileErrorLine }) => compileErrorLine ?? []);
 
-const maxUnloadedFiles = 200;
-const maxBrowserFaults = 10;
+const mayShowCause = matchesAny([
+  ...missingProgramPatterns,
+  ...compileErrorPatterns,
+  ...browserFaultPatterns,
+  missingModulePattern,
+  missingDockerPattern,
+  unloadedFilePattern,
+  fileHeadingPattern,
+  failedToLoadPattern,
+  rustToolchainPattern,
+  rustupErrorPattern,
+]);
 
 const findGroup = (pattern: RegExp, line: string): string | undefined => pattern.exec(line)?.slice(1).find(Boolean);
 
@@ -51,9 +62,10 @@ export class CauseCollector {
 
   /** `line` has no control characters and no prefix, and single spaces. */
   push(line: string): void {
+    if (!mayShowCause(line)) return;
     this.#currentFile = findGroup(fileHeadingPattern, line) ?? this.#currentFile;
     const file = failedToLoadPattern.test(line) ? this.#currentFile : findGroup(unloadedFilePattern, line);
-    if (file !== undefined && this.#unloadedFiles.size < maxUnloadedFiles) this.#unloadedFiles.add(file);
+    if (file !== undefined) this.#unloadedFiles.add(file);
     for (const pattern of missingProgramPatterns)
       this.#missingProgram = pattern.exec(line)?.[1] ?? this.#missingProgram;
     if (missingDockerPattern.test(line)) this.#missingProgram = 'docker';
@@ -62,7 +74,7 @@ export class CauseCollector {
     this.#rustToolchain = findGroup(rustToolchainPattern, line) ?? this.#rustToolchain;
     if (rustupErrorPattern.test(line)) this.#missingRust = this.#rustToolchain;
     const browserFault = findBrowserFault(line);
-    if (browserFault && this.#browserFaults.size < maxBrowserFaults) this.#browserFaults.add(browserFault);
+    if (browserFault) this.#browserFaults.add(browserFault);
   }
 
   end(): Pick<

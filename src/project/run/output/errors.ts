@@ -8,7 +8,7 @@ const errorPatterns = [
   /^(?:404 .*'\S+@\S+' |notarget No matching version|(?:Missing|Invalid): .*lock file|\S+ is not in the npm registry).*/,
   /^(?:error Couldn't find |➤ YN00(?:35|82): |ERROR: No matching distribution|╰─▶ Because ).*/,
   // A missing system library. The error around it only says that some module did not load.
-  /\S+: cannot open shared object file.*|Library not loaded: \S+|\S+: version \S+ not found/,
+  /(?<!\S)\S+: (?:cannot open shared object file.*|version \S+ not found)|Library not loaded: \S+/,
   // pytest marks them, because its tracebacks also quote source code.
   /(?<=^E )(?:[\w.]+: |assert ).*/,
   /^(?:thread .* panicked|CMake Error) at .*/,
@@ -40,6 +40,10 @@ const npmPrefixPattern = /^npm (?:error|ERR!)(?: |$)/;
 /** What npm says around each of its errors. */
 const npmFramePattern =
   /^(?:$|code |path |command |errno |syscall |workspace |location |Lifecycle script |A complete log |\S+-debug[\w-]*\.log$)/;
+
+/** Each of `errorPatterns` needs one of these words. Searching for them is many times quicker. */
+const errorWordPattern =
+  /err|exception|: |^(?:E |4\d\d |ERESOLVE|[➤╰×])|engine|notarget|registry|panicked|option|flag|argument|command/i;
 
 const maxErrors = 20;
 
@@ -75,10 +79,14 @@ export class ErrorCollector {
     this.#locationLines[source] = isLocation ? `${line.replace(blockIndicatorPattern, '')} ` : '';
     if (isLocation || wrapperPattern.test(line) || sourceLinePattern.test(line)) return;
     if (origin === 'message' && this.#messages.size < maxErrors) this.#messages.add(text);
+    if (!errorWordPattern.test(text)) return;
     for (const { pattern, inFailedTest, before, after } of this.#found) {
       const elsewhere = this.#hasFailure ? after : before;
-      const [errors, error] = [origin === 'unknown' ? elsewhere : inFailedTest, pattern.exec(text)?.[0]];
-      if (error !== undefined && errors.size < maxErrors) errors.add(error);
+      const errors = origin === 'unknown' ? elsewhere : inFailedTest;
+      // No later kind can be shown in place of a full list.
+      if (errors.size >= maxErrors) return;
+      const error = pattern.exec(text)?.[0];
+      if (error !== undefined) errors.add(error);
     }
   }
 

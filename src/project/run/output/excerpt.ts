@@ -1,4 +1,4 @@
-import { clip, stripControlCharacters } from '../../../base/lines.ts';
+import { clip } from '../../../base/lines.ts';
 import { Tail } from './tail.ts';
 
 /** Characters of output to keep: enough to show the failure, and small enough for an agent's context. */
@@ -19,8 +19,8 @@ export class Excerpt {
   /** The newest line waits here until it stops repeating. */
   #pending = { text: '', isFailure: false, count: 0 };
 
-  push(line: string, isFailure: boolean): void {
-    const text = stripControlCharacters(line);
+  /** `text` has no control characters but tabs. */
+  push(text: string, isFailure: boolean): void {
     if (text !== this.#pending.text || text.trim() === '') {
       this.#flushLine();
       this.#pending = { text, isFailure, count: 0 };

@@ -1,12 +1,14 @@
-import { createHash } from 'node:crypto';
+import { createHash, hash } from 'node:crypto';
 import { posix } from 'node:path';
+import { EvidenceLimits } from '../../../base/evidence-limits.ts';
 import { testNamePattern } from '../../judge/failures.ts';
 import type { FailureSummary } from '../../results.ts';
+import { matchesAny } from './matches-any.ts';
 
 /**
  * Patterns for a line that reports one failure. Test runners, compilers and linters share no machine-readable format.
  */
-const failurePatterns = [
+const isFailureLine = matchesAny([
   // TAP, Go, unittest, pytest, jest, vitest, Maven, node:test, ava, Bun
   /^\s*(?:not ok\b|(?:--- )?FAIL(?:ED)?\b|ERROR\b|\[ERROR\]|[✖✗✘×●] (?!failing tests:|Console$)|\(fail\))/,
   // mocha, PHPUnit, ExUnit, RSpec, minitest, .NET
@@ -21,14 +23,14 @@ const failurePatterns = [
   /\berror(?:\[\w+\]| [A-Z]+\d+)?: |^\s*\d+:\d+\s+error\s/,
   // linters of Python and Go; rustfmt, Prettier, Black and Ruff
   /^[\w./-]+\.\w+:\d+:(?!(?:\d+:)? (?:note|warning))|^(?:Diff in|\[warn\]|[wW]ould reformat:?) \S+\.\w+/,
-];
+]);
 
 /** The exact forms in which runners report a test. A passing test may log a word such as `FAILED` too. */
-const failedTestPatterns = [
+const isFailedTestLine = matchesAny([
   /^(?:not ok\b(?!.*# (?:TODO|SKIP))|--- FAIL: |[✖✗✘×●] (?!Console$|\d+ problems? )|\(fail\)|\d+\) |Failed \S+ \[)/,
   /^FAIL (?:\S+ )?\S+\.[cm]?[jt]sx?\b|^FAIL: \w+ \(|^(?:\[gw\d+\] \[ ?\d+%\] )?FAILED \S+::/,
   / \.\.\. FAIL(?:ED)?$|^\S+(?:::| > )\S.* FAILED(?: \[ ?\d+%\])?$/,
-];
+]);
 
 /** The name of a passed test may have any words, such as `prints error: no cart`. */
 const passedTestPattern = /^\s*[✓✔√] /;
@@ -57,7 +59,6 @@ const progressPattern = /\[(?: ?\d+%|gw\d+)\]/g;
 /** A path in the clone has lost its leading folders by now. */
 const tempPathPattern = /(?:\/|(?<![\w.-]))tmp\/\S+/g;
 const relativeTempPathPattern = /(?<![\w./-])(?:[\w.-]+\/)*tmp\/\S+/g;
-const maxFailureLines = 5_000;
 
 /** A number that is not part of a word such as `ipv6`, or an address or a hash. */
 const numberPattern = /\b(?:0x[\da-f]+|[\da-f]{7,}\b|\d+)|\d{4,}/g;
@@ -67,8 +68,10 @@ const numberPattern = /\b(?:0x[\da-f]+|[\da-f]{7,}\b|\d+)|\d{4,}/g;
  * the file of a relative temporary path, as in `test_ignored[tmp/a.log]`. The folders above that file may be random.
  */
 function toKey(line: string, bare: string): string {
+  const name = testNamePattern.exec(bare)?.[0];
+  if (name === undefined) return line.replaceAll(numberPattern, '0');
   const numbersInName = testNamePattern.exec(normalize(bare))?.[0].match(/(?<![\w:])\d{1,3}\b/g) ?? [];
-  const pathsInName = testNamePattern.exec(bare)?.[0].match(relativeTempPathPattern) ?? [];
+  const pathsInName = name.match(relativeTempPathPattern) ?? [];
   const withFiles = [line, ...pathsInName.map((path) => posix.basename(path))].join(' ');
   return [withFiles.replaceAll(numberPattern, '0'), ...numbersInName].join(' ');
 }
@@ -80,7 +83,10 @@ export class FailureCollector {
   readonly #lines = new Map<string, string[]>();
   readonly #failedTestKeys = new Set<string>();
   readonly #hash = createHash('sha256');
-  #failureLineCount = 0;
+  readonly #bareLines = new Map<string, string>();
+  /** Beyond the limit, lines are only counted. */
+  failureLineCount = 0;
+  #unhashed = '';
   #hasLocation = false;
   #hasFailedDownload = false;
   #failedHost: string | undefined;
@@ -89,47 +95,61 @@ export class FailureCollector {
   #rustTest: string | undefined;
 
   /**
-   * `line` has no control characters, and single spaces. `bare` is the same without a monorepo tool's prefix. Of what a
+   * `line` has no control characters, and single spaces. `bare` is the same without a monorepo tool's prefix. Both are
+   * only the start of a long line, and `whole` is then all of it. Of what a
    * passed test seems to have printed, only a runner's exact report counts: another runner may print at the same time.
    */
-  push(line: string, bare: string, isFromPassedTest: boolean): 'passed' | 'failure' | 'other' {
+  push(line: string, bare: string, isFromPassedTest: boolean, whole = line): 'passed' | 'failure' | 'other' {
     // With `--nocapture`, a Rust test's output separates its name from its result.
     if (bare === 'FAILED' && this.#rustTest !== undefined) {
-      const whole = `${this.#rustTest} FAILED`;
+      const joined = `${this.#rustTest} FAILED`;
       return this.push(
-        line.replace(/FAILED$/, () => whole),
-        whole,
+        line.replace(/FAILED$/, () => joined),
+        joined,
         false,
       );
     }
     this.#rustTest = /^test \S+(?: - should panic)? \.\.\./.exec(bare)?.[0] ?? this.#rustTest;
     // What looks like a prefix may be the tool's own word, as in Prettier's `[warn] a.js`.
-    const matches = (pattern: RegExp): boolean => pattern.test(bare) || pattern.test(line);
+    const holds = (test: (text: string) => boolean): boolean => test(bare) || (bare !== line && test(line));
+    const matches = (pattern: RegExp): boolean => holds((text) => pattern.test(text));
     if (matches(installedFilePattern)) return 'other';
     // Go reports it at the line of the import. A warning or a retry is not the end of a download.
     const isBroken = (matches(remoteUrlPattern) && brokenConnectionPattern.test(line)) || failedFontPattern.test(line);
-    this.#hasRetried ||= lastRetryPattern.test(line);
+    const isLastRetry = lastRetryPattern.test(line);
+    this.#hasRetried ||= isLastRetry;
     this.#hasFailedDownload ||= this.#hasRetried && line.includes('(from versions: none)');
-    if (isBroken || lastRetryPattern.test(line)) this.#failedHost ??= hostPattern.exec(line)?.[1];
+    if (isBroken || isLastRetry) this.#failedHost ??= hostPattern.exec(line)?.[1];
     if (isBroken && !/\bwarn|retrying/i.test(line)) {
       this.#hasFailedDownload = true;
       if (!/^\s*(?:not ok|(?:--- )?FAIL|[✖✗✘×●])/.test(bare)) return 'other';
     }
     this.#hasLocation ||= matches(locationPattern);
-    const normalized = normalize(line);
-    this.#hash.update(`${normalized}\n`);
+    const normalized = normalize(whole);
+    this.#addToDigest(normalized);
     if (passedTestPattern.test(bare)) return 'passed';
-    if (this.#failureLineCount >= maxFailureLines || !failurePatterns.some(matches)) return 'other';
-    const namesFailedTest = failedTestPatterns.some(matches);
+    if (!holds(isFailureLine)) return 'other';
+    const namesFailedTest = holds(isFailedTestLine);
     if (isFromPassedTest && !namesFailedTest) return 'other';
-    this.#failureLineCount += 1;
-    const key = toKey(normalized, bare);
-    this.#hash.update(`${key}\n`);
+    this.failureLineCount += 1;
+    if (this.failureLineCount > EvidenceLimits.failureLines.max) return 'failure';
+    const wholeKey = toKey(normalized, bare);
+    const key = whole === line ? wholeKey : hash('sha256', wholeKey);
+    this.#addToDigest(key);
     const linesForKey = this.#lines.get(key) ?? [];
     linesForKey.push(line);
+    if (bare !== line) this.#bareLines.set(line, bare);
     this.#lines.set(key, linesForKey);
     if (namesFailedTest) this.#failedTestKeys.add(key);
     return 'failure';
+  }
+
+  /** One update for each line would cost more than the hashing. */
+  #addToDigest(line: string): void {
+    this.#unhashed += `${line}\n`;
+    if (this.#unhashed.length < 64 * 1024) return;
+    this.#hash.update(this.#unhashed);
+    this.#unhashed = '';
   }
 
   has(key: string): boolean {
@@ -139,8 +159,9 @@ export class FailureCollector {
   end(): Omit<FailureSummary, 'errors' | 'unloadedFiles' | 'missingProgram'> {
     return {
       failureLines: this.#lines,
+      ...(this.#bareLines.size > 0 && { bareLines: this.#bareLines }),
       failedTestKeys: [...this.#failedTestKeys],
-      digest: this.#hash.digest('hex'),
+      digest: this.#hash.update(this.#unhashed).digest('hex'),
       hasLocation: this.#hasLocation,
       hasFailedDownload: this.#hasFailedDownload,
       failedHost: this.#failedHost,

@@ -1,12 +1,13 @@
-import { stripControlCharacters } from '../../../base/lines.ts';
 import { type Block, createBlockReaders, type LineOrigin } from './runner-blocks.ts';
 
 export interface OutputLine {
-  /** As it was printed. */
+  /** As it was printed, without colours. */
   readonly raw: string;
   /** Without control characters, and with single spaces. */
   readonly text: string;
-  /** The same without a monorepo tool's prefix. */
+  /** `text` before its cut. Patterns see only the start of a long line, but lines are compared by all of it. */
+  readonly whole: string;
+  /** `text` without a monorepo tool's prefix. */
   readonly bare: string;
 }
 
@@ -39,8 +40,11 @@ export class LineOrigins {
     const prefix = text.slice(0, text.length - bare.length).trimEnd();
     if (!this.#readersByPrefix.has(prefix) && this.#readersByPrefix.size < maxPrefixes)
       this.#readersByPrefix.set(prefix, createBlockReaders());
-    const isIndented = /^\s\s/.test(stripControlCharacters(raw.slice(0, 500)).slice(prefix.length));
-    const blocks = this.#readersByPrefix.get(prefix)?.flatMap((read) => read(bare, isIndented) ?? []) ?? [];
+    const isIndented = /^\s\s/.test(raw.slice(prefix.length));
+    const blocks = (this.#readersByPrefix.get(prefix) ?? [])
+      .map((read) => read(bare, isIndented))
+      .filter((block) => block !== null);
+    if (blocks.length === 0 && this.#waiting.length === 0) return this.#onLine(line, 'unknown');
     this.#waiting.push({ line, blocks });
     this.#waitingLength += lengthOf(line);
     this.#release(maxWaitingLength);

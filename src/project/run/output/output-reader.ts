@@ -1,4 +1,4 @@
-import { oneLine } from '../../../base/lines.ts';
+import { clip, stripControlCharacters } from '../../../base/lines.ts';
 import { createPathShortener } from '../../../base/text/local-paths.ts';
 import { CauseCollector } from './causes.ts';
 import { ErrorCollector } from './errors.ts';
@@ -12,10 +12,10 @@ import { SkippedScriptCollector } from './skipped-scripts.ts';
 import { TestCounter } from './test-count.ts';
 
 /** Playwright fills the heading of a failed test with a rule, whose length depends on the line number. */
-const rulePattern = /(?<=\S) ─+$/;
+const rulePattern = / ─+$/;
 
-const setOutputPattern = /^::set-output name=([\w-]{1,100})::(.{0,10000})$/;
-const maxOutputs = 1_000;
+const maxMatchedLength = 500;
+const setOutputPattern = /^::set-output name=([\w-]{1,100})::(.*)$/;
 
 /** Reads the counts, the failures and an excerpt from the output of one command. */
 export class OutputReader {
@@ -39,8 +39,8 @@ export class OutputReader {
   }
 
   push(line: string): void {
-    const [, name, value = ''] = setOutputPattern.exec(line) ?? [];
-    if (name !== undefined && this.#outputs.size < maxOutputs) this.#outputs.set(name, value);
+    const output = setOutputPattern.exec(line);
+    if (output !== null) this.#outputs.set(output[1] ?? '', output[2] ?? '');
     const decodedLines = this.#goEvents.push(line);
     if (decodedLines === null) this.#counter.push(this.#read(line));
     else for (const decoded of decodedLines) this.#read(decoded);
@@ -57,22 +57,27 @@ export class OutputReader {
     const { endsInFailure } = this.#counter;
     const summary = { ...this.#failures.end(), ...this.#causes.end(), errors: this.#errors.end() };
     const [outputs, skippedScripts] = [Object.fromEntries(this.#outputs), [...this.#skippedScripts.packages]];
-    return { tests, endsInFailure, summary, excerpt: this.#excerpt.end(), outputs, skippedScripts };
+    const { failureLineCount } = this.#failures;
+    return { tests, endsInFailure, failureLineCount, summary, excerpt: this.#excerpt.end(), outputs, skippedScripts };
   }
 
   /** Returns the line without colours, padding and prefix. */
   #read(line: string): string {
     this.#show(line);
     // The output is published, and compared with that of the base commit, which is tested in another folder.
-    const raw = this.#shortenPaths(line);
-    const text = oneLine(raw, 500).replaceAll(/ +/g, ' ').replace(rulePattern, '');
+    const raw = this.#shortenPaths(stripControlCharacters(line));
+    const whole = raw
+      .replaceAll(/[ \t]{2,}|\t/g, ' ')
+      .trim()
+      .replace(rulePattern, '');
+    const text = clip(whole, maxMatchedLength);
     const bare = this.#prefixes.strip(text);
-    this.#origins.push({ raw, text, bare });
+    this.#origins.push({ raw, text, whole, bare });
     return bare;
   }
 
-  #collect({ raw, text, bare }: OutputLine, origin: LineOrigin): void {
-    const kind = this.#failures.push(text, bare, origin === 'passed');
+  #collect({ raw, text, whole, bare }: OutputLine, origin: LineOrigin): void {
+    const kind = this.#failures.push(text, bare, origin === 'passed', whole);
     if (kind === 'passed') return;
     this.#excerpt.push(raw, kind === 'failure');
     if (origin !== 'passed') this.#errors.push(bare, kind === 'failure', origin);

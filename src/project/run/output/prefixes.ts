@@ -14,7 +14,6 @@ const prefixPatterns = [
 
 /** Any other prefix shows when the package manager prints a script: `ui: > jest`, or pnpm's `packages/ui unit$ jest`. */
 const announcementPattern = /^([\w.-]+): [>$] |^([\w@./-]+ [\w:-]+)\$ /;
-const maxAnnouncedPrefixes = 5_000;
 
 /** Gives the lines of one command's output as the test runner or the linter has printed them. */
 export class PrefixStripper {
@@ -22,9 +21,9 @@ export class PrefixStripper {
 
   /** `line` has no control characters, and single spaces. */
   strip(line: string): string {
+    if (!/[:$|\]]/.test(line)) return line;
     const announcement = announcementPattern.exec(line);
-    if (announcement !== null && this.#announced.size < maxAnnouncedPrefixes)
-      this.#announced.add(`${announcement[1] ?? announcement[2]}: `);
+    if (announcement !== null) this.#announced.add(`${announcement[1] ?? announcement[2]}: `);
     const start = line.slice(0, line.indexOf(': ') + 2);
     const prefix = this.#announced.has(start) ? start : prefixPatterns.find((pattern) => pattern.test(line));
     // One such tool may run another.

@@ -2,7 +2,6 @@ import { skippedScriptsWarning } from '../../results.ts';
 
 /** `npm warn install-scripts rates@1.0.0 (install: node build.js)`. */
 const packagePattern = /^npm warn install-scripts (\S{1,100}?)(?:@[\w.+-]+)? \(/;
-const maxPackages = 20;
 
 /**
  * Collects the dependencies whose install scripts npm 12 has skipped, although it exits with 0. npm 11 prints the same
@@ -16,6 +15,6 @@ export class SkippedScriptCollector {
   push(line: string): void {
     this.#hasWarned ||= line.startsWith('npm warn') && line.includes(skippedScriptsWarning);
     const [, name] = (this.#hasWarned && packagePattern.exec(line)) || [];
-    if (name !== undefined && this.packages.size < maxPackages) this.packages.add(name);
+    if (name !== undefined) this.packages.add(name);
   }
 }

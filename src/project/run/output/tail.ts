@@ -1,4 +1,4 @@
-import { clip, stripControlCharacters } from '../../../base/lines.ts';
+import { clip } from '../../../base/lines.ts';
 
 /** Keeps the last lines of a command's output, up to `maxLength` characters in total. */
 export class Tail {
@@ -11,8 +11,9 @@ export class Tail {
     this.#maxLength = maxLength;
   }
 
+  /** `line` has no control characters. */
   push(line: string): void {
-    const text = clip(stripControlCharacters(line), this.#maxLength - 1);
+    const text = clip(line, this.#maxLength - 1);
     this.#lines.push(text);
     this.#length += text.length + 1;
     if (this.#length > this.#maxLength) this.#isComplete = false;

@@ -1,5 +1,6 @@
 import { ecosystems, isTestFile } from '../../../ecosystems/table.ts';
 import type { TestCount } from '../../results.ts';
+import { matchesAny } from './matches-any.ts';
 
 /** A passed test in the Test Anything Protocol. It counts only if no runner has printed a summary. */
 const tapPattern = /^\s*ok (?!.*(?:# SKIP|# TODO|\[no tests to run\]))/i;
@@ -9,7 +10,19 @@ const skipMarkPattern = /^\s*(?:ok .*# SKIP|﹣ .* # )/i;
 
 const tapFailurePattern = /^not ok\b(?!.*# (?:SKIP|TODO))/i;
 
-const maxSilentFiles = 5_000;
+const concernsRunner = matchesAny(
+  ecosystems.flatMap((row) =>
+    [
+      row.summaryLines,
+      row.skipLines,
+      row.failLines,
+      row.progressLine,
+      row.uncountedLine,
+      row.failedRunLine,
+      row.silentFileLine,
+    ].flatMap((some) => some ?? []),
+  ),
+);
 
 interface Tally {
   readonly passed: number;
@@ -46,7 +59,7 @@ export class TestCounter {
   readonly #progress = new Map<string, Tally>();
   readonly #silentFiles: string[] = [];
   #total = noTests;
-  #tap = noTests;
+  readonly #tap = { passed: 0, skipped: 0, failed: 0 };
   #isLastSummaryRed = false;
 
   /** Whether the runner's final summary reports a failure. An earlier line may be that of a test which tests a runner. */
@@ -56,12 +69,18 @@ export class TestCounter {
 
   /** `line` has no control characters and no prefix, and single spaces. */
   push(line: string): void {
+    if (concernsRunner(line)) this.#readRunnerLine(line);
+    if (tapPattern.test(line)) this.#tap.passed += 1;
+    if (skipMarkPattern.test(line)) this.#tap.skipped += 1;
+    if (tapFailurePattern.test(line)) this.#tap.failed += 1;
+  }
+
+  #readRunnerLine(line: string): void {
     for (const { name, summaryLines = [], skipLines = [], failLines = [], ...row } of ecosystems) {
       const { progressLine, uncountedLine, failedRunLine, silentFileLine } = row;
       // A group of tests may be named after the source file that it tests.
       const file = silentFileLine?.exec(line)?.[1];
-      if (file !== undefined && isTestFile(file) && this.#silentFiles.length < maxSilentFiles)
-        this.#silentFiles.push(file);
+      if (file !== undefined && isTestFile(file)) this.#silentFiles.push(file);
       if (uncountedLine?.test(line)) this.#ecosystems.add(name);
       const marks = progressLine?.exec(line)?.[1];
       if (marks !== undefined) this.#progress.set(name, plus(this.#progress.get(name) ?? noTests, countMarks(marks)));
@@ -74,11 +93,6 @@ export class TestCounter {
       if (failedRunLine?.test(line) ?? failedInLine + failed + errors > 0) this.#isLastSummaryRed = true;
       else if (failedRunLine === undefined && summary !== null && 'tests' in summary) this.#isLastSummaryRed = false;
     }
-    this.#tap = plus(this.#tap, {
-      passed: Number(tapPattern.test(line)),
-      skipped: Number(skipMarkPattern.test(line)),
-      failed: Number(tapFailurePattern.test(line)),
-    });
   }
 
   /** For a runner that reports its result as data. */

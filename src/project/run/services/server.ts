@@ -3,6 +3,7 @@ import { mkdir, mkdtemp } from 'node:fs/promises';
 import { basename, delimiter, join } from 'node:path';
 import { copyRegularFile } from '../../../base/files/regular-file.ts';
 import { cleanUp } from '../../../base/files/remove.ts';
+import { stripControlCharacters } from '../../../base/lines.ts';
 import { folderOf, type Tree } from '../../../ecosystems/tree.ts';
 import { awakeTime } from '../../../sandbox/limits/awake-clock.ts';
 import { formatElapsed } from '../../../sandbox/limits/time-limits.ts';
@@ -17,7 +18,6 @@ import { toExports } from '../variables.ts';
 import type { ServerProgram } from './programs.ts';
 
 const startTimeoutMs = 3 * 60_000;
-const maxInitFileBytes = 1024 ** 3;
 const maxLogLength = 2_000;
 
 export interface Server {
@@ -63,7 +63,9 @@ export async function startServer(
   );
   const log = new Tail(maxLogLength);
   const { promise, resolve } = Promise.withResolvers<string | null>();
-  const child = await supervise(command, (line) => (line === readyLine ? resolve(null) : log.push(line)));
+  const child = await supervise(command, (line) =>
+    line === readyLine ? resolve(null) : log.push(stripControlCharacters(line)),
+  );
   const cancelTimeout = awakeTime.after(startTimeoutMs, () =>
     resolve(`${kind.title} did not start within ${formatElapsed(startTimeoutMs)}`),
   );
@@ -98,7 +100,7 @@ export const listInitFiles = ({ initFiles }: Service, tree: Tree): Service['init
 async function copyInitFiles(service: Service, tree: Tree, folder: string): Promise<void> {
   await mkdir(folder, { recursive: true });
   for (const { path, name } of listInitFiles(service, tree))
-    await copyRegularFile(join(tree.clone, path), join(folder, name), maxInitFileBytes, tree.clone);
+    await copyRegularFile(join(tree.clone, path), join(folder, name), Infinity, tree.clone);
 }
 
 const toScript = (kind: ServiceKind, { env }: Service, readyLine: string): string => `set -e

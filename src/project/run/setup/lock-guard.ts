@@ -1,6 +1,6 @@
 import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { readRegularFile } from '../../../base/files/regular-file.ts';
+import { readWholeFile } from '../../../base/files/regular-file.ts';
 import type { ProjectCommand } from '../../../ecosystems/ecosystem.ts';
 import type { Project } from '../../read/projects.ts';
 import type { CommandFailure } from '../../results.ts';
@@ -8,7 +8,6 @@ import { FailureCollector } from '../output/failures.ts';
 
 /** Matches the inputs of an install that pin its versions. */
 const lockFilePattern = /(?:[.-]lock(?:file|\.json|\.yaml)?|shrinkwrap\.json|\bgo\.(?:mod|sum))$/;
-const maxLockFileBytes = 64 * 1024 ** 2;
 
 /**
  * Runs an install, and undoes what it writes into the project's tracked lock files. Cargo, Bundler and others repair an
@@ -16,7 +15,7 @@ const maxLockFileBytes = 64 * 1024 ** 2;
  */
 export async function guardLockFiles({ tree, ecosystem }: Project, install: () => Promise<CommandFailure | null>) {
   const fileOf = (path: string): string => join(tree.clone, tree.folder, path);
-  const read = (path: string) => readRegularFile(fileOf(path), maxLockFileBytes, tree.clone);
+  const read = (path: string) => readWholeFile(tree.clone, join(tree.folder, path));
   const originals = new Map<string, string | null>();
   for (const path of tree.pathsMatching(lockFilePattern))
     if (ecosystem.inputs.test(path)) originals.set(path, await read(path));

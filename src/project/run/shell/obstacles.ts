@@ -27,7 +27,8 @@ export class ObstacleFinder {
 
   push(line: string): void {
     const text = line.slice(0, 1_000);
-    for (const [, port] of text.matchAll(localPortPattern)) this.#mentionedPorts.add(Number(port));
+    if (text.search(localPortPattern) >= 0)
+      for (const [, port] of text.matchAll(localPortPattern)) this.#mentionedPorts.add(Number(port));
     for (const entry of this.#getBlockedHosts())
       if (text.includes(entry.replace(/:\d+$/, ''))) this.#mentionedHosts.add(entry);
     if (text.includes(`${this.#home}/`) && this.#linesWithPaths.length < maxLinesWithPaths)

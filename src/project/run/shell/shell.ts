@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
+import { EvidenceLimits, LimitError } from '../../../base/evidence-limits.ts';
 import { cleanUp } from '../../../base/files/remove.ts';
 import { stripControlCharacters } from '../../../base/lines.ts';
 import { run } from '../../../base/processes/run.ts';
@@ -19,6 +20,7 @@ import { findExecutable, listUsableFolders } from '../../../sandbox/processes/se
 import { findProcessTree } from '../../../sandbox/processes/supervised.ts';
 import { type AttemptPaths, noSandbox, type Sandbox, sandboxHomeOf } from '../../../sandbox/sandbox.ts';
 import type { CommandFailure, CommandStage, TestCount } from '../../results.ts';
+import { toLimitCause } from '../../results.ts';
 import { OutputReader } from '../output/output-reader.ts';
 import { ObstacleFinder } from './obstacles.ts';
 import { Servers } from './servers.ts';
@@ -210,7 +212,7 @@ export class Shell {
     const hasLeftServers = exit.type === 'exited' && exit.hasLeftServers === true;
     if (hasLeftServers) this.#servers.add(findProcessTree(processTag));
     if (exit.type === 'interrupted') throw signal.reason;
-    const { tests, endsInFailure, summary, excerpt, outputs, skippedScripts } = reader.end();
+    const { tests, endsInFailure, failureLineCount, summary, excerpt, outputs, skippedScripts } = reader.end();
     this.skippedScripts.push(...skippedScripts);
     // A pipe or `|| true` loses the runner's exit code.
     const reportsFailures = (stage === 'test' || stage === 'check') && endsInFailure;
@@ -226,6 +228,9 @@ export class Shell {
             ...((stage === 'install' || stage === 'build') && { folder: command.folder }),
             exitDescription,
             exitCode: exit.type === 'exited' ? exit.code : null,
+            ...(failureLineCount > EvidenceLimits.failureLines.max && {
+              exceededLimit: toLimitCause(new LimitError('failureLines', command.name)),
+            }),
             ...(exit.type === 'exited' && exit.exceededLimit && { exceededLimit: exit.exceededLimit }),
             tail: excerpt,
             summary,

@@ -44,7 +44,7 @@ export async function openOutputReader(
     request: folder === null ? { transport: 'sockets' } : { transport: 'pipes', folder },
     onRelayed: ({ stream, base64 }) => splitters[stream].write(Buffer.from(base64, 'base64')),
     finish: async (exit) => {
-      for (const { writeFd } of pipes) closeSync(writeFd);
+      for (const pipe of pipes) pipe.finish();
       if (folder !== null && exit.type === 'not-started') await cleanUp(folder);
       await drain(Promise.all(pipes.map(({ closed }) => closed)));
       if (exit.type === 'exited' && exit.hasLeftServers === true) return;
@@ -64,10 +64,27 @@ async function makePipes(): Promise<string> {
   throw new Error(`no pipes for the agent's output: ${stderr || reason}`);
 }
 
-/** Without `writeFd`, the pipe would end before the supervisor has opened it. */
+/** Node would deliver up to 2 MiB in one turn of the event loop. In short lines, that takes seconds to read. */
+const bytesPerTurn = 8 * 1024;
+
 function readPipe(path: string, splitter: LineSplitter) {
   const reader = new Socket({ fd: openSync(path, constants.O_RDONLY | constants.O_NONBLOCK), writable: false });
-  reader.on('error', () => {}).on('data', (chunk) => splitter.write(chunk));
+  // Without this, the pipe would end before the supervisor has opened it.
+  const writeFd = openSync(path, constants.O_WRONLY);
+  let isFinishing = false;
+  reader.on('error', () => {});
+  reader.on('data', (chunk: Buffer) => {
+    if (isFinishing || chunk.length < bytesPerTurn) return splitter.write(chunk);
+    reader.pause().unshift(chunk.subarray(bytesPerTurn));
+    splitter.write(chunk.subarray(0, bytesPerTurn));
+    setImmediate(() => reader.resume());
+  });
   const closed = new Promise<void>((resolve) => reader.once('close', () => resolve()));
-  return { reader, closed, writeFd: openSync(path, constants.O_WRONLY) };
+  /** The rest is read without pauses, because `drain` waits only briefly. */
+  const finish = (): void => {
+    isFinishing = true;
+    reader.resume();
+    closeSync(writeFd);
+  };
+  return { reader, closed, finish };
 }
