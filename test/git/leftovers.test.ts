@@ -66,7 +66,7 @@ describe('what tools leave is no work', () => {
 });
 
 const npm = { 'package.json': '{}\n' };
-const lock = (version: string, more = ''): string => `{"version": "${version}"${more}}\n`;
+const lock = (version: string, more = ''): string => `{"lockfileVersion": 3, "version": "${version}"${more}}\n`;
 const locked = { ...npm, 'package-lock.json': lock('1.0.0') };
 const writes = (path: string, text: string): string => `printf '%s' '${text}' > ${path}`;
 

@@ -1,8 +1,8 @@
-import { type Tree } from '../tree.ts';
 import { posix } from 'node:path';
 import { memoize } from '../../base/memoize.ts';
 import { createCommand, type Ecosystem, type InstallCommand, type TestSuite } from '../ecosystem.ts';
 import { jsonManifest } from '../file-parts.ts';
+import type { Tree } from '../tree.ts';
 import { lacksBuildOutput, needsBuild, testFilePattern } from './build.ts';
 import { findInstallScripts, findOwnInstallParts, readInstallParts } from './install.ts';
 import {

@@ -150,12 +150,15 @@ export async function addStandIns(
   jobs: readonly RoledJob[],
   commits: Commits,
 ) {
-  const runnableIds = strategies.jobs.flatMap(({ steps }) => steps.map(({ id }) => id));
+  const runnableIds = new Set(strategies.jobs.flatMap(({ steps }) => steps.map(({ id }) => id)));
+  const testsById = new Map(tests.map((one) => [commandIdOf(one.command), one]));
   const suites = strategies.suites.map(async (suite) => {
-    const own = tests.find(({ command }) => stepIdsOf(suite.primaryStrategy).includes(commandIdOf(command)));
+    const own = stepIdsOf(suite.primaryStrategy)
+      .map((id) => testsById.get(id))
+      .find(Boolean);
     const standIn = own && (await findStandIn(own, jobs, commits));
     const canRun = standIn?.stepIds.every(
-      (id) => runnableIds.includes(id) && stepIdsOf(suite.fallbackStrategy).includes(id),
+      (id) => runnableIds.has(id) && stepIdsOf(suite.fallbackStrategy).includes(id),
     );
     return standIn && canRun ? { ...suite, standIn } : suite;
   });
