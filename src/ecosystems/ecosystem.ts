@@ -17,6 +17,12 @@ export interface ProjectCommand {
   readonly substituteCheck?: string;
   /** Set for a build of workspace members that the peer has composed, because the root has no `build` script. */
   readonly isMadeUp?: true;
+  /** Set for the build of a workspace. If it fails, each of these runs alone, so that one failure hides no other. */
+  readonly memberBuilds?: readonly ProjectCommand[];
+  /** Set for a build whose output is committed, and imported by tests. Without the build, they would test old code. */
+  readonly hasImportedOutput?: boolean;
+  /** Set for the build of a member without tests. */
+  readonly isOnlyCheck?: boolean;
 }
 
 export interface InstallFallback extends ProjectCommand, Pick<InstallCommand, 'isUnlocked'> {
@@ -58,10 +64,10 @@ export interface InstallCommand extends ProjectCommand {
 }
 
 export interface TestSuite extends ProjectCommand {
-  /** Runs before the tests. A build shared by several suites runs once. */
+  /** Runs before the tests, which start even if it fails. A build shared by several suites runs once. */
   readonly build?: ProjectCommand;
-  /** Set if the tests may not need the part of `build` that fails, so that they run all the same. */
-  readonly runsAfterFailedBuild?: true;
+  /** Set if its task runner builds what the tests need. */
+  readonly buildsItself?: true;
   /** Builds for the agent what the suite would otherwise build by itself. Defaults to `build`. */
   readonly prebuild?: ProjectCommand;
   /** What the agent's prompt names as the command, if `name` alone would not work. */
@@ -246,6 +252,9 @@ export interface Ecosystem {
 export const alwaysSeparate = async (): Promise<boolean> => true;
 export const noInstall = async (): Promise<null> => null;
 export const compiling = (command: ProjectCommand): InstallCommand => ({ ...command, isCompiling: true });
+
+export const withMemberBuilds = (build: ProjectCommand | undefined): readonly ProjectCommand[] =>
+  build === undefined ? [] : [build, ...(build.memberBuilds ?? [])];
 
 /** Adds options to an install and to its fallbacks. */
 export function withInstallOptions(install: InstallCommand, options: readonly string[]): InstallCommand {

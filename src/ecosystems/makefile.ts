@@ -34,7 +34,7 @@ export async function findMakeSuite(project: Tree): Promise<TestSuite | null> {
   const suite = await findMakeTestCommand(project);
   for (const target of ['all', 'build']) {
     if (suite !== null && (await hasTarget(project, target)))
-      return { ...suite, build: createCommand(project, `make ${target}`), runsAfterFailedBuild: true };
+      return { ...suite, build: createCommand(project, `make ${target}`) };
   }
   return suite;
 }

@@ -33,8 +33,8 @@ export interface Pipeline {
   /** By project id, the line that replaces that of its install, so that it compiles what the tests can use. */
   readonly installLines?: Readonly<Record<string, string>>;
   readonly installOptions?: readonly InstallOptions[];
-  /** The projects whose tests CI runs too. CI does without the build that the peer has made up, so its failure stops no test. */
-  readonly optionalBuildIds?: readonly string[];
+  /** The detected builds without which passing tests do not verify the change. Any other may fail on both commits. */
+  readonly neededBuildIds?: readonly string[];
   /** Absent if no project depends on Playwright. */
   readonly browsers?: readonly BrowserRequest[];
   /** Without a private network, the port of a service would be that of the person's own database. */

@@ -2,7 +2,7 @@
 
 import type { LimitError } from '../base/evidence-limits.ts';
 import type { CheckCause } from '../protocol/check-causes.ts';
-import type { BrowserRequest, Pipeline, Service, Step, ToolRequest } from './pipeline.ts';
+import type { BrowserRequest, Pipeline, Service, Step, TestRun, ToolRequest } from './pipeline.ts';
 
 /** By the id of their job. */
 export type Results = Readonly<Record<string, JobResult>>;
@@ -21,7 +21,7 @@ export interface JobResult {
   readonly services: readonly ServiceStatus[];
   /** The names of the variables that its tests got. */
   readonly variables: readonly string[];
-  /** The steps whose turn has come, and then the installs and builds of the warm checkout that have failed. */
+  /** The detected builds that have failed, the steps whose turn has come, and the installs that have failed. */
   readonly steps: readonly StepResult[];
   /** Why its last steps have not run. */
   readonly cause: CheckCause | null;
@@ -50,6 +50,8 @@ export type StepResult = Pick<Step, 'id' | 'name' | 'folder' | 'role'> & {
   readonly tests: TestCount | null;
   /** The tracked files of settings that it has changed. They stay so. */
   readonly overwrittenPaths?: readonly string[];
+  /** Set for a detected build: the id of the step that has run it. */
+  readonly builtForId?: string;
 } & (
     | { readonly type: 'passed' | 'skipped' | 'no-tests' }
     | { readonly type: 'lacks-program'; readonly program: string | null }
@@ -181,6 +183,12 @@ export type ServiceStatus = { readonly service: Service } & (
 /** Begins the id of an install or a detected build, which is not a step of a job. */
 export const setupIdPrefix = 'setup ';
 
+export const setupIdOf = ({ folder, name }: Pick<Step, 'folder' | 'name'>): string =>
+  `${setupIdPrefix}${folder} ${name}`;
+
+export const toSetupStep = ({ name, folder }: Pick<Step, 'folder' | 'name'>) =>
+  ({ id: setupIdOf({ name, folder }), name, folder, role: 'install', tests: null }) as const;
+
 export const createEmptyResult = (cause: CheckCause | null): JobResult => ({
   tools: [],
   services: [],
@@ -195,6 +203,10 @@ export const listSteps = (results: Results): readonly StepResult[] =>
 export const findStep = (results: Results, id: string): StepResult | undefined =>
   listSteps(results).find((step) => step.id === id);
 
+/** Returns the detected builds that have failed in the jobs of a strategy. */
+export const listFailedBuilds = (strategy: readonly TestRun[], results: Results): readonly StepResult[] =>
+  strategy.flatMap(({ jobId }) => results[jobId]?.steps ?? []).filter(({ builtForId }) => builtForId !== undefined);
+
 export const hasPassed = (step: StepResult | undefined): boolean => step?.type === 'passed' || step?.type === 'rewrote';
 
 /** Whatever a step is called, it runs tests if it counts them. */
@@ -203,7 +215,7 @@ export const runsTests = ({ role, tests }: StepResult): boolean => role === 'tes
 /** Such a step has not run at all. */
 export const lacksInstall = (step: StepResult): boolean => step.type === 'failed' && step.failure.stage === 'install';
 
-/** The failure of such a step is that of the install or the build before it. */
+/** The failure of such a step is that of an install or a detected build. */
 export const hasNotStarted = (step: StepResult): boolean =>
   step.type === 'failed' && (step.failure.stage === 'install' || step.failure.stage === 'build');
 

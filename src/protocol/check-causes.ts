@@ -24,6 +24,7 @@ type VerdictCause =
   | 'no-tests'
   | 'no-count'
   | 'unrun-file'
+  | 'not-built'
   | 'removed'
   | 'not-comparable';
 
@@ -220,6 +221,11 @@ export const causeTable: Readonly<Record<CheckProblem['code'], CauseRow>> = {
     ...ofEveryPc,
     brief: 'its failures cannot be compared',
     problem: (command) => `${command} fails without the change too, but the failures cannot be compared`,
+  },
+  'not-built': {
+    ...ofEveryPc,
+    brief: 'a needed build fails',
+    problem: (command) => `${command} fails without the change too, and the tests cannot verify the change without it`,
   },
   'no-count': {
     ...ofChange,

@@ -172,6 +172,7 @@ export function listWarnings(verdict: Verdict, omissions?: OmissionFindings): re
 /** What the passing tests do not show. */
 const listGaps = ({
   testsLeftToCi,
+  failingOnBoth,
   unrunPaths,
   untestedPaths = [],
   missingBrowsers = [],
@@ -184,6 +185,7 @@ const listGaps = ({
   ...namePaths('The sandbox also blocked', incidentalHosts),
   ...namePaths('No test covers', untestedPaths.length > 1 ? untestedPaths : []),
   ...namePaths('Only CI runs the tests of', testsLeftToCi),
+  ...namePaths('Failing both with and without this change:', failingOnBoth),
   ...namePaths('The checks did not run', unrunPaths),
 ];
 

@@ -1,7 +1,9 @@
 import { existsSync } from 'node:fs';
 import { join, posix } from 'node:path';
+import { parse as parseJsonc } from 'jsonc-parser';
+import { z } from 'zod';
 import { findInstallScripts } from './install.ts';
-import { findTestScript, type NodePackage } from './package.ts';
+import { findAffectedMembers, findTestScript, type NodePackage } from './package.ts';
 import { type FollowedCommand, followScript, listPrograms, listRuns, type ScriptRun } from './scripts.ts';
 
 export const testFilePattern = /(?:^|[/.])(?:tests?|spec|__tests__)(?:[/.].*)?\.[cm]?[jt]sx?$/;
@@ -22,7 +24,38 @@ export async function needsBuild(pkg: NodePackage, members: readonly NodePackage
     .some(({ commands }) => commands.some(({ runs }) => runs.some(({ name }) => name === 'build')));
   if (callsBuild) return false;
   if (members.some(createMustBuildPredicate(members))) return true;
+  for (const member of members) if (await importsCommittedOutput(member, pkg, members)) return true;
   return (await testsUseBuildOutput(tests)) || (await testsNameBuiltProgram(tests));
+}
+
+export const hasOwnTests = (pkg: NodePackage): boolean =>
+  findTestScript(pkg) !== undefined || pkg.tree.pathsMatching(testFilePattern).length > 0;
+
+/** Whether any tests of the workspace import committed output of the package's `build` script. */
+export async function importsCommittedOutput(pkg: NodePackage, root: NodePackage, members: readonly NodePackage[]) {
+  const { tree, manifest } = pkg;
+  const hasOutput = ['dist/', ...listOutputFolders(pkg)].some((folder) => isCommitted(pkg, folder));
+  if (manifest.scripts.build === undefined || !hasOutput) return false;
+  if (await testsUseBuildOutput(await followScript({ root, members }, pkg, findTestScript(pkg) ?? 'test'))) return true;
+  if (pkg === root || listOutputFolders(pkg).length === 0) return false;
+  const namePattern = new RegExp(
+    `['"]${escapePattern(manifest.name)}['"/]|/${escapePattern(posix.basename(tree.folder))}(?:['"]|/dist)`,
+  );
+  return (
+    findAffectedMembers(members, [`${tree.folder}/`]).some((other) => other !== pkg && hasOwnTests(other)) ||
+    root.tree.anyContentMatches(root.tree.pathsMatching(testFilePattern), namePattern)
+  );
+}
+
+const turboTasksSchema = z.record(z.string(), z.object({ dependsOn: z.array(z.string()).catch([]) })).catch({});
+const turboSchema = z.object({ tasks: turboTasksSchema, pipeline: turboTasksSchema });
+
+/** Whether the script only calls Turborepo, for a task that depends on `build`. */
+export async function turboBuildsFor({ pkg, script }: ScriptRun): Promise<boolean> {
+  const [, task] = /^turbo (?:run )?([\w:-]+)(?: --(?!parallel|only)[\w-]+(?:=\S+)?)*$/.exec(script) ?? [];
+  if (task === undefined) return false;
+  const { tasks, pipeline } = turboSchema.safeParse(parseJsonc(await pkg.tree.read('turbo.json'))).data ?? {};
+  return (tasks?.[task] ?? pipeline?.[task])?.dependsOn.some((name) => /^\^?build$/.test(name)) === true;
 }
 
 const escapePattern = (text: string): string => text.replaceAll(/\W/g, '\\$&');
@@ -44,18 +77,23 @@ async function testsNameBuiltProgram(tests: ScriptRun): Promise<boolean> {
 /** These name an output folder to delete it, or to leave it out. */
 const ignoresOutputPattern = /^(?:echo|printf|rm|rimraf|del|eslint|prettier|biome)$/;
 
-const hasGeneratedEntryPoint = (pkg: NodePackage): boolean => findGeneratedFolders(pkg).length > 0;
+const isCommitted = ({ tree }: NodePackage, folder: string): boolean =>
+  tree.subtree(folder.slice(0, -1)).paths.length > 0;
 
-/** Returns the folders of the package's entry points that are build output, and not committed. */
-function findGeneratedFolders({ tree, manifest: { main, exports } }: NodePackage): readonly string[] {
+const hasGeneratedEntryPoint = (pkg: NodePackage): boolean =>
+  listOutputFolders(pkg).some((folder) => !isCommitted(pkg, folder));
+
+/** Returns the folders of the package's entry points that are build output. Without a `src/`, a committed `lib/` is not. */
+function listOutputFolders(pkg: NodePackage): readonly string[] {
+  const { main, exports } = pkg.manifest;
   const entries =
     JSON.stringify([main, exports]).match(new RegExp(`(?<="(?:\\./)?)${outputFolderPattern}/`, 'g')) ?? [];
-  return entries.filter((folder) => tree.pathsMatching(new RegExp(`^${folder}`)).length === 0);
+  return entries.filter((folder) => folder !== 'lib/' || !isCommitted(pkg, folder) || isCommitted(pkg, 'src/'));
 }
 
 /** Whether the folder of a generated entry point is missing, for example after `git clean`. */
 export const lacksBuildOutput = (pkg: NodePackage): boolean =>
-  findGeneratedFolders(pkg).some((folder) => !existsSync(join(pkg.tree.clone, pkg.tree.folder, folder)));
+  listOutputFolders(pkg).some((folder) => !existsSync(join(pkg.tree.clone, pkg.tree.folder, folder)));
 
 /** Creates a predicate for workspace members that must be built because another member depends on them. */
 function createMustBuildPredicate(members: readonly NodePackage[]) {
@@ -80,7 +118,8 @@ async function testsUseBuildOutput(tests: ScriptRun): Promise<boolean> {
   const namesOutput = ({ text, folder, call }: FollowedCommand): boolean =>
     folder === tree.folder && pathPattern.test(text) && !ignoresOutputPattern.test(call[0] ?? '');
   if (listPrograms({ ...tests, pre: null, post: null }).some(namesOutput)) return true;
-  const selfImportPattern = hasGeneratedEntryPoint(pkg) ? `|\\.\\./?['"]|${escapePattern(manifest.name)}['"]` : '';
+  const selfImportPattern =
+    listOutputFolders(pkg).length > 0 ? `|\\.\\./?['"]|${escapePattern(manifest.name)}['"]` : '';
   const importPattern = new RegExp(
     `(?:from |import |require\\(|import\\()['"](?:(?:\\.\\.?/)+${folderPattern}['"/]${selfImportPattern})`,
   );

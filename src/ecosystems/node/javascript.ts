@@ -3,7 +3,7 @@ import { memoize } from '../../base/memoize.ts';
 import { createCommand, type Ecosystem, type InstallCommand, type TestSuite } from '../ecosystem.ts';
 import { jsonManifest } from '../file-parts.ts';
 import type { Tree } from '../tree.ts';
-import { lacksBuildOutput, needsBuild, testFilePattern } from './build.ts';
+import { lacksBuildOutput, needsBuild, testFilePattern, turboBuildsFor } from './build.ts';
 import { findInstallScripts, findOwnInstallParts, readInstallParts } from './install.ts';
 import {
   dependenciesOf,
@@ -18,7 +18,13 @@ import {
 import { followScript, listRuns, type ScriptRun, withHooks } from './scripts.ts';
 import { findImpliedSuites, hasTestsWithoutManifest } from './test-files.ts';
 import { expandWatchingScript, findSingleRunOption } from './watch.ts';
-import { buildsBeforeTests, findBuildCheck, findTestBuild, findUntestedMembers } from './workspace-builds.ts';
+import {
+  buildsBeforeTests,
+  createRootBuild,
+  findBuildCheck,
+  findTestBuild,
+  findUntestedMembers,
+} from './workspace-builds.ts';
 
 const lockFiles = {
   npm: ['package-lock.json', 'npm-shrinkwrap.json'],
@@ -207,7 +213,8 @@ async function findLints(root: NodePackage): Promise<readonly TestSuite[]> {
   const { scripts } = root.manifest;
   const manager = detectPackageManager(root);
   const members = await readMembers(root);
-  const follow = (name: string) => followScript({ root, members }, root, name);
+  const workspace = { root, members, manager };
+  const follow = (name: string) => followScript(workspace, root, name);
   const earlier = await Promise.all([findTestScript(root) ?? [], findInstallScripts(root.manifest)].flat().map(follow));
   const done = earlier.flatMap(listRuns).filter(({ mustPass, args }) => mustPass && args.length === 0);
   // A script such as `turbo run lint` does nothing but call others.
@@ -218,8 +225,10 @@ async function findLints(root: NodePackage): Promise<readonly TestSuite[]> {
   const lints = await Promise.all(lintScripts.filter((name) => scripts[name]).map(follow));
   const declared = lints
     .filter((run) => !isDone(run) && !(run.name === 'build' && isBuilt))
-    .map(({ name }) => createCommand(root.tree, `${manager} run ${name}`));
-  return [declared, (await findBuildCheck({ root, members, manager })) ?? []].flat();
+    .map(({ name }) =>
+      name === 'build' ? createRootBuild(workspace) : createCommand(root.tree, `${manager} run ${name}`),
+    );
+  return [await Promise.all(declared), (await findBuildCheck(workspace)) ?? []].flat();
 }
 
 /** Unlike `test:types` or `test:e2e`, these scripts run a package's usual tests. */
@@ -289,6 +298,7 @@ async function createScriptSuite(
   return {
     ...createCommand(pkg.tree, testCommand, await toTestLine(root, pkg, script, singleRun)),
     ...(option !== undefined && { promptLine: singleRun }),
+    ...((await turboBuildsFor(run)) && { buildsItself: true }),
     ...(failsWithoutTests && { noTestsCheck: createNoTestsCheck(singleRun) }),
   };
 }

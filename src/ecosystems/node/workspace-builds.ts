@@ -5,14 +5,14 @@
  */
 
 import { posix } from 'node:path';
-import { shellQuote } from '../../base/console-text.ts';
 import { escapeRegExp } from '../../base/lines.ts';
 import { memoize } from '../../base/memoize.ts';
 import { createCommand, type ProjectCommand, type TestSuite } from '../ecosystem.ts';
 import { foldersAround } from '../tree.ts';
-import { needsBuild, testFilePattern } from './build.ts';
+import { hasOwnTests, importsCommittedOutput, needsBuild, testFilePattern } from './build.ts';
 import { inPackage, toQuotedPath, type Workspace } from './install.ts';
-import { findTestScript, inDependencyOrder, type NodePackage, withDependencies } from './package.ts';
+import { inDependencyOrder, type NodePackage, withDependencies } from './package.ts';
+import { followScript, listRuns } from './scripts.ts';
 
 type BuiltWorkspace = Pick<Workspace, 'root' | 'members' | 'manager'>;
 
@@ -23,10 +23,8 @@ export async function findUntestedMembers(
   root: NodePackage,
   members: readonly NodePackage[],
 ): Promise<readonly NodePackage[]> {
-  const hasTests = (member: NodePackage): boolean =>
-    findTestScript(member) !== undefined || member.tree.pathsMatching(testFilePattern).length > 0;
   // A change of a member also affects the members around it.
-  const tested = withDependencies(members.filter(hasTests), members);
+  const tested = withDependencies(members.filter(hasOwnTests), members);
   const testedFolders = new Set([...tested].map(({ tree }) => tree.folder));
   let untested = members.filter(({ tree }) => !foldersAround(`${tree.folder}/`).some((one) => testedFolders.has(one)));
   for (const path of root.tree.pathsMatching(testFilePattern)) {
@@ -74,11 +72,39 @@ function toCombinedBuildLine(workspace: BuiltWorkspace, built: readonly NodePack
     : built.map((member) => toBuildLine(workspace, member)).join(' && ');
 }
 
-/** The name is part of the id by which two commits' results are compared, so it does not list the members. */
-const createMadeUpBuild = ({ root, manager }: BuiltWorkspace, subject: string, line: string): ProjectCommand => ({
-  ...createCommand(root.tree, `${manager} run build for the ${subject}`, line),
-  isMadeUp: true,
+const createOwnBuild = async (
+  { root, members, manager }: BuiltWorkspace,
+  pkg: NodePackage,
+): Promise<ProjectCommand> => ({
+  ...createCommand(pkg.tree, `${manager} run build`),
+  hasImportedOutput: await importsCommittedOutput(pkg, root, members),
+  isOnlyCheck: pkg !== root && !hasOwnTests(pkg),
 });
+
+/** The name is part of the id by which two commits' results are compared, so it does not list the members. */
+const createMadeUpBuild = async (
+  workspace: BuiltWorkspace,
+  subject: string,
+  built: readonly NodePackage[],
+): Promise<ProjectCommand> => ({
+  ...createCommand(
+    workspace.root.tree,
+    `${workspace.manager} run build for the ${subject}`,
+    toCombinedBuildLine(workspace, built),
+  ),
+  isMadeUp: true,
+  memberBuilds: await Promise.all(built.map((member) => createOwnBuild(workspace, member))),
+});
+
+/** Returns the root's `build` script. If it cannot be followed to any member, it may build them all. */
+export async function createRootBuild(workspace: BuiltWorkspace): Promise<ProjectCommand> {
+  const { root, members } = workspace;
+  const called = listRuns(await followScript(workspace, root, 'build')).filter(({ pkg }) => members.includes(pkg));
+  const reached = withDependencies(called.length > 0 ? called.map(({ pkg }) => pkg) : members, members);
+  const built = inDependencyOrder(members).filter((member) => hasBuildScript(member) && reached.has(member));
+  const memberBuilds = await Promise.all(built.map((member) => createOwnBuild(workspace, member)));
+  return { ...(await createOwnBuild(workspace, root)), memberBuilds };
+}
 
 /** Whether the package, or a member of its workspace, must be built before the tests. */
 export const buildsBeforeTests = async ({ root, members }: BuiltWorkspace): Promise<boolean> =>
@@ -91,15 +117,14 @@ export async function findTestBuild(
 ): Promise<ProjectCommand | null> {
   const { root, members, manager } = workspace;
   const isPartial = outdated.length < members.length;
-  if (hasBuildScript(root) && !(isPartial && buildsOnlyMembers(root)))
-    return createCommand(root.tree, `${manager} run build`);
+  if (hasBuildScript(root) && !(isPartial && buildsOnlyMembers(root))) return createRootBuild(workspace);
   const candidates = hasBuildScript(root)
     ? inDependencyOrder(members).filter(hasBuildScript)
     : (await splitMembers(workspace)).tested;
   const [first, ...others] = candidates.filter((member) => outdated.includes(member));
   if (first === undefined) return null;
+  if (!isPartial) return createMadeUpBuild(workspace, 'tested packages', [first, ...others]);
   const line = toCombinedBuildLine(workspace, [first, ...others]);
-  if (!isPartial) return createMadeUpBuild(workspace, 'tested packages', line);
   const folder = posix.relative(root.tree.folder, first.tree.folder);
   const more = others.length > 0 ? ` and ${others.length} more` : '';
   return createCommand(root.tree, `${manager} run build, for ${folder}${more}`, line);
@@ -113,23 +138,16 @@ const buildsOnlyMembers = ({ manifest: { scripts } }: NodePackage): boolean =>
     scripts.build ?? '',
   );
 
-/**
- * Returns the check that builds the members which no test needs. It goes on after a failure, so that a member that never
- * builds on this PC hides no other.
- */
+/** Returns the check that builds the members which no test needs. */
 export async function findBuildCheck(workspace: BuiltWorkspace): Promise<TestSuite | null> {
   const { root, members } = workspace;
   if (hasBuildScript(root) || !(await buildsBeforeTests(workspace))) return null;
   const { tested, others } = await splitMembers(workspace);
   if (others.length === 0) return null;
-  const lines = others.map((member) => {
-    const error = shellQuote(`error: the build of ${member.tree.folder} has failed`);
-    return `${toBuildLine(workspace, member)} || { echo ${error}; code=1; }`;
-  });
   const needed = withDependencies(others, members);
   const byHand = [...tested.filter((member) => needed.has(member)), ...others];
   return {
-    ...createMadeUpBuild(workspace, 'untested packages', ['code=0', ...lines, 'exit $code'].join('\n')),
+    ...(await createMadeUpBuild(workspace, 'untested packages', others)),
     promptLine: byHand.map((member) => toBuildLine(workspace, member)).join(' && '),
   };
 }

@@ -59,6 +59,19 @@ export function listErrors(failure: CommandFailure): readonly string[] {
   return errors.map((error) => oneLine(error, 300));
 }
 
+/** Node and Jest print the compared values below their message, which says little without them. */
+export function describeFirstError(failure: CommandFailure): string | undefined {
+  const [error] = listErrors(failure);
+  if (error === undefined || !/:$|expect\(received\)/.test(error)) return error;
+  const lines = failure.tail.split('\n').map(collapseSpaces);
+  // In TAP, the message stands below its label.
+  const start = lines.findIndex((line) => line.endsWith(error.replace(/^error: /, '')));
+  const below = start === -1 ? [] : lines.slice(start + 1);
+  const end = below.findIndex((line) => /^(?:at |code: |>? ?\d+ \|)/.test(line));
+  const values = below.slice(0, Math.max(0, end)).filter((line) => line !== '' && line !== '+ actual - expected');
+  return oneLine([error, ...values].join(' '), 300);
+}
+
 const maxEarlierLines = 20;
 
 /** A table of coverage can push the failing test out of the end of the output. */

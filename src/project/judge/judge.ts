@@ -3,7 +3,7 @@ import { pluralize } from '../../base/console-text.ts';
 import { inlineCode } from '../../base/lines.ts';
 import { findCauseRow } from '../../protocol/check-causes.ts';
 import { CheckResults } from '../../protocol/checks.ts';
-import { isChecking, isProse, type Job, jobsOf, stepIdsOf, type ToolRequest } from '../pipeline.ts';
+import { formatWithFolder, isChecking, isProse, type Job, jobsOf, stepIdsOf, type ToolRequest } from '../pipeline.ts';
 import {
   findStep,
   hasNotStarted,
@@ -18,7 +18,7 @@ import { excuseUnstartedSuites, withBorrowedChecks, withoutWaits } from './borro
 import { listDownloadRows, withBrowserLacks } from './browsers.ts';
 import { listEnvironment } from './environment.ts';
 import { findUncountedTestFiles } from './new-tests.ts';
-import { collectOldFailures } from './old-failures.ts';
+import { collectOldFailures, listFailingOnBoth } from './old-failures.ts';
 import { type Judgement, judgeStep } from './step.ts';
 import {
   compareCounts,
@@ -27,6 +27,7 @@ import {
   judgeSuite,
   type SuiteInput,
   type SuiteJudgement,
+  stepsOf,
   toRowCounts,
   toSetupFields,
 } from './suite.ts';
@@ -160,6 +161,12 @@ function decide(suites: readonly SuiteJudgement[], input: JudgeInput): Verdict {
     const isBuilt = pipeline.updateBuildIds?.every((id) => hasPassed(findStep(change, id)));
     return { ...describeNoTests(suites, input), ...(isBuilt && { isUpdateBuilt: true }) };
   }
+  const unbuilt = listSteps(change).find(({ id }) => pipeline.neededBuildIds?.includes(id));
+  if (unbuilt !== undefined) {
+    const subject = toProblemSubject(formatWithFolder(unbuilt.name, unbuilt.folder));
+    const failures = [judgeStep(unbuilt, input).failure ?? []].flat();
+    return createVerdict('not-run', { problem: { code: 'not-built', subject }, failures });
+  }
   // Tests of one project do not vouch for another.
   const untestedPaths = pipeline.sources
     .filter(({ suiteIds }) => !suiteIds.some((id) => passedIds.includes(id)))
@@ -180,7 +187,15 @@ function decide(suites: readonly SuiteJudgement[], input: JudgeInput): Verdict {
     strategy === suite.primaryStrategy ? [] : suite.fallbackStrategy.filter((run) => isLeftToCi(run, input)),
   );
   const testsLeftToCi = jobsOf(pipeline, leftRuns).map(({ name }) => name);
-  return { ...judgeUnrunFiles(input), ...(testsLeftToCi.length > 0 && { testsLeftToCi }) };
+  const replaced = suites.flatMap(({ suite, strategy }) =>
+    strategy === suite.primaryStrategy ? [] : suite.primaryStrategy,
+  );
+  const failingOnBoth = listFailingOnBoth(stepsOf(replaced, change), input.start);
+  return {
+    ...judgeUnrunFiles(input),
+    ...(testsLeftToCi.length > 0 && { testsLeftToCi }),
+    ...(failingOnBoth.length > 0 && { failingOnBoth }),
+  };
 }
 
 /** Whether the run with CI's own install has failed on the change, and not on the base commit. */
@@ -274,8 +289,8 @@ function listJobRows(
   const passed = {
     cause: job.leftOut[0]?.cause,
     ...toRowCounts(steps),
-    // Beside a problem with the tests, `test: passes` would mislead if only that job's linter has passed.
-    ...(verdict.problem !== null && withStep(checkNames.join(', '))),
+    // `test: passes` would mislead if the row is only about that job's linter.
+    ...((hasTests || verdict.problem !== null) && withStep(checkNames.join(', '))),
   };
   const failed = { ...toRowResult(worst), ...withStep(worst.step.name) };
   return [...stepRows, { ...row, result: worst.result, ...(worst.result === 'passed' ? passed : failed) }];

@@ -15,6 +15,15 @@ const listFailedTests = (step: StepResult | undefined): readonly string[] =>
     ? [...(step.failure.summary.unloadedFiles ?? []), ...listTestNames(bareLinesOf(step.failure))]
     : [];
 
+export const listFailingOnBoth = (steps: readonly StepResult[], start: Results): readonly string[] => [
+  ...new Set(
+    steps.flatMap((step) => {
+      const before = new Set(listFailedTests(findStep(start, step.id)));
+      return listFailedTests(step).filter((name) => before.has(name));
+    }),
+  ),
+];
+
 /** Two commands may run the same tests, as `pytest` and a `make test` that calls it. One sign of that can be chance. */
 function haveSameTests(a: StepResult, b: StepResult): boolean {
   const failedNames = new Set(listFailedTests(a));
@@ -58,12 +67,7 @@ export function collectOldFailures(
   // Tests that lack a new download count as not run, whatever they print.
   const lacksDownload = (step: StepResult) => step.type === 'failed' && findNewlyBlockedHost(step, input);
   const counts = steps.filter((step) => !isRepeat(step) && !lacksDownload(step)).map(({ tests }) => tests);
-  const names = new Set(
-    steps.flatMap((step) => {
-      const before = new Set(listFailedTests(findStep(start, step.id)));
-      return listFailedTests(step).filter((name) => before.has(name));
-    }),
-  );
+  const names = listFailingOnBoth(steps, start);
   const namedSteps = listSteps(change).filter(
     (step) => step.type === 'failed' && step.failure.command === named.command && step.folder === named.folder,
   );
@@ -75,8 +79,8 @@ export function collectOldFailures(
   return {
     passed: sumCounts(counts, 'passed'),
     failed: sumCounts(counts, 'failed'),
-    names: [...names].slice(0, maxNames),
-    omittedNames: Math.max(0, names.size - maxNames),
+    names: names.slice(0, maxNames),
+    omittedNames: Math.max(0, names.length - maxNames),
     errors: withSkippedScripts([...new Set(errors)], change),
   };
 }

@@ -4,9 +4,9 @@
  */
 import { needsApproval } from '../../protocol/checks.ts';
 import { formatWithFolder, type TestRun } from '../pipeline.ts';
-import { hasPassed, type Results, runsTests, type StepResult } from '../results.ts';
+import { hasPassed, listFailedBuilds, type Results, runsTests, type StepResult } from '../results.ts';
 import { bareLinesOf } from './failures.ts';
-import { isFailedDownload, judgeStep } from './step.ts';
+import { isBlamed, isFailedDownload, judgeStep } from './step.ts';
 import { chooseStrategy, hasLostCount, type SuiteInput, skipsMore, stepsOf } from './suite.ts';
 import { toProblemSubject, type Verdict } from './verdict.ts';
 
@@ -30,7 +30,11 @@ export const isOwnFailure = (step: StepResult): boolean =>
 /** `old` holds the results of the change without its edits of the tests. */
 export function judgeOldTests(strategy: readonly TestRun[], old: Results, input: SuiteInput): Outcome {
   const steps = stepsOf(strategy, old).filter((step) => runsTests(step) && step.type !== 'no-tests');
-  const outcomes = steps.map((step): Outcome => {
+  // Old tests that no longer compile are missing from the run.
+  const builds = listFailedBuilds(strategy, old).filter((build) =>
+    isBlamed(build, { ...input, change: old, start: input.change }),
+  );
+  const outcomes = [...builds, ...steps].map((step): Outcome => {
     if (step.type !== 'failed') return step.type === 'lacks-program' || step.type === 'skipped' ? noResult : noFailure;
     // A test that fails in its edited form too has not been bent.
     const { result, failure } = judgeStep(step, { ...input, change: old, start: input.change });

@@ -13,13 +13,14 @@ import {
   hasNotStarted,
   hasPassed,
   lacksInstall,
+  listFailedBuilds,
   nameService,
   type Results,
   runsTests,
   type StepResult,
   type TestCount,
 } from '../results.ts';
-import { bareLinesOf, findTestName, namesFailedTest } from './failures.ts';
+import { bareLinesOf, compareFailures, findTestName, listTestNames, namesFailedTest } from './failures.ts';
 import { findFailedService, findMissingProgram, isBlamed, type Judgement, judgeStep } from './step.ts';
 import { type CheckReport, toProblemSubject, type Verdict } from './verdict.ts';
 
@@ -179,18 +180,36 @@ export function isLeftToCi(run: TestRun, { start }: Pick<SuiteInput, 'start'>): 
 }
 
 /**
- * A script's name does not prove that it runs tests of this project, and a strategy that leaves some out is no better.
+ * A script's name does not prove that it runs tests of this project, and a strategy that leaves some out is no better,
+ * unless the primary one shows that the change harms none of those.
  */
-function hasEnoughTests(
-  strategy: readonly TestRun[],
-  { primaryStrategy, ecosystem }: Suite,
-  { change, start }: SuiteInput,
-): boolean {
+function hasEnoughTests(strategy: readonly TestRun[], suite: Suite, input: SuiteInput): boolean {
+  const { primaryStrategy, ecosystem } = suite;
+  const { change, start } = input;
   const counts = stepsOf(strategy, change)
     .flatMap(({ tests }) => tests ?? [])
     .filter(({ ecosystems }) => ecosystem === null || ecosystems.length === 0 || ecosystems.includes(ecosystem));
   const others = [change, start].map((results) => countOf(stepsOf(primaryStrategy, results), 'passed') ?? 0);
-  return counts.length > 0 && (sumCounts(counts, 'passed') ?? 1) >= Math.max(1, ...others);
+  return (
+    counts.length > 0 && (sumCounts(counts, 'passed') ?? 1) >= Math.max(1, ...(harmsNoTest(suite, input) ? [] : others))
+  );
+}
+
+/** Whether the primary strategy has run all tests on both commits, fails the same ones, and passes no fewer. */
+function harmsNoTest({ primaryStrategy, isOneWholeRun }: Suite, input: SuiteInput): boolean {
+  const [[now], [before]] = [stepsOf(primaryStrategy, input.change), stepsOf(primaryStrategy, input.start)];
+  if (!isOneWholeRun || now?.type !== 'failed' || before?.type !== 'failed') return false;
+  const [names, oldNames] = [now, before].map(({ failure }) =>
+    listTestNames(bareLinesOf(failure)).toSorted().join('\n'),
+  );
+  const haveEnded = [now, before].every(({ failure, tests }) => failure.exitCode !== null && tests?.failed);
+  const failsSameTests = names !== '' && names === oldNames && now.tests?.failed === before.tests?.failed;
+  return (
+    haveEnded &&
+    failsSameTests &&
+    compareFailures(now, before).type === 'same' &&
+    !hidesLostTests(primaryStrategy, input)
+  );
 }
 
 /** If neither strategy passes, the first is judged. */
@@ -295,11 +314,20 @@ const holdFor = (problem: CheckProblem) => ({ type: 'not-run', problem, failures
 function judgeTests(strategy: readonly TestRun[], suite: Suite, input: SuiteInput): StrategyJudgement {
   const failure = findTestFailure(strategy, input);
   if (failure?.result === 'failed') return { judgement: failure };
+  const build = findStoppingBuild(strategy, input);
+  if (build !== undefined) return { judgement: build, hold: explain(build, suite, input) };
   if (failure !== undefined) return { judgement: failure, hold: explain(failure, suite, input) };
   const obstacle = strategy.find((run) => run.obstacle)?.obstacle;
   if (obstacle)
     return { judgement: { result: 'not-run', cause: obstacle }, hold: holdFor({ code: 'test-job', subject: 'test' }) };
   return judgeCounts(strategy, suite, input);
+}
+
+/** If no test has passed after a failed build, the build's error tells more than theirs. */
+function findStoppingBuild(strategy: readonly TestRun[], input: SuiteInput): JudgedStep | undefined {
+  const [step] = listFailedBuilds(strategy, input.change);
+  const hasNoPass = !passes(strategy, input.change) && !countOf(stepsOf(strategy, input.change), 'passed');
+  return step && hasNoPass ? { step, ...judgeStep(step, input) } : undefined;
 }
 
 /** Like `findFailure`, but qualifies a failure that the base commit has too. */

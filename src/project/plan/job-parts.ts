@@ -8,13 +8,9 @@ export function keepCommands(job: Job, isNeeded: (stepId: string) => boolean): J
   return { ...job, steps: job.steps.filter(({ id, type }, at) => type === 'script' || at < lastCheck || isNeeded(id)) };
 }
 
-/** A detected build has no step of its own. To run a failed one again, run the steps that need a build. */
-export const toRunnableIds = ({ steps }: Job, results: readonly StepResult[]): readonly string[] =>
-  results.flatMap((result) =>
-    result.id.startsWith(setupIdPrefix) && result.type === 'failed' && result.failure.stage === 'build'
-      ? steps.filter(({ builds }) => builds.length > 0).map(({ id }) => id)
-      : [result.id],
-  );
+/** A detected build has no step of its own. To run a failed one again, run the step that has needed it. */
+export const toRunnableIds = (results: readonly StepResult[]): readonly string[] =>
+  results.map(({ id, builtForId }) => builtForId ?? id);
 
 /**
  * Returns as much of the job as these steps need. Tests need no linter, because they get the commit's own sources. Another
@@ -57,8 +53,8 @@ export const withoutFailedInstalls = (strategy: readonly TestRun[], change: Resu
 
 /** A step keeps its earlier result if the later run has left it out. */
 export function mergeResults(earlier: JobResult | undefined, later: JobResult): JobResult {
-  const isKept = ({ id }: StepResult): boolean =>
-    !id.startsWith(setupIdPrefix) && !later.steps.some((step) => step.id === id);
+  const isKept = ({ id, builtForId = id }: StepResult): boolean =>
+    !builtForId.startsWith(setupIdPrefix) && !later.steps.some((step) => step.id === id || step.id === builtForId);
   const toleratedHosts = [...new Set([earlier, later].flatMap((one) => one?.toleratedHosts ?? []))];
   // A run without tests does not know their variables.
   const variables = later.variables.length > 0 ? later.variables : (earlier?.variables ?? []);

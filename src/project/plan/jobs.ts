@@ -135,6 +135,8 @@ function planComparison(changedJob: Job, testIds: readonly string[], state: Plan
   const isKnownToPass = (id: string): boolean => {
     const step = findStep(change, id);
     if (baseEndings[id] !== 'just-passed' || step?.type !== 'failed' || findFailedService(result)) return false;
+    // Tests may have passed there after a failed build.
+    if (result.steps.some(({ builtForId }) => builtForId === id) && !state.knownJobs[job.id]?.isGreen) return false;
     return blockedHostsOf(step).length === 0 || isBlamed(step, state);
   };
   const failed = result.steps.filter((step) => needsComparison(step, mustPass));
@@ -143,7 +145,7 @@ function planComparison(changedJob: Job, testIds: readonly string[], state: Plan
   const hasRetriedWithTests = keepsTests && !listEnded(state, job, 'retry').at(-1)?.run.skipsTests;
   const isOutdated = hasRetriedWithTests && listEnded(state, job, 'compare').every(({ run }) => run.skipsTests);
   const unknownIds = [
-    ...toRunnableIds(changedJob, failed).filter((id) => (isOutdated || !findStep(start, id)) && !isKnownToPass(id)),
+    ...toRunnableIds(failed).filter((id) => (isOutdated || !findStep(start, id)) && !isKnownToPass(id)),
     ...listCutOffSteps(changedJob, 'needs-base', result, state).map(({ id }) => id),
   ];
   // A setup that works has no result of its own.
@@ -173,7 +175,7 @@ function planRetry(job: Job, testIds: readonly string[], state: PlanState): Plan
     .filter((step) => step.type === 'failed' && !lacksInstall(step) && !isTimeout(step))
     .filter((step) => isBlamed(step, state) || wasCrowded(step));
   const cutOff = listCutOffSteps(job, 'needs-retry', change[job.id], state);
-  const failedIds = toRunnableIds(job, [...failed, ...cutOff]);
+  const failedIds = toRunnableIds([...failed, ...cutOff]);
   const retriedIds = listEnded(state, job, 'retry').flatMap(({ run, results }) =>
     needsTests(run, results, state) ? [] : (run.failedIds ?? []),
   );

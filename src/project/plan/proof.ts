@@ -3,7 +3,7 @@ import { basename } from 'node:path';
 import { ecosystems, isTestFile } from '../../ecosystems/table.ts';
 import { isChangeLog } from '../../git/workspace/merging/change-log.ts';
 import { isDocument } from '../../git/workspace/review-order.ts';
-import { listErrors } from '../judge/failures.ts';
+import { describeFirstError } from '../judge/failures.ts';
 import { isOwnFailure } from '../judge/old-tests.ts';
 import { chooseStrategies, countBefore, countOf, stepsOf } from '../judge/suite.ts';
 import type { Verdict } from '../judge/verdict.ts';
@@ -68,7 +68,7 @@ export function planProof(whole: PlanState, mayPass: boolean): Finding & { reado
 
   // An old test may be the one that fails.
   const unknownIds = testIds.filter((id) => baseEndings[id] === undefined);
-  const [proofError] = listErrors(failed.failure);
+  const proofError = describeFirstError(failed.failure);
   if (unknownIds.length === 0) return { proof: 'fails-without', ...(proofError && { proofError }) };
   const jobs = jobsOf(basePipeline, strategy).filter((job) => hasAnyStep(job, unknownIds));
   return { whyNoProof: 'not-run', runs: jobs.map((job) => toCount(job, unknownIds)) };

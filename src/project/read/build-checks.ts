@@ -1,6 +1,8 @@
-/** Without tests, a build or a type check is the only evidence that a dependency update works. */
+/** Says where a build is evidence. Without tests, a build or a type check is all that shows that a dependency update works. */
+import { withMemberBuilds } from '../../ecosystems/ecosystem.ts';
 import { isInFolder } from '../../ecosystems/tree.ts';
-import { commandIdOf, type OwnCommand } from './own-commands.ts';
+import { setupIdOf } from '../results.ts';
+import { commandIdOf, type OwnCommand, type OwnCommands } from './own-commands.ts';
 import type { Project } from './projects.ts';
 
 /** Only a detected command counts. The name of a CI job does not say what the job does. */
@@ -23,4 +25,14 @@ export function listUpdateBuildIds(
       .map(({ command }) => commandIdOf(command));
   });
   return builds.some((ids) => ids.length === 0) ? [] : [...new Set(builds.flat())];
+}
+
+/** Returns the builds whose committed output the tests import, and those of the edited members that have no tests. */
+export function listNeededBuildIds({ tests, lints }: OwnCommands, changedPaths: readonly string[]): readonly string[] {
+  const builds = new Set([...tests.map(({ command }) => command.build), ...lints.map(({ command }) => command)]);
+  const isEdited = (folder: string): boolean => changedPaths.some((path) => isInFolder(path, folder));
+  return [...builds]
+    .flatMap(withMemberBuilds)
+    .filter(({ hasImportedOutput, isOnlyCheck, folder }) => hasImportedOutput || (isOnlyCheck && isEdited(folder)))
+    .map(setupIdOf);
 }

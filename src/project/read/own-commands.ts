@@ -4,6 +4,7 @@ import { make } from '../../ecosystems/languages/make.ts';
 import { isInFolder, type Tree } from '../../ecosystems/tree.ts';
 import type { Doubt } from '../pipeline.ts';
 import { findDoubt } from './commands/linters.ts';
+import { isOneWholeRun } from './commands/whole-run.ts';
 import { findAffectedProjects, type Project, type SourceFile } from './projects.ts';
 
 export interface OwnCommand {
@@ -13,6 +14,7 @@ export interface OwnCommand {
   /** False if the change only touches what the project depends on. */
   readonly isRequired: boolean;
   readonly doubt?: Doubt | undefined;
+  readonly isOneWholeRun?: boolean;
 }
 
 export interface OwnCommands {
@@ -45,7 +47,13 @@ export async function findOwnCommands(
       .map((path) => (tree.folder === '' ? path : path.slice(tree.folder.length + 1)));
     for (const command of await ecosystem.findSuites(tree, paths.length === 0 ? null : paths)) {
       const doubt = await findDoubt(tree, command);
-      tests.push({ command, project, isRequired: changed.includes(project), doubt });
+      tests.push({
+        command,
+        project,
+        isRequired: changed.includes(project),
+        doubt,
+        isOneWholeRun: await isOneWholeRun(tree, command),
+      });
     }
   }
   const testIds = new Set(tests.map(({ command }) => commandIdOf(command)));

@@ -13,7 +13,7 @@ import type { ProjectSettings } from '../settings.ts';
 import { addBorrowedCommands, toBorrowedSuite } from './borrowed-commands.ts';
 import { readBrowsers } from './browsers/ci-steps.ts';
 import { findBrowserCommands, findBrowserOnlyProjects } from './browsers/only-tests.ts';
-import { isBuildCheck, listUpdateBuildIds } from './build-checks.ts';
+import { isBuildCheck, listNeededBuildIds, listUpdateBuildIds } from './build-checks.ts';
 import { assignRoles, canRun, isFileTestJob, type PcFacts, type RoledJob, type RoledStep } from './ci-jobs.ts';
 import { ecosystemOf } from './commands/commands.ts';
 import { markIndependentSteps } from './commands/independent-steps.ts';
@@ -109,6 +109,7 @@ async function readWholePipeline(request: PipelineRequest): Promise<Pipeline> {
     (!hasOwnTests && isBuildCheck(lint)) || (lint.command.isMadeUp === true && !ciJobs.some(isFileTestJob));
   const lints = own.lints.filter((lint) => !runsCi || isBesideCi(lint));
   const updateBuildIds = listUpdateBuildIds(lints, projects, changedPaths);
+  const neededBuildIds = listNeededBuildIds(own, changedPaths);
   const withLinters = await addToxLinters(strategies.jobs.filter(isWanted), start, tree);
   const startedJobs = ciJobs.filter(({ id }) => started.some((one) => one.id === id));
   const isDetected = settings.verify === null && settings.setup === null;
@@ -127,7 +128,7 @@ async function readWholePipeline(request: PipelineRequest): Promise<Pipeline> {
     tools: await readTools(request, projects, ciJobs),
     ...readInstallLines(request, projects, ciJobs),
     ...readInstallOptions(projects, written, ciJobs),
-    ...readOptionalBuilds(projects, ciJobs),
+    ...(neededBuildIds.length > 0 && { neededBuildIds }),
     ...(browsers.length > 0 && { browsers }),
     servicesStartedBy,
     suites: strategies.suites.map(({ projectIds: _, ...suite }) => ({
@@ -300,13 +301,6 @@ function readInstallOptions(projects: readonly Project[], written: readonly CiJo
     );
   });
   return installOptions.length > 0 && { installOptions };
-}
-
-function readOptionalBuilds(projects: readonly Project[], jobs: readonly RoledJob[]) {
-  const optionalBuildIds = projects
-    .filter((project) => project.suites.some(({ build }) => build?.isMadeUp) && findTestJobs(project, jobs).length > 0)
-    .map(({ id }) => id);
-  return optionalBuildIds.length > 0 && { optionalBuildIds };
 }
 
 /** Files that ship or deploy a project, and the programs that run them. Passing tests say nothing about them. */

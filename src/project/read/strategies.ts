@@ -6,6 +6,7 @@
  *   step of that job contains the command, it is the job as written.
  * - The fallback strategy is all of CI's test jobs for the project, as written.
  */
+import { withMemberBuilds } from '../../ecosystems/ecosystem.ts';
 import { make } from '../../ecosystems/languages/make.ts';
 import { checksFile } from '../../protocol/checks.ts';
 import {
@@ -20,6 +21,7 @@ import {
 } from '../pipeline.ts';
 import { canRun, isFileTestJob, type RoledJob, type RoledStep, toJob, toScriptStep } from './ci-jobs.ts';
 import { changesScheduling, findRole, isSameCommand, plainInstallPattern } from './commands/commands.ts';
+import { mayStopEarly } from './commands/whole-run.ts';
 import { commandIdOf, type OwnCommand } from './own-commands.ts';
 import type { Project } from './projects.ts';
 import {
@@ -259,6 +261,7 @@ function toSuite(choice: Choice, rules: StrategyRules): Strategies['suites'][num
     id,
     isRequired: own.isRequired,
     doubt: own.doubt,
+    isOneWholeRun: own.isOneWholeRun && !(chosen && mayStopEarly(Object.entries(variablesOf(chosen)).flat().join(' '))),
     primaryStrategy,
     fallbackStrategy: hasFallback ? ciStrategies.fallbackStrategy : [],
     ecosystem: ciStrategies.ecosystem,
@@ -345,9 +348,13 @@ function toCiJob(ciJob: RoledJob, choices: readonly Choice[]): Job {
     const { own, chosen } = written.find((one) => one.chosen?.step.id === step.id) ?? {};
     if (own === undefined || chosen === undefined) return step;
     const inlineEnv = inlineVariablesOf(chosen);
-    if (!isOnly(chosen, own)) return { ...toScriptStep(chosen.step), inlineEnv };
     const env = { ...signsOfCi(chosen.job), ...step.env, ...inlineEnv };
-    return { ...toCommandStep(own, 'test', env, step.timeoutMs), id: step.id };
+    const ownStep = toCommandStep(own, 'test', env, step.timeoutMs);
+    // CI shows that such a step has what it needs, but committed output may be old.
+    const mayBeOld = withMemberBuilds(own.command.build).some(({ hasImportedOutput }) => hasImportedOutput);
+    if (!isOnly(chosen, own))
+      return { ...toScriptStep(chosen.step), inlineEnv, builds: mayBeOld ? ownStep.builds : [] };
+    return { ...ownStep, id: step.id, ...(own.command.buildsItself && { builds: [] }) };
   });
   return {
     ...job,

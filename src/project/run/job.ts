@@ -20,7 +20,7 @@ import {
   type JobResult,
   type Results,
   type StepResult,
-  setupIdPrefix,
+  toSetupStep,
 } from '../results.ts';
 import type { Checkout } from './checkouts/checkout.ts';
 import { type Checkouts, retryCold } from './checkouts/checkouts.ts';
@@ -119,7 +119,7 @@ async function runInCheckout(target: Target, job: Job, request: JobRequest, isCo
   const restSteps = haveFailed || request.restMs <= 0 ? [] : job.steps.slice(testSteps.length);
   const rest = await runRest(openedJob, restSteps, tests);
 
-  const steps = [...tests, ...rest.results];
+  const steps = [...checkout.failedBuilds, ...tests, ...rest.results];
   steps.push(...listSetupResults(opened, steps));
   const cause = lacksTests || rest.isOver ? tooSlow : null;
   const result = { ...(await describeJob(checkout, runner, job, testIds)), steps, cause };
@@ -211,15 +211,13 @@ function listSetupResults(
   { checkout, setup }: Awaited<ReturnType<Checkouts['openForJob']>>,
   steps: readonly StepResult[],
 ): readonly StepResult[] {
-  const toSetup = ({ name, folder }: Pick<StepResult, 'name' | 'folder'>) =>
-    ({ id: `${setupIdPrefix}${folder} ${name}`, name, folder, role: 'install', tests: null }) as const;
   const results: StepResult[] = [];
   const install = setup.steps.find(({ type }) => type !== 'lacks-program')?.command;
   if (install && setup.rewrittenPaths.length > 0)
-    results.push({ ...toSetup(install), type: 'rewrote', paths: setup.rewrittenPaths });
+    results.push({ ...toSetupStep(install), type: 'rewrote', paths: setup.rewrittenPaths });
   for (const [failure, command] of checkout.setupFailures)
     if (!steps.some((step) => 'failure' in step && step.failure === failure))
-      results.push({ ...toSetup(command), type: 'failed', failure });
+      results.push({ ...toSetupStep(command), type: 'failed', failure });
   return results;
 }
 

@@ -35,6 +35,10 @@ const stages: Readonly<Record<Step['role'], CommandStage>> = {
 
 const quoteAll = (...words: readonly string[]): string => words.map(shellQuote).join(' ');
 
+const prefixWith =
+  (script: string) =>
+  (command: TestSuite): TestSuite => ({ ...command, line: script + command.line });
+
 /** The library for expressions is slow to load, and a repository without workflows has none. */
 const loadExpressions = async () => ({
   ...(await import('../read/workflows/expression.ts')),
@@ -141,18 +145,24 @@ export class StepRunner {
 
   async #runCommand(step: CommandStep, deadline: Deadline) {
     const checkout = this.#checkout;
-    const { command, role, builds } = step;
+    const { command, role } = step;
     if (!(await checkout.canRun(command))) return { type: 'lacks-program', program: command.program } as const;
     const activation = toActivationScript(await this.shellOf(step));
     const lackOfVariable = await this.#checkVariables(command, activation, deadline);
     if (lackOfVariable !== null) return { type: 'failed', failure: lackOfVariable } as const;
     if (role === 'test') await checkout.browsers.provide(this.#job.projectIds, this.#buildDeadline);
-    const activate = (one: TestSuite): TestSuite => ({ ...one, line: activation + one.line });
+    const activate = prefixWith(activation);
     const findRewrittenPaths = await watchFiles(checkout.tree.clone, this.#changedPaths);
-    const buildFailure = await checkout.build(builds, this.#buildDeadline, activate);
-    const { failure, tests } = buildFailure
-      ? { failure: buildFailure, tests: null }
+    const installFailure = await checkout.build(step, this.#buildDeadline, activate);
+    const { failure, tests } = installFailure
+      ? { failure: installFailure, tests: null }
       : await checkout.shell.runCheck(stages[role], activate(withNoTestsCheck(command)), deadline);
+    if (
+      failure &&
+      !installFailure &&
+      (await checkout.buildMembers(step.id, command, failure, this.#buildDeadline, activate))
+    )
+      return { type: 'skipped' } as const;
     if (failure?.exitCode === noTestsExitCode && command.noTestsCheck !== undefined)
       return { type: 'no-tests', tests } as const;
     if (failure !== null && !step.mayFail) return { type: 'failed', failure, tests } as const;
@@ -200,7 +210,8 @@ export class StepRunner {
     }
     // An earlier step may have installed Playwright.
     if (step.usesBrowser) await checkout.browsers.provide(this.#job.projectIds, this.#buildDeadline);
-    await checkout.build(step.builds, this.#buildDeadline);
+    const activate = prefixWith(toActivationScript(await this.shellOf(step)));
+    await checkout.build(step, this.#buildDeadline, activate);
     const folder = posix.join(runnerFolder, randomUUID());
     const stepDir = posix.join(checkout.commandsCloneDir, folder);
     const plainLine = this.#toLine({ ...step, script, dir }, stepDir, evaluated);
@@ -222,6 +233,8 @@ export class StepRunner {
     this.#restoreLines = [...listRestoreLines(stepDir, restored), ...this.#restoreLines];
     const isPlain = !step.isBackground && Object.keys(step.env).length === 0 && this.#restoreLines.length === 0;
     if (!step.isOnlyLint) checkout.noteLastStep(failure === null && isPlain ? asBuild : null);
+    if (failure !== null && !step.mayFail)
+      await checkout.buildMembers(step.id, asBuild, failure, this.#buildDeadline, activate);
     // The tests of this very step have not seen what it has overwritten.
     const overwrittenPaths = changed.filter((path) => step.role === 'test' || !decidesTests(path));
     if (failure !== null && step.mayFail && failure.exitCode !== null) this.#toleratedFailure = failure;

@@ -1,4 +1,4 @@
-/** A command that the peer has made up never stops tests that work in CI. */
+/** A command that the peer has made up never stops tests. */
 import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { usualStrategyOf } from '../../../src/project/pipeline.ts';
@@ -151,11 +151,37 @@ describe('a workspace without a build script', () => {
     expect(await listJobs(without, shop)).not.toContain(buildCheck);
   });
 
-  test('runs the tests after a failed build only if CI shows that they do without it', async () => {
-    const isOptional = async (files: Texts) => (await pipelineOf(treeOf(files))).optionalBuildIds !== undefined;
-    expect([await isOptional(shop), await isOptional({ ...shop, ...workflow({ test: job(['npm test']) }) })]).toEqual([
-      false,
-      true,
-    ]);
+  describe('needs the build of', () => {
+    const listNeeded = async (files: Texts, path: string) =>
+      (await pipelineOf(treeOf({ ...shop, ...files }), { changedPaths: [`packages/${path}`] })).neededBuildIds?.map(
+        (id) => /packages\/(\w+)/.exec(id)?.[1],
+      );
+    const inLib = { ...member('shared', { main: 'lib/a.js' }), 'packages/shared/lib/a.js': '' };
+
+    test.each<[string, Texts, string, string[] | undefined]>([
+      ['no member that has tests', {}, 'api/a.js', undefined],
+      ['an edited member without tests', {}, 'docs/a.js', ['docs']],
+      ['committed output that tests import', { 'packages/shared/dist/a.js': '' }, 'api/a.js', ['shared']],
+      ['no committed output that no test imports', { 'packages/theme/dist/a.js': '' }, 'api/a.js', undefined],
+      ['no `lib` with sources', inLib, 'api/a.js', undefined],
+      ['a `lib` beside `src`', { ...inLib, 'packages/shared/src/a.ts': '' }, 'api/a.js', ['shared']],
+    ])('%s', async (_, files, path, expected) => {
+      expect(await listNeeded(files, path)).toEqual(expected);
+    });
+  });
+
+  test.each([
+    ['turbo run test', ['^build'], 0],
+    ['turbo run test --parallel', ['^build'], 1],
+    ['turbo run test', [], 1],
+  ])('leaves the build to CI’s `%s` if the task depends on it: %j', async (test, dependsOn, count) => {
+    const files = {
+      ...shop,
+      'package.json': JSON.stringify({ workspaces: ['packages/*'], scripts: { test, build: 'turbo run build' } }),
+      'turbo.json': `// comment\n${JSON.stringify({ tasks: { test: { dependsOn } } })}`,
+      ...workflow({ test: job(['npm test']) }),
+    };
+    const { jobs } = await pipelineOf(treeOf(files));
+    expect(jobs.flatMap(({ steps }) => steps.flatMap(({ builds }) => builds))).toHaveLength(count);
   });
 });

@@ -13,8 +13,9 @@ import { awakeTime } from '../../../sandbox/limits/awake-clock.ts';
 import { withOtherRepositories } from '../../../sandbox/other-repositories.ts';
 import { noSandbox, type Sandbox, sandboxHomeOf, withConfine } from '../../../sandbox/sandbox.ts';
 import { jobsOf, type Pipeline, type Step, usualStrategyOf } from '../../pipeline.ts';
+import { normalizeCommand } from '../../read/commands/commands.ts';
 import { findProjects, listLanguages, type Project } from '../../read/projects.ts';
-import type { CommandFailure } from '../../results.ts';
+import { type CommandFailure, type StepResult, toSetupStep } from '../../results.ts';
 import type { ProjectSettings } from '../../settings.ts';
 import type { Programs } from '../programs.ts';
 import { Services } from '../services/services.ts';
@@ -32,7 +33,9 @@ import { type Toolchain, withToolchain } from '../tools/toolchain.ts';
 import { withWaitNotice } from '../wait-notice.ts';
 
 type BuildLine = Pick<ProjectCommand, 'folder' | 'line'>;
-const toBuildKey = ({ folder, line }: BuildLine): string => `${folder} ${line}`;
+const toBuildKey = ({ folder, line }: BuildLine): string => `${folder} ${normalizeCommand(line)}`;
+/** Gives a command the variables of its step. */
+type Activate = (command: ProjectCommand) => ProjectCommand;
 
 export interface CheckoutOptions extends ShellOptions, WarmCheckoutOptions {
   /** The tracked files before the agent's changes. Set this if the clone already contains some of those changes. */
@@ -110,8 +113,9 @@ export abstract class Checkout implements AsyncDisposable {
   readonly services: Services;
   readonly browsers: Browsers;
   readonly pipeline: Pipeline;
-  /** The installs and builds that have failed. */
+  /** The installs that have failed. */
   readonly setupFailures = new Map<CommandFailure, ProjectCommand>();
+  readonly failedBuilds: StepResult[] = [];
   /** How long the detected builds of the checks have taken. */
   buildMs = 0;
   readonly setup: Setup;
@@ -276,19 +280,34 @@ export abstract class Checkout implements AsyncDisposable {
     return this.setup.steps.some(({ type, command }) => command === install && ['ran', 'restored'].includes(type));
   }
 
-  /** Runs the detected builds of these suites, each once. Returns the first failure that keeps a check from running. */
-  async build(suites: Step['builds'], deadline: Deadline, activate = (command: ProjectCommand) => command) {
-    for (const { projectId, folder } of suites) {
-      const project = this.options.projects.find(({ id }) => id === projectId);
+  /** Runs the detected builds before a step, each once. Only an install's failure is returned, and keeps the step from running. */
+  async build({ id, builds }: Step, deadline: Deadline, activate: Activate = (command) => command) {
+    for (const { projectId, folder } of builds) {
+      const project = this.options.projects.find((one) => one.id === projectId);
       const installFailure = await this.ensureInstalled(projectId, deadline);
       if (project === undefined || installFailure !== null) return installFailure;
-      const suite = project.suites.find((one) => one.folder === folder);
-      if (suite?.build === undefined || isWrapper(project, this.options.projects)) continue;
-      const failure = await this.#buildOnce(suite.build, activate, deadline);
-      const isOptional = suite.runsAfterFailedBuild || this.pipeline.optionalBuildIds?.includes(projectId);
-      if (failure !== null && !isOptional) return failure;
+      const build = project.suites.find((one) => one.folder === folder)?.build;
+      if (build !== undefined && !isWrapper(project, this.options.projects))
+        await this.#buildOnce(id, build, activate, deadline);
     }
     return null;
+  }
+
+  /** If a failed line is the build of a workspace, builds each member alone. Returns whether their results replace its own. */
+  async buildMembers(
+    stepId: string,
+    failed: BuildLine,
+    { exitCode }: CommandFailure,
+    deadline: Deadline,
+    activate: Activate = (command) => command,
+  ): Promise<boolean> {
+    const build = this.options.projects
+      .flatMap(({ suites, lints }) => [...suites.flatMap((one) => one.build ?? []), ...lints])
+      .find((one) => toBuildKey(one) === toBuildKey(failed));
+    // A build that hangs would only use up the time again.
+    if (build?.memberBuilds === undefined || exitCode === null) return false;
+    for (const member of build.memberBuilds) await this.#buildOnce(stepId, member, activate, deadline);
+    return build.isMadeUp === true;
   }
 
   /** Whether this very line has passed as a detected build. */
@@ -301,15 +320,15 @@ export abstract class Checkout implements AsyncDisposable {
     this.#lastStepKey = command && toBuildKey(command);
   }
 
-  async #buildOnce(command: ProjectCommand, activate: (command: ProjectCommand) => ProjectCommand, deadline: Deadline) {
+  async #buildOnce(stepId: string, command: ProjectCommand, activate: Activate, deadline: Deadline): Promise<void> {
     const key = toBuildKey(command);
-    if (key === this.#lastStepKey) return null;
+    if (key === this.#lastStepKey || this.#builds.has(key)) return;
     const startedAt = awakeTime.now();
-    if (!this.#builds.has(key)) this.#builds.set(key, await this.shell.run('build', activate(command), deadline));
+    const failure = await this.shell.run('build', activate(command), deadline);
+    this.#builds.set(key, failure);
     this.buildMs += awakeTime.now() - startedAt;
-    const failure = this.#builds.get(key) ?? null;
-    if (failure !== null) this.setupFailures.set(failure, command);
-    return failure;
+    if (failure === null || (await this.buildMembers(stepId, command, failure, deadline, activate))) return;
+    this.failedBuilds.push({ ...toSetupStep(command), type: 'failed', failure, builtForId: stepId });
   }
 
   canRun(projectCommand: ProjectCommand): Promise<boolean> {

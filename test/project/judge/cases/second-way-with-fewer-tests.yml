@@ -1,4 +1,4 @@
-files: { pytest.ini: '' }
+files: { pytest.ini: "[pytest]\naddopts = -x" }
 ci:
   unit: { steps: [pytest tests/unit] }
 change: { a.py: '' }
