@@ -10,6 +10,7 @@ import { applicationTasks } from './bench/application.ts';
 import {
   burstBesideRelease,
   failoverBesideRelease,
+  firstTasksBesideRelease,
   idleBesideRelease,
   manyFilesBesideRelease,
   pauseBesideRelease,
@@ -57,6 +58,7 @@ const parts: readonly (readonly [string, () => Promise<readonly Figure[]>])[] = 
   ['beside the release: a task', () => taskBesideRelease(quick ? 5 : 15, 'command')],
   ['beside the release: after a pause', () => pauseBesideRelease(quick ? 3 : 9)],
   ['beside the release: 50,000 files', () => manyFilesBesideRelease(quick ? 3 : 7)],
+  ['beside the release: the first tasks', () => firstTasksBesideRelease(quick ? 1 : 5)],
   ['beside the release: 20 at once', () => burstBesideRelease(quick ? 3 : 7)],
   ['beside the release: Claude Code', () => taskBesideRelease(quick ? 5 : 15, 'claude-code')],
   ['beside the release: three PCs', () => idleBesideRelease(quick ? 3 : 10, quick ? 15 : 60)],

@@ -19,6 +19,17 @@ async function withSides(options: SideOptions, measure: (sides: Pair<Side>) => P
   return [...(await measure([now, released])), figure('the load of this machine', loadavg()[0] ?? 0, '')];
 }
 
+const medianOf = (costs: readonly Cost[]): Cost => ({
+  ms: quantile(
+    costs.map(({ ms }) => ms),
+    0.5,
+  ),
+  cpuMs: quantile(
+    costs.map(({ cpuMs }) => cpuMs),
+    0.5,
+  ),
+});
+
 /** Returns the medians. */
 async function inTurns(sides: Pair<Side>, runs: number, run: (side: Side) => Promise<Cost>): Promise<Pair<Cost>> {
   const [now, released]: Pair<Cost[]> = [[], []];
@@ -26,16 +37,6 @@ async function inTurns(sides: Pair<Side>, runs: number, run: (side: Side) => Pro
     now.push(await run(sides[0]));
     released.push(await run(sides[1]));
   }
-  const medianOf = (costs: readonly Cost[]): Cost => ({
-    ms: quantile(
-      costs.map(({ ms }) => ms),
-      0.5,
-    ),
-    cpuMs: quantile(
-      costs.map(({ cpuMs }) => cpuMs),
-      0.5,
-    ),
-  });
   return [medianOf(now), medianOf(released)];
 }
 
@@ -50,7 +51,7 @@ const compare = (
   figure(`${name}, compared`, now[field] / released[field], '×', aim),
 ];
 
-const compareBoth = (name: string, costs: Pair<Cost>, timeAim: number, cpuAim: number): readonly Figure[] => [
+const compareBoth = (name: string, costs: Pair<Cost>, timeAim: number, cpuAim: number | null): readonly Figure[] => [
   ...compare(name, costs, 'ms', timeAim),
   ...compare(`${name}: CPU`, costs, 'cpuMs', cpuAim),
 ];
@@ -88,6 +89,25 @@ export const manyFilesBesideRelease = (runs: number): Promise<readonly Figure[]>
       figure('the most memory, the release', sides[1].peakMb, 'MB'),
     ];
   });
+
+/** Each run has new peers, which have never seen the repository. */
+export async function firstTasksBesideRelease(runs: number): Promise<readonly Figure[]> {
+  const [first, second]: Pair<Pair<Cost>[]> = [[], []];
+  for (let count = 0; count < runs; count += 1) {
+    await withSides({ fileCount: 50_000 }, async (sides) => {
+      for (const costs of [first, second]) costs.push(await inTurns(sides, 1, (side) => side.byApi()));
+      return [];
+    });
+  }
+  const mediansOf = (pairs: readonly Pair<Cost>[]): Pair<Cost> => [
+    medianOf(pairs.map(([now]) => now)),
+    medianOf(pairs.map(([, released]) => released)),
+  ];
+  return [
+    ...compareBoth('the first task with 50,000 files', mediansOf(first), 0.6, null),
+    ...compareBoth('the second task', mediansOf(second), 1, null),
+  ];
+}
 
 export const burstBesideRelease = (runs: number): Promise<readonly Figure[]> =>
   withSides({ capacity: 20 }, async (sides) => {

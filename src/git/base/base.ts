@@ -12,15 +12,20 @@ import { parseJsonAs } from '../../base/parse-json.ts';
 import { SecretMatcher } from '../../base/secrets/secret-matcher.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
 import { minSecretLength } from '../../base/secrets/values.ts';
+import { spawnJob } from '../../base/supervisor.ts';
 import { ecosystems, sharedCacheFolders } from '../../ecosystems/table.ts';
 import { type CommitId, commitIdSchema } from '../../protocol/values/ids.ts';
 import { isWithin } from '../../sandbox/files/visible-files.ts';
 import { type FreeSpaceReader, minFreeGibToKeepWarm } from '../disk-space.ts';
+import { type GitFileEntry, withWorkTree } from '../file-entries.ts';
 import { attemptPaths, moveToTrash, removeFolderInBackground } from '../folders.ts';
+import { git } from '../git.ts';
+import { joinNul } from '../git-queries.ts';
 import {
   bytesOf,
   type FolderRecord,
   hasSameFiles,
+  LateFiles,
   rescanEntry,
   restoreFolder,
   scanFolder,
@@ -31,6 +36,8 @@ import {
 const gib = 1024 ** 3;
 const maxSearchedBytes = 64 * 1024 ** 2;
 export const maxBaseBytes = 4 * gib;
+/** From this number of files on, a checkout takes long enough to keep it, even if it has nothing to install or build. */
+export const manyFiles = 1_000;
 
 /** The content of `base.json`. The file is absent while the base changes, so a killed peer leaves no partial base. */
 const stateSchema = z.object({
@@ -75,6 +82,8 @@ export interface SaveRequest {
    * the home. It keeps its commit, and its `setup` if that is null here.
    */
   readonly onlyPaths?: readonly string[];
+  /** The tracked files, and a repository that has them. */
+  readonly tracked?: { readonly files: readonly GitFileEntry[]; readonly gitDir: string };
   readonly signal: AbortSignal;
 }
 
@@ -96,6 +105,7 @@ type WorkingCopyRecord = Partial<Record<Part, FolderRecord>> & { readonly versio
  *
  * V1. The base is written only by `save`, from a working copy in which only the trusted branch's code has run since
  *     `take`. The setup of an agent's commit goes into another folder, which only that commit uses: see `Bases.lease`.
+ *     The tracked files of a large, fresh clone come from the mirror instead, so that the agent need not wait for them.
  * V2. `take` hands out a working copy only after every file in it was compared with the base since other code ran there.
  *
  * Operations run one at a time.
@@ -113,6 +123,9 @@ export class BaseFolder {
    */
   readonly #cleanWorkingCopies = new Map<number, string>();
   #pendingSaveCount = 0;
+  /** The state of a base whose tracked files git is still writing. */
+  #unfinishedState: BaseState | null = null;
+  #lateWriting = Promise.resolve();
   #lastOperation: Promise<unknown> = Promise.resolve();
 
   constructor(dir: string, trashDir: string, readFreeBytes: FreeSpaceReader) {
@@ -122,6 +135,7 @@ export class BaseFolder {
   }
 
   async readState(): Promise<BaseState | null> {
+    if (this.#unfinishedState !== null) return this.#unfinishedState;
     return parseJsonAs(stateSchema, await readFile(join(this.#dir, 'base.json'), 'utf8').catch(() => ''));
   }
 
@@ -195,7 +209,7 @@ export class BaseFolder {
   ): Promise<BaseState | undefined> {
     const hasChangedSinceTake = (await this.readState())?.version !== taken?.version;
     if (hasChangedSinceTake) return;
-    const { copies = '', hasRunCommands, onlyPaths, signal } = request;
+    const { copies = '', hasRunCommands, onlyPaths, tracked, signal } = request;
     const previous = taken === null ? undefined : await this.#readRecord(workingCopy);
     const canAddPaths = previous && taken?.hasClone && taken.copies === copies;
     if (onlyPaths && !canAddPaths) return;
@@ -219,15 +233,36 @@ export class BaseFolder {
 
     if (previous === undefined) await this.#remove(this.#dir);
     await rm(join(this.#dir, 'base.json'), { force: true });
+    const isLate = taken === null && facts.isPristine && tracked !== undefined && tracked.files.length >= manyFiles;
+    const late = new LateFiles(isLate ? tracked.files.map(({ path }) => `${this.#dir}/clone/${path}`) : []);
     for (const part of partsOf({ copies })) {
       const pair = { workingCopy: paths[part], base: join(this.#dir, part) };
-      await storeFolder(pair, requirePart(record, part), previous?.[part], walk);
+      await storeFolder(pair, requirePart(record, part), previous?.[part], walk, late);
     }
     if (!onlyPaths) await copyRegularFile(paths.workingCopyIndex, join(this.#dir, 'index'), Infinity);
+    // This also lets the clock move on before other code runs in the working copy.
     await this.#writeRecord(workingCopy, record);
     const state: BaseState = { ...facts, version: record.version, savedFrom: workingCopy, bytes };
-    await writeFileAtomic(join(this.#dir, 'base.json'), JSON.stringify(state));
+    if (isLate) {
+      this.#unfinishedState = state;
+      const writing = this.#writeLateFiles(late, tracked.gitDir, record, state);
+      this.#lateWriting = writing.catch(() => {});
+      spawnJob('keeping a warm checkout', () => writing);
+    } else await writeFileAtomic(join(this.#dir, 'base.json'), JSON.stringify(state));
     return state;
+  }
+
+  /** No signal stops this, because the next task would have no base. */
+  async #writeLateFiles(late: LateFiles, gitDir: string, record: WorkingCopyRecord, state: BaseState): Promise<void> {
+    try {
+      const options = withWorkTree({ gitDir }, join(this.#dir, 'clone'), join(this.#dir, 'index'));
+      await git(['checkout-index', '-z', '--stdin'], { ...options, input: joinNul(late.skippedPaths) });
+      await late.complete(new Walk(new AbortController().signal, true));
+      await this.#writeRecord(state.savedFrom, record);
+      await writeFileAtomic(join(this.#dir, 'base.json'), JSON.stringify(state));
+    } finally {
+      this.#unfinishedState = null;
+    }
   }
 
   /** Moves a working copy back from `root`, where no process may be left. Does nothing if there is no base. */
@@ -352,7 +387,7 @@ export class BaseFolder {
 
   #runExclusive<T>(action: () => Promise<T>): Promise<T> {
     const result = this.#lastOperation.then(action);
-    this.#lastOperation = result.catch(() => {});
+    this.#lastOperation = result.catch(() => {}).then(() => this.#lateWriting);
     return result;
   }
 }

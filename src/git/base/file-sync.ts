@@ -145,6 +145,35 @@ export const bytesOf = ({ files, folders }: FolderRecord): number =>
   files.reduce((sum, [, , , size]) => sum + Math.ceil(size / diskBlockBytes) * diskBlockBytes, diskBlockBytes) +
   folders.reduce((sum, folder) => sum + bytesOf(folder), 0);
 
+/** Files that another program writes into the base, after `storeFolder` has made their folders. */
+export class LateFiles {
+  readonly #paths: ReadonlySet<string>;
+  readonly #skipped: { readonly path: string; readonly mtimeMs: number; readonly file: FileRecord }[] = [];
+
+  /** `paths` are those in the base. */
+  constructor(paths: readonly string[]) {
+    this.#paths = new Set(paths);
+  }
+
+  get skippedPaths(): readonly string[] {
+    return this.#skipped.map(({ path }) => path);
+  }
+
+  trySkip(path: string, { mtimeMs }: fs.Stats, file: FileRecord): boolean {
+    if (this.#paths.has(path)) this.#skipped.push({ path, mtimeMs, file });
+    return this.#paths.has(path);
+  }
+
+  /** Gives the written files the times of the working copy's, and completes its record. */
+  async complete(walk: Walk): Promise<void> {
+    for (const { path, mtimeMs, file } of this.#skipped) {
+      if (walk.shouldPause) await walk.pause();
+      fs.lutimesSync(path, mtimeMs / 1_000, mtimeMs / 1_000);
+      file[4] = fs.lstatSync(path).ctimeMs;
+    }
+  }
+}
+
 /**
  * Makes the base equal to a working copy that was just scanned, and completes `record`. `previous` describes the base.
  */
@@ -153,6 +182,7 @@ export async function storeFolder(
   record: FolderRecord,
   previous: FolderRecord | undefined,
   walk: Walk,
+  late: LateFiles,
 ): Promise<void> {
   if (previous === undefined) fs.mkdirSync(pair.base, { recursive: true, mode: ownerRights });
   if (record.files !== previous?.files) {
@@ -166,12 +196,13 @@ export async function storeFolder(
     for (const file of record.files.filter(([, , , , baseCtimeMs]) => baseCtimeMs === 0)) {
       if (walk.shouldPause) await walk.pause();
       const { workingCopy, base } = childOf(pair, file[0]);
-      file[4] = (await copy(workingCopy, fs.lstatSync(workingCopy), base)).ctimeMs;
+      const stats = fs.lstatSync(workingCopy);
+      if (!late.trySkip(base, stats, file)) file[4] = (await copy(workingCopy, stats, base)).ctimeMs;
     }
   }
   const previousFolders = foldersOf(previous);
   for (const folder of record.folders)
-    await storeFolder(childOf(pair, folder.name), folder, previousFolders.get(folder.name), walk);
+    await storeFolder(childOf(pair, folder.name), folder, previousFolders.get(folder.name), walk, late);
 }
 
 /**

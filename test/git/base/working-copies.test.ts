@@ -1,8 +1,9 @@
 // @module-tag slow
 
-import { existsSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { manyFiles } from '../../../src/git/base/base.ts';
 import type { WorkingCopy } from '../../../src/git/base/working-copy.ts';
 import {
   agent,
@@ -70,4 +71,36 @@ test('a base equals a fresh clone until the first command has run in it', async 
   }
   await workspaces.bases.close();
   expect(seen).toEqual([undefined, true, false, false]);
+});
+
+test('a large, fresh clone becomes the base although its agent changes it at once', async () => {
+  const origin = join(peer.folder, 'large');
+  runAgent(
+    peer.folder,
+    `git init -q -b main large; cd large; mkdir lib; for n in $(seq ${manyFiles}); do echo $n > lib/$n; done
+    echo '*.bat eol=crlf' > .gitattributes; echo a > a.bat; echo b > b.sh; chmod +x b.sh; ln -s b.sh link
+    git add .; git -c user.name=a -c user.email=a@example.test commit -qm start`,
+  );
+  const describeFiles = 'git status --porcelain; ls -ld a.bat b.sh link | cut -c1-10; cat a.bat link lib/1 lib/999';
+  const workspaces = new TestWorkspaces(peer.home);
+  const first = await workspaces.open(requestFor(origin), { hasBase: true });
+  const fresh = runAgent(first.clone, describeFiles);
+  const { mtimeMs } = statSync(join(first.clone, 'lib/999'));
+  await first.atStart.workingCopy.save?.({ setup: null, lentFiles: [], hasRunCommands: false, signal });
+  const [id = ''] = readdirSync(join(peer.home, 'downloads'));
+  expect(existsSync(join(peer.home, 'downloads', id, 'base.json'))).toBe(false);
+  agent(first, 'echo changed | tee a.bat b.sh lib/1; rm link lib/999');
+  await first.close(true);
+  await workspaces.bases.close();
+
+  const restarted = new TestWorkspaces(peer.home);
+  const second = await restarted.open(requestFor(origin), { hasBase: true });
+  {
+    await using check = await openWorkingCopy(second, await second.target.getBaseline(signal));
+    expect([second.atStart.workingCopy, check.workingCopy].map(({ built }) => built?.isPristine)).toEqual([true, true]);
+    expect([second.clone, check.paths.clone].map((clone) => runAgent(clone, describeFiles))).toEqual([fresh, fresh]);
+    expect(Math.abs(statSync(join(second.clone, 'lib/999')).mtimeMs - mtimeMs)).toBeLessThan(1);
+  }
+  await second.close(true);
+  await restarted.bases.close();
 });
