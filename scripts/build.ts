@@ -37,11 +37,12 @@ const helpers = [
  * link a small file than to read it, and `peer submit` would load 130.
  */
 const groups = {
-  start: /src\/(?:cli\/main|daemon\/updater\/launch)\.ts$/,
+  launch: /src\/daemon\/updater\/launch\.ts$/,
+  start: /src\/cli\/main\.ts$/,
   commands: /src\/cli\/(?:commands\/|completion\/(?:command|print-completions)\.ts$)/,
-  protocol: /src\/protocol\/(?:task\/(?:conversation|source)|watch)\.ts$/,
-  api: /src\/peer\/control\/routes\.ts$/,
   submit: /src\/cli\/submit\.ts$/,
+  settings: /src\/daemon\/startup\/config\.ts$/,
+  api: /src\/peer\/control\/routes\.ts$/,
 };
 const codeSplitting = {
   groups: Object.entries(groups).map(([name, test], index, all) => ({ name, test, priority: all.length - index })),

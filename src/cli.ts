@@ -19,10 +19,11 @@ if (process.platform === 'win32') {
 }
 
 async function run(args: readonly string[]): Promise<void> {
-  const { selectVersion, isForegroundStart } = await import('./daemon/updater/launch.ts');
+  const { cacheCompiledCode, selectVersion, isForegroundStart } = await import('./daemon/updater/launch.ts');
   if (isForegroundStart(args)) (await import('./daemon/updater/re-exec.ts')).reExecWithLowMemory();
   const otherEntryPoint = await selectVersion(import.meta.url, args);
   if (otherEntryPoint !== null) return import(otherEntryPoint);
+  cacheCompiledCode(args);
   const { main } = await import('./cli/main.ts');
   await main(args);
 }

@@ -1,5 +1,5 @@
-import { readFileSync, statSync } from 'node:fs';
-import { enableCompileCache, findPackageJSON } from 'node:module';
+import { readFileSync } from 'node:fs';
+import { findPackageJSON } from 'node:module';
 import { dirname, join } from 'node:path';
 import { Command } from 'commander';
 import { sanitizeLine } from '../base/console-text.ts';
@@ -25,7 +25,6 @@ export async function main(args: readonly string[]): Promise<void> {
   process.stderr.on('error', () => {});
   const cwd = ensureWorkingDirectory();
   normalizeHomeEnv(process.env);
-  if (args[0] === 'status' || args[0] === 'submit') cacheCompiledCode();
   // The current folder may be deleted while the peer runs, and spawning a process in it would then fail.
   if (isForegroundStart(args)) process.chdir('/');
   // Short-lived commands disable zod's JIT compilation, which only pays off in a long-running process. Setting this
@@ -52,17 +51,6 @@ export async function main(args: readonly string[]): Promise<void> {
   });
   // Exit explicitly: an open handle must not keep a finished command alive.
   process.stdout.write('', (error) => (error == null ? process.exit(code) : exitOnStdoutError(error, code)));
-}
-
-/** Uses the state folder's `tmp`, which no other user can write to, and which each start of a peer empties. */
-function cacheCompiledCode(): void {
-  try {
-    const { scratch } = locateHome(process.env);
-    // After `sudo`, the peer could not delete the files.
-    if (statSync(scratch).uid === process.getuid?.()) enableCompileCache(join(scratch, 'compiled'));
-  } catch {
-    // No peer has run here, or the command will report what is wrong with the folder.
-  }
 }
 
 /**

@@ -12,7 +12,6 @@ import type { Context } from './context.ts';
 import type { FollowGuard } from './follow/follow.ts';
 import { resolveGrant } from './forge/other-repositories.ts';
 import { createSubmissionLookups } from './forge/peer-queries.ts';
-import { fetchNames } from './forge/repository-names.ts';
 import { printBilling } from './output/billing.ts';
 import { printSubmission } from './output/print-submission.ts';
 import { withProgress } from './output/progress.ts';
@@ -72,7 +71,9 @@ function createDraftBuilder(context: Context, client: ControlClient) {
   const origin: SubmissionContext = {
     ...context,
     warn: (text) => printNote(text(asFlag)),
-    namesOf: oncePerKey((repository: Repository) => fetchNames(client, repository)),
+    namesOf: oncePerKey(async (repository: Repository) =>
+      (await import('./forge/repository-names.ts')).fetchNames(client, repository),
+    ),
   };
   return async (request: SubmitRequest, flags: SubmitFlags): Promise<Draft> => {
     const draft = await buildCheckedDraft(origin, flags, request, { ...lookups, checkTarget });

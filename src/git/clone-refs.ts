@@ -3,7 +3,8 @@ import { globInside } from '../base/files/glob.ts';
 import { listFilesInside } from '../base/files/inside.ts';
 import { exists, lstatOrNull, realpathOrNull } from '../base/files/inspect.ts';
 import { readWholeFile } from '../base/files/regular-file.ts';
-import { type CommitId, commitIdSchema } from '../protocol/values/ids.ts';
+import type { CommitId } from '../protocol/values/ids.ts';
+import { commitOrNull } from '../protocol/values/short-ids.ts';
 
 /**
  * A clone's HEAD. This module reads `.git` as plain files instead of running git, because an agent could have added
@@ -220,5 +221,3 @@ async function readPackedRefs(gitDir: string): Promise<ReadonlyMap<string, Commi
 
 const readOrEmpty = async (root: string, ...names: readonly string[]): Promise<string> =>
   (await readWholeFile(root, join(...names))) ?? '';
-
-const commitOrNull = (text: string): CommitId | null => commitIdSchema.safeParse(text).data ?? null;

@@ -1,6 +1,7 @@
 import { EvidenceLimits, enforceLimit } from '../base/evidence-limits.ts';
-import { type CommitId, commitIdSchema } from '../protocol/values/ids.ts';
+import type { CommitId } from '../protocol/values/ids.ts';
 import type { LineCounts } from '../protocol/values/schemas.ts';
+import { commitOrNull } from '../protocol/values/short-ids.ts';
 import { GitError, type GitOptions, git, quietFetchArgs } from './git.ts';
 
 /** Runs git and returns its trimmed stdout. */
@@ -63,8 +64,7 @@ export const findMergeBase = async (
   a: string,
   b: string | readonly string[],
   options: GitOptions,
-): Promise<CommitId | null> =>
-  commitIdSchema.safeParse(await gitOutputOrNull(['merge-base', a, b].flat(), options)).data ?? null;
+): Promise<CommitId | null> => commitOrNull(await gitOutputOrNull(['merge-base', a, b].flat(), options));
 
 /** Returns all best common ancestors. After criss-cross merges, there are several. */
 export const findMergeBases = async (a: string, b: string, options: GitOptions): Promise<readonly string[]> =>
@@ -72,9 +72,7 @@ export const findMergeBases = async (a: string, b: string, options: GitOptions):
 
 /** Resolves a revision to a commit id. Returns null if there is no such commit. */
 export const resolveCommit = async (name: string, options: GitOptions): Promise<CommitId | null> =>
-  commitIdSchema
-    .nullable()
-    .parse(await gitOutputOrNull(['rev-parse', '--quiet', '--verify', `${name}^{commit}`], options));
+  commitOrNull(await gitOutputOrNull(['rev-parse', '--quiet', '--verify', `${name}^{commit}`], options));
 
 /** Returns what a `git log` format, such as `%B`, gives for one commit. */
 export const readCommitField = (commit: CommitId, format: string, options: GitOptions): Promise<string> =>

@@ -4,7 +4,7 @@ import { extensible } from './values/bounds.ts';
 import { wallMsSchema } from './values/ids.ts';
 import { Limits } from './values/limits.ts';
 import { openEnum, openUnion } from './values/newer.ts';
-import { modelSchema, nameSchema, specialtySchema, totalCostSchema } from './values/schemas.ts';
+import { modelSchema, nameSchema, serverSchema, specialtySchema, totalCostSchema } from './values/schemas.ts';
 
 /**
  * The verbatim message of a service or tool, as held in the `said` fields. For display only, never used for decisions.
@@ -27,9 +27,6 @@ export const apiRefusalSchema = z.discriminatedUnion('code', [
   extensible({ code: z.literal('usage-limit'), said: verbatimMessageSchema }),
 ]);
 export type ApiRefusal = z.infer<typeof apiRefusalSchema>;
-
-/** The address of a forge. Where it is optional, it is absent for GitHub. */
-export const serverSchema = z.string().min(1).max(Limits.serverUrl);
 
 /** Why this PC cannot work on a repository, permanently or temporarily. */
 export const accessCauseSchema = z.discriminatedUnion('code', [

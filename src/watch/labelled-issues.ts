@@ -1,5 +1,5 @@
 import type { Issue, IssueEvent, Tracker } from '../forge/tracker.ts';
-import { hasLabel, planLabelOf } from '../protocol/watching/watch.ts';
+import { hasLabel, planLabelOf } from '../protocol/watching/labels.ts';
 
 /** Lists the open issues that have a watch's label or its plan label, oldest first. @throws ForgeError */
 export async function listLabelledIssues(tracker: Tracker, label: string): Promise<readonly Issue[]> {

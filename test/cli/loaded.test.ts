@@ -62,9 +62,9 @@ it.each([
   expect(packages.filter((name) => slow.test(name))).toEqual([]);
 });
 
-it('`peer submit` outside a clone loads nothing for mirrors or manifests', async () => {
+it('`peer submit` outside a clone and without settings loads no schema', async () => {
   const packages = await packagesLoadedBy(['submit', '--prompt', 'x', '--repo', './r.git']);
-  expect(packages).toEqual(['@noble/hashes', 'cborg', 'commander', 'zod']);
+  expect(packages).toEqual(['commander']);
 });
 
 it('`peer status` loads the schemas only to validate the reply of another build', async () => {

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { defaultLabel, mergeLabelOf } from '../../src/protocol/watching/watch.ts';
+import { defaultLabel, mergeLabelOf } from '../../src/protocol/watching/labels.ts';
 
 const guide = readFileSync(new URL('../../docs/guides/dependency-updates.md', import.meta.url), 'utf8');
 const [recipe] = parse(/```yaml\n(.*?)```/s.exec(guide)?.[1] ?? '').updates;

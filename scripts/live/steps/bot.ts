@@ -3,7 +3,7 @@ import { messageOf } from '../../../src/base/exit.ts';
 import { openForge } from '../../../src/forge/open.ts';
 import type { Pull } from '../../../src/forge/reviews.ts';
 import { isRecheck } from '../../../src/protocol/values/task-key.ts';
-import { defaultLabel, mergeLabelOf } from '../../../src/protocol/watching/watch.ts';
+import { defaultLabel, mergeLabelOf } from '../../../src/protocol/watching/labels.ts';
 import type { RepositoryContext } from '../context.ts';
 import { describeTask } from '../mesh-state.ts';
 import { botTriggerPrefix, botWorkflowName, dependencyFile, update, updateBranchOf } from '../project.ts';

@@ -2,7 +2,7 @@
 
 import { eventMarkerPrefix, progressMarker } from '../../../src/forge/text/marker.ts';
 import type { Comment } from '../../../src/forge/tracker.ts';
-import { defaultLabel } from '../../../src/protocol/watching/watch.ts';
+import { defaultLabel } from '../../../src/protocol/watching/labels.ts';
 import type { TaskJson } from '../../../src/view/task-json.ts';
 import { readStops } from '../../../src/watch/commands/answers.ts';
 import type { Context, RepositoryContext } from '../context.ts';

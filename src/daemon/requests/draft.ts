@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import type { TargetCheckResult, TaskTarget } from '../../agents/intake/check-target.ts';
 import { explicitRequirements, inferRequirements } from '../../agents/intake/classify/requirements.ts';
 import { RepositoryError } from '../../agents/intake/errors.ts';
@@ -12,17 +13,16 @@ import { parseReference } from '../../base/user-input/reference.ts';
 import { forgeAddress, formatOtherForgeHint, withServer } from '../../forge/http/address.ts';
 import { isSameRepository, slugOf } from '../../forge/names.ts';
 import { ControlError } from '../../peer/control/errors.ts';
+import type { Config } from '../../peer/home/config.ts';
 import { locateHome } from '../../peer/home/home.ts';
-import { withConversation } from '../../protocol/conversation/conversation.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
 import { describeOffForge, type Repository } from '../../protocol/task/repository.ts';
-import { withPlan } from '../../protocol/task/source.ts';
 import type { HostId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import type { Priority } from '../../protocol/values/names.ts';
 import { formatTaskKey } from '../../protocol/values/task-key.ts';
+import { defaultLabel, hasPlanLabel } from '../../protocol/watching/labels.ts';
 import type { RepositoryNames } from '../../protocol/watching/repository-names.ts';
-import { defaultLabel, hasPlanLabel } from '../../protocol/watching/watch.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { contentFromIssue, contentFromPrompt } from '../../watch/conversation/content.ts';
 import type { IssueSnapshot } from '../../watch/conversation/read/read-issue.ts';
@@ -30,7 +30,6 @@ import type { DraftOptions, TaskContent } from '../../watch/mesh/mesh.ts';
 import { formatLoneCommand } from '../../watch/replies/refusals.ts';
 import { priorityOfLabels } from '../../watch/tasks/priority-labels.ts';
 import { withSpecialist } from '../settings/with-specialist.ts';
-import { loadNormalizedConfig } from '../startup/config.ts';
 
 /** The options that a user can set when submitting a task. */
 export interface TaskOptions extends DraftOptions {
@@ -269,16 +268,19 @@ export async function buildDraft(
   flags: TaskOptions,
   { labels, conversation, ...content }: TaskContent,
 ): Promise<Draft> {
-  const config = await loadNormalizedConfig(env, locateHome(env));
+  const config = await loadConfigIfAny(env);
   const requires =
     flags.requires === undefined
       ? inferRequirements({ title: content.title, text: content.prompt, labels })
       : explicitRequirements(flags.requires);
   const pullRequestLabels = flags.label ?? config.labels ?? [];
   const needsPlan = flags.plan || hasPlanLabel(labels, defaultLabel);
+  // The schemas in these two modules are slow to load, and most prompts need neither.
+  const sources = needsPlan ? await import('../../protocol/task/source.ts') : null;
+  const conversations = conversation && (await import('../../protocol/conversation/conversation.ts'));
   const draft: Draft = {
     ...withServer(content, env),
-    ...(needsPlan && { source: withPlan(content.source, 'wanted') }),
+    ...(sources && { source: sources.withPlan(content.source, 'wanted') }),
     ...(pullRequestLabels.length > 0 && { labels: [...pullRequestLabels] }),
     ...(flags.model !== undefined && { model: flags.model }),
     ...(flags.writesChecks && { writesChecks: true }),
@@ -302,7 +304,13 @@ export async function buildDraft(
       budgetUsd: flags.budgetUsd ?? null,
     },
   };
-  return conversation === undefined ? draft : withConversation(draft, conversation);
+  return conversations ? conversations.withConversation(draft, conversation) : draft;
+}
+
+/** The schema of the settings is slow to load. */
+async function loadConfigIfAny(env: RequestContext['env']): Promise<Config> {
+  const home = locateHome(env);
+  return existsSync(home.config) ? (await import('../startup/config.ts')).loadNormalizedConfig(env, home) : {};
 }
 
 function contentWithWarnings({ warn }: SubmissionContext, issue: IssueSnapshot): TaskContent {

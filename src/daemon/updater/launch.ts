@@ -1,4 +1,6 @@
-import { existsSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
+import { enableCompileCache } from 'node:module';
+import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { watchdogOf } from '../../base/process-context.ts';
 import { type Home, locateHome, normalizeHomeEnv } from '../../peer/home/home.ts';
@@ -62,6 +64,21 @@ function tryLocateHome(): Home | null {
     return locateHome(process.env);
   } catch {
     return null;
+  }
+}
+
+/**
+ * Uses the state folder's `tmp`, which no other user can write to, and which each start of a peer empties. Each command has
+ * its own cache, because a cache has only the functions that its first run has called.
+ */
+export function cacheCompiledCode([command]: readonly string[]): void {
+  if (command !== 'status' && command !== 'submit') return;
+  try {
+    const { scratch } = locateHome(process.env);
+    // After `sudo`, the peer could not delete the files.
+    if (statSync(scratch).uid === process.getuid?.()) enableCompileCache(join(scratch, 'compiled', command));
+  } catch {
+    // No peer has run here, or the command will report what is wrong with the folder.
   }
 }
 

@@ -135,7 +135,13 @@ export async function openWorkingCopy(
     await refreshIndex(indexOptions);
     // A package manager makes the programs of its packages executable, which belongs to the install.
     const editedPaths = await listModifiedFiles({ ...indexOptions, settings: [['core.fileMode', 'false']] });
-    return store(root, { ...saveRequest, commit, copies, editedPaths, ...(!source && { tracked: { files, gitDir: mirrorDir } }) });
+    return store(root, {
+      ...saveRequest,
+      commit,
+      copies,
+      editedPaths,
+      ...(!source && { tracked: { files, gitDir: mirrorDir } }),
+    });
   };
   // The agent's `.gitmodules` could name any repository that the peer's token can read.
   const submodules = await cloneSubmodules({ ...request, clone, gitDir: mirrorDir, commit: source?.base ?? commit });

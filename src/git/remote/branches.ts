@@ -1,7 +1,7 @@
 /** Reads a remote's branches without fetching them. */
 import { isAbsolute } from 'node:path';
 import { lstatOrNull } from '../../base/files/inspect.ts';
-import { type CommitId, commitIdSchema } from '../../protocol/values/ids.ts';
+import type { CommitId } from '../../protocol/values/ids.ts';
 import { readRepositoryHead } from '../clone-refs.ts';
 import { WorkspaceError } from '../errors.ts';
 import { type GitOptions, type GitRemote, git } from '../git.ts';
@@ -27,11 +27,11 @@ export async function readRemoteBranches(
 ): Promise<RemoteBranches> {
   const args = ['ls-remote', '--symref', '--', remote.url, 'HEAD', 'refs/heads/*'];
   const { stdout } = await git(args, { ...options, remote, signal });
-  const lines = [...stdout.matchAll(/^(\w+)\trefs\/heads\/(.+)$/gm)];
+  const lines = [...stdout.matchAll(/^([0-9a-f]{40}|[0-9a-f]{64})\trefs\/heads\/(.+)$/gm)];
   return {
     defaultBranch: /^ref: refs\/heads\/(.+)\tHEAD$/m.exec(stdout)?.[1],
     originDefaultBranch: /^ref: refs\/remotes\/origin\/(.+)\trefs\/remotes\/origin\/HEAD$/m.exec(stdout)?.[1],
-    tips: new Map(lines.map(([, commit, branch = '']) => [branch, commitIdSchema.parse(commit)])),
+    tips: new Map(lines.map(([, commit, branch = '']) => [branch, commit as CommitId])),
   };
 }
 

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { commitIdPattern } from './short-ids.ts';
 
 declare const brand: unique symbol;
 type Branded<T, Name extends string> = T & { readonly [brand]: Name };
@@ -37,7 +38,7 @@ const branded = <T extends string | number>(schema: z.ZodType<T extends string ?
 export const peerIdSchema = branded<PeerId>(z.string().regex(/^[1-9A-HJ-NP-Za-km-z]{1,128}$/));
 export const taskIdSchema = branded<TaskId>(z.string().regex(/^[0-9a-f]{64}$/));
 export const taskKeySchema = branded<TaskKey>(z.string().min(1).max(300));
-export const commitIdSchema = branded<CommitId>(z.string().regex(/^(?:[0-9a-f]{40}|[0-9a-f]{64})$/));
+export const commitIdSchema = branded<CommitId>(z.string().regex(commitIdPattern));
 export const generationIdSchema = branded<GenerationId>(z.string().regex(/^(?:origin|[0-9a-f]{16})$/));
 export const blobIdSchema = branded<BlobId>(z.string().regex(/^[0-9a-f]{64}$/));
 export const hostIdSchema = branded<HostId>(z.string().min(1).max(128));

@@ -14,6 +14,9 @@ export const nameSchema = z.string().max(100).regex(namePattern, 'a name without
 
 export const modelSchema = z.string().regex(modelPattern, `${modelNameHint} expected`);
 
+/** The address of a forge. Where it is optional, it is absent for GitHub. */
+export const serverSchema = z.string().min(1).max(Limits.serverUrl);
+
 export const costSchema = z.number().min(0).max(Limits.attemptUsd);
 
 /** The total cost of several attempts, in US dollars. */

@@ -1,5 +1,10 @@
-/** Apart from the schemas of `ids.ts`, because `peer status` must start without loading zod. */
-import type { PeerId } from './ids.ts';
+/** Apart from the schemas of `ids.ts`, because `peer status` and `peer submit` must start without loading zod. */
+import type { CommitId, PeerId } from './ids.ts';
+
+export const commitIdPattern = /^(?:[0-9a-f]{40}|[0-9a-f]{64})$/;
+
+export const commitOrNull = (text: string | null): CommitId | null =>
+  commitIdPattern.test(text ?? '') ? (text as CommitId) : null;
 
 /** Shortens a task id, or a prefix that a person has typed, for display. Commands accept any unambiguous prefix. */
 export const shortTaskId = (id: string): string => id.slice(0, 8);

@@ -1,6 +1,6 @@
 import { pluralize } from '../../base/console-text.ts';
 import { findClosestWord } from '../../base/text/closest-word.ts';
-import { hasLabel, planLabelOf } from '../../protocol/watching/watch.ts';
+import { hasLabel, planLabelOf } from '../../protocol/watching/labels.ts';
 import type { Explanation, Reason } from '../reason.ts';
 import { describeRemoteWork, joinWords } from './cause-text.ts';
 

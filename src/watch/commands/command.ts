@@ -3,7 +3,7 @@ import type { Account, Comment, IssueEvent } from '../../forge/tracker.ts';
 import type { Trigger } from '../../protocol/task/source.ts';
 import { maxEarlierRequests } from '../../protocol/task/source.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
-import { hasLabel, hasPlanLabel, mergeLabelOf } from '../../protocol/watching/watch.ts';
+import { hasLabel, hasPlanLabel, mergeLabelOf } from '../../protocol/watching/labels.ts';
 import {
   findChosenModel,
   hasApprovalLine,

@@ -5,7 +5,7 @@ import { isDuplicate } from '../../protocol/state.ts';
 import { existingBranchOf, isPlanning } from '../../protocol/task/source.ts';
 import { decodeEnd, endOf, isResumable } from '../../protocol/task-end.ts';
 import { type TaskId, type TaskKey, type WallMs, wallMs } from '../../protocol/values/ids.ts';
-import { hasPlanLabel } from '../../protocol/watching/watch.ts';
+import { hasPlanLabel } from '../../protocol/watching/labels.ts';
 import { listReceivedPosts } from './agent-task.ts';
 import { findAnsweredTask, requesterOf } from './answered-task.ts';
 import type { KnownRound, KnownTask, TaskLookup } from './known-task.ts';

@@ -1,6 +1,6 @@
 import { compareStrings } from '../../../protocol/values/compare-strings.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
-import { specialtySchema } from '../../../protocol/values/schemas.ts';
+import { specialtyPattern } from '../../../protocol/values/names.ts';
 import { specialtyOfLabel } from './guess-specialty.ts';
 
 /** A label such as `specialty:mobile` requests a user-defined specialty. */
@@ -33,8 +33,8 @@ export function specialtiesOfLabels(
 /** Parses a label such as `backend`, `area: Backend` or `area/ci`. Returns null if it names no specialty. */
 function parseLabel(label: string): string | null {
   const text = label.normalize('NFKC').trim().toLowerCase();
-  const customSpecialty = specialtySchema.safeParse(customSpecialtyPattern.exec(text)?.[1]);
-  if (customSpecialty.success) return customSpecialty.data;
+  const customSpecialty = customSpecialtyPattern.exec(text)?.[1] ?? '';
+  if (specialtyPattern.test(customSpecialty)) return customSpecialty;
   const lastSegment = text.split(/[:/]\s*/).at(-1) ?? '';
   return specialtyOfLabel(text) ?? specialtyOfLabel(lastSegment) ?? specialtyOfLabel(text.replace(categoryPrefix, ''));
 }

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { conversationSchema } from '../../../protocol/conversation/conversation.ts';
 import { localDraftSchema } from '../../../protocol/task/draft.ts';
-import { knownRepositorySchema } from '../../../protocol/task/repository.ts';
+import { knownRepositorySchema } from '../../../protocol/task/repository-schema.ts';
 import type { TaskKey } from '../../../protocol/values/ids.ts';
 import { explanationSchema } from '../../../view/reason.ts';
 

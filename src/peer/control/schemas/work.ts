@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { localDraftSchema } from '../../../protocol/task/draft.ts';
-import { knownRepositorySchema } from '../../../protocol/task/repository.ts';
+import { knownRepositorySchema } from '../../../protocol/task/repository-schema.ts';
 import { continuedBranchSchema } from '../../../protocol/task/source.ts';
 import { passageVersionSchema } from '../../../protocol/values/attempt/passage-version.ts';
 import { commitIdSchema, taskIdSchema } from '../../../protocol/values/ids.ts';

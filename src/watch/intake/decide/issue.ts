@@ -11,7 +11,7 @@
  */
 
 import { wallMs } from '../../../protocol/values/ids.ts';
-import { hasLabel, hasPlanLabel } from '../../../protocol/watching/watch.ts';
+import { hasLabel, hasPlanLabel } from '../../../protocol/watching/labels.ts';
 import type { Reason } from '../../../view/reason.ts';
 import { toQueueNotice } from '../../blocked/wait-notice.ts';
 import { type Command, isMergeLabel } from '../../commands/command.ts';

@@ -1,5 +1,5 @@
 /** Some commands mean a start or a stop only in some situations. This file settles which. */
-import { hasLabel } from '../../../protocol/watching/watch.ts';
+import { hasLabel } from '../../../protocol/watching/labels.ts';
 import type { Command } from '../../commands/command.ts';
 import { findDesiredState } from '../../commands/desired-state.ts';
 import { hasApprovalLine } from '../../commands/syntax/grammar.ts';

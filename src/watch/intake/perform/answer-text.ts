@@ -1,7 +1,7 @@
 /** What the mesh writes on the forge about a command that it does not simply carry out. `label` is the watch's label. */
 import { oneLine } from '../../../base/lines.ts';
 import { sanitizeSummary } from '../../../forge/text/summary.ts';
-import { mergeLabelOf, planLabelOf } from '../../../protocol/watching/watch.ts';
+import { mergeLabelOf, planLabelOf } from '../../../protocol/watching/labels.ts';
 import type { Command } from '../../commands/command.ts';
 import type { Answer } from '../decide/facts.ts';
 

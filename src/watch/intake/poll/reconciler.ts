@@ -15,7 +15,7 @@ import type { Comment } from '../../../forge/tracker.ts';
 import { dayMs } from '../../../protocol/values/durations.ts';
 import type { WallMs } from '../../../protocol/values/ids.ts';
 import { issueKey, pullKeyPrefix } from '../../../protocol/values/task-key.ts';
-import { hasLabel, mergeLabelOf } from '../../../protocol/watching/watch.ts';
+import { hasLabel, mergeLabelOf } from '../../../protocol/watching/labels.ts';
 import type { Reason } from '../../../view/reason.ts';
 import { feedStartOf, maxCommandAgeMs } from '../../commands/horizon.ts';
 import type { ExpiredPull, TrackedPull } from '../../follow-up/tracked-pull.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Checkpoint } from '../../../../src/protocol/checkpoint.ts';
-import { repositorySchema } from '../../../../src/protocol/task/repository.ts';
+import { repositorySchema } from '../../../../src/protocol/task/repository-schema.ts';
 import { sourceSchema } from '../../../../src/protocol/task/source.ts';
 import { type BlobId, wallMs } from '../../../../src/protocol/values/ids.ts';
 import { violations } from '../../../sim/oracles/oracles.ts';
