@@ -115,7 +115,7 @@ function programOf(context: Context): Command {
     .command('mutants')
     .description('Checks that the oracles catch each of these deliberate mistakes in the protocol.')
     .option('--only <ids>', 'only these mutants, such as value-dropped,late-grant', mutantList)
-    .option('--seeds <n>', 'try each on this many seeds, from 1', wholeNumber(1, 100_000), 2_000)
+    .option('--seeds <n>', 'try each on this many seeds', wholeNumber(1, 100_000), 2_000)
     .option('--workers <n>', 'threads (as many as the machine has cores)', wholeNumber(1, 1_000))
     .addOption(profile('hostile'))
     .option('--json', 'one JSON document instead of the table')

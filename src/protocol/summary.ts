@@ -33,13 +33,6 @@ export const historyEventSchema = extensible({
 });
 export type TaskHistoryEvent = z.infer<typeof historyEventSchema>;
 
-/** Keeps the newest events. Checkpoints go first, because a long attempt makes many, and the state has them too. */
-export function trimHistory(events: readonly TaskHistoryEvent[], maxCount: number): TaskHistoryEvent[] {
-  if (events.length <= maxCount) return [...events];
-  const dropped = new Set(events.filter(({ event }) => event === 'checkpoint').slice(0, events.length - maxCount));
-  return events.filter((event) => !dropped.has(event)).slice(-maxCount);
-}
-
 /** A peer's bid or decline, as an entry in the leader's ranking of bids. */
 export const rankedAnswerSchema = z.object({ peer: peerIdSchema, answer: bidAnswerSchema });
 export type RankedAnswer = z.infer<typeof rankedAnswerSchema>;

@@ -113,7 +113,7 @@ export function mutantsText(summary: MutantsSummary): string {
   const { mutants: rows, seeds, profile, control: passed, elapsedMs } = summary;
   const verdict = `${plural(rows.length, 'mutant')}, ${verdictText(rows)}; ${duration(elapsedMs)}`;
   return [
-    `The first ${profile} seed from 1 to ${seeds} that catches each mutant, and the invariant that it breaks:`,
+    `The first of ${seeds} ${profile} seeds that catches each mutant, and the invariant that it breaks:`,
     ...rows.flatMap(linesOf),
     ...controlLines(passed),
     passed === null ? `Interrupted; so far ${verdict}` : verdict,

@@ -36,9 +36,10 @@ export async function huntMutant(mutant: Mutant, { run, seeds, worker, signal, o
   const thread = new MutantThread(worker, mutant.edits);
   const stop = (): void => void thread.stop();
   signal.addEventListener('abort', stop);
-  let seed = 1;
+  const { firstSeed = 1 } = mutant;
+  let seed = firstSeed;
   try {
-    for (; seed <= seeds; seed += 1) {
+    for (; seed < firstSeed + seeds; seed += 1) {
       onSeed(mutant, seed);
       const verdict = verdictOn(mutant, seed, await thread.run({ ...runOf(mutant, run), seed }));
       if (verdict !== null) return verdict;

@@ -30,8 +30,10 @@ export const claimHolderSchema = z.object({
   sees: z.array(peerIdSchema).max(Limits.peersPerClaim).readonly(),
   /** False while the worker reaches too few electors to publish its work. */
   hasQuorum: z.boolean(),
-  /** Set while the attempt waits for a free slot. */
+  /** Set while the attempt waits to start. */
   isReservation: z.literal(true).optional(),
+  /** Set if the reservation is for work that was offered at a reconnect (C7). A PC out of reach knows nothing of it. */
+  isSalvaged: z.literal(true).optional(),
 });
 export type ClaimHolder = z.infer<typeof claimHolderSchema>;
 

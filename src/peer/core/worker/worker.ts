@@ -4,6 +4,7 @@ import type { Cause } from '../../../protocol/causes.ts';
 import type { MessageOf } from '../../../protocol/messages.ts';
 import { activePhase, isTerminal, type Outcome, type TaskState } from '../../../protocol/state.ts';
 import { digestOf } from '../../../protocol/task/commands-digest.ts';
+import { isDiscardedAttempt } from '../../../protocol/task/discarded-costs.ts';
 import { toFindings } from '../../../protocol/task/findings.ts';
 import { formatTakeoverReason } from '../../../protocol/task-end.ts';
 import type { Note } from '../../../protocol/values/attempt/notes.ts';
@@ -66,9 +67,11 @@ export class Worker implements RunQueries {
     this.#jobs = new Jobs(usagePolicy, mover, salvage);
     this.#reporter = new Reporter(config, catalogue);
     // Another history may assign a number that this PC has used before its restart. Costs are kept by that number.
-    for (const { task, state, progress } of catalogue.unendedTasks()) {
+    for (const { task, state, progress, story } of catalogue.unendedTasks()) {
       const own = state.attempts.findLast(({ worker, endedAt }) => worker === config.self && (endedAt ?? progress));
-      if (own !== undefined) this.#lastAcceptedAttempt.set(task.id, own.number);
+      const discarded = story.filter((event) => isDiscardedAttempt(event) && event.by === config.self);
+      const last = Math.max(own?.number ?? 0, ...discarded.map(({ attempt = 0 }) => attempt));
+      if (last > 0) this.#lastAcceptedAttempt.set(task.id, last);
     }
   }
 

@@ -23,6 +23,7 @@ function findDue(isClaimForThatTask: boolean) {
     config: { self: alpha, timing: defaultTiming },
     catalogue: { waitingTasks: () => [waiting], get: () => waiting },
     locator: { goesFirst: () => true },
+    salvage: { findFor: () => null },
     bids: { lacksOnlySlot: () => true },
     claims: {
       needsClaim: () => true,

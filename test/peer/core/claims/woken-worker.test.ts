@@ -57,6 +57,45 @@ describe.each(Object.entries(wakes))('C7: a laptop that wakes and %s', (_, wake)
   });
 });
 
+describe('C9: work that a PC has offered at a reconnect, and that its side cannot start', () => {
+  /** The server is free, and reaches only the git server. */
+  function offerWhilePaused() {
+    const { home, task } = closeLaptop();
+    const { world } = home;
+    home.wait(3);
+    const cut = world.cut(['server'], ['laptop', 'desktop', 'attic']);
+    home.wait(1);
+    world.wake('laptop');
+    world.command('laptop', { type: 'pause' });
+    home.wait(1);
+    const offered = world.task('laptop', task)?.salvaged?.saved ?? expect.unreachable();
+    home.resume('server');
+    home.wait(10);
+    return { home, cut, offered };
+  }
+
+  it('keeps a PC out of reach waiting, but only for 30 minutes', () => {
+    const { home } = offerWhilePaused();
+    expect(home.agents).toBe('laptop');
+    home.wait(25);
+    expect(home.agents).toBe('laptop server');
+  });
+
+  it('does not bind a PC on its own side', () => {
+    const { home, offered } = offerWhilePaused();
+    home.resume('desktop');
+    home.wait(1);
+    expect(home.world.started.at(-1)).toMatchObject({ peer: 'desktop', job: { saved: offered } });
+  });
+
+  it('is continued by a PC that comes back', () => {
+    const { home, cut, offered } = offerWhilePaused();
+    home.world.heal(cut);
+    home.wait(1);
+    expect(home.world.started.at(-1)).toMatchObject({ peer: 'server', job: { saved: offered } });
+  });
+});
+
 it('C7: the next attempt gets the last work, although the request that it has waited for times out', () => {
   const { home } = closeLaptop();
   const { world } = home;
