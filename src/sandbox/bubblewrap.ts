@@ -14,6 +14,7 @@ import { readRegistrySettings } from './files/registry-settings.ts';
 import { systemMounts } from './files/system-files.ts';
 import { findTools } from './files/tools.ts';
 import { clearMountPoints, isWithin, mountArgs, mountSources, visibleFileMounts } from './files/visible-files.ts';
+import { loginHome } from './login/layout.ts';
 import { planLoginSandbox, type SandboxContents } from './login/login-sandbox.ts';
 import { AllowList, anyPublicHost, isLoopback } from './network/allow-list.ts';
 import { DenialTracker } from './network/denial-tracker.ts';
@@ -173,7 +174,8 @@ export class Bubblewrap implements Sandbox {
       vendorProxyEnv,
     });
     const starter = await writeStarter(toCommandLine(plan.agent), paths);
-    const args = [...gateway.nsenterArgs, '/bin/sh', starter, ...toCommandLine(plan.login, '--remount-ro', '/')];
+    const readOnly = ['/', ...(login.hasFileTools ? [loginHome] : [])].flatMap((path) => ['--remount-ro', path]);
+    const args = [...gateway.nsenterArgs, '/bin/sh', starter, ...toCommandLine(plan.login, ...readOnly)];
     return { ...confined, args, env: plan.env };
   }
 

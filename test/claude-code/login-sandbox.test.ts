@@ -281,6 +281,18 @@ describe.skipIf(reason !== null)(reason ?? "Claude Code in the login's sandbox",
     },
   );
 
+  test("lets commands change the shell's home, and no tool the CLI's", async () => {
+    const { published, seen } = await run({
+      steps: [
+        bash('mkdir -p ~/.cache/made && mv ~/.cache/made ~/.cache/moved && ls ~/.cache > home.txt'),
+        uses('Write', { file_path: '/run/issue-mesh/login/.bunfig.toml', content: 'x' }),
+        commit,
+      ],
+    });
+    expect(published('home.txt')).toContain('moved');
+    expect(seen).toContain('EROFS');
+  });
+
   test('works in a folder of the repository, with the settings of that folder', async () => {
     const { published, changedFiles } = await run({
       files: { ...settings({ env: { PLACE: 'web' } }, 'apps/web/.claude'), 'apps/api/a.txt': 'a\n' },
@@ -318,12 +330,10 @@ describe.skipIf(reason !== null)(reason ?? "Claude Code in the login's sandbox",
     expect(seen).toContain('PEER_OUTPUT_DIR=');
   });
 
-  test('renews a login that expires in mid-run', async () => {
-    const { home } = await run({
-      steps: [bash('true'), commit],
-      wrapScript: (script) => (call) =>
-        call.turnsSoFar > 0 && call.key !== renewedLogin.claude ? badKey() : script(call),
-    });
+  test.for(Object.entries(inject('claudePaths')))('%s renews a login that expires in mid-run', async ([, path]) => {
+    const wrapScript: SubscriberTask['wrapScript'] = (script) => (call) =>
+      call.turnsSoFar > 0 && call.key !== renewedLogin.claude ? badKey() : script(call);
+    const { home } = await run({ steps: [bash('true'), commit], wrapScript }, path);
     expect(readFileSync(join(home, '.claude/.credentials.json'), 'utf8')).toContain(renewedLogin.refreshToken);
   });
 

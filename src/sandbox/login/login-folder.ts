@@ -35,7 +35,7 @@ export function followEntry({ folder, mountPath }: LoginFolder, name: string): s
  */
 export function mountLoginFolder(login: LoginFolder & LoginNeeds, earlier: readonly Mount[]): readonly Mount[] {
   const { folder, mountPath, credentialsFileName } = login;
-  if (folder === null) return [];
+  if (folder === null) return [{ type: 'empty', path: mountPath }];
   const isMounted = (path: string): boolean => earlier.some((mount) => isWithin(mount.path, path));
   const isVisible = (path: string): boolean =>
     earlier.some((mount) => 'source' in mount && mount.source === mount.path && isWithin(path, mount.path));

@@ -24,10 +24,7 @@ export async function probeLaunch(
   needs: SandboxNeeds,
 ): Promise<UnusableReason | null> {
   const lines: string[] = [];
-  // A sandbox replaces the proxy variables of its command, and `allowHosts` may list the vendor.
-  const assignments = Object.entries(offlineEnv).map(([variable, value]) => `${variable}=${value}`);
-  const args = ['-c', `export ${assignments.join(' ')}; exec "$@"`, 'sh', command.file, ...command.args];
-  const confined = await confine({ ...command, file: '/bin/sh', args }, { ...needs, hosts: [] });
+  const confined = await confineOffline(confine, command, { ...needs, hosts: [] });
   const exit = await runWithTimeLimits(confined, limits, signal, (line) => void lines.push(line));
   if (exit.type === 'exited' && exit.code === 0) return null;
   const cause = exit.type === 'not-started' ? exit.reason : exit.type === 'exited' ? lines.slice(-20).join(' ') : '';
@@ -37,4 +34,20 @@ export async function probeLaunch(
       ? ['show it the files that it lacks: `peer config set allowPaths PATH --add`', `reinstall ${name}`]
       : [`reinstall ${name}`],
   };
+}
+
+/** A sandbox replaces the proxy variables of its command, and `allowHosts` may list the vendor. */
+async function confineOffline(
+  confine: LaunchContext['confine'],
+  command: SupervisedCommand,
+  needs: SandboxNeeds,
+): Promise<SupervisedCommand> {
+  // Beside a login, `/bin/sh` is the relay, and would start the CLI without that login.
+  if (needs.login?.ownSandbox !== undefined) {
+    const confined = await confine(command, needs);
+    return { ...confined, env: { ...confined.env, ...offlineEnv } };
+  }
+  const assignments = Object.entries(offlineEnv).map(([variable, value]) => `${variable}=${value}`);
+  const args = ['-c', `export ${assignments.join(' ')}; exec "$@"`, 'sh', command.file, ...command.args];
+  return confine({ ...command, file: '/bin/sh', args }, needs);
 }

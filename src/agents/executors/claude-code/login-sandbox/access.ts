@@ -61,6 +61,8 @@ export async function setUpLoginSandbox(
   const loginFolder = { folder: settings.login.type === 'plan' ? userCli.configDir : null, mountPath };
   const [snapshotsDir, personalDir] = [join(folder, 'shell-snapshots'), join(folder, 'personal')];
   for (const path of [snapshotsDir, personalDir]) mkdirSync(path, { recursive: true });
+  const [accountPath, accountFile] = [join(loginHome, accountFileName), join(folder, 'account.json')];
+  writeFileSync(accountFile, '{}', { mode: 0o600 });
   const sharedMounts: readonly Mount[] = [
     // The CLI follows the links in its conversations' folder.
     { type: 'read-only', path: toSandboxPath(sessionDir), source: sessionDir },
@@ -83,7 +85,9 @@ export async function setUpLoginSandbox(
         '--disallowedTools',
         ...privatePaths.map((path) => `Read(/${path})`),
         ...procDenyRules,
-        `Edit(/${loginHome}/**)`,
+        // The rest of the home is read-only. A rule for it would also deny a command such as `mkdir ~/x`.
+        `Edit(/${mountPath}/**)`,
+        `Edit(/${accountPath})`,
       ],
       // An administrator's list of servers replaces all others, and the CLI then refuses these options.
       ...(existsSync(join(managedDir, 'managed-mcp.json'))
@@ -110,6 +114,7 @@ export async function setUpLoginSandbox(
             ...covered.mounts,
             ...hookMounts,
             { type: 'read-only', path: launchMountPath, source: folder },
+            { type: 'writable', path: accountPath, source: accountFile },
             { type: 'writable', path: followEntry(loginFolder, 'projects'), source: projectsDir },
             { type: 'writable', path: followEntry(loginFolder, 'shell-snapshots'), source: snapshotsDir },
           ],
