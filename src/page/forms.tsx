@@ -4,7 +4,8 @@ import type { RetryRequest, StatusJson, SubmitReplyJson } from '../peer/control/
 import { isInParts } from '../view/parts.ts';
 import type { TaskJson } from '../view/task-json.ts';
 import { needsPermission } from '../view/text/permission-text.ts';
-import { isEnded } from '../view/text/task-text.ts';
+import { isEnded, statusWord } from '../view/text/task-text.ts';
+import type { Work } from '../view/work.ts';
 import { call } from './api.ts';
 import { Line } from './text.tsx';
 
@@ -36,15 +37,36 @@ function useDraft(name: string, initial = '') {
     setValue(text);
   };
   const onInput = (event: { currentTarget: { value: string } }) => set(event.currentTarget.value);
-  return { field: { value, onInput }, text: value.trim(), clear: () => set('') };
+  return { field: { value, onInput }, text: value.trim(), set };
 }
 
-/** Opens the task in which the work goes on. */
-function follow(reply: SubmitReplyJson): string {
+const replyTexts: Partial<Record<SubmitReplyJson['type'], string>> = {
+  existing: 'This task was already submitted.',
+  pending: 'Too few PCs have stored the task so far. This PC keeps trying.',
+  noted: 'Your note is saved for the agent.',
+  'note-pending': 'Your note is not delivered yet, because too few PCs have answered. This PC keeps trying.',
+};
+
+/** What the peer has said about the last form that opened another view. */
+let lastRemark = { task: '', text: '' };
+
+/** Shows that remark in the view that was opened for it, until the person leaves. */
+export function Remark({ work }: { work: Work }) {
+  const isAboutWork = work.steps.some(({ id }) => id === lastRemark.task);
+  const [text] = useState(isAboutWork ? lastRemark.text : '');
+  if (isAboutWork) lastRemark = { task: '', text: '' };
+  return text === '' ? null : (
+    <p role="status" class="notice">
+      <Line text={text} />
+    </p>
+  );
+}
+
+/** Opens the task in which the work goes on, unless the person has left the view `from` meanwhile. Returns the remarks. */
+function follow(reply: SubmitReplyJson, from: string): string {
   if (reply.type === 'refused') throw new Error(reply.reason);
-  location.hash = `/tasks/${reply.task}`;
-  if (reply.type === 'noted') return 'The agent received your note.';
-  return reply.type === 'note-pending' ? 'The agent will get your note.' : '';
+  if (location.hash === from) location.hash = `/tasks/${reply.task}`;
+  return [replyTexts[reply.type], ...(reply.notes ?? [])].filter(Boolean).join(' ');
 }
 
 const awaitsApproval = ({ status, plan }: TaskJson): boolean => status === 'needs-answer' && plan !== undefined;
@@ -70,8 +92,10 @@ export function TaskActions({ task, workId }: { task: TaskJson; workId: string }
   const [label, button] = replyWords(task) ?? (draft.text === '' ? [] : ['Your message', 'Send']);
   const goOn = (body: RetryRequest) =>
     run(async () => {
-      const text = follow(await call('retry', { id, body }));
-      if (body.answer !== undefined) draft.clear();
+      if (body.answer === '') throw new Error('Enter a text first.');
+      const from = location.hash;
+      const text = follow(await call('retry', { id, body }), from);
+      if (body.answer !== undefined) draft.set('');
       return text;
     });
   const dismiss = run(() => call('dismiss', { id }).then(() => 'Dismissed.'));
@@ -132,19 +156,29 @@ export function TaskActions({ task, workId }: { task: TaskJson; workId: string }
 
 export function NewTask({ status: { tasks, watches } }: { status: StatusJson }) {
   const { run, outcome } = useAction();
-  const [repo, prompt, issue] = [
-    useDraft('repo', watches.length === 1 ? watches[0]?.repository : ''),
-    useDraft('prompt'),
-    useDraft('issue'),
-  ];
-  const [plan, setPlan] = useState(false);
+  const repo = useDraft('repo', watches.length === 1 ? watches[0]?.repository : '');
+  const [prompt, issue, plan] = [useDraft('prompt'), useDraft('issue'), useDraft('plan')];
+  const [ended, setEnded] = useState({ form: '', task: '' });
   const repositories = new Set([...watches, ...tasks].map(({ repository }) => repository));
+  const subject = issue.text === '' ? { prompt: prompt.text } : { issue: issue.text };
+  const fields = { repo: repo.text, ...subject, ...(plan.text !== '' && { plan: true }) };
+  const form = JSON.stringify(fields);
+  const again = ended.form === form;
   const submit = run(async () => {
     if ((prompt.text === '') === (issue.text === ''))
       throw new Error('Enter either a description of the task or an issue number.');
-    const subject = issue.text === '' ? { prompt: prompt.text } : { issue: issue.text };
-    follow(await call('submit', { body: { repo: repo.text, ...subject, ...(plan && { plan }) } }));
-    for (const draft of [prompt, issue]) draft.clear();
+    // If the reply is lost, the same form is sent with the same id.
+    const requestId = sessionStorage.getItem(form) ?? crypto.getRandomValues(new BigUint64Array(2)).join('-');
+    sessionStorage.setItem(form, requestId);
+    const from = location.hash;
+    const reply = await call('submit', { body: { ...fields, requestId, again } });
+    sessionStorage.removeItem(form);
+    if (reply.type === 'existing' && reply.ended && issue.text !== '') {
+      setEnded({ form, task: reply.task });
+      return `The task for this issue has already ended${reply.view ? ` (${statusWord(reply.view)})` : ''}. You can start a new one.`;
+    }
+    lastRemark = { task: 'task' in reply ? reply.task : '', text: follow(reply, from) };
+    for (const draft of [prompt, issue, plan]) draft.set('');
     return '';
   });
   return (
@@ -168,13 +202,14 @@ export function NewTask({ status: { tasks, watches } }: { status: StatusJson }) 
         <input inputMode="numeric" {...issue.field} />
       </label>
       <label class="row">
-        <input type="checkbox" checked={plan} onChange={() => setPlan(!plan)} />
+        <input type="checkbox" checked={plan.text !== ''} onChange={() => plan.set(plan.text === '' ? 'yes' : '')} />
         Plan first: change nothing until I approve
       </label>
       <button type="submit" class="primary">
-        Start task
+        {again ? 'Start again' : 'Start task'}
       </button>
       {outcome}
+      {again && <a href={`#/tasks/${ended.task}`}>Show the earlier task</a>}
     </form>
   );
 }

@@ -11,6 +11,11 @@ interface Live {
 
 export const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
+let lastHeardMs = Date.now();
+
+/** The time of the state that the page shows. It stands still while the connection is lost. */
+export const nowMs = (): number => lastHeardMs;
+
 /** The peer writes to the stream at least every 10 s. */
 const silenceMs = 25_000;
 const connectTimeoutMs = 10_000;
@@ -52,6 +57,7 @@ export function useMesh(): Live {
           );
           peersDueMs = Date.now() + peersIntervalMs;
         }
+        lastHeardMs = Date.now();
         setLive({ status: { ...status, tasks: [...tasks.values()] }, connection: 'open' });
       }
     };

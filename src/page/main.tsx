@@ -11,9 +11,9 @@ import { piecesOfWork, workWithStep } from '../view/work.ts';
 import { canAct, signIn } from './api.ts';
 import { NewTask, useAction } from './forms.tsx';
 import { useKeys } from './keys.ts';
-import { useMesh } from './live.ts';
+import { nowMs, useMesh } from './live.ts';
 import { useNews } from './news.ts';
-import { Filter, NextResult, Peers, WorkList } from './overview.tsx';
+import { badgeOf, Filter, NextResult, Peers, WorkList } from './overview.tsx';
 import { WorkPage } from './task.tsx';
 
 /** The part of the address after `#`: `/`, `/new` or `/tasks/ID`. */
@@ -62,7 +62,7 @@ function App() {
     );
   const { mesh, peers, spend } = status;
   const nameOf = createNameLookup(status);
-  const groups = filterGroups(groupWork(pieces, Date.now()), filter, nameOf, Date.now());
+  const groups = filterGroups(groupWork(pieces, nowMs()), filter, nameOf, nowMs(), (one) => badgeOf(one)[0]);
   return (
     <>
       <header class="row">
@@ -80,8 +80,8 @@ function App() {
         ) : (
           <span class="badge quiet">Read-only</span>
         )}
-        {connection === 'lost' && <p role="alert">No connection to the PC. Showing the last known state.</p>}
       </header>
+      {connection === 'lost' && <p role="alert">No connection to the PC. Showing the last known state.</p>}
       <div class={path === '/' ? 'panes' : 'panes opened'}>
         <WorkList status={status} groups={groups} isFiltered={filter.trim() !== ''} news={news} openId={work?.id}>
           {pieces.length > 0 && <Filter value={filter} onChange={setFilter} />}
@@ -102,6 +102,7 @@ function App() {
               work={work}
               parent={pieces?.find(({ parts }) => parts?.some((part) => part.work?.id === work.id))}
               nameOf={nameOf}
+              isConnected={connection === 'open'}
             />
           )}
           {work && (

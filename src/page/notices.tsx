@@ -1,6 +1,7 @@
 import { pluralize } from '../base/console-text.ts';
 import { listMeshNotices, type MeshNotice } from '../view/notices/mesh-notices.ts';
 import type { MeshStatus } from '../view/notices/mesh-status.ts';
+import { nowMs } from './live.ts';
 import { Line } from './text.tsx';
 
 /** With more, a phone would show no work without scrolling. */
@@ -14,7 +15,7 @@ const toParagraph = ({ text, tone }: MeshNotice) => (
 
 /** They stand above the work, because a phone shows the PCs only far below. What needs the user is never folded. */
 export function MeshNotices({ status }: { status: MeshStatus }) {
-  const notices = listMeshNotices(status, Date.now());
+  const notices = listMeshNotices(status, nowMs());
   const folded = notices.slice(maxUnfolded).filter(({ tone }) => tone !== 'act');
   return (
     <>

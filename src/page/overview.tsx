@@ -21,6 +21,7 @@ import type { Tone } from '../view/text/tone.ts';
 import { cannotTestText } from '../view/text/unfit-text.ts';
 import { findMergeReason, isMerging, type Work } from '../view/work.ts';
 import { filterId, hrefOf } from './keys.ts';
+import { nowMs } from './live.ts';
 import { MeshNotices } from './notices.tsx';
 import { Line } from './text.tsx';
 
@@ -41,7 +42,7 @@ const badges: Readonly<Record<Status, readonly [string, Tone]>> = {
   newer: ['Unknown', 'quiet'],
 };
 
-function badgeOf(work: Work): readonly [string, Tone] {
+export function badgeOf(work: Work): readonly [string, Tone] {
   const { status, waitsFor, head, current, concerns } = work;
   if (waitsFor === 'approval') return ['Plan', 'warn'];
   if (waitsFor === 'parts') return findEndedPart(work) ? ['Question', 'warn'] : ['In parts', 'plain'];
@@ -62,7 +63,7 @@ function badgeOf(work: Work): readonly [string, Tone] {
   return current.result?.nothingToDo ? ['Nothing to do', 'good'] : badges[status];
 }
 
-export const ago = (at: string): string => `${formatElapsed(Date.now() - Date.parse(at))} ago`;
+export const ago = (at: string): string => `${formatElapsed(nowMs() - Date.parse(at))} ago`;
 
 /** The status of a piece of work, where it belongs, what it has cost, and when it last changed. */
 export function Facts({ work }: { work: Work }) {
@@ -84,13 +85,13 @@ export function stateLineOf(work: Work, nameOf: PeerNameLookup): string {
   if (work.parts && (isInParts(current) || current.result?.nothingToDo)) return parentTexts(work).join(' · ');
   if (waitsFor === null && status === 'cancelled') return failureText(current) ?? '';
   const progress = waitsFor === 'agent' && current.progress?.text;
-  return [...pullNameTexts(work), ...stateTexts(work, nameOf, Date.now()), progress].filter(Boolean).join(' · ');
+  return [...pullNameTexts(work), ...stateTexts(work, nameOf, nowMs()), progress].filter(Boolean).join(' · ');
 }
 
 /** Leaves out what the badge says. A fact such as "conflict waits in line" keeps its other words. */
 function ReviewFacts({ work, nameOf }: { work: Work; nameOf: PeerNameLookup }) {
   const badge = badgeOf(work)[0].toLowerCase();
-  const facts = listRowFacts(work, nameOf, Date.now())
+  const facts = listRowFacts(work, nameOf, nowMs())
     .map(({ text, tone }) => ({ text: text.startsWith(badge) ? text.slice(badge.length).trim() : text, tone }))
     .filter(({ text }) => text !== '');
   return (
@@ -115,7 +116,7 @@ export function PartList({ parent, nameOf, openId }: PartListProps) {
   const toItem = (row: WorkRow) => {
     if (row.part === undefined) return null;
     const { number, title, issue, work } = row.part;
-    const { text, tone } = rowLabel(row, nameOf, Date.now());
+    const { text, tone } = rowLabel(row, nameOf, nowMs());
     const content = (
       <>
         <span>
@@ -140,7 +141,7 @@ export function PartList({ parent, nameOf, openId }: PartListProps) {
   };
   return (
     <ol class="parts" aria-label="Parts">
-      {rowsOf(parent, Date.now()).map(toItem)}
+      {rowsOf(parent, nowMs()).map(toItem)}
     </ol>
   );
 }
@@ -230,7 +231,7 @@ export function WorkList({ status, groups, isFiltered, news, openId, children }:
 }
 
 function PeerCard({ peer, titles: [title, ...otherTitles] }: { peer: PeerJson; titles: readonly string[] }) {
-  const { text, tone } = peerActivity(peer, title, Date.now());
+  const { text, tone } = peerActivity(peer, title, nowMs());
   const limit = cannotTestText(peer);
   return (
     <p class="card">
@@ -248,7 +249,7 @@ function PeerCard({ peer, titles: [title, ...otherTitles] }: { peer: PeerJson; t
         ))}
         <span>{slotsText(peer)} in use</span>
       </span>
-      {listQuotas(peer, Date.now()).map((quota) => (
+      {listQuotas(peer, nowMs()).map((quota) => (
         <Quota key={quota.agent} quota={quota} />
       ))}
       {limit !== null && <span class="warn">{limit}</span>}
@@ -283,7 +284,7 @@ export function Peers({ status: { peers, lost, tasks } }: { status: StatusJson }
       {lost.map((peer) => (
         <p key={`lost ${peer.peer}`} class="card">
           <strong>{peer.name}</strong>
-          <span class="warn">{lostPeerText(peer, Date.now())}</span>
+          <span class="warn">{lostPeerText(peer, nowMs())}</span>
         </p>
       ))}
     </>

@@ -19,16 +19,23 @@ import { isUpForReview } from '../view/text/status-label.ts';
 import { isEnded, type PeerNameLookup, pullStateOrUnknownText, stepStatusWord } from '../view/text/task-text.ts';
 import { descriptionOf, findOpeningStep, lastChangeTimeOf, lastMessageOf, summaryOf, type Work } from '../view/work.ts';
 import { call, canAct } from './api.ts';
-import { TaskActions } from './forms.tsx';
+import { Remark, TaskActions } from './forms.tsx';
 import { isWebUrl } from './keys.ts';
-import { pause } from './live.ts';
+import { nowMs, pause } from './live.ts';
 import { ago, Facts, PartList, stateLineOf } from './overview.tsx';
 import { Line, Prose, visible } from './text.tsx';
 
-export function WorkPage({ work, parent, nameOf }: { work: Work; parent: Work | undefined; nameOf: PeerNameLookup }) {
-  const { origin, current, steps, status, published, pull, head } = work;
+interface WorkPageProps {
+  readonly work: Work;
+  readonly parent: Work | undefined;
+  readonly nameOf: PeerNameLookup;
+  readonly isConnected: boolean;
+}
+
+export function WorkPage({ work, parent, nameOf, isConnected }: WorkPageProps) {
+  const { origin, current, steps, status, published, pull } = work;
   const isAsking = status === 'needs-answer';
-  const report = Map.groupBy(reportOn({ work }, nameOf, Date.now()), ({ topic }) => topic);
+  const report = Map.groupBy(reportOn({ work }, nameOf, nowMs()), ({ topic }) => topic);
   // A plan saves its conversation, but changes no file.
   const changed = commitOf(current) && current.plan === undefined ? current : published;
   const commit = changed && commitOf(changed);
@@ -50,6 +57,7 @@ export function WorkPage({ work, parent, nameOf }: { work: Work; parent: Work | 
           <WebLink url={origin.issueUrl === pull?.url ? null : origin.issueUrl}>Issue</WebLink>
         </p>
       </div>
+      <Remark work={work} />
       {parent && (
         <p>
           Part {origin.part?.number} of{' '}
@@ -86,8 +94,8 @@ export function WorkPage({ work, parent, nameOf }: { work: Work; parent: Work | 
         </section>
       )}
       {commit && status !== 'cancelled' && (
-        <Fold title={head?.verdict === 'unchecked' ? 'Changes by the mesh' : 'Changes'} isOpen={status === 'in-review'}>
-          <Diff id={changed.id} commit={commit} onDescription={setDescription} />
+        <Fold title={titleOfChanges(work, changed)} isOpen={status === 'in-review'}>
+          <Diff task={changed} isConnected={isConnected} onDescription={setDescription} />
         </Fold>
       )}
       {canAct() && (
@@ -111,6 +119,11 @@ export function WorkPage({ work, parent, nameOf }: { work: Work; parent: Work | 
         ))}
     </>
   );
+}
+
+function titleOfChanges({ published, head }: Work, shown: TaskJson): string {
+  if (shown.result === null) return published ? 'Changes, with unpublished work' : 'Unpublished work';
+  return head?.verdict === 'unchecked' ? 'Changes by the mesh' : 'Changes';
 }
 
 const describeWait = (work: Work, pull: PullJson): string =>
@@ -248,27 +261,32 @@ function RowText({ row: { subject, text, tone, folded } }: { row: ReportRow }) {
   );
 }
 
-function Diff({
-  id,
-  commit,
-  onDescription,
-}: {
-  id: string;
-  commit: string;
-  onDescription: (description: Description) => void;
-}) {
-  const [{ diff, note }, setState] = useState({ diff: '', note: 'Loading…' });
+interface DiffProps {
+  readonly task: TaskJson;
+  readonly isConnected: boolean;
+  readonly onDescription: (description: Description) => void;
+}
+
+function Diff({ task, isConnected, onDescription }: DiffProps) {
+  const [{ diff, truncated, note }, setState] = useState({ diff: '', truncated: false, note: 'Loading…' });
+  const isPublished = task.result !== null;
   useEffect(() => {
-    call('diff', { id }).then(
+    if (!isConnected) return;
+    const outdated = new AbortController();
+    call('diff', { id: task.id, query: isPublished ? { published: 'true' } : {}, signal: outdated.signal }).then(
       (reply) => {
-        setState({ diff: reply.diff, note: reply.truncated ? 'The diff is too large to show in full.' : '' });
+        setState({ ...reply, note: reply.truncated ? 'The diff is too large to show in full.' : '' });
         onDescription(reply.description);
       },
-      (error) => setState({ diff: '', note: messageOf(error) }),
+      (error) => outdated.signal.aborted || setState({ diff: '', truncated: false, note: messageOf(error) }),
     );
-  }, [id, commit]);
+    return () => outdated.abort();
+  }, [task.id, commitOf(task), isPublished, isConnected]);
   const files = useMemo(
-    () => parseDiff(visible(diff)).map((file) => <FileDiff key={`${file.from} ${file.to}`} file={file} />),
+    () =>
+      parseDiff(visible(diff)).map((file, index, { length }) => (
+        <FileDiff key={`${file.from} ${file.to}`} file={file} isCut={truncated && index === length - 1} />
+      )),
     [diff],
   );
   return (
@@ -279,19 +297,28 @@ function Diff({
   );
 }
 
-function FileDiff({ file }: { file: parseDiff.File }) {
+function FileDiff({ file, isCut }: { file: parseDiff.File; isCut: boolean }) {
   const { from, to, additions, deletions, chunks } = file;
   const title = (
     <>
       {[...new Set([from, to])].filter((path) => path !== '/dev/null').join(' → ')}{' '}
-      <span class="good">+{additions}</span> <span class="act">−{deletions}</span>
+      {(file.new || file.deleted) && <span class="quiet">{file.new ? 'new' : 'deleted'} </span>}
+      {isCut ? (
+        <span class="warn">cut off</span>
+      ) : (
+        <>
+          <span class="good">+{additions}</span> <span class="act">−{deletions}</span>
+        </>
+      )}
     </>
   );
   const lines = chunks.flatMap(({ content, changes }) => [{ type: 'quiet', content }, ...changes]);
   return (
     <Fold title={title} isOpen={lines.length < 400 && !isLockFile(to ?? '')}>
       <pre class="diff">
-        {lines.length === 0 && 'No lines changed. The file is binary or empty, or only its name or mode changed.'}
+        {lines.length === 0 &&
+          !isCut &&
+          'No lines changed. The file is binary or empty, or only its name or mode changed.'}
         {lines.map(({ type, content }, index) => (
           <span key={index} class={type}>
             {content}
@@ -309,6 +336,7 @@ const pastTheEnd = 2 ** 30;
 
 function Log({ id, attempt }: { id: string; attempt: number }) {
   const [{ text, note }, setState] = useState({ text: '', note: '' });
+  const [startsLate, setStartsLate] = useState(false);
   useEffect(() => {
     const closed = new AbortController();
     const read = async (): Promise<void> => {
@@ -321,6 +349,7 @@ function Log({ id, attempt }: { id: string; attempt: number }) {
         if ('unavailable' in chunk) setState((old) => ({ ...old, note: chunk.unavailable }));
         else if (isProbe) offset = Math.max(0, chunk.nextOffset - maxLogLength);
         else {
+          setStartsLate(chunk.nextOffset > maxLogLength);
           setState((old) => ({ text: (old.text + visible(chunk.text)).slice(-maxLogLength), note: '' }));
           if (chunk.end) return;
           offset = chunk.nextOffset;
@@ -332,9 +361,16 @@ function Log({ id, attempt }: { id: string; attempt: number }) {
     return () => closed.abort();
   }, [id, attempt]);
   return (
-    // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll it
-    <section class="log" aria-label="Log" tabIndex={0}>
-      <pre>{`${text}${note}` || 'Nothing yet.'}</pre>
-    </section>
+    <>
+      {startsLate && (
+        <p class="quiet">
+          This is the end of a long log. <code>peer logs {shortTaskId(id)}</code> prints all of it.
+        </p>
+      )}
+      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll it */}
+      <section class="log" aria-label="Log" tabIndex={0}>
+        <pre>{`${text}${note}` || 'Nothing yet.'}</pre>
+      </section>
+    </>
   );
 }

@@ -22,10 +22,13 @@ function toPicture(target: string, caption: string, pictures: Pictures) {
 function toElements(tokens: Token[], pictures: Pictures = {}): ComponentChildren[] {
   const elements: ComponentChildren[] = [];
   for (let token = tokens.shift(); token !== undefined && token.nesting >= 0; token = tokens.shift()) {
-    const { type, tag, content, children } = token;
+    const { type, tag, content, children, markup } = token;
     // The keyboard must be able to scroll a wide table.
     const props = { ...Object.fromEntries(token.attrs ?? []), ...(tag === 'table' && { tabIndex: 0 }) };
-    if (token.nesting > 0) elements.push(h(type === 'heading_open' ? 'h4' : tag, props, toElements(tokens, pictures)));
+    // In a text about code, underscores belong to names such as __init__.py.
+    if (token.nesting > 0 && markup.startsWith('_')) elements.push(markup, toElements(tokens, pictures), markup);
+    else if (token.nesting > 0)
+      elements.push(h(type === 'heading_open' ? 'h4' : tag, props, toElements(tokens, pictures)));
     else if (type === 'image') elements.push(toPicture(String(token.attrGet('src')), content, pictures));
     else if (type === 'fence') elements.push(<pre>{content}</pre>);
     else if (type === 'code_inline') elements.push(<code>{content}</code>);

@@ -8,6 +8,7 @@ import type { Gossip, Message, MessageOf } from '../protocol/messages.ts';
 import type { Verify } from '../protocol/record.ts';
 import type { Repository } from '../protocol/task/repository.ts';
 import { type CommandId, monoMs, type Now, type PeerId, taskOfRun, wallMs } from '../protocol/values/ids.ts';
+import { shortPeerId } from '../protocol/values/short-ids.ts';
 import type { CheckpointTransfers } from './checkpoints/transfers.ts';
 import { ControlError } from './control/errors.ts';
 import type { Core } from './core/core.ts';
@@ -213,9 +214,10 @@ export class Driver implements Omit<PeerService, 'checkpoints'> {
     if (attempt === undefined)
       return { unavailable: query.attempt === null ? 'no attempt has started' : 'no such attempt' };
     const resolvedQuery = { ...query, attempt: attempt.number };
+    const name = new Map(coreView.names()).get(attempt.worker) ?? shortPeerId(attempt.worker);
     const chunk = await (attempt.worker === this.self
       ? this.#logQueries.readLocal(resolvedQuery)
-      : this.#logQueries.readRemote(attempt.worker, resolvedQuery));
+      : this.#logQueries.readRemote(attempt.worker, name, resolvedQuery));
     return 'unavailable' in chunk ? chunk : { ...chunk, end: chunk.end && attempt.endedAt !== null };
   }
 

@@ -25,7 +25,7 @@ export class LogQueries {
     return this.#agents.readLog({ ...query, limitBytes: Math.min(query.limitBytes, Limits.logChunk) });
   }
 
-  async readRemote(worker: PeerId, query: LogQuery): Promise<LogChunk | LogUnavailable> {
+  async readRemote(worker: PeerId, name: string, query: LogQuery): Promise<LogChunk | LogUnavailable> {
     this.#lastRequestId += 1;
     const requestId = `log-${this.#lastRequestId}`;
     const { promise, resolve } = Promise.withResolvers<MessageOf<'log-piece'>['piece']>();
@@ -36,7 +36,7 @@ export class LogQueries {
     clearTimeout(timer);
     this.#pendingQueries.delete(requestId);
     return piece === null
-      ? { unavailable: 'the PC that worked on it did not answer' }
+      ? { unavailable: `the log is on ${name}, which did not answer` }
       : { attempt: query.attempt, ...piece };
   }
 

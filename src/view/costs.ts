@@ -104,6 +104,32 @@ export const allCosts = (
       }),
   );
 
+interface AgentUse extends Pick<CostRow, 'costUsd' | 'runs' | 'unpriced'> {
+  /** How long the attempts with an agent took, including their setup and checks. */
+  readonly ms: number;
+}
+
+/** Sums what the agents of these tasks have used on `days`, or ever. Returns null if none has run. */
+export function agentUseOf(
+  tasks: readonly TaskJson[],
+  nowMs: number,
+  days?: readonly [from: string, to: string],
+): AgentUse | null {
+  const uses = tasks
+    .filter((task) => !isRecheck(task))
+    .flatMap((task) =>
+      listStartedAttempts(task).map((attempt) => {
+        const endMs = attempt.endedAt === null ? nowMs : Date.parse(attempt.endedAt);
+        const day = dayText(endMs);
+        const rows = days === undefined || (day >= days[0] && day <= days[1]) ? attemptRows(task, attempt, day) : [];
+        return { rows, ms: rows.length === 0 ? 0 : Math.max(0, endMs - Date.parse(attempt.startedAt)) };
+      }),
+    );
+  const rows = uses.flatMap((use) => use.rows);
+  const [total] = sumRows(rows, () => '');
+  return total === undefined ? null : { ...total, ms: uses.reduce((sum, { ms }) => sum + ms, 0) };
+}
+
 const discardedRows = ({ repository, discardedCosts = [] }: TaskJson): readonly CostRow[] =>
   discardedCosts.map(({ at, worker, agent, costUsd }) => ({
     day: at.slice(0, 10),

@@ -23,6 +23,7 @@ export function filterGroups(
   filter: string,
   nameOf: PeerNameLookup,
   nowMs: number,
+  badgeOf: (work: Work) => string = () => '',
 ): readonly Group[] {
   const words = splitFilterWords(filter);
   if (words.length === 0) return groups;
@@ -34,6 +35,7 @@ export function filterGroups(
       current.state,
       nameOf(current.worker),
       groupHeadings[row.group],
+      badgeOf(row.work),
       ...current.requires,
       ...rowLabel(row, nameOf, nowMs).facts.map(({ text }) => (isRunningTime(text) ? '' : text)),
     ]);

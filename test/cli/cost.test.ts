@@ -1,11 +1,15 @@
 import { expect, it } from 'vitest';
 import { widthOf } from '../../src/base/text/width.ts';
-import { describeCosts } from '../../src/cli/cost/describe-costs.ts';
+import { describeCosts, describeMostUsed } from '../../src/cli/cost/describe-costs.ts';
 import { describeOutcomes } from '../../src/cli/cost/describe-outcomes.ts';
 import { stubControlDeps } from '../../src/peer/control/app.ts';
+import { createVerdict } from '../../src/project/judge/verdict.ts';
 import type { PeerId } from '../../src/protocol/values/ids.ts';
 import type { CostRow } from '../../src/view/costs.ts';
+import { reportOn } from '../../src/view/report/report.ts';
+import { piecesOfWork } from '../../src/view/work.ts';
 import { FakeService } from '../peer/control/fake-service.ts';
+import { finishedWith } from '../view/results.ts';
 import { CliWorld } from './world.ts';
 
 const row = (day: string, costUsd: number | null, agent: string, runs = 1): CostRow => ({
@@ -50,6 +54,26 @@ codex        -      2
 it('runs without a price have no known cost', () => {
   const unpriced = describeCosts([row('2026-03-04', null, 'command')], ['2026-03-04', '2026-03-04'], () => 'desktop');
   expect(unpriced).toMatch(/^no known cost for 1 agent run: 2026-03-04 \(UTC\)\n/);
+});
+
+it('a subscriber sees the runs and the time of each issue, and no column of dashes', () => {
+  const taskOf = (issue: number, day: string, minutes: number) => {
+    const task = finishedWith(createVerdict('passed'), { issue, title: `Issue ${issue}` });
+    const times = { startedAt: `${day}T10:00:00.000Z`, endedAt: `${day}T10:${minutes}:00.000Z` };
+    return { ...task, costUsd: null, attempts: task.attempts.map((one) => ({ ...one, ...times, costUsd: null })) };
+  };
+  const tasks = [taskOf(1, '2026-03-04', 12), taskOf(2, '2026-03-04', 40), taskOf(3, '2026-03-03', 50)];
+  const days = ['2026-03-04', '2026-03-04'] as const;
+  expect(describeMostUsed(tasks, days, 0)).toMatch(
+    /^USED MOST +RUNS +TIME +TITLE\n\S+#2 +1 +40 min +Issue 2\n\S+#1 +1 +12 min +Issue 1$/,
+  );
+  const [work = expect.unreachable()] = piecesOfWork(tasks.slice(0, 1));
+  expect(reportOn({ work }, () => 'desktop', 0)).toContainEqual(
+    expect.objectContaining({ label: 'used', text: '1 agent run, 12 min' }),
+  );
+  const costs = [row('2026-03-04', null, 'codex')];
+  expect(describeCosts(costs, days, () => 'desktop')).not.toContain('COST');
+  expect(describeOutcomes({ costs, outcomes }, '2026-03-01')).not.toMatch(/cost/i);
 });
 
 it('runs whose agent is not known are explained, and not shown as an agent', () => {

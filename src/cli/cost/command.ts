@@ -13,7 +13,7 @@ export interface CostFlags {
 export function addCostCommand(program: Command, context: Context): void {
   program
     .command('cost')
-    .description('show what agents have cost: by day, repository, PC and agent, and per merged pull request')
+    .description('show what agents have cost: by day, repository, PC, agent and issue, and per merged pull request')
     .option('--days <number>', 'the number of days to show, including today (default: 7)', parseDayCount)
     .option('--month [month]', 'a calendar month, such as 2026-03 (default: this one)', parseMonth)
     .option('--json', 'as JSON')
@@ -28,7 +28,7 @@ Examples:
   peer cost --days 30 --json | jq '[.costs[].costUsd] | add'`,
     )
     .action(async ({ json, ...flags }: CostFlags) => {
-      const { dayRangeOf, describeCosts } = await import('./describe-costs.ts');
+      const { dayRangeOf, describeCosts, describeMostUsed } = await import('./describe-costs.ts');
       const { describeOutcomes } = await import('./describe-outcomes.ts');
       const { createNameLookup } = await import('../../view/text/task-text.ts');
       const [from, to] = dayRangeOf(flags, Date.now());
@@ -38,7 +38,13 @@ Examples:
       if (json === true) return context.out(JSON.stringify(costs));
       context.out(describeCosts(costs.costs, [from, to], nameOf, context.columns));
       const outcomes = describeOutcomes(costs, from, context.columns);
-      if (outcomes !== null) context.out(`\n${outcomes}`);
+      const mostUsed = describeMostUsed(
+        await connection.client.call('tasks', {}),
+        [from, to],
+        Date.now(),
+        context.columns,
+      );
+      for (const section of [mostUsed, outcomes]) if (section !== null) context.out(`\n${section}`);
       if (costs.knownFrom !== undefined && costs.knownFrom > from)
         context.out(
           `\nCosts before ${costs.knownFrom} may be incomplete on this PC. A PC that was online then may have more data.`,

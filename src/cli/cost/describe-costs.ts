@@ -1,7 +1,10 @@
-import { pluralize } from '../../base/console-text.ts';
+import { formatElapsed, pluralize } from '../../base/console-text.ts';
 import { dayMs } from '../../protocol/values/durations.ts';
-import { type CostRow, dayText, sumRows } from '../../view/costs.ts';
+import { agentUseOf, type CostRow, dayText, sumRows } from '../../view/costs.ts';
+import { workSubjectOf, workTitleOf } from '../../view/follow-ups.ts';
+import type { TaskJson } from '../../view/task-json.ts';
 import { costText, type PeerNameLookup } from '../../view/text/task-text.ts';
+import { piecesOfWork } from '../../view/work.ts';
 import { formatTable, joinSections, wrapLines } from '../output/table.ts';
 
 /** The chart has one bar per day for up to this many days, and one bar per month beyond that. */
@@ -24,7 +27,7 @@ export function describeCosts(
       formatTable(
         [heading, 'COST', 'RUNS'],
         totals.map((row) => [labelOf(row), ...costCells(row)]),
-        { terminalWidth: columns, flexibleColumn: heading },
+        { terminalWidth: columns, flexibleColumn: heading, sparseColumn: 'COST' },
       ),
     ];
   };
@@ -39,6 +42,33 @@ export function describeCosts(
       ...(total.unpriced === 0 ? [] : [unpricedRunsFootnote(total.unpriced)]),
     ].map((line) => wrapLines(line, columns)),
   );
+}
+
+const maxListedWork = 10;
+
+/** Lists the issues and prompts whose agents have used most. Returns null if the peer no longer stores such a task. */
+export function describeMostUsed(
+  tasks: readonly TaskJson[],
+  days: readonly [from: string, to: string],
+  nowMs: number,
+  columns: number | null = null,
+): string | null {
+  const rows = piecesOfWork(tasks)
+    .flatMap(({ origin, steps }) => {
+      const use = agentUseOf(steps, nowMs, days);
+      return use === null ? [] : { ...use, origin };
+    })
+    .toSorted((a, b) => (b.costUsd ?? 0) - (a.costUsd ?? 0) || b.ms - a.ms)
+    .slice(0, maxListedWork)
+    .map(({ origin, costUsd, runs, ms }) => [
+      workSubjectOf(origin),
+      costText(costUsd),
+      `${runs}`,
+      formatElapsed(ms),
+      workTitleOf(origin),
+    ]);
+  const options = { terminalWidth: columns, sparseColumn: 'COST' };
+  return rows.length === 0 ? null : formatTable(['USED MOST', 'COST', 'RUNS', 'TIME', 'TITLE'], rows, options);
 }
 
 /** The label for a run whose agent is unknown. A PC reports which agent it used only when the run ends. */
@@ -70,7 +100,10 @@ function formatChart(rows: readonly CostRow[], from: string, to: string, columns
     const bar = maxBarValue === 0 ? '' : '█'.repeat(Math.ceil((barValueOf(row) / maxBarValue) * barWidth));
     return [withWeekday(label), ...(row === undefined ? ['-', '-'] : costCells(row)), bar];
   });
-  return formatTable([labelLength === 7 ? 'MONTH' : 'DAY', 'COST', 'RUNS', ''], lines, { terminalWidth: columns });
+  return formatTable([labelLength === 7 ? 'MONTH' : 'DAY', 'COST', 'RUNS', ''], lines, {
+    terminalWidth: columns,
+    sparseColumn: 'COST',
+  });
 }
 
 /** Prefixes a day with its weekday: `Wed 2026-12-23`. A month label is returned unchanged. */

@@ -49,10 +49,17 @@ export function describeOutcomes(
       ...(total.unknown > 0 ? ['UNKNOWN'] : []),
       'COST PER MERGED',
     ];
-    return [formatTable(headings, cells, { terminalWidth: columns, flexibleColumn: heading })];
+    return [
+      formatTable(headings, cells, {
+        terminalWidth: columns,
+        flexibleColumn: heading,
+        sparseColumn: 'COST PER MERGED',
+      }),
+    ];
   };
   const notes = [
-    'The cost per merged pull request includes failed, closed and unfinished work.',
+    forgeCosts.some(({ costUsd }) => costUsd !== null) &&
+      'The cost per merged pull request includes failed, closed and unfinished work.',
     total.unknown > 0 && 'Unknown: the pull request was still open when the mesh stopped tracking it after two weeks.',
     limitNote && `${limitNote} The cost per merged pull request counts from that day too.`,
   ];

@@ -95,7 +95,9 @@ export function describeTask(
     ['more', showsScheduling ? null : 'For all checks and the history, add `--verbose`.'],
   ];
   const formatTableSection = (head: readonly string[], rows: readonly (readonly string[])[]): readonly string[] =>
-    rows.length === 0 ? [] : [formatTable(head, rows, { terminalWidth: columns, overflow: 'wrap' })];
+    rows.length === 0
+      ? []
+      : [formatTable(head, rows, { terminalWidth: columns, overflow: 'wrap', sparseColumn: 'COST' })];
   const wrapWithIndent = (indent: number) => (line: string) => wrapLines(sanitizeLine(line), columns, indent);
   return joinSections(
     [`${task.id.slice(0, 16)}  ${headingOf(task, work)}`, task.title].map(wrapWithIndent(0)),

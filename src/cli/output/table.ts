@@ -17,6 +17,8 @@ export interface TableOptions {
   readonly optionalColumns?: readonly string[];
   /** The heading of a column that moves to its own line, under the flexible column, if the table is too wide. */
   readonly ownLineColumn?: string;
+  /** The heading of a column that is left out if it has only dashes. */
+  readonly sparseColumn?: string;
 }
 
 const columnGap = 2;
@@ -36,6 +38,11 @@ export function formatTable(
   rows: Rows,
   options: TableOptions = { terminalWidth: null },
 ): string {
+  const sparseIndex = options.sparseColumn === undefined ? -1 : headings.indexOf(options.sparseColumn);
+  if (sparseIndex >= 0 && rows.every((row) => row[sparseIndex] === '-')) {
+    const shorterRows = rows.map((row) => row.toSpliced(sparseIndex, 1));
+    return formatTable(headings.toSpliced(sparseIndex, 1), shorterRows, options);
+  }
   const cleanRows = [headings, ...rows].map((row) =>
     headings.map((_, column) => sanitizeLine(row[column] ?? '').replaceAll('\t', ' ')),
   );

@@ -14,6 +14,7 @@ import { findTask } from '../../peer/control/lookup.ts';
 import type { TaskRequest } from '../../peer/control/schemas/peer.ts';
 import { HomeError } from '../../peer/home/errors.ts';
 import type { PeerService } from '../../peer/service.ts';
+import { promptKey } from '../../protocol/values/task-key.ts';
 import { namesOf } from '../../protocol/watching/repository-names.ts';
 import { fetchIssueWithBlockers } from '../../watch/conversation/read/read-issue.ts';
 import {
@@ -40,15 +41,11 @@ export function createDraftBuilder(context: ProcessContext, service: PeerService
     };
     try {
       const taskOptions = toTaskOptions(request);
-      return {
-        draft: await buildCheckedDraft(
-          origin,
-          taskOptions,
-          await toSubmitRequest(origin, request, taskOptions),
-          lookups,
-        ),
-        notes: warnings,
-      };
+      const submitRequest = await toSubmitRequest(origin, request, taskOptions);
+      const draft = await buildCheckedDraft(origin, taskOptions, submitRequest, lookups);
+      const { prompt, requestId } = request;
+      const key = prompt === undefined || requestId === undefined ? draft.key : promptKey(requestId);
+      return { draft: { ...draft, key }, notes: warnings };
     } catch (error) {
       throw toControlError(error);
     }
@@ -70,7 +67,15 @@ const createLookups = (service: PeerService, env: ProcessContext['env']): Submis
       .every(({ self }) => self),
 });
 
-function toTaskOptions({ issue, prompt, path, timeoutMs, labels, ...sharedFields }: TaskRequest): TaskOptions {
+function toTaskOptions({
+  issue,
+  prompt,
+  requestId,
+  path,
+  timeoutMs,
+  labels,
+  ...sharedFields
+}: TaskRequest): TaskOptions {
   return {
     ...sharedFields,
     ...(labels !== undefined && { label: labels }),

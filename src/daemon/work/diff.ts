@@ -14,7 +14,7 @@ import { inReviewOrder } from '../../git/workspace/review-order.ts';
 import type { ControlClient } from '../../peer/control/client.ts';
 import { ControlError } from '../../peer/control/errors.ts';
 import type { Handlers, RouteReply } from '../../peer/control/routes.ts';
-import type { WorkJson } from '../../peer/control/schemas/work.ts';
+import type { WorkJson, WorkQuery } from '../../peer/control/schemas/work.ts';
 import { locateHome } from '../../peer/home/home.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { shortTaskId } from '../../protocol/values/short-ids.ts';
@@ -156,7 +156,7 @@ export const computeDiff = (
       const omittedPaths = isTruncated ? await listOmittedPaths(runDiff, order, text) : [];
       return { text: shown.replace(/\n$/, ''), hasColours, omittedPaths };
     },
-    range,
+    { range },
   );
 
 /**
@@ -185,7 +185,7 @@ const maxPageDiffBytes = 512 * 1024;
 /** Serves diffs to the page, one at a time, because each may fetch a repository. */
 export function diffHandlers(context: ProcessContext, client: ControlClient): Handlers {
   const queue = new PQueue({ concurrency: 1 });
-  const readDiff = async (id: string): Promise<RouteReply<'diff'>> => {
+  const readDiff = async (id: string, query: WorkQuery): Promise<RouteReply<'diff'>> => {
     const read = async (runDiff: RunDiff, { pack, gitDir, cwd }: ScratchRepository) => {
       const order = await prepareOrder(runDiff, cwd);
       // By default, git writes each byte of a name such as 請求書.ts in octal.
@@ -200,12 +200,13 @@ export function diffHandlers(context: ProcessContext, client: ControlClient): Ha
       client,
       await client.task(id),
       read,
+      { query },
     );
     return { diff: secrets.redact(text), truncated: isTruncated, ...(description && { description }) };
   };
   return {
-    diff: ({ id }) => {
-      const reply = queue.add(() => readDiff(id));
+    diff: ({ id, query }) => {
+      const reply = queue.add(() => readDiff(id, query));
       return reply.catch((error) => {
         throw error instanceof CliError ? new ControlError('conflict', error.message) : error;
       });
@@ -222,9 +223,9 @@ async function withWork<T>(
   client: ControlClient,
   task: TaskJson,
   read: (runDiff: RunDiff, repository: ScratchRepository) => Promise<T>,
-  range?: DiffRange,
+  { range, query }: { readonly range?: DiffRange | undefined; readonly query?: WorkQuery } = {},
 ): Promise<DatedWork & T> {
-  const current = range ? describeRange(task, range) : await requestWork(context, client, task);
+  const current = range ? describeRange(task, range) : await requestWork(context, client, task, query);
   if (current.work === null) throw failedError(formatNoWorkReason(task));
   await using scratch = await createScratchFolder(context);
   const repository = await createScratchRepository(context, current, current.work, scratch.path, range?.signal);
@@ -239,7 +240,8 @@ async function withWork<T>(
       }),
     repository,
   );
-  return { ...result, work, ageText: `${formatWorkAge(work)}${isEnded(task) ? '' : '; the task has not ended'}` };
+  const note = !isEnded(task) ? '; the task has not ended' : work.branch === null ? '; not published' : '';
+  return { ...result, work, ageText: formatWorkAge(work) + note };
 }
 
 type ShownWork = Omit<CurrentWork, 'lineage'> & Partial<CurrentWork>;

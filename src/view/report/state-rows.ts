@@ -1,10 +1,11 @@
-import { formatElapsed, formatLocalTime, sanitizeName } from '../../base/console-text.ts';
+import { formatElapsed, formatLocalTime, pluralize, sanitizeName } from '../../base/console-text.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import { parsePullKey } from '../../protocol/values/task-key.ts';
 import { currentProgressOf } from '../attempts.ts';
 import { hasConcern } from '../concerns/concerns.ts';
 import { type Head, holdCauseOf, settingsNotesOf } from '../concerns/head.ts';
+import { agentUseOf } from '../costs.ts';
 import { totalCostOf } from '../parts.ts';
 import type { TaskJson } from '../task-json.ts';
 import { objectionAdviceText, waitAdviceText } from '../text/checks/wait-text.ts';
@@ -45,7 +46,7 @@ export function listStateRows(
   const { id, result, cancelPending, retriedAs, retryOf, duplicateOf } = task;
   const progress = !isEnded(task) && currentProgressOf(task);
   const size = work && sizeOf(work);
-  const cost = state('cost', describeCost(task, work));
+  const cost = [...state('cost', describeCost(task, work)), ...state('used', describeUse(task, work, nowMs))];
   const review = reviewHint(task, work);
   return [
     ...(result ? cost : []),
@@ -129,6 +130,13 @@ function describeCost(task: TaskJson, work: Work | null): string | null {
   // The first task's budget covers its follow-ups.
   const { budgetUsd } = work?.origin ?? task;
   return costUsd === null && budgetUsd === null ? null : formatUsd(costUsd ?? 0, budgetUsd);
+}
+
+/** A subscription bills no dollars, so its user sees runs and time. */
+function describeUse(task: TaskJson, work: Work | null, nowMs: number): string | null {
+  const steps = [...(work?.steps ?? [task]), ...(work?.parts ?? []).flatMap((part) => part.work?.steps ?? [])];
+  const use = agentUseOf(steps, nowMs);
+  return use?.unpriced ? `${pluralize(use.runs, 'agent run')}, ${formatElapsed(use.ms)}` : null;
 }
 
 function totalCostText(work: Work): string | null {

@@ -148,7 +148,7 @@ describe('an assignment that a PC has refused', () => {
   it('is neither shown nor counted if the PC was busy, and JSON keeps its numbers', () => {
     const task = taskJson(makeView('Fix it', { state: afterRefusal(busy), story }));
     const text = describeTask(task, nameOf);
-    expect(text).toMatch(/^ATTEMPT .*\n1 +\S+ +running +-\n\n.* assigned +attempt 1 to alpha$/m);
+    expect(text).toMatch(/^ATTEMPT .*\n1 +\S+ +running\n\n.* assigned +attempt 1 to alpha$/m);
     expect(text).not.toMatch(/attempt 2|did not start/);
     expect(describeTasks([task], nameOf, Date.parse(task.createdAt))).toMatch(/ working +\S+ +1 +\d/);
     expect(describeGroups([task], nameOf, 0, 80)).not.toContain('attempt');
@@ -157,7 +157,7 @@ describe('an assignment that a PC has refused', () => {
 
   it('is shown without a number if it has another cause', () => {
     const task = taskJson(makeView('Fix it', { state: afterRefusal({ code: 'no-git' }), story }));
-    expect(describeTask(task, nameOf)).toMatch(/^- .* did not start +- +\S.*\n1 .* running/m);
+    expect(describeTask(task, nameOf)).toMatch(/^- .* did not start +\S.*\n1 .* running/m);
   });
 
   it('is counted by `peer logs --attempt`, so the task says which number to give', () => {

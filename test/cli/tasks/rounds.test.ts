@@ -264,7 +264,7 @@ describe('a question that was answered', () => {
   it.each([
     ['status', `\n\nWorking 1\n${next} .*$`],
     ['tasks', `${old} +answered .*Fix the greeting  continued as ${next}\n`],
-    ['task', `^${old}\\S+  answered: Which greeting\\?\n[\\s\\S]*\ncontinued +as ${next}\n[\\s\\S]*\n1 +alpha +asked `],
+    ['task', `^${old}\\S+  answered: Which greeting\\?\n[\\s\\S]*\ncontinued +as ${next}\n[\\s\\S]*\n1 +alpha +asked`],
   ])('is no failure in `peer %s`', async (command, lines) => {
     await world.run(command === 'task' ? [command, old] : [command]);
     const text = world.stdout.pop();

@@ -3,20 +3,18 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import axe from 'axe-core';
 import fc from 'fast-check';
-import { type Browser, type BrowserContext, chromium, type Locator, type Page } from 'playwright-core';
+import type { Browser, BrowserContext, Locator, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createVerdict } from '../../../src/project/judge/verdict.ts';
 import type { TaskJson } from '../../../src/view/task-json.ts';
 import { makeBareRepository } from '../../support/git/repository.ts';
 import { Mesh, type PeerProcess } from '../../support/mesh.ts';
-import { browserIn } from '../../support/system/browser.ts';
 import { waitFor } from '../../support/wait.ts';
 import { morningStatus } from '../../view/morning.ts';
 import { answer, healthyStatus, listNoticeExamples, waitsForAnswer } from '../../view/notices.ts';
 import { finishedWith, listMissingFacts, verdicts } from '../../view/results.ts';
+import { launchBrowser, phone, program, signIn } from './browser.ts';
 
-const program = browserIn(process.env.PATH);
-const phone = { width: 390, height: 844 };
 const desktop = { width: 1_280, height: 800 };
 const hostile = '<img src=x onerror="document.title=1"> & <b>bold</b> [a](https://example.org)';
 
@@ -46,7 +44,6 @@ let peer: PeerProcess;
 let repo: string;
 
 async function start(): Promise<void> {
-  const args = ['--disable-background-networking', '--disable-component-update', '--disable-sync', '--no-first-run'];
   mesh = Mesh.empty();
   repo = makeBareRepository(`${mesh.folder}/shop.git`, {
     'greet.js': 'export const greet = (name) => {\n  return name;\n};\n',
@@ -56,7 +53,7 @@ async function start(): Promise<void> {
   const notify = `echo "$PEER_PAGE" >> ${mesh.folder}/notified`;
   peer = mesh.add({ name: 'desktop', args: [...common, '--http', '127.0.0.1:0'], config: { notify } });
   mesh.add({ name: 'laptop', args: common });
-  [browser] = await Promise.all([chromium.launch({ executablePath: program ?? '', args }), mesh.makeWhole()]);
+  [browser] = await Promise.all([launchBrowser(), mesh.makeWhole()]);
 }
 
 const linkOf = async (...flags: readonly string[]): Promise<string> =>
@@ -75,15 +72,6 @@ const submit = async (prompt: string, ...flags: readonly string[]): Promise<stri
       ...flags,
     ])
   ).id;
-
-async function signIn(context: BrowserContext, link: string): Promise<Page> {
-  const page = await context.newPage();
-  page.setDefaultTimeout(300_000);
-  await page.goto(link);
-  await page.getByRole('button', { name: 'Sign in' }).click();
-  await page.getByRole('navigation').waitFor();
-  return page;
-}
 
 /** Shows these tasks in place of the mesh's own, which has no forge. */
 async function signInWith(

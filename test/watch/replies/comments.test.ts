@@ -144,23 +144,26 @@ describe('a plan', () => {
       expect(message).toMatch(/> Drop the column\.\s+Leave this out\..*The plan is approved/s);
     }));
 
-  test.each(['comment', 'terminal'])(
-    'is carried out as edited after an approval by %s, and the edit stays',
-    (channel) =>
-      inWorld(async (world) => {
-        await presentPlan(world);
-        const id = editPlan(world);
-        await world.restartPoller();
-        await world.pass();
-        if (channel === 'terminal') await world.useTerminal({ approve: true });
-        else await world.ask('/peer approve');
-        await world.pass();
-        expect(world.agent.turn?.message).toMatch(
-          /I have edited your plan.*Keep the old API\.\n<\/plan>.*is approved/s,
-        );
-        expect(world.forge.comments.get(id)?.body).toContain('Keep the old API.');
-      }),
-  );
+  test('is carried out as edited after an approval in a comment, and the edit stays', () =>
+    inWorld(async (world) => {
+      await presentPlan(world);
+      const id = editPlan(world);
+      await world.restartPoller();
+      await world.pass();
+      await world.ask('/peer approve');
+      await world.pass();
+      expect(world.agent.turn?.message).toMatch(/I have edited your plan.*Keep the old API\.\n<\/plan>.*is approved/s);
+      expect(world.forge.comments.get(id)?.body).toContain('Keep the old API.');
+    }));
+
+  test("is not approved as edited in a terminal or on the page, which show the agent's wording", () =>
+    inWorld(async (world) => {
+      await presentPlan(world);
+      editPlan(world);
+      expect(await world.useTerminal({ approve: true })).toEqual([expect.stringContaining('the plan was edited')]);
+      expect(world.tasks).toHaveLength(1);
+      expect(await world.ask('/peer approve')).toContain('Keep the old API.');
+    }));
 
   test('takes words above it as an edit, also with `/peer retry`', () =>
     inWorld(async (world) => {

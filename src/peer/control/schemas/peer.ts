@@ -119,6 +119,11 @@ export const taskRequestSchema = z
     timeoutMs: z.int().min(1_000).max(Limits.timerMs).exactOptional(),
     /** Whether to submit an issue even if it is closed or its task has ended. */
     again: z.boolean().default(false),
+    /** A random text. It lets a client repeat a prompt's request whose reply was lost. */
+    requestId: z
+      .string()
+      .regex(/^[\w-]{16,64}$/, 'use 16 to 64 letters, digits or hyphens')
+      .exactOptional(),
   })
   .refine(({ issue, prompt }) => (issue === undefined) !== (prompt === undefined), 'give either "issue" or "prompt"')
   .meta({ oneOf: [{ required: ['issue'] }, { required: ['prompt'] }] });

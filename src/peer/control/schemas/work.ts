@@ -11,6 +11,12 @@ import { submitReplySchema } from './peer.ts';
 /** The body of `POST /api/tasks` as the CLI sends it. */
 export const submissionSchema = z.strictObject({ draft: localDraftSchema, again: z.boolean().default(false) });
 
+export const workQuerySchema = z.object({
+  /** Leaves out the work that later tasks have saved but not published. */
+  published: z.literal('true').optional(),
+});
+export type WorkQuery = z.infer<typeof workQuerySchema>;
+
 /** A task's saved work. */
 const workSchema = z.object({
   /** The branch that contains the work. Null if the work is not published. */
