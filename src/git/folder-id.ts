@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 
 /**
@@ -9,7 +9,7 @@ export function folderId(path: string): string | null {
   try {
     const bootId = readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim();
     const { dev, ino } = statSync(path);
-    return createHash('sha256').update(`issue-mesh folder\n${bootId}\n${dev}\n${ino}`).digest('hex').slice(0, 32);
+    return hash('sha256', `issue-mesh folder\n${bootId}\n${dev}\n${ino}`).slice(0, 32);
   } catch {
     return null;
   }

@@ -4,6 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { limitBytes, toChunks } from '../base/chunks.ts';
 import { findMissingSpecialties } from '../election/placement/eligibility.ts';
 import type { Task } from '../protocol/record.ts';
+import type { AskForReview, ReviewRequestHandler } from '../protocol/review-ports.ts';
 import {
   type ReviewRequest,
   type ReviewUpdate,
@@ -18,30 +19,12 @@ import type { Network } from './network/network.ts';
 
 type Chunks = AsyncIterable<Uint8Array>;
 
-/**
- * Asks another PC for a review. The request names the reviewing agent. Resolves to null if no PC completes the review.
- */
-export type RequestReviewFn = (
-  request: ReviewRequest,
-  onUpdate: (update: ReviewUpdate) => void,
-  signal: AbortSignal,
-) => Promise<ReviewUpdate | null>;
-
-/** Reviews the work of another PC. Returns null if this PC is busy or lacks the requested agent. */
-export type PerformReviewFn = (
-  task: Task,
-  request: ReviewRequest,
-  from: PeerId,
-  onUpdate: (update: ReviewUpdate) => void,
-  signal: AbortSignal,
-) => Promise<ReviewUpdate> | null;
-
 export interface ReviewsDeps {
   readonly network: Pick<Network, 'put' | 'get'>;
   readonly peers: () => readonly PeerView[];
   readonly taskOf: (id: TaskId) => Task | null;
   readonly requiredSpecialtiesOf?: (task: Task) => readonly string[];
-  readonly performReview: PerformReviewFn;
+  readonly performReview: ReviewRequestHandler;
   /** Returns this PC's remaining budget for today, or null if it has no daily budget. */
   readonly remainingTodayUsd: () => number | null;
   readonly recordSpend: (usd: number) => Promise<unknown>;
@@ -73,7 +56,7 @@ export class Reviews {
   }
 
   /** Tries the available PCs in turn until one completes the review. */
-  readonly requestReview: RequestReviewFn = async (request, onUpdate, signal) => {
+  readonly requestReview: AskForReview = async (request, onUpdate, signal) => {
     const task = this.#deps.taskOf(request.task);
     const required = (task && this.#deps.requiredSpecialtiesOf?.(task)) ?? [];
     const candidates = this.#deps

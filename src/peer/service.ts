@@ -1,18 +1,18 @@
 import type { AgentRunner, LogChunk, LogQuery, LogUnavailable } from '../protocol/agent.ts';
+import type { ReviewRequestHandler } from '../protocol/review-ports.ts';
 import type { PeerId } from '../protocol/values/ids.ts';
 import type { CheckpointTransfers } from './checkpoints/transfers.ts';
 import type { Command, PeerEvent, Reply } from './core/step/io.ts';
 import type { View } from './core/view.ts';
 import type { RefusedPeer } from './network-filter.ts';
 import type { Problem } from './problems.ts';
-import type { PerformReviewFn } from './reviews.ts';
 
 /** The agent runner of a real peer. Adds the methods that the simulator does not need. */
 export interface LiveAgents extends AgentRunner {
   /** Reads a chunk of the log of an attempt that ran on this PC. */
   readLog(query: LogQuery): Promise<LogChunk | LogUnavailable>;
   /** Reviews the work of another PC. */
-  readonly review?: PerformReviewFn;
+  readonly review?: ReviewRequestHandler;
   /** Stops all running attempts. Resolves once they are fully cleaned up. */
   close(): Promise<void>;
 }

@@ -1,6 +1,7 @@
 import type { RetentionStatus } from '../protocol/agent.ts';
 import { verifyMember } from '../protocol/mesh/member.ts';
 import type { Sign, Verify } from '../protocol/record.ts';
+import type { AskForReview } from '../protocol/review-ports.ts';
 import { defaultTiming, type Timing } from '../protocol/timing.ts';
 import type { PeerId, TaskId } from '../protocol/values/ids.ts';
 import { remainingUsd } from '../protocol/values/money.ts';
@@ -15,7 +16,7 @@ import type { FileHandler, Network } from './network/network.ts';
 import type { Problem } from './problems.ts';
 import type { MemberLimit } from './rate-limiter.ts';
 import type { RestoredState } from './restore.ts';
-import { type RequestReviewFn, Reviews } from './reviews.ts';
+import { Reviews } from './reviews.ts';
 import type { LiveAgents, PeerService } from './service.ts';
 import type { Store } from './store/store.ts';
 import { waitUntil } from './wait-until.ts';
@@ -59,7 +60,7 @@ export interface PeerOptions
   readonly createAgentRunner: (
     checkpointTransfers: Pick<CheckpointTransfers, 'store' | 'fetch'>,
     getRetentionStatus: (task: TaskId) => RetentionStatus,
-    requestReview: RequestReviewFn,
+    requestReview: AskForReview,
     getWatches: View['watches'],
   ) => LiveAgents;
   readonly checkpointFolder: CheckpointFolder;

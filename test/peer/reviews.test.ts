@@ -1,6 +1,7 @@
 import { beforeEach, expect, test } from 'vitest';
 import type { PeerView } from '../../src/peer/core/step/io.ts';
-import { type PerformReviewFn, Reviews } from '../../src/peer/reviews.ts';
+import { Reviews } from '../../src/peer/reviews.ts';
+import type { ReviewRequestHandler } from '../../src/protocol/review-ports.ts';
 import type { ReviewRequest, ReviewUpdate } from '../../src/protocol/values/attempt/review.ts';
 import { type BlobId, type CommitId, type PeerId, wallMs } from '../../src/protocol/values/ids.ts';
 import { taskFor } from '../agents/support.ts';
@@ -29,7 +30,7 @@ interface Pc {
   readonly running?: number;
   readonly executor?: string;
   /** What its agent does. Null: an older version, which refuses the request. */
-  readonly give: PerformReviewFn | null;
+  readonly give: ReviewRequestHandler | null;
 }
 
 const viewOf = ({ name, running = 0, executor = 'codex' }: Omit<Pc, 'give'>): PeerView => ({
@@ -68,7 +69,7 @@ async function ask(pcs: readonly Pc[], onNews: (news: ReviewUpdate) => void = ()
       yield* (await there(from).onGet('alpha' as PeerId, name)) ?? [];
     },
   };
-  const of = (self: string, give: PerformReviewFn): Reviews => {
+  const of = (self: string, give: ReviewRequestHandler): Reviews => {
     const peers = () => views.map((one) => ({ ...one, self: one.advert.peer === self }));
     return new Reviews({
       network,
@@ -86,7 +87,7 @@ async function ask(pcs: readonly Pc[], onNews: (news: ReviewUpdate) => void = ()
 
 test('a free PC with the agent reviews the work', async () => {
   const given: unknown[] = [];
-  const give: PerformReviewFn = async (...[about, asked, from]) => {
+  const give: ReviewRequestHandler = async (...[about, asked, from]) => {
     given.push(about.id, asked, from);
     return done;
   };
@@ -98,7 +99,7 @@ test('a free PC with the agent reviews the work', async () => {
 
 test('the next PC reviews it if one refuses, or goes in the middle, and the cost of both counts', async () => {
   const heard = Promise.withResolvers<void>();
-  const goes: PerformReviewFn = async (_, __, ___, onNews) => {
+  const goes: ReviewRequestHandler = async (_, __, ___, onNews) => {
     onNews({ progress: 'reading', costUsd: 0.25 });
     await heard.promise;
     throw new Error('gone');
@@ -126,7 +127,7 @@ test('there is no review if no free PC has the agent', async () => {
 test('the other PC stops as soon as nobody waits for its review', async () => {
   const stop = new AbortController();
   const stopped = Promise.withResolvers<void>();
-  const give: PerformReviewFn = (_, __, ___, ____, signal) => {
+  const give: ReviewRequestHandler = (_, __, ___, ____, signal) => {
     signal.addEventListener('abort', () => stopped.resolve());
     stop.abort(new Error('the attempt was stopped'));
     return stopped.promise.then(() => done);
@@ -137,7 +138,7 @@ test('the other PC stops as soon as nobody waits for its review', async () => {
 
 test('the PC that reviews counts the cost, and keeps to its own daily budget', async () => {
   leftTodayUsd = 0.4;
-  const give: PerformReviewFn = async (_task, asked, _from, onNews) => {
+  const give: ReviewRequestHandler = async (_task, asked, _from, onNews) => {
     expect(asked.leftTodayUsd).toBe(0.4);
     for (const costUsd of [0.2, 0.2, 0.5]) onNews({ progress: '', costUsd });
     return done;

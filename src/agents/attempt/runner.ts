@@ -12,6 +12,7 @@ import type {
   RepositoryFitness,
   StopReason,
 } from '../../protocol/agent.ts';
+import type { ReviewRequestHandler } from '../../protocol/review-ports.ts';
 import type { Repository } from '../../protocol/task/repository.ts';
 import type { Note } from '../../protocol/values/attempt/notes.ts';
 import type { ReviewUpdate } from '../../protocol/values/attempt/review.ts';
@@ -20,7 +21,6 @@ import { removeComposeProjects } from '../../sandbox/processes/containers.ts';
 import { ProcessTree } from '../../sandbox/processes/process-tree.ts';
 import { errorToAttemptResult, refusedResult } from '../attempt-result.ts';
 import { createRunnerDeps, type RunnerDeps } from '../context/deps.ts';
-import type { ReviewRequestHandler } from '../context/review-ports.ts';
 import type { AgentRunnerOptions } from '../context/runner-options.ts';
 import type { Executor } from '../executors/executor.ts';
 import { reviewForPeer } from '../review/review-for-peer.ts';

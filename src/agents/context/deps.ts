@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { resolve } from 'node:path';
 import { defaultBackoffMs } from '../../base/retry.ts';
 import { type FreeSpaceReader, freeBytesOf } from '../../git/disk-space.ts';
@@ -76,6 +76,6 @@ export function createRunnerDeps(options: AgentRunnerOptions) {
     packages: openPackages(home, resolvedOptions.setup),
     logs: new AttemptLogs(home),
     /** Prefix of the tags that mark the child processes of all attempts. Unique to this peer's state folder. */
-    processTagPrefix: `${createHash('sha256').update(resolve(home)).digest('hex').slice(0, 16)}.`,
+    processTagPrefix: `${hash('sha256', resolve(home)).slice(0, 16)}.`,
   };
 }

@@ -1,6 +1,7 @@
 import type { ForgeResolver } from '../../forge/forge.ts';
 import type { FreeSpaceReader } from '../../git/disk-space.ts';
 import type { RetentionStatus } from '../../protocol/agent.ts';
+import type { AskForReview } from '../../protocol/review-ports.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
 import type { Repository } from '../../protocol/task/repository.ts';
 import type { Effort } from '../../protocol/values/attempt/effort.ts';
@@ -15,7 +16,6 @@ import type { AttemptSettings } from '../settings/attempt-settings.ts';
 import type { SpecialistCatalogue } from '../specialists/catalogue.ts';
 import type { CheckpointFiles } from './checkpoint-files.ts';
 import type { readGitIdentity } from './identity.ts';
-import type { AskForReview } from './review-ports.ts';
 
 export interface AgentRunnerOptions extends Partial<AttemptSettings> {
   /** The peer's state folder, not the user's home directory. This process holds an exclusive lock on it. */

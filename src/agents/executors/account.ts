@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import type { Environment } from '../../base/process-context.ts';
 import { findAgentDescriptor } from './registry.ts';
 
@@ -9,5 +9,5 @@ import { findAgentDescriptor } from './registry.ts';
 export async function accountHashOf(executor: string, env: Environment): Promise<string | null> {
   const secret = (await findAgentDescriptor(executor)?.findAccount?.(env)) ?? null;
   if (secret === null) return null;
-  return createHash('sha256').update(`issue-mesh account\n${secret}`).digest('hex').slice(0, 16);
+  return hash('sha256', `issue-mesh account\n${secret}`).slice(0, 16);
 }

@@ -1,7 +1,7 @@
-import { mkdir, mkdtemp } from 'node:fs/promises';
+import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { messageOf } from '../../base/exit.ts';
-import { cleanUp } from '../../base/files/remove.ts';
+import { createTempFolder } from '../../base/files/temp-folder.ts';
 import { clip, oneLine } from '../../base/lines.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
 import { cloneFolderName } from '../../git/clone/clone.ts';
@@ -66,9 +66,8 @@ async function runReview(
   const forge = forgeFor(repository);
   if ('noAccess' in forge) return { type: 'failed', reason: 'cannot read the repository there' };
   // Use the `work` folder, because the peer cleans it up at startup. A killed review then leaves nothing behind.
-  const workDir = join(home, 'work');
-  await mkdir(workDir, { recursive: true, mode: 0o700 });
-  const reviewDir = await mkdtemp(join(workDir, 'review-'));
+  await using temp = await createTempFolder('review-', join(home, 'work'));
+  const reviewDir = temp.path;
   const sandbox = sandboxes.open(() => {});
   let releaseMirror = (): void => {};
   try {
@@ -127,7 +126,6 @@ async function runReview(
     return await runs.run(executor, { ...clone, baseCommit, specialist, prompt: request.prompt, followUp: null });
   } finally {
     await sandbox.close();
-    await cleanUp(reviewDir);
     releaseMirror();
   }
 }

@@ -1,6 +1,7 @@
 import type { Dirent } from 'node:fs';
-import { opendir, realpath, stat } from 'node:fs/promises';
+import { opendir, realpath } from 'node:fs/promises';
 import { basename, extname, join, relative, sep } from 'node:path';
+import { isFolder } from '../../base/files/inspect.ts';
 import { oneLine } from '../../base/lines.ts';
 import { codeOf } from '../../base/retry.ts';
 import { readText, TextError } from '../../base/user-input/text-file.ts';
@@ -156,13 +157,10 @@ async function* walkMarkdownFiles(
   }
   for (const entry of entries.sort((a, b) => compareStrings(a.name, b.name))) {
     const path = join(folder, entry.name);
-    if (await isFolder(entry, path)) yield* walkMarkdownFiles(path, source, walk);
+    if (isFolder(path)) yield* walkMarkdownFiles(path, source, walk);
     else if (/\.(?:md|markdown)$/i.test(entry.name)) yield path;
   }
 }
-
-const isFolder = async (entry: Dirent, path: string): Promise<boolean> =>
-  entry.isDirectory() || (entry.isSymbolicLink() && (await stat(path).catch(() => null))?.isDirectory() === true);
 
 async function readSpecialistFile(
   path: string,

@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { relative } from 'node:path';
 import { readWholeFile } from '../../base/files/regular-file.ts';
 import { type FileReader, Tree } from '../../ecosystems/tree.ts';
@@ -11,10 +11,7 @@ import type { TestEdit } from '../../project/read/test-edits.ts';
 import type { StepDeps } from '../context/deps.ts';
 import { toPipelineRequest, type WorkingCopyContext } from './working-copies.ts';
 
-const blobIdOf = (text: string): string =>
-  createHash('sha1')
-    .update(`blob ${Buffer.byteLength(text)}\0${text}`)
-    .digest('hex');
+const blobIdOf = (text: string): string => hash('sha1', `blob ${Buffer.byteLength(text)}\0${text}`);
 
 /** Reads the files and the pipelines of an attempt's commits, as git has them. No agent can change what it reads. */
 export class CommitReader {

@@ -1,5 +1,5 @@
 /** An install command may hold a password, as in `bundle config HOST user:pass`. Other PCs only need to compare it. */
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { toComparableCommand } from '../../base/secrets/commands.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
 
@@ -10,5 +10,5 @@ export const isSetupDigest = (value: unknown): boolean =>
 export function toSetupDigest(value: unknown): unknown {
   if (typeof value !== 'string' || isSetupDigest(value)) return value;
   const masked = secrets.redactRegistered(toComparableCommand(value));
-  return `sha256:${createHash('sha256').update(masked).digest('hex').slice(0, 16)}`;
+  return `sha256:${hash('sha256', masked).slice(0, 16)}`;
 }

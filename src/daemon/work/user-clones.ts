@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { IdentitySource } from '../../agents/context/identity.ts';
@@ -53,4 +53,4 @@ async function findCloneOf(names: RepositoryNames, folder: string, env: Environm
 }
 
 const pointerPath = (repository: Repository, env: Environment): string =>
-  join(locateHome(env).clones, createHash('sha256').update(formatRepository(repository).toLowerCase()).digest('hex'));
+  join(locateHome(env).clones, hash('sha256', formatRepository(repository).toLowerCase()));

@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { parse as parseJsonc } from 'jsonc-parser';
 import { z } from 'zod';
+import { escapeRegExp } from '../../base/lines.ts';
 import { findInstallScripts } from './install.ts';
 import { findAffectedMembers, findTestScript, type NodePackage } from './package.ts';
 import { type FollowedCommand, followScript, listPrograms, listRuns, type ScriptRun } from './scripts.ts';
@@ -39,7 +40,7 @@ export async function importsCommittedOutput(pkg: NodePackage, root: NodePackage
   if (await testsUseBuildOutput(await followScript({ root, members }, pkg, findTestScript(pkg) ?? 'test'))) return true;
   if (pkg === root || listOutputFolders(pkg).length === 0) return false;
   const namePattern = new RegExp(
-    `['"]${escapePattern(manifest.name)}['"/]|/${escapePattern(posix.basename(tree.folder))}(?:['"]|/dist)`,
+    `['"]${escapeRegExp(manifest.name)}['"/]|/${escapeRegExp(posix.basename(tree.folder))}(?:['"]|/dist)`,
   );
   return (
     findAffectedMembers(members, [`${tree.folder}/`]).some((other) => other !== pkg && hasOwnTests(other)) ||
@@ -58,8 +59,6 @@ export async function turboBuildsFor({ pkg, script }: ScriptRun): Promise<boolea
   return (tasks?.[task] ?? pipeline?.[task])?.dependsOn.some((name) => /^\^?build$/.test(name)) === true;
 }
 
-const escapePattern = (text: string): string => text.replaceAll(/\W/g, '\\$&');
-
 /** Whether a test, or the test script, names a `bin` of the package that is not committed, and so is build output. */
 async function testsNameBuiltProgram(tests: ScriptRun): Promise<boolean> {
   const { tree, manifest } = tests.pkg;
@@ -69,7 +68,7 @@ async function testsNameBuiltProgram(tests: ScriptRun): Promise<boolean> {
   if (programs.length === 0) return false;
   // `require('../bin/shop')` leaves the extension out.
   const names = programs.flatMap((path) => [posix.basename(path), path.replace(/\.\w+$/, '')]);
-  const pattern = new RegExp(`(?<![\\w-])(?:${names.map(escapePattern).join('|')})(?![\\w-])`);
+  const pattern = new RegExp(`(?<![\\w-])(?:${names.map(escapeRegExp).join('|')})(?![\\w-])`);
   if (listPrograms({ ...tests, pre: null, post: null }).some(({ text }) => pattern.test(text))) return true;
   return tree.anyContentMatches(tree.pathsMatching(testFilePattern), pattern);
 }
@@ -118,8 +117,7 @@ async function testsUseBuildOutput(tests: ScriptRun): Promise<boolean> {
   const namesOutput = ({ text, folder, call }: FollowedCommand): boolean =>
     folder === tree.folder && pathPattern.test(text) && !ignoresOutputPattern.test(call[0] ?? '');
   if (listPrograms({ ...tests, pre: null, post: null }).some(namesOutput)) return true;
-  const selfImportPattern =
-    listOutputFolders(pkg).length > 0 ? `|\\.\\./?['"]|${escapePattern(manifest.name)}['"]` : '';
+  const selfImportPattern = listOutputFolders(pkg).length > 0 ? `|\\.\\./?['"]|${escapeRegExp(manifest.name)}['"]` : '';
   const importPattern = new RegExp(
     `(?:from |import |require\\(|import\\()['"](?:(?:\\.\\.?/)+${folderPattern}['"/]${selfImportPattern})`,
   );

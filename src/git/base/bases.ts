@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { mkdir, readdir, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
@@ -89,7 +89,7 @@ export class Bases {
     const changeFolder = change && this.#changeFolderFor(key, workingCopy, change);
     for (const one of [folder, changeFolder]) one?.leasedCopies.add(workingCopy);
     let owner = folder;
-    const fingerprintAt = (root: string) => hashOf(`${key.fingerprint}\n${!this.#isInPlace || root}`);
+    const fingerprintAt = (root: string) => hash('sha256', `${key.fingerprint}\n${!this.#isInPlace || root}`);
     let isReleased = false;
     let taken: BaseState | null = null;
     let changeFingerprint = '';
@@ -97,7 +97,7 @@ export class Bases {
       name: `${idOf(key)}-${workingCopy}`,
       take: async (root, signal) => {
         const baseSetup = baseSetupSchema.safeParse(change && (await folder.readSettledState())?.setup).data;
-        changeFingerprint = hashOf(`${fingerprintAt(root)}\n${baseSetup?.downloadedAtMs ?? 0}`);
+        changeFingerprint = hash('sha256', `${fingerprintAt(root)}\n${baseSetup?.downloadedAtMs ?? 0}`);
         const isOfChange = async ({ fingerprint, commit, copies, hasClone }: BaseState) =>
           fingerprint === changeFingerprint && commit === change && copies === (key.copies ?? '') && hasClone;
         const ofChange = changeFolder && (await changeFolder.take(workingCopy, root, isOfChange, signal));
@@ -246,6 +246,4 @@ export class Bases {
 const isOnBranch = (commit: CommitId, { branch, mirrorDir: gitDir }: BaseKey, signal: AbortSignal): Promise<boolean> =>
   isAncestor(commit, `refs/heads/${branch}`, { gitDir, signal }).catch(() => false);
 
-const idOf = ({ mirrorDir, branch }: BaseKey): string => hashOf(`${mirrorDir}\n${branch}`).slice(0, 12);
-
-const hashOf = (text: string): string => createHash('sha256').update(text).digest('hex');
+const idOf = ({ mirrorDir, branch }: BaseKey): string => hash('sha256', `${mirrorDir}\n${branch}`).slice(0, 12);

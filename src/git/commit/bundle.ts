@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { mkdir, rm, stat, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -113,9 +113,7 @@ export async function packCheckpoint(request: PackRequest): Promise<PackedCheckp
 /** Writes a loose object as `git hash-object -w` would, which saves a process in every checkpoint. */
 function writeBlob({ gitDir, base }: PackRequest, text: string): string {
   const object = `blob ${Buffer.byteLength(text)}\0${text}`;
-  const id = createHash(base.length === 40 ? 'sha1' : 'sha256')
-    .update(object)
-    .digest('hex');
+  const id = hash(base.length === 40 ? 'sha1' : 'sha256', object);
   const folder = join(gitDir, 'objects', id.slice(0, 2));
   mkdirSync(folder, { recursive: true });
   writeFileSync(join(folder, id.slice(2)), deflateSync(object));
@@ -150,9 +148,7 @@ async function readFingerprints(
   const [tree = ''] = stdout.split(' ', 1);
   return {
     tree,
-    content: createHash('sha256')
-      .update(`${stdout} ${folderCommits.join(' ')}`)
-      .digest('hex'),
+    content: hash('sha256', `${stdout} ${folderCommits.join(' ')}`),
   };
 }
 

@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { existsSync, mkdirSync, utimesSync } from 'node:fs';
 import { readdir, rename, rm, stat } from 'node:fs/promises';
 import { isAbsolute, join } from 'node:path';
@@ -280,7 +280,7 @@ export class Mirrors {
   }
 
   dirOf(url: string): string {
-    return join(this.#folder, createHash('sha256').update(url).digest('hex').slice(0, 24));
+    return join(this.#folder, hash('sha256', url).slice(0, 24));
   }
 }
 

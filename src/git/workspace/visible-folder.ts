@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { mkdir, realpath, rmdir, stat } from 'node:fs/promises';
 import { dirname, join, sep } from 'node:path';
 
@@ -20,11 +20,7 @@ export async function findVisibleFolder(stateDir: string, purpose: string): Prom
   const parent = realStateDir.slice(0, dotFolderIndex);
   // Require the same disk as `stateDir`: a clone with unsaved work is later moved there with `rename`.
   if ((await stat(parent)).dev !== (await stat(realStateDir)).dev) return null;
-  return join(
-    parent,
-    visibleFolderName,
-    createHash('sha256').update(`${purpose} ${realStateDir}`).digest('hex').slice(0, 6),
-  );
+  return join(parent, visibleFolderName, hash('sha256', `${purpose} ${realStateDir}`).slice(0, 6));
 }
 
 /**

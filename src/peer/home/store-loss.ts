@@ -3,10 +3,10 @@
  * tasks, the peer would start the issues of the last two weeks again.
  */
 
-import { existsSync, readFileSync } from 'node:fs';
 import { z } from 'zod';
-import { lstatOrNull } from '../../base/files/inspect.ts';
+import { lstatOrNull, readFileOrEmpty } from '../../base/files/inspect.ts';
 import { cleanUp } from '../../base/files/remove.ts';
+import { parseJsonAs } from '../../base/parse-json.ts';
 import type { LostStoreProblem } from '../problems.ts';
 import { writeAtomically } from './files.ts';
 import type { Home } from './home.ts';
@@ -15,13 +15,7 @@ const namesSchema = z.array(z.string());
 const lossSchema = z.object({ cause: z.string(), repositories: namesSchema, lastWriteAt: z.number().optional() });
 
 /** Returns null if the file is missing or damaged. */
-function readJson<T>(path: string, schema: z.ZodType<T>): T | null {
-  try {
-    return existsSync(path) ? schema.parse(JSON.parse(readFileSync(path, 'utf8'))) : null;
-  } catch {
-    return null;
-  }
-}
+const readJson = <T>(path: string, schema: z.ZodType<T>): T | null => parseJsonAs(schema, readFileOrEmpty(path));
 
 export function readStoreLoss({ storeLoss: file }: Home): readonly LostStoreProblem[] {
   const loss = readJson(file, lossSchema);

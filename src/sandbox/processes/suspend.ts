@@ -3,7 +3,7 @@ import { constants } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isLinux } from '../../base/systems/linux.ts';
 import type { ProcessTree } from './process-tree.ts';
-import { type ProcessInfo, sendSignal } from './processes.ts';
+import { type ProcessInfo, readOrNull, sendSignal } from './processes.ts';
 
 /** A process usually stops immediately, but may take a moment if it is waiting for disk I/O. */
 const stopTimeoutMs = 5_000;
@@ -123,11 +123,7 @@ const hasChildSignal = (pid: number, mask: 'SigBlk' | 'ShdPnd'): boolean =>
 
 /** Returns null if the process has exited, or if the system has no /proc. */
 function readStatus(pid: number, field: string): string | null {
-  try {
-    return new RegExp(`^${field}:\\s+(\\w+)`, 'm').exec(readFileSync(`/proc/${pid}/status`, 'latin1'))?.[1] ?? null;
-  } catch {
-    return null;
-  }
+  return new RegExp(`^${field}:\\s+(\\w+)`, 'm').exec(readOrNull(`/proc/${pid}/status`) ?? '')?.[1] ?? null;
 }
 
 /** On Linux, checks that every thread has stopped. On other systems, assumes that a signaled process has stopped. */

@@ -1,4 +1,4 @@
-import { createHash, randomUUID } from 'node:crypto';
+import { hash, randomUUID } from 'node:crypto';
 import type {
   BetaContentBlockParam,
   BetaMessageParam,
@@ -198,5 +198,4 @@ const withoutThinking = (message: BetaMessageParam): BetaMessageParam =>
     ? { ...message, content: blocksOf(message).filter((block) => !isThinking(block)) }
     : message;
 
-const hashTools = (tools: readonly unknown[]): string =>
-  createHash('sha256').update(JSON.stringify(tools)).digest('hex');
+const hashTools = (tools: readonly unknown[]): string => hash('sha256', JSON.stringify(tools));

@@ -3,12 +3,11 @@
  * relay starts in the agent's sandbox.
  */
 import { existsSync } from 'node:fs';
-import { mkdir, mkdtemp, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, writeFile } from 'node:fs/promises';
 import { join, relative } from 'node:path';
 import { shellQuote } from '../../../base/console-text.ts';
 import { readFileHead } from '../../../base/files/inspect.ts';
-import { cleanUp } from '../../../base/files/remove.ts';
+import { createTempFolder } from '../../../base/files/temp-folder.ts';
 import { run } from '../../../base/processes/run.ts';
 import type { Mount } from '../../../sandbox/files/mount.ts';
 import { loginHome, relayShell, toRelayed } from '../../../sandbox/login/layout.ts';
@@ -92,14 +91,11 @@ export async function setUpLoginSandbox(
 
 /** `environments.toml` is experimental. A Codex that ignores it would run the agent's commands beside the login. */
 export async function probeEnvironments(file: string, { env }: UserCodexCli): Promise<object | UnusableReason> {
-  const folder = await mkdtemp(join(tmpdir(), 'peer-codex-'));
-  try {
-    await writeEnvironments(folder, '/bin/sh', ['-c', ': > "$CODEX_HOME/started"']);
-    await run(file, ['debug', 'prompt-input'], { cwd: folder, env: { ...env, ...offlineEnv, CODEX_HOME: folder } });
-    if (existsSync(join(folder, 'started'))) return {};
-  } finally {
-    await cleanUp(folder);
-  }
+  await using temp = await createTempFolder('peer-codex-');
+  const folder = temp.path;
+  await writeEnvironments(folder, '/bin/sh', ['-c', ': > "$CODEX_HOME/started"']);
+  await run(file, ['debug', 'prompt-input'], { cwd: folder, env: { ...env, ...offlineEnv, CODEX_HOME: folder } });
+  if (existsSync(join(folder, 'started'))) return {};
   const reason = unsupportedVersionReason(codex, 'this Codex cannot run its commands apart from its login');
   return { ...reason, fixes: [...reason.fixes, 'set CODEX_API_KEY'] };
 }

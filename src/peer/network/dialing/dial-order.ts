@@ -36,7 +36,7 @@ export function sortForDialing(
   return [...sameSubnetAddresses, ...remoteAddresses.filter((address) => !sameSubnetAddresses.includes(address))];
 }
 
-function hostPortKey(address: string): string {
+export function hostPortKey(address: string): string {
   const socket = toSocketAddress(address);
   return socket === null ? address : `${socket.host} ${socket.port}`;
 }

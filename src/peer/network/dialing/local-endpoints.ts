@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import type { networkInterfaces } from 'node:os';
 import type { Connection, MessageStream } from '@libp2p/interface';
-import { toSocketAddress } from '../address.ts';
+import { hostPortKey } from './dial-order.ts';
 
 /**
  * Tracks the local IP address of each open connection. If that address disappears, the connection is dead, but neither
@@ -14,15 +14,15 @@ export class LocalEndpoints {
   add(connection: MessageStream): void {
     // libp2p does not expose the socket in its types.
     const { socket, remoteAddr } = connection as { socket?: Socket; remoteAddr?: Connection['remoteAddr'] };
-    const remoteKey = remoteAddr === undefined ? null : hostPortKey(remoteAddr);
-    if (socket?.localAddress === undefined || remoteKey === null) return;
+    if (socket?.localAddress === undefined || remoteAddr === undefined) return;
+    const remoteKey = hostPortKey(remoteAddr.toString());
     this.localIpByRemote.set(remoteKey, socket.localAddress);
     connection.addEventListener('close', () => this.localIpByRemote.delete(remoteKey));
   }
 
   /** Whether the connection's local IP address is no longer one of this PC's addresses. */
   isLost({ remoteAddr }: Pick<Connection, 'remoteAddr'>, currentAddresses: ReadonlySet<string>): boolean {
-    const address = this.localIpByRemote.get(hostPortKey(remoteAddr) ?? '');
+    const address = this.localIpByRemote.get(hostPortKey(remoteAddr.toString()));
     return address !== undefined && isAddressGone(address, currentAddresses);
   }
 
@@ -36,8 +36,3 @@ const isAddressGone = (address: string, currentAddresses: ReadonlySet<string>): 
 
 export const interfaceAddresses = (interfaces: ReturnType<typeof networkInterfaces>): ReadonlySet<string> =>
   new Set(Object.values(interfaces).flatMap((entries) => (entries ?? []).map(({ address }) => address)));
-
-function hostPortKey(remote: Connection['remoteAddr']): string | null {
-  const socket = toSocketAddress(remote.toString());
-  return socket && `${socket.host} ${socket.port}`;
-}
