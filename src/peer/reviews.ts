@@ -4,7 +4,6 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { limitBytes, toChunks } from '../base/chunks.ts';
 import { findMissingSpecialties } from '../election/placement/eligibility.ts';
 import type { Task } from '../protocol/record.ts';
-import type { AskForReview, ReviewRequestHandler } from '../protocol/review-ports.ts';
 import {
   type ReviewRequest,
   type ReviewUpdate,
@@ -14,6 +13,7 @@ import {
 import { decodeCbor, encodeCbor } from '../protocol/values/cbor.ts';
 import type { PeerId, TaskId } from '../protocol/values/ids.ts';
 import { addUsd } from '../protocol/values/money.ts';
+import type { AskForReview, ReviewRequestHandler } from '../view/review-ports.ts';
 import type { PeerView } from './core/step/io.ts';
 import type { Network } from './network/network.ts';
 

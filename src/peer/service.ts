@@ -1,6 +1,6 @@
 import type { AgentRunner, LogChunk, LogQuery, LogUnavailable } from '../protocol/agent.ts';
-import type { ReviewRequestHandler } from '../protocol/review-ports.ts';
 import type { PeerId } from '../protocol/values/ids.ts';
+import type { ReviewRequestHandler } from '../view/review-ports.ts';
 import type { CheckpointTransfers } from './checkpoints/transfers.ts';
 import type { Command, PeerEvent, Reply } from './core/step/io.ts';
 import type { View } from './core/view.ts';

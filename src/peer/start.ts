@@ -1,11 +1,11 @@
 import type { RetentionStatus } from '../protocol/agent.ts';
 import { verifyMember } from '../protocol/mesh/member.ts';
 import type { Sign, Verify } from '../protocol/record.ts';
-import type { AskForReview } from '../protocol/review-ports.ts';
 import { defaultTiming, type Timing } from '../protocol/timing.ts';
 import type { PeerId, TaskId } from '../protocol/values/ids.ts';
 import { remainingUsd } from '../protocol/values/money.ts';
 import { requiredSpecialtiesOf } from '../protocol/watching/watch.ts';
+import type { AskForReview } from '../view/review-ports.ts';
 import type { CheckpointFolder } from './checkpoints/folder.ts';
 import { CheckpointTransfers } from './checkpoints/transfers.ts';
 import { Core } from './core/core.ts';

@@ -1,9 +1,9 @@
 import { beforeEach, expect, test } from 'vitest';
 import type { PeerView } from '../../src/peer/core/step/io.ts';
 import { Reviews } from '../../src/peer/reviews.ts';
-import type { ReviewRequestHandler } from '../../src/protocol/review-ports.ts';
 import type { ReviewRequest, ReviewUpdate } from '../../src/protocol/values/attempt/review.ts';
 import { type BlobId, type CommitId, type PeerId, wallMs } from '../../src/protocol/values/ids.ts';
+import type { ReviewRequestHandler } from '../../src/view/review-ports.ts';
 import { taskFor } from '../agents/support.ts';
 
 const task = taskFor('/repository');

@@ -12,13 +12,13 @@ import type {
   RepositoryFitness,
   StopReason,
 } from '../../protocol/agent.ts';
-import type { ReviewRequestHandler } from '../../protocol/review-ports.ts';
 import type { Repository } from '../../protocol/task/repository.ts';
 import type { Note } from '../../protocol/values/attempt/notes.ts';
 import type { ReviewUpdate } from '../../protocol/values/attempt/review.ts';
 import type { RunId, TaskId } from '../../protocol/values/ids.ts';
 import { removeComposeProjects } from '../../sandbox/processes/containers.ts';
 import { ProcessTree } from '../../sandbox/processes/process-tree.ts';
+import type { ReviewRequestHandler } from '../../view/review-ports.ts';
 import { errorToAttemptResult, refusedResult } from '../attempt-result.ts';
 import { createRunnerDeps, type RunnerDeps } from '../context/deps.ts';
 import type { AgentRunnerOptions } from '../context/runner-options.ts';

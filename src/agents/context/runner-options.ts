@@ -1,7 +1,6 @@
 import type { ForgeResolver } from '../../forge/forge.ts';
 import type { FreeSpaceReader } from '../../git/disk-space.ts';
 import type { RetentionStatus } from '../../protocol/agent.ts';
-import type { AskForReview } from '../../protocol/review-ports.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
 import type { Repository } from '../../protocol/task/repository.ts';
 import type { Effort } from '../../protocol/values/attempt/effort.ts';
@@ -10,6 +9,7 @@ import type { HostId, TaskId } from '../../protocol/values/ids.ts';
 import type { ForgeIdentity, RepositoryNames } from '../../protocol/watching/repository-names.ts';
 import type { Watch } from '../../protocol/watching/watch.ts';
 import type { SandboxFactory } from '../../sandbox/sandbox.ts';
+import type { AskForReview } from '../../view/review-ports.ts';
 import type { NoExecutor, Reviewer } from '../executors/choose.ts';
 import type { Executor } from '../executors/executor.ts';
 import type { AttemptSettings } from '../settings/attempt-settings.ts';

@@ -1,10 +1,10 @@
 import { messageOf } from '../../base/exit.ts';
 import type { Snapshot } from '../../git/commit/work.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
-import type { AskForReview } from '../../protocol/review-ports.ts';
 import type { ReviewRequest, ReviewUpdate } from '../../protocol/values/attempt/review.ts';
 import { awakeTime } from '../../sandbox/limits/awake-clock.ts';
 import type { Sandbox } from '../../sandbox/sandbox.ts';
+import type { AskForReview } from '../../view/review-ports.ts';
 import type { AgentRuns } from '../context/agent-runs.ts';
 import type { NoExecutor, Reviewer } from '../executors/choose.ts';
 import type { Executor, ExecutorOutcome } from '../executors/executor.ts';

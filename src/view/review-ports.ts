@@ -1,6 +1,7 @@
-import type { Task } from './record.ts';
-import type { ReviewRequest, ReviewUpdate } from './values/attempt/review.ts';
-import type { PeerId } from './values/ids.ts';
+/** `agents/` and `peer/` both use these ports. They are not in `protocol/`, because nothing there may wait. */
+import type { Task } from '../protocol/record.ts';
+import type { ReviewRequest, ReviewUpdate } from '../protocol/values/attempt/review.ts';
+import type { PeerId } from '../protocol/values/ids.ts';
 
 /**
  * Requests a review from the idle PCs that have the requested agent. Resolves to the final update, or to null if no PC
