@@ -26,7 +26,13 @@ export type Requirement =
 export type EndOfApproval =
   | { readonly type: 'newer-comment'; readonly by: string }
   | { readonly type: 'newer-commit'; readonly commit: string }
-  | { readonly type: 'change-undone'; readonly path: string; readonly agentMessage?: string | undefined }
+  /** `isOfBase`: the lost change is one of the base branch. */
+  | {
+      readonly type: 'change-undone';
+      readonly path: string;
+      readonly isOfBase?: true | undefined;
+      readonly agentMessage?: string | undefined;
+    }
   | WithoutDetails<
       'newer-stop' | 'newer-request' | 'bot-review' | 'reopened' | 'retargeted' | 'cancelled-earlier' | 'not-only-bot'
     >;

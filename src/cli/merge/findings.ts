@@ -21,15 +21,16 @@ import { awaitedPcsText, objectingPcsText } from '../../view/text/checks/wait-te
 import { rowOf } from '../../view/text/merge/merge-table.ts';
 import { describeWait, polledReasonOf } from '../../view/text/merge/merge-text.ts';
 import { isEnded } from '../../view/text/task-text.ts';
-import { isRequested, type Work } from '../../view/work.ts';
+import { isMerging, isRequested, type Work } from '../../view/work.ts';
 import { type Command, commandOfEvent, parseCommand } from '../../watch/commands/command.ts';
 import { isOnlyCommand } from '../../watch/commands/syntax/grammar.ts';
 import { idOfPost, type Post } from '../../watch/conversation/posts.ts';
 import { groupWarnings, type KeyedWarning } from '../../watch/follow-up/plan/merge/acceptance.ts';
+import { mayOverrule, toObjectionWarning } from '../../watch/follow-up/plan/merge/accepted-objections.ts';
 import { isFailing, listEvidentWarnings } from '../../watch/follow-up/plan/merge/ci.ts';
 import { explain } from '../../watch/follow-up/plan/merge/comments.ts';
 import { findBotVerdict, toRemovedCommitWarning } from '../../watch/follow-up/plan/merge/forge-warnings.ts';
-import { toIgnoredRequestWarning, toObjectionWarnings } from '../../watch/follow-up/plan/merge/result-warnings.ts';
+import { toIgnoredRequestWarning } from '../../watch/follow-up/plan/merge/result-warnings.ts';
 import type { Overlap } from './overlaps.ts';
 import type { PullState } from './pull-state.ts';
 
@@ -281,7 +282,10 @@ function listWarnings(state: ReviewState): readonly Finding[] {
     ...work.concerns.flatMap(({ level, key, text }): Finding | [] => {
       const keyed = {
         'request-ignored': () => [toIgnoredRequestWarning(text)],
-        'open-objection': () => toObjectionWarnings(work, pull.head),
+        'open-objection': () =>
+          (isMerging(work) ? [] : (work.head?.objections ?? [])).flatMap((one) =>
+            mayOverrule(work, one) ? [] : toObjectionWarning(one, pull.head),
+          ),
       };
       // While the mesh can ask that PC, it lists no warning, and a first approval is enough.
       if (key === 'open-objection' && isAskingPc(work)) return [];

@@ -1,5 +1,5 @@
 /**
- * Tells whether a repair has lost a part of the mesh's own change. A repair may move, reformat and adapt lines, and the
+ * Tells whether a repair has lost a part of the mesh's own change, or of the base branch's. A repair may move, reformat and adapt lines, and the
  * base branch may have got the same change, so a missing line alone proves nothing. This file is pure.
  *
  * A hunk is lost if more than half of its lines are missing, and either its file has left the diff, or a word that those
@@ -13,8 +13,15 @@ import type { FileDiff, Hunk, RepairDiffs } from './repair-diffs.ts';
 
 export type RepairKind = 'conflict' | 'checks';
 
+/** The same comparison with the sides swapped. A file that the repaired diff lacks is as on the base branch. */
+export function findLostBaseFile({ before, after, base, arrived }: RepairDiffs, kind: RepairKind): string | null {
+  const findRepaired = indexByPath(after);
+  const merged = base.filter((file) => findRepaired([file]).length > 0);
+  return findLostFile({ before: merged, after: arrived, base: before }, kind);
+}
+
 /** Returns the first file that has lost a hunk, or null. */
-export function findLostFile({ before, after, base }: RepairDiffs, kind: RepairKind): string | null {
+export function findLostFile({ before, after, base }: Omit<RepairDiffs, 'arrived'>, kind: RepairKind): string | null {
   const [findAfter, findOnBase] = [indexByPath(after), indexByPath(base)];
   const [linesBefore, linesAfter] = [countLines(hunksOf(before)), countLines(hunksOf(after))];
   const hasLostHunk = (file: FileDiff): boolean => {

@@ -25,8 +25,10 @@ export interface RepairDiffs {
   /** The whole pull request before the repair. */
   readonly before: readonly FileDiff[];
   readonly after: readonly FileDiff[];
-  /** What the repair has merged from the base branch, in the files of `before`. */
+  /** What the repair has merged from the base branch, in the files of `before` and `after`. */
   readonly base: readonly FileDiff[];
+  /** What has changed between the two heads, in the files of `after`. Empty if `base` is. */
+  readonly arrived: readonly FileDiff[];
 }
 
 export async function fetchRepairDiffs(
@@ -54,18 +56,17 @@ export async function fetchEditedSettings(
 
 export async function readRepairDiffs(before: Revision, after: Revision, options: GitOptions): Promise<RepairDiffs> {
   const change = await readDiff(before.mergeBase, before.head, options);
-  return {
-    before: change,
-    after: await readDiff(after.mergeBase, after.head, options),
-    base: await readBaseDiff(before.mergeBase, after.mergeBase, change, options),
-  };
+  const repaired = await readDiff(after.mergeBase, after.head, options);
+  const base = await readDiffOfFiles(before.mergeBase, after.mergeBase, [...change, ...repaired], options);
+  const arrived = base.length === 0 ? [] : await readDiffOfFiles(before.head, after.head, repaired, options);
+  return { before: change, after: repaired, base, arrived };
 }
 
 /** A command line has a limited length. */
 const maxFilesPerCommand = 200;
 
 /** Reads only the files of the change, because the base branch may have reformatted everything. */
-async function readBaseDiff(from: CommitId, to: CommitId, change: readonly FileDiff[], options: GitOptions) {
+async function readDiffOfFiles(from: CommitId, to: CommitId, change: readonly FileDiff[], options: GitOptions) {
   const changedPaths = new Set(change.flatMap(({ oldPath, path }) => [oldPath, path]));
   const list = (await gitBytes([...listArgs, from, to], options)).toString();
   const shared = [...list.matchAll(entryPattern)]

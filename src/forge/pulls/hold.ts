@@ -6,7 +6,7 @@
  */
 
 import { type CommitId, type WallMs, wallMs } from '../../protocol/values/ids.ts';
-import type { HoldCause } from '../../protocol/watching/merging.ts';
+import { type HoldCause, overrulingText } from '../../protocol/watching/merging.ts';
 import type { MeshComments } from '../comments.ts';
 import { ForgeError, nullIfRefused } from '../errors.ts';
 import type { Pull, Reviews } from '../reviews.ts';
@@ -58,7 +58,7 @@ export async function holdPull(
   const advice = adviceByCause[cause ?? 'change'];
   // A locked conversation must not keep the work from being published.
   const record = (switches: readonly string[], effect: string) => {
-    const text = `${[marker, ...switches].join(' ')} -->\n**issue-mesh** ${advice} commit ${commit.slice(0, 7)}: ${reason}${effect}`;
+    const text = `${[marker, ...switches].join(' ')} -->\n**issue-mesh** ${advice} commit ${commit.slice(0, 7)}: ${reason}${cause === 'change' ? ` ${overrulingText}` : ''}${effect}`;
     return nullIfRefused(comments.ensure(number, { marker, body: text, isFinal }));
   };
   // If an earlier head had the same cause and this is no draft, somebody has called it ready all the same.

@@ -1,13 +1,19 @@
 /** Answers questions about the commits of a pull request. All functions throw ForgeError, and some also GitError. */
 import type { CommitId } from '../../protocol/values/ids.ts';
-import { findLostFile, type RepairKind } from '../git/lost-change.ts';
+import { findLostBaseFile, findLostFile, type RepairKind } from '../git/lost-change.ts';
+import type { RepairDiffs } from '../git/repair-diffs.ts';
 import type { Revision } from '../git/undone-change.ts';
 import { PullRequestForge } from '../pull-request-forge.ts';
 import type { Pull } from '../reviews.ts';
 import type { ForgeRepository } from '../server.ts';
 
 /** What an agent's repairs have done to an approved change. */
-export type RepairEffect = 'kept' | 'not-comparable' | { readonly undonePath: string };
+export type RepairEffect = 'kept' | 'not-comparable' | { readonly undonePath: string; readonly isOfBase?: true };
+
+function toEffectOnBase(diffs: RepairDiffs, kind: RepairKind): RepairEffect {
+  const path = findLostBaseFile(diffs, kind);
+  return path === null ? 'kept' : { undonePath: path, isOfBase: true };
+}
 
 export async function changesFile(
   { host }: ForgeRepository,
@@ -25,17 +31,22 @@ export const differsInFile = async (
   path: string,
 ): Promise<boolean> => (start && (await host.findBlobId(path, start))) !== (await host.findBlobId(path, head));
 
-/** For somebody else's pull request. `heads` are the approved commit, followed by the commits of the repairs. */
+/** For somebody else's pull request. `heads` are the approved commit, followed by the commits of the repairs, the newest first. */
 export async function compareRepairs(
   forge: ForgeRepository,
   base: string,
   baseTip: CommitId | null,
   heads: readonly CommitId[],
+  kind: RepairKind,
 ): Promise<RepairEffect> {
   const [approved, ...repairs] = await findRevisions(forge, base, heads);
   if (approved === undefined || baseTip === null) return 'not-comparable';
-  const path = await new PullRequestForge(forge).findUndoneFile({ approved, repairs, baseTip });
-  return path === null ? 'kept' : { undonePath: path };
+  const pulls = new PullRequestForge(forge);
+  const path = await pulls.findUndoneFile({ approved, repairs, baseTip });
+  if (path !== null) return { undonePath: path };
+  const [newest = approved] = repairs;
+  if (newest.mergeBase === approved.mergeBase) return 'kept';
+  return toEffectOnBase(await pulls.fetchRepairDiffs(approved, newest), kind);
 }
 
 /** The heads of a pull request before and after a repair. */
@@ -53,8 +64,9 @@ export async function compareOwnRepair(
 ): Promise<RepairEffect> {
   const [before, after] = await findRevisions(forge, base, [from, to]);
   if (before === undefined || after === undefined) return 'not-comparable';
-  const path = findLostFile(await new PullRequestForge(forge).fetchRepairDiffs(before, after), kind);
-  return path === null ? 'kept' : { undonePath: path };
+  const diffs = await new PullRequestForge(forge).fetchRepairDiffs(before, after);
+  const path = findLostFile(diffs, kind);
+  return path === null ? toEffectOnBase(diffs, kind) : { undonePath: path };
 }
 
 export async function findEditedSettings(

@@ -31,6 +31,10 @@ export type MergeWait = (typeof MergeWaits)[number];
  */
 export type HoldCause = 'change' | 'base' | 'removed' | 'author';
 
+/** Ends a comment that reports a rejection. */
+export const overrulingText =
+  'If the PC that found the failure is off, a `/peer merge` on a later commit accepts a pass on another PC.';
+
 /** The code of the problem of a result that waits for an author. Such a result has `verified: false`. */
 export const awaitsAuthorCode = 'awaits-author';
 

@@ -8,7 +8,7 @@
  * - A **wait** is for another PC's test command. The result of its author answers it, and so does a pass with the same
  *   commands as the result that waited.
  *
- * Results are abridged, and many runners count no skipped tests. So no rows or counts are compared between PCs.
+ * Results are abridged, and many runners count no skipped tests. So equal counts on another PC answer nothing.
  */
 import { digestOf, digestOfAuthor } from '../../protocol/task/commands-digest.ts';
 import { isRecheck, recheckedHeadOf } from '../../protocol/values/task-key.ts';
@@ -94,9 +94,13 @@ const isAwaited = (objections: readonly Objection[], command: number): boolean =
 const listUnanswered = (open: readonly Objection[], step: TaskJson, results: readonly TaskJson[]) =>
   open.filter((one) => !(one.type === 'wait' ? answersWait(step, one) : answersRejection(step, one, results)));
 
-function answersRejection(step: TaskJson, { step: rejection }: Objection, results: readonly TaskJson[]): boolean {
+const answersRejection = (step: TaskJson, { step: rejection }: Objection, results: readonly TaskJson[]): boolean =>
+  testerOf(step) === testerOf(rejection) && showsFix(step, rejection, results);
+
+/** Whether the checks that failed in `rejection` no longer fail in `step`, whichever PC has run them. */
+export function showsFix(step: TaskJson, rejection: TaskJson, results: readonly TaskJson[]): boolean {
   const { result } = step;
-  if (result === null || testerOf(step) !== testerOf(rejection)) return false;
+  if (result === null) return false;
   const type = classifyResult(result);
   if (type === 'failed') return false;
   if (type === 'passed' || addsNoFailure(result)) return true;

@@ -82,6 +82,7 @@ export function listFollowUpPassages(pull: OpenPull, need: FollowUpNeed, facts: 
       ? toRequest('bot-review', `A review bot has written these comments, and no person has read them. ${opinionRule}`)
       : [],
     timed.sort((a, b) => a.at - b.at || a.id - b.id).map(({ passage }) => passage),
+    (facts.failedChecks ?? []).map((check, index) => toRequest(`check-${index}`, formatFailedCheck(check))),
     opinions,
     quoted.map((post) => ({ ...passageOfPost(post), text: '' })),
   ].flat();

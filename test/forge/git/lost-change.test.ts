@@ -2,7 +2,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { createTempFolder } from '../../../src/base/files/temp-folder.ts';
-import { findLostFile, type RepairKind } from '../../../src/forge/git/lost-change.ts';
+import { findLostBaseFile, findLostFile, type RepairKind } from '../../../src/forge/git/lost-change.ts';
 import { readRepairDiffs } from '../../../src/forge/git/repair-diffs.ts';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import { commitFiles, git, makeBareRepository } from '../../support/git/repository.ts';
@@ -22,7 +22,13 @@ const fixed = `${old}\n${floor}`;
 const renamed = (body: string): Files => ({ 'cart.js': null, 'basket.js': text(body) });
 
 /** `repair` is what the repaired head changes on the new main. */
-async function compare(kind: RepairKind, change: Files, onMain: Files, repair: Files): Promise<string | null> {
+async function compare(
+  kind: RepairKind,
+  change: Files,
+  onMain: Files,
+  repair: Files,
+  find: typeof findLostBaseFile = findLostFile,
+): Promise<string | null> {
   await using folder = await createTempFolder('lost-', tmpdir());
   const gitDir = makeBareRepository(join(folder.path, 'origin.git'), cart(old) as Record<string, string>);
   const revise = (files: Files) => ({
@@ -31,7 +37,7 @@ async function compare(kind: RepairKind, change: Files, onMain: Files, repair: F
   });
   const before = revise(change);
   commitFiles(gitDir, 'main', onMain);
-  return findLostFile(await readRepairDiffs(before, revise(repair), { gitDir }), kind);
+  return find(await readRepairDiffs(before, revise(repair), { gitDir }), kind);
 }
 
 test.each<[string, Files, Files, Files]>([
@@ -90,4 +96,29 @@ test.each<[string, Files, Files, Files, string?]>([
 test('a repair of CI may rewrite the change, but not revert a file', async () => {
   expect(await compare('checks', cart(fixed), {}, cart(`${old}\nclamp();`))).toBeNull();
   expect(await compare('checks', cart(fixed), {}, { 'other.js': 'a' })).toBe('cart.js');
+});
+
+test.each<[string, Files, Files, Files, string | null]>([
+  ['keeps both sides', cart(fixed), cart(taxed), cart(`${taxed}\n${floor}`), null],
+  ['leaves main’s file alone', cart(fixed), { 'tax.js': 'tax();' }, cart(fixed), null],
+  ['moves main’s line', cart(fixed), cart(taxed), { ...cart(fixed), 'tax.js': 'tax();' }, null],
+  [
+    'adapts main’s line to a rename',
+    cart(old.replace('sum', 'add')),
+    cart(`${old}\ntax(sum(total));`),
+    cart(`${old}\ntax(sum(total));`.replaceAll('sum', 'add')),
+    null,
+  ],
+  [
+    'rewrites a lock file',
+    { ...cart(fixed), 'yarn.lock': 'a' },
+    { 'yarn.lock': 'b' },
+    { ...cart(fixed), 'yarn.lock': 'a' },
+    null,
+  ],
+  ['takes its own side', cart(fixed), cart(taxed), cart(fixed), 'cart.js'],
+  ['drops one of main’s hunks', cart(fixed), strict(taxed), strict(fixed), 'cart.js'],
+  ['deletes a new file of main', cart(fixed), { 'tax.js': 'tax();' }, { ...cart(fixed), 'tax.js': null }, 'tax.js'],
+])('what the base branch loses in a repair that %s', async (_, change, onMain, repair, path) => {
+  expect(await compare('conflict', change, onMain, repair, findLostBaseFile)).toBe(path);
 });

@@ -24,12 +24,13 @@ import type { Random } from '../../sim/random.ts';
 import { type Commit, type MemoryForge, repository, type Tip, testFile } from './forge.ts';
 
 const fateWeights = { passed: 10, failed: 4, 'not-run': 1, crashes: 2, quits: 2, asks: 1, declines: 1 };
-/** An agent `removes` a test. A repair `drops` a part of the change, and its checks pass all the same. */
-export type Fate = keyof typeof fateWeights | 'removes' | 'drops';
+/** An agent `removes` a test. A repair `drops` a part of the change or `undoes` one of main, and its checks pass all the same. */
+export type Fate = keyof typeof fateWeights | 'removes' | 'drops' | 'undoes';
 
 function drawFate(random: Random, { body }: Task): Fate {
   const fate = random.weighted(fateWeights);
-  if (fate === 'passed' && !isRequested(body) && random.fork('loss').chance(0.25)) return 'drops';
+  if (fate === 'passed' && !isRequested(body) && random.fork('loss').chance(0.25))
+    return body.key.includes(':conflict:') && random.fork('side').chance(0.5) ? 'undoes' : 'drops';
   return fate === 'passed' && random.fork('removal').chance(0.15) ? 'removes' : fate;
 }
 
@@ -178,7 +179,7 @@ export class Attempt {
       if (start !== null && isRequested(task.body)) start.declinedAt = declinedAt;
       return withSummary({ ...outcome, costUsd: null } as AttemptResult, summary);
     }
-    const quality = fate === 'drops' ? 'passed' : fate;
+    const quality = fate === 'drops' || fate === 'undoes' ? 'passed' : fate;
     const keepsRemoval = quality === 'passed' && target?.followUp?.why === 'conflict' && start?.removedTests;
     const commit = forge.commit(start, quality === 'removes' || keepsRemoval ? 'not-run' : quality, {
       task: task.id,
@@ -188,6 +189,10 @@ export class Attempt {
     if (fate === 'drops') {
       this.#tell(`drops ${commit.files[0]}`);
       commit.files = commit.files.slice(1);
+    }
+    if (fate === 'undoes') {
+      this.#tell('undoes a change of main');
+      commit.undoesMain = true;
     }
     if (fate === 'removes') commit.removedTests = (commit.removedTests ?? 0) + 1;
     commit.buildsOn = tipAtStart.id;

@@ -51,6 +51,8 @@ export interface Commit {
   lint: Pick<PullCheck, 'state' | 'heardAt'> | null;
   /** The files in which it differs from main. Each commit adds one, unless it is a repair or a clean merge. */
   files: readonly string[];
+  /** Set for a repair that has taken back a change of main. */
+  undoesMain?: true;
   /** When an agent last answered a request on this commit without a change. */
   declinedAt?: WallMs;
   /** How many tests it has fewer than main. */

@@ -41,6 +41,7 @@ const toNewFile = (path: string): repairDiffs.FileDiff => ({
 export function useMemoryForIo(forge: MemoryForge): Disposable {
   const disk = new Map<string, string>();
   const filesOf = ({ head }: undoneChange.Revision) => forge.commits.get(head)?.files ?? [];
+  const undoneOf = ({ head }: undoneChange.Revision) => (forge.commits.get(head)?.undoesMain ? ['main.ts'] : []);
   const spies = [
     vi.spyOn(open, 'openForge').mockImplementation((env) => servers.get(env) as ForgeServer),
     vi.spyOn(config, 'loadNormalizedConfig').mockResolvedValue({}),
@@ -81,8 +82,9 @@ export function useMemoryForIo(forge: MemoryForge): Disposable {
       ),
     vi.spyOn(repairDiffs, 'fetchRepairDiffs').mockImplementation(async (_remote, before, after) => ({
       before: filesOf(before).map(toNewFile),
-      after: filesOf(after).map(toNewFile),
-      base: [],
+      after: [...filesOf(after), ...undoneOf(after)].map(toNewFile),
+      base: undoneOf(after).map(toNewFile),
+      arrived: [],
     })),
     vi.spyOn(repairDiffs, 'fetchEditedSettings').mockResolvedValue([]),
     vi.spyOn(branches, 'removeBranch').mockImplementation(async (_remote, branch) => forge.branches.delete(branch)),

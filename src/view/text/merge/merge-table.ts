@@ -4,7 +4,7 @@
  */
 import { quoteIfNeeded } from '../../../base/console-text.ts';
 import { inlineCode } from '../../../base/lines.ts';
-import type { MergeWait } from '../../../protocol/watching/merging.ts';
+import { type MergeWait, overrulingText } from '../../../protocol/watching/merging.ts';
 import type { MergeReason, MergeReasonType, NamedCheck } from '../../merge-reason.ts';
 
 /** Formats untrusted text for a comment. */
@@ -150,10 +150,11 @@ export const mergeTable: MergeTable = {
   },
   'change-undone': {
     ...cancelled,
-    text: 'a repair has undone part of the approved change, so review the repair',
-    needs: ({ path }) => `a review of the repair, which undid the change in ${path}`,
-    explain: ({ path, agentMessage }, { code, quote }) =>
-      `A repair has undone or altered the approved change in ${code(path)}, which cancels the approval. Review the repair. Then comment \`/peer merge\` again, or close the pull request.${agentMessage ? ` The agent wrote:\n\n${quote(agentMessage)}` : ''}`,
+    text: 'a repair has undone part of the approved change or of the base branch, so review the repair',
+    needs: ({ path, isOfBase }) =>
+      `a review of the repair, which undid ${isOfBase ? 'a change of the base' : 'the change'} in ${path}`,
+    explain: ({ path, isOfBase, agentMessage }, { code, quote }) =>
+      `A repair has undone or altered ${isOfBase ? 'a change of the base branch' : 'the approved change'} in ${code(path)}, which cancels the approval. Review the repair. Then comment \`/peer merge\` again, or close the pull request.${agentMessage ? ` The agent wrote:\n\n${quote(agentMessage)}` : ''}`,
   },
   'cancelled-earlier': {
     ...cancelled,
@@ -463,6 +464,7 @@ export const mergeTable: MergeTable = {
     wire: 'fix',
     label: 'Not verified',
     text: 'fix the failing checks, or comment `/peer` to ask an agent for a fix',
+    hint: overrulingText,
     inRow: 'no',
   },
   'check-failed': {

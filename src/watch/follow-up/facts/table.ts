@@ -176,9 +176,9 @@ export const facts = {
     isReloadedBeforeMerge: true,
   }),
   repairEffect: defineFact({
-    load: (source, commits: readonly CommitId[]) =>
-      orWarn(source, compareRepairs(source.forge, source.pull.base, source.baseTip, commits)),
-    key: byCommits,
+    load: (source, commits: readonly CommitId[], kind: Repair['kind']) =>
+      orWarn(source, compareRepairs(source.forge, source.pull.base, source.baseTip, commits, kind)),
+    key: (_, commits, kind) => [commits, kind],
     lifetimeMs: untilRetry,
     isReloadedBeforeMerge: false,
   }),

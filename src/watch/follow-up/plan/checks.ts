@@ -2,6 +2,8 @@ import { sanitizeLineForForge } from '../../../base/text/sanitize-for-forge.ts';
 import { findUnfixableCause } from '../../../forge/checks/unfixable-checks.ts';
 import { failsAlike, type PullCheck } from '../../../forge/reviews.ts';
 import { isConventional, toConventionalTitle } from '../../../forge/text/conventional-commits.ts';
+import { holdCauseOf } from '../../../view/concerns/head.ts';
+import { hadNoAgent } from '../../../view/work.ts';
 import type { Rule } from '../facts/fact.ts';
 import { facts } from '../facts/table.ts';
 import type { FailedCheck } from '../open-pull.ts';
@@ -9,6 +11,7 @@ import { type ChecksNeed, type FollowUpContext, findMergeChecksNeed } from '../p
 import { needsUpdateFirst, planUpdateForFailure } from './inherited-failures.ts';
 import type { PlanInput } from './input.ts';
 import { findMissingChecks } from './merge/requirements.ts';
+import { hasOnlyTested } from './recheck.ts';
 import {
   commentOnce,
   formatCodeSpans,
@@ -23,6 +26,21 @@ export interface FixableChecks {
   readonly type: 'fixable';
   readonly need: ChecksNeed;
   readonly failures: readonly FailedCheck[];
+}
+
+/** Whether an agent has left the head with failing checks. CI's failure is then no news, and only a person's hint helps. */
+export function hasAgentGivenUp({ work }: PlanInput): boolean {
+  const step = work?.head?.checkedBy;
+  return !!step && holdCauseOf(step) === 'change' && !hadNoAgent(step) && !hasOnlyTested(step);
+}
+
+/** Returns the failures of CI that have started no repair because the agent had given up. They go with the next request. */
+export function* listWithheldFailures(input: PlanInput): Rule<readonly FailedCheck[]> {
+  const failed = input.pull.checks.filter(({ state }) => state === 'failed');
+  if (failed.length === 0 || !hasAgentGivenUp(input)) return [];
+  const onBaseTip = yield* facts.baseTipChecks();
+  const own = failed.filter((check) => !failsAlike(onBaseTip, check));
+  return (yield* facts.failureDetails(own, input.pull.head)).filter((one) => findUnfixableCause(one) === null);
 }
 
 /**

@@ -11,7 +11,13 @@ import {
   maxRepliesPerThread,
 } from '../pull-to-task.ts';
 import { areRepairsPaused, isLeftToBot, planPausedRepairsComment, planRebaseComment } from './bot-updates.ts';
-import { findQueueNeed, planQueueRemovalComment, triageFailedChecks } from './checks.ts';
+import {
+  findQueueNeed,
+  hasAgentGivenUp,
+  listWithheldFailures,
+  planQueueRemovalComment,
+  triageFailedChecks,
+} from './checks.ts';
 import { planColleagueComment } from './colleagues.ts';
 import { buildFollowUpContext, findWaitingRequest, isHeadTrusted, withoutHandledComments } from './context.ts';
 import { hasOpenTask, type PlanInput, type PollInput, withThreads } from './input.ts';
@@ -157,7 +163,7 @@ function* planStepForNeed(input: PlanInput, need: FollowUpNeed): Rule<PullStep |
       { type: 'no-push-access' },
       `**issue-mesh** cannot push to this pull request: ${pushObstacle}.`,
     );
-  if (need.kind === 'reviews') return yield* planSubmit(input, need);
+  if (need.kind === 'reviews') return yield* planSubmit(input, need, yield* listWithheldFailures(input));
   // A new commit would remove the pull request from the merge queue. Only a reviewer's request justifies that.
   if (input.queueState.type === 'queued') return null;
   if (isEmpty || (yield* isLeftToBot(input))) return null;
@@ -165,6 +171,7 @@ function* planStepForNeed(input: PlanInput, need: FollowUpNeed): Rule<PullStep |
   // A repair of checks merges the base branch too, so it would resolve the conflict out of turn.
   if ((yield* findRepairDelay(input)) !== null) return null;
   if (need.kind === 'conflict' || need.recheckReport !== undefined) return yield* planSubmit(input, need);
+  if (hasAgentGivenUp(input) && !input.isAskedNow) return null;
   const triage = yield* triageFailedChecks(input, need);
   return triage?.type === 'fixable' ? yield* planSubmit(input, triage.need, triage.failures) : triage;
 }

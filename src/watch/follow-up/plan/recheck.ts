@@ -35,6 +35,9 @@ const maxTries = 3;
 export const endOf = (step: TaskJson | undefined): number =>
   step === undefined ? 0 : Date.parse(step.attempts.at(-1)?.endedAt ?? step.createdAt);
 
+export const hasOnlyTested = (step: TaskJson): boolean =>
+  isRecheck(step) || (step.isRetest === true && step.attempts.at(-1)?.noTurn === true);
+
 /** Whether the last recheck could not run tests that an earlier task has run, for example because a download failed. */
 export function hasRecheckLostTests(work: Work | null): boolean {
   const step = work?.head?.checkedBy;

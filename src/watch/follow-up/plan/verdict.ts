@@ -5,6 +5,7 @@ import { resultMarker } from '../../../forge/text/marker.ts';
 import { needsApproval } from '../../../protocol/checks.ts';
 import { shortTaskId } from '../../../protocol/values/short-ids.ts';
 import { isRecheck } from '../../../protocol/values/task-key.ts';
+import { overrulingText } from '../../../protocol/watching/merging.ts';
 import { hasConcern } from '../../../view/concerns/concerns.ts';
 import { listFailedRows } from '../../../view/concerns/fixed-checks.ts';
 import { hasRunChecks, holdCauseOf } from '../../../view/concerns/head.ts';
@@ -19,13 +20,14 @@ import { describeHead } from '../../report/head-text.ts';
 import { describeAgentWait } from '../../report/progress-text.ts';
 import type { Rule } from '../facts/fact.ts';
 import { hasOpenTask, nextAnswerOf, type PollInput, withThreads } from './input.ts';
+import { areObjectionsAccepted } from './merge/accepted-objections.ts';
 import { judgeMergeCommand } from './merge/approval.ts';
 import { findRepairDelay, findSufficientApproval } from './merge/decide.ts';
 import { findMissingChecks } from './merge/requirements.ts';
-import { areObjectionsAccepted, isHoldAccepted, mayAcceptHold } from './merge/result-warnings.ts';
+import { isHoldAccepted, mayAcceptHold } from './merge/result-warnings.ts';
 import { quietBaseMs } from './merge-line/arrange.ts';
 import { isConflictRepair, maxUnattendedRepairs } from './merge-line/repairs.ts';
-import { hasRecheckLostTests } from './recheck.ts';
+import { hasOnlyTested, hasRecheckLostTests } from './recheck.ts';
 import { commentOnce, formatCodeSpans, type PullAction, unlessPerformed } from './steps.ts';
 
 /** Updates the draft state and the shown test result, if a crash, a recheck or a push has left them outdated. */
@@ -118,11 +120,9 @@ function describeHold({ pull, work }: PollInput, step: TaskJson): string {
   const hasPassedBefore = work?.steps.some(
     ({ result, worker }) => result?.commit === pull.head && result.verified && worker === step.worker,
   );
-  return `its checks fail${names}${hasPassedBefore ? ` when it is merged with ${formatCodeSpans([pull.base])}` : ''}.`;
+  const text = `its checks fail${names}${hasPassedBefore ? ` when it is merged with ${formatCodeSpans([pull.base])}` : ''}.`;
+  return holdCauseOf(step) === 'change' ? `${text} ${overrulingText}` : text;
 }
-
-const hasOnlyTested = (step: TaskJson): boolean =>
-  isRecheck(step) || (step.isRetest === true && step.attempts.at(-1)?.noTurn === true);
 
 function toSection({ pull, work }: PollInput): VerdictSection | null {
   // While a task is publishing, the head may be its new commit, whose test result has not arrived yet.
@@ -173,7 +173,7 @@ function* planReady(input: PollInput): Rule<PullAction | null> {
   if (work !== null && awaitsOtherPc(work)) {
     if (input.isStopped || nextAnswerOf(input)?.type !== 'person') return null;
     const planInput = yield* withThreads(input);
-    return areObjectionsAccepted(planInput, yield* judgeMergeCommand(planInput)) ? toReadyAction(input) : null;
+    return (yield* areObjectionsAccepted(planInput, yield* judgeMergeCommand(planInput))) ? toReadyAction(input) : null;
   }
   // If the mesh made the pull request a draft at this commit, require a recheck. The result of an agent's task is not
   // enough, because it omits some reasons for a draft, such as deleted tests.

@@ -16,8 +16,8 @@ const isWords = ({ body }: { readonly body: string }): boolean =>
 
 const isMergeCommand = ({ by, body }: Comment): boolean => by === anna && ownWordsOf(body) === '/peer merge';
 
-export const dropsFile = ({ parent, files }: Commit): boolean =>
-  parent?.files.some((file) => !files.includes(file)) === true;
+export const dropsFile = ({ parent, files, undoesMain }: Commit): boolean =>
+  undoesMain === true || parent?.files.some((file) => !files.includes(file)) === true;
 
 export class Consent {
   readonly #forge: MemoryForge;

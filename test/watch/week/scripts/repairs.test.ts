@@ -4,7 +4,7 @@
 import { expect, test } from 'vitest';
 import { quietBaseMs } from '../../../../src/watch/follow-up/plan/merge-line/arrange.ts';
 import type { Fate } from '../agents.ts';
-import type { StoredPull } from '../forge.ts';
+import { bert, type StoredPull } from '../forge.ts';
 import { playScript, type Script, until } from './script.ts';
 
 /** The first agent opens the pull request, and Anna approves it. Each further agent resolves a conflict. */
@@ -37,6 +37,8 @@ test.each([
   [['passed', 'drops'], byCommand, false],
   [['passed', 'drops'], implied, false],
   [['passed', 'drops', 'passed'], implied, false],
+  [['passed', 'undoes'], byCommand, false],
+  [['passed', 'undoes'], implied, false],
   [['removes', 'drops'], byCommand, false],
 ] as const)('agents that end as %j, with %j', async (fates, settings, isMerged) => {
   await playScript(async (world) => {
@@ -51,4 +53,40 @@ test.each([
     await world.settle();
     expect(pull.state).toBe('merged');
   }, settings);
+});
+
+test('a repair that undoes a change of main cancels the approval of somebody else’s pull request', () =>
+  playScript(async (world) => {
+    const { forge, person } = world;
+    const head = Object.assign(forge.commit(null, 'passed'), { buildsOn: forge.main.id });
+    const pull = forge.openPull({ branch: 'fix', base: 'main', title: 'Fix', body: '', isDraft: false }, head, bert);
+    forge.push('fix', head);
+    world.fates.push('undoes');
+    person.pushConflict();
+    person.toggleLabel(pull.number, 'peer');
+    await world.pass(2_000);
+    person.sayMerge(pull);
+    await world.settle();
+    expect(pull.state).toBe('open');
+    expect(forge.writes.join()).toContain('undone or altered a change of the base branch in `main.ts`');
+  }, byCommand));
+
+test.each([
+  ['failed', 0],
+  ['passed', 1],
+] as const)('after an agent whose checks have %s, a failure of CI starts %i repairs', async (fate, count) => {
+  await playScript(async (world) => {
+    const { forge, person, mesh } = world;
+    const listBodies = () => [...mesh.archive.values()].map(({ task }) => task.body);
+    world.fates.push(fate);
+    person.file();
+    await world.settle();
+    (forge.pulls.get(2) as StoredPull).head.ci = 'failed';
+    await world.pass(600_000);
+    expect(listBodies().filter(({ key }) => key.includes(':checks:'))).toHaveLength(count);
+    person.request(2);
+    await world.settle();
+    const request = listBodies().find(({ key }) => key.includes(':review:'));
+    expect(request?.prompt.includes('The check `test` failed')).toBe(count === 0);
+  }, byCommand);
 });

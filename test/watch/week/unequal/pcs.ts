@@ -21,7 +21,7 @@ import { type Commit, historyOf } from '../forge.ts';
 
 /**
  * - `equal`: every PC finds every bug.
- * - `skipping`: only `desktop` finds the hidden bugs. Elsewhere their test skips itself, and the runner counts nothing.
+ * - `skipping`: only `desktop` finds the hidden bugs. Elsewhere their test skips itself, which the runner may not count.
  * - `author`: only the `verify` of `desktop` finds them. `laptop` cannot run it, and `tower` has a `verify` of its own.
  */
 export type MeshKind = 'equal' | 'skipping' | 'author';
@@ -32,15 +32,25 @@ type PcName = (typeof pcNames)[number];
 const command = { name: 'make check', id: checkIdOf('make check') };
 const towerCommandId = checkIdOf('npm test');
 
+interface Finding {
+  readonly branch: string;
+  readonly commit: CommitId;
+  readonly at: number;
+  readonly isWait: boolean;
+}
+
 export class Pcs {
   readonly kind: MeshKind;
   readonly on = new Set<PcName>(pcNames);
   /** While it is set, the command of `desktop` has no result even there. */
   lacksProgram = false;
+  /** Whether the runner counts the test that skips itself. */
+  countsSkips = false;
   readonly #random: Random;
   readonly #tell: (line: string) => void;
   readonly #fixes = new Set<CommitId>();
-  readonly #objections = new Map<TaskId, { readonly branch: string; readonly commit: CommitId }>();
+  readonly #objections = new Map<TaskId, Finding>();
+  readonly #failures: Finding[] = [];
   readonly #workers = new Map<TaskId, PeerId>();
 
   constructor(kind: MeshKind, random: Random, tell: (line: string) => void) {
@@ -53,8 +63,16 @@ export class Pcs {
   hasBug = (branch: string, commit: Commit): boolean =>
     this.#random.fork(`bug ${branch}`).chance(0.6) && !historyOf(commit).some(({ id }) => this.#fixes.has(id));
 
-  /** Whether a PC has found the branch's hidden bug, or has waited for the PC that finds it. */
-  isObjected = (branch: string): boolean => [...this.#objections.values()].some((one) => one.branch === branch);
+  /** When a PC has found the branch's hidden bug, or has waited for the PC that finds it. */
+  findingsOn = (branch: string): readonly Finding[] =>
+    [...this.#objections.values()].filter((one) => one.branch === branch);
+
+  /** Every failure, whatever its cause. */
+  failuresOn = (branch: string): readonly Finding[] => this.#failures.filter((one) => one.branch === branch);
+
+  fix(commit: Commit): void {
+    this.#fixes.add(commit.id);
+  }
 
   /** Turns the verdict of the checks that every PC has into that of the PC which has taken the job. */
   check = (job: Job, commit: Commit, common: Verdict, report: (report: AgentReport) => void): Verdict => {
@@ -71,7 +89,8 @@ export class Pcs {
     // A later attempt starts anew if somebody has pushed meanwhile. The commit of the earlier one is never published.
     if (job.attempt > 1 && this.#objections.get(task.id)?.commit !== commit.id) this.#objections.delete(task.id);
     if (hasBug && (hasFoundBug || verdict.borrowedChecks !== undefined))
-      this.#objections.set(task.id, { branch, commit: commit.id });
+      this.#objections.set(task.id, { branch, commit: commit.id, at: Date.now(), isWait: !hasFoundBug });
+    if (isChangeAtFault(verdict)) this.#failures.push({ branch, commit: commit.id, at: Date.now(), isWait: false });
     this.#tell(
       `${pc} tests ${commit.id.slice(0, 7)}${hasBug ? ', with its bug' : ''}: ${verdict.problem?.code ?? verdict.type}`,
     );
@@ -102,6 +121,8 @@ export class Pcs {
       const checks = [{ name: 'npm test', folder: '', result: 'failed' }] as const;
       return createVerdict('failed', { base, checks, failures: [failure], testCommands });
     }
+    if (this.kind === 'skipping' && this.countsSkips && pc !== 'desktop' && common.type === 'passed')
+      return { ...common, checks: [{ name: 'npm test', folder: '', result: 'passed', skippedCount: 1 }], testCommands };
     if (this.kind !== 'author' || pc !== 'laptop' || isChangeAtFault(common)) return { ...common, testCommands };
     const check = { ...command, pc: 'desktop', peer: peerIdOf('desktop'), outcome: 'waiting' } as const;
     return toWaitingVerdict({ ...common, testCommands, borrowedChecks: [check] }, [{ check, row: undefined }]);

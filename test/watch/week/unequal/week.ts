@@ -1,5 +1,6 @@
+import { overrulingText } from '../../../../src/protocol/watching/merging.ts';
 import { Random } from '../../../sim/random.ts';
-import { anna, meshAccount, type StoredPull } from '../forge.ts';
+import { anna, historyOf, isRepair, meshAccount, type StoredPull } from '../forge.ts';
 import { type Deeds, doOne, onOneOf } from '../people/choice.ts';
 import { type UpdateWorld, withUpdates } from '../updates/world.ts';
 import { minuteMs } from '../world.ts';
@@ -11,6 +12,7 @@ export async function simulateUnequalWeek(seed: number, { isAnonymous = false } 
   const kind = random.fork('PCs').weighted({ equal: 1, skipping: 2, author: 2 });
   const lines = { tell: (_line: string): void => {} };
   const pcs = new Pcs(kind, random.fork('bugs'), (line) => lines.tell(line));
+  pcs.countsSkips = random.fork('skips').chance(0.5);
   using _ = pcs.showToPoller(isAnonymous);
   const settings = { hasFaults: true, autoMerge: random.fork('auto-merge').chance(0.5), check: pcs.check };
   return await withUpdates(random, settings, async (world) => {
@@ -48,7 +50,7 @@ function listDeeds(world: UpdateWorld, pcs: Pcs, random: Random): Deeds {
   return {
     file: [hasRoom ? 4 : 0, () => world.label({ number: forge.openIssue(anna) }, 'peer', true)],
     update: [hasRoom && name ? 2 : 0, () => bot.open(name ?? '', 2, 'passed', ['peer', 'peer:merge'])],
-    'switch a PC': [pcs.kind === 'equal' ? 0 : 4, togglePc],
+    'switch a PC': [4, togglePc],
     'change the program': [pcs.kind === 'author' ? 2 : 0, toggleProgram],
     'push to main': [2, () => forge.moveMain({})],
     restart: [1, () => world.restart()],
@@ -70,18 +72,46 @@ function findViolations(pull: StoredPull, world: UpdateWorld, pcs: Pcs): readonl
   const { number, branch, head, mergedBy, state, body } = pull;
   const comments = world.forge.commentsOn(number);
   const warnings = comments.filter((one) => one.by === meshAccount && warningPattern.test(one.body));
-  const isAccepted = warnings.some(
+  const commands = comments.filter(({ by, body }) => by === anna && body === '/peer merge');
+  const history = historyOf(head);
+  const sinceOwnPush = history.slice(0, history.findIndex((one) => !isRepair(one) && !one.isCleanMerge) + 1);
+  const hasAcceptedWarning = warnings.some(
     (warning) =>
-      warning.body.includes(head.id.slice(0, 7)) &&
-      comments.some(({ id, by, body }) => id > warning.id && by === anna && body === '/peer merge'),
+      sinceOwnPush.some(({ id }) => warning.body.includes(id.slice(0, 7))) &&
+      commands.some(({ id }) => id > warning.id),
   );
-  const hasKnownBug = pcs.isObjected(branch) && pcs.hasBug(branch, head);
+  const findings = pcs.findingsOn(branch);
+  const rejection = findings.findLast(({ isWait }) => !isWait);
+  const overrules = ({ at }: { readonly at: number }): boolean =>
+    rejection !== undefined &&
+    at > rejection.at &&
+    pull.pushes.findLast((push) => push.at <= at)?.commit !== rejection.commit;
+  const isAccepted = hasAcceptedWarning || (commands.some(overrules) && !(pcs.kind === 'skipping' && pcs.countsSkips));
+  const hasKnownBug = findings.length > 0 && pcs.hasBug(branch, head);
+  // Whatever has failed, Anna has read of it, and has then approved a later commit, which the warning is about.
+  const isFalseAlarm = (warning: (typeof warnings)[number]): boolean => {
+    const command = commands.findLast(({ id }) => id < warning.id);
+    const approved = command && pull.pushes.findLast(({ at }) => at < command.at)?.commit;
+    const failures = pcs.failuresOn(branch).filter(({ at }) => at < warning.at);
+    const isKnown = ({ commit, at }: (typeof failures)[number]): boolean =>
+      commit !== approved &&
+      comments.some(
+        (one) =>
+          one.at >= at &&
+          one.id < (command?.id ?? 0) &&
+          one.body.includes(overrulingText) &&
+          one.body.includes(commit.slice(0, 7)),
+      );
+    return failures.every(isKnown) && (failures.length === 0 || warning.body.includes(`${approved?.slice(0, 7)}`));
+  };
   const texts = [body, ...comments.flatMap((one) => (one.body.includes('issue-mesh:result') ? one.body : []))];
   const reason = [...world.mesh.view().tasks()].find((task) => task.pull?.number === number)?.pull?.reason;
   return [
     hasKnownBug && mergedBy === meshAccount.login && !isAccepted && `merged bug: #${number} has no accepted warning`,
     hasKnownBug && texts.some((text) => /^Verified/m.test(text)) && `verified bug: #${number} says "Verified"`,
-    pcs.kind === 'equal' && warnings.length > 0 && `false alarm: #${number} needs a second approval on equal PCs`,
+    pcs.kind === 'equal' &&
+      warnings.some(isFalseAlarm) &&
+      `false alarm: #${number} needs a second approval on equal PCs`,
     state === 'open' && reason?.endsWith('awaits-author') && `endless wait: #${number} waits for a PC that is on`,
   ].flatMap((violation) => violation || []);
 }

@@ -66,10 +66,10 @@ export function planReasonComment(input: PlanInput, decision: MergeDecision, isI
   if (approval === undefined || reason === null) return null;
   if (!isCommentDue(input, reason, approval, isIdle)) return null;
   const needsAgent = input.isMergeOnly && reasonsForPush.includes(reason.type);
-  const advice = needsAgent
-    ? 'An agent works on this pull request only after a `/peer` comment.'
-    : rowOf(reason.type).hint;
-  const text = [notMerged(input), explain(reason, requirements), advice].filter(Boolean).join(' ');
+  const advice = needsAgent && 'An agent works on this pull request only after a `/peer` comment.';
+  const text = [notMerged(input), explain(reason, requirements), advice, rowOf(reason.type).hint]
+    .filter(Boolean)
+    .join(' ');
   const approvalId = approval.id;
   if (decision.approval?.type === 'cancelled')
     return commentOnce(input, { type: 'approval-cancelled', approvalId }, text);

@@ -1,4 +1,4 @@
-/** An approval covers the mesh's repairs only while they keep the approved change. */
+/** An approval covers the mesh's repairs only while they keep the approved change, and what they merge from the base branch. */
 import type { Repair, RepairEffect } from '../../../../forge/pulls/pull-commits.ts';
 import type { CommitId } from '../../../../protocol/values/ids.ts';
 import { parsePullKey } from '../../../../protocol/values/task-key.ts';
@@ -8,6 +8,7 @@ import { hadNoAgent, isRepair } from '../../../../view/work.ts';
 import type { Rule } from '../../facts/fact.ts';
 import { facts } from '../../facts/table.ts';
 import type { PlanInput } from '../input.ts';
+import { isConflictRepair } from '../merge-line/repairs.ts';
 import { listHeads } from './heads.ts';
 
 /** Null if the change is kept. `unknown` means that a later poll must ask again. */
@@ -26,7 +27,8 @@ export function* findLossSince(input: PlanInput, approved: CommitId, repairs: re
       listAgentRepairs(input).filter((step) => repairs.includes(step)),
     );
   const commits = [approved, ...repairs.flatMap(({ result }) => result?.commit ?? [])];
-  return toLoss(input, yield* facts.repairEffect(commits), repairs[0]);
+  const kind = repairs.some(isConflictRepair) ? 'conflict' : 'checks';
+  return toLoss(input, yield* facts.repairEffect(commits, kind), repairs[0]);
 }
 
 /** `steps` are oldest first. */
@@ -64,5 +66,5 @@ function toLoss({ pull }: PlanInput, effect: RepairEffect | 'retry', step: TaskJ
   if (effect === 'kept') return null;
   if (effect === 'retry') return 'unknown';
   if (effect === 'not-comparable') return { type: 'newer-commit', commit: pull.head };
-  return { type: 'change-undone', path: effect.undonePath, agentMessage: step?.summary };
+  return { type: 'change-undone', path: effect.undonePath, isOfBase: effect.isOfBase, agentMessage: step?.summary };
 }

@@ -10,11 +10,12 @@ import { hasRunChecks, holdCauseOf, isBad } from '../../../../view/concerns/head
 import { removedTestsOf } from '../../../../view/concerns/holds.ts';
 import type { ResultWarningType } from '../../../../view/merge-reason.ts';
 import type { TaskJson } from '../../../../view/task-json.ts';
-import { findOpeningStep, type Work } from '../../../../view/work.ts';
+import { findOpeningStep } from '../../../../view/work.ts';
 import type { Rule } from '../../facts/fact.ts';
 import { nextAnswerOf, type PlanInput, type PollInput } from '../input.ts';
 import { endOf, isVerdictCurrent } from '../recheck.ts';
 import { isAccepted, type KeyedWarning, withKey } from './acceptance.ts';
+import { areObjectionsAccepted, toObjectionWarning } from './accepted-objections.ts';
 import { type ApprovalState, isAutomatic, judgeMergeCommand, listDecisions } from './approval.ts';
 
 /** Lists the warnings that nobody has seen or accepted. */
@@ -28,7 +29,8 @@ export function* listResultWarnings(input: PlanInput, state: ApprovalState): Rul
 function* isOpen(type: ResultWarningType, text: string, input: PlanInput, state: ApprovalState): Rule<boolean> {
   if (type === 'removed-tests') return input.mayMerge && !(yield* isRemovalAccepted(input));
   // While that PC can be asked, the merge waits for its answer.
-  if (type === 'open-objection') return nextAnswerOf(input)?.type === 'person' && !areObjectionsAccepted(input, state);
+  if (type === 'open-objection')
+    return nextAnswerOf(input)?.type === 'person' && !(yield* areObjectionsAccepted(input, state));
   if (isAccepted(input, state, toWarning(type, input, text))) return false;
   switch (type) {
     case 'old-failures':
@@ -54,17 +56,9 @@ const toWarning = (type: ResultWarningType, { pull, work }: PlanInput, text = ''
     : withKey({ type, text }, pull.head, ...(type === 'removed-tests' ? [removedTestsOf(work?.head?.checkedBy)] : []));
 
 const listKeyed = (type: ResultWarningType, input: PlanInput, text: string): readonly KeyedWarning[] =>
-  type === 'open-objection' ? toObjectionWarnings(input.work, input.pull.head, text) : [toWarning(type, input, text)];
-
-/** Each objection has a key of its own, so that accepting one does not accept a later one on the same head. */
-export const toObjectionWarnings = (work: Work | null, head: string, text = ''): readonly KeyedWarning[] =>
-  (work?.head?.objections ?? []).map(({ type, step }) =>
-    withKey({ type: 'open-objection', text }, head, type, step.id),
-  );
-
-/** Whether a `/peer merge` has followed the comment that lists the open objections for this head. */
-export const areObjectionsAccepted = (input: PlanInput, state: ApprovalState): boolean =>
-  toObjectionWarnings(input.work, input.pull.head).every((warning) => isAccepted(input, state, warning));
+  type === 'open-objection'
+    ? (input.work?.head?.objections ?? []).map((one) => toObjectionWarning(one, input.pull.head, text))
+    : [toWarning(type, input, text)];
 
 /** Its key changes with each further request, and not with a later commit. */
 export const toIgnoredRequestWarning = (text: string): KeyedWarning => withKey({ type: 'request-ignored', text }, text);
