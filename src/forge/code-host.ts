@@ -60,7 +60,7 @@ export interface CodeHost {
   /** If the forge follows the rename of a branch, the result has the new name. */
   findBranch(name: string): Promise<{ readonly name: string; readonly commit: CommitId } | null>;
   /**
-   * Returns the newest commit that `commit` shares with `base`, which is a branch or the first digits of a commit. Null if
+   * Returns the newest commit that `commit` shares with `base`, which is a commit or its first digits. Null if
    * there is none, or if either is gone.
    */
   findMergeBase(base: string, commit: CommitId): Promise<CommitId | null>;
@@ -95,4 +95,14 @@ export interface CodeHost {
   fetchCommitRules?(branch: string, base: string): Promise<CommitRules>;
   /** Returns another branch name for an issue if a rule forbids the usual one. Throws if no name is allowed. */
   findAlternativeBranch?(issue: number): Promise<string | null>;
+}
+
+/** In a forge's comparison, a tag can win over a branch of the same name. @throws ForgeError */
+export async function findMergeBaseWithBranch(
+  host: CodeHost,
+  branch: string,
+  commit: CommitId,
+): Promise<CommitId | null> {
+  const tip = await host.findBranch(branch);
+  return tip && host.findMergeBase(tip.commit, commit);
 }

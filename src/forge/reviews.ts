@@ -32,6 +32,7 @@ export interface Pull {
   readonly isEmpty: boolean;
   /** Absent in a list of pull requests, and before Gitea 1.22. */
   readonly size?: LineCounts;
+  /** If it is 0, nobody is asked for a review. Gitea also counts those who have answered. */
   readonly pendingReviewerCount: number;
 }
 
@@ -55,6 +56,13 @@ export interface Review {
   readonly verdict: 'approved' | 'changes-requested' | 'commented' | 'dismissed';
   /** The head that was reviewed. */
   readonly commit?: string | undefined;
+}
+
+/** A person or a team is asked for a review, and has not given it since. */
+export interface ReviewRequest {
+  /** A login, or a team such as `acme/web`. */
+  readonly name: string;
+  readonly at: WallMs;
 }
 
 /** Returns the latest decision of each reviewer. */
@@ -372,6 +380,8 @@ export interface Reviews {
   listUnstartedWorkflows?(pull: CheckedHead, baseTip: CommitId): Promise<readonly PullCheck[] | null>;
   /** Runs failed jobs again, unless they have run twice without an `outage`. Returns whether it started any. */
   rerunChecks?(checks: readonly PullCheck[]): Promise<boolean>;
+  /** Leaves out bots, and the requests that GitHub sends to code owners by itself. */
+  listReviewRequests(pull: number): Promise<readonly ReviewRequest[]>;
   /** Returns the code owners whose required review is missing, such as `@acme/web`. */
   listMissingCodeOwners?(pull: number): Promise<readonly string[]>;
   readonly mergeQueue?: {

@@ -114,6 +114,7 @@ type OtherReason =
   | { readonly type: 'update-vetoed'; readonly pull: number }
   /** `pull` has brought the same version, which the base branch no longer has. */
   | { readonly type: 'update-reverted'; readonly pull: number }
+  | { readonly type: 'review-requested'; readonly names: readonly string[] }
   | { readonly type: 'hold-label'; readonly label: string }
   | { readonly type: 'check-not-inherited'; readonly check: NamedCheck; readonly base: string }
   | { readonly type: 'required-run-stuck'; readonly check: NamedCheck }

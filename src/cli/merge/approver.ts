@@ -3,6 +3,7 @@
 import { sanitizeName } from '../../base/console-text.ts';
 import { failedError } from '../../base/exit.ts';
 import type { Environment } from '../../base/process-context.ts';
+import { findMergeBaseWithBranch } from '../../forge/code-host.ts';
 import { nullIfFailed, nullIfInaccessible, nullOn } from '../../forge/errors.ts';
 import { openForge } from '../../forge/open.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
@@ -77,7 +78,7 @@ export class Approver {
   /** Reads only the two commits of the pull request's diff. */
   async readRange(number: number): Promise<{ readonly head: CommitId; readonly mergeBase: CommitId | null }> {
     const { base, head } = await this.#forge.reviews.fetchPull(number);
-    return { head, mergeBase: await this.#forge.host.findMergeBase(base, head) };
+    return { head, mergeBase: await findMergeBaseWithBranch(this.#forge.host, base, head) };
   }
 
   /**

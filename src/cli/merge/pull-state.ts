@@ -152,7 +152,7 @@ async function readCommits(
   const selection = { ...rules, ignoredChecks, reviewBots };
   const baseChecks = new BaseChecks(forge, pull.base, selection, () => now);
   const heads = toHeads({ pull, work, headSeenAt: now }, pushes);
-  const pendingMergeBase = host.findMergeBase(pull.base, pull.head);
+  const pendingMergeBase = baseTip === null ? Promise.resolve(null) : host.findMergeBase(baseTip, pull.head);
   const pendingCi = readPullChecks(reviews, pull, now, selection);
   const [ci, mergeBase, editsChecksFile, removedCommit, earlierChecks, unstartedWorkflows] = await Promise.all([
     pendingCi,

@@ -1,5 +1,7 @@
 /** Reads CI checks on the base branch and on earlier commits, to compare them with the checks of a pull request. */
+
 import type { CommitId, WallMs } from '../../protocol/values/ids.ts';
+import { findMergeBaseWithBranch } from '../code-host.ts';
 import { nullIfRefused } from '../errors.ts';
 import { type CheckedHead, failsAlike, hasFailed, type PullCheck } from '../reviews.ts';
 import type { ForgeRepository } from '../server.ts';
@@ -69,6 +71,6 @@ export class BaseChecks {
   }
 
   #findMergeBase(head: CommitId): Promise<CommitId | null> {
-    return nullIfRefused(this.#forge.host.findMergeBase(this.#base, head));
+    return nullIfRefused(findMergeBaseWithBranch(this.#forge.host, this.#base, head));
   }
 }

@@ -126,8 +126,7 @@ export class GiteaCodeHost implements CodeHost {
 
   /** For unrelated histories, Gitea lists no commits in either direction. */
   async #isRelated(base: string, commit: CommitId): Promise<boolean> {
-    const tip = (await this.findBranch(base))?.commit ?? base;
-    return commit.startsWith(tip) || Boolean((await this.#compare(commit, tip))?.commits.length);
+    return commit.startsWith(base) || Boolean((await this.#compare(commit, base))?.commits.length);
   }
 
   #compare(base: string, head: string) {

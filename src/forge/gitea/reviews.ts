@@ -151,6 +151,10 @@ export class GiteaReviews implements Reviews {
     return this.#threadsOf(pull).listReviews();
   }
 
+  listReviewRequests(pull: number) {
+    return this.#threadsOf(pull).listRequests();
+  }
+
   listLineComments(pull: number) {
     return this.#threadsOf(pull).listLineComments();
   }
@@ -298,10 +302,7 @@ export class GiteaReviews implements Reviews {
     const isStrict = this.#api.now() < (this.#strictUntil.get(base.label) ?? 0);
     if (!isStrict || state !== 'open' || merge_base === base.sha) return false;
     // `merge_base` lags after a push.
-    const comparison = this.#api.get(
-      comparisonSchema,
-      `${this.#path}/compare/${encodePath(head.label)}...${encodePath(base.label)}`,
-    );
+    const comparison = this.#api.get(comparisonSchema, `${this.#path}/compare/${head.sha}...${base.sha}`);
     return ((await nullIfNotFound(comparison))?.total_commits ?? 0) > 0;
   }
 
@@ -327,8 +328,7 @@ export class GiteaReviews implements Reviews {
       ...toSizeField(pull),
       autoMergeBy: null,
       isBehind: false,
-      // This serves only to name code owners. A writer cannot read the rule for them.
-      pendingReviewerCount: 0,
+      pendingReviewerCount: pull.requested_reviewers.length + pull.requested_reviewers_teams.length,
     };
   }
 

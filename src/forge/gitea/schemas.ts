@@ -71,6 +71,8 @@ export const pullSchema = z.object({
   merged: z.boolean(),
   merged_by: accountSchema,
   merge_base: z.string(),
+  requested_reviewers: listOf(z.unknown()),
+  requested_reviewers_teams: listOf(z.unknown()),
   allow_maintainer_edit: z.boolean(),
   changed_files: z.int().optional(),
   additions: z.int().nonnegative().optional(),

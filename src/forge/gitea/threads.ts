@@ -5,7 +5,7 @@
 import { z } from 'zod';
 import { oneLine } from '../../base/lines.ts';
 import { ForgeError } from '../errors.ts';
-import { type LineComment, type Review, withReviewTimes } from '../reviews.ts';
+import { type LineComment, type Review, type ReviewRequest, withReviewTimes } from '../reviews.ts';
 import { toQuote } from '../text/replies.ts';
 import type { GiteaApi } from './api.ts';
 import { listOf, loginSchema, timeSchema } from './schemas.ts';
@@ -13,6 +13,8 @@ import { listOf, loginSchema, timeSchema } from './schemas.ts';
 const reviewSchema = z.object({
   id: z.int(),
   user: loginSchema,
+  /** Set instead of `user` in a request to a team. */
+  team: z.object({ name: z.string() }).nullish(),
   body: z.string(),
   state: z.string(),
   dismissed: z.boolean(),
@@ -65,6 +67,20 @@ export class Threads {
 
   async listReviews(): Promise<readonly Review[]> {
     return toReviews(await this.#fetchReviews());
+  }
+
+  /** A request is a review in a state of its own. Gitea deletes it when it is withdrawn, but not always when it is answered. */
+  async listRequests(): Promise<readonly ReviewRequest[]> {
+    const all = await this.#api.list(listOf(reviewSchema), this.#path);
+    const entries = all
+      .filter(({ state }) => state !== 'PENDING')
+      .map(({ id, user, team, state, submitted_at, updated_at = submitted_at, dismissed }) => {
+        const isRequest = state === 'REQUEST_REVIEW';
+        return { id, name: team?.name ?? user, isRequest, at: isRequest || dismissed ? submitted_at : updated_at };
+      })
+      .sort((a, b) => a.at - b.at || a.id - b.id);
+    const newest = new Map(entries.map((entry) => [entry.name, entry]));
+    return [...newest.values()].flatMap(({ name, isRequest, at }) => (isRequest ? { name, at } : []));
   }
 
   async listLineComments(): Promise<readonly LineComment[]> {

@@ -16,10 +16,12 @@ const mergeableStates = ['CLEAN', 'UNSTABLE', 'HAS_HOOKS', 'BEHIND'];
 export async function fetchRuleState(client: RepositoryClient, checks: Checks, number: number): Promise<RuleState> {
   const { base, head } = await client.get(apiPullSchema, `/pulls/${number}`);
   const { requiredChecks } = await fetchMergeRules(client, base.ref);
-  const [requiredApprovals, { reviewDecision, mergeStateStatus }] = await Promise.all([
+  const [requiredApprovals, { reviewDecision: reported, mergeStateStatus }] = await Promise.all([
     fetchRequiredApprovals(client, base.ref),
     client.query(mergeStateQuery, { number }),
   ]);
+  // GitHub may report a request for changes, even a bot's, on a branch without any rule.
+  const reviewDecision = reported === 'CHANGES_REQUESTED' && mergeStateStatus !== 'BLOCKED' ? null : reported;
   const reviews = requiredApprovals === 0 ? [] : await client.list(reviewSchema, `/pulls/${number}/reviews`);
   const lacksApprovals = countApprovals(reviews.filter(isSubmitted)) < requiredApprovals;
   const needsReview = requiredApprovals > 0 || reviewDecision !== null;

@@ -62,7 +62,11 @@ async function checkTokenPermissions(client: RepositoryClient): Promise<Permissi
       unknown: [],
     };
   }
-  const scopes = answer.headers.get('x-oauth-scopes')?.split(/, */);
+  // The user token of an App has an empty list, and permissions instead.
+  const scopes = answer.headers
+    .get('x-oauth-scopes')
+    ?.match(/[^\s,]+/g)
+    ?.slice();
   if (scopes !== undefined) {
     const hasRepoScope = scopes.includes('repo') || (!isPrivate && scopes.includes('public_repo'));
     const missing = hasRepoScope ? [] : requirements.map(({ what }) => ({ what, permission: 'the scope repo' }));

@@ -1,9 +1,11 @@
 import { z } from 'zod';
+import { wallMs } from '../../protocol/values/ids.ts';
 import { nullIfInaccessible, nullIfNotFound } from '../errors.ts';
 import {
   type Pull,
   type PullReset,
   type Push,
+  type ReviewRequest,
   type Reviews,
   reachesBack,
   type ThreadStatus,
@@ -137,6 +139,7 @@ export function createReviews(client: RepositoryClient): Reviews {
     fetchRuleState: (pull) => fetchRuleState(client, checks, pull),
     merge: (pull, head, isLongLived = false, approvedBase) => merge(client, pull, head, isLongLived, approvedBase),
     disableAutoMerge: (pull) => mutate(pull, disableAutoMergeMutation),
+    listReviewRequests: (pull) => listReviewRequests(client, pull),
     listMissingCodeOwners: (pull) => listMissingCodeOwners(client, pull),
     mergeQueue: createMergeQueue(client),
   };
@@ -193,4 +196,27 @@ async function listMissingCodeOwners(client: RepositoryClient, number: number): 
     .filter(({ asCodeOwner }) => asCodeOwner)
     .flatMap(({ requestedReviewer: reviewer }) => (reviewer?.login === undefined ? teamNames : `@${reviewer.login}`));
   return [...new Set(names)];
+}
+
+async function listReviewRequests(client: RepositoryClient, number: number): Promise<readonly ReviewRequest[]> {
+  const pull = await client.get(apiPullSchema, `/pulls/${number}`);
+  const requests = (await nullIfInaccessible(client.query(reviewersQuery, { number })))?.reviewRequests ?? [];
+  const owners = requests.filter(({ asCodeOwner }) => asCodeOwner).map((one) => one.requestedReviewer?.login);
+  const people = (pull.requested_reviewers ?? []).flatMap((one) =>
+    !one || one.isBot || owners.includes(one.login) ? [] : one.login,
+  );
+  const toTeamName = ({ slug }: { readonly slug: string }): string => `${client.repository.owner}/${slug}`;
+  // The query names no teams. If any of them is no code owner, all count.
+  const teams = pull.requested_teams ?? [];
+  const hasOtherTeam = teams.length > owners.filter((login) => login === undefined).length;
+  const names = [...people, ...(hasOtherTeam ? teams.map(toTeamName) : [])];
+  const events = names.length === 0 ? [] : await client.list(eventSchema, `/issues/${number}/events`);
+  return names.map((name) => {
+    const request = events.findLast(
+      ({ event, requested_reviewer: person, requested_team: team }) =>
+        event === 'review_requested' && name === (team ? toTeamName(team) : person?.login),
+    );
+    // The list of events may lag.
+    return { name, at: request?.created_at ?? wallMs(client.now()) };
+  });
 }

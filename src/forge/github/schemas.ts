@@ -126,6 +126,8 @@ export const eventSchema = z.object({
   created_at: timeSchema,
   label: z.object({ name: z.string().nullish() }).nullish(),
   issue: issueNumberSchema.nullish(),
+  requested_reviewer: loginSchema.nullish(),
+  requested_team: z.object({ slug: z.string() }).nullish(),
 });
 export type ApiEvent = z.infer<typeof eventSchema>;
 
@@ -170,7 +172,7 @@ export const apiPullSchema = z.object({
   changed_files: z.int().optional(),
   additions: z.int().nonnegative().optional(),
   deletions: z.int().nonnegative().optional(),
-  requested_reviewers: z.array(z.unknown()).nullish(),
+  requested_reviewers: z.array(actorSchema).nullish(),
   requested_teams: z.array(z.object({ slug: z.string() })).nullish(),
 });
 

@@ -1,8 +1,10 @@
 /** A forge sometimes reports 0 changed files for a pull request that has many. The mesh would then advise closing it. */
+
 import { createTempFolder } from '../../base/files/temp-folder.ts';
 import { GitError, git } from '../../git/git.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { setBounded } from '../../protocol/values/set-bounded.ts';
+import { findMergeBaseWithBranch } from '../code-host.ts';
 import { fetchCommits } from '../git/fetch-commits.ts';
 import type { Revision } from '../git/undone-change.ts';
 import { PullRequestForge } from '../pull-request-forge.ts';
@@ -27,7 +29,10 @@ export class EmptyPulls {
   /** Until git has answered, the result is neither empty nor mergeable. @throws ForgeError */
   async correct(pull: Pull): Promise<Pull> {
     if (!pull.isEmpty || pull.state !== 'open') return pull;
-    const isEmpty = await this.#isEmpty(pull.head, await this.#forge.host.findMergeBase(pull.base, pull.head));
+    const isEmpty = await this.#isEmpty(
+      pull.head,
+      await findMergeBaseWithBranch(this.#forge.host, pull.base, pull.head),
+    );
     if (isEmpty) return pull;
     const isMergeable = isEmpty === null && pull.isMergeable ? null : pull.isMergeable;
     return { ...pull, isEmpty: false, isMergeable };

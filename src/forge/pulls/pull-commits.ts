@@ -1,5 +1,7 @@
 /** Answers questions about the commits of a pull request. All functions throw ForgeError, and some also GitError. */
+
 import type { CommitId } from '../../protocol/values/ids.ts';
+import { findMergeBaseWithBranch } from '../code-host.ts';
 import { findLostBaseFile, findLostFile, type RepairKind } from '../git/lost-change.ts';
 import type { RepairDiffs } from '../git/repair-diffs.ts';
 import type { Revision } from '../git/undone-change.ts';
@@ -21,7 +23,7 @@ export async function changesFile(
   baseTip: CommitId | null,
   path: string,
 ): Promise<boolean> {
-  return differsInFile(host, (await host.findMergeBase(base, head)) ?? baseTip, head, path);
+  return differsInFile(host, (await findMergeBaseWithBranch(host, base, head)) ?? baseTip, head, path);
 }
 
 export const differsInFile = async (
@@ -86,8 +88,9 @@ async function findRevisions(
   heads: readonly CommitId[],
 ): Promise<readonly Revision[]> {
   const revisions: Revision[] = [];
+  const tip = await host.findBranch(base);
   for (const head of heads) {
-    const mergeBase = await host.findMergeBase(base, head);
+    const mergeBase = tip && (await host.findMergeBase(tip.commit, head));
     if (mergeBase === null) return [];
     revisions.push({ head, mergeBase });
   }

@@ -2,7 +2,9 @@
  * A pull request contains the commits of the base branch that it was built on. If a force push has removed one of them,
  * perhaps because it has a password, the merge would bring it back.
  */
+
 import type { CommitId } from '../../protocol/values/ids.ts';
+import { findMergeBaseWithBranch } from '../code-host.ts';
 import type { Pull } from '../reviews.ts';
 import type { ForgeRepository } from '../server.ts';
 
@@ -29,7 +31,7 @@ export async function findRemovedCommit(
     const shared = await host.findMergeBase(base, head);
     const isNew = shared !== null && !known.has(shared);
     known.add(base).add(shared ?? base);
-    if (!isNew || (await host.findMergeBase(branch, shared)) === shared) continue;
+    if (!isNew || (await findMergeBaseWithBranch(host, branch, shared)) === shared) continue;
     // An earlier result is about another branch, such as the parent of a stack, which may have been squashed.
     return at >= ((await reviews.findLastReset(number, 'retargeted'))?.at ?? 0) ? shared : null;
   }

@@ -1,3 +1,4 @@
+import { findMergeBaseWithBranch } from '../../forge/code-host.ts';
 import { MeshComments } from '../../forge/comments.ts';
 import { nullIfNotFound, nullIfRefused } from '../../forge/errors.ts';
 import { isSameRepository } from '../../forge/names.ts';
@@ -182,7 +183,7 @@ export async function listWritersComments(deps: ReadDeps, issue: number): Promis
 async function findCommitInBase({ forge }: ReadDeps, issue: number, work: readonly Work[], base: string) {
   const closingCommit = await nullIfRefused(forge.tracker.findClosingCommit(issue));
   for (const commit of [closingCommit, work.at(-1)?.published?.result?.commit])
-    if (commit && (await nullIfRefused(forge.host.findMergeBase(base, commit))) === commit) return commit;
+    if (commit && (await nullIfRefused(findMergeBaseWithBranch(forge.host, base, commit))) === commit) return commit;
   return null;
 }
 

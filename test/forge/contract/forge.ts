@@ -1,5 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
+import { findMergeBaseWithBranch } from '../../../src/forge/code-host.ts';
 import { PullRequestForge } from '../../../src/forge/pull-request-forge.ts';
 import { UpdateHistory } from '../../../src/forge/updates/history.ts';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
@@ -337,11 +338,11 @@ function reviewsContract(start: () => Promise<ForgeWorld>, { lacksFiles, lacksSt
     const forkPoint = (await host.findBranch('main'))?.commit;
     const head = await world.commit('peer/topic');
     await world.commit('main');
-    expect(await host.findMergeBase('main', head)).toBe(forkPoint);
+    expect(await findMergeBaseWithBranch(host, 'main', head)).toBe(forkPoint);
     expect(await host.findMergeBase(head.slice(0, 12), head)).toBe(head);
     for (const base of ['main', head.slice(0, 12)])
       expect(await host.findMergeBase(base, forkPoint ?? head)).toBe(forkPoint);
-    expect(await host.findMergeBase('gone', head)).toBeNull();
+    expect(await findMergeBaseWithBranch(host, 'gone', head)).toBeNull();
     expect(await host.findParent(head)).toBe(forkPoint);
     await host.deleteBranch('peer/topic');
     expect(await host.findBranch('peer/topic')).toBeNull();

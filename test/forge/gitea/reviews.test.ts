@@ -3,6 +3,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { describe, expect, test, vi } from 'vitest';
 import { messageOf } from '../../../src/base/exit.ts';
+import { findMergeBaseWithBranch } from '../../../src/forge/code-host.ts';
 import { PullRequestForge } from '../../../src/forge/pull-request-forge.ts';
 import { withoutCancelledTwins } from '../../../src/forge/reviews.ts';
 import { type CommitId, wallMs } from '../../../src/protocol/values/ids.ts';
@@ -83,7 +84,7 @@ describe.skipIf(lacksGitea)(onGitea('pull requests on Gitea'), () => {
     expect(await reviews.merge(number, head, true)).toBe(true);
     const { host } = clientOf(gitea, repository);
     expect(await host.findBranch('topic')).toMatchObject({ commit: head });
-    expect(await host.findMergeBase('main', head)).toBe(head);
+    expect(await findMergeBaseWithBranch(host, 'main', head)).toBe(head);
   });
 
   test('a conflict counts only after Gitea has had the time to look for one', async () => {
@@ -356,10 +357,10 @@ describe.skipIf(lacksGitea)(onGitea('pull requests on Gitea'), () => {
     await reviews.updateBranch(number, head);
     const later = (await repository.commit('topic', 'b.md', 'b\n')) as CommitId;
     await repository.commit('main', 'c.md', 'c\n');
-    expect([await host.findMergeBase('main', head), await host.findMergeBase('main', later)]).toEqual([
-      forkPoint,
-      merged,
-    ]);
+    expect([
+      await findMergeBaseWithBranch(host, 'main', head),
+      await findMergeBaseWithBranch(host, 'main', later),
+    ]).toEqual([forkPoint, merged]);
   });
 
   test('unrelated histories have no merge base', async () => {
@@ -369,7 +370,7 @@ describe.skipIf(lacksGitea)(onGitea('pull requests on Gitea'), () => {
     git(clone, 'commit', '--quiet', '--message', 'Start again');
     git(clone, 'push', '--quiet', '--force', 'origin', 'HEAD:main');
     const { host } = clientOf(gitea, repository);
-    expect(await host.findMergeBase('main', head)).toBeNull();
+    expect(await findMergeBaseWithBranch(host, 'main', head)).toBeNull();
   });
 
   test('a file has changed when its pull request was merged, also if a later commit ends that', async () => {

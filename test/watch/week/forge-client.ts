@@ -131,7 +131,7 @@ const hostOf = (forge: MemoryForge, seen: Seen): CodeHost => ({
   // A person's commit does not record where it began. CI never fails on main, so any of its commits will do.
   findMergeBase: async (base, head) => {
     const ids = [...forge.commits.keys(), ...forge.earlierTips, forge.main.id];
-    const start = hasBranch(forge, base) ? forge.main.id : ids.find((id) => id.startsWith(base));
+    const start = ids.find((id) => id.startsWith(base));
     const ancestors = start === undefined ? [] : listAncestors(forge, start);
     return listAncestors(forge, head).find((id) => ancestors.includes(id)) ?? null;
   },
@@ -262,7 +262,7 @@ function reviewsOf(forge: MemoryForge, seen: Seen): Reviews {
     isMergeable: pull.mayConflict ? null : !(pull.lagging ?? pull).hasConflict,
     isBehind: false,
     isEmpty: false,
-    pendingReviewerCount: 0,
+    pendingReviewerCount: pull.reviewRequests.length,
   });
   const toFingerprint = ({ number, state, reviews, lineComments, ...pull }: StoredPull): PullFingerprint => {
     const { head, hasConflict } = pull.lagging ?? pull;
@@ -282,6 +282,7 @@ function reviewsOf(forge: MemoryForge, seen: Seen): Reviews {
       pull.isDraft,
       pull.labels,
       pull.resets.length,
+      pull.reviewRequests,
     ];
     return { state, head: head.id, baseTip: forge.tipOf(pull.base).id, value, coversChecks: true };
   };
@@ -310,6 +311,7 @@ function reviewsOf(forge: MemoryForge, seen: Seen): Reviews {
         trailers === null ? 'Mine' : `Work\n\nMesh-Task: ${trailers.task}\nMesh-Event: ${trailers.event}`,
       ),
     listReviews: async (number) => [...pullOf(number).reviews],
+    listReviewRequests: async (number) => pullOf(number).reviewRequests,
     listLineComments: async (number) => [...pullOf(number).lineComments],
     fetchThreadStatus: async (number) => ({
       resolvedThreadIds: new Set(),

@@ -7,6 +7,7 @@ import type {
   PullReset,
   Push,
   Review,
+  ReviewRequest,
   RuleState,
 } from '../../../src/forge/reviews.ts';
 import type { Account, Comment, IssueEvent } from '../../../src/forge/tracker.ts';
@@ -119,6 +120,7 @@ export type StoredPull = { -readonly [Field in MutablePullFields]: Pull[Field] }
   readonly resets: Required<PullReset>[];
   readonly openedAt: WallMs;
   readonly reviews: Review[];
+  reviewRequests: readonly ReviewRequest[];
   lineComments: LineComment[];
   readonly pushes: Push[];
   labels: readonly string[];
@@ -347,6 +349,7 @@ export class MemoryForge {
       isDeleted: false,
       draftedAt: null,
       reviews: [],
+      reviewRequests: [],
       lineComments: [],
       pushes: [{ commit: head.id, at: this.now() }],
       labels: [],

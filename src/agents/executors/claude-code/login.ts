@@ -16,7 +16,7 @@ const statusSchema = z.object({
 const storedAccountSchema = z.object({
   primaryApiKey: z.string().min(1).optional().catch(undefined),
   oauthAccount: z
-    .object({ accountUuid: z.string().min(1) })
+    .object({ accountUuid: z.string().min(1), seatTier: z.string().optional().catch(undefined) })
     .optional()
     .catch(undefined),
 });
@@ -45,8 +45,10 @@ export async function resolveClaudeLogin(
     return unmeteredLoginProblem(`${cloudPlatformVariable} is set`, `unset ${cloudPlatformVariable}`);
   if (keyHelper !== null) return loginWithKeyHelper(keyHelper, userCli);
   if (login.type !== 'plan') return login;
-  const key = (await readStoredAccount(userCli))?.primaryApiKey;
-  if (!forceStatusCheck && key === undefined) return login;
+  const { primaryApiKey: key, oauthAccount } = (await readStoredAccount(userCli)) ?? {};
+  const plan: ClaudeLogin =
+    oauthAccount?.seatTier === 'enterprise_usage_based' ? { ...login, isUsageBased: true } : login;
+  if (!forceStatusCheck && key === undefined) return plan;
   // Ask the CLI for the status: the peer cannot test a subscription login itself, because only Claude Code may use it.
   // If an older CLI lacks the command, assume a valid login. The first run will reveal a missing login.
   const { stdout } = await run(executable, ['auth', 'status'], {
@@ -57,7 +59,7 @@ export async function resolveClaudeLogin(
   // A missing login may be transient: a service can start before the user unlocks the macOS keychain.
   if (!loggedIn)
     return { problem: 'no login', fixes: ['run `claude` and /login', 'set ANTHROPIC_API_KEY'], isTransient: true };
-  if (authMethod === 'claude.ai') return login;
+  if (authMethod === 'claude.ai') return plan;
   if (authMethod !== 'api_key' || key === undefined)
     return unmeteredLoginProblem(
       `\`claude\` has a login that is billed (${oneLine(authMethod, 40)})`,
@@ -112,6 +114,7 @@ export function describeClaudeLogin(login: ClaudeLogin): string {
 
 /** Says who pays. A key that was set for another program silently takes the place of a subscription. */
 export async function describeClaudePayer(login: ClaudeLogin, userCli: UserClaudeCli): Promise<string> {
+  if (login.type === 'plan' && login.isUsageBased) return 'your Claude Enterprise plan, for each token';
   if (!isBilled(login)) return 'your Claude subscription';
   const stored = await readStoredAccount(userCli);
   const hasSubscription = stored?.oauthAccount !== undefined && stored.primaryApiKey === undefined;

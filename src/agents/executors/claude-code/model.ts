@@ -15,7 +15,9 @@ interface ModelSettings {
 
 /** A gateway may lack Opus, or bill for it, even if it passes a subscription's login on. */
 const isDirectSubscription = (login: ClaudeLogin, { baseUrl }: ModelSettings): boolean =>
-  !isBilled(login) && URL.parse(baseUrl ?? anthropicUrl)?.origin === anthropicUrl;
+  !isBilled(login) &&
+  !(login.type === 'plan' && login.isUsageBased) &&
+  URL.parse(baseUrl ?? anthropicUrl)?.origin === anthropicUrl;
 
 /**
  * A subscriber gets Opus, as in a terminal. Billed calls get Sonnet, which keeps the bill of unattended work low. The

@@ -20,7 +20,7 @@ export type ClaudePlanLogin =
   /** A token from `claude setup-token`, in CLAUDE_CODE_OAUTH_TOKEN. */
   | { readonly type: 'oauth-token' }
   /** The subscription login that the CLI stored when the user logged in on this PC. */
-  | { readonly type: 'plan' };
+  | { readonly type: 'plan'; readonly isUsageBased?: true };
 
 /** How the Claude Code CLI authenticates to the API. */
 export type ClaudeLogin = (BilledLogin & KeyOrigin) | ClaudePlanLogin;

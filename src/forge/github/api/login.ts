@@ -22,6 +22,8 @@ export interface GitHubLogin {
    * @throws ForgeError if the credentials are misconfigured or cannot be used for the repository.
    */
   token(repository: RepositoryName | null): Promise<string | null>;
+  /** Drops a cached token that GitHub has rejected. */
+  forgetToken?(): void;
 }
 
 export class TokenLogin implements GitHubLogin {
@@ -55,7 +57,10 @@ const rejectedLogins = new WeakSet<GitHubLogin>();
 
 export function recordAuthResult(login: GitHubLogin, isAccepted: boolean): void {
   if (isAccepted) rejectedLogins.delete(login);
-  else rejectedLogins.add(login);
+  else {
+    rejectedLogins.add(login);
+    login.forgetToken?.();
+  }
 }
 
 /** Returns the last known reason why this PC cannot use GitHub, or null if there is none. */

@@ -37,6 +37,10 @@ export class GhLogin implements GitHubLogin {
     return this.#cachedToken.token;
   }
 
+  forgetToken(): void {
+    this.#cachedToken = null;
+  }
+
   async #refresh(): Promise<string | null> {
     const token = await this.#readGhToken();
     this.#isAvailable = token !== null;

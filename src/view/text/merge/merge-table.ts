@@ -535,6 +535,17 @@ export const mergeTable: MergeTable = {
     text: 'the base branch requires an approving review',
     inRow: 'no',
   },
+  'review-requested': {
+    ...unapproved,
+    wire: 'review',
+    label: 'Review requested',
+    text: 'somebody is asked for a review, so wait for it, or comment `/peer merge` (or run `peer merge`) to merge without it',
+    needs: ({ names }) => `a review by ${names.join(' and ')}, or a new \`/peer merge\``,
+    explain: ({ names }, { code }) =>
+      `The merge waits for the requested review by ${code(...names)}. To merge without it, comment \`/peer merge\`.`,
+    comment: 'always',
+    inRow: 'last',
+  },
   'rule-not-met': {
     ...requirement,
     label: 'Blocked by branch protection',

@@ -61,6 +61,19 @@ export const facts = {
     lifetimeMs: forever,
     isReloadedBeforeMerge: false,
   }),
+  /** A second request to the same person may leave the pull request as it was. */
+  reviewRequests: defineFact({
+    load: ({ forge, pull }) => forge.reviews.listReviewRequests(pull.number),
+    key: byHead,
+    lifetimeMs: onePoll,
+    isReloadedBeforeMerge: true,
+  }),
+  isPrivate: defineFact({
+    load: async ({ forge }) => (await forge.host.fetchInfo()).isPrivate,
+    key: byBase,
+    lifetimeMs: fiveMinutes,
+    isReloadedBeforeMerge: false,
+  }),
   /** Which review threads are resolved. Null if the token lacks access. Expires, as no event reports a resolution. */
   threads: defineFact({
     load: ({ forge, pull }, _age: 'recent' | 'current') =>

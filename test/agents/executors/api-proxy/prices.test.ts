@@ -93,8 +93,8 @@ test.each([
   ['openai/gpt-6.2-sol-2026-11-17', ofCodex, 0.234],
   // Above 272,000 tokens of input, it costs twice as much, and output 1.5 times.
   ['gpt-6.2-sol', { ...ofCodex, input: 300_000, cacheRead: 0, cacheWrite: 0 }, 1.2 + 0.15],
-  // 40,000 at $4, 20,000 written at $5, 40,000 read at $0.40, 10,000 at $20
-  ['gpt-5.6', ofCodex, 0.16 + 0.1 + 0.016 + 0.2],
+  // 40,000 at $5, 20,000 written at $6.25, 40,000 read at $0.50, 10,000 at $30
+  ['gpt-5.6', ofCodex, 0.2 + 0.125 + 0.02 + 0.3],
   // A new one costs as much as its kind, and one of a new kind as much as the largest.
   ['gpt-7-sol', ofCodex, 0.234],
   ['gpt-7-nova', ofCodex, 0.32 + 0.2 + 0.016 + 0.4],

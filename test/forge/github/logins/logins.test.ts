@@ -2,6 +2,7 @@ import { generateKeyPairSync } from 'node:crypto';
 import { chmodSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
+import { recordAuthResult } from '../../../../src/forge/github/api/login.ts';
 import { GhLogin } from '../../../../src/forge/github/logins/gh-login.ts';
 import { gitHubSettings } from '../../../../src/forge/github/settings.ts';
 import { checkToken, openForge } from '../../../../src/forge/open.ts';
@@ -178,4 +179,17 @@ test('gh may take a minute to answer on a busy PC', async () => {
   vi.useRealTimers();
   rmSync(busy);
   expect(await answer).toBe('late');
+});
+
+test('gh is asked again once GitHub has rejected its token', async () => {
+  const logIn = (token: string) =>
+    writeFileSync(join(folder.path, 'gh'), `#!/bin/sh\necho ${token}\n`, { mode: 0o755 });
+  const login = new GhLogin({ PATH: `${folder.path}:/bin` }, 'https://github.com');
+  logIn('gho_expired');
+  await login.token();
+  logIn('gho_renewed');
+  recordAuthResult(login, true);
+  expect(await login.token()).toBe('gho_expired');
+  recordAuthResult(login, false);
+  expect(await login.token()).toBe('gho_renewed');
 });

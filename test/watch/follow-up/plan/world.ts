@@ -201,7 +201,7 @@ export class PullWorld {
     const host = {
       fetchInfo: answer({ defaultBranch: 'main' }),
       listProtectionPatterns: answer([]),
-      findMergeBase: answer(null),
+      findBranch: answer(null),
       findBlobId: answer(null),
     };
     return { reviews, host } as unknown as ForgeRepository;

@@ -8,6 +8,7 @@ import { hasRunChecks } from '../../../../view/concerns/head.ts';
 import { isHeld } from '../../../../view/concerns/holds.ts';
 import type { MergeReason, MergeReasonType, Requirement } from '../../../../view/merge-reason.ts';
 import { isEnded } from '../../../../view/text/task-text.ts';
+import { isAllowedBot, isReviewBot } from '../../../commands/access/bots.ts';
 import type { Rule } from '../../facts/fact.ts';
 import { facts } from '../../facts/table.ts';
 import { findMergeChecksNeed } from '../../pull-to-task.ts';
@@ -79,6 +80,7 @@ const orderedRules: readonly MergeRule[] = [
   findMissingApproval,
   // Only a pull request with a valid approval gets this far.
   findRequiredReview,
+  findAskedReviewers,
   findCiReason,
   findUnmetProtection,
   findRefusal,
@@ -98,6 +100,7 @@ const rulesAfterRepair: readonly MergeRule[] = [
     requirements.find(({ type }) => type === 'open-conversations' || type === 'required-check-waits') ?? null,
   findMissingApproval,
   findRequiredReview,
+  findAskedReviewers,
   findFailureBesideConflict,
 ];
 
@@ -311,6 +314,18 @@ function* findMissingApproval(input: MergeInput): Rule<Finding> {
 
 function* findRequiredReview(): Rule<Finding> {
   return (yield* facts.protection()).wait === 'review' ? { type: 'review-required' } : null;
+}
+
+/** Only a `/peer merge` after the request passes over a reviewer. */
+function* findAskedReviewers(input: PlanInput): Rule<Finding> {
+  const { pull, restriction } = input;
+  if (pull.pendingReviewerCount === 0) return null;
+  const command = yield* judgeMergeCommand(input);
+  const passedAt = command.type === 'given' ? command.approval.at : 0;
+  const names = (yield* facts.reviewRequests())
+    .filter(({ name, at }) => at >= passedAt && !isReviewBot(restriction, name) && !isAllowedBot(restriction, name))
+    .map(({ name }) => name);
+  return names.length === 0 ? null : { type: 'review-requested', names };
 }
 
 function* findCiReason(input: MergeInput): Rule<Finding> {

@@ -53,6 +53,7 @@ const polledReasons: Partial<Record<MergeReasonType, 'always' | 'if-approved' | 
   'required-check-waits': 'if-approved',
   'required-check-absent': 'if-approved',
   'rule-not-met': 'if-approved',
+  'review-requested': 'if-approved',
   'code-owner-review': 'if-approved',
   'open-conversations': 'if-approved',
   'no-changes': 'if-approved',
