@@ -33,6 +33,7 @@ export const acceptedCuts: Readonly<Record<string, readonly string[]>> = {
   'It counts tries, or takes a batch whose rest follows later.': [
     'steps.ts maxExcusedFullDisks; new-branch.ts maxLostRaces; downloads.ts maxTries; packages.ts maxLineCount',
     'scheduler.ts maxRunning; repairs.ts maxFollowUps maxUnattendedRepairs; plan/recheck.ts maxTries',
+    'accepted-objections.ts maxVainTries',
     'review-bots.ts Limits.reviewThreads maxBotFollowUps; pull-poller.ts maxExtraRounds; family-keeper.ts maxPasses',
     'pull-to-task.ts Limits.reviewThreads maxRepliesPerThread maxCheckFixes; schedule.ts maxFailuresInRow',
     'reconciler.ts maxTurnsPerPoll; rereads.ts maxTurnsPerPoll',

@@ -29,6 +29,7 @@ test('the merge goes on once the request is answered', async () => {
   await playScript(async (world) => {
     const pull = await askAfterApproval(world, 'review');
     pull.reviewRequests = [];
+    world.tell('Anna withdraws the request for a review');
     await world.settle();
     expect(pull.state).toBe('merged');
   }, settings);

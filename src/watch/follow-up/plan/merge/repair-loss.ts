@@ -8,7 +8,6 @@ import { hadNoAgent, isRepair } from '../../../../view/work.ts';
 import type { Rule } from '../../facts/fact.ts';
 import { facts } from '../../facts/table.ts';
 import type { PlanInput } from '../input.ts';
-import { isConflictRepair } from '../merge-line/repairs.ts';
 import { listHeads } from './heads.ts';
 
 /** Null if the change is kept. `unknown` means that a later poll must ask again. */
@@ -27,7 +26,7 @@ export function* findLossSince(input: PlanInput, approved: CommitId, repairs: re
       listAgentRepairs(input).filter((step) => repairs.includes(step)),
     );
   const commits = [approved, ...repairs.flatMap(({ result }) => result?.commit ?? [])];
-  const kind = repairs.some(isConflictRepair) ? 'conflict' : 'checks';
+  const kind = repairs.some(({ key }) => parsePullKey(key)?.event.kind === 'conflict') ? 'conflict' : 'checks';
   return toLoss(input, yield* facts.repairEffect(commits, kind), repairs[0]);
 }
 
