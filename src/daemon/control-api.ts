@@ -49,6 +49,7 @@ export async function serveControlApi(
       ...forgeHandlers(context.env),
       forgeWaiting: ({ body }) => askForge(() => findWaitingWork(peer, body)),
       forgeReason: ({ body }) => askForge(() => findReason(peer, body)),
+      ...watcher?.handlers,
       ...(!isAlone && memberHandlers(service, meshFile, rollout)),
       ...(rollout && updateHandlers(service, rollout)),
       ...settingsHandlers(service, settings),

@@ -1,7 +1,7 @@
 import { type QueuedTask, queueOrderOf } from '../election/placement/queue.ts';
 import { findPendingMove } from './attempts.ts';
 import type { TaskJson } from './task-json.ts';
-import { isMerging, type Work } from './work.ts';
+import { isApprovedButBlocked, isMerging, type Work } from './work.ts';
 
 /** The groups of `peer status` and of the page, most urgent first. `person` is "Needs you". */
 export const GroupNames = ['person', 'review', 'merging', 'working', 'waiting', 'merged', 'ended'] as const;
@@ -81,7 +81,7 @@ function groupOf(work: Work, nowMs: number): GroupName {
   if (current.afterParts && current.result?.nothingToDo) return 'merged';
   if (work.isBlocking) return 'person';
   if (waitsFor === null) return status === 'merged' ? 'merged' : 'ended';
-  if (waitsFor === 'help') return 'person';
+  if (waitsFor === 'help' || isApprovedButBlocked(work)) return 'person';
   if (isMerging(work)) return 'merging';
   if (waitsFor === 'agent') return 'working';
   if (waitsFor === 'pc' || waitsFor === 'parts') return 'waiting';

@@ -140,6 +140,8 @@ const pullJsonSchema = z.object({
   mergeReason: z.string().exactOptional(),
   /** Set if the pull request will be merged without a person. 1 is the next to be merged into its base branch. */
   placeInLine: z.int().exactOptional(),
+  /** Set if a person has approved the merge, and only the mesh has changed the pull request since. */
+  mergeApproved: z.literal(true).exactOptional(),
   /** Set if a person has asked for a change, and no task works on it yet. */
   requestWaiting: z.literal(true).exactOptional(),
   /** Set if a person has stopped the follow-ups. */

@@ -293,6 +293,14 @@ export function isMerging({ pull, waitsFor }: Work): boolean {
   return pull.placeInLine !== undefined || reasonsInLine.includes(polledReasonOf(pull));
 }
 
+/** Whether a person has approved the merge, and must come back for it. */
+export function isApprovedButBlocked(work: Work): boolean {
+  const { pull, waitsFor } = work;
+  if (!pull?.mergeApproved || pull.unknownSince !== undefined || isMerging(work)) return false;
+  const reason = polledReasonOf(pull);
+  return (waitsFor === 'review' || waitsFor === 'fix') && reason !== null && rowOf(reason).actor === 'you';
+}
+
 function needOf(status: Status, current: TaskJson, headFails: boolean): Need | null {
   if (findCurrentRefusal(current) !== null) return 'help';
   switch (status) {

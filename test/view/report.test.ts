@@ -99,6 +99,9 @@ test.each<[Partial<PullJson>, Partial<TaskJson> | null, string]>([
   [{ placeInLine: 1 }, pushed(2, true), 'merging'],
   [{ placeInLine: 1, checks: 'failed' }, null, 'merging'],
   [{ merge: 'turn' }, null, 'merging'],
+  [{ mergeReason: 'edited-tests' }, null, 'review'],
+  [{ mergeReason: 'edited-tests', mergeApproved: true }, null, 'person'],
+  [{ mergeReason: 'checks-running', mergeApproved: true, placeInLine: 1 }, null, 'merging'],
   [{ merge: 'person', review: 'approved' }, null, 'review'],
 ])('a pull request with %o and the repair %o is listed under %s', (pull, repair, group) => {
   const repairs = repair ? [followUp(`conflict:${commit(1)}`, 2, repair)] : [];

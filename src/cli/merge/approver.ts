@@ -78,7 +78,11 @@ export class Approver {
   /** Reads only the two commits of the pull request's diff. */
   async readRange(number: number): Promise<{ readonly head: CommitId; readonly mergeBase: CommitId | null }> {
     const { base, head } = await this.#forge.reviews.fetchPull(number);
-    return { head, mergeBase: await findMergeBaseWithBranch(this.#forge.host, base, head) };
+    return { head, mergeBase: await this.findMergeBase(base, head) };
+  }
+
+  findMergeBase(branch: string, commit: CommitId): Promise<CommitId | null> {
+    return findMergeBaseWithBranch(this.#forge.host, branch, commit);
   }
 
   /**

@@ -26,7 +26,8 @@ export function addMergeCommand(program: Command, context: Context): void {
       'after',
       `
 Without an id, this command goes through all results under "To review". It shows
-each result with its diff, and asks what to do.
+each result with its diff, and asks what to do. If you have reviewed or approved
+an earlier commit, it shows only what has changed since, and d shows everything.
 
 To approve, the command comments /peer merge on the pull request, with the
 credentials of this shell. The mesh then tests the change again, and merges it.

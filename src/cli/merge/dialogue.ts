@@ -1,13 +1,12 @@
 /** Shows one result, and asks what to do with it. */
 import { limitList, sanitizeLine } from '../../base/console-text.ts';
-import { workTitleOf } from '../../view/follow-ups.ts';
 import type { PeerNameLookup } from '../../view/text/task-text.ts';
 import { openInBrowser } from '../browser.ts';
 import type { Context } from '../context.ts';
 import { toExitReport } from '../errors.ts';
 import { withProgress } from '../output/progress.ts';
-import { listNews } from './findings.ts';
-import { findObstacle, isApproved } from './obstacles.ts';
+import { listNews, type ReviewState } from './findings.ts';
+import { findObstacle } from './obstacles.ts';
 import type { Review } from './review.ts';
 import { maxReviewedDiffBytes } from './session.ts';
 import { formatFindings, formatSummary } from './summary.ts';
@@ -21,14 +20,16 @@ export async function showAndAsk(
   position: string,
   nameOf: PeerNameLookup,
 ): Promise<Answer> {
-  const show = async (): Promise<void> => {
-    const { work, pull } = review.state;
-    const name = `${work.origin.repository} PR #${pull.number} at ${pull.head.slice(0, 7)}`;
-    const heading = sanitizeLine(`${position}${name}: ${workTitleOf(work.origin)}`);
+  let isPartial = false;
+  const show = async (isWhole = false): Promise<void> => {
+    const heading = sanitizeLine(`${position}${review.heading}`);
     context.err('');
-    const omittedPaths = await review.showDiff(heading, nameOf);
+    const { omittedPaths, since } = await review.showDiff(heading, nameOf, isWhole);
+    const state = await withProgress(context, 'asking the peer', review.state);
     // A pager may have cleared the screen.
-    context.err(`\n${heading}\n${formatSummary(review.state, nameOf, context.columns)}`);
+    context.err(`\n${heading}\n${formatSummary(state, nameOf, context.columns)}`);
+    isPartial = since !== undefined;
+    if (since) context.err(`The diff had only the changes since commit ${since.slice(0, 7)}.`);
     if (omittedPaths.length > 0)
       context.err(
         `The diff is too large: you have seen only its first ${maxReviewedDiffBytes / 1024 ** 2} MiB. Not shown in full: ${sanitizeLine(limitList(omittedPaths, 5).join(', '))}. To read the rest, press o.`,
@@ -36,12 +37,16 @@ export async function showAndAsk(
   };
   await show();
   for (;;) {
-    const shown = review.state;
-    const answer = await ask(context, review);
+    const shown = await review.state;
+    const answer = await ask(context, review, shown, isPartial);
+    if (answer === 'whole-diff') {
+      await show(true);
+      continue;
+    }
     if (answer !== 'merge') return answer;
-    await withProgress(context, 'reading the pull request again', review.reload());
-    const { pull } = review.state;
-    const news = listNews(shown, review.state);
+    const current = await withProgress(context, 'reading the pull request again', review.reload());
+    const { pull } = current;
+    const news = listNews(shown, current);
     if (pull.head !== shown.pull.head || pull.base !== shown.pull.base) {
       const change = pull.head === shown.pull.head ? 'another base branch' : 'a new commit';
       context.err(`Nothing is approved yet, because the pull request has ${change}.`);
@@ -52,7 +57,7 @@ export async function showAndAsk(
       context.err(
         ['Nothing is approved yet, because this is new:', ...formatFindings(news, context.columns)].join('\n'),
       );
-    } else if (findObstacle(review.state) === null) {
+    } else if (findObstacle(current) === null) {
       await review.approve();
       return 'approved';
     }
@@ -60,21 +65,29 @@ export async function showAndAsk(
 }
 
 /** Offers only the keys that work. */
-async function ask(context: Context, review: Review): Promise<Exclude<Answer, 'approved'> | 'merge'> {
-  const { url } = review.state.pull;
-  const obstacle = findObstacle(review.state);
-  const hasApproval = isApproved(review.state);
+async function ask(
+  context: Context,
+  review: Review,
+  state: ReviewState,
+  isPartial: boolean,
+): Promise<Exclude<Answer, 'approved'> | 'merge' | 'whole-diff'> {
+  const { url } = state.pull;
+  const obstacle = findObstacle(state);
+  const hasApproval = state.preview.isApproved;
   const mayApprove = obstacle === null && !hasApproval;
   if (hasApproval) context.err('This pull request is already approved.');
   else if (obstacle !== null) context.err(`You cannot approve this here, because ${sanitizeLine(obstacle)}.`);
-  const question = `${mayApprove ? '[m]erge, ask' : 'Ask'} for a [c]hange, [s]kip, [o]pen, [q]uit? `;
+  const question = `${mayApprove ? '[m]erge, ask' : 'Ask'} for a [c]hange, ${isPartial ? 'whole [d]iff, ' : ''}[s]kip, [o]pen, [q]uit? `;
+  const keys = [...(mayApprove ? 'm' : ''), ...(isPartial ? 'd' : ''), ...'csoq'];
   for (;;) {
-    switch (await context.askKey?.(question, [...(mayApprove ? 'mcsoq' : 'csoq')])) {
+    switch (await context.askKey?.(question, keys)) {
       case 'm':
         return 'merge';
       case 'c':
         if (await askForChange(context, review)) return 'changed';
         break;
+      case 'd':
+        return 'whole-diff';
       case 's':
         return 'skipped';
       case 'o':

@@ -5,38 +5,36 @@
 
 import { formatLocalTime, limitList, sanitizeName } from '../../base/console-text.ts';
 import { inlineCode, oneLine } from '../../base/lines.ts';
-import type { PullCheck } from '../../forge/reviews.ts';
 import { visibleText } from '../../forge/text/issue-text.ts';
 import { parsePullMarker } from '../../forge/text/pull-marker.ts';
 import { listWarningsOf } from '../../forge/text/warning.ts';
 import { shortTaskId } from '../../protocol/values/short-ids.ts';
-import { parseIssueKey } from '../../protocol/values/task-key.ts';
 import { hasConcern } from '../../view/concerns/concerns.ts';
 import { hasRunChecks, settingsNotesOf } from '../../view/concerns/head.ts';
 import { listLateNotes, listUnsettledSteps, type UnsettledStep } from '../../view/concerns/unsettled-steps.ts';
 import { endTypeOf } from '../../view/end-type.ts';
 import { workTitleOf } from '../../view/follow-ups.ts';
+import type { MergePreview } from '../../view/merge-preview.ts';
 import type { MergeReasonType } from '../../view/merge-reason.ts';
 import { awaitedPcsText, objectingPcsText } from '../../view/text/checks/wait-text.ts';
 import { rowOf } from '../../view/text/merge/merge-table.ts';
-import { describeWait, polledReasonOf } from '../../view/text/merge/merge-text.ts';
+import { describeWait } from '../../view/text/merge/merge-text.ts';
 import { isEnded } from '../../view/text/task-text.ts';
-import { isMerging, isRequested, type Work } from '../../view/work.ts';
+import { isRequested, type Work } from '../../view/work.ts';
 import { type Command, commandOfEvent, parseCommand } from '../../watch/commands/command.ts';
 import { isOnlyCommand } from '../../watch/commands/syntax/grammar.ts';
 import { idOfPost, type Post } from '../../watch/conversation/posts.ts';
-import { groupWarnings, type KeyedWarning } from '../../watch/follow-up/plan/merge/acceptance.ts';
-import { mayOverrule, toObjectionWarning } from '../../watch/follow-up/plan/merge/accepted-objections.ts';
-import { isFailing, listEvidentWarnings } from '../../watch/follow-up/plan/merge/ci.ts';
+import { mayOverrule } from '../../watch/follow-up/plan/merge/accepted-objections.ts';
+import { isFailing } from '../../watch/follow-up/plan/merge/ci.ts';
 import { explain } from '../../watch/follow-up/plan/merge/comments.ts';
-import { findBotVerdict, toRemovedCommitWarning } from '../../watch/follow-up/plan/merge/forge-warnings.ts';
-import { toIgnoredRequestWarning } from '../../watch/follow-up/plan/merge/result-warnings.ts';
+import { findBotVerdict } from '../../watch/follow-up/plan/merge/forge-warnings.ts';
 import type { Overlap } from './overlaps.ts';
 import type { PullState } from './pull-state.ts';
 
 /** The work and its pull request at one moment. `label` is that of the watch, and `login` that of the reviewer. */
 export interface ReviewState extends PullState {
   readonly work: Work;
+  readonly preview: MergePreview;
   readonly overlaps: readonly Overlap[];
   readonly login: string;
   readonly label: string;
@@ -67,7 +65,7 @@ export function listFindings(state: ReviewState): readonly Finding[] {
     describeCi(state),
     ...listOverlapNotes(state),
     ...listWarnings(state),
-    ...listPolledReason(state),
+    ...listReasons(state),
   ];
   return all.filter((finding, index) => all.findIndex((other) => idOf(other) === idOf(finding)) === index);
 }
@@ -129,20 +127,6 @@ function describeStop({ type, source, by, at, issue }: Command, { label, nowMs }
   const deed = source === 'closed' ? `closed #${issue}` : `removed ${removed} from #${issue}`;
   const text = `${sanitizeName(by?.login ?? 'someone')} ${deed}, ${formatLocalTime(at, nowMs)}.`;
   return { label: 'stop', text, id: `${deed} ${at}` };
-}
-
-/**
- * Whether the work is stopped, or the last command is a stop that the poller may not have seen yet. Only the poller can tell
- * whether closing the issue was a stop, because the merge of another pull request closes it too.
- */
-export function isStopped(state: ReviewState): boolean {
-  const issue = parseIssueKey(state.work.origin.key)?.number;
-  const events = listEventCommands(state).filter(({ source }) => source !== 'closed');
-  const commands = [...events, ...state.posts.map((post) => ({ ...post, type: commandTypeOf(post) }))]
-    .filter((one) => one.at >= state.pull.openedAt && [state.pull.number, issue, undefined].includes(one.issue))
-    .filter(({ type }) => type === 'stop' || type === 'start' || type === 'merge')
-    .toSorted((a, b) => a.at - b.at);
-  return state.work.pull?.stopped === true || commands.at(-1)?.type === 'stop';
 }
 
 /** A task that still runs is an obstacle. One whose request was deleted, or that was retried, has left nothing open. */
@@ -222,131 +206,129 @@ function listBotFindings({ botFindings }: ReviewState): readonly Finding[] {
     : [{ label: 'finding', text: `${omitted.length} older ones are open too.` }, ...shown];
 }
 
-const nameChecks = (checks: readonly PullCheck[]): string =>
-  limitList([...new Set(checks.map(({ name }) => inlineCode(name, 80)))], 5).join(', ');
+const formatNames = (names: readonly string[]): string =>
+  limitList([...new Set(names.map((name) => inlineCode(name, 80)))], 5).join(', ');
 
-/** A run that has given no result is a warning, and no failure. */
-export const listOwnFailures = ({ pull, inheritedFailures }: PullState): readonly PullCheck[] =>
-  pull.checks.filter((check) => isFailing(check) && !check.hasNoResult && !inheritedFailures.includes(check));
-
-const listUnfinishedChecks = ({ pull }: PullState): readonly PullCheck[] =>
-  pull.checks.filter(({ state, hasNoResult }) => state === 'running' || state === 'waiting' || hasNoResult);
-
-/** The mesh stops waiting for a missing check that is overdue, unless the check is required. */
-const listAwaitedChecks = ({ missingChecks, requiredChecks }: PullState): readonly PullCheck[] =>
-  missingChecks.flatMap(({ check, isOverdue }) => (!isOverdue || requiredChecks.has(check.name) ? check : []));
-
-export const waitsForCi = (state: PullState): boolean =>
-  listUnfinishedChecks(state).length > 0 || listAwaitedChecks(state).length > 0;
-
-function describeCi(state: ReviewState): Finding {
-  const { pull, inheritedFailures, missingChecks } = state;
+function describeCi({ pull, preview: { inheritedChecks, missingChecks } }: ReviewState): Finding {
+  // A run that has given no result is a warning, and no failure.
+  const failed = pull.checks.filter((check) => isFailing(check) && !check.hasNoResult).map(({ name }) => name);
+  const unfinished = pull.checks.filter((one) => one.state === 'running' || one.state === 'waiting' || one.hasNoResult);
   const groups = [
-    ['failed', listOwnFailures(state)],
-    [`failed on ${inlineCode(pull.base)} too`, inheritedFailures],
-    ['no result yet', listUnfinishedChecks(state)],
-    ['not started', listAwaitedChecks(state)],
+    ['failed', failed.filter((name) => !inheritedChecks.includes(name))],
+    [`failed on ${inlineCode(pull.base)} too`, inheritedChecks],
+    ['no result yet', unfinished.map(({ name }) => name)],
+    ['not started', missingChecks.flatMap(({ name, isAwaited }) => (isAwaited ? name : []))],
   ] as const;
-  const parts = groups.flatMap(([text, checks]) => (checks.length === 0 ? [] : `${text}: ${nameChecks(checks)}`));
+  const parts = groups.flatMap(([text, names]) => (names.length === 0 ? [] : `${text}: ${formatNames(names)}`));
   // An overdue check is named by its warning.
   const outcome = missingChecks.length > 0 ? 'incomplete' : 'passed';
   const plain = pull.checks.length === 0 ? 'no check has reported' : outcome;
   return { label: 'CI', text: parts.join(' · ') || plain, id: 'CI', isPassing: true };
 }
 
-function listWarnings(state: ReviewState): readonly Finding[] {
-  const { work, pull, notices, botFindings, removedCommit, requiredChecks, missingChecks, nowMs } = state;
-  const lists = notices.flatMap(({ body }) => {
-    const marker = parsePullMarker(body);
-    return marker?.type === 'warnings' ? { marker, body } : [];
-  });
-  const isListed = ({ key }: KeyedWarning): boolean => lists.some(({ marker }) => marker.keys.includes(key));
-  // The missing result of a required check is no warning, because no approval can accept it.
-  const checks = pull.checks.filter(({ name }) => !requiredChecks.has(name));
-  const present = [
-    ...(removedCommit === null ? [] : [toRemovedCommitWarning(pull, removedCommit)]),
-    ...listEvidentWarnings({ ...pull, checks }, nowMs),
-    ...missingChecks.filter(({ check, isOverdue }) => isOverdue && !requiredChecks.has(check.name)),
-  ];
-  const unlisted = present.filter((warning) => !isListed(warning));
-  const verdict = findBotVerdict(pull, botFindings);
-  const failedReviews = verdict === null ? (pull.failedReviewChecks ?? []) : [];
-  const toWarning = (text: string): Finding => ({ label: 'warning', text });
-  const current = [
+const toWarning = (text: string): Finding => ({ label: 'warning', text });
+
+/** Lists the warnings and notes about the present head, each type once. */
+function listCurrentWarnings(state: ReviewState): readonly Finding[] {
+  const { work, pull, preview, botFindings } = state;
+  const byType = new Map<string, Finding>();
+  for (const { level, key, text } of work.concerns)
+    if (level !== 'failure' && !(key === 'open-objection' && onlyWaitsForPc(state)))
+      byType.set(key, { label: level, text });
+  const verdict = findBotVerdict(pull, botFindings)?.warning;
+  if (verdict !== undefined) byType.set(verdict.type, toWarning(explain(verdict)));
+  for (const { type, text, needsSecondApproval } of preview.warnings)
+    byType.set(type, { ...(byType.get(type) ?? toWarning(text)), ...(needsSecondApproval && { needsSecondApproval }) });
+  const failedReviews = (verdict === undefined && pull.failedReviewChecks) || [];
+  return [
     ...failedReviews.map(
       ({ name }): Finding => ({
         label: 'note',
         text: `The review check ${inlineCode(name)} has failed without a finding on this commit, as it does without quota.`,
       }),
     ),
-    ...work.concerns.flatMap(({ level, key, text }): Finding | [] => {
-      const keyed = {
-        'request-ignored': () => [toIgnoredRequestWarning(text)],
-        'open-objection': () =>
-          (isMerging(work) ? [] : (work.head?.objections ?? [])).flatMap((one) =>
-            mayOverrule(work, one) ? [] : toObjectionWarning(one, pull.head),
-          ),
-      };
-      // While the mesh can ask that PC, it lists no warning, and a first approval is enough.
-      if (key === 'open-objection' && isAskingPc(work)) return [];
-      const isUnlisted = (key === 'request-ignored' || key === 'open-objection') && !keyed[key]().every(isListed);
-      return level === 'failure' ? [] : { label: level, text, ...(isUnlisted && { needsSecondApproval: true }) };
-    }),
-    ...listWarningsOf(pull.body).map(toWarning),
-    ...(verdict === null ? [] : [toWarning(explain(verdict.warning))]),
-    ...groupWarnings(unlisted).map((one): Finding => ({ ...toWarning(explain(one)), needsSecondApproval: true })),
-    ...groupWarnings(present.filter(isListed)).map((one) => toWarning(explain(one))),
-  ] as const;
-  // An approval accepts the warnings of every earlier list, and some of them outlive a push.
-  const earlier = lists
-    .flatMap(({ body }) => body.match(/(?<=^- ).+/gm) ?? visibleText(body))
-    .filter((text) => !current.some((finding) => finding.text === text));
-  return [...current, ...earlier.map((text) => toWarning(`Listed earlier by the mesh: ${text}`))];
+    ...byType.values(),
+    ...listPassedReviewers(state),
+  ];
 }
 
-/** The command finds these itself, in the results or on the forge, which are newer than the last poll. */
-const reasonsFoundAnew: readonly MergeReasonType[] = [
-  'stopped',
-  'draft',
-  'awaits-author',
-  'approved-awaits-author',
-  'tests-failed',
-  'open-objection',
-  'work-left-out',
-  'request-ignored',
-  'entry-in-release',
-  'tests-not-run',
-  'unapproved-untested',
-  'check-failed',
-  'check-missing',
-  'checks-running',
-  'review-required',
-  'review-check-failed',
-  'removed-commits',
+function listPassedReviewers({ askedReviewers, login, preview }: ReviewState): readonly Finding[] {
+  const others = askedReviewers.filter((name) => name !== login);
+  if (others.length === 0 || preview.isApproved) return [];
+  return [toWarning(`A review by ${formatNames(others)} is requested. Your approval merges without that review.`)];
+}
+
+/** An approval also accepts what the description and every earlier list say, and some of that outlives a push. */
+function listWarnings(state: ReviewState): readonly Finding[] {
+  const { pull, notices } = state;
+  const findings = [...listCurrentWarnings(state)];
+  const listed = notices
+    .filter(({ body }) => parsePullMarker(body)?.type === 'warnings')
+    .flatMap(({ body }) => body.match(/(?<=^- ).+/gm) ?? visibleText(body));
+  // A list may add advice to the text of a concern.
+  const isNew = (text: string): boolean => !findings.some((finding) => text.includes(finding.text));
+  findings.push(...listWarningsOf(pull.body).filter(isNew).map(toWarning));
+  return [...findings, ...listed.filter(isNew).map((text) => toWarning(`Listed earlier by the mesh: ${text}`))];
+}
+
+const isAskingPc = ({ preview: { after } }: ReviewState): boolean =>
+  after?.type === 'awaits-author' || after?.type === 'approved-awaits-author';
+
+/** While the mesh can ask that PC, there is no warning, unless the approval would merge once the PC is off. */
+function onlyWaitsForPc(state: ReviewState): boolean {
+  const { work } = state;
+  return isAskingPc(state) && !work.head?.objections.some((objection) => mayOverrule(work, objection));
+}
+
+/** The mesh ends these waits by itself. The values say what it does before the merge. */
+export const ownSteps: Readonly<Partial<Record<MergeReasonType, (base: string) => string>>> = {
+  rechecking: (base) => `test it with the newest ${base}`,
+  updating: (base) => `update it from ${base}`,
+  'repair-waits': (base) => `resolve its conflict with ${base}`,
+  'other-pull-first': () => 'wait for its turn',
+  'forge-pending': () => 'check it for conflicts',
+};
+
+/** Says what the merge waits for after the approval, as in "for an approving review". */
+export function describeWaitAfterApproval(state: ReviewState): string | null {
+  const { work, pull, login, preview } = state;
+  const { head, concerns } = work;
+  if (preview.after === null || preview.after.type in ownSteps) return null;
+  const { type, needs } = preview.after;
+  if (type === 'checks-running') return 'for CI';
+  if (type === 'review-required') return 'for an approving review';
+  if (isAskingPc(state) && head !== null) {
+    const isObjection = hasConcern(concerns, 'open-objection');
+    return `for ${isObjection ? objectingPcsText(head.objections) : awaitedPcsText(settingsNotesOf(head))} to test the change`;
+  }
+  const hasOwnRequest = pull.decisions.some(({ by, verdict }) => by === login && verdict === 'changes-requested');
+  if (type === 'changes-requested' && hasOwnRequest)
+    return `for you: your own review still requests changes, so also submit an approving review at ${pull.url}`;
+  return describeWait(type, needs);
+}
+
+/** Other findings say the same as these reasons. */
+const reasonsShownElsewhere: readonly MergeReasonType[] = [
   'newer-comment',
-  'forge-pending',
-  'merging',
+  'review-requested',
+  'unapproved-untested',
+  'draft',
 ];
 
-const isAskingPc = ({ pull }: Work): boolean =>
-  pull !== null && ['awaits-author', 'approved-awaits-author'].includes(polledReasonOf(pull) ?? '');
-
-function describeWaitForPc({ head, concerns }: Work): string | undefined {
-  if (head === null || !hasConcern(concerns, 'open-objection'))
-    return head?.wait && `for ${awaitedPcsText(settingsNotesOf(head))} to test the change`;
-  const pcs = objectingPcsText(head.objections);
-  return `for ${pcs} to test the change. If ${pcs} is off or gives no result, you can accept a warning to merge without that test`;
+/** Lists what the approval would override, and what would remain after it. */
+function listReasons(state: ReviewState): readonly Finding[] {
+  const { before, after, obstacle, warnings } = state.preview;
+  const findings: Finding[] = [];
+  if (before !== null && before.type !== after?.type && !reasonsShownElsewhere.includes(before.type)) {
+    const { kind, isReady } = rowOf(before.type);
+    const isShown = warnings.some(({ type }) => type === before.type) || isConcern(state.work, before.type);
+    const text = `The merge waits ${describeWait(before.type, before.needs)}.`;
+    if (kind !== 'wait' && !isReady && !isShown)
+      findings.push({ label: kind === 'warning' ? 'warning' : 'note', text });
+  }
+  const isPlain = after === null || after.type === 'checks-running' || rowOf(after.type).kind === 'warning';
+  const wait = obstacle !== null || isPlain ? null : describeWaitAfterApproval(state);
+  return wait === null ? findings : [...findings, { label: 'waits', text: wait, isPassing: true }];
 }
 
-function listPolledReason({ work, lacksReview }: ReviewState): readonly Finding[] {
-  const { pull } = work;
-  const known = [lacksReview && 'for an approving review', describeWaitForPc(work)].flatMap((text): Finding | [] =>
-    text ? { label: 'waits', text, isPassing: true } : [],
-  );
-  const type = pull && polledReasonOf(pull);
-  if (!pull || type === null || rowOf(type).isReady || reasonsFoundAnew.includes(type)) return known;
-  const { kind } = rowOf(type);
-  const wait = describeWait(type, pull.waitsFor);
-  if (kind === 'wait' || kind === 'blocker') return [...known, { label: 'waits', text: wait, isPassing: true }];
-  return [...known, { label: kind === 'warning' ? 'warning' : 'note', text: `The merge waits ${wait}.` }];
-}
+const isConcern = ({ concerns }: Work, type: MergeReasonType): boolean => concerns.some(({ key }) => key === type);

@@ -3,58 +3,73 @@ import { sanitizeName } from '../../base/console-text.ts';
 import { hasWarning } from '../../forge/text/warning.ts';
 import type { LineageJson } from '../../peer/control/schemas/work.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
-import { findAcceptableHold } from '../../view/concerns/concerns.ts';
+import { hasConcern } from '../../view/concerns/concerns.ts';
 import { isBad } from '../../view/concerns/head.ts';
+import type { MergePreview } from '../../view/merge-preview.ts';
 import type { MergeReasonType } from '../../view/merge-reason.ts';
 import { verdictText } from '../../view/text/checks/verdict-text.ts';
+import { rowOf } from '../../view/text/merge/merge-table.ts';
 import { polledReasonOf } from '../../view/text/merge/merge-text.ts';
-import {
-  awaitsOtherPc,
-  findOpeningStep,
-  hadNoAgent,
-  isMerging,
-  isRepair,
-  isRequested,
-  type Work,
-} from '../../view/work.ts';
+import { isMerging, type Work } from '../../view/work.ts';
 import { isNonActionable } from '../../watch/commands/syntax/courtesy.ts';
 import { hasPeerCommand, isMergeCommand } from '../../watch/commands/syntax/grammar.ts';
 import { type Post, passageOfPost } from '../../watch/conversation/posts.ts';
 import { isConflictRepair } from '../../watch/follow-up/plan/merge-line/repairs.ts';
-import { endOf } from '../../watch/follow-up/plan/recheck.ts';
 import {
   hasWords,
   isStop,
-  isStopped,
   listFindings,
   listOpenSteps,
-  listOwnFailures,
   listStopEvents,
   type ReviewState,
   unsettledTexts,
 } from './findings.ts';
 
-const reasonsForMergeByHand: readonly (MergeReasonType | null)[] = ['by-hand', 'unknown-task', 'merge-impossible'];
+const byHand = () => 'the mesh may not merge it, so you must merge it yourself';
+
+/** Follows "You cannot approve this here, because". */
+const obstacleTexts: Readonly<Partial<Record<MergeReasonType, (work: Work) => string>>> = {
+  stopped: () => 'someone has stopped the work',
+  'request-waiting': () => 'a request for a change is waiting',
+  'agent-working': describeOpenStep,
+  'tests-failed': ({ head }) =>
+    head && isBad(head) ? verdictText(head) : 'its checks failed on an earlier commit, and no result shows a fix',
+  'check-failed': () => 'CI fails',
+  draft: () => 'it is a draft',
+  'edits-checks-file': () => 'it changes `.peer/checks.yml`, so you must merge it yourself',
+  'by-hand': byHand,
+  'unknown-task': byHand,
+  'merge-impossible': byHand,
+};
 
 /** Says why `/peer merge` could not lead to a merge, or would override a person's stop. */
-export function findObstacle(state: ReviewState): string | null {
-  const { work, pull, editsChecksFile } = state;
-  const { head, waitsFor, concerns } = work;
-  if (isStopped(state)) return 'someone has stopped the work';
-  if (waitsFor === 'request') return 'a request for a change is waiting';
-  if (waitsFor === 'agent' || waitsFor === 'pc') return describeOpenStep(work);
-  if (waitsFor !== 'review' && waitsFor !== 'fix') return 'a follow-up has failed or needs you';
-  if (concerns.some(({ level }) => level === 'failure'))
-    return head && isBad(head)
-      ? verdictText(head)
-      : 'its checks failed on an earlier commit, and no result shows a fix';
-  if (listOwnFailures(state).length > 0) return 'CI fails';
-  const isOwnHold = isBad(head) && findOpeningStep(work) !== null && findAcceptableHold(concerns) !== undefined;
-  const waitsAsOwnDraft = awaitsOtherPc(work) && findOpeningStep(work) !== null;
-  if (pull.isDraft && !isOwnHold && !waitsAsOwnDraft) return 'it is a draft';
-  if (editsChecksFile) return 'it changes `.peer/checks.yml`, so you must merge it yourself';
-  const needsHand = pull.fork !== null || reasonsForMergeByHand.includes(work.pull && polledReasonOf(work.pull));
-  return needsHand ? 'the mesh may not merge it, so you must merge it yourself' : null;
+export const findObstacle = ({ work, preview: { obstacle } }: ReviewState): string | null =>
+  obstacle && (obstacleTexts[obstacle]?.(work) ?? rowOf(obstacle).text);
+
+/** Uses the poller's last reason if the peer has no preview of this head. Only the poller knows of a refused merge. */
+export function orLastPoll(preview: MergePreview | null, state: Omit<ReviewState, 'preview'>): MergePreview {
+  const { work, pull, posts } = state;
+  // Before an approval, the poller does not judge CI.
+  const type = work.pull && polledReasonOf({ ...work.pull, checks: null });
+  const reason = type && { type, needs: work.pull?.waitsFor };
+  const obstacle = type && type in obstacleTexts ? type : null;
+  if (preview?.head === pull.head)
+    return type && rowOf(type).wire === 'refused'
+      ? { ...preview, after: reason, obstacle: preview.obstacle ?? obstacle }
+      : preview;
+  const kind = type && rowOf(type).kind;
+  const failure = hasConcern(work.concerns, 'tests-failed') ? 'tests-failed' : null;
+  return {
+    warnings: [],
+    inheritedChecks: [],
+    missingChecks: [],
+    head: pull.head,
+    // In doubt, the answer is no, because a person must always be able to renew a cancelled approval.
+    isApproved: isMerging(work) && work.pull?.head === pull.head && isMergeCommand(posts.at(-1)?.body ?? ''),
+    before: reason,
+    after: kind === 'wait' || kind === 'blocker' ? reason : { type: 'rechecking' },
+    obstacle: failure ?? obstacle,
+  };
 }
 
 /** Many conflicts need no agent, and no recheck does. */
@@ -62,34 +77,6 @@ function describeOpenStep({ current, waitsFor }: Work): string {
   if (isRecheck(current)) return 'the mesh has yet to test it';
   if (isConflictRepair(current)) return 'the mesh has yet to resolve its conflict';
   return waitsFor === 'pc' ? 'a follow-up waits for a PC' : 'an agent has yet to finish its work on it';
-}
-
-/** A poller may take this long to see a comment. */
-const pollLagMs = 2 * 60_000;
-
-/**
- * Whether a `/peer merge` stands, so that another one would only move the pull request to the end of the line. In doubt,
- * the answer is no, because a person must always be able to renew a cancelled approval.
- */
-export function isApproved(state: ReviewState): boolean {
-  const { work, pull, posts, notices, pushedAt, login, nowMs } = state;
-  const command = posts.findLast(
-    ({ place, body, at, editedAt }) => place === 'conversation' && editedAt === at && isMergeCommand(body),
-  );
-  if (command === undefined) return false;
-  const hasNews =
-    posts.some((post) => hasWords(post) && post.editedAt >= command.at) ||
-    notices.some(({ id }) => id > command.id) ||
-    listStopEvents(state).some(({ at }) => at >= command.at) ||
-    listOpenSteps(work).some(({ step }) => endOf(step) >= command.at) ||
-    work.steps.some((step) => isRequested(step) && endOf(step) >= command.at);
-  if (hasNews) return false;
-  const isSameHead = pushedAt < command.at;
-  if (!isMerging(work)) return isSameHead && command.by === login && Math.abs(nowMs - command.at) < pollLagMs;
-  // Only a poll after an agent's repair tells whether the change is still whole.
-  const isJudged = work.pull?.head === pull.head && polledReasonOf(work.pull) !== 'agent-working';
-  const repair = work.steps.find((step) => isRepair(step) && step.result?.commit === pull.head);
-  return isSameHead || (repair !== undefined && (hadNoAgent(repair) || isJudged));
 }
 
 type Received = NonNullable<LineageJson['received']>;

@@ -1,21 +1,17 @@
 /** A person waits for these reads, so each request starts as soon as its inputs are known. All throw ForgeError. */
 
 import { failedError } from '../../base/exit.ts';
-import { BaseChecks } from '../../forge/checks/base-checks.ts';
 import { MeshComments } from '../../forge/comments.ts';
 import { nullIfFailed, nullIfInaccessible, nullIfNotFound } from '../../forge/errors.ts';
-import { differsInFile } from '../../forge/pulls/pull-commits.ts';
-import { findRemovedCommit } from '../../forge/pulls/removed-commits.ts';
-import type { LineComment, Pull, PullCheck } from '../../forge/reviews.ts';
+import type { LineComment, Pull, Push } from '../../forge/reviews.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
 import { onceMarkerPrefix } from '../../forge/text/marker.ts';
 import type { Comment, Issue, IssueEvent } from '../../forge/tracker.ts';
 import type { WatchJson } from '../../peer/control/schemas/watch.ts';
-import { checksFile } from '../../protocol/checks.ts';
 import { type CommitId, wallMs } from '../../protocol/values/ids.ts';
 import { parseIssueKey } from '../../protocol/values/task-key.ts';
 import type { Work } from '../../view/work.ts';
-import { findBotAuthor } from '../../watch/commands/access/bots.ts';
+import { isListedBot } from '../../watch/commands/access/bots.ts';
 import type { Writers } from '../../watch/commands/access/writers.ts';
 import {
   describePull,
@@ -24,14 +20,7 @@ import {
   readPullChecks,
   toDiscussion,
 } from '../../watch/follow-up/open-pull.ts';
-import { isFailing, isInherited } from '../../watch/follow-up/plan/merge/ci.ts';
-import { listBotFindings, listRecordedBases } from '../../watch/follow-up/plan/merge/forge-warnings.ts';
-import { toHeads } from '../../watch/follow-up/plan/merge/heads.ts';
-import {
-  listAbsentChecks,
-  listEarlierCommits,
-  type OpenCheck,
-} from '../../watch/follow-up/plan/merge/missing-checks.ts';
+import { listBotFindings } from '../../watch/follow-up/plan/merge/forge-warnings.ts';
 
 /** What the forge says about an open pull request, its issue and the parent issue. */
 export interface PullState {
@@ -39,22 +28,17 @@ export interface PullState {
   readonly baseTip: CommitId | null;
   /** The commit that the whole pull request is compared with. */
   readonly mergeBase: CommitId | null;
-  readonly pushedAt: number;
+  /** Null if the forge does not list them. */
+  readonly pushes: readonly Push[] | null;
   readonly issue: Issue | null;
   /** By users with write access. */
   readonly posts: readonly Post[];
   readonly events: readonly IssueEvent[];
   /** The mesh's one-time comments on the pull request. */
   readonly notices: readonly Comment[];
-  /** The failing checks that the base branch has too. They do not block a merge. */
-  readonly inheritedFailures: readonly PullCheck[];
-  /** The expected checks that have not started on the head. */
-  readonly missingChecks: readonly OpenCheck[];
   readonly botFindings: readonly LineComment[];
-  readonly removedCommit: CommitId | null;
-  readonly requiredChecks: ReadonlySet<string>;
-  readonly lacksReview: boolean;
-  readonly editsChecksFile: boolean;
+  /** The people and teams who are asked for a review. */
+  readonly askedReviewers: readonly string[];
 }
 
 /** After a push, a forge shows the old head on the pull request for a while. The branch has the new one. */
@@ -90,33 +74,25 @@ export async function readPullState(source: PullSource, work: Work, number: numb
   const readPull = async () => {
     const listed = await reviews.fetchPull(number);
     if (listed.state !== 'open') throw failedError(`it is ${listed.state}`);
-    const [{ discussion, ...words }, { pull, ci, ...commits }] = await Promise.all([
+    const [{ discussion, ...words }, { pull, ci, ...commits }, askedReviewers] = await Promise.all([
       readWords(source, work, listed),
-      readCommits(source, work, listed),
+      readCommits(source, listed),
+      listAskedReviewers(source, listed),
     ]);
-    return { ...words, ...commits, pull: { ...describePull(name, pull), ...discussion, ...ci } };
+    return { ...words, ...commits, askedReviewers, pull: { ...describePull(name, pull), ...discussion, ...ci } };
   };
-  const [{ earlierChecks, unstartedWorkflows, lastPush, bot, ...state }, events, ruleState, issue] = await Promise.all([
+  const [state, events, issue] = await Promise.all([
     readPull(),
     Promise.all(places.map((place) => tracker.listEvents(place))),
-    nullIfInaccessible(reviews.fetchRuleState(number)),
     issueNumber === undefined ? null : nullIfFailed(tracker.fetchIssue(issueNumber)),
   ]);
-  const now = wallMs(Date.now());
-  return {
-    ...state,
-    issue,
-    pushedAt: lastPush?.at ?? now,
-    events: events.flat(),
-    missingChecks: listAbsentChecks(earlierChecks, unstartedWorkflows, {
-      pull: state.pull,
-      bot,
-      now,
-      lastPush,
-      isApprovedByLabel: false,
-    }),
-    lacksReview: ruleState?.wait === 'review',
-  };
+  return { ...state, issue, events: events.flat() };
+}
+
+async function listAskedReviewers({ forge, watch: { bots, reviewBots = [] } }: PullSource, pull: Pull) {
+  const requests = pull.pendingReviewerCount === 0 ? [] : await forge.reviews.listReviewRequests(pull.number);
+  const listed = { bots: bots.map((login) => ({ login })), reviewBots };
+  return requests.map(({ name }) => name).filter((name) => !isListedBot(listed, name));
 }
 
 async function readWords({ forge, writers, watch: { reviewBots = [] } }: PullSource, work: Work, pull: Pull) {
@@ -135,13 +111,8 @@ async function readWords({ forge, writers, watch: { reviewBots = [] } }: PullSou
 }
 
 /** Reads what depends on the head commit and the base branch. */
-async function readCommits(
-  { forge, watch: { bots, ignoredChecks = [], reviewBots = [] } }: PullSource,
-  work: Work,
-  listed: Pull,
-) {
+async function readCommits({ forge, watch: { ignoredChecks = [], reviewBots = [] } }: PullSource, listed: Pull) {
   const { host, reviews } = forge;
-  const now = wallMs(Date.now());
   const [pull, rules, baseBranch, pushes] = await Promise.all([
     withNewestHead(forge, listed),
     reviews.fetchMergeRules(listed.base),
@@ -149,44 +120,9 @@ async function readCommits(
     reviews.listPushes(listed),
   ]);
   const baseTip = baseBranch?.commit ?? null;
-  const selection = { ...rules, ignoredChecks, reviewBots };
-  const baseChecks = new BaseChecks(forge, pull.base, selection, () => now);
-  const heads = toHeads({ pull, work, headSeenAt: now }, pushes);
-  const pendingMergeBase = baseTip === null ? Promise.resolve(null) : host.findMergeBase(baseTip, pull.head);
-  const pendingCi = readPullChecks(reviews, pull, now, selection);
-  const [ci, mergeBase, editsChecksFile, removedCommit, earlierChecks, unstartedWorkflows] = await Promise.all([
-    pendingCi,
-    pendingMergeBase,
-    pendingMergeBase.then((start) => differsInFile(host, start ?? baseTip, pull.head, checksFile)),
-    findRemovedCommit(forge, pull, baseTip, listRecordedBases(work)),
-    // CI may not start on a commit with a conflict, and the repair replaces that commit.
-    pull.isMergeable === false ? null : baseChecks.findFirstChecked(listEarlierCommits(heads)),
-    pull.isMergeable === false
-      ? null
-      : pendingCi.then(({ checks }) => baseChecks.listUnstartedWorkflows({ ...pull, checks }, baseTip)),
+  const [ci, mergeBase] = await Promise.all([
+    readPullChecks(reviews, pull, wallMs(Date.now()), { ...rules, ignoredChecks, reviewBots }),
+    baseTip && host.findMergeBase(baseTip, pull.head),
   ]);
-  const failing = ci.checks.filter((check) => isFailing(check) && !rules.requiredChecks.has(check.name));
-  const earlierHeads = heads.slice(0, -1).map(({ commit }) => commit);
-  const [onTip = [], onMergeBase = [], brokenEarlier = []] =
-    failing.length === 0
-      ? []
-      : await Promise.all([
-          baseChecks.listOn(baseTip),
-          baseChecks.listOn(mergeBase),
-          baseChecks.listOwnFailures(earlierHeads),
-        ]);
-  return {
-    pull,
-    ci,
-    baseTip,
-    mergeBase,
-    editsChecksFile,
-    removedCommit,
-    earlierChecks,
-    unstartedWorkflows,
-    lastPush: heads.at(-1),
-    bot: findBotAuthor(pull, { bots: bots.map((login) => ({ login })) }),
-    requiredChecks: rules.requiredChecks,
-    inheritedFailures: failing.filter((check) => isInherited(check, { onTip, onMergeBase, brokenEarlier })),
-  };
+  return { pull, ci, baseTip, mergeBase, pushes };
 }

@@ -80,7 +80,7 @@ export class ReviewSession implements AsyncDisposable {
   }
 
   async loadDiff({ published, current }: Work, range: DiffRange): Promise<Diff> {
-    const key = `${range.base} ${range.commit}`;
+    const key = `${range.base} ${range.commit} ${range.since?.commit}`;
     const loaded = this.#diffs.has(key) && (await this.#diffs.get(key));
     if (loaded) return loaded;
     const { env } = this.context;

@@ -5,10 +5,9 @@ import { visibleText } from '../../forge/text/issue-text.ts';
 import type { Issue } from '../../forge/tracker.ts';
 import { reportOn } from '../../view/report/report.ts';
 import { rowText, withoutRepeatedLabels } from '../../view/report/row.ts';
-import { joinWords } from '../../view/text/cause-text.ts';
 import type { PeerNameLookup } from '../../view/text/task-text.ts';
 import { formatDetails, planLines } from '../output/describe-task.ts';
-import { type Finding, listFindings, type ReviewState, waitsForCi } from './findings.ts';
+import { describeWaitAfterApproval, type Finding, listFindings, ownSteps, type ReviewState } from './findings.ts';
 
 const secondApprovalText = 'The mesh will list this warning in a comment, and only a second approval accepts it.';
 
@@ -36,7 +35,7 @@ export function formatSummary(state: ReviewState, nameOf: PeerNameLookup, column
   const firstOwn = findings.findIndex(({ label }) => label === 'CI');
   const rows = reportOn({ work: state.work }, nameOf, state.nowMs)
     .filter(({ topic, label }) => topic === 'evidence' || label === 'lines' || label === 'cost')
-    .filter(({ text }) => !findings.some((finding) => finding.text === text));
+    .filter(({ text }) => ![...findings, ...state.work.concerns].some((one) => one.text === text));
   return [
     ...formatFindings(findings.slice(0, firstOwn), columns),
     ...formatDetails(
@@ -49,18 +48,11 @@ export function formatSummary(state: ReviewState, nameOf: PeerNameLookup, column
 
 /** Says what happens after the approval. */
 export function describeNextStep(state: ReviewState): string {
-  const { work, pull, baseTip } = state;
-  const findings = listFindings(state);
-  if (findings.some(({ needsSecondApproval }) => needsSecondApproval))
+  const { pull, preview } = state;
+  if (preview.warnings.some(({ needsSecondApproval }) => needsSecondApproval))
     return `The mesh will list its warnings. To accept them, run \`peer merge ${pull.number}\` again.`;
-  const base = work.head?.checkedBy?.result?.base;
-  const isTested = base !== undefined && baseTip?.startsWith(base) === true;
-  const waits = [
-    ...findings.flatMap(({ label, text }) => (label === 'waits' ? text : [])),
-    ...(waitsForCi(state) ? ['for CI'] : []),
-  ];
-  if (waits.length > 0) return sanitizeLine(`The merge waits ${joinWords(waits.toReversed(), 'and')}.`);
-  return isTested
-    ? 'The mesh will merge it.'
-    : sanitizeLine(`The mesh will test it with the newest ${inlineCode(pull.base)}, and then merge it.`);
+  const wait = describeWaitAfterApproval(state);
+  if (wait !== null) return sanitizeLine(`The merge waits ${wait}.`);
+  const step = preview.after && ownSteps[preview.after.type]?.(inlineCode(pull.base));
+  return sanitizeLine(`The mesh will ${step ? `${step}, and then ` : ''}merge it.`);
 }

@@ -12,7 +12,7 @@ import type { TaskJson } from '../../view/task-json.ts';
 import { describeMergeByHand } from '../../view/text/merge/by-hand.ts';
 import { isUpForReview } from '../../view/text/status-label.ts';
 import { createNameLookup } from '../../view/text/task-text.ts';
-import { piecesOfWork, type Work, workWithStep } from '../../view/work.ts';
+import { isApprovedButBlocked, piecesOfWork, type Work, workWithStep } from '../../view/work.ts';
 import { type Context, clientOf } from '../context.ts';
 import { toExitReport } from '../errors.ts';
 import { findWatch } from '../forge/is-watched.ts';
@@ -69,15 +69,16 @@ export async function explainResultsWithoutMesh(context: Context, repository: st
   if (results.length > 0) throw new CliError(ExitCodes.noPeer, 'this PC has no mesh, so merge these results yourself');
 }
 
+/** Tests that already fail on the base branch fail in CI too, which puts their work under "Needs you". */
+const mayNeedApproval = (work: Work): boolean =>
+  isUpForReview(work) &&
+  (findAcceptableHold(work.concerns) !== undefined || (isApprovedButBlocked(work) && work.waitsFor === 'review'));
+
 /** Returns the results that wait for a review, the oldest first. */
 const listResults = (tasks: readonly TaskJson[], repository: string | null): readonly Work[] =>
   groupWork(piecesOfWork(tasks), Date.now())
     .flatMap(({ rows }) => rows)
-    // Tests that already fail on the base branch fail in CI too.
-    .filter(
-      ({ group, work }) =>
-        group === 'review' || (group === 'person' && isUpForReview(work) && findAcceptableHold(work.concerns)),
-    )
+    .filter(({ group, work }) => group === 'review' || (group === 'person' && mayNeedApproval(work)))
     .map(({ work }) => work)
     .filter(({ origin }) => repository === null || origin.repository.toLowerCase() === repository.toLowerCase())
     .toSorted((a, b) => (a.pull?.number ?? 0) - (b.pull?.number ?? 0));
@@ -121,14 +122,14 @@ async function reviewOrRefuse(
   const { reference, commit } = splitCommit(id);
   let work: Work | undefined;
   let review: Review | undefined;
-  const report = (reason: string | null): void => {
+  const report = (reason: string | null, nextStep = ''): void => {
     const url = work?.pull?.url ?? null;
     const facts = { reference: id, id: work?.id ?? null, url, commit: review?.commit ?? null, reason };
     const name = work?.pull ? `PR #${work.pull.number}` : reference;
     if (json)
       context.out(JSON.stringify({ ...facts, result: reason ? 'refused' : 'approved' } satisfies JsonOutput['merge']));
     else if (reason === null && review !== undefined)
-      context.out(`Approved ${name} at ${review.commit.slice(0, 7)}. ${describeNextStep(review.state)}`);
+      context.out(`Approved ${name} at ${review.commit.slice(0, 7)}. ${nextStep}`);
     else context.err(sanitizeLine(`peer: ${name} is not approved: ${reason}.${url ? ` See ${url}` : ''}`));
   };
   try {
@@ -143,7 +144,7 @@ async function reviewOrRefuse(
       const outcome = await showAndAsk(context, review, position, found.nameOf);
       if (outcome !== 'approved') return outcome;
     } else await review.approveUnseen();
-    report(null);
+    report(null, describeNextStep(await review.state));
     return 'approved';
   } catch (error) {
     const { exitCode, message } = toExitReport(error, 'merge');

@@ -5,6 +5,7 @@ import { showControls } from '../../base/console-text.ts';
 import { CliError, failedError } from '../../base/exit.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
+import { tryMerge } from '../../git/commit/merge.ts';
 import { type GitOptions, git } from '../../git/git.ts';
 import { findMergeBase, gitOutput, hasCommit, isAncestor, splitNul } from '../../git/git-queries.ts';
 import { type BundlePack, importPack } from '../../git/local/bundle-pack.ts';
@@ -58,6 +59,8 @@ export interface DiffStyle {
 export interface DiffRange extends Pick<WorkJson, 'repository'> {
   readonly base: CommitId;
   readonly commit: CommitId;
+  /** An earlier version of the same change. The diff then shows only how the change differs from that version. */
+  readonly since?: Pick<DiffRange, 'base' | 'commit'>;
   readonly signal?: AbortSignal;
 }
 
@@ -228,10 +231,11 @@ async function withWork<T>(
   const current = range ? describeRange(task, range) : await requestWork(context, client, task, query);
   if (current.work === null) throw failedError(formatNoWorkReason(task));
   await using scratch = await createScratchFolder(context);
-  const repository = await createScratchRepository(context, current, current.work, scratch.path, range?.signal);
+  const repository = await createScratchRepository(context, current, current.work, scratch.path, range);
   const repositoryOptions = { gitDir: repository.gitDir, cwd: repository.cwd, signal: range?.signal };
   const work = { ...current.work, base: await findDiffBase(current, current.work, repositoryOptions) };
-  const commits = [work.base ?? `${work.commit}^`, work.commit];
+  const earlier = range && (await moveToNewBase(range, repository));
+  const commits = [earlier ?? work.base ?? `${work.commit}^`, work.commit];
   const result = await read(
     (flags, options) =>
       git(['diff', '--no-ext-diff', '--no-textconv', '--ignore-submodules=none', ...flags, ...commits], {
@@ -242,6 +246,13 @@ async function withWork<T>(
   );
   const note = !isEnded(task) ? '; the task has not ended' : work.branch === null ? '; not published' : '';
   return { ...result, work, ageText: formatWorkAge(work) + note };
+}
+
+/** Adds the base branch's news to the earlier version. A file with a conflict stays as it was, so its diff hides nothing. */
+async function moveToNewBase({ since, base, signal }: DiffRange, { gitDir, cwd }: ScratchRepository) {
+  if (since === undefined || since.base === base) return since?.commit;
+  const context = { publishDir: gitDir, scratch: cwd, signal: signal ?? new AbortController().signal };
+  return (await tryMerge(context, [since.base], since.commit, base, since.commit)).tree;
 }
 
 type ShownWork = Omit<CurrentWork, 'lineage'> & Partial<CurrentWork>;
@@ -276,7 +287,7 @@ async function createScratchRepository(
   { repository, lineage, targetTip }: ShownWork,
   work: Diff['work'],
   scratchDir: string,
-  signal?: AbortSignal,
+  { signal, since }: Partial<DiffRange> = {},
 ): Promise<ScratchRepository> {
   const gitDir = join(scratchDir, 'work.git');
   const options = { gitDir, cwd: scratchDir, signal };
@@ -290,6 +301,7 @@ async function createScratchRepository(
     ...(isPublished && pack?.outputCommit && targetTip === undefined ? pack.prerequisites : []),
   ];
   if (targetTip !== undefined) requiredCommits.push(targetTip);
+  if (since !== undefined) requiredCommits.push(since.base, since.commit);
   const clone = await findLocalClone(context.cwd);
   const { mirrors } = locateHome(context.env);
   const localGitDirs = [

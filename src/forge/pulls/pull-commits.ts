@@ -23,15 +23,9 @@ export async function changesFile(
   baseTip: CommitId | null,
   path: string,
 ): Promise<boolean> {
-  return differsInFile(host, (await findMergeBaseWithBranch(host, base, head)) ?? baseTip, head, path);
+  const start = (await findMergeBaseWithBranch(host, base, head)) ?? baseTip;
+  return (start && (await host.findBlobId(path, start))) !== (await host.findBlobId(path, head));
 }
-
-export const differsInFile = async (
-  host: ForgeRepository['host'],
-  start: CommitId | null,
-  head: CommitId,
-  path: string,
-): Promise<boolean> => (start && (await host.findBlobId(path, start))) !== (await host.findBlobId(path, head));
 
 /** For somebody else's pull request. `heads` are the approved commit, followed by the commits of the repairs, the newest first. */
 export async function compareRepairs(

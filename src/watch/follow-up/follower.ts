@@ -13,6 +13,7 @@ import { findPostedSpelling, type PullMarker } from '../../forge/text/pull-marke
 import { parseAnsweredRequest } from '../../forge/text/replies.ts';
 import { type TaskId, wallMs } from '../../protocol/values/ids.ts';
 import { isRecheck, pullKeyPrefix } from '../../protocol/values/task-key.ts';
+import type { MergePreview } from '../../view/merge-preview.ts';
 import type { MergeReasonType } from '../../view/merge-reason.ts';
 import { rowOf } from '../../view/text/merge/merge-table.ts';
 import { toStopRecord } from '../commands/answers.ts';
@@ -169,6 +170,15 @@ export class Follower {
       return action.type === 'cancel' ? 'later' : 'done';
     });
     return { followUps, notes };
+  }
+
+  /** Says what an approval by `login` would do. Changes nothing. Returns null if the pull request has ended. */
+  async preview(repository: FollowedRepository, tracked: TrackedPull, login: string): Promise<MergePreview | null> {
+    const { forge, pullTasks, now } = this.#deps;
+    const tasks = pullTasks.listFollowUps(pullKeyPrefix(repository, tracked.number));
+    const read = await forge.reviews.fetchPull(tracked.number);
+    if (read.state !== 'open') return null;
+    return new PullPlanner().preview(await this.#read(tracked, read, tasks, undefined, repository), now(), login);
   }
 
   /** Marks a request as answered if the mesh has replied to it, even if the replying task is unknown to this PC. */

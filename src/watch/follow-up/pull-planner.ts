@@ -2,7 +2,9 @@ import type { WallMs } from '../../protocol/values/ids.ts';
 import { FactDriver, type Poll } from './facts/driver.ts';
 import type { FactLoaders } from './facts/fact.ts';
 import { emptyMemory, type PlanInput, type PullSnapshot, type Refusal, recordPoll, withThreads } from './plan/input.ts';
+import { judgeApprovals } from './plan/merge/approval.ts';
 import { decideMerge, isApprovedDuringWait, type MergeDecision } from './plan/merge/decide.ts';
+import { previewMerge } from './plan/merge/preview.ts';
 import { findMergeLineEntry } from './plan/merge-line/entry.ts';
 import { planPullStep } from './plan/plan.ts';
 import type { ActionResult, PullAction } from './plan/steps.ts';
@@ -48,7 +50,8 @@ export class PullPlanner {
     const entry = await this.facts.run(findMergeLineEntry({ ...input, pendingSince }, decision), poll);
     const isApprovedWait =
       decision.reason?.type === 'awaits-author' && (await this.facts.run(isApprovedDuringWait(input), poll));
-    return { isIdle, input, decision, entry, isApprovedWait };
+    const approval = decision.approval ?? this.facts.runFromCache(judgeApprovals(input), poll);
+    return { isIdle, input, decision: { ...decision, approval }, entry, isApprovedWait };
   }
 
   /**
@@ -67,6 +70,12 @@ export class PullPlanner {
   /** Returns the input of the rules, and performs no action. */
   read(reading: PullReading, now: WallMs): Promise<PlanInput> {
     return this.#readInput(reading, this.#beginPoll(reading, now));
+  }
+
+  /** Says what an approval by `login` would do, and performs no action. */
+  async preview(reading: PullReading, now: WallMs, login: string) {
+    const poll = this.#beginPoll(reading, now);
+    return this.facts.run(previewMerge(await this.#readInput(reading, poll), login), poll);
   }
 
   recordRefusal(refused: Omit<Refusal, 'since'>): void {

@@ -17,7 +17,7 @@ export interface PullHandler {
     fingerprint: PullFingerprint | undefined,
   ): Promise<
     { readonly pull: OpenPull; readonly isIdle: boolean } & Partial<
-      Pick<PullRequestStatus, 'waitsFor' | 'isStopped' | 'hasRequest' | 'base' | 'merge' | 'reason'>
+      Pick<PullRequestStatus, 'waitsFor' | 'isStopped' | 'hasRequest' | 'isApproved' | 'base' | 'merge' | 'reason'>
     >
   >;
   /**

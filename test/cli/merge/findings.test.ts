@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { listNews, type ReviewState } from '../../../src/cli/merge/findings.ts';
-import { findObstacle, findUnseen, isApproved } from '../../../src/cli/merge/obstacles.ts';
+import { findObstacle, findUnseen, orLastPoll } from '../../../src/cli/merge/obstacles.ts';
 import { listOverlaps } from '../../../src/cli/merge/overlaps.ts';
 import { describeNextStep, formatSummary } from '../../../src/cli/merge/summary.ts';
 import { describeTask } from '../../../src/cli/output/describe-task.ts';
@@ -9,19 +9,23 @@ import { formatPullMarker } from '../../../src/forge/text/pull-marker.ts';
 import { formatWarning, withWarningOf } from '../../../src/forge/text/warning.ts';
 import { storedReasons } from '../../../src/protocol/task-end.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
-import type { MergeReasonType } from '../../../src/view/merge-reason.ts';
+import type { MergePreview } from '../../../src/view/merge-preview.ts';
+import type { MergeReason, MergeReasonType } from '../../../src/view/merge-reason.ts';
 import type { PullJson, TaskJson } from '../../../src/view/task-json.ts';
 import { mergeReasonTypes, rowOf } from '../../../src/view/text/merge/merge-table.ts';
 import { piecesOfWork } from '../../../src/view/work.ts';
 import { type Post, passageOfPost } from '../../../src/watch/conversation/posts.ts';
 import type { OpenPull } from '../../../src/watch/follow-up/open-pull.ts';
+import { explain } from '../../../src/watch/follow-up/plan/merge/comments.ts';
 import { peerIdOf } from '../../sim/world.ts';
 import { at, commit, followUp, pushed, step } from '../../view/steps.ts';
 import { PullWorld } from '../../watch/follow-up/plan/world.ts';
 
 const timeOf = (hour: number) => wallMs(Date.parse(at(hour)));
 
-interface Situation extends Partial<Omit<ReviewState, 'pull' | 'work'>> {
+interface Situation extends Partial<Omit<ReviewState, 'pull' | 'work' | 'preview'>> {
+  /** What the peer says. Without it, the peer has no login, and the poller's last reason counts. */
+  readonly preview?: Partial<MergePreview>;
   readonly result?: Partial<NonNullable<TaskJson['result']>>;
   readonly polled?: Partial<PullJson>;
   readonly pull?: Partial<OpenPull>;
@@ -30,34 +34,41 @@ interface Situation extends Partial<Omit<ReviewState, 'pull' | 'work'>> {
 }
 
 /** The work began at 1:00, and its verified pull request opened at 2:00. */
-function stateOf({ result, polled, pull, isOthers, followUps = [], ...rest }: Situation = {}): ReviewState {
+function stateOf({ result, polled, pull, isOthers, followUps = [], preview, ...rest }: Situation = {}): ReviewState {
   const done = pushed(1, true, polled);
   const fields = { ...done, result: { ...done.result, base: commit(9).slice(0, 12), ...result } };
   const task = isOthers ? followUp(`recheck:${commit(1)}-9`, 1, fields) : step('Fix it', 1, fields);
-  return {
+  const read = {
     work: piecesOfWork([task, ...followUps])[0] ?? expect.unreachable(),
     pull: { ...new PullWorld(true).pull, number: 2, head: commit(1), openedAt: timeOf(2), checks: [], ...pull },
     baseTip: commit(9),
     mergeBase: commit(9),
-    pushedAt: timeOf(2),
+    pushes: null,
     issue: null,
     overlaps: [],
     login: 'anna',
     posts: [],
     events: [],
     notices: [],
-    inheritedFailures: [],
-    missingChecks: [],
     botFindings: [],
-    removedCommit: null,
-    requiredChecks: new Set(),
-    lacksReview: false,
-    editsChecksFile: false,
+    askedReviewers: [],
     label: 'peer',
     nowMs: timeOf(9),
     ...rest,
   };
+  const ofPeer = preview && { ...orLastPoll(null, read), before: null, after: null, obstacle: null, ...preview };
+  return { ...read, preview: orLastPoll(ofPeer ?? null, read) };
 }
+
+/** The peer finds a warning that the mesh has not listed yet. */
+const unlisted = (warning: MergeReason): Situation => ({
+  preview: {
+    after: { type: warning.type },
+    warnings: [{ type: warning.type, text: explain(warning), needsSecondApproval: true }],
+  },
+});
+const removedCommit = unlisted({ type: 'removed-commits', base: 'main', commit: commit(7) });
+const named = (name: string) => [{ name, url: null }];
 
 const passOnOtherPc = followUp(`recheck:${commit(1)}-8`, 3, { ...pushed(1, true), worker: peerIdOf('laptop') });
 
@@ -133,31 +144,28 @@ const cases: Readonly<Partial<Record<MergeReasonType, Case>>> = {
   ],
   'open-objection': [
     { result: { verified: false, details: { settings: { pc: 'desktop' } } }, followUps: [passOnOtherPc] },
-    { prints: 'for desktop to test the change. If desktop is off or gives no result, you can accept a warning' },
+    { prints: 'A pass on another PC does not show a fix' },
   ],
   'request-ignored': [{ result: { overruled: { cancel: true, notes: [] } } }, { prints: 'was cancelled on one PC' }],
   'entry-in-release': [{ result: { hasEntryInRelease: true } }, { prints: 'under a released version' }],
   'edited-settings': [{ notices: listOf('A repair has changed `tsconfig.json`.') }, { prints: '`tsconfig.json`' }],
-  'removed-commits': [{ removedCommit: commit(7) }, { prints: 'git rebase --onto origin/main 777777777777' }],
+  'removed-commits': [removedCommit, { prints: 'git rebase --onto origin/main 777777777777' }],
   'review-check-failed': [{ pull: redReview, botFindings: [finding] }, { prints: '`Greptile Review` has failed, and' }],
   'check-missing': [{ notices: listOf('`lint` has not started.') }, { prints: '`lint` has not started.' }],
   'check-stalled': [
-    { pull: { checks: [check('preview', 'running', { heardAt: timeOf(3) })] } },
+    unlisted({ type: 'check-stalled', checks: named('preview') }),
     { prints: 'waited an hour for a result from `preview`' },
   ],
   'run-needs-approval': [
-    { pull: { checks: [check('Deploy', 'waiting', { obstacle: 'approval', hasNoResult: true })] } },
+    unlisted({ type: 'run-needs-approval', checks: named('Deploy') }),
     { prints: '`Deploy` is waiting for approval' },
   ],
   'run-without-jobs': [
-    { pull: { checks: [check('Docs', 'stopped', { obstacle: 'startup', hasNoResult: true })] } },
+    unlisted({ type: 'run-without-jobs', checks: named('Docs') }),
     { prints: '`Docs` ended without any job' },
   ],
-  'ci-outage': [
-    { pull: { checks: [check('test', 'stopped', { obstacle: 'outage', hasNoResult: true })] } },
-    { prints: 'CI has no result for `test`' },
-  ],
-  'checks-expired': [{ pull: { haveChecksExpired: true } }, { prints: 'CI may have failed' }],
+  'ci-outage': [unlisted({ type: 'ci-outage', checks: named('test') }), { prints: 'CI has no result for `test`' }],
+  'checks-expired': [unlisted({ type: 'checks-expired' }), { prints: 'CI may have failed' }],
 
   'newer-comment': [{ posts: [post('Do not merge this.')] }, { prints: '| Do not merge this.' }],
   'newer-stop': [{ posts: [post('/peer stop'), post('/peer', 4, { id: 6 })] }, { prints: '| /peer stop' }],
@@ -179,6 +187,7 @@ const cases: Readonly<Partial<Record<MergeReasonType, Case>>> = {
   'label-removed': polled('label-removed', 'the merge label was removed'),
   'unapproved-behind': polled('unapproved-behind', 'must be up to date'),
   'left-queue': polled('left-queue', 'left the merge queue'),
+  'review-requested': [{ askedReviewers: ['anna', 'ben'] }, { prints: 'A review by `ben` is requested' }],
   'not-approved': ready('not-approved'),
   unprotected: ready('unprotected'),
 
@@ -208,10 +217,10 @@ test.each<[string, Situation]>([
     'with and without the change',
     { ...draft, result: { ...oldFailure, checks: [], testProblem: { code: 'not-comparable', subject: 'a' } } },
   ],
-  ['CI fails', { pull: { checks: [check('test', 'failed')] } }],
-  ['stopped the work', { posts: [post('/peer stop')] }],
-  ['a request for a change is waiting', { polled: { requestWaiting: true } }],
-  ['`.peer/checks.yml`', { editsChecksFile: true }],
+  ['CI fails', { polled: { mergeReason: 'check-failed' } }],
+  ['a request for a change is waiting', { polled: { mergeReason: 'request-waiting' } }],
+  ['`.peer/checks.yml`', { preview: { obstacle: 'edits-checks-file' } }],
+  ['merge it yourself', { preview: {}, polled: { mergeReason: 'merge-impossible' } }],
   ['it is a draft', { ...draft, result: removal, isOthers: true }],
 ])('`m` is not offered if %s', (reason, situation) => {
   expect(findObstacle(stateOf(situation))).toContain(reason);
@@ -219,7 +228,11 @@ test.each<[string, Situation]>([
 
 test('a check that fails on the base branch too is named, and `m` is offered', () => {
   const checks = [check('audit', 'failed')];
-  const situation = { pull: { checks }, inheritedFailures: checks, polled: { checks: 'failed' } } as const;
+  const situation = {
+    pull: { checks },
+    preview: { inheritedChecks: ['audit'] },
+    polled: { checks: 'failed' as const },
+  };
   expect([findObstacle(stateOf(situation)), summaryOf(situation)]).toEqual([
     null,
     expect.stringContaining('failed on `main` too: `audit`'),
@@ -246,11 +259,11 @@ test('what people write stays text', () => {
 });
 
 test.each<[string, Situation]>([
-  ['The mesh will merge it.', {}],
-  ['The mesh will test it with the newest `main`, and then merge it.', { baseTip: commit(8) }],
-  ['The merge waits for CI.', { pull: { checks: [check('test', 'running')] } }],
-  ['The merge waits for an approving review.', { lacksReview: true }],
-  ['The mesh will list its warnings. To accept them, run `peer merge 2` again.', { removedCommit: commit(7) }],
+  ['The mesh will merge it.', { preview: {} }],
+  ['The mesh will test it with the newest `main`, and then merge it.', { preview: { after: { type: 'rechecking' } } }],
+  ['The merge waits for CI.', { preview: { after: { type: 'checks-running' } } }],
+  ['The merge waits for an approving review.', { preview: { after: { type: 'review-required' } } }],
+  ['The mesh will list its warnings. To accept them, run `peer merge 2` again.', removedCommit],
 ])('after the approval, the command says: %s', (text, situation) => {
   expect(describeNextStep(stateOf(situation))).toBe(text);
 });
@@ -324,22 +337,35 @@ describe('what no longer holds', () => {
   });
 });
 
-test('a rejection needs no second approval while the mesh asks its PC', () => {
-  const summaryAt = (mergeReason: MergeReasonType): string => {
-    const followUps = [{ ...passOnOtherPc, ...pushed(1, true, { mergeReason }) }].map((one) => ({
-      ...one,
-      worker: peerIdOf('laptop'),
-    }));
-    return summaryOf({ result: { verified: false }, polled: { mergeReason }, followUps });
+describe('a rejection by another PC', () => {
+  const rejected = {
+    result: { verified: false, details: { settings: { pc: 'desktop' } } },
+    followUps: [passOnOtherPc],
   };
-  expect(summaryAt('awaits-author')).not.toContain('second approval');
-  expect(summaryAt('open-objection')).toContain('second approval');
+  const asking = { preview: { after: { type: 'awaits-author' } } } as const;
+
+  test('is a wait while the mesh asks that PC', () => {
+    expect(summaryOf({ ...rejected, ...asking })).toMatch(/^waits +for desktop to test the change$/m);
+    expect(summaryOf({ ...rejected, ...asking })).not.toMatch(/^warning/m);
+  });
+
+  test('is also a warning on a later commit, because the approval would merge once that PC is off', () => {
+    const fix = followUp('review:5', 3, { ...pushed(2, true), worker: peerIdOf('laptop') });
+    expect(summaryOf({ ...rejected, ...asking, followUps: [fix] })).toMatch(/^warning +The checks have failed/m);
+  });
+
+  test('stands once, although the result, the peer and a list all have it', () => {
+    const warning = { type: 'open-objection', text: stateOf(rejected).work.concerns[0]?.text ?? '' } as const;
+    const summary = summaryOf({ ...rejected, ...unlisted(warning), notices: listOf(explain(warning)) });
+    expect(summary.split(warning.text)).toHaveLength(2);
+  });
 });
 
-test('a required check without a result is a wait, and no approval is promised to accept it', () => {
-  const pull = { checks: [check('build', 'running', { heardAt: timeOf(2) })] };
-  expect(summaryOf({ pull })).toContain('only a second approval');
-  expect(summaryOf({ pull, requiredChecks: new Set(['build']) })).not.toContain('only a second approval');
+test('the reviewer who has requested changes learns how to end that request', () => {
+  const review = { id: 1, by: 'anna', body: '', at: timeOf(3), verdict: 'changes-requested' } as const;
+  const situation = { pull: { decisions: [review] }, preview: { after: { type: 'changes-requested' } } } as const;
+  expect(summaryOf(situation)).toContain('your own review still requests changes');
+  expect(summaryOf({ ...situation, login: 'ben' })).toContain('the reviewer who requested changes');
 });
 
 describe('what an approval settles', () => {
@@ -376,32 +402,24 @@ describe('what an approval settles', () => {
   });
 });
 
-describe('an earlier `/peer merge`', () => {
+describe('without the peer, an earlier `/peer merge`', () => {
   const command = post('/peer merge');
-  const inLine = { polled: { placeInLine: 2, mergeReason: 'other-pull-first' } };
-  const repair = followUp(`conflict:${commit(1)}`, 4, pushed(2, true));
-  const judged = { ...repair, ...pushed(2, true, { ...inLine.polled, head: commit(2) }) };
-  const lateNote = { at: at(4), event: 'note-late', detail: 'Wait.', by: repair.submitter, attempt: null };
-  const newHead = { pull: { head: commit(2) }, pushedAt: timeOf(4) };
+  const inLine = { polled: { placeInLine: 2, mergeReason: 'other-pull-first', head: commit(1) } };
 
   test.each<[boolean, string, Situation]>([
     [true, 'in the line', inLine],
-    [true, 'before the next poll', { nowMs: timeOf(3) + 5_000 }],
-    [true, 'after a repair that the poller has judged', { ...newHead, followUps: [judged] }],
-    [false, 'after a repair that no poll has seen', { ...inLine, ...newHead, followUps: [repair] }],
-    [false, 'after a late message', { ...newHead, followUps: [{ ...judged, history: [lateNote] }] }],
     [false, 'if the poller has not taken it', {}],
-    [false, 'after a push', { ...inLine, ...newHead }],
+    [false, 'after a push', { ...inLine, pull: { head: commit(2) } }],
     [false, 'after a comment', { ...inLine, posts: [command, post('Wait.', 4)] }],
-    [false, 'after a list of warnings', { ...inLine, notices: listOf('A warning.') }],
-    [false, 'after an edit', { ...inLine, posts: [{ ...command, editedAt: timeOf(4) }] }],
   ])('stands: %s, %s', (stands, _, situation) => {
-    expect(isApproved(stateOf({ posts: [command], ...situation }))).toBe(stands);
+    expect(stateOf({ posts: [command], ...situation }).preview.isApproved).toBe(stands);
   });
 });
 
 test.each([`conflict:${commit(1)}`, 'review:5'])('the waiting follow-up %s is not called an agent', (event) => {
-  expect(findObstacle(stateOf({ followUps: [followUp(event, 3)] }))).toMatch(/resolve its conflict|waits for a PC/);
+  expect(findObstacle(stateOf({ followUps: [followUp(event, 3)], preview: { obstacle: 'agent-working' } }))).toMatch(
+    /resolve its conflict|waits for a PC/,
+  );
 });
 
 test('`peer task` has the message of every repair once', () => {

@@ -7,7 +7,9 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { run } from '../../../src/cli/main.ts';
+import { connectMesh } from '../../../src/daemon/watching/connect-mesh.ts';
 import * as diffs from '../../../src/daemon/work/diff.ts';
+import { openForge } from '../../../src/forge/open.ts';
 import { formatPullMarker } from '../../../src/forge/text/pull-marker.ts';
 import { stubControlDeps } from '../../../src/peer/control/app.ts';
 import { type Handlers, routes } from '../../../src/peer/control/routes.ts';
@@ -17,6 +19,7 @@ import { digestOf } from '../../../src/protocol/values/attempt/passage-version.t
 import { type CommitId, hostIdSchema, type TaskId, wallMs } from '../../../src/protocol/values/ids.ts';
 import { issueKey, pullKey } from '../../../src/protocol/values/task-key.ts';
 import { watchKeyOf } from '../../../src/protocol/watching/watch.ts';
+import { readMergePreview } from '../../../src/watch/intake/preview-merge.ts';
 import { name, Setup } from '../../forge/github/setup.ts';
 import { alpha, FakeService, makeView } from '../../peer/control/fake-service.ts';
 import type { Env } from '../../support/cli.ts';
@@ -39,6 +42,18 @@ let world: CliWorld;
 let setup: Setup;
 let service: FakeService;
 let clone: string;
+let polls: number[];
+
+/** The peer decides with the poller's code. */
+function serve(more: Handlers = {}): Promise<void> {
+  const mesh = connectMesh(setup.env(), service, () => {});
+  const forgeDecision: Handlers['forgeDecision'] = ({ body }) => {
+    const { watch } = service.watched[0] ?? expect.unreachable();
+    return readMergePreview(openForge(setup.env()).repository(watch), watch, mesh, body, () => wallMs(Date.now()));
+  };
+  const forgePoll: Handlers['forgePoll'] = ({ body }) => polls.push(body.number);
+  return world.serve(service, { ...stubControlDeps, handlers: { forgeDecision, forgePoll, ...more } });
+}
 
 beforeEach(async () => {
   world = new CliWorld();
@@ -49,7 +64,8 @@ beforeEach(async () => {
   service.watched = [{ key: watchKeyOf(watch), watch, poller: null, isOurs: true }];
   clone = join(world.folder, 'clone');
   git(world.folder, 'clone', '--quiet', setup.bare, clone);
-  await world.serve(service);
+  polls = [];
+  await serve();
 });
 afterEach(() => Promise.all([world[Symbol.asyncDispose](), setup[Symbol.asyncDispose]()]));
 
@@ -118,13 +134,14 @@ test('goes through the results, and approves, sends back or skips each', async (
     requests.push(body);
     return { type: 'submitted', task: id as TaskId };
   };
-  await world.serve(service, { ...stubControlDeps, handlers: { retry } });
+  await serve({ retry });
   const { code, text } = await merge([], ['m', 'c', 's']);
   expect(text).toMatch(
     /\+issue 1.*\[1\/3\] Acme\/Widgets PR #4.*its checks pass.*Approved PR #4.*\+issue 2.*\+issue 3/s,
   );
   expect(text).toContain('1 approved, 1 sent back, 1 skipped.');
   expect([code, listApproved()]).toEqual([0, [first.number]]);
+  expect(polls).toEqual([first.number]);
   expect(requests).toMatchObject([{ answer: 'Say it twice.' }]);
   expect(setup.github.violations()).toEqual([]);
 });
@@ -309,7 +326,7 @@ describe('a check of the previous commit', () => {
   test('stays a wait if it is required, because no approval accepts its absence', async () => {
     setup.github.requireCheck('lint');
     const text = await approveAfter(6, [unit]);
-    expect(text).toMatch(/not started: `lint`.*The merge waits for CI/s);
+    expect(text).toMatch(/not started: `lint`.*The merge waits .* a result from lint/s);
     expect(text).not.toContain('second approval');
   });
 
@@ -323,6 +340,64 @@ describe('a check of the previous commit', () => {
     const text = await approveAfter(6, [unit, lint]);
     expect(text).toMatch(/^CI +passed$/m);
     expect(text).not.toContain('`lint`');
+  });
+});
+
+test.each<[string, (pull: ReturnType<typeof publish>) => unknown]>([
+  ['CI fails', ({ head }) => setup.github.discussion().check(head, [{ name: 'test', log: '', conclusion: 'failure' }])],
+  ['a request for a change is waiting', ({ number }) => setup.github.comment(number, 'anna', '/peer Rename it.')],
+  ['it changes `.peer/checks.yml`', ({ branch }) => push(branch, { '.peer/checks.yml': 'checks: []\n' })],
+])('`m` is not offered if %s, although no poll has seen that', async (obstacle, prepare) => {
+  prepare(publish(1));
+  expect((await merge(['1'], ['q'])).text).toMatch(new RegExp(`cannot approve this here, because ${obstacle}.*\nAsk`));
+});
+
+test('names a blocker that no poll has seen, and offers `m`', async () => {
+  const { number } = publish(1);
+  setup.github.label(number, 'do-not-merge', 'anna');
+  expect((await merge(['1'], ['m'])).text).toMatch(/^waits .*`do-not-merge`.*^Approved .*`do-not-merge`/ms);
+});
+
+test('shows the warnings and approves if the peer has no login', async () => {
+  await serve({ forgeDecision: () => null });
+  const { number } = publish(1, { oldTests: OldTestResults.indexOf('fail') });
+  expect((await merge(['1'], ['m'])).text.split('Existing tests have changed')).toHaveLength(2);
+  expect(listApproved()).toEqual([number]);
+});
+
+describe('after a request for a change', () => {
+  const listChanges = (text: string) => text.match(/^[+-]\w.*|^.*\[q\]uit\? $/gm);
+  const [withKey, withoutKey] = [expect.stringContaining('whole [d]iff'), expect.not.stringContaining('[d]')];
+
+  async function requestChange(login: string) {
+    const pull = publish(1, {}, { 'a.txt': 'first\n', 'b.txt': 'kept\n' });
+    setup.github.pulls();
+    // The forge's times have whole seconds.
+    await delay(1_100);
+    setup.github.comment(pull.number, login, '/peer Rename it.');
+    await delay(1_100);
+    push(pull.branch, { 'a.txt': 'second\n' });
+    return pull;
+  }
+
+  test('shows only that change, and the whole diff after one key', async () => {
+    await requestChange('mesh-bot');
+    const { text } = await merge(['1'], ['d', 'q']);
+    expect(listChanges(text)).toEqual(['-first', '+second', withKey, '-a', '+second', '+kept', withoutKey]);
+  });
+
+  test('leaves out what came from the base branch', async () => {
+    const { branch } = await requestChange('mesh-bot');
+    push('main', { 'c.txt': 'theirs\n' });
+    git(clone, 'checkout', '--quiet', branch);
+    git(clone, '-c', 'user.name=A', '-c', 'user.email=a@example.org', 'merge', '--quiet', '--no-edit', 'main');
+    git(clone, 'push', '--quiet', 'origin', branch);
+    expect(listChanges((await merge(['1'], ['q'])).text)).toEqual(['-first', '+second', withKey]);
+  });
+
+  test('by somebody else, shows the whole diff', async () => {
+    await requestChange('anna');
+    expect(listChanges((await merge(['1'], ['q'])).text)).toEqual(['-a', '+second', '+kept', withoutKey]);
   });
 });
 
@@ -357,9 +432,10 @@ test('says how to merge a branch that has no pull request', async () => {
   );
 });
 
-test("an earlier approval and a stranger's comment are no obstacle", async () => {
+test("a cancelled approval and a stranger's comment are no obstacle", async () => {
   const { number, id } = publish(1);
   setup.github.comment(number, 'anna', '/peer merge');
+  setup.github.comment(number, 'anna', 'LGTM');
   setup.github.comment(number, 'stranger', 'Wait.');
   expect([(await merge([id])).code, listApproved()]).toEqual([0, [number]]);
 });

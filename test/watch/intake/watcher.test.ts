@@ -2,6 +2,7 @@
 
 import { describe, expect, test } from 'vitest';
 import { answerMarker, progressMarker } from '../../../src/forge/text/marker.ts';
+import type { TaskId } from '../../../src/protocol/values/ids.ts';
 import { watchKeyOf } from '../../../src/protocol/watching/watch.ts';
 import { WatchedWorld } from './watched-world.ts';
 
@@ -79,6 +80,20 @@ test('the end of a task starts the fast polls, without waiting for a slow one', 
   world.github.comment(1, 'anna', '/peer');
   await world.clock.pass(5_000);
   expect(world.started).toEqual({ '#1': 1 });
+  watcher.close();
+});
+
+test('the end of a follow-up starts one poll within 2 s, however often it is reported', async () => {
+  await using world = await WatchedWorld.start();
+  const watcher = world.watcher('alpha');
+  await world.clock.pass(minute + 1_000);
+  const endedAt = world.clock.now();
+  for (const issue of [1, 2]) {
+    world.github.comment(issue, 'anna', '/peer');
+    watcher.noteStepEnd(watchKeyOf({ owner: 'acme', name: 'widgets' }), 'step' as TaskId, endedAt);
+    await world.clock.pass(2_000);
+    expect(world.started).toEqual({ '#1': 1 });
+  }
   watcher.close();
 });
 

@@ -89,6 +89,8 @@ export const taskFieldDescriptions: Readonly<Record<string, string>> = {
   'result.pullRequest.waitsFor': 'What a person must do before the merge, as text.',
   'result.pullRequest.placeInLine':
     'Set if the pull request will be merged without a person. 1 is the next to be merged into its base branch.',
+  'result.pullRequest.mergeApproved':
+    'Set if a person has approved the merge, and only the mesh has changed the pull request since.',
   'result.pullRequest.merge':
     'What the merge waits for. Each value groups several values of `mergeReason`, whose description lists them.',
   'result.pullRequest.mergeReason': withList(

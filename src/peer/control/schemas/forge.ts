@@ -3,6 +3,7 @@ import { conversationSchema } from '../../../protocol/conversation/conversation.
 import { localDraftSchema } from '../../../protocol/task/draft.ts';
 import { knownRepositorySchema } from '../../../protocol/task/repository-schema.ts';
 import type { TaskKey } from '../../../protocol/values/ids.ts';
+import { mergePreviewSchema } from '../../../view/merge-preview.ts';
 import { explanationSchema } from '../../../view/reason.ts';
 
 export const issueRequestSchema = z.strictObject({
@@ -12,10 +13,8 @@ export const issueRequestSchema = z.strictObject({
   allComments: z.boolean(),
 });
 export const repositoryNameSchema = z.strictObject({ owner: z.string(), name: z.string() });
-export const pullRequestSchema = z.union([
-  repositoryNameSchema.extend({ number: z.int().positive() }),
-  repositoryNameSchema.extend({ branch: z.string() }),
-]);
+export const pullNameSchema = repositoryNameSchema.extend({ number: z.int().positive() });
+export const pullRequestSchema = z.union([pullNameSchema, repositoryNameSchema.extend({ branch: z.string() })]);
 /** The repositories that `--with` names, for work in `repository`. */
 export const othersRequestSchema = z.strictObject({
   repository: repositoryNameSchema,
@@ -95,6 +94,10 @@ export const waitingRequestSchema = repositoryNameSchema.extend({
 export const waitingWorkSchema = z
   .object({ head: z.string(), drafts: z.array(localDraftSchema), notes: z.array(z.string()) })
   .nullable();
+
+/** `login` is the person who would approve. The reply is null if this peer cannot read the pull request. */
+export const decisionRequestSchema = pullNameSchema.extend({ login: z.string() });
+export const decisionSchema = mergePreviewSchema.nullable();
 
 /** `reference` is as a user types it. A bare number means `currentRepository`, or else the only watched repository. */
 export const reasonRequestSchema = z.strictObject({ reference: z.string(), currentRepository: z.string().nullable() });

@@ -153,7 +153,17 @@ function pullJson(
   const seenAt = poll?.at ?? endedAt;
   // A poll from before the push is about another commit.
   const isBeforePush = poll?.head !== undefined && poll.head !== commit && poll.at < (endedAt ?? 0);
-  const { checks = null, head, base, merge, reason, place, hasRequest, size } = (!isBeforePush && poll) || {};
+  const {
+    checks = null,
+    head,
+    base,
+    merge,
+    reason,
+    place,
+    isApproved,
+    hasRequest,
+    size,
+  } = (!isBeforePush && poll) || {};
   return {
     number,
     url,
@@ -170,6 +180,7 @@ function pullJson(
     ...(merge !== undefined && { merge }),
     ...(reason !== undefined && { mergeReason: reason }),
     ...(place !== undefined && { placeInLine: place }),
+    ...(isApproved && { mergeApproved: true }),
     ...(hasRequest && { requestWaiting: true }),
     ...(poll?.isStopped && { stopped: true }),
     ...(isPartial && { partial: true }),

@@ -17,6 +17,9 @@ export const isAllowedBot = ({ bots = [] }: BotLogins, login: string): boolean =
 export const isReviewBot = ({ reviewBots = [] }: Pick<Watch, 'reviewBots'>, login: string): boolean =>
   reviewBots.some((bot) => bot.toLowerCase() === login.toLowerCase());
 
+export const isListedBot = (watch: BotLogins & Pick<Watch, 'reviewBots'>, login: string): boolean =>
+  isAllowedBot(watch, login) || isReviewBot(watch, login);
+
 export const checkExemptionsOf = ({
   ignored = [],
   reviewBots = [],
@@ -26,9 +29,7 @@ export const checkExemptionsOf = ({
 });
 
 export const markBot = <Item extends { readonly by: Account | null }>(item: Item, watch: Bots): Item =>
-  item.by !== null && (isAllowedBot(watch, item.by.login) || isReviewBot(watch, item.by.login))
-    ? { ...item, by: { ...item.by, isBot: true } }
-    : item;
+  item.by !== null && isListedBot(watch, item.by.login) ? { ...item, by: { ...item.by, isBot: true } } : item;
 
 /** Returns the bot that has opened a pull request, or null. A mesh that logs in as an app is no such bot. */
 export const findBotAuthor = (

@@ -166,7 +166,7 @@ function planResultComment(input: PollInput, section: VerdictSection): PullActio
  * Marks a draft as ready for review once the reason for the draft, such as failing tests, is gone. If a person made the
  * pull request a draft, `markReady` leaves it a draft.
  */
-function* planReady(input: PollInput): Rule<PullAction | null> {
+export function* planReady(input: PollInput): Rule<PullAction | null> {
   const { pull, work, holds } = input;
   const checkedBy = work?.head?.checkedBy;
   if (!pull.isDraft || !checkedBy || hasOpenTask(input)) return null;

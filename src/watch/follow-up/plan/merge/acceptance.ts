@@ -45,7 +45,7 @@ export const isAccepted = (input: PlanInput, state: ApprovalState, warning: Keye
 
 /** Merges the warnings of one type into a single warning that lists all their checks. */
 export function groupWarnings(keyed: readonly KeyedWarning[]): readonly Warning[] {
-  const warnings = keyed.map(({ warning }) => warning);
+  const warnings = [...new Map(keyed.map(({ key, warning }) => [key, warning])).values()];
   const checksOf = (type: Warning['type']) =>
     warnings.flatMap((one) => (one.type === type && 'checks' in one ? one.checks : []));
   return [...new Map(warnings.map((warning) => [warning.type, warning])).values()].map((warning) =>

@@ -68,15 +68,6 @@ const isRequiredRerunAwaited = (input: PlanInput, check: PullCheck): boolean =>
 const listExpiry = ({ head, haveChecksExpired }: OpenPull): readonly KeyedWarning[] =>
   haveChecksExpired ? [withKey({ type: 'checks-expired' }, head)] : [];
 
-/** Lists the warnings about CI that the head's own checks show. The poller lists them only after an approval. */
-export const listEvidentWarnings = (pull: OpenPull, now: number): readonly KeyedWarning[] => [
-  ...pull.checks.flatMap((check) => {
-    if (check.hasNoResult) return toStuckRun({ pull }, check);
-    return isUnfinished(check) && now - (check.heardAt ?? now) >= runningCheckTimeoutMs ? toStall(pull, check) : [];
-  }),
-  ...listExpiry(pull),
-];
-
 export function* isCiOverdue(input: PlanInput): Rule<boolean> {
   return input.now - (yield* findLastPushTime(input)) >= runningCheckTimeoutMs;
 }
@@ -92,7 +83,7 @@ interface OwnFailure {
 }
 
 /** The checks with which a failure is compared. `brokenEarlier` are the own failures of the pull request's earlier heads. */
-export interface ComparedChecks {
+interface ComparedChecks {
   readonly onTip: readonly PullCheck[];
   readonly onMergeBase: readonly PullCheck[];
   readonly brokenEarlier: readonly PullCheck[];
@@ -103,13 +94,13 @@ const wasBrokenEarlier = (check: PullCheck, { brokenEarlier }: ComparedChecks): 
 
 /**
  * Whether a failing check is the base branch's fault, because it also fails on both the merge base and the branch's tip.
- * Exception: a check that an earlier head of this pull request broke still counts. `peer merge` uses this rule too.
+ * Exception: a check that an earlier head of this pull request broke still counts.
  */
-export const isInherited = (check: PullCheck, compared: ComparedChecks): boolean =>
+const isInherited = (check: PullCheck, compared: ComparedChecks): boolean =>
   failsAlike(compared.onTip, check) && failsAlike(compared.onMergeBase, check) && !wasBrokenEarlier(check, compared);
 
 /** Lists the failing checks that count against the pull request. */
-function* listOwnFailures(input: PlanInput): Rule<readonly OwnFailure[]> {
+export function* listOwnFailures(input: PlanInput): Rule<readonly OwnFailure[]> {
   const failing = input.pull.checks.filter(isFailing);
   if (failing.length === 0) return [];
   const onTip = yield* facts.baseTipChecks();
@@ -139,7 +130,7 @@ function explainFailures({ pull }: PlanInput, failures: readonly OwnFailure[]): 
 const toStall = ({ head }: OpenPull, check: PullCheck): KeyedWarning =>
   withKey({ type: 'check-stalled', checks: [check] }, head, check.name, check.heardAt);
 
-function toStuckRun({ pull }: Pick<PlanInput, 'pull'>, check: PullCheck): OpenCheck {
+function toStuckRun({ pull }: PlanInput, check: PullCheck): OpenCheck {
   const ofRun = check.obstacle === 'approval' ? 'run-needs-approval' : 'run-without-jobs';
   const type = check.obstacle === 'outage' ? 'ci-outage' : ofRun;
   return { ...withKey({ type, checks: [check] }, pull.head, check.name), check, isOverdue: true };
@@ -162,7 +153,7 @@ function listRunningChecks(input: PlanInput, pushedAt: number): readonly OpenChe
 }
 
 /** Lists the expected checks that the head commit does not have yet. */
-function* listMissingChecks(input: PlanInput, state: ApprovalState): Rule<readonly OpenCheck[]> {
+export function* listMissingChecks(input: PlanInput, state: ApprovalState): Rule<readonly OpenCheck[]> {
   const heads = yield* listHeads(input);
   const commits = listEarlierCommits(heads);
   const earlier = commits.length === 0 ? null : yield* facts.firstCheckedOf(commits);

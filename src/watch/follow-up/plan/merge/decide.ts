@@ -8,7 +8,8 @@ import { hasRunChecks } from '../../../../view/concerns/head.ts';
 import { isHeld } from '../../../../view/concerns/holds.ts';
 import type { MergeReason, MergeReasonType, Requirement } from '../../../../view/merge-reason.ts';
 import { isEnded } from '../../../../view/text/task-text.ts';
-import { isAllowedBot, isReviewBot } from '../../../commands/access/bots.ts';
+import { awaitsOtherPc } from '../../../../view/work.ts';
+import { isListedBot } from '../../../commands/access/bots.ts';
 import type { Rule } from '../../facts/fact.ts';
 import { facts } from '../../facts/table.ts';
 import { findMergeChecksNeed } from '../../pull-to-task.ts';
@@ -56,11 +57,15 @@ type Finding = MergeReason | { readonly type: 'warnings'; readonly warnings: rea
 
 type MergeRule = (input: MergeInput) => Finding | Rule<Finding>;
 
-/** The first rule with a finding decides. If no rule has a finding, the mesh merges. */
-const orderedRules: readonly MergeRule[] = [
+const rulesOfWork: readonly MergeRule[] = [
   ({ isStopped }) => (isStopped ? { type: 'stopped' } : null),
   (input) => (isAgentWorking(input) ? { type: 'agent-working' } : null),
   (input) => (findWaitingRequest(input) ? { type: 'request-waiting' } : null),
+];
+
+/** The first rule with a finding decides. If no rule has a finding, the mesh merges. */
+const orderedRules: readonly MergeRule[] = [
+  ...rulesOfWork,
   findUnreportedLoss,
   findOpenObjection,
   findDraft,
@@ -102,6 +107,20 @@ const rulesAfterRepair: readonly MergeRule[] = [
   findRequiredReview,
   findAskedReviewers,
   findFailureBesideConflict,
+];
+
+/** The rules that keep `peer merge` from approving: the head will be replaced, or the mesh may not merge it. */
+export const rulesBeforeApproval: readonly MergeRule[] = [
+  ...rulesOfWork,
+  (input) => (hasFailure(input) ? { type: 'tests-failed' } : null),
+  findFailedCheck,
+  ({ pull, work, trackedPull }) => {
+    const waitsAsOwnDraft = work !== null && awaitsOtherPc(work) && trackedPull.task !== null;
+    return pull.isDraft && !waitsAsOwnDraft ? { type: 'draft' } : null;
+  },
+  ({ mayMerge }) => (mayMerge ? null : { type: 'by-hand' }),
+  findChecksFileEdit,
+  findUnknownTask,
 ];
 
 /** A new commit on the pull request's branch is the usual remedy for these reasons. */
@@ -271,16 +290,18 @@ function* findEndedBase({ pull, approval }: MergeInput): Rule<Finding> {
   return endedPull === null ? null : { type: 'base-ended', base: pull.base, pull: endedPull };
 }
 
+/** Lists the open warnings that are not about CI. `unknown` means that git has not answered yet. */
+export function* listChangeWarnings(input: PlanInput, state: ApprovalState): Rule<readonly KeyedWarning[] | 'unknown'> {
+  const ofSettings = yield* listSettingsWarnings(input, state);
+  if (ofSettings === 'unknown') return ofSettings;
+  return [...(yield* listForgeWarnings(input, state)), ...(yield* listResultWarnings(input, state)), ...ofSettings];
+}
+
 /** Returns the warnings about the change together with those about CI, so that one `/peer merge` accepts all. */
 function* findWarnings(input: MergeInput): Rule<Finding> {
   const state = yield* input.approval();
-  const ofSettings = yield* listSettingsWarnings(input, state);
-  if (ofSettings === 'unknown') return { type: 'forge-pending' };
-  const warnings = [
-    ...(yield* listForgeWarnings(input, state)),
-    ...(yield* listResultWarnings(input, state)),
-    ...ofSettings,
-  ];
+  const warnings = yield* listChangeWarnings(input, state);
+  if (warnings === 'unknown') return { type: 'forge-pending' };
   if (warnings.length === 0) return null;
   if (state.type !== 'given') return { type: 'warnings', warnings };
   const ci = yield* judgeCi(input, state);
@@ -323,9 +344,14 @@ function* findAskedReviewers(input: PlanInput): Rule<Finding> {
   const command = yield* judgeMergeCommand(input);
   const passedAt = command.type === 'given' ? command.approval.at : 0;
   const names = (yield* facts.reviewRequests())
-    .filter(({ name, at }) => at >= passedAt && !isReviewBot(restriction, name) && !isAllowedBot(restriction, name))
+    .filter(({ name, at }) => at >= passedAt && !isListedBot(restriction, name))
     .map(({ name }) => name);
   return names.length === 0 ? null : { type: 'review-requested', names };
+}
+
+function* findFailedCheck(input: MergeInput): Rule<Finding> {
+  const { blocker } = yield* judgeCi(input, yield* input.approval());
+  return blocker?.type === 'required-run-stuck' || blocker?.type === 'required-check-late' ? null : blocker;
 }
 
 function* findCiReason(input: MergeInput): Rule<Finding> {

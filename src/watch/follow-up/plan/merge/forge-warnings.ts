@@ -28,7 +28,7 @@ export function* listForgeWarnings(input: PlanInput, state: ApprovalState): Rule
 }
 
 /** Lists the tips of the base branch that the results on this pull request were checked with, oldest first. */
-export const listRecordedBases = (work: Work | null): readonly RecordedBase[] =>
+const listRecordedBases = (work: Work | null): readonly RecordedBase[] =>
   (work?.steps ?? []).flatMap(({ result, createdAt }) =>
     result?.base !== undefined && result.pullRequest?.number === work?.pull?.number
       ? { base: result.base, at: Date.parse(createdAt) }
@@ -36,7 +36,7 @@ export const listRecordedBases = (work: Work | null): readonly RecordedBase[] =>
   );
 
 /** Nothing on the pull request shows this, so only a `/peer merge` after the mesh's list accepts it. It outlives a push. */
-export const toRemovedCommitWarning = ({ base }: OpenPull, commit: CommitId): KeyedWarning =>
+const toRemovedCommitWarning = ({ base }: OpenPull, commit: CommitId): KeyedWarning =>
   withKey({ type: 'removed-commits', base, commit }, commit);
 
 /** Lists the first comment of each unresolved thread that a bot has opened. */

@@ -1,7 +1,4 @@
-/**
- * Finds the checks that the head lacks, although an earlier head commit had them, or a workflow's trigger matches. The
- * poller and `peer merge` share the rule.
- */
+/** Finds the checks that the head lacks, although an earlier head commit had them, or a workflow's trigger matches. */
 import type { PullCheck, Push } from '../../../../forge/reviews.ts';
 import type { CommitId } from '../../../../protocol/values/ids.ts';
 import type { PlanInput } from '../input.ts';

@@ -61,7 +61,7 @@ const listKeyed = (type: ResultWarningType, input: PlanInput, text: string): rea
     : [toWarning(type, input, text)];
 
 /** Its key changes with each further request, and not with a later commit. */
-export const toIgnoredRequestWarning = (text: string): KeyedWarning => withKey({ type: 'request-ignored', text }, text);
+const toIgnoredRequestWarning = (text: string): KeyedWarning => withKey({ type: 'request-ignored', text }, text);
 
 /** Whether `/peer merge` may accept the result that holds the pull request back. */
 export const mayAcceptHold = ({ work, mayMerge }: PollInput): boolean =>

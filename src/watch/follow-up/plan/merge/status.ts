@@ -4,6 +4,7 @@ import type { MergeReason } from '../../../../view/merge-reason.ts';
 import { rowOf } from '../../../../view/text/merge/merge-table.ts';
 import { findWaitingRequest } from '../context.ts';
 import type { PlanInput } from '../input.ts';
+import { type ApprovalState, isAutomatic } from './approval.ts';
 import type { MergeDecision } from './decide.ts';
 
 /**
@@ -21,6 +22,12 @@ export function describeNeeds(reason: MergeReason, requirements: readonly MergeR
   return reasons.flatMap((one) => rowOf(one.type).needs?.(one) ?? []).join(', ') || undefined;
 }
 
+/** An approval that a repair has ended counts too, because the person has left and expects a merge. */
+function isApprovedByPerson(state: ApprovalState | undefined): boolean {
+  const counts = state?.type === 'given' || (state?.type === 'cancelled' && state.reason.type === 'change-undone');
+  return counts && !isAutomatic(state.approval);
+}
+
 /** Returns the merge status that the poller sends to all PCs, for `peer status` and the web page. */
 export function toStatus(input: PlanInput, decision: MergeDecision) {
   const { pull, isStopped, baseTip } = input;
@@ -33,6 +40,7 @@ export function toStatus(input: PlanInput, decision: MergeDecision) {
     reason: reason.type,
     ...(baseTip && { base: baseTip.slice(0, baseDigits) }),
     ...(hasRequest && { hasRequest }),
+    ...(isApprovedByPerson(decision.approval) && { isApproved: true }),
     ...(needs && { waitsFor: truncate(needs, maxReasonBytes - reason.type.length) }),
   };
 }
