@@ -1,7 +1,11 @@
 import { z } from 'zod';
+import type { MergeReasonType } from './merge-reason.ts';
 import { mergeReasonTypes } from './text/merge/merge-table.ts';
 
-const reasonTypeSchema = z.enum(mergeReasonTypes);
+/** No enum, because the list of reasons is no part of the released interface. */
+const reasonTypeSchema = z
+  .string()
+  .refine((text) => mergeReasonTypes.some((type) => type === text)) as z.ZodType<MergeReasonType>;
 
 /** `needs` says what a person must give, such as "a review by @acme/web". */
 const namedReasonSchema = z.object({ type: reasonTypeSchema, needs: z.string().optional() });

@@ -43,11 +43,15 @@ export type Ending =
   | { readonly type: 'no-change'; readonly summary: string | null }
   /** Unless the failure is final, the task gets another attempt. */
   | { readonly type: 'failure'; readonly reason: string; readonly isFinal: boolean }
+  /** The poller judges the newer commit, and starts another repair if that one needs it. */
+  | { readonly type: 'overtaken' }
   /** The task waits, with its progress, for a PC that can pay an agent. */
   | { readonly type: 'wait-for-funds' };
 
 export function nextStep(progress: Progress, facts: Facts): NextStep {
   const step = stepFrom(progress, facts);
+  const hasNotes = facts.hasUnheardNotes || facts.heardKeys.length > 0;
+  if (facts.isOvertaken && !hasNotes && costsMoney(step)) return end({ type: 'overtaken' });
   const mustWait = facts.isUnfunded && mayHaveTurn(facts) && costsMoney(step);
   const next = mustWait ? end({ type: 'wait-for-funds' }) : step;
   const isSetback = next.type === 'end' || (next.type === 'start-turn' && next.request.reason === 'repair');

@@ -177,6 +177,8 @@ export interface Facts {
   readonly exhaustion: string | null;
   /** Whether this PC is at its usage limit or its daily budget. */
   readonly isUnfunded: boolean;
+  /** Set if the task repairs a commit that somebody has replaced since. */
+  readonly isOvertaken?: boolean;
   readonly hasUnheardNotes: boolean;
   readonly heardKeys: readonly string[];
 }

@@ -12,7 +12,7 @@ import { addsToBranch } from '../../view/concerns/head.ts';
 import { warnAboutRepeating } from '../../view/follow-ups.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { isEnded } from '../../view/text/task-text.ts';
-import { placeOf } from '../../view/work.ts';
+import { piecesOfWork, placeOf, workWithStep } from '../../view/work.ts';
 import { connectToMesh } from '../connection.ts';
 import type { Context } from '../context.ts';
 import { exitCodeHelp, followOption } from '../follow/help.ts';
@@ -212,7 +212,12 @@ async function findRepeatWarning(client: ControlClient, taskRef: string): Promis
     other.retriedAs === null &&
     (other.state === 'failed' || !isEnded(other));
   const warning = warnAboutRepeating(task);
-  if (warning === null || (isNamedByPull && (await client.tasks()).some(isRetriedInstead))) return null;
+  if (warning === null) return null;
+  const tasks = await client.tasks();
+  // With an open objection, the retry tests the same pull request again.
+  const hasObjection =
+    task.status === 'in-review' && workWithStep(piecesOfWork(tasks), task.id)?.head?.objections.length;
+  if (hasObjection || (isNamedByPull && tasks.some(isRetriedInstead))) return null;
   // The peer refuses to repeat work that builds on a person's.
   const lineage = await (await import('../../daemon/work/saved-work.ts'))
     .requestLineage(client, task)

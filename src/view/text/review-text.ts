@@ -116,8 +116,10 @@ function listPullFacts(pull: PullJson): readonly Fact[] {
   if (unknownSince !== undefined) return [];
   const reason = polledReasonOf(pull);
   const isSaidByPlace = reason === 'other-pull-first' && pull.placeInLine !== undefined;
+  // Without `--auto-merge`, an approving review merges nothing.
+  const lacksCommand = reason === 'not-approved' || reason === 'unapproved-old-result';
   return [
-    review === 'approved' && plain('approved'),
+    review === 'approved' && plain(lacksCommand ? 'approved, needs `/peer merge`' : 'approved'),
     (checks === 'running' || checks === 'passed') && plain(`CI ${checks}`),
     !isSaidByPlace && reasonFactOf(reason, waitsFor),
   ];

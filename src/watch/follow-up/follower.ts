@@ -58,7 +58,6 @@ interface FollowState {
   reason?: MergeReasonType | undefined;
   /** The head that the mesh has merged, or has added to the merge queue. */
   mergedHead?: string;
-  isByBot?: boolean;
 }
 
 /** Follows the open pull requests of one repository: reacts to reviews, failed checks and conflicts. */
@@ -219,12 +218,11 @@ export class Follower {
       },
       onOpen: async (read, fingerprint) => {
         const reading = await this.#read(tracked, read, tasks, fingerprint, repository);
-        const { pull, bot } = reading.snapshot;
+        const { pull } = reading.snapshot;
         judged = reading.snapshot;
         const times = [...pull.conversation, ...pull.comments].map(({ at }) => at);
         this.activeAt = Math.max(this.activeAt, read.openedAt, pull.reviewedAt ?? 0, ...times);
         state.base = pull.base;
-        state.isByBot = bot !== null;
         const perform = (action: PullAction) => this.#perform(repository, reading.snapshot, state, action);
         const wasMerged = state.mergedHead === pull.head;
         const { isIdle, input, decision, entry, isApprovedWait } = await state.planner.run(reading, now(), perform);
@@ -254,8 +252,10 @@ export class Follower {
         if (read === undefined) return true;
         // A task that is still publishing may be about to reply, so report unanswered requests only at a later poll.
         if (work?.steps.some((step) => step.state === 'publishing')) return false;
-        await nullIfRefused(this.#reportDroppedRequests(tracked, read, pullTasks.listFollowUps(prefix)));
-        if (end === 'merged' && state.mergedHead === read.head && (tracked.task !== null || state.isByBot))
+        const reading = await nullIfRefused(this.#read(tracked, read, pullTasks.listFollowUps(prefix), undefined));
+        if (reading === null) return true;
+        await nullIfRefused(this.#reportDroppedRequests(reading, read));
+        if (end === 'merged' && (await this.#ownsMergedBranch(repository, reading.snapshot, read, state)))
           await nullIfUnconfirmed(nullIfRefused(deleteMergedBranch(this.#deps.forge, read, repository.base)));
         return true;
       },
@@ -333,10 +333,22 @@ export class Follower {
     return { snapshot, loaders: this.#reader.loadersFor(snapshot, repository) };
   }
 
+  /** Whether the mesh has merged its own or a bot's pull request. Another PC may have polled at that moment. */
+  async #ownsMergedBranch(repository: FollowedRepository, snapshot: PullSnapshot, read: Pull, state: FollowState) {
+    const { pull, trackedPull, bot, hadMergeLabel } = snapshot;
+    const { task, lastStatus } = trackedPull;
+    if (task === null && bot === null) return false;
+    if (state.mergedHead === read.head || (lastStatus?.reason === 'merging' && lastStatus.head === read.head))
+      return true;
+    // The poller may have ended between the merge and its report.
+    const wasApproved = repository.autoMerge || hadMergeLabel || pull.posts.some(({ body }) => isMergeCommand(body));
+    if (!wasApproved || read.mergedBy === null) return false;
+    return read.mergedBy === (task === null ? await this.#deps.forge.server.fetchLoginName() : pull.author);
+  }
+
   /** Tells people that the pull request has ended before the mesh did what they asked for. */
-  async #reportDroppedRequests(tracked: TrackedPull, read: Pull, tasks: readonly FollowUpTask[]): Promise<void> {
-    const reading = await this.#read(tracked, read, tasks, undefined);
-    const { pull, isStopped } = reading.snapshot;
+  async #reportDroppedRequests(reading: PullReading, read: Pull): Promise<void> {
+    const { pull, isStopped, trackedPull: tracked } = reading.snapshot;
     if (isStopped) return;
     const trackedPull = await this.#withAnswered(tracked, pull);
     const input = await new PullPlanner().read(reading, this.#deps.now());

@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { assign, cancel, endAttempt, initialState } from '../../../src/protocol/state.ts';
-import { type TaskKey, wallMs } from '../../../src/protocol/values/ids.ts';
+import { type CommitId, type TaskKey, wallMs } from '../../../src/protocol/values/ids.ts';
+import { pullKey } from '../../../src/protocol/values/task-key.ts';
 import type { WatchKey } from '../../../src/protocol/watching/watch.ts';
 import { recheckHint } from '../../../src/view/follow-ups.ts';
 import { alpha, endedAs, FakeService, makeView } from '../../peer/control/fake-service.ts';
@@ -136,6 +137,21 @@ it('`peer retry` says beforehand that it opens another pull request', async () =
     `note: pull request #12 stays as it is, and this work opens another one, without its follow-ups: \`peer answer ${old} TEXT\` continues it instead. ${recheckHint}`,
     'peer: no peer answered',
   ]);
+});
+
+it('`peer retry` announces no other pull request while another PC has an objection', async () => {
+  const commit = 'a'.repeat(40) as CommitId;
+  const result = { branch: 'b', commit, pullRequest: { ...pull, state: 'open' }, verified: true } as const;
+  const rejected = endAttempt(assigned, { type: 'done', result: { ...result, verified: false } }, wallMs(3_000));
+  const source = { type: 'pull' as const, ...pull, branch: 'b', why: 'checks' as const, threads: [] };
+  const name = { owner: 'acme', name: 'widgets' };
+  const repository = { type: 'github', ...name } as const;
+  const opening = makeView('Fix it', { state: endedAs({ type: 'done', result }) }, { repository });
+  const key = pullKey(name, pull.number, { kind: 'checks', id: commit });
+  for (const view of [opening, makeView('Repair', { state: rejected }, { key, source, repository }, 2_500)])
+    service.change(view);
+  await world.run(['retry', opening.task.id]);
+  expect(world.stderr.join()).not.toContain('opens another one');
 });
 
 it.each([

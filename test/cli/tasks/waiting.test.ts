@@ -5,11 +5,12 @@ import { findBlockingCause } from '../../../src/cli/run/run.ts';
 import { decline } from '../../../src/election/placement/eligibility.ts';
 import { groupDeclines } from '../../../src/election/placement/placement.ts';
 import { taskJson } from '../../../src/peer/control/json.ts';
+import { refreshStall } from '../../../src/peer/control/tasks/stall.ts';
 import type { TaskView } from '../../../src/peer/core/step/io.ts';
 import type { Cause } from '../../../src/protocol/causes.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
 import type { TaskJson } from '../../../src/view/task-json.ts';
-import { endedAs, makeView } from '../../peer/control/fake-service.ts';
+import { endedAs, FakeService, makeView } from '../../peer/control/fake-service.ts';
 import { submitted } from '../../peer/core/support.ts';
 import type { PeerSpec } from '../../sim/observers/records.ts';
 import type { AgentScript } from '../../sim/pc/script.ts';
@@ -43,6 +44,15 @@ it('a waiting task shows what each PC lacks, and the command by which one PC can
     'desktop does not offer backend; laptop does not offer rust. Start a peer with ' +
       `\`peer start --specialties rust,backend\`, or cancel the task with \`peer cancel ${view.task.id.slice(0, 8)}\`.`,
   );
+});
+
+it('a PC that has gone off is not called busy', () => {
+  const stalled = {
+    type: 'declined',
+    declined: [{ why: { code: 'busy', running: 1, capacity: 1 }, until: null, count: 2, names: ['alpha', 'laptop'] }],
+  } satisfies TaskView['stalled'];
+  const view = makeView('Waits', { stalled });
+  expect(lineOf({ ...view, stalled: refreshStall(view, new FakeService().peers()) })).toMatch(/^alpha is busy/);
 });
 
 it('a waiting task suggests the specialty that was probably meant', () => {

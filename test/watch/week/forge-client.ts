@@ -112,7 +112,7 @@ const hostOf = (forge: MemoryForge, seen: Seen): CodeHost => ({
     ...repository,
     id: repositoryId,
     defaultBranch: 'main',
-    isPrivate: false,
+    isPrivate: forge.isPrivate,
     isArchived: false,
     hasIssues: true,
     hasPulls: true,

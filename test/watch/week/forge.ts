@@ -171,6 +171,7 @@ export class MemoryForge {
   readonly reactions = new Set<string>();
   readonly writers = new Set([anna, bert, meshAccount]);
   readonly labels = new Set<string>();
+  isPrivate = false;
   protectionPatterns = [...longLivedBranches];
   /** Every write of the mesh, in words. */
   readonly writes: string[] = [];

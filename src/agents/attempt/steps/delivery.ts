@@ -11,7 +11,7 @@ import {
 } from '../../../project/judge/verdict.ts';
 import type { ResultDetails } from '../../../protocol/result-details.ts';
 import { leftUnfunded } from '../../../protocol/task/findings.ts';
-import { isRetest } from '../../../protocol/task/source.ts';
+import { existingBranchOf, isRetest } from '../../../protocol/task/source.ts';
 import { planQuestion } from '../../../protocol/task-end.ts';
 import { shortPeerId } from '../../../protocol/values/short-ids.ts';
 import { type AttemptResult, askedResult, failedResult, refusedResult, withSummary } from '../../attempt-result.ts';
@@ -92,6 +92,14 @@ export class Delivery {
         return this.#withCost(
           withSummary(await publisher.endWithoutChanges(ending.summary, context.workspace.base.commit), ending.summary),
         );
+      case 'overtaken': {
+        const branch = existingBranchOf(context.task.body)?.branch ?? '';
+        const result = { branch, commit: null, pullRequest: null, nothingToDo: true } as const;
+        return withSummary(
+          { type: 'done', result, costUsd },
+          'Somebody has pushed a newer commit, so this repair has ended.',
+        );
+      }
       case 'question':
         return askedResult(ending, costUsd);
       case 'plan':

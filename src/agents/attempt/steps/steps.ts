@@ -2,7 +2,10 @@ import { codeOf } from '../../../base/retry.ts';
 import { toAgentMessageOrThrow } from '../../../forge/git/refusal.ts';
 import { minFreeBytesToStart } from '../../../git/disk-space.ts';
 import { listUnjudged } from '../../../project/judge/retest.ts';
+import type { Task } from '../../../protocol/record.ts';
 import { isPlanning } from '../../../protocol/task/source.ts';
+import type { CommitId } from '../../../protocol/values/ids.ts';
+import { parsePullKey } from '../../../protocol/values/task-key.ts';
 import { HostFaultError } from '../../../sandbox/host-fault-error.ts';
 import { type AttemptResult, failedResult } from '../../attempt-result.ts';
 import { AgentRuns, budgetExhaustedReason } from '../../context/agent-runs.ts';
@@ -26,6 +29,12 @@ import { Workbench } from './workbench.ts';
 const immediateFailureMs = 10_000;
 /** A change can fill the disk outside the attempt's folder, as its tests do. Further full disks count as failures. */
 const maxExcusedFullDisks = 2;
+
+/** A later round is a person's retry, which applies to any commit. */
+function isOvertakenRepair({ key, round }: Task['body'], tip: CommitId): boolean {
+  const event = parsePullKey(key)?.event;
+  return round === 1 && (event?.kind === 'checks' || event?.kind === 'conflict') && event.id !== tip;
+}
 
 /** Connects the driver to this PC's agent, checks and forge. */
 export class Steps {
@@ -131,6 +140,7 @@ export class Steps {
       wantsProof: executor.name !== 'command' && publisher.isNewWork,
       exhaustion: budgetExhaustedReason(job, executor) ?? (isUsedUp ? 'its time or budget is used up' : null),
       isUnfunded: job.isUnfunded === true,
+      isOvertaken: isOvertakenRepair(job.task.body, context.workspace.tipAtStart),
       hasUnheardNotes: notes.hasPending,
       heardKeys: notes.acknowledgedKeys,
     };

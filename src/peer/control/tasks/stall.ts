@@ -1,6 +1,6 @@
 import { findMissingSpecialties, predictDecline } from '../../../election/placement/eligibility.ts';
 import { groupDeclines } from '../../../election/placement/placement.ts';
-import type { Cause } from '../../../protocol/causes.ts';
+import type { Cause, DeclineGroup } from '../../../protocol/causes.ts';
 import type { Advert } from '../../../protocol/mesh/hello.ts';
 import { transientAgentCauses } from '../../../protocol/values/attempt/transient-causes.ts';
 import type { PeerView, Stall, TaskView } from '../../core/step/io.ts';
@@ -35,8 +35,8 @@ function predictAgentWait(view: TaskView, peers: readonly PeerView[]): Stall | n
 export function refreshStall(view: TaskView, peers: readonly PeerView[]): Stall | null {
   const { task, state, stalled, answers } = view;
   if (stalled === null) return predictAgentWait(view, peers);
-  if (stalled.type !== 'declined' || answers.length === 0) return stalled;
-  if (stalled.declined[0]?.why.code === 'claimed') return stalled;
+  if (stalled.type !== 'declined' || stalled.declined[0]?.why.code === 'claimed') return stalled;
+  if (answers.length === 0) return withoutAbsentPcs(stalled.declined, peers);
   const isModelAwaited = answers.some(({ answer }) => willBid(answer));
   const answersByPeer = new Map(answers.map(({ peer, answer }) => [peer, answer]));
   const declines = peers.flatMap(({ advert }) => {
@@ -50,7 +50,18 @@ export function refreshStall(view: TaskView, peers: readonly PeerView[]): Stall 
     const currentDecline = isLimited || lacksAwaitedModel ? stillValidDecline : (predicted ?? stillValidDecline);
     return currentDecline === null ? [] : [{ name: advert.name, decline: currentDecline }];
   });
-  return declines.length === 0 ? stalled : { type: 'declined', declined: groupDeclines(declines) };
+  if (declines.length === 0) return withoutAbsentPcs(stalled.declined, peers);
+  return { type: 'declined', declined: groupDeclines(declines) };
+}
+
+/** A PC that has gone off since the auction is no longer busy. */
+function withoutAbsentPcs(groups: readonly DeclineGroup[], peers: readonly PeerView[]): Stall | null {
+  const declined = groups.flatMap((group) => {
+    if (group.why.code !== 'busy' || group.names.length === 0) return group;
+    const names = group.names.filter((name) => peers.some(({ advert }) => advert.name === name));
+    return names.length === 0 ? [] : { ...group, names, count: names.length };
+  });
+  return declined.length === 0 ? null : { type: 'declined', declined };
 }
 
 /** A watch can require specialties that the task's record does not list. */

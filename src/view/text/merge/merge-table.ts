@@ -248,7 +248,7 @@ export const mergeTable: MergeTable = {
     text: 'that PC must test the change, so switch it on or resume it if it is off or paused',
     comment: 'on-command',
     explain: () =>
-      'The merge waits for another PC, whose test command has no result yet. Once that PC is on and the command passes there, the merge continues without a new approval. If the command finds a bug, the mesh tries to repair it, and merges the repair once that PC has passed it. `peer status` names the PC.',
+      'The merge waits for another PC, whose test command has no result yet. Once that PC is on and the command passes there, the merge continues without a new approval. If the command finds a bug, the mesh tries to repair it, and merges the repair once that PC has passed it.',
     inRow: 'no',
   },
   'approved-awaits-author': {
@@ -304,7 +304,7 @@ export const mergeTable: MergeTable = {
     label: 'Not verified',
     text: 'the PC that must test the change is off or has given no result, or that PC or its test command is gone, so get that PC running, or accept the warning with `/peer merge` (or `peer merge`)',
     explain: ({ text }) =>
-      `${text} The mesh cannot get a result from that PC now. This warning ends when the checks pass there. \`peer status\` names the PC.`,
+      `${text} The mesh cannot get a result from that PC now. This warning ends when the checks pass there.`,
     brief: 'get that PC running, or accept that with `peer merge`',
   },
   'tests-not-run': {

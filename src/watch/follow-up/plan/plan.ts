@@ -51,7 +51,7 @@ function* planNextStep(input: PlanInput): Rule<PullStep> {
   const isIdle =
     step === null && findOpenRecheck(input.work) === undefined && (yield* findRepairDelay(input)) !== 'repair-waits';
   return (
-    planReasonComment(input, decision, isIdle) ??
+    (yield* planReasonComment(input, decision, isIdle)) ??
     step ??
     ((yield* mustKeepReading(input, decision)) ? waitStep : { type: 'idle' })
   );

@@ -7,6 +7,7 @@ import type { Job } from '../../../../src/protocol/agent.ts';
 import type { Task } from '../../../../src/protocol/record.ts';
 import type { TaskResult } from '../../../../src/protocol/state.ts';
 import type { TaskSource } from '../../../../src/protocol/task/source.ts';
+import { pullKey } from '../../../../src/protocol/values/task-key.ts';
 import { type Attempt, usePc, validMs } from '../../pc.ts';
 import { jobFor, person, savedWork } from '../../support.ts';
 
@@ -175,6 +176,18 @@ describe('more work on a pull request', () => {
       expect([countRuns(), parentsOf(branch)]).toEqual([1, [theirs]]);
       expect(filesAt(branch)).toEqual(['a.txt', 'b.txt', 'one.txt', 'two.txt', 'work.txt']);
       expect(pc.forge.replies).toMatchObject([{ body: expect.stringContaining('Adds b.') }]);
+    });
+
+    test('starts no second agent if it was the repair of the replaced commit', async () => {
+      const id = person(pc.origin, 'rev-parse', branch);
+      const task = pc.task({
+        ...pullTask().body,
+        key: pullKey({ owner: 'acme', name: 'widgets' }, 12, { kind: 'checks', id }),
+      });
+      const { theirs, next } = await overtake('echo 6 >> work.txt', jobFor(task), pushes({ 'work.txt': 'fixed\n' }));
+      const { result } = await pc.start(counted('true'), next).reports.wait('done');
+      expect(result).toMatchObject({ commit: null, nothingToDo: true });
+      expect([countRuns(), person(pc.origin, 'rev-parse', branch), pc.forge.replies]).toEqual([1, theirs, []]);
     });
 
     test('loses its verdict', async () => {

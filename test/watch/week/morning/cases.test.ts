@@ -142,6 +142,24 @@ test('a pull request that branch protection refuses is not repaired after each m
     expect(first.state).toBe('merged');
   }));
 
+test('a second try goes before the approvals that follow its new conflict', async () => {
+  const habit = async (morning: Morning): Promise<void> => {
+    const { forge, person } = morning.world;
+    const [first, second, third, late] = morning.pulls as [StoredPull, StoredPull, StoredPull, StoredPull];
+    const rules = vi.spyOn(forge, 'ruleStateOf');
+    rules.mockImplementation((pull) => ({ demand: 'nothing', wait: pull === first ? 'rules' : null }));
+    person.pushToMain(false);
+    for (const pull of [first, second, third]) person.sayMerge(pull);
+    await morning.pass(hourMs, () => second.state === 'merged');
+    rules.mockRestore();
+    await morning.pass(minuteMs);
+    person.sayMerge(late);
+    await morning.pass(hourMs, () => first.state === 'merged');
+    expect([third.state, late.state]).toEqual(['merged', 'open']);
+  };
+  expect((await simulateMorning(4, habit, new Steady(0))).violations).toEqual([]);
+});
+
 test.each<readonly [string, minutes: number, (morning: Morning, pull: StoredPull) => unknown]>([
   ['is stopped', 8, ({ world }, pull) => world.person.stop(pull.number)],
   ['loses its approval', 8, ({ world }, pull) => world.person.remark(pull.number)],

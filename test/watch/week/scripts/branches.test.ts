@@ -7,7 +7,7 @@ import * as longLived from '../../../../src/forge/pulls/long-lived.ts';
 import * as work from '../../../../src/view/work.ts';
 import { carol, repository, type StoredPull } from '../forge.ts';
 import { minuteMs, type Tampering, type WeekWorld } from '../world.ts';
-import { playScript, runScript, type Script } from './script.ts';
+import { playScript, runScript, type Script, until } from './script.ts';
 
 afterEach(() => void vi.restoreAllMocks());
 
@@ -25,6 +25,17 @@ async function openOwnPull(world: WeekWorld): Promise<StoredPull> {
   await world.settle();
   return world.forge.openPulls()[0] ?? expect.unreachable();
 }
+
+test('a merged branch is deleted although another PC polls right after the merge', async () => {
+  await playScript(async (world) => {
+    const pull = await openOwnPull(world);
+    world.person.sayMerge(pull);
+    await until(world, () => pull.state === 'merged');
+    await world.handPollingTo('other');
+    await world.settle();
+    expect(world.forge.writes.join()).toContain('deletes the branch');
+  }, settings);
+});
 
 const retargetAfterApproval: Script = async (world) => {
   const pull = await openOwnPull(world);

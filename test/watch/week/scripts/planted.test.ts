@@ -164,7 +164,7 @@ test.each<readonly [rule: number, fault: string, plant: Plant, script: Script]>(
   [
     10,
     'a yes is held in silence',
-    () => vi.spyOn(mergeComments, 'planReasonComment').mockReturnValue(null),
+    () => vi.spyOn(mergeComments, 'planReasonComment').mockImplementation(answering(null)),
     afterPull(({ person }, pull) => person.sayMerge(pull)),
   ],
   [

@@ -87,6 +87,20 @@ test('an approval of the rejected commit overrules nothing', () =>
     expect([pull.state, countWarnings()]).toEqual(['open', 1]);
   }));
 
+test.each([
+  [true, 'The result is needed from'],
+  [false, '`peer status` names the PC'],
+])('in a repository that is private (%s), the warning says "%s"', (isPrivate, text) =>
+  play('skipping', async ({ world, pull, approve, useOnly }) => {
+    world.forge.isPrivate = isPrivate;
+    await approve();
+    useOnly('laptop');
+    world.push(pull, true);
+    await world.settle();
+    expect(world.noticesOn(pull.number).at(-1)).toContain(text);
+  }),
+);
+
 test('an approval overrules no rejection that the mesh has not reported', () =>
   play('skipping', async ({ world, pcs, pull, pushFix, useOnly, countWarnings }) => {
     world.say(pull, '/peer merge');

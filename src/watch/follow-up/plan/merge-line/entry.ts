@@ -40,7 +40,13 @@ export function* findMergeLineEntry(input: PlanInput, decision: MergeDecision): 
       ? { stage: 'in-queue', since: queueState.at }
       : state && (yield* findMergeProgress(input, decision, approval?.at ?? 0, repair));
   if (merge === null && repair === undefined) return null;
-  return { number: pull.number, approval: toLineApproval(input, approval), merge: merge ?? undefined, repair };
+  const inLine = toLineApproval(input, approval);
+  const entry = { number: pull.number, approval: inLine, merge: merge ?? undefined, repair };
+  const isFirst = input.clearance.hasTurn || input.trackedPull.lastStatus?.place === 1;
+  if (merge?.stage !== 'repaired' || repair?.stage !== 'needed' || isFirst) return entry;
+  // A conflict can hide why an earlier turn has ended without a merge, so a second try starts at the end of the line.
+  const rejoined = inLine && { ...inLine, at: Math.max(inLine.at, repair.since) };
+  return { ...entry, approval: rejoined, merge: { ...merge, stage: 'ready' } };
 }
 
 /** The mesh makes a failing or waiting pull request a draft, repairs it, and marks it as ready. Its approval stands. */
@@ -109,9 +115,6 @@ function* findMergeProgress(
     (repair?.stage === 'started' ? 'repaired' : yield* findBegunStage(input, approvedAt)) ??
     (waitsForTurn || takesTurn(input, decision) ? 'ready' : null);
   if (stage === null) return { stage: 'preparing' };
-  // A conflict can hide why an earlier turn has ended without a merge, so all others go before a second try.
-  const isFirst = input.clearance.hasTurn || input.trackedPull.lastStatus?.place === 1;
-  if (stage === 'repaired' && repair?.stage === 'needed' && !isFirst) return { stage: 'ready', stallsAt: 0 };
   const isAboutToAct = waitsForTurn || findFreshAction(input) !== undefined || takesTurn(input, decision);
   return { stage, stallsAt: yield* findStallTime(input, stage !== 'ready', isAboutToAct || isCiRunning) };
 }

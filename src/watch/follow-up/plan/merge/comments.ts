@@ -5,8 +5,11 @@ import { sanitizeSummary } from '../../../../forge/text/summary.ts';
 import { cutMiddle } from '../../../../protocol/conversation/excerpt.ts';
 import type { TaskKey } from '../../../../protocol/values/ids.ts';
 import type { MergeReason } from '../../../../view/merge-reason.ts';
+import { objectingPcsText } from '../../../../view/text/checks/wait-text.ts';
 import { type Markdown, rowOf } from '../../../../view/text/merge/merge-table.ts';
 import { describeMergeReason } from '../../../../view/text/merge/merge-text.ts';
+import type { Rule } from '../../facts/fact.ts';
+import { facts } from '../../facts/table.ts';
 import type { PlanInput } from '../input.ts';
 import { commentOnce, formatCodeSpans, type PullAction } from '../steps.ts';
 import { areListed, groupWarnings, type KeyedWarning } from './acceptance.ts';
@@ -55,19 +58,28 @@ export const planRequirementComment = (input: PlanInput, { requirements }: Merge
  * Comments on what blocks the merge, once per approval and reason. Some reasons are reported only if `isIdle`, which
  * means that the mesh has no repair left to try.
  */
-export function planReasonComment(input: PlanInput, decision: MergeDecision, isIdle: boolean): PullAction | null {
+export function* planReasonComment(
+  input: PlanInput,
+  decision: MergeDecision,
+  isIdle: boolean,
+): Rule<PullAction | null> {
   const { reason, warnings, requirements } = decision;
   const approval = approvalOf(decision.approval) ?? findMergeCommand(input) ?? findLabelApproval(input);
   const flawComment = planFlawComment(input, approval);
   if (flawComment !== null) return flawComment;
   // A person who merges by hand must know of removed commits too.
   if (warnings !== undefined && (approval !== undefined || reason?.type === 'removed-commits'))
-    return planWarningList(input, warnings, approval?.id ?? 0);
+    return yield* planWarningList(input, warnings, approval?.id ?? 0);
   if (approval === undefined || reason === null) return null;
   if (!isCommentDue(input, reason, approval, isIdle)) return null;
   const needsAgent = input.isMergeOnly && reasonsForPush.includes(reason.type);
   const advice = needsAgent && 'An agent works on this pull request only after a `/peer` comment.';
-  const text = [notMerged(input), explain(reason, requirements), advice, rowOf(reason.type).hint]
+  const text = [
+    notMerged(input),
+    explain(reason, requirements) + (yield* namePcs(input, reason)),
+    advice,
+    rowOf(reason.type).hint,
+  ]
     .filter(Boolean)
     .join(' ');
   const approvalId = approval.id;
@@ -78,13 +90,25 @@ export function planReasonComment(input: PlanInput, decision: MergeDecision, isI
   return commentOnce(input, { type: 'not-merged', approvalId, reason: reason.type, commit }, text);
 }
 
-function planWarningList(input: PlanInput, warnings: readonly KeyedWarning[], approvalId: number): PullAction | null {
+function* planWarningList(
+  input: PlanInput,
+  warnings: readonly KeyedWarning[],
+  approvalId: number,
+): Rule<PullAction | null> {
   if (areListed(input, warnings)) return null;
-  const items = groupWarnings(warnings).map((warning) => `- ${explain(warning)}`);
+  const items: string[] = [];
+  for (const warning of groupWarnings(warnings)) items.push(`- ${explain(warning)}${yield* namePcs(input, warning)}`);
   const these = items.length === 1 ? 'this warning' : 'these warnings';
   const text = `${notMerged(input)} Read ${these} first:\n\n${items.join('\n')}\n\nTo accept ${these}, comment \`/peer merge\`.`;
   // The marker includes the approval's id. So if someone deletes the list, a new `/peer merge` gets a new list.
   return commentOnce(input, { type: 'warnings', approvalId, keys: warnings.map(({ key }) => key) }, text);
+}
+
+/** Says which PC a reason is about, because the reader may have only a phone. A public repository gets no names. */
+function* namePcs({ work }: PlanInput, { type }: MergeReason): Rule<string> {
+  if (!work?.head || (type !== 'open-objection' && type !== 'awaits-author')) return '';
+  if (!(yield* facts.isPrivate())) return ' `peer status` names the PC.';
+  return ` The result is needed from ${sanitizeSummary(objectingPcsText(work.head.objections))}.`;
 }
 
 function isCommentDue(
