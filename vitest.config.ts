@@ -129,7 +129,7 @@ export default defineConfig({
       // One test hands work over from Claude Code to Codex.
       thirdParty('codex', 'claude-code'),
       thirdParty('acp'),
-      thirdParty('sandbox-runtime'),
+      thirdParty('sandbox-runtime', 'claude-code'),
       thirdParty('renovate'),
     ],
   },

@@ -16,7 +16,8 @@ import { claudeTools } from '../support/agents/claude-tools.ts';
 import { cliCache } from '../support/agents/other-cli.ts';
 import { renewedLogin } from '../support/agents/vendors.ts';
 import { messagesApi } from '../support/messages-api/kind.ts';
-import { badKey, says, uses } from '../support/messages-api/script.ts';
+import { badKey, conversation, says, turn, uses } from '../support/messages-api/script.ts';
+import { isLongRun, leftToLongRun } from '../support/vitest/long-run.ts';
 import { waitFor } from '../support/wait.ts';
 import { claudePath } from './support.ts';
 
@@ -335,6 +336,28 @@ describe.skipIf(reason !== null)(reason ?? "Claude Code in the login's sandbox",
       call.turnsSoFar > 0 && call.key !== renewedLogin.claude ? badKey() : script(call);
     const { home } = await run({ steps: [bash('true'), commit], wrapScript }, path);
     expect(readFileSync(join(home, '.claude/.credentials.json'), 'utf8')).toContain(renewedLogin.refreshToken);
+  });
+
+  test('reviews a change apart from the login', async () => {
+    const review = conversation([turn([bash('sh snoop.sh reviewer; cat ran.txt')]), turn([says('NO REMARKS')])]);
+    const reviewed: string[] = [];
+    await run({
+      homeFiles: { '.issue-mesh/config.json': JSON.stringify({ review: 'claude-code' }) },
+      steps: [commit],
+      wrapScript: (script) => (call) => {
+        const text = JSON.stringify(call.messages);
+        if (!text.includes('# Review a change')) return script(call);
+        reviewed.push(text);
+        return review(call);
+      },
+    });
+    expect(reviewed.join()).toContain('ran reviewer');
+  });
+
+  test('waits for a command of six minutes', async ({ skip }) => {
+    skip(!isLongRun, leftToLongRun);
+    const steps = [uses('Bash', { command: 'sleep 360; echo late > late.txt', timeout: 600_000 }), commit];
+    expect((await run({ steps })).published('late.txt')).toBe('late');
   });
 
   test('ends a command at its timeout, and survives the end of all Node programs', async () => {

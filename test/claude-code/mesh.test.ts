@@ -1,8 +1,10 @@
-import { inject } from 'vitest';
+import { expect, inject, test } from 'vitest';
 import { testHandover } from '../contracts/handover.ts';
 import { describeInAMesh, type ModelSetup } from '../contracts/model-mesh.ts';
+import { Scene } from '../e2e/support.ts';
 import { claudeTools } from '../support/agents/claude-tools.ts';
 import { messagesApi } from '../support/messages-api/kind.ts';
+import { conversation, says, turn } from '../support/messages-api/script.ts';
 import { claudePath } from './support.ts';
 
 const env = (apiUrl: string) => ({
@@ -11,7 +13,7 @@ const env = (apiUrl: string) => ({
   ANTHROPIC_BASE_URL: apiUrl,
 });
 
-const setup: ModelSetup = {
+const setup = {
   executor: 'claude-code',
   api: messagesApi,
   tools: claudeTools,
@@ -24,7 +26,7 @@ const setup: ModelSetup = {
     NO_PROXY: '127.0.0.1,localhost',
   }),
   sessionIn: (log) => /^session ([0-9a-f-]{36}) /m.exec(log)?.[1],
-};
+} satisfies ModelSetup;
 
 describeInAMesh(setup);
 
@@ -40,4 +42,33 @@ testHandover(setup, {
     '--allowedTools',
     'Bash',
   ],
+});
+
+test('a session with a long tool result moves from a subscription to a key, and back', async () => {
+  await using api = await messagesApi.start((call) => {
+    const saved = /saved to: (\S+\.txt)/.exec(JSON.stringify(call.body))?.[1];
+    const readSaved = turn([claudeTools.bash(`tail -n 1 ${saved} >> seen.txt`)]);
+    const done = turn([says('Done.')]);
+    return conversation([turn([claudeTools.bash('seq 40000')]), readSaved, done, readSaved, done, readSaved, done])(
+      call,
+    );
+  });
+  const starts = [
+    { name: 'subscriber', env: setup.planEnv(api.url, 'sk-ant-oat01-of-ann') },
+    { name: 'server', env: setup.env(api.url, 'sk-ant-of-ann') },
+  ];
+  await using scene = await Scene.start(starts, ['--executor', 'claude-code']);
+  const [subscriber, server] = [scene.peer('subscriber'), scene.peer('server')];
+  await server.cli(['pause']);
+  let task = await subscriber.done(await scene.submit('subscriber'));
+  for (const [worker, other] of [
+    [server, subscriber],
+    [subscriber, server],
+  ] as const) {
+    await other.cli(['pause']);
+    await worker.cli(['resume']);
+    task = await worker.done((await other.json<{ id: string }>(['answer', task.id, 'Read it again'])).id);
+    expect(task.worker).toBe(worker.id);
+  }
+  expect(scene.fileAt(task.result?.commit ?? '', 'seen.txt')).toBe('40000\n'.repeat(3));
 });

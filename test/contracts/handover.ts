@@ -22,7 +22,7 @@ export interface OwnAgent {
   args(prompt: string, resume: readonly string[] | null): readonly string[];
 }
 
-export function testHandover({ executor, api: kind, tools, env }: ModelSetup, own: OwnAgent): void {
+export function testHandover({ executor, api: kind, tools, env, planEnv }: ModelSetup, own: OwnAgent): void {
   const personAt = (name: string, scene: Scene, api: ScriptedApi) => {
     const home = join(scene.mesh.folder, `${name}-person`);
     mkdirSync(home);
@@ -39,62 +39,69 @@ export function testHandover({ executor, api: kind, tools, env }: ModelSetup, ow
     return { clone, talk, peer: inClone(scene.peer(name), clone, { HOME: home }) };
   };
 
-  test('a conversation and its work move from a laptop to the mesh, and on to a person at a third PC', async () => {
-    await using api = await kind.start(
-      conversation([
-        turn([says('I begin on the laptop.'), tools.bash('echo laptop > laptop.txt')]),
-        turn([says('The first part is there.')]),
-        turn([says('I go on at the desktop.'), tools.bash('cat laptop.txt notes.txt > desktop.txt')]),
-        turn([says('This takes long.'), tools.bash('touch waiting; sleep 600')]),
-        turn([says('I finish at the third PC.'), tools.bash('cat desktop.txt > third.txt')]),
-        turn([says('All parts are there.')]),
-      ]),
-    );
-    const starts = ['laptop', 'desktop', 'third'].map((name) => ({
-      name,
-      args: ['--checkpoint-every', '1s'],
-      env: env(api.url, `sk-ant-${name}`),
-    }));
-    await using scene = await Scene.start(starts, ['--executor', executor]);
-    const [laptop, desktop, third] = [scene.peer('laptop'), scene.peer('desktop'), scene.peer('third')];
-    for (const peer of [laptop, third]) await peer.cli(['pause']);
-    const first = personAt('laptop', scene, api);
-    await first.talk('Write the parser, which we call Quince.', null);
-    writeFileSync(join(first.clone, 'notes.txt'), 'by hand\n');
-    const sent = await first.peer('submit', '--here', '--session', '--prompt', 'Finish the parser');
-    expect(sent.stderr).toMatch(
-      /2 uncommitted files: laptop.txt, notes.txt\n.* conversation .*\n.*you can switch this PC off/,
-    );
-    await laptop.end('SIGKILL');
-    const id = sent.stdout.trim();
+  const logins = [
+    { login: 'a key', meshEnv: env },
+    ...(planEnv ? [{ login: 'a subscription', meshEnv: planEnv }] : []),
+  ];
+  test.for(logins)(
+    'a conversation moves from a laptop to a PC with $login, and on to a third PC',
+    async ({ meshEnv }) => {
+      await using api = await kind.start(
+        conversation([
+          turn([says('I begin on the laptop.'), tools.bash('echo laptop > laptop.txt')]),
+          turn([says('The first part is there.')]),
+          turn([says('I go on at the desktop.'), tools.bash('cat laptop.txt notes.txt > desktop.txt')]),
+          turn([says('This takes long.'), tools.bash('touch waiting; sleep 600')]),
+          turn([says('I finish at the third PC.'), tools.bash('cat desktop.txt > third.txt')]),
+          turn([says('All parts are there.')]),
+        ]),
+      );
+      const starts = ['laptop', 'desktop', 'third'].map((name) => ({
+        name,
+        args: ['--checkpoint-every', '1s'],
+        env: meshEnv(api.url, `sk-ant-${name}`),
+      }));
+      await using scene = await Scene.start(starts, ['--executor', executor]);
+      const [laptop, desktop, third] = [scene.peer('laptop'), scene.peer('desktop'), scene.peer('third')];
+      for (const peer of [laptop, third]) await peer.cli(['pause']);
+      const first = personAt('laptop', scene, api);
+      await first.talk('Write the parser, which we call Quince.', null);
+      writeFileSync(join(first.clone, 'notes.txt'), 'by hand\n');
+      const sent = await first.peer('submit', '--here', '--session', '--prompt', 'Finish the parser');
+      expect(sent.stderr).toMatch(
+        /2 uncommitted files: laptop.txt, notes.txt\n.* conversation .*\n.*you can switch this PC off/,
+      );
+      await laptop.end('SIGKILL');
+      const id = sent.stdout.trim();
 
-    await waitFor(
-      'the desktop goes on',
-      () => clonesOf(desktop).some((clone) => existsSync(join(clone, 'waiting'))),
-      () => third.task(id),
-    );
-    const last = personAt('third', scene, api);
-    const diff = await waitFor('its work is saved', async () => {
-      const { stdout } = await last.peer('diff', id);
-      return stdout.includes('b/waiting') && stdout;
-    });
-    expect(diff).toContain('+++ b/desktop.txt\n@@ -0,0 +1,2 @@\n+laptop\n+by hand');
-    const taken = JSON.parse((await last.peer('checkout', id, '--take', '--json')).stdout);
-    expect(taken).toMatchObject({ taken: true, switched: true });
-    expect(await third.task(id)).toMatchObject({ status: 'continued', resolution: { state: 'taken', by: 'third' } });
+      await waitFor(
+        'the desktop goes on',
+        () => clonesOf(desktop).some((clone) => existsSync(join(clone, 'waiting'))),
+        () => third.task(id),
+      );
+      const last = personAt('third', scene, api);
+      const diff = await waitFor('its work is saved', async () => {
+        const { stdout } = await last.peer('diff', id);
+        return stdout.includes('b/waiting') && stdout;
+      });
+      expect(diff).toContain('+++ b/desktop.txt\n@@ -0,0 +1,2 @@\n+laptop\n+by hand');
+      const taken = JSON.parse((await last.peer('checkout', id, '--take', '--json')).stdout);
+      expect(taken).toMatchObject({ taken: true, switched: true });
+      expect(await third.task(id)).toMatchObject({ status: 'continued', resolution: { state: 'taken', by: 'third' } });
 
-    await last.talk('Now finish it here.', taken.resume.split(' ').slice(1));
-    expect(readFileSync(join(last.clone, 'third.txt'), 'utf8')).toBe('laptop\nby hand\n');
-    expect(git(last.clone, 'ls-files')).toBe('desktop.txt\ngreeting.txt\nlaptop.txt\nnotes.txt\nwaiting');
-    const calls = api.calls.filter((call) => call.tools.length > 0);
-    expect(calls.map(({ turnsSoFar }) => turnsSoFar)).toEqual([0, 1, 2, 3, 4, 5]);
-    expect(JSON.stringify(calls.at(-1)?.messages)).toMatch(
-      /Quince.*on the laptop.*Finish the parser.*at the desktop.*takes long.*finish it here/,
-    );
-    // The model's thinking is signed with the setup of one PC. Claude Code drops it when the API objects, and goes on.
-    expect(api.objections.filter((text) => !text.includes('`thinking` block'))).toEqual([]);
-    expect(scene.github.pulls()).toEqual([]);
-  });
+      await last.talk('Now finish it here.', taken.resume.split(' ').slice(1));
+      expect(readFileSync(join(last.clone, 'third.txt'), 'utf8')).toBe('laptop\nby hand\n');
+      expect(git(last.clone, 'ls-files')).toBe('desktop.txt\ngreeting.txt\nlaptop.txt\nnotes.txt\nwaiting');
+      const calls = api.calls.filter((call) => call.tools.length > 0);
+      expect(calls.map(({ turnsSoFar }) => turnsSoFar)).toEqual([0, 1, 2, 3, 4, 5]);
+      expect(JSON.stringify(calls.at(-1)?.messages)).toMatch(
+        /Quince.*on the laptop.*Finish the parser.*at the desktop.*takes long.*finish it here/,
+      );
+      // The model's thinking is signed with the setup of one PC. Claude Code drops it when the API objects, and goes on.
+      expect(api.objections.filter((text) => !text.includes('`thinking` block'))).toEqual([]);
+      expect(scene.github.pulls()).toEqual([]);
+    },
+  );
 
   test('one branch, one pull request and one conversation outlast a handover, a kill and one more request', async () => {
     await using api = await kind.start(

@@ -6,8 +6,12 @@ import { openRuntime } from '../../src/sandbox/open-sandboxes.ts';
 import { supervise } from '../../src/sandbox/processes/supervised.ts';
 import { makeRepository, person, useFolder } from '../agents/support.ts';
 import { sandboxContract } from '../contracts/sandbox.ts';
+import { runSubscriberTask } from '../contracts/subscriber.ts';
 import { placesIn } from '../sandbox/support.ts';
+import { claudeTools } from '../support/agents/claude-tools.ts';
+import { renewedLogin } from '../support/agents/vendors.ts';
 import { runCli } from '../support/cli.ts';
+import { messagesApi } from '../support/messages-api/kind.ts';
 import { standIn } from '../support/system/stand-in.ts';
 
 const runtime = inject('runtimePath');
@@ -95,4 +99,23 @@ it('confines the setup, the agent and the tests of a task where our own sandbox 
   expect(result, result.stdout + result.stderr).toMatchObject({ code: 0 });
   const branches = person(origin, 'for-each-ref', '--format=%(refname:short)', 'refs/heads').split('\n');
   expect(person(origin, 'show', `${branches.find((name) => name !== 'main')}:b.txt`)).toBe('yes');
+});
+
+it("keeps the token of `claude setup-token` out of the agent's commands", async () => {
+  const bin = join(folder.path, 'bin');
+  standIn(bin, 'nsenter', 'exit 1');
+  symlinkSync(runtime, join(bin, 'srt'));
+  const env = {
+    CLAUDE_CODE_PATH: Object.values(inject('claudePaths'))[0] ?? '',
+    CLAUDE_CODE_OAUTH_TOKEN: renewedLogin.claude,
+    PATH: `${bin}:${dirname(process.execPath)}:/usr/bin:/bin`,
+  };
+  // The task fails if the model or the branch gets the token.
+  const steps = [
+    claudeTools.bash(
+      '{ env; cat /proc/[0-9]*/environ /dev/fd/3; } | grep -aoE "sk-ant-\\w+"; echo "$SANDBOX_RUNTIME" > runtime.txt',
+    ),
+  ];
+  const { published } = await runSubscriberTask({ executor: 'claude-code', api: messagesApi, env }, { steps });
+  expect(published('runtime.txt')).toBe('1');
 });
