@@ -34,9 +34,11 @@ export async function drawPullRequest(opened: DisposeStack): Promise<void> {
   if (!/Verified.*empty database/s.test(text)) throw new Error(`the change was not verified with Postgres:\n${text}`);
   await description.getByAltText('The shop').evaluate((image) => image.decode());
 
+  // The picture ends with the checks and the proof, which a reader unfolds with a click.
+  const checks = description.locator('details', { hasText: /tests.*old code/s }).first();
+  await checks.locator('summary').first().click();
   const top = await page.locator('.issue-title-header').boundingBox();
-  // The picture ends with the line that has the test count and the proof.
-  const bottom = await description.locator('summary', { hasText: /tests.*old code/ }).boundingBox();
+  const bottom = await checks.boundingBox();
   if (top === null || bottom === null) throw new Error('the page has no pull request');
   const clip = { x: 0, y: top.y - margin, width, height: bottom.y + bottom.height - top.y + 2 * margin };
   const small = execFileSync('pngquant', ['--nofs', '--speed=1', '-'], { input: await page.screenshot({ clip }) });
