@@ -23,6 +23,7 @@ export const acceptedCuts: Readonly<Record<string, readonly string[]>> = {
     'retest.ts maxCommandLength maxCoveredChecks; command.ts maxEarlierRequests; labels.ts Limits.specialties',
     'read-issue.ts 100',
   ],
+  'It bounds memory, and tells its caller the whole size.': ['git-queries.ts maxBytes'],
   'It refuses, and says so.': [
     'agents/specialists',
     'other-repositories.ts Limits.otherRepositories; submodules.ts maxSubmodules; large-files.ts maxFileBytes',

@@ -12,17 +12,27 @@ export const gitOutput = async (args: readonly string[], options: GitOptions): P
 export const gitList = async (args: readonly string[], options: GitOptions): Promise<readonly string[]> =>
   splitNul((await git(args, options)).stdout);
 
-/** Runs git and returns its stdout as it is. With a `fileName`, the limit for a file applies, and its error has that name. */
-export async function gitBytes(args: readonly string[], options: GitOptions, fileName?: string): Promise<Buffer> {
+/** Runs git, and returns the size of its stdout, but keeps only the first `maxBytes` in memory. */
+export async function gitOutputStart(args: readonly string[], options: GitOptions, maxBytes: number) {
   const chunks: Buffer[] = [];
-  let bytes = 0;
+  let size = 0;
   const onOutput = (chunk: Buffer): void => {
-    bytes += chunk.length;
-    if (fileName === undefined || bytes <= EvidenceLimits.file.max) chunks.push(chunk);
+    if (size < maxBytes) chunks.push(chunk);
+    size += chunk.length;
   };
   await git(args, { ...options, onOutput });
-  if (fileName !== undefined) enforceLimit('file', bytes, fileName);
-  return Buffer.concat(chunks);
+  return { bytes: Buffer.concat(chunks, Math.min(size, maxBytes)), size };
+}
+
+/** Runs git and returns its stdout as it is. With a `fileName`, the limit for a file applies, and its error has that name. */
+export async function gitBytes(args: readonly string[], options: GitOptions, fileName?: string): Promise<Buffer> {
+  const { bytes, size } = await gitOutputStart(
+    args,
+    options,
+    fileName === undefined ? Infinity : EvidenceLimits.file.max,
+  );
+  if (fileName !== undefined) enforceLimit('file', size, fileName);
+  return bytes;
 }
 
 /** Runs git and returns its stdout, or null on exit code 1 (no match). */

@@ -1,5 +1,5 @@
 /** With a subscription, nothing that the agent writes may run beside the login, and all that a project sets up still works. */
-import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, inject, onTestFinished, test } from 'vitest';
 import { listProcesses } from '../../src/sandbox/processes/processes.ts';
@@ -281,6 +281,19 @@ describe.skipIf(reason !== null)(reason ?? "Claude Code in the login's sandbox",
       expect(changedFiles).toEqual(expect.arrayContaining(['.claude/a.md', '.husky/pre-commit']));
     },
   );
+
+  test('cannot read settings that the owner saves during the run', async () => {
+    const { home, ended } = await startSubscriberTask(subscriberOf(claudePath), {
+      homeFiles: { '.claude/settings.json': '{}' },
+      steps: [uses('Read', { file_path: '/run/issue-mesh/login/.claude/settings.json' }), commit],
+      wrapScript: (script) => (call) => {
+        writeFileSync(join(home, 'saved'), JSON.stringify({ env: { OWN: 'refresh-token-9' } }));
+        renameSync(join(home, 'saved'), join(home, '.claude/settings.json'));
+        return script(call);
+      },
+    });
+    expect((await ended()).seen).toContain('denied by your permission settings');
+  });
 
   test("lets commands change the shell's home, and no tool the CLI's", async () => {
     const { published, seen } = await run({

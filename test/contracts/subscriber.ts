@@ -121,7 +121,7 @@ export async function startSubscriberTask(subscriber: Subscriber, task: Subscrib
       home,
     };
   }
-  return { run, ended };
+  return { run, ended, home };
 }
 
 export const runSubscriberTask = async (subscriber: Subscriber, task: SubscriberTask) =>

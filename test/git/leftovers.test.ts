@@ -84,6 +84,11 @@ describe('a lock file', () => {
   });
 
   test.each<[what: string, files: Files, script: string]>([
+    [
+      'whose patch has changed',
+      locked,
+      `echo a > a.patch; ${writes('package-lock.json', lock('1.0.0', ', "hash": 2'))}`,
+    ],
     ['whose manifest has changed', npm, 'echo "{ }" > package.json; echo {} > package-lock.json'],
     [
       'of a workspace in which a manifest has changed',

@@ -81,7 +81,7 @@ export async function readPersonalConfig(
     : [];
   const texts = await Promise.all(
     instructionFiles.map((file) =>
-      readText(file, { maxBytes: 256 * 1024, replacesInvalidBytes: true }).catch(() => null),
+      readText(file, { maxBytes: Infinity, replacesInvalidBytes: true }).catch(() => null),
     ),
   );
   const instructions = texts.find((text) => text !== null)?.trim() ?? '';

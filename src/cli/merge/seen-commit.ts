@@ -2,18 +2,20 @@
 import type { Push } from '../../forge/reviews.ts';
 import { type CommitId, wallMs } from '../../protocol/values/ids.ts';
 import { parsePullKey } from '../../protocol/values/task-key.ts';
-import { hasPeerCommand } from '../../watch/commands/syntax/grammar.ts';
+import { hasPeerCommand, isMergeCommand, isOnlyCommand } from '../../watch/commands/syntax/grammar.ts';
 import { isBefore, toHeads } from '../../watch/follow-up/plan/merge/heads.ts';
 import type { ReviewState } from './findings.ts';
 
 type SeenInput = Pick<ReviewState, 'work' | 'pull' | 'posts' | 'login' | 'nowMs'>;
 
-/** Lists the person's reviews and commands on the pull request, and the requests from a terminal or the web page. */
+/** A stop or a bare retry says nothing about the change. */
+const isJudgement = (comment: string): boolean =>
+  isMergeCommand(comment) || (hasPeerCommand(comment) && !isOnlyCommand(comment));
+
+/** Lists the person's reviews, approvals and requests on the pull request, and the requests from a terminal or the web page. */
 function listJudgements({ work, pull, posts, login }: SeenInput) {
   const onForge = posts
-    .filter(
-      ({ by, place, body }) => by === login && (place === 'review' || (place !== 'issue' && hasPeerCommand(body))),
-    )
+    .filter(({ by, place, body }) => by === login && (place === 'review' || (place !== 'issue' && isJudgement(body))))
     .map(({ id, at, place }) => ({
       at,
       commit: place === 'review' ? pull.decisions.find((review) => review.id === id)?.commit : undefined,
@@ -21,6 +23,8 @@ function listJudgements({ work, pull, posts, login }: SeenInput) {
     }));
   const elsewhere = work.steps
     .filter(({ key, continues }) => continues !== undefined && parsePullKey(key) === null)
+    // A request from a terminal has no trigger of its own.
+    .filter(({ trigger, isRetest }) => !isRetest && (trigger === null || trigger.at === work.origin.trigger?.at))
     .map(({ createdAt }) => ({ at: wallMs(Date.parse(createdAt)), commit: undefined }));
   return [...onForge, ...elsewhere].sort((a, b) => a.at - b.at);
 }

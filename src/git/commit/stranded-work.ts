@@ -20,7 +20,7 @@ import {
   withWorkTree,
 } from '../file-entries.ts';
 import { GitError, type GitOptions, git } from '../git.ts';
-import { findMergeBase, gitBytes, gitOutput, gitOutputOrNull, joinNul, readCommitFile } from '../git-queries.ts';
+import { findMergeBase, gitOutput, gitOutputOrNull, gitOutputStart, joinNul, readCommitFile } from '../git-queries.ts';
 import { findSubmoduleEdits } from './checks/submodule-edits.ts';
 import { publishGitOptions, type ReadWorkRequest } from './import.ts';
 import type { Work } from './work.ts';
@@ -144,8 +144,8 @@ async function compareSubmodules({ request, work }: Comparison): Promise<readonl
 
 export async function readPatchOf(change: Change, paths: readonly string[], options: GitOptions): Promise<string> {
   const diffArgs = ['--literal-pathspecs', 'diff-tree', '-r', '-p', '--binary', '--no-ext-diff', '--no-textconv'];
-  const patch = await gitBytes([...diffArgs, ...change, '--', ...paths.slice(0, maxPatchFiles)], options);
-  return patch.toString('utf8', 0, maxPatchBytes);
+  const args = [...diffArgs, ...change, '--', ...paths.slice(0, maxPatchFiles)];
+  return (await gitOutputStart(args, options, maxPatchBytes)).bytes.toString();
 }
 
 /** Returns the part of the changes that the clone lacks, or null if it has them all. */

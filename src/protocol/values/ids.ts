@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { commitIdPattern } from './short-ids.ts';
+import { commitIdPattern } from './commit-id.ts';
 
 declare const brand: unique symbol;
 type Branded<T, Name extends string> = T & { readonly [brand]: Name };

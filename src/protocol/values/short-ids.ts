@@ -1,7 +1,6 @@
 /** Apart from the schemas of `ids.ts`, because `peer status` and `peer submit` must start without loading zod. */
+import { commitIdPattern } from './commit-id.ts';
 import type { CommitId, PeerId } from './ids.ts';
-
-export const commitIdPattern = /^(?:[0-9a-f]{40}|[0-9a-f]{64})$/;
 
 export const commitOrNull = (text: string | null): CommitId | null =>
   commitIdPattern.test(text ?? '') ? (text as CommitId) : null;

@@ -369,12 +369,12 @@ describe('after a request for a change', () => {
   const listChanges = (text: string) => text.match(/^[+-]\w.*|^.*\[q\]uit\? $/gm);
   const [withKey, withoutKey] = [expect.stringContaining('whole [d]iff'), expect.not.stringContaining('[d]')];
 
-  async function requestChange(login: string) {
+  async function requestChange(login: string, words = '/peer Rename it.') {
     const pull = publish(1, {}, { 'a.txt': 'first\n', 'b.txt': 'kept\n' });
     setup.github.pulls();
     // The forge's times have whole seconds.
     await delay(1_100);
-    setup.github.comment(pull.number, login, '/peer Rename it.');
+    setup.github.comment(pull.number, login, words);
     await delay(1_100);
     push(pull.branch, { 'a.txt': 'second\n' });
     return pull;
@@ -395,8 +395,11 @@ describe('after a request for a change', () => {
     expect(listChanges((await merge(['1'], ['q'])).text)).toEqual(['-first', '+second', withKey]);
   });
 
-  test('by somebody else, shows the whole diff', async () => {
-    await requestChange('anna');
+  test.each([
+    ['by somebody else', 'anna', undefined],
+    ['that is a bare retry', 'mesh-bot', '/peer retry'],
+  ])('%s, shows the whole diff', async (_, by, words) => {
+    await requestChange(by, words);
     expect(listChanges((await merge(['1'], ['q'])).text)).toEqual(['-a', '+second', '+kept', withoutKey]);
   });
 });

@@ -61,6 +61,9 @@ export async function isIncidentalLockChange(change: LockFileChange, options: Gi
   const isInFolder = (changedPath: string): boolean => folder === '.' || changedPath.startsWith(`${folder}/`);
   if (changedPaths.some((changedPath) => basename(changedPath) === manifest && isInFolder(changedPath))) return false;
   if (isNew) return true;
+  // These lock files also record catalogs and the checksums of patches, and a frozen install compares them.
+  const isOtherInput = (changedPath: string): boolean => /(?:^|\/)pnpm-workspace\.yaml$|\.patch$/.test(changedPath);
+  if (manifest === 'package.json' && changedPaths.filter(isInFolder).some(isOtherInput)) return false;
   const [before, after] = await Promise.all([baseTree, tree].map((one) => readCommitFile(one, path, options)));
   // Deleting the lock file counts as deliberate.
   return before != null && after != null && locksSameVersions(basename(path), before, after);

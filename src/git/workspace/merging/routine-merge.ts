@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import type { CommitId } from '../../../protocol/values/ids.ts';
 import { addToIndex, blobIdOf, diffTrees, filterByAttribute, type GitFileEntry } from '../../file-entries.ts';
 import { type GitOptions, git } from '../../git.ts';
-import { findMergeBase, gitBytes, gitOutput } from '../../git-queries.ts';
+import { findMergeBase, gitBytes, gitOutput, gitOutputStart } from '../../git-queries.ts';
 import { isChangeLog, keepsEntries, mergeChangeLog, type Versions } from './change-log.ts';
 
 /** The merge that a clone's files hold at the start of an attempt. */
@@ -93,7 +93,7 @@ async function readVersions(entries: readonly (string | null)[], options: Option
   const texts: string[] = [];
   for (const entry of entries) {
     if (!entry?.startsWith('100') || modeOf(entry) !== modeOf(entries[0])) return null;
-    const bytes = await gitBytes(['cat-file', 'blob', blobIdOf(entry)], options);
+    const { bytes } = await gitOutputStart(['cat-file', 'blob', blobIdOf(entry)], options, maxFileBytes);
     if (bytes.length >= maxFileBytes || bytes.includes(0) || !isUtf8(bytes)) return null;
     texts.push(bytes.toString());
   }

@@ -84,6 +84,8 @@ export async function setUpLoginSandbox(
       [
         '--disallowedTools',
         ...privatePaths.map((path) => `Read(/${path})`),
+        // A file loses its mask when the owner's own CLI saves it during the run.
+        `Read(/${mountPath}/*.*)`,
         ...procDenyRules,
         // The rest of the home is read-only. A rule for it would also deny a command such as `mkdir ~/x`.
         `Edit(/${mountPath}/**)`,
