@@ -340,8 +340,8 @@ function reviewsContract(start: () => Promise<ForgeWorld>, { lacksFiles, lacksSt
     await world.commit('main');
     expect(await findMergeBaseWithBranch(host, 'main', head)).toBe(forkPoint);
     expect(await host.findMergeBase(head.slice(0, 12), head)).toBe(head);
-    for (const base of ['main', head.slice(0, 12)])
-      expect(await host.findMergeBase(base, forkPoint ?? head)).toBe(forkPoint);
+    expect(await findMergeBaseWithBranch(host, 'main', forkPoint ?? head)).toBe(forkPoint);
+    expect(await host.findMergeBase(head.slice(0, 12), forkPoint ?? head)).toBe(forkPoint);
     expect(await findMergeBaseWithBranch(host, 'gone', head)).toBeNull();
     expect(await host.findParent(head)).toBe(forkPoint);
     await host.deleteBranch('peer/topic');

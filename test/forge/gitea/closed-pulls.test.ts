@@ -8,6 +8,8 @@ test('a thorough search finds a pull request after which 300 others have ended',
     number,
     title: '',
     labels: [],
+    requested_reviewers: [],
+    requested_reviewers_teams: [],
     head: { label, repo },
     base: { repo_id: 1 },
   });
