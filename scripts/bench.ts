@@ -29,6 +29,7 @@ import { realTask } from './bench/real-task.ts';
 import { repeatedWork } from './bench/repeated-work.ts';
 import { keyToNextDiff } from './bench/review.ts';
 import { connectTime, startTime } from './bench/start.ts';
+import { tenfold, tenfoldJobs } from './bench/tenfold.ts';
 import { testedTasks } from './bench/tested-task.ts';
 import { seedRate } from './simulate/seeds.ts';
 
@@ -73,6 +74,7 @@ const parts: readonly (readonly [string, () => Promise<readonly Figure[]>])[] = 
   ['many pull requests: a change log', () => mergeMany(quick ? 5 : 15, 'CHANGELOG.md')],
   ['many pull requests: code', () => mergeMany(quick ? 5 : 15, 'routes.txt')],
   ['reviewing', () => keyToNextDiff(quick ? 3 : 7)],
+  ...tenfoldJobs.map((name) => [`tenfold the ${name}`, () => tenfold(name, quick)] as const),
   ...queues.map((name) => [`the same tasks given to ${name}`, () => measured(name)] as const),
   ['a worker killed', () => failover('SIGKILL', quick ? 2 : 30)],
   ['one of two killed', () => failover('SIGKILL', quick ? 1 : 5, 2)],

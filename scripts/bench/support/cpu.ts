@@ -10,10 +10,14 @@ const statOf = (pid: number | string): readonly number[] =>
     .split(' ')
     .map(Number);
 
-/** The time of the process's own threads. The scheduler counts nanoseconds, and a tick is too coarse for an idle peer. */
+/** The scheduler counts nanoseconds, and a tick is too coarse for an idle peer. The main thread has the id of its process. */
+export const threadCpuMs = (pid: number | string, thread: number | string): number =>
+  Number.parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'utf8'), 10) / 1e6;
+
+/** The time of the process's own threads. */
 export const ownCpuMs = (pid: number | string): number =>
   readdirSync(`/proc/${pid}/task`)
-    .map((thread) => Number.parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'utf8'), 10) / 1e6)
+    .map((thread) => threadCpuMs(pid, thread))
     .reduce((sum, ms) => sum + ms, 0);
 
 /** The time of the children that the process has waited for. */

@@ -27,6 +27,10 @@ export class TerminalRun implements AsyncDisposable {
     });
   }
 
+  get pid(): number {
+    return this.#child.pid ?? 0;
+  }
+
   /** The lines that the terminal shows now. */
   get lines(): readonly string[] {
     const { active } = this.screen.buffer;
