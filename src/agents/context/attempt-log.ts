@@ -97,6 +97,7 @@ export class AttemptLog {
   readonly #fd: number;
   readonly #onClose: () => void;
   readonly #timesPath: string;
+  #unwritten = { text: '', times: '' };
   #offset = 0;
   #lastTimestampSecond = 0;
   #remainingBytes: number;
@@ -110,16 +111,26 @@ export class AttemptLog {
     this.#onClose = onClose;
   }
 
+  /** The lines of one turn are written together, because one system call for each line took a third of its cost. */
   write(line: string): void {
     if (this.#isClosed || this.#remainingBytes <= 0) return;
-    const bytes = Buffer.from(`${secrets.redact(line)}\n`);
-    const fits = bytes.length <= this.#remainingBytes;
-    this.#remainingBytes -= bytes.length;
+    if (this.#unwritten.text === '') queueMicrotask(() => this.#flush());
+    const second = Math.floor(Date.now() / 1_000);
+    if (second !== this.#lastTimestampSecond) this.#unwritten.times += `${this.#offset} ${second * 1_000}\n`;
+    this.#lastTimestampSecond = second;
+    const text = `${secrets.redact(line)}\n`;
+    const byteCount = Buffer.byteLength(text);
+    this.#offset += byteCount;
+    this.#remainingBytes -= byteCount;
+    this.#unwritten.text += this.#remainingBytes >= 0 ? text : '(the log is full; the rest is left out)\n';
+  }
+
+  #flush(): void {
+    const { text, times } = this.#unwritten;
+    this.#unwritten = { text: '', times: '' };
     try {
-      const second = Math.floor(Date.now() / 1_000);
-      if (second !== this.#lastTimestampSecond) appendFileSync(this.#timesPath, `${this.#offset} ${second * 1_000}\n`);
-      this.#lastTimestampSecond = second;
-      this.#offset += writeSync(this.#fd, fits ? bytes : Buffer.from('(the log is full; the rest is left out)\n'));
+      if (times !== '') appendFileSync(this.#timesPath, times);
+      if (text !== '') writeSync(this.#fd, text);
     } catch {
       // On a full disk, stop logging instead of crashing the peer.
       this.#remainingBytes = 0;
@@ -129,6 +140,7 @@ export class AttemptLog {
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
+    this.#flush();
     closeSync(this.#fd);
     this.#onClose();
   }
