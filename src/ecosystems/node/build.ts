@@ -3,8 +3,10 @@ import { join, posix } from 'node:path';
 import { parse as parseJsonc } from 'jsonc-parser';
 import { z } from 'zod';
 import { escapeRegExp } from '../../base/lines.ts';
+import { memoize } from '../../base/memoize.ts';
+import type { Tree } from '../tree.ts';
 import { findInstallScripts } from './install.ts';
-import { findAffectedMembers, findTestScript, type NodePackage } from './package.ts';
+import { findTestScript, listDependencies, type NodePackage } from './package.ts';
 import { type FollowedCommand, followScript, listPrograms, listRuns, type ScriptRun } from './scripts.ts';
 
 export const testFilePattern = /(?:^|[/.])(?:tests?|spec|__tests__)(?:[/.].*)?\.[cm]?[jt]sx?$/;
@@ -39,14 +41,28 @@ export async function importsCommittedOutput(pkg: NodePackage, root: NodePackage
   if (manifest.scripts.build === undefined || !hasOutput) return false;
   if (await testsUseBuildOutput(await followScript({ root, members }, pkg, findTestScript(pkg) ?? 'test'))) return true;
   if (pkg === root || listOutputFolders(pkg).length === 0) return false;
-  const namePattern = new RegExp(
-    `['"]${escapeRegExp(manifest.name)}['"/]|/${escapeRegExp(posix.basename(tree.folder))}(?:['"]|/dist)`,
-  );
-  return (
-    findAffectedMembers(members, [`${tree.folder}/`]).some((other) => other !== pkg && hasOwnTests(other)) ||
-    root.tree.anyContentMatches(root.tree.pathsMatching(testFilePattern), namePattern)
-  );
+  if (dependenciesOfTested(members).has(pkg)) return true;
+  const { packages, importedFolders } = await readNamesInTests(root.tree);
+  return packages.has(manifest.name) || importedFolders.has(posix.basename(tree.folder));
 }
+
+const dependenciesOfTested = memoize((members: readonly NodePackage[]) =>
+  listDependencies(members.filter(hasOwnTests), members),
+);
+
+/** Lists what may be a package or a folder in the test files. A search for each member would take quadratic time. */
+export const readNamesInTests = memoize(async (tree: Tree) => {
+  const [packages, folders, importedFolders] = [new Set<string>(), new Set<string>(), new Set<string>()];
+  for (const path of tree.pathsMatching(testFilePattern)) {
+    const text = await tree.read(path);
+    for (const [name] of text.matchAll(/(?<=['"])(?:@[\w.-]+\/)?[\w.-]+(?=['"/])/g)) packages.add(name);
+    for (const [, name = '', word = '', importEnd] of text.matchAll(/\/(([\w-]*)[^/'"`\n]*)(?=(['"]|\/dist)|)/g)) {
+      folders.add(name).add(word);
+      if (importEnd !== undefined) importedFolders.add(name);
+    }
+  }
+  return { packages, folders, importedFolders };
+});
 
 const turboTasksSchema = z.record(z.string(), z.object({ dependsOn: z.array(z.string()).catch([]) })).catch({});
 const turboSchema = z.object({ tasks: turboTasksSchema, pipeline: turboTasksSchema });

@@ -164,6 +164,10 @@ export function withDependencies(
   return found;
 }
 
+/** Returns the members that `packages` depend on, also through others. */
+export const listDependencies = (packages: readonly NodePackage[], members: readonly NodePackage[]) =>
+  withDependencies(packages.flatMap(graphOf(members).neededBy), members);
+
 const runsWith = (member: NodePackage, other: NodePackage): boolean =>
   other.manifest.name in member.manifest.dependencies;
 

@@ -5,11 +5,9 @@
  */
 
 import { posix } from 'node:path';
-import { escapeRegExp } from '../../base/lines.ts';
-import { memoize } from '../../base/memoize.ts';
 import { createCommand, type ProjectCommand, type TestSuite } from '../ecosystem.ts';
 import { foldersAround } from '../tree.ts';
-import { hasOwnTests, importsCommittedOutput, needsBuild, testFilePattern } from './build.ts';
+import { hasOwnTests, importsCommittedOutput, needsBuild, readNamesInTests } from './build.ts';
 import { inPackage, toQuotedPath, type Workspace } from './install.ts';
 import { inDependencyOrder, type NodePackage, withDependencies } from './package.ts';
 import { followScript, listRuns } from './scripts.ts';
@@ -26,19 +24,15 @@ export async function findUntestedMembers(
   // A change of a member also affects the members around it.
   const tested = withDependencies(members.filter(hasOwnTests), members);
   const testedFolders = new Set([...tested].map(({ tree }) => tree.folder));
-  let untested = members.filter(({ tree }) => !foldersAround(`${tree.folder}/`).some((one) => testedFolders.has(one)));
-  for (const path of root.tree.pathsMatching(testFilePattern)) {
-    if (untested.length === 0) break;
-    const text = await root.tree.read(path);
-    untested = untested.filter((member) => !namePatternOf(member).test(text));
-  }
-  return untested;
+  const untested = members.filter(
+    ({ tree }) => !foldersAround(`${tree.folder}/`).some((one) => testedFolders.has(one)),
+  );
+  if (untested.length === 0) return [];
+  const { packages, folders } = await readNamesInTests(root.tree);
+  return untested.filter(
+    ({ tree, manifest }) => !packages.has(manifest.name) && !folders.has(posix.basename(tree.folder)),
+  );
 }
-
-const namePatternOf = memoize(
-  ({ tree, manifest }: NodePackage) =>
-    new RegExp(`/${escapeRegExp(posix.basename(tree.folder))}|['"]${escapeRegExp(manifest.name)}['"/]`),
-);
 
 /** Returns the members with a `build` script: those that a test may need, and the others. */
 async function splitMembers({ root, members }: BuiltWorkspace) {

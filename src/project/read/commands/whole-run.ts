@@ -1,5 +1,6 @@
 /** Says whether a failing test command has still run all its tests. A wrong "no" costs only a verdict that needs to know. */
 import { posix } from 'node:path';
+import { memoize } from '../../../base/memoize.ts';
 import type { ProjectCommand } from '../../../ecosystems/ecosystem.ts';
 import { ecosystems } from '../../../ecosystems/table.ts';
 import type { Tree } from '../../../ecosystems/tree.ts';
@@ -24,14 +25,19 @@ const holdsSettings = (name: string): boolean =>
 
 const settingsFilter = { test: (path: string) => holdsSettings(posix.basename(path)) };
 
+/** Each member of a workspace asks this about the same project. */
+const maySettingsStopEarly = memoize(async (project: Tree): Promise<boolean> => {
+  for (const path of project.pathsMatching(settingsFilter)) {
+    const text = await project.read(path);
+    // The other scripts and the dependencies of a `package.json` say nothing about this run.
+    if (path.endsWith('package.json') ? /"(?:bail|failFast)": *[t1-9]/.test(text) : mayStopEarly(text)) return true;
+  }
+  return false;
+});
+
 export async function isOneWholeRun(project: Tree, command: ProjectCommand): Promise<boolean> {
   const [program, ...others] = await expandCommand(project.root, command);
   if (program === undefined || others.length > 0 || /[|&;]/.test(program.text)) return false;
   if (!runnerPattern.test(program.words.join(' ')) || mayStopEarly(program.text)) return false;
-  for (const path of project.pathsMatching(settingsFilter)) {
-    const text = await project.read(path);
-    // The other scripts and the dependencies of a `package.json` say nothing about this run.
-    if (path.endsWith('package.json') ? /"(?:bail|failFast)": *[t1-9]/.test(text) : mayStopEarly(text)) return false;
-  }
-  return true;
+  return !(await maySettingsStopEarly(project));
 }
