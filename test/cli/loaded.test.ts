@@ -62,14 +62,10 @@ it.each([
   expect(packages.filter((name) => slow.test(name))).toEqual([]);
 });
 
-it('`peer submit` outside a clone and without settings loads no schema', async () => {
-  const packages = await packagesLoadedBy(['submit', '--prompt', 'x', '--repo', './r.git']);
-  expect(packages).toEqual(['commander']);
-});
-
-it('`peer status` loads the schemas only to validate the reply of another build', async () => {
-  await using mesh = await Mesh.start([{ name: 'solo', args: ['--no-mdns'], program: cliPath }]);
-  expect(await packagesLoadedBy(['status'], mesh.peer('solo').home)).toEqual(['commander']);
+it('`peer status`, and `peer submit` without settings, load schemas only to validate the reply of another build', async () => {
+  await using mesh = await Mesh.start([{ name: 'solo', args: ['--no-mdns', '--capacity', '0'], program: cliPath }]);
+  for (const line of ['status', 'submit --prompt x --repo ./r.git'])
+    expect(await packagesLoadedBy(line.split(' '), mesh.peer('solo').home)).toEqual(['commander']);
   expect(await packagesLoadedBy(['status'])).toContain('zod');
 });
 
