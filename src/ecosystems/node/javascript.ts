@@ -292,8 +292,7 @@ async function createScriptSuite(
   const option = findSingleRunOption(run);
   const expanded = option === undefined ? await expandWatchingScript({ root, manager }, run) : null;
   if (expanded !== null) return { ...createCommand(pkg.tree, testCommand, expanded), promptLine: expanded };
-  const separator = manager === 'npm' ? ' --' : '';
-  const singleRun = option === undefined ? testCommand : `${testCommand}${separator} ${option}`;
+  const singleRun = option === undefined ? testCommand : withOption(testCommand, option);
   const failsWithoutTests = /\b(?:jest|vitest|react-scripts test)\b/.test(pkg.manifest.scripts[script] ?? '');
   return {
     ...createCommand(pkg.tree, testCommand, await toTestLine(root, pkg, script, singleRun)),
@@ -301,6 +300,12 @@ async function createScriptSuite(
     ...((await turboBuildsFor(run)) && { buildsItself: true }),
     ...(failsWithoutTests && { noTestsCheck: createNoTestsCheck(singleRun) }),
   };
+}
+
+/** Passes an option to a script. npm would take it for its own, and so would `pnpm test` before version 10. */
+function withOption(command: string, option: string): string {
+  const separator = /^npm (?!.* -- )/.test(command) ? ' --' : '';
+  return `${command.replace(/^pnpm test\b/, 'pnpm run test')}${separator} ${option}`;
 }
 
 /** `find` expressions for the default test file names of jest and vitest. */
@@ -319,6 +324,6 @@ const testFileExpressions = [
  */
 function createNoTestsCheck(testCommand: string): string {
   const findCommand = `find . -name node_modules -prune -o -type f '(' ${testFileExpressions.join(' -o ')} ')' -print`;
-  const rerunCommand = `${testCommand}${/^npm (?!.* -- )/.test(testCommand) ? ' --' : ''} --passWithNoTests`;
+  const rerunCommand = withOption(testCommand, '--passWithNoTests');
   return `[ $code = 1 ] && ! ${findCommand} | grep -q . && ${rerunCommand}`;
 }

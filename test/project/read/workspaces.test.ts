@@ -1,6 +1,8 @@
 import { execSync } from 'node:child_process';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
+import type { TrackedFile } from '../../../src/ecosystems/file-list.ts';
 import { findFoldersMatching } from '../../../src/ecosystems/node/package.ts';
+import { Tree } from '../../../src/ecosystems/tree.ts';
 import { findOwnCommands } from '../../../src/project/read/own-commands.ts';
 import { findProjects } from '../../../src/project/read/projects.ts';
 import { useFolder } from '../../agents/support.ts';
@@ -99,4 +101,33 @@ describe('a runner that waits for changes behind another command', () => {
       expect(await lineOf(withRoot({ test: script }))).toBe('npm test');
     },
   );
+});
+
+test.each([
+  ['vitest run', 'noTestsCheck', '--passWithNoTests'],
+  ['vitest --watch', 'line', '--run'],
+] as const)(
+  '`%s` gets its option through `pnpm run`, because `pnpm test` of version 9 refuses it',
+  async (test, field, option) => {
+    const files = { 'package.json': JSON.stringify({ packageManager: 'pnpm@9.7.0', scripts: { test } }) };
+    const [project] = await findProjects(treeOf(files));
+    expect(project?.suites[0]?.[field]).toContain(`pnpm run test ${option}`);
+  },
+);
+
+test('each member of a workspace adds the same number of reads', async () => {
+  const countReads = async (memberCount: number): Promise<number> => {
+    const members = Array.from({ length: memberCount }, (_, index) => ({
+      [`packages/p${index}/package.json`]: JSON.stringify({ name: `p${index}`, main: 'dist/a.js', scripts }),
+      [`packages/p${index}/dist/a.js`]: '',
+      [`packages/p${index}/a.test.js`]: '',
+    }));
+    const files: Texts = Object.assign(shop({}), ...members);
+    const read = vi.fn(async ({ path }: TrackedFile) => files[path] ?? null);
+    const tracked = Object.keys(files).map((path) => ({ path, modeAndId: '100644 a' }));
+    await findOwnCommands(await findProjects(Tree.of('', tracked, read)), ['/']);
+    return read.mock.calls.length;
+  };
+  const [few, more, most] = [await countReads(10), await countReads(20), await countReads(30)];
+  expect(most - more).toBe(more - few);
 });
