@@ -20,6 +20,7 @@ import {
 import { commandTimes, installedSize } from './bench/commands.ts';
 import { commentToAgent } from './bench/comment.ts';
 import { baseline, type Figure, failover, formatFigure, idleTraffic, latencies, throughput } from './bench/figures.ts';
+import { growthParts } from './bench/growth.ts';
 import { peersIdle, screenIdle } from './bench/idle.ts';
 import { mergeMany } from './bench/many-pulls.ts';
 import { taskWithOtherRepository } from './bench/other-repository.ts';
@@ -65,6 +66,7 @@ const parts: readonly (readonly [string, () => Promise<readonly Figure[]>])[] = 
   ['beside the release: three PCs', () => idleBesideRelease(quick ? 3 : 10, quick ? 15 : 60)],
   ['beside the release: failover', () => failoverBesideRelease(quick ? 2 : 7)],
   ['tenfold the files', () => tenfoldFiles(quick ? 1 : 3, quick ? 5_000 : 50_000)],
+  ...growthParts,
   ['a tested task', () => testedTasks(quick ? 1 : 3, quick ? 0.1 : 1, values.project)],
   ['an application', () => applicationTasks(quick ? 2 : 5)],
   ['work that is not repeated', () => repeatedWork(quick ? 5 : 20)],
