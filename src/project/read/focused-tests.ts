@@ -26,10 +26,15 @@ async function countMarks(tree: Tree, path: string): Promise<number> {
 
 /** Returns the test files to which a change adds such a mark. A mark that only moves to another file is not new. */
 export async function findFocusedFiles(start: Tree, change: Tree, changedPaths: readonly string[]) {
+  const testPaths = changedPaths.filter((one) => isTestFile(one) && !isInForeignFolder(one));
+  const counts = new Map<string, number>();
+  for (const path of testPaths) counts.set(path, await countMarks(change, path));
+  // Each old text costs a git process, and most changes have no mark.
+  if (counts.values().every((count) => count === 0)) return [];
   const paths: string[] = [];
   let totalGain = 0;
-  for (const path of changedPaths.filter((one) => isTestFile(one) && !isInForeignFolder(one))) {
-    const gain = (await countMarks(change, path)) - (await countMarks(start, path));
+  for (const [path, count] of counts) {
+    const gain = count - (await countMarks(start, path));
     if (gain > 0) paths.push(path);
     totalGain += gain;
   }

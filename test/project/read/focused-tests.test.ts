@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { findFocusedFiles } from '../../../src/project/read/focused-tests.ts';
 import { type Texts, treeOf } from '../support.ts';
 
@@ -21,4 +21,11 @@ test.each([
 
 test('a renamed file has no new focused test', async () => {
   expect(await find({ 'a.test.js': 'it.only(a)' }, { 'b.test.js': 'it.only(a)' })).toEqual([]);
+});
+
+test('a change without a mark reads no old text, which would cost a process for each file', async () => {
+  const start = treeOf({ 'a.test.js': 'old' });
+  const read = vi.spyOn(start, 'read');
+  await findFocusedFiles(start, treeOf({ 'a.test.js': 'new' }), ['a.test.js']);
+  expect(read).not.toHaveBeenCalled();
 });
