@@ -29,6 +29,9 @@ const textOf = (bytes: number): string =>
     .toString('hex')
     .replaceAll(/(.{8})(.{8})(.{8})/g, '$1 $2 $3\n');
 
+const imageIds = [randomUUID(), randomUUID()];
+const logNames = ['1/crash.log', '2/crash.log'];
+
 const sizedJobs: readonly SizedJob[] = [
   {
     name: 'a change that edits 200 test files',
@@ -52,20 +55,18 @@ const sizedJobs: readonly SizedJob[] = [
     name: 'an issue with 2 images of 0.5 MB and 2 files of 2.5 MB',
     forge: (scale) => {
       const png = Buffer.concat([Buffer.from('89504e470d0a1a0a', 'hex'), randomBytes(500_000 * scale)]);
-      const [ids, names] = [times(2, () => randomUUID()), times(2, (at) => `${at + 1}/crash.log`)];
       return {
-        pictures: Object.fromEntries(ids.map((id) => [id, png])),
-        files: Object.fromEntries(names.map((name) => [name, textOf(2_200_000 * scale)])),
+        pictures: Object.fromEntries(imageIds.map((id) => [id, png])),
+        files: Object.fromEntries(logNames.map((name) => [name, textOf(2_200_000 * scale)])),
       };
     },
     request: (_, __, { github }) => {
-      const [repository] = github.repositories;
       const url = `${github.serverUrl}/user-attachments`;
       const links = [
-        ...Object.keys(repository?.pictures ?? {}).map((id) => `![a screenshot](${url}/assets/${id})`),
-        ...Object.keys(repository?.files ?? {}).map((name) => `[crash.log](${url}/files/${name})`),
+        ...imageIds.map((id) => `![a screenshot](${url}/assets/${id})`),
+        ...logNames.map((name) => `[crash.log](${url}/files/${name})`),
       ];
-      repository?.addIssue({ number: 9, title: 'It crashes', body: links.join('\n') });
+      github.addIssue({ number: 9, title: 'It crashes', body: links.join('\n') });
       return ['9'];
     },
     // Without the files, the agent changes nothing, and the task fails.
