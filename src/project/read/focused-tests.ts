@@ -30,7 +30,7 @@ export async function findFocusedFiles(start: Tree, change: Tree, changedPaths: 
   const counts = new Map<string, number>();
   for (const path of testPaths) counts.set(path, await countMarks(change, path));
   // Each old text costs a git process, and most changes have no mark.
-  if (counts.values().every((count) => count === 0)) return [];
+  if ([...counts.values()].every((count) => count === 0)) return [];
   const paths: string[] = [];
   let totalGain = 0;
   for (const [path, count] of counts) {
