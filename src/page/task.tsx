@@ -183,7 +183,8 @@ function Step({ step, work, nameOf }: { step: TaskJson; work: Work; nameOf: Peer
     stepStatusWord(step),
     worker && nameOf(worker),
     costUsd && formatUsd(costUsd),
-    ago(lastChangeTimeOf(step)),
+    // The merge changes every step that has published.
+    ago((step.result && step.attempts.at(-1)?.endedAt) || lastChangeTimeOf(step)),
   ];
   const title = (
     <>

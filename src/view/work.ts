@@ -114,6 +114,13 @@ function withParts(work: Work, pieces: readonly Work[]): Work {
 export const workWithStep = (pieces: readonly Work[], id: string): Work | undefined =>
   pieces.find(({ steps }) => steps.some((step) => step.id === id));
 
+/** A dismissed follow-up has left the work as it was. So it is shown only if `reference` is its id. */
+export function findShownStep(task: TaskJson, reference: string, tasks: readonly TaskJson[]): TaskJson {
+  if (!task.dismissed || task.continues === undefined || (reference.length > 3 && task.id.startsWith(reference)))
+    return task;
+  return workWithStep(piecesOfWork(tasks), task.id)?.current ?? task;
+}
+
 /** What the whole change does. The message of a follow-up is only about its own commits. */
 export const descriptionOf = (work: Work): string | undefined =>
   work.steps.findLast(({ result }) => result?.details?.description)?.result?.details?.description ??

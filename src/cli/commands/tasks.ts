@@ -74,7 +74,9 @@ export function addTaskCommand(program: Command, context: Context): void {
       const [peers, allTasks] = await Promise.all([client.peers(), client.tasks()]);
       const { describeTask } = await import('../output/describe-task.ts');
       const firstStep = connection.isOffline ? await startPeerHint(context, [task]) : null;
-      context.out(describeTask(task, createNameLookup(peers), context.columns, allTasks, verbose, firstStep));
+      const { findShownStep } = await import('../../view/work.ts');
+      const shown = findShownStep(task, id, allTasks);
+      context.out(describeTask(shown, createNameLookup(peers), context.columns, allTasks, verbose, firstStep));
       const { explanation, note } = await explainReference(context, connection, id, task);
       if (explanation !== undefined) context.out(`\n${explanation}`);
       if (note !== undefined) context.err(`note: ${note}`);

@@ -167,7 +167,13 @@ function listStepFindings({ work }: ReviewState): readonly Finding[] {
     if (reply) return [...notes, { label, text: `${lead} agent wrote:`, quote: reply, id: `${step.id} reply` }];
     return cause === 'late-note'
       ? notes
-      : [...notes, { label, text: `${textOf(cause)}${step.reason ? ` (${step.reason})` : ''}.` }];
+      : [
+          ...notes,
+          {
+            label,
+            text: `${textOf(cause)}${step.reason ? ` (${step.reason})` : ''}.${step.dismissed ? ' It was dismissed.' : ''}`,
+          },
+        ];
   };
   return [
     ...earlier.flatMap((step) => describe('note', { step, cause: 'no-commit' })),

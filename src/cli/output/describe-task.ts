@@ -89,7 +89,7 @@ export function describeTask(
     ...rows.map((row) => withFirstStep([row.label, rowText(row)], needsOnlyGit ? null : firstStep)),
     savedWorkRow(task),
     logsRow(task),
-    ...submissionRows(task, nameOf, isVerbose).filter(
+    ...submissionRows(withOwnTrigger(task, steps), nameOf, isVerbose).filter(
       ([label]) => showsScheduling || !schedulingLabels.includes(label),
     ),
     ['more', showsScheduling ? null : 'For all checks and the history, add `--verbose`.'],
@@ -155,7 +155,8 @@ const withFirstStep = ([label, text]: DetailRow, firstStep: string | null): Deta
 
 /** Once something is published, the heading is about the piece of work as it is now, whichever step was named. */
 function headingOf(task: TaskJson, work: Work | null): string {
-  if (!work?.published) return [statusWord(task), failureText(task)].filter(Boolean).join(': ');
+  if (!work?.published || (task.dismissed && task.result === null))
+    return [statusWord(task), failureText(task)].filter(Boolean).join(': ');
   const { current, status, waitsFor, head } = work;
   if (waitsFor === 'fix') {
     const texts = [fixLabelOf(work).toLowerCase(), head && needsFix(work) ? verdictText(head) : 'CI fails'];
@@ -193,7 +194,7 @@ const formatExactTaskTime = (task: TaskJson, at: string): string =>
 /** Returns a row that tells the user how to view or check out the task's saved work. */
 function savedWorkRow(task: TaskJson): DetailRow {
   const { id, status, attempts, keptWork } = task;
-  const hasSavedChanges = keptWork !== null && unchangedText(task) === null;
+  const hasSavedChanges = keptWork !== null && task.plan === undefined && unchangedText(task) === null;
   const isWorkingWithCheckpoint = status === 'working' && attempts.some(({ checkpoints }) => checkpoints.length > 0);
   const shortId = shortTaskId(id);
   const hint = `To see the changes, run \`peer diff ${shortId}\`. To get them into your clone, run \`peer checkout ${shortId}\`.`;
@@ -213,6 +214,12 @@ function logsRow(task: TaskJson): DetailRow {
     'logs',
     hints.length === 0 ? null : `\`--attempt\` also counts attempts that did not start. ${hints.join(' ')}`,
   ];
+}
+
+/** A request from a terminal or the web page inherits the trigger of the step before it. */
+function withOwnTrigger(task: TaskJson, steps: readonly TaskJson[]): TaskJson {
+  const first = steps.find(({ trigger }) => trigger?.at === task.trigger?.at);
+  return first === undefined || first.id === task.id ? task : { ...task, trigger: null };
 }
 
 function submissionRows(task: TaskJson, nameOf: PeerNameLookup, isVerbose: boolean): readonly DetailRow[] {

@@ -73,7 +73,9 @@ const formatHeading = (task: TaskJson, ageText: string, isEmpty: boolean): strin
 async function fetchWork<T>(context: Context, id: string, read: (client: ControlClient, task: TaskJson) => Promise<T>) {
   await using connection = await connectToRead(context, id);
   const { client } = connection;
-  const task = await client.task(await resolveTaskArgument(context, client, id));
+  const named = await client.task(await resolveTaskArgument(context, client, id));
+  const { findShownStep } = await import('../../view/work.ts');
+  const task = named.dismissed ? findShownStep(named, id, await client.tasks()) : named;
   return { task, ...(await withProgress(context, 'fetching the saved work', read(client, task))) };
 }
 

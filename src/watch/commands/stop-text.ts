@@ -13,5 +13,5 @@ export function formatStop({ source, by }: Command, effect: string, savedWorkOf:
     savedWorkOf === undefined
       ? ''
       : ` The next agent does not get the unpublished changes. To get them yourself, run \`peer checkout ${shortTaskId(savedWorkOf)}\` on a PC of the mesh within 14 days.`;
-  return `**issue-mesh** stopped ${effect}, because ${who} ${cause}. To continue, ${reopen}comment \`/peer\`.${saved}`;
+  return `**issue-mesh** stopped ${effect}, because ${who} ${cause}. To start an agent again, ${reopen}comment \`/peer\`.${saved}`;
 }

@@ -223,7 +223,11 @@ export class Follower {
         const times = [...pull.conversation, ...pull.comments].map(({ at }) => at);
         this.activeAt = Math.max(this.activeAt, read.openedAt, pull.reviewedAt ?? 0, ...times);
         state.base = pull.base;
-        const perform = (action: PullAction) => this.#perform(repository, reading.snapshot, state, action);
+        let endsDraft = false;
+        const perform = (action: PullAction) => {
+          endsDraft ||= action.type === 'ready';
+          return this.#perform(repository, reading.snapshot, state, action);
+        };
         const wasMerged = state.mergedHead === pull.head;
         const { isIdle, input, decision, entry, isApprovedWait } = await state.planner.run(reading, now(), perform);
         state.reason = decision.reason?.type;
@@ -234,9 +238,10 @@ export class Follower {
         // A merge counts as activity, so that the next pull request in line is polled soon.
         if (decision.reason === null) this.activeAt = Math.max(this.activeAt, now());
         const { hasTurn, repair } = input.clearance;
-        // `input` was read before the merge, and only the next poll sees its result.
+        // `input` was read before the merge or the end of the draft, and only the next poll sees the result.
         const isMerging = !wasMerged && state.mergedHead === pull.head;
-        const type = isMerging ? 'merging' : isApprovedWait ? 'approved-awaits-author' : null;
+        const pending = endsDraft && decision.reason?.type === 'draft' ? 'forge-pending' : null;
+        const type = isMerging ? 'merging' : isApprovedWait ? 'approved-awaits-author' : pending;
         const status = toStatus(input, type === null ? decision : { ...decision, reason: { type } });
         return { pull, isIdle: isIdle && !hasTurn && repair !== 'now', ...status };
       },

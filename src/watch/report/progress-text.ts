@@ -3,6 +3,7 @@ import { toQuote } from '../../forge/text/replies.ts';
 import { sanitizePlan, sanitizeSummary } from '../../forge/text/summary.ts';
 import type { Cause } from '../../protocol/causes.ts';
 import { workMissingEvent } from '../../protocol/checkpoint.ts';
+import { plainApproval } from '../../protocol/parts/orders.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
 import { defaultTiming } from '../../protocol/timing.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
@@ -142,12 +143,14 @@ export function formatMention(login: string | null | undefined): string {
   return login && /^[\w.-]+$/.test(login) && login !== 'ghost' ? `\n\n@${login}` : '';
 }
 
+function formatAnswer({ text, isApproval }: Answer): string {
+  const heading = `${isApproval ? 'Approved' : 'Answered'} on the web page or in a terminal`;
+  return isApproval && text === plainApproval ? `**${heading}.**` : `**${heading}:**\n\n${toQuote(text)}`;
+}
+
 /** What a notice says once the work has gone on, or has ended. */
 export function formatPastNotice(task: TaskJson, answer: Answer | null): string {
-  const heading =
-    answer === null
-      ? '**No action is needed anymore.**'
-      : `**${answer.isApproval ? 'Approved' : 'Answered'} on the web page or in a terminal:**\n\n${toQuote(answer.text)}`;
+  const heading = answer === null ? '**No action is needed anymore.**' : formatAnswer(answer);
   return `${heading}\n\nOriginal message: **issue-mesh** ${formatProblem(task)}${formatPlan(task)}`;
 }
 
@@ -208,7 +211,7 @@ function formatHint(task: TaskJson): string {
     return `The work is finished, and saved for ${keptFor}. Once the cause is gone, a retry publishes it: ${retry}.`;
   if (continues === undefined && kind === undefined)
     return `To try again from any saved work, ${retry}. To start from scratch, comment \`/peer stop\`, and then \`/peer\`.`;
-  const alternative = kind === 'checks' || kind === 'conflict' ? 'push your own commit' : 'write another review';
+  const alternative = kind === 'checks' || kind === 'conflict' ? 'push your own commit' : 'ask for another change';
   return `To try again from any saved work, ${retry}. You can also ${alternative}.`;
 }
 

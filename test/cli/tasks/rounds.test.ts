@@ -27,6 +27,24 @@ beforeEach(async () => {
 });
 afterEach(() => world[Symbol.asyncDispose]());
 
+describe('a dismissed follow-up', () => {
+  it("gives way to its issue's result in `peer task`, and does not claim the label that started it", async () => {
+    const trigger = { event: 'label', by: 'anna', at: wallMs(1), id: 1 } as const;
+    const source = { type: 'issue' as const, number: 7, url: 'u', author: 'anna', labels: [], trigger };
+    const key = 'github:acme/widgets#7' as TaskKey;
+    const result = makeView('Issue 7', { state: published() }, { key, source });
+    const resolution = { state: 'dismissed', at: wallMs(3), by: 'desk' } as const;
+    const more = { key, round: 2, source: { ...source, continues: { branch: 'b', pull } } };
+    const request = makeView('Issue 7', { state: failed, resolution }, more);
+    for (const view of [result, request]) service.change(view);
+    await world.run(['task', 'acme/widgets#7', '--verbose']);
+    expect(world.stdout.join()).toMatch(new RegExp(`^${result.task.id.slice(0, 16)}.*\\nstarted `, 's'));
+    world.stdout.length = 0;
+    await world.run(['task', request.task.id.slice(0, 8)]);
+    expect(world.stdout.join()).toMatch(/^\w+ {2}dismissed(?!.*\nstarted )/s);
+  });
+});
+
 describe('a task that was retried', () => {
   it('names its retry, which names the earlier task', async () => {
     expect(await world.run(['task', old])).toBe(0);

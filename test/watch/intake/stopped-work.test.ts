@@ -14,5 +14,5 @@ test('the record of a stop names the command that gets the saved work, if there 
   watcher.close();
   const [withWork, without] = [1, 2].map((issue) => world.github.comments(issue).at(-1)?.body);
   expect(withWork).toContain(`\`peer checkout ${shortTaskId(task)}\``);
-  expect(without).toMatch(/removed the label\. To continue, comment `\/peer`\.$/m);
+  expect(without).toMatch(/removed the label\. To start an agent again, comment `\/peer`\.$/m);
 });

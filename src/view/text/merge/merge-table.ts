@@ -238,7 +238,7 @@ export const mergeTable: MergeTable = {
     ...wait,
     wire: 'recheck',
     label: 'Recheck pending',
-    text: 'the checks are running again with the latest base branch',
+    text: 'the checks must run again with the latest base branch',
   },
   'awaits-author': {
     ...wait,

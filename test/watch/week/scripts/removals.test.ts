@@ -3,6 +3,7 @@
 
 import { expect, onTestFinished, test, vi } from 'vitest';
 import * as resultWarnings from '../../../../src/watch/follow-up/plan/merge/result-warnings.ts';
+import * as mergeStatus from '../../../../src/watch/follow-up/plan/merge/status.ts';
 import type { Fate } from '../agents.ts';
 import type { StoredPull } from '../forge.ts';
 import type { WeekWorld } from '../world.ts';
@@ -63,4 +64,18 @@ test('rule 27 notices if a review accepts removed tests', async () => {
   });
   const { violations } = await runScript(toScript('merged', ['removes'], ['marks it ready', 'approves']));
   expect(violations.join()).toContain('rule 27');
+});
+
+test('an accepted removal no longer waits for the person, also in the poll that ends the draft', async () => {
+  const toStatus = vi.spyOn(mergeStatus, 'toStatus');
+  onTestFinished(() => toStatus.mockRestore());
+  await playScript(async (world) => {
+    await toScript('open', ['removes'], ['approves'])(world);
+    toStatus.mockClear();
+    world.person.sayMerge(world.forge.pulls.get(2) as StoredPull);
+    await world.settle();
+  });
+  const reasons = toStatus.mock.results.map(({ value }) => value.reason);
+  expect(reasons).toContain('merging');
+  expect(reasons).not.toContain('draft');
 });
