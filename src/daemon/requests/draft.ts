@@ -1,4 +1,3 @@
-import { existsSync } from 'node:fs';
 import type { TargetCheckResult, TaskTarget } from '../../agents/intake/check-target.ts';
 import { explicitRequirements, inferRequirements } from '../../agents/intake/classify/requirements.ts';
 import { RepositoryError } from '../../agents/intake/errors.ts';
@@ -13,8 +12,6 @@ import { parseReference } from '../../base/user-input/reference.ts';
 import { forgeAddress, formatOtherForgeHint, withServer } from '../../forge/http/address.ts';
 import { isSameRepository, slugOf } from '../../forge/names.ts';
 import { ControlError } from '../../peer/control/errors.ts';
-import type { Config } from '../../peer/home/config.ts';
-import { locateHome } from '../../peer/home/home.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
 import { describeOffForge, type Repository } from '../../protocol/task/repository.ts';
 import type { HostId } from '../../protocol/values/ids.ts';
@@ -30,6 +27,7 @@ import type { DraftOptions, TaskContent } from '../../watch/mesh/mesh.ts';
 import { formatLoneCommand } from '../../watch/replies/refusals.ts';
 import { priorityOfLabels } from '../../watch/tasks/priority-labels.ts';
 import { withSpecialist } from '../settings/with-specialist.ts';
+import { loadConfigIfAny } from './own-config.ts';
 
 /** The options that a user can set when submitting a task. */
 export interface TaskOptions extends DraftOptions {
@@ -305,12 +303,6 @@ export async function buildDraft(
     },
   };
   return conversations ? conversations.withConversation(draft, conversation) : draft;
-}
-
-/** The schema of the settings is slow to load. */
-async function loadConfigIfAny(env: RequestContext['env']): Promise<Config> {
-  const home = locateHome(env);
-  return existsSync(home.config) ? (await import('../startup/config.ts')).loadNormalizedConfig(env, home) : {};
 }
 
 function contentWithWarnings({ warn }: SubmissionContext, issue: IssueSnapshot): TaskContent {

@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { formatTaskText } from '../../../src/agents/prompt/prompt.ts';
-import { loadNormalizedConfig } from '../../../src/daemon/startup/config.ts';
+import { loadConfigIfAny } from '../../../src/daemon/requests/own-config.ts';
 import { ForgeError } from '../../../src/forge/errors.ts';
 import { orderOf, toOrder } from '../../../src/protocol/parts/orders.ts';
 import { initialState } from '../../../src/protocol/state.ts';
@@ -140,7 +140,7 @@ test('a retry by comment follows the present labels and `allowWorkflows`', () =>
     world.forge.setLabel(1, 'specialty:hard', true, anna);
     for (const allowWorkflows of [true, false]) {
       await world.endTurn('quits');
-      vi.mocked(loadNormalizedConfig).mockResolvedValue({ allowWorkflows: { 'acme/widgets': allowWorkflows } });
+      vi.mocked(loadConfigIfAny).mockResolvedValue({ allowWorkflows: { 'acme/widgets': allowWorkflows } });
       await world.ask('/peer retry');
       expect(world.tasks.at(-1)?.task.body).toMatchObject({ allowWorkflows, requires: { specialties: ['hard'] } });
       expect(hasSavedWork(world)).toBe(true);

@@ -2,6 +2,7 @@
 import { vi } from 'vitest';
 import type { Environment } from '../../../src/base/process-context.ts';
 import * as retry from '../../../src/base/retry.ts';
+import * as ownConfig from '../../../src/daemon/requests/own-config.ts';
 import * as config from '../../../src/daemon/startup/config.ts';
 import * as branches from '../../../src/forge/git/branches.ts';
 import * as cleanMerges from '../../../src/forge/git/clean-merges.ts';
@@ -45,6 +46,7 @@ export function useMemoryForIo(forge: MemoryForge): Disposable {
   const spies = [
     vi.spyOn(open, 'openForge').mockImplementation((env) => servers.get(env) as ForgeServer),
     vi.spyOn(config, 'loadNormalizedConfig').mockResolvedValue({}),
+    vi.spyOn(ownConfig, 'loadConfigIfAny').mockResolvedValue({}),
     vi.spyOn(retry, 'waitBeforeRetry').mockImplementation(waitBeforeRetry),
     vi.spyOn(retry, 'withRetries').mockImplementation(withRetries),
     vi.spyOn(files, 'tryReadFile').mockImplementation(async (path) => disk.get(path) ?? null),
