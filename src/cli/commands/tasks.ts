@@ -6,6 +6,7 @@ import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import { Statuses } from '../../view/statuses.ts';
 import { joinWords } from '../../view/text/cause-text.ts';
 import { createNameLookup, latestWebUrlOf, statusWord } from '../../view/text/task-text.ts';
+import { findShownStep } from '../../view/work.ts';
 import { connectToRead } from '../connection.ts';
 import type { Context } from '../context.ts';
 import { explainReference } from '../forge/explain-reference.ts';
@@ -74,7 +75,6 @@ export function addTaskCommand(program: Command, context: Context): void {
       const [peers, allTasks] = await Promise.all([client.peers(), client.tasks()]);
       const { describeTask } = await import('../output/describe-task.ts');
       const firstStep = connection.isOffline ? await startPeerHint(context, [task]) : null;
-      const { findShownStep } = await import('../../view/work.ts');
       const shown = findShownStep(task, id, allTasks);
       context.out(describeTask(shown, createNameLookup(peers), context.columns, allTasks, verbose, firstStep));
       const { explanation, note } = await explainReference(context, connection, id, task);

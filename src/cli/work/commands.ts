@@ -4,6 +4,7 @@ import { showControls } from '../../base/console-text.ts';
 import type { ControlClient } from '../../peer/control/client.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { taskName } from '../../view/text/task-name.ts';
+import { findShownStep } from '../../view/work.ts';
 import { connectToMesh, connectToRead } from '../connection.ts';
 import type { Context } from '../context.ts';
 import { applyRepoOption, repoOption } from '../forge/repo-option.ts';
@@ -74,7 +75,6 @@ async function fetchWork<T>(context: Context, id: string, read: (client: Control
   await using connection = await connectToRead(context, id);
   const { client } = connection;
   const named = await client.task(await resolveTaskArgument(context, client, id));
-  const { findShownStep } = await import('../../view/work.ts');
   const task = named.dismissed ? findShownStep(named, id, await client.tasks()) : named;
   return { task, ...(await withProgress(context, 'fetching the saved work', read(client, task))) };
 }
