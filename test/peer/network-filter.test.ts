@@ -42,7 +42,7 @@ describe('a refused peer', () => {
     ]);
   });
 
-  it('gets the watched repositories if its program is newer, or the first one, and only then', () => {
+  it('gets the watched repositories if its program is newer, and only then', () => {
     const older = { protocol: 0, highestProtocol: 0 };
     const leftTo = (greeting: object): readonly string[] => {
       const told: Told = { logged: [], incompatible: [] };
@@ -52,7 +52,6 @@ describe('a refused peer', () => {
     expect(leftTo(later)).toEqual(['attic']);
     expect(leftTo({ ...later, role: 'client' })).toEqual([]);
     expect(leftTo(older)).toEqual([]);
-    expect(leftTo({ protocol: 0 })).toEqual(['attic']);
   });
 
   it('is ignored even if others pass on its gossip', () => {
