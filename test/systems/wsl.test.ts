@@ -35,6 +35,7 @@ it("Windows' folders on the PATH are no tools of the sandbox", async () => {
   expect(await findTools({ PATH: `${own}:${windows}` }, join(root, 'home'), isOfWindows)).toEqual({
     variables: { PATH: own },
     hiddenPaths: [],
+    secretScripts: [],
     roots: [own],
   });
 });

@@ -28,9 +28,10 @@ test('neither a night with the lid closed nor the checks are taken from the time
       checkUsability: async () => ({ isUsable: true }),
       run,
     } satisfies Executor;
-    await runs.run(executor, { attemptPaths: { clone: folder.path }, folder: folder.path } as Parameters<
-      AgentRuns['run']
-    >[1]);
+    await runs.run(executor, {
+      attemptPaths: { clone: folder.path, stateDir: folder.path },
+      folder: folder.path,
+    } as Parameters<AgentRuns['run']>[1]);
     expect(runs.remainingMs).toBeCloseTo(2_400_000, -4);
     pass(900_000);
     expect(runs.remainingMs).toBeCloseTo(2_400_000, -4);
