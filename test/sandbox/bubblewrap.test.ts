@@ -135,7 +135,8 @@ describe.skipIf(reason !== null)('a command in a sandbox', () => {
   it('sees only its own part of the state folder, even if a folder around it is shared', async () => {
     writeFileSync(join(folder.path, 'peer', 'identity.key'), 'secret');
     placesIn(join(folder.path, 'peer'), 'two');
-    const script = `find ${join(folder.path, 'peer')} -type f; ls ${join(folder.path, 'peer', 'work')}`;
+    const ownCertificates = join(places.stateDir, 'roots-*.pem');
+    const script = `cd ${folder.path}; find "$PWD/peer" -type f ! -path '${ownCertificates}'; ls peer/work`;
     expect(await say(script)).toEqual(['one']);
     expect(await say(script, { readablePaths: [folder.path] })).toEqual(['one']);
   });

@@ -285,7 +285,9 @@ test('one key accepts the warnings and comments that stand above the question', 
   const { number } = publish(1, { oldTests: OldTestResults.indexOf('fail'), incomplete: true });
   setup.github.comment(number, 'mesh-bot', 'LGTM');
   const { code, text } = await merge([], ['m']);
-  expect(text).toMatch(/\+issue 1.*\| LGTM.*left some of its work out.*Existing tests have changed[^\n]*\n\[m\]erge/s);
+  expect(text).toMatch(/\+issue 1.*\| LGTM.*left some of its work out.*Existing tests have changed/s);
+  // By default, the fake's branch has a rule that is not met.
+  expect(text).toMatch(/Existing tests have changed.*\nwaits +for you: a branch protection rule.*\n\[m\]erge/);
   expect([code, listApproved()]).toEqual([0, [number]]);
 });
 
