@@ -290,6 +290,7 @@ const reasonsInLine: readonly (MergeReasonType | null)[] = [
   'other-pull-first',
   'updating',
   'in-queue',
+  'merging',
   'approved-awaits-author',
 ];
 

@@ -232,14 +232,16 @@ export class Follower {
         const { isIdle, input, decision, entry, isApprovedWait } = await state.planner.run(reading, now(), perform);
         state.reason = decision.reason?.type;
         state.wasRead = true;
-        if (entry === null) this.#mergeLines.leave(pull.number);
+        // `input` was read before the merge or the end of the draft, and only the next poll sees the result.
+        const isMerging = !wasMerged && state.mergedHead === pull.head;
+        // The next pull request gets the turn in this poll, but not while the forge still shows the old tip.
+        const hasLanded = isMerging && (await this.#reader.hasBaseMoved(pull.base, input.baseTip));
+        if (entry === null || hasLanded) this.#mergeLines.leave(pull.number);
         else this.#mergeLines.enter(pull.base, entry, tracked.lastStatus);
         this.#mergeLines.noteBaseTip(pull.number, fingerprint?.baseTip ?? input.baseTip, now());
         // A merge counts as activity, so that the next pull request in line is polled soon.
         if (decision.reason === null) this.activeAt = Math.max(this.activeAt, now());
         const { hasTurn, repair } = input.clearance;
-        // `input` was read before the merge or the end of the draft, and only the next poll sees the result.
-        const isMerging = !wasMerged && state.mergedHead === pull.head;
         const pending = endsDraft && decision.reason?.type === 'draft' ? 'forge-pending' : null;
         const type = isMerging ? 'merging' : isApprovedWait ? 'approved-awaits-author' : pending;
         const status = toStatus(input, type === null ? decision : { ...decision, reason: { type } });

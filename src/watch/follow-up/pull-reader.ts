@@ -62,6 +62,11 @@ export class PullReader {
     this.#tipsByBase.clear();
   }
 
+  async hasBaseMoved(base: string, from: CommitId | null): Promise<boolean> {
+    this.#tipsByBase.delete(base);
+    return (await this.#tipOf(base)) !== from;
+  }
+
   /** Clears all that the forge has said about access and rules. Called before the last reading ahead of a merge. */
   forgetAccess(): void {
     this.#deps.forge.reviews.forgetAbsences?.();

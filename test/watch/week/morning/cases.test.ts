@@ -93,6 +93,14 @@ test('a conflict right after a repair is seen at the next poll', () =>
     expect(morning.statusOf(first)?.merge).toBe('conflict');
   }));
 
+test('the poll that merges also starts the next step in the line', () =>
+  play(async (morning, first, second) => {
+    for (const pull of [first, second]) morning.world.person.sayMerge(pull);
+    for (let seconds = 0; seconds < 600 && first.state !== 'merged'; seconds += 1) await morning.pass(1_000);
+    await morning.pass(3_000);
+    expect([first.state, morning.followUps.length]).toEqual(['merged', 1]);
+  }));
+
 test('the places follow the approvals, and move up with each merge', () =>
   play(async (morning, first, second, third) => {
     const places = () => morning.pulls.map((pull) => morning.statusOf(pull)?.placeInLine);
