@@ -142,7 +142,7 @@ describe('work that has moved to another PC', () => {
   it('has its cause in `peer task` and in `--follow`, without the last words of the first PC', () => {
     const text = describeTask(testing, nameOf);
     expect(text).toMatch(
-      /^1 +beta +moved its work +- +it could not judge `pytest`.*cannot find libmagic.*\n2 +alpha +running/m,
+      /^1 +beta +moved its work +it could not judge `pytest`.*cannot find libmagic.*\n2 +alpha +running/m,
     );
     expect(text).not.toContain('not verified');
     const entry = { at: '', by: alpha, event: 'ended', detail: '', attempt: 1 };

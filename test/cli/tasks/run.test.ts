@@ -150,7 +150,7 @@ describe('peer run', () => {
     const { stdout } = await runCli(work(`echo hello > greeting; ${describes}; echo Done.`), env);
     expect(stdout).toContain('| # Greet\n|\n| It is polite.\ndone: branch');
     expect((await runCli(['task', idIn(stdout)], env)).stdout).toMatch(
-      /\| It is polite\.\n\nThe agent’s last message:\n\| Done\.\n\nhead .*\nfiles +greeting\nnext +Review the branch/s,
+      /\| It is polite\.\n\nThe agent’s last message:\n\| Done\.\n\nhead .*\nfiles +greeting\nused +1 agent run.*\nnext +Review the branch/s,
     );
   });
 

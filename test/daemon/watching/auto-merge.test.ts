@@ -292,9 +292,7 @@ test('a review after the issue was closed and reopened is told how to continue',
   for (const event of ['closed', 'reopened'] as const) mesh.github.change(event, 7, 'anna');
   mesh.github.discussion().review({ pull: mesh.number, author: 'anna', state: 'COMMENTED', body: 'Rename it.' });
   await mesh.settle();
-  expect(mesh.said()).toEqual([
-    expect.stringContaining('the issue was closed. To start an agent again, comment `/peer`'),
-  ]);
+  expect(mesh.said()).toEqual([expect.stringContaining('the issue was closed. To continue, comment `/peer`')]);
   mesh.github.comment(mesh.number, 'anna', '/peer');
   await mesh.settle();
   expect(mesh.openStep()?.prompt).toContain('Rename it.');

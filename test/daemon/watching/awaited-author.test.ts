@@ -122,7 +122,8 @@ describe('a pull request that waits for an author', () => {
     const open = statuses.filter(
       ({ number, state, waiting }) => number === mesh.number && state === 'open' && !waiting,
     );
-    expect([await mesh.reason(), open.map(({ place }) => place)]).toEqual(['merged', open.map(() => 1)]);
+    const places = open.map(({ place, reason }) => place ?? reason);
+    expect([await mesh.reason(), places]).toEqual(['merged', [1, 1, 'merging']]);
   });
 
   test('has its conflict repaired in its turn once that PC is on', async () => {

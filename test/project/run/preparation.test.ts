@@ -210,7 +210,7 @@ test.each(['report --fail-under=90', 'coverage:check'])(
       coverage: '[ -e .coverage ] && ! grep untested .coverage',
     };
     expect((await verify(files, { 'a.c': 'int untested;' })).type).toBe('failed');
-    expect((await verify(files, harmless)).rows).toEqual(['make test passed 2', 'ci passed']);
+    expect((await verify(files, harmless)).rows).toEqual(['make test passed 2', `ci: sh coverage ${words} passed`]);
   },
 );
 
