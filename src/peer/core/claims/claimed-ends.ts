@@ -85,14 +85,17 @@ export class ClaimedEnds {
       .filter(({ task, state }) => hasOwnEnd(state) && claims.nameOf(task) === name)
       .filter(({ task }) => writtenEnds.has(task.id) || claims.cacheOf(task.body.repository) === cache)
       .reverse();
-    const lastRecheck = entries.find(({ task }) => isRecheck(task.body));
+    // Only the PC that has rejected a change can answer that, so each PC's last recheck counts.
+    const rechecks = entries.filter(({ task }) => isRecheck(task.body));
+    const lastRechecks = new Map(rechecks.toReversed().map((entry) => [entry.state.attempts.at(-1)?.worker, entry]));
+    const keptRechecks = new Set(lastRechecks.values());
     const ends: Claim['ends'] = [];
     let freeBytes = Limits.claim - claimOverheadBytes - encodeCbor(open.map(toOpenTask)).length;
     for (const entry of entries) {
       const summary = catalogue.summaryOf(entry.task.id);
       const end = summary && { record: entry.task.signed, summary };
       const bytes = encodeCbor(end).length;
-      const isOutdated = isRecheck(entry.task.body) && entry !== lastRecheck;
+      const isOutdated = isRecheck(entry.task.body) && !keptRechecks.has(entry);
       if (end === null || isOutdated || bytes > freeBytes || ends.length === Limits.endsPerClaim) {
         this.#settle(entry.task.id, step);
         continue;

@@ -1,8 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { taskJson } from '../../../../src/peer/control/json.ts';
+import type { TaskSource } from '../../../../src/protocol/task/source.ts';
 import { type TaskId, wallMs } from '../../../../src/protocol/values/ids.ts';
+import { pullKey } from '../../../../src/protocol/values/task-key.ts';
 import { explainWait } from '../../../../src/view/text/placement/wait-reason.ts';
-import { endlessAgent } from '../../../sim/pc/script.ts';
+import { draftOf, endlessAgent } from '../../../sim/pc/script.ts';
 import { run } from '../../../sim/run.ts';
 import { World } from '../../../sim/world.ts';
 import { declinesAt, stateAt, submitted } from '../support.ts';
@@ -437,4 +439,24 @@ it('a PC without a task’s model does not overtake the PC that has it when a cl
   home.world.leave('laptop');
   home.wait(3);
   expect(home.agents).toBe('laptop desktop');
+});
+
+it("a claim carries each PC's last recheck, because another PC's pass answers no rejection", () => {
+  const home = apart(['desktop'], quick);
+  const { world } = home;
+  function recheck(name: string, id: string): TaskId {
+    const key = pullKey(repository, 2, { kind: 'recheck', id });
+    const source: TaskSource = { type: 'pull', number: 2, url: 'u', branch: 'fix', why: 'recheck', threads: [] };
+    return submitted(world, world.submit(name, draftOf({ key, source, repository })));
+  }
+  world.command('laptop', { type: 'pause' });
+  const earlier = recheck('laptop', 'a');
+  home.wait(1);
+  recheck('desktop', 'b');
+  home.wait(3);
+  home.readClaims('laptop');
+  world.command('laptop', { type: 'resume' });
+  home.wait(3);
+  home.readClaims('desktop');
+  expect(world.task('desktop', earlier)?.state.phase.name).toBe('done');
 });
