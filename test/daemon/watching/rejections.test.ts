@@ -124,24 +124,38 @@ describe('the recheck for a rejecting PC', () => {
   });
 });
 
-test("a person's own commit does not answer a rejection, and an acceptance is for one head", async () => {
-  await using mesh = await startWithOthersPull(false, {}, 'anna');
-  const pushAndApprove = async (): Promise<void> => {
+describe("a person's own commit, after a rejection by a PC that is off,", () => {
+  async function pushAndApprove(mesh: Mesh): Promise<void> {
     mesh.push(updateBranch);
     mesh.passCi();
     await mesh.say('/peer merge');
     await mesh.settle();
-  };
-  await pushAndApprove();
-  await endOn(mesh, 'desktop', bug);
-  await pushAndApprove();
-  await endOn(mesh, 'laptop');
-  expect(await mesh.reason()).toBe('open-objection');
-  await pushAndApprove();
-  await endOn(mesh, 'laptop');
-  expect(await mesh.reason()).toBe('open-objection');
-  await mesh.say('/peer merge');
-  expect(await mesh.reason()).toBe('merged');
+  }
+
+  async function startRejected(): Promise<Mesh> {
+    const mesh = await startWithOthersPull(false, {}, 'anna');
+    await pushAndApprove(mesh);
+    await endOn(mesh, 'desktop', bug);
+    return mesh;
+  }
+
+  test('merges on its first approval', async () => {
+    await using mesh = await startRejected();
+    await pushAndApprove(mesh);
+    await endOn(mesh, 'laptop');
+    expect(await mesh.reason()).toBe('merged');
+  });
+
+  test('needs an acceptance for each head if the pass skips more tests', async () => {
+    await using mesh = await startRejected();
+    for (const _ of [1, 2]) {
+      await pushAndApprove(mesh);
+      await endOn(mesh, 'laptop', { checks: [packCheck('npm test', 'passed')], skips: [1] });
+      expect(await mesh.reason()).toBe('open-objection');
+    }
+    await mesh.say('/peer merge');
+    expect(await mesh.reason()).toBe('merged');
+  });
 });
 
 test("a merge label does not merge a bot's rebase that only another PC has passed", async () => {
