@@ -216,9 +216,12 @@ export class BaseFolder {
 
     const paths = attemptPaths(root);
     const walk = new Walk(signal, !hasRunCommands);
-    const { record, hasClone } = await scanWorkingCopy(paths, previous, request, walk);
+    const saved = factsToSave(request, taken);
+    const isLate = taken === null && saved.isPristine && tracked !== undefined && tracked.files.length >= manyFiles;
+    const late = new LateFiles(isLate ? tracked.files.map(({ path }) => `${paths.clone}/${path}`) : []);
+    const { record, hasClone } = await scanWorkingCopy(paths, previous, request, walk, late);
     if (onlyPaths && !hasClone) return;
-    const facts = { ...factsToSave(request, taken), hasClone };
+    const facts = { ...saved, hasClone };
     // With a new version, every other working copy would be compared with the base once more.
     if (taken !== null && previous?.version === taken.version && addsNothing(record, previous, facts, taken))
       return taken;
@@ -233,8 +236,6 @@ export class BaseFolder {
 
     if (previous === undefined) await this.#remove(this.#dir);
     await rm(join(this.#dir, 'base.json'), { force: true });
-    const isLate = taken === null && facts.isPristine && tracked !== undefined && tracked.files.length >= manyFiles;
-    const late = new LateFiles(isLate ? tracked.files.map(({ path }) => `${this.#dir}/clone/${path}`) : []);
     for (const part of partsOf({ copies })) {
       const pair = { workingCopy: paths[part], base: join(this.#dir, part) };
       await storeFolder(pair, requirePart(record, part), previous?.[part], walk, late);
@@ -398,12 +399,14 @@ async function scanWorkingCopy(
   previous: WorkingCopyRecord | undefined,
   request: SaveRequest,
   walk: Walk,
+  late: LateFiles,
 ): Promise<{ readonly record: WorkingCopyRecord; readonly hasClone: boolean }> {
   const { copies = '', lentFiles, onlyPaths } = request;
   const lentPaths = new Set(lentFiles.map(({ path }) => join(paths.clone, path)));
   const isLentCopy = createCopyCheck(request);
   let hasLentCopy = false;
   const isShareable = (path: string, stats: Stats): boolean => {
+    late.onScanned(path, stats);
     if (lentPaths.has(path)) return false;
     const isCopy = isLentCopy(path, stats);
     hasLentCopy ||= isCopy;

@@ -147,21 +147,28 @@ export const bytesOf = ({ files, folders }: FolderRecord): number =>
 
 /** Files that another program writes into the base, after `storeFolder` has made their folders. */
 export class LateFiles {
-  readonly #paths: ReadonlySet<string>;
+  /** Null until the scan has met the file. */
+  readonly #mtimes: Map<string, number | null>;
   readonly #skipped: { readonly path: string; readonly mtimeMs: number; readonly file: FileRecord }[] = [];
 
-  /** `paths` are those in the base. */
+  /** `paths` are those in the working copy. */
   constructor(paths: readonly string[]) {
-    this.#paths = new Set(paths);
+    this.#mtimes = new Map(paths.map((path) => [path, null]));
+  }
+
+  /** Saves a second `lstat` of each file, for which the agent would wait. */
+  onScanned(path: string, { mtimeMs }: fs.Stats): void {
+    if (this.#mtimes.has(path)) this.#mtimes.set(path, mtimeMs);
   }
 
   get skippedPaths(): readonly string[] {
     return this.#skipped.map(({ path }) => path);
   }
 
-  trySkip(path: string, { mtimeMs }: fs.Stats, file: FileRecord): boolean {
-    if (this.#paths.has(path)) this.#skipped.push({ path, mtimeMs, file });
-    return this.#paths.has(path);
+  trySkip({ workingCopy, base }: FolderPair, file: FileRecord): boolean {
+    const mtimeMs = this.#mtimes.get(workingCopy) ?? null;
+    if (mtimeMs !== null) this.#skipped.push({ path: base, mtimeMs, file });
+    return mtimeMs !== null;
   }
 
   /** Gives the written files the times of the working copy's, and completes its record. */
@@ -196,8 +203,8 @@ export async function storeFolder(
     for (const file of record.files.filter(([, , , , baseCtimeMs]) => baseCtimeMs === 0)) {
       if (walk.shouldPause) await walk.pause();
       const { workingCopy, base } = childOf(pair, file[0]);
-      const stats = fs.lstatSync(workingCopy);
-      if (!late.trySkip(base, stats, file)) file[4] = (await copy(workingCopy, stats, base)).ctimeMs;
+      if (late.trySkip({ workingCopy, base }, file)) continue;
+      file[4] = (await copy(workingCopy, fs.lstatSync(workingCopy), base)).ctimeMs;
     }
   }
   const previousFolders = foldersOf(previous);
