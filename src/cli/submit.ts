@@ -1,6 +1,7 @@
 import { type ExitCode, ExitCodes, failedError } from '../base/exit.ts';
 import { asFlag } from '../base/text/option-text.ts';
 import { buildCheckedDraft, type SubmissionContext, type SubmitRequest } from '../daemon/requests/draft.ts';
+import type { UserClone } from '../daemon/work/user-clones.ts';
 import type { ControlClient } from '../peer/control/client.ts';
 import type { Draft } from '../protocol/task/draft.ts';
 import { formatRepository, type Repository } from '../protocol/task/repository.ts';
@@ -40,14 +41,15 @@ export async function submitRequests(
   await using connection = await connectToMesh(context, { needsTasks: flags.with !== undefined });
   const { client } = connection;
   const repositories = new Map(requests.map(({ repository }) => [formatRepository(repository), repository]));
-  for (const repository of repositories.values()) await rememberCloneOrWarn(context, repository);
+  const clones = new Map<string, UserClone | null>();
+  for (const [name, repository] of repositories) clones.set(name, await rememberCloneOrWarn(context, repository));
   if (flags.budgetUsd !== undefined) await warnIfCostUnknown(context, client);
   await printBilling(context, client);
   const exitCodes: ExitCode[] = [];
   const taskNamesById = new Map<string, string>();
   const taskContext: Context = { ...context, setExitCode: (code) => void exitCodes.push(code) };
   const submitAll = flags.here === true ? handOver : submitDrafts;
-  for await (const reply of submitAll(taskContext, client, flags, requests)) {
+  for await (const reply of submitAll(taskContext, client, flags, requests, clones)) {
     const task = printSubmission(taskContext, reply, flags);
     if (task === null) continue;
     followedIds.push(task.id);
@@ -118,6 +120,7 @@ async function* submitDrafts(
   client: ControlClient,
   flags: SubmitFlags,
   requests: readonly SubmitRequest[],
+  clones: ReadonlyMap<string, UserClone | null>,
 ) {
   const buildDraft = createDraftBuilder(context, client);
   const draftsByKey = new Map<string, Draft>();
@@ -131,8 +134,9 @@ async function* submitDrafts(
   await withProgress(context, readingMessage, buildAll());
   const drafts = [...draftsByKey.values()];
   const promptRequest = requests.find(({ type }) => type === 'prompt');
+  const clone = promptRequest && clones.get(formatRepository(promptRequest.repository));
   // The warning is optional, so ignore errors such as an unreadable clone.
-  if (promptRequest !== undefined) await warnAboutLocalWork(context, promptRequest.repository).catch(() => {});
+  if (clone) await warnAboutLocalWork(context, clone).catch(() => {});
   for (const [index, draft] of drafts.entries()) {
     const again = flags.again === true;
     if (again) await warnAboutEarlierPull(context, client, draft);

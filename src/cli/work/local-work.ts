@@ -1,16 +1,11 @@
 import { pluralize } from '../../base/console-text.ts';
 import { messageOf } from '../../base/exit.ts';
-import { findRemoteFor } from '../../daemon/work/repository.ts';
-import { rememberClone } from '../../daemon/work/user-clones.ts';
-import { findLocalClone } from '../../git/local/clone.ts';
+import { rememberClone, type UserClone } from '../../daemon/work/user-clones.ts';
 import type { Repository } from '../../protocol/task/repository.ts';
 import type { Context } from '../context.ts';
 
 /** Warns about unpushed and uncommitted work: a user who writes "finish my parser" expects the agent to see it. */
-export async function warnAboutLocalWork(context: Context, repository: Repository): Promise<void> {
-  const clone = await findLocalClone(context.cwd);
-  const remote = clone && (await findRemoteFor(repository, clone, context));
-  if (clone === null || remote === null) return;
+export async function warnAboutLocalWork(context: Context, { clone, remote }: UserClone): Promise<void> {
   const { countChangedFiles, countUnpushedCommits, readUncommittedChanges } = await import(
     '../../git/local/changes.ts'
   );
@@ -26,7 +21,8 @@ export async function warnAboutLocalWork(context: Context, repository: Repositor
     );
 }
 
-export const rememberCloneOrWarn = (context: Context, repository: Repository): Promise<void> =>
-  rememberClone(context, repository).catch((error: unknown) =>
-    context.err(`note: commits may not get the git identity of this clone: ${messageOf(error)}`),
-  );
+export const rememberCloneOrWarn = (context: Context, repository: Repository): Promise<UserClone | null> =>
+  rememberClone(context, repository).catch((error: unknown) => {
+    context.err(`note: commits may not get the git identity of this clone: ${messageOf(error)}`);
+    return null;
+  });
