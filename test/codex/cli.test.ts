@@ -114,14 +114,14 @@ describe.each(versions)('Codex %s', (version) => {
         throw new Error('there is no such host here');
       };
       const sandbox = (await sandboxesFor(peerHome, { lookup })).open((detail) => denied.push(detail));
-      const places = placesIn(peerHome);
-      const writable = ['agent', 'session'].map((name) => join(bench.cwd, '..', name));
+      const writableDirs = ['agent', 'session'].map((name) => join(bench.cwd, '..', name));
+      const places = { ...placesIn(peerHome), clone: bench.cwd, writableDirs };
       // The CLI must go through the sandbox's own proxy.
       vi.stubEnv('HTTPS_PROXY', undefined);
       try {
         const outcome = await bench.run(realCodex(version, { chatGptUrl }), {
-          confine: (command, needs) =>
-            sandbox.confine(command, needs, { ...places, clone: bench.cwd, writableDirs: writable }),
+          confine: (command, needs) => sandbox.confine(command, needs, places),
+          toSandboxPath: (path) => sandbox.toSandboxPath(path, places),
         });
         expect(outcome, JSON.stringify(bench.events)).toMatchObject({ type: 'finished' });
       } finally {

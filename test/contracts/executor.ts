@@ -72,6 +72,7 @@ export interface Changes {
   readonly limits?: Partial<RunLimits>;
   readonly specialist?: Partial<Specialist>;
   readonly confine?: ExecutorContext['confine'];
+  readonly toSandboxPath?: ExecutorContext['toSandboxPath'];
   readonly outputTransport?: OutputTransport;
   readonly isInPlace?: boolean;
   readonly cwd?: string;
@@ -107,6 +108,7 @@ export function useBench(): Bench {
     limits,
     specialist,
     confine,
+    toSandboxPath = (hostPath) => hostPath,
     outputTransport,
     isInPlace = false,
     cwd,
@@ -134,8 +136,8 @@ export function useBench(): Bench {
     isInPlace,
     clone: cwd === undefined || cwd.startsWith(`${path('clone')}/`) ? path('clone') : cwd,
     cwd: cwd ?? path('clone'),
-    sandboxCwd: cwd ?? path('clone'),
-    toSandboxPath: (hostPath) => hostPath,
+    sandboxCwd: toSandboxPath(cwd ?? path('clone')),
+    toSandboxPath,
     folder: path('agent'),
     privateFolder: join(path('agent'), '../private'),
     tmpDir: confine === undefined ? shortTmpDir : path('agent'),
