@@ -1,4 +1,4 @@
-FROM node:24-bookworm-slim AS build
+FROM node:26-bookworm-slim AS build
 WORKDIR /build
 COPY package.json package-lock.json ./
 # The build needs none of their scripts, and the sources are not there yet.
@@ -6,7 +6,7 @@ RUN npm ci --ignore-scripts --no-audit --no-fund
 COPY . .
 RUN npm install --global --prefix /installed --no-audit --no-fund "$(npm pack --quiet --foreground-scripts=false)"
 
-FROM node:24-bookworm-slim
+FROM node:26-bookworm-slim
 # bubblewrap confines agents. tini passes signals on and reaps what agents leave behind.
 RUN apt-get update \
   && apt-get install --yes --no-install-recommends bubblewrap ca-certificates git openssh-client tini \

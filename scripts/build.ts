@@ -16,7 +16,7 @@ async function bundleForNode(input: string[], options: OutputOptions) {
     external: ['classic-level'],
     // The package's `main` is a UMD file, whose `require` calls a bundler cannot follow.
     resolve: { alias: { 'jsonc-parser': 'jsonc-parser/lib/esm/main.js' } },
-    transform: { target: 'node22.17' },
+    transform: { target: 'node26' },
     // The `// src/…` comments above each part show where a line of a stack trace comes from.
     experimental: { attachDebugInfo: 'simple' },
   });

@@ -9,7 +9,6 @@
  */
 import { writeFileSync } from 'node:fs';
 import headless from '@xterm/headless';
-import { DisposeStack } from '../src/base/files/dispose-stack.ts';
 import { openDemoMesh } from './demo/mesh.ts';
 import { type SampleIssue, sampleIssues } from './demo/sample.ts';
 import { signalled } from './demo/signalled.ts';
@@ -27,7 +26,7 @@ const save = (name: string, svg: string): void =>
   writeFileSync(new URL(`../docs/images/${name}`, import.meta.url), svg);
 
 /** What the demo prints about an issue whose worker is killed. */
-async function drawDemo(opened: DisposeStack): Promise<void> {
+async function drawDemo(opened: AsyncDisposableStack): Promise<void> {
   const demo = opened.use(await openDemoMesh(stepMs));
   await demo.mesh.makeWhole();
   const said: string[] = [];
@@ -49,7 +48,7 @@ function colourOf(line: string): string {
   return /^ +(?:attempt |done |commit |\+(?!\+))/.test(line) ? green : none;
 }
 
-const pictures: Readonly<Record<string, (opened: DisposeStack) => Promise<void>>> = {
+const pictures: Readonly<Record<string, (opened: AsyncDisposableStack) => Promise<void>>> = {
   screen: async (opened) => save('screen.svg', await drawScreen(opened)),
   'pull-request': drawPullRequest,
   demo: drawDemo,
@@ -60,7 +59,7 @@ async function main(names: readonly string[]): Promise<void> {
   for (const name of names.length > 0 ? names : Object.keys(pictures)) {
     const draw = pictures[name];
     if (draw === undefined) throw new Error(`no picture ${name}: choose from ${Object.keys(pictures).join(', ')}`);
-    await using opened = new DisposeStack();
+    await using opened = new AsyncDisposableStack();
     const signal = await Promise.race([interrupted, draw(opened)]);
     if (signal === undefined) continue;
     process.exitCode = 128 + signal;

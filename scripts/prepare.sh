@@ -8,9 +8,8 @@ if ! [ -d node_modules/rolldown ]; then
   echo '    npm ci && npm run install:peer' >&2
   exit 1
 fi
-# npm leaves out rolldown's native part if it takes the running Node for too old.
-if ! node -e 'import("rolldown").then(() => process.features.typescript || process.exit(1), () => process.exit(1))' 2>/dev/null; then
-  echo 'issue-mesh: the build does not start with this Node. Install Node 22.17 or later from https://nodejs.org, and run `npm ci` again.' >&2
+if ! node -e 'process.exit(parseInt(process.versions.node) < 26 ? 1 : 0)'; then
+  echo 'issue-mesh: this Node is too old. Install Node 26 or later from https://nodejs.org, and run `npm ci` again.' >&2
   exit 1
 fi
 exec node scripts/build.ts

@@ -1,7 +1,7 @@
 /**
  * Writes one file with the program and the Node that runs this, for PCs with the same system that have an older Node or
- * none. Under `npm run`, that Node is the official build, which needs no other files. The file goes to the folder that the
- * first argument names, or to this one.
+ * none. Run it with Node's official build, because a distribution's needs its own libraries. The file goes to the folder
+ * that the first argument names, or to this one.
  */
 import { execFileSync } from 'node:child_process';
 import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

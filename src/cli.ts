@@ -1,17 +1,16 @@
 #!/usr/bin/env node
 // This file has no static imports: an older Node would fail to parse the imported modules before the version check
 // runs.
-const minNodeVersion = [22, 17] as const;
-const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
+const minNodeVersion = 26;
 
 if (process.platform === 'win32') {
   console.error(
     'peer: Windows is supported only through WSL 2: run `wsl --install`, then install Node and issue-mesh there',
   );
   process.exitCode = 2;
-} else if (major < minNodeVersion[0] || (major === minNodeVersion[0] && minor < minNodeVersion[1])) {
+} else if (Number.parseInt(process.versions.node, 10) < minNodeVersion) {
   console.error(
-    `peer: this is Node ${process.versions.node}, and ${minNodeVersion.join('.')} or later is needed: install a current one from https://nodejs.org`,
+    `peer: this is Node ${process.versions.node}, and ${minNodeVersion} or later is needed: install a current one from https://nodejs.org`,
   );
   process.exitCode = 2;
 } else {

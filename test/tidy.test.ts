@@ -260,6 +260,10 @@ const timeless: Rule = ({ path, code }) => [
     : []),
 ];
 
+/** Without `await`, the test would end before its checks. */
+const awaitsProperties: Rule = ({ code }) =>
+  /(?<!await )\bfc\s*\.assert\(/.test(code) ? ['does not await a property'] : [];
+
 const exportsByName: Rule = ({ code }) => [
   ...(/^\s*export\s+default\b|\bas\s+default\b/m.test(code) ? ['has a default export'] : []),
   ...(/^\s*export\s+\*/m.test(code) ? ['is a barrel'] : []),
@@ -384,6 +388,7 @@ const rules = {
   libp2pOnlyInTheNetwork,
   forgeNeutral,
   timeless,
+  awaitsProperties,
   exportsByName,
   supervised,
   walksNoLinks,
@@ -495,6 +500,10 @@ describe('the source', () => {
     expect(violations(rules.timeless, filesUnder('test'))).toEqual([]);
   });
 
+  it('awaits every property test', () => {
+    expect(violations(rules.awaitsProperties, filesUnder('test'))).toEqual([]);
+  });
+
   it('leaves no promise unsupervised', () => {
     expect(violations(rules.supervised, sources)).toEqual([]);
   });
@@ -577,6 +586,7 @@ describe('the rules', () => {
     ['timeless', 'test/a.test.ts', "it('works', () => {\n}, 120_000);"],
     ['timeless', 'test/a.test.ts', "it('works', { timeout: 60_000 }, () => {});"],
     ['timeless', 'test/a.test.ts', "it(\n  'works',\n  () => {},\n  900_000,\n);"],
+    ['awaitsProperties', 'test/a.test.ts', 'fc.assert(property);'],
     ['supervised', 'src/cli/a.ts', 'a();\nvoid comments.report();'],
     ['supervised', 'src/cli/a.ts', 'if (a) void this.#tell();'],
     ['supervised', 'src/cli/a.ts', 'const save = async () => {};\nsetTimeout(() => void save());'],

@@ -1,7 +1,6 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { DisposeStack } from '../../src/base/files/dispose-stack.ts';
 import { cliPath } from '../../test/support/cli.ts';
 import { type FakeGitHub, startFakeGitHub } from '../../test/support/fake-github/server.ts';
 import { makeBareRepository } from '../../test/support/git/repository.ts';
@@ -25,7 +24,7 @@ export interface DemoMesh extends AsyncDisposable {
 
 /** `stepMs`: how long the agent takes for each of its two steps. */
 export async function openDemoMesh(stepMs: number): Promise<DemoMesh> {
-  const opened = new DisposeStack();
+  const opened = new AsyncDisposableStack();
   try {
     return await openInto(opened, stepMs);
   } catch (error) {
@@ -35,7 +34,9 @@ export async function openDemoMesh(stepMs: number): Promise<DemoMesh> {
 }
 
 /** A mesh without peers, and a fake GitHub with the sample repository. `opened` closes both. */
-export async function openSampleForge(opened: DisposeStack): Promise<Omit<DemoMesh, typeof Symbol.asyncDispose>> {
+export async function openSampleForge(
+  opened: AsyncDisposableStack,
+): Promise<Omit<DemoMesh, typeof Symbol.asyncDispose>> {
   const mesh = opened.use(Mesh.empty());
   mkdirSync(join(mesh.folder, 'server', owner), { recursive: true });
   const bare = makeBareRepository(join(mesh.folder, 'server', owner, `${repository}.git`), sampleFiles);
@@ -51,7 +52,7 @@ export async function openSampleForge(opened: DisposeStack): Promise<Omit<DemoMe
   return { mesh, github, gitHubEnv, slug: `${owner}/${repository}`, bare };
 }
 
-async function openInto(opened: DisposeStack, stepMs: number): Promise<DemoMesh> {
+async function openInto(opened: AsyncDisposableStack, stepMs: number): Promise<DemoMesh> {
   const forge = await openSampleForge(opened);
   const { mesh, gitHubEnv } = forge;
   const command = ['--executor', 'command', '--command', `"${process.execPath}" "${agentPath}" ${stepMs}`];

@@ -1,7 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { chromium } from 'playwright-core';
-import type { DisposeStack } from '../../src/base/files/dispose-stack.ts';
 import { GiteaRepository } from '../../test/support/gitea/repository.ts';
 import { Gitea } from '../../test/support/gitea/server.ts';
 import { Mesh } from '../../test/support/mesh.ts';
@@ -13,7 +12,7 @@ const width = 767;
 const margin = 12;
 
 /** Lets a scripted agent change an application on the real Gitea, and saves a screenshot of its pull request. */
-export async function drawPullRequest(opened: DisposeStack): Promise<void> {
+export async function drawPullRequest(opened: AsyncDisposableStack): Promise<void> {
   const executablePath = browserIn(process.env.PATH);
   if (executablePath === null) throw new Error('chromium is not installed');
   const gitea = await opened.use(new Gitea()).start();

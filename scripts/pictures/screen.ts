@@ -4,7 +4,6 @@
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { DisposeStack } from '../../src/base/files/dispose-stack.ts';
 import type { ToolSpelling } from '../../test/contracts/model-executor.ts';
 import { claudeTools } from '../../test/support/agents/claude-tools.ts';
 import { codexTools } from '../../test/support/agents/codex-tools.ts';
@@ -63,7 +62,7 @@ function createModel(tools: ToolSpelling, headers: Readonly<Record<string, strin
 }
 
 /** Returns the environments of a PC that is logged in to Claude, and of one that is logged in to ChatGPT. */
-async function openSubscriptions({ folder }: Mesh, opened: DisposeStack) {
+async function openSubscriptions({ folder }: Mesh, opened: AsyncDisposableStack) {
   const resetsAtSeconds = String(Math.floor(Date.now() / 1_000) + 3 * 3_600);
   const anthropic = createModel(claudeTools, {
     'anthropic-ratelimit-unified-status': 'allowed',
@@ -86,7 +85,7 @@ async function openSubscriptions({ folder }: Mesh, opened: DisposeStack) {
   return { claude: { ...claude, CLAUDE_CODE_OAUTH_TOKEN: 'sk-ant-oat01-of-ann' }, codex };
 }
 
-export async function drawScreen(opened: DisposeStack): Promise<string> {
+export async function drawScreen(opened: AsyncDisposableStack): Promise<string> {
   const { mesh, slug, gitHubEnv } = await openSampleForge(opened);
   const { claude, codex } = await openSubscriptions(mesh, opened);
   const pcs = [

@@ -1,6 +1,5 @@
 import { join } from 'node:path';
 import { usageError } from '../base/exit.ts';
-import { DisposeStack } from '../base/files/dispose-stack.ts';
 import type { ProcessContext } from '../base/process-context.ts';
 import { secrets } from '../base/secrets/secrets.ts';
 import { every } from '../base/supervisor.ts';
@@ -73,7 +72,7 @@ export async function runPeer(context: ProcessContext, flags: StartFlags, host: 
     return false;
   }
 
-  await using resources = new DisposeStack();
+  await using resources = new AsyncDisposableStack();
   resources.defer(startLoggingFailures(log));
   let watcher: RunningWatcher | null = null;
   // Bind the ports first, so a port conflict fails the start before other peers see this peer.
@@ -138,7 +137,11 @@ async function openMesh({ context, home, flags, isAlone }: StartRequest, { mdns 
  * Starts the peer service and installs its shutdown handlers. The returned `stopped` promise resolves to true if the
  * peer should restart.
  */
-async function launchPeer(startRequest: StartRequest, { config, options, offer }: Startup, resources: DisposeStack) {
+async function launchPeer(
+  startRequest: StartRequest,
+  { config, options, offer }: Startup,
+  resources: AsyncDisposableStack,
+) {
   const { context, home, flags, isAlone, log } = startRequest;
   // Cache the GitHub login now: the peer needs it to bid for tasks, and `gh` is slow.
   await openForge(context.env).hasLogin();

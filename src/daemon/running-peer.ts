@@ -1,4 +1,3 @@
-import type { DisposeStack } from '../base/files/dispose-stack.ts';
 import type { ProcessContext } from '../base/process-context.ts';
 import type { Log } from '../peer/driver.ts';
 import type { Home } from '../peer/home/home.ts';
@@ -18,5 +17,5 @@ export interface RunningPeer extends StartedService {
   /** True for `peer run`: the peer connects to no other PC and watches no repository. */
   readonly isAlone: boolean;
   /** Resources to dispose, in reverse order, when the peer stops. */
-  readonly resources: DisposeStack;
+  readonly resources: AsyncDisposableStack;
 }

@@ -341,7 +341,7 @@ function Log({ id, attempt }: { id: string; attempt: number }) {
   useEffect(() => {
     const closed = new AbortController();
     const read = async (): Promise<void> => {
-      for (let offset = pastTheEnd; !closed.signal.aborted; ) {
+      for (let offset = pastTheEnd; !closed.signal.aborted;) {
         const isProbe = offset === pastTheEnd;
         const signal = AbortSignal.any([closed.signal, AbortSignal.timeout(20_000)]);
         const chunk = await call('log', { id, query: { attempt, offset }, signal }).catch((error) => ({

@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isAlive } from '../../src/base/process-context.ts';
 import { launch } from '../../src/base/processes/launcher.ts';
@@ -16,7 +16,7 @@ test('arguments, variables and input arrive as they are, whatever a shell would 
   const text = fc.array(pieces).map((some) => some.join(''));
   const script = 'printf "%s|%s|" "$1" "$VALUE"; cat; echo .';
   await fc.assert(
-    fc.asyncProperty(text, text, text, async (argument, VALUE, words) => {
+    fc.property(text, text, text, async (argument, VALUE, words) => {
       const input = `${words}\0${words}`;
       const { stdout } = await launch('sh', ['-c', script, 'sh', argument], { env: { PATH, VALUE }, input });
       expect(stdout).toBe(`${argument}|${VALUE}|${input}.`);

@@ -242,10 +242,10 @@ describe('a submission on a PC without a running peer', () => {
 
 describe('the program', () => {
   it('says in one line that Node is too old', async () => {
-    const old = `Object.defineProperty(process, 'versions', { value: { ...process.versions, node: '20.19.0' } })`;
+    const old = `Object.defineProperty(process, 'versions', { value: { ...process.versions, node: '24.20.0' } })`;
     const one = run(['status'], home, {}, ['--import', `data:text/javascript,${encodeURIComponent(old)}`]);
     expect(await one.ended()).toBe(2);
-    expect(one.stderr).toMatch(/^peer: this is Node 20\.19\.0, and 22\.17 or later is needed: install .*\n$/);
+    expect(one.stderr).toMatch(/^peer: this is Node 24\.20\.0, and 26 or later is needed: install .*\n$/);
   });
 
   it('ends without an error if nobody reads its output any more', async () => {

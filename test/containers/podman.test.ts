@@ -33,7 +33,7 @@ let entrance: Server;
 let bare = '';
 
 async function whyNot(): Promise<string | null> {
-  const image = 'node:24-bookworm-slim';
+  const image = 'node:26-bookworm-slim';
   try {
     await run('podman-compose', ['--version']);
     await run('podman', ['image', 'exists', image]).catch(() => run('podman', ['pull', '--quiet', image]));

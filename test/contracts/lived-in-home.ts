@@ -63,7 +63,7 @@ export function describeInALivedInHome(setup: LivedInSetup): void {
     beforeAll(async () => {
       // Codex does not work fully below the system's temporary folder.
       root = mkdtempSync(join(cliCache, 'lived-in-'));
-      const env = emptyMachine(root, process.execPath);
+      const env = emptyMachine(root);
       ({ bin } = await installGlobally(['--ignore-scripts', await packBuild(root)], root, env));
     });
     afterAll(() => rmSync(root, { recursive: true, force: true }));

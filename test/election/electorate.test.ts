@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { chooseElectorate, electorateSize, rankByHash } from '../../src/election/electorate.ts';
 import { majorityOf } from '../../src/election/majority.ts';
@@ -37,8 +37,8 @@ describe('rendezvous hashing', () => {
     expect(rankByHash(fivePeers, 'ab'.repeat(8))).toEqual([cyd, eve, ada, dan, bob]);
   });
 
-  it('gives the same order whatever the order of its input', () => {
-    fc.assert(
+  it('gives the same order whatever the order of its input', async () => {
+    await fc.assert(
       fc.property(peersArbitrary, nonceArbitrary, (peers, nonce) => {
         expect(rankByHash(peers.toReversed(), nonce)).toEqual(rankByHash(peers, nonce));
         expect(rankByHash(peers, nonce).toSorted()).toEqual(peers.toSorted());
@@ -46,8 +46,8 @@ describe('rendezvous hashing', () => {
     );
   });
 
-  it('keeps the order of the other peers when one joins or leaves', () => {
-    fc.assert(
+  it('keeps the order of the other peers when one joins or leaves', async () => {
+    await fc.assert(
       fc.property(peersArbitrary, nonceArbitrary, fc.nat(), (peers, nonce, index) => {
         const gone = peers[index % peers.length];
         const rest = peers.filter((peer) => peer !== gone);
@@ -56,8 +56,8 @@ describe('rendezvous hashing', () => {
     );
   });
 
-  it('replaces at most one elector when a peer leaves, and none if that peer was not an elector', () => {
-    fc.assert(
+  it('replaces at most one elector when a peer leaves, and none if that peer was not an elector', async () => {
+    await fc.assert(
       fc.property(
         fc.uniqueArray(peerArbitrary, { minLength: 6, maxLength: 30 }),
         nonceArbitrary,
@@ -88,8 +88,8 @@ describe('rendezvous hashing', () => {
 });
 
 describe('the electorate of a task', () => {
-  it('consists of different peers, all of which have answered', () => {
-    fc.assert(
+  it('consists of different peers, all of which have answered', async () => {
+    await fc.assert(
       fc.property(peersArbitrary, nonceArbitrary, (peers, nonce) => {
         const electorate = chooseElectorate(peers, nonce);
         expect(electorate).toHaveLength(electorateSize(peers.length));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { decline, findDecline, type Requirement } from '../../src/election/placement/eligibility.ts';
 import { type Decliner, groupDeclines, rankBids } from '../../src/election/placement/placement.ts';
@@ -78,7 +78,7 @@ describe('the score', () => {
     expect(partsFor(wants([]), { specialties: ['backend'] }).specialty).toBe(0.5);
   });
 
-  it('is always a bid that every version accepts', () => {
+  it('is always a bid that every version accepts', async () => {
     const specialties = fc.subarray(['general', 'backend', 'frontend', 'testing']);
     const pcs = fc.record({
       isUnfit: fc.boolean(),
@@ -87,7 +87,7 @@ describe('the score', () => {
       idleCores: fc.double({ min: 0, max: 1_000, noNaN: true }),
       warm: fc.boolean(),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(specialties, pcs, (required, pc) => {
         const bid = createBid(required, pc);
         expect(bidAnswerSchema.safeParse(bid).success).toBe(true);
@@ -161,12 +161,12 @@ describe('the order of bids', () => {
     expect(firsts.size).toBe(5);
   });
 
-  it('does not depend on the order of the answers', () => {
+  it('does not depend on the order of the answers', async () => {
     const answersArbitrary = fc.uniqueArray(
       fc.tuple(fc.constantFrom(...fivePeers), fc.constantFrom(0.2, 0.5, 0.8).map(scored)),
       { selector: ([peer]) => peer },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(answersArbitrary, fc.string(), (answers, tieBreak) => {
         expect(ranked(answers.toReversed(), tieBreak)).toEqual(ranked(answers, tieBreak));
       }),

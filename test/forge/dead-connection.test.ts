@@ -6,7 +6,6 @@ import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { run } from '../../src/base/processes/run.ts';
 import { useFolder } from '../agents/support.ts';
-import { newest } from '../support/programs/install.ts';
 import { issueCertificate } from '../support/system/certificate.ts';
 
 const folder = useFolder();
@@ -42,6 +41,6 @@ test('with the newest Node, a request is not repeated on the connection that has
   });
   const signalUrl = await listen((_, response) => void firstPort.promise.then(() => response.end()));
   const args = ['--input-type=module', '-e', client, url, signalUrl];
-  const { stdout, stderr } = await run(newest.program ?? '', args, { env: { NODE_EXTRA_CA_CERTS: authority } });
+  const { stdout, stderr } = await run(process.execPath, args, { env: { NODE_EXTRA_CA_CERTS: authority } });
   expect(stdout, stderr).toBe('a new connection');
 });

@@ -2,7 +2,7 @@
 
 import { copyFileSync, existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { SavedCheckpoint } from '../../src/git/commit/bundle.ts';
 import type { Workspace } from '../../src/git/workspace/workspace.ts';
@@ -217,7 +217,7 @@ const rebasesColleaguesCommit: typeof stories extends fc.Arbitrary<infer Value> 
 };
 
 test('a person’s commits keep their ids, the agent’s stay apart, and a merge holds only a merge', async () => {
-  const property = fc.asyncProperty(stories, async ({ continuesBranch, history, attempts, lastScript }) => {
+  const property = fc.property(stories, async ({ continuesBranch, history, attempts, lastScript }) => {
     await using story = new Story(continuesBranch);
     await story.desk.world.serve(story.desk.service);
     git(story.laptop, 'switch', '--quiet', '--create', 'lexer');

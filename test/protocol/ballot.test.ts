@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   type Ballot,
@@ -28,8 +28,8 @@ const ballots = fc
 const versions = fc.record({ ballot: ballots, seq: few });
 const maybeVersions = fc.option(versions, { nil: null });
 
-function isTotalOrder<T>(values: fc.Arbitrary<T>, compare: (a: T, b: T) => number): void {
-  fc.assert(
+async function isTotalOrder<T>(values: fc.Arbitrary<T>, compare: (a: T, b: T) => number): Promise<void> {
+  await fc.assert(
     fc.property(values, values, values, (a, b, c) => {
       expect(Math.sign(compare(a, b)) + Math.sign(compare(b, a))).toBe(0);
       expect(compare(a, b) === 0).toBe(JSON.stringify(a) === JSON.stringify(b));
@@ -77,9 +77,9 @@ describe('versions', () => {
     expect(isSameVersion(versionOf(1, 2), versionOf(1, 3))).toBe(false);
   });
 
-  it('keep that order next to null, which sorts first', () => {
-    isTotalOrder(maybeVersions, compareNullableVersions);
-    fc.assert(
+  it('keep that order next to null, which sorts first', async () => {
+    await isTotalOrder(maybeVersions, compareNullableVersions);
+    await fc.assert(
       fc.property(versions, versions, (a, b) => {
         expect(compareNullableVersions(null, a)).toBeLessThan(0);
         expect(compareNullableVersions(a, b)).toBe(compareVersions(a, b));

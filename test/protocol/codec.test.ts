@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   decodeGossip,
@@ -239,8 +239,8 @@ describe('a hello', () => {
 describe('arbitrary bytes', () => {
   const decoders = [decodeFrame, decodeGossip, decodeHello];
 
-  it('never make a decoder throw', () => {
-    fc.assert(
+  it('never make a decoder throw', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
         for (const decode of decoders) expect(decode(bytes, now)).toHaveProperty('ok');
       }),
@@ -248,10 +248,10 @@ describe('arbitrary bytes', () => {
     );
   });
 
-  it('never make a decoder throw if they are a modified frame, and whatever is accepted is well-formed', () => {
+  it('never make a decoder throw if they are a modified frame, and whatever is accepted is well-formed', async () => {
     const valid = encodeFrame(all);
     const changes = fc.array(fc.tuple(fc.nat(valid.length - 1), fc.nat(255)), { minLength: 1, maxLength: 4 });
-    fc.assert(
+    await fc.assert(
       fc.property(changes, (changed) => {
         const bytes = valid.slice();
         for (const [at, byte] of changed) bytes[at] = byte;
@@ -263,8 +263,8 @@ describe('arbitrary bytes', () => {
     );
   });
 
-  it('never make a decoder throw if they are arbitrary CBOR', () => {
-    fc.assert(
+  it('never make a decoder throw if they are arbitrary CBOR', async () => {
+    await fc.assert(
       fc.property(fc.anything({ withNullPrototype: false }).filter(encodable), (value) => {
         for (const decode of decoders) {
           expect(decode(encodeCbor(value), now)).toHaveProperty('ok');

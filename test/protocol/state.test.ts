@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { isNewerCheckpoint } from '../../src/protocol/checkpoint.ts';
 import {
@@ -268,8 +268,8 @@ describe('any sequence of transitions', () => {
     }
   }
 
-  it('never decreases the furthest phase, numbers attempts in order, and leaves a state that can be sent', () => {
-    fc.assert(
+  it('never decreases the furthest phase, numbers attempts in order, and leaves a state that can be sent', async () => {
+    await fc.assert(
       fc.property(fc.array(moves, { minLength: 1, maxLength: 60 }), (course) => {
         course.reduce((before, move) => {
           const after = moved(before, move);

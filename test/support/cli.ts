@@ -30,9 +30,6 @@ export const cleanEnv = (extra: Env = {}): NodeJS.ProcessEnv => ({
   ...extra,
 });
 
-/** The Node that runs the built `peer`. The tests and the demo themselves need a newer one than the product does. */
-const testedNode = process.env.TESTED_NODE ?? process.execPath;
-
 export interface CliOptions {
   readonly cwd?: string | undefined;
   /** Another `peer` program to run instead of the built one. It needs a shebang. */
@@ -65,7 +62,7 @@ export class CliRun {
     this.ownEnd && `the peer with the pid ${this.child.pid} has ${this.ownEnd}:\n${this.stderr.slice(-3_000)}`;
 
   constructor(args: readonly string[], env: Env, { cwd, bin, nodeArgs = [], needsSandbox }: CliOptions = {}) {
-    const [program, first] = bin === undefined ? [testedNode, [...nodeArgs, cliPath]] : [bin, []];
+    const [program, first] = bin === undefined ? [process.execPath, [...nodeArgs, cliPath]] : [bin, []];
     this.child = spawn(program, [...first, ...(needsSandbox ? args : allowMissingSandbox(args, env))], {
       env: cleanEnv(env),
       stdio: ['ignore', 'pipe', 'pipe'],

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { formatVerdictSection, toCheckRows } from '../../src/agents/testing/verdict-text.ts';
 import type { Context } from '../../src/cli/context.ts';
@@ -36,8 +36,8 @@ function screenOf(columns: number, rows: number, keys: readonly string[] = [], t
   return renderScreen(state).map(plainText).join('\n');
 }
 
-test('every text shows the checks, the failing tests and the proof of the verdict', () => {
-  fc.assert(
+test('every text shows the checks, the failing tests and the proof of the verdict', async () => {
+  await fc.assert(
     fc.property(verdicts, (verdict) => {
       const task = finishedWith(verdict);
       const texts = {

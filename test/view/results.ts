@@ -1,5 +1,5 @@
 /** Finished tasks, made from verdicts in the way that a worker packs them and another PC reads them. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { toCheckRows } from '../../src/agents/testing/verdict-text.ts';
 import { withVerdict } from '../../src/agents/testing/with-verdict.ts';
 import { taskJson } from '../../src/peer/control/json.ts';

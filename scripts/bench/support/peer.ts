@@ -24,9 +24,7 @@ export interface BenchPeerOptions {
 }
 
 export type ToBenchPeer =
-  | { readonly type: 'submit'; readonly key: string }
-  | { readonly type: 'usage' }
-  | { readonly type: 'stop' };
+  { readonly type: 'submit'; readonly key: string } | { readonly type: 'usage' } | { readonly type: 'stop' };
 
 /** Times are nanoseconds on the machine's monotonic clock, which all its processes share. */
 export type FromBenchPeer =

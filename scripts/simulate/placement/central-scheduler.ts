@@ -44,7 +44,7 @@ export function scheduleCentrally(tasks: readonly PlannedTask[], pcs: readonly P
   const queue = new Set<Waiting>(tasks.map((task) => ({ task, readyMs: task.submittedMs, bookings: [] })));
   const placements: Placement[] = [];
   let running: readonly Booking[] = [];
-  for (let nowMs = 0; nowMs < Infinity; ) {
+  for (let nowMs = 0; nowMs < Infinity;) {
     running = running.filter(({ untilMs }) => untilMs > nowMs);
     const ready = [...queue].filter(({ readyMs }) => readyMs <= nowMs);
     const chosen = choose(ready, pcs, running);

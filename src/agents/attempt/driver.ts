@@ -25,9 +25,7 @@ import type { CheckHistory } from '../testing/check-history.ts';
 
 type Quota = Extract<ExecutorOutcome, { type: 'quota' }>;
 export type TurnOutcome =
-  | { readonly type: 'ended'; readonly turn: Turn }
-  | Extract<ExecutorOutcome, { type: 'failed' }>
-  | Quota;
+  { readonly type: 'ended'; readonly turn: Turn } | Extract<ExecutorOutcome, { type: 'failed' }> | Quota;
 
 /** Checking is instant in a repository without checks. Otherwise that step calls this first. */
 export type SaveFirst = () => Promise<void>;

@@ -119,8 +119,7 @@ export const hasLoginSandbox = ({ isConfined, isInPlace }: Pick<LaunchContext, '
 
 /** How a trial start of an agent's CLI has ended. `model` is what a task would ask for, or null for the CLI's default. */
 export type ProbeResult =
-  | { readonly model: string | null; readonly effort: string | null; readonly warning?: string }
-  | UnusableReason;
+  { readonly model: string | null; readonly effort: string | null; readonly warning?: string } | UnusableReason;
 
 /** Delivers notes to a running agent. A note is a message from a user. */
 export interface NoteChannel {

@@ -26,8 +26,7 @@ export interface TaskTarget {
  * - `unasked`: the check was inconclusive, for example because a request timed out.
  */
 export type TargetCheckResult =
-  | { readonly type: 'there'; readonly note?: string }
-  | { readonly type: 'hidden' | 'unasked'; readonly reason: string };
+  { readonly type: 'there'; readonly note?: string } | { readonly type: 'hidden' | 'unasked'; readonly reason: string };
 
 interface CheckTargetOptions {
   /** The timeout for all requests together. */

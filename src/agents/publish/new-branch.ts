@@ -106,7 +106,7 @@ export class NewBranchPublisher implements Publisher {
     // Skipping the first read is safe: if the branch exists by now, the server rejects the push.
     let shouldSkipRead =
       fetchResult.isCurrent && (await readBranchTip(workspace.mirror, this.#branch, signal)) === null;
-    for (let lostRaces = 0, pushErrorCount = 0; lostRaces < maxLostRaces; ) {
+    for (let lostRaces = 0, pushErrorCount = 0; lostRaces < maxLostRaces;) {
       const tip = shouldSkipRead ? null : await fetchTip(this.#deps, this.#branch);
       shouldSkipRead = false;
       const verdict = this.#judge(tip, commit, this.#branch);

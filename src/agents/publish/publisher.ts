@@ -85,7 +85,7 @@ export async function acquireGrant(
   commit: CommitId,
   expectedTip: CommitId | null,
 ): Promise<void> {
-  for (let grant: Grant | null = null; grant === null || !grant.isValid(); ) {
+  for (let grant: Grant | null = null; grant === null || !grant.isValid();) {
     const pendingGrant = grants.waitFor(step, signal);
     report({ type: 'ready', step, commit, expectedTip });
     grant = await pendingGrant;

@@ -1,39 +1,9 @@
-/**
- * Disposes of resources in reverse order, and continues if a disposal fails. A substitute for `AsyncDisposableStack`,
- * which Node 24 has but Node 22 lacks.
- */
-export class DisposeStack implements AsyncDisposable {
-  readonly #disposers: (() => unknown)[] = [];
-
-  defer(dispose: () => unknown): void {
-    this.#disposers.push(dispose);
-  }
-
-  adopt<T>(resource: T, dispose: (resource: T) => unknown): T {
-    this.defer(() => dispose(resource));
-    return resource;
-  }
-
-  use<T extends AsyncDisposable>(resource: T): T {
-    return this.adopt(resource, () => resource[Symbol.asyncDispose]());
-  }
-
-  /** Returns an object that disposes of the resources in place of this stack. */
-  move(): { readonly [Symbol.asyncDispose]: () => Promise<void> } {
-    const moved = new DisposeStack();
-    moved.#disposers.push(...this.#disposers.splice(0));
-    return { [Symbol.asyncDispose]: () => moved[Symbol.asyncDispose]() };
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    const dispose = this.#disposers.pop();
-    if (dispose === undefined) return;
-    try {
-      await dispose();
-    } finally {
-      await this[Symbol.asyncDispose]();
-    }
-  }
+/** Like `resources.move()`, but the result can be spread into the object that then owns the resources. */
+export function moveResources(resources: AsyncDisposableStack): {
+  readonly [Symbol.asyncDispose]: () => Promise<void>;
+} {
+  const moved = resources.move();
+  return { [Symbol.asyncDispose]: () => moved.disposeAsync() };
 }
 
 /**
@@ -41,6 +11,4 @@ export class DisposeStack implements AsyncDisposable {
  * disposal fails while another error is propagating.
  */
 export const unwrapSuppressedError = (error: unknown): unknown =>
-  error instanceof Error && error.name === 'SuppressedError' && 'suppressed' in error
-    ? unwrapSuppressedError(error.suppressed)
-    : error;
+  error instanceof SuppressedError ? unwrapSuppressedError(error.suppressed) : error;

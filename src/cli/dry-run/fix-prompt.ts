@@ -44,7 +44,7 @@ jobs:
       DATABASE_URL: postgres://postgres:test@localhost/postgres
     steps:
       - uses: actions/setup-node@v5
-        with: { node-version: 24 }
+        with: { node-version: 26 }
       - run: npm run migrate
       - run: npm test
 \`\`\`

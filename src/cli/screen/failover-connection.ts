@@ -29,7 +29,7 @@ export class FailoverConnection implements AsyncDisposable {
   /** Polls the local peer forever, and calls `onSwitch` with the new client whenever the connection changes. */
   async monitor(onSwitch: (client: ControlClient) => void): Promise<never> {
     const localClient = clientOf(this.#context);
-    for (let failedChecks = 0; ; ) {
+    for (let failedChecks = 0; ;) {
       await delay(pollIntervalMs);
       const isPeerRunning = await localClient.isPeerRunning().catch(() => false);
       failedChecks = isPeerRunning ? 0 : failedChecks + 1;

@@ -7,7 +7,7 @@ export type Fetch = (url: string, init: RequestInit) => Promise<Response>;
 /**
  * Returns a `fetch` that honors `http_proxy`, `https_proxy` and `no_proxy`, as git and `gh` do, and speaks only HTTP/1.1.
  *
- * Node's own `fetch` ignores these variables. Since Node 26, it also speaks HTTP/2 over TLS, and keeps such a connection
+ * Node's own `fetch` ignores these variables. It also speaks HTTP/2 over TLS, and keeps such a connection
  * after a timeout. After a sleep or a change of the network, each repetition would then use the same dead connection.
  */
 export function createProxyAwareFetch(env: Environment): Fetch {

@@ -84,7 +84,7 @@ async function appendFile(input: FileHandle, root: string, path: string, signal:
   const quotedPath = `"${path.replaceAll(/["\\]/g, '\\$&').replaceAll('\n', '\\n')}"`;
   await input.writeFile(`M ${stats.mode & 0o100 ? '100755' : '100644'} inline ${quotedPath}\ndata ${stats.size}\n`);
   const chunk = Buffer.allocUnsafe(Math.min(stats.size, chunkBytes));
-  for (let remaining = stats.size; remaining > 0; ) {
+  for (let remaining = stats.size; remaining > 0;) {
     const { bytesRead } = await file.read(chunk, 0, Math.min(remaining, chunk.length));
     if (bytesRead === 0) throw new Error(`${path} has changed while it was saved`);
     await input.writeFile(chunk.subarray(0, bytesRead));

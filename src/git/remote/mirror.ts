@@ -170,7 +170,8 @@ export class Mirrors {
   }
 
   #runExclusive<T>(dir: string, action: () => Promise<T>): Promise<T> {
-    const queue = this.#queues.get(dir) ?? new PQueue({ concurrency: 1 }).on('idle', () => this.#queues.delete(dir));
+    const queue = this.#queues.get(dir) ?? new PQueue({ concurrency: 1 });
+    if (!this.#queues.has(dir)) queue.addEventListener('idle', () => this.#queues.delete(dir));
     this.#queues.set(dir, queue);
     return queue.add(action);
   }

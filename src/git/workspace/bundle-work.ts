@@ -1,6 +1,6 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { DisposeStack } from '../../base/files/dispose-stack.ts';
+import { moveResources } from '../../base/files/dispose-stack.ts';
 import { cleanUp } from '../../base/files/remove.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { packCheckpoint } from '../commit/bundle.ts';
@@ -32,7 +32,7 @@ export async function bundleWork(request: BundleWorkRequest, options: SaveOption
   const { hasSession, isFinished, staysOnPc, progress, whileSuspended } = options;
   const { existingCommit, earlierWork, isSessionOnly, scratch, clone, remoteBase: base, lentFiles, signal } = request;
   const { sessionDir, outputDir } = attemptPaths(request.root);
-  await using resources = new DisposeStack();
+  await using resources = new AsyncDisposableStack();
   resources.defer(() => cleanUp(scratch));
   await mkdir(scratch, { recursive: true });
   const gitDir = existingCommit?.gitDir ?? request.publishDir;
@@ -74,6 +74,6 @@ export async function bundleWork(request: BundleWorkRequest, options: SaveOption
   const file = join(scratch, 'bundle');
   const bundle = await packCheckpoint({ ...contents, gitDir, file, maxBytes, signal });
   if (bundle === null) return null;
-  const discard = resources.move()[Symbol.asyncDispose];
+  const discard = moveResources(resources)[Symbol.asyncDispose];
   return { commit, file, sessionSecretName: sessionLeak?.secretName ?? null, ...bundle, discard };
 }

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { DisposeStack } from '../../base/files/dispose-stack.ts';
+import { moveResources } from '../../base/files/dispose-stack.ts';
 import type { Repository } from '../../protocol/task/repository.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import type { AttemptPaths } from '../../sandbox/sandbox.ts';
@@ -52,13 +52,15 @@ export class WorkingCopies {
     signal: AbortSignal,
   ): Promise<DisposableWorkingCopy> {
     const { mirror, repository, others, trusted } = this.source;
-    await using resources = new DisposeStack();
+    await using resources = new AsyncDisposableStack();
     const folder = await this.workspaces.openFolder(
       `base-${randomUUID()}`,
       trusted,
       source ? (installFrom ?? commit) : null,
     );
-    resources.defer(() => folder.close('reuse'));
+    resources.defer(async () => {
+      await folder.close('reuse');
+    });
     const request = { commit, files, ...(source && { source }), installFrom, isCold, signal };
     const workingCopy = await this.openIn(folder, { ...request, branch: 'peer/base', hasFreshSubmodules: true });
     for (const { release } of workingCopy.submodules.mirrors) resources.defer(release);
@@ -71,7 +73,7 @@ export class WorkingCopies {
       others: otherFoldersOf(folder.root, others),
       stateDir,
     };
-    return { workingCopy, paths, ...resources.move() };
+    return { workingCopy, paths, ...moveResources(resources) };
   }
 
   openIn(

@@ -1,7 +1,7 @@
 import { chmod, mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { awaitAll } from '../../base/await-all.ts';
-import { DisposeStack } from '../../base/files/dispose-stack.ts';
+import { moveResources } from '../../base/files/dispose-stack.ts';
 import { cleanUp } from '../../base/files/remove.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { hasFetched, readHead } from '../clone-refs.ts';
@@ -96,7 +96,7 @@ export class WorkingTree {
    */
   async recordBeforeSetup(signal: AbortSignal) {
     const { point, root, mirror, workingCopy } = this.#context;
-    await using resources = new DisposeStack();
+    await using resources = new AsyncDisposableStack();
     const scratch = resources.adopt(await mkdtemp(join(root, 'setup-')), cleanUp);
     const request = this.snapshotRequest(scratch, signal);
     // Only the result of a merge is in no commit.
@@ -119,7 +119,7 @@ export class WorkingTree {
         markArtifacts(),
       ]);
     };
-    return { excludeChanges, ...resources.move() };
+    return { excludeChanges, ...moveResources(resources) };
   }
 
   /** Returns the text files that the agent has created. A plan publishes none of them. */

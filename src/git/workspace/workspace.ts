@@ -1,6 +1,6 @@
 import { mkdtemp } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { DisposeStack } from '../../base/files/dispose-stack.ts';
+import { moveResources } from '../../base/files/dispose-stack.ts';
 import { cleanUp } from '../../base/files/remove.ts';
 import { isPlanning } from '../../protocol/task/source.ts';
 import type { AttemptPaths } from '../../sandbox/sandbox.ts';
@@ -101,12 +101,12 @@ export class Workspace {
 
   /** Returns a clone of the commit. Changes in that clone do not affect the work. */
   async openDisposableClone({ commit, gitDir }: Snapshot, replacement: FileReplacement, signal: AbortSignal) {
-    await using resources = new DisposeStack();
+    await using resources = new AsyncDisposableStack();
     const root = resources.adopt(await mkdtemp(join(this.atStart.root, 'copy-')), cleanUp);
     const place = { root, repositoryName: this.sandboxPaths.repositoryName, mirrorDir: this.mirror.dir };
     return {
       copy: await createDisposableClone({ ...place, sourceGitDir: gitDir, commit, replacement, signal }),
-      ...resources.move(),
+      ...moveResources(resources),
     };
   }
 

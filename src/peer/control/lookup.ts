@@ -14,13 +14,10 @@ import type { View } from '../core/view.ts';
 
 /** A full task, or the tombstone of a pruned task. */
 export type FoundTask =
-  | { readonly type: 'found'; readonly view: TaskView }
-  | { readonly type: 'pruned'; readonly tombstone: Tombstone };
+  { readonly type: 'found'; readonly view: TaskView } | { readonly type: 'pruned'; readonly tombstone: Tombstone };
 
 export type LookupResult =
-  | FoundTask
-  | { readonly type: 'none' }
-  | { readonly type: 'several'; readonly candidates: readonly TaskId[] };
+  FoundTask | { readonly type: 'none' } | { readonly type: 'several'; readonly candidates: readonly TaskId[] };
 
 type TaskIndex = Pick<View, 'tasks' | 'task' | 'tombstones' | 'tombstone' | 'watches'>;
 

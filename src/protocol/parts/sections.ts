@@ -43,7 +43,7 @@ export function parseParts(plan: string): PlanParts {
 /** Groups the parts by the earliest turn in which they can run. The parts of one turn do not wait for each other. */
 export function turnsOf<T extends Pick<Part, 'number' | 'after'>>(parts: readonly T[]): readonly (readonly T[])[] {
   const turns: (readonly T[])[] = [];
-  for (let rest = parts; rest.length > 0; ) {
+  for (let rest = parts; rest.length > 0;) {
     const waiting = new Set(rest.map(({ number }) => number));
     const turn = rest.filter(({ after }) => !after.some((number) => waiting.has(number)));
     if (turn.length === 0) throw new Error('bug: parts wait in a circle');

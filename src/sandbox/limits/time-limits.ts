@@ -18,10 +18,7 @@ export interface TimeLimits {
  * by reaching `idleMs` (`silent`).
  */
 export type TimedCommandExit =
-  | CommandExit
-  | { readonly type: 'interrupted' }
-  | { readonly type: 'over-time' }
-  | { readonly type: 'silent' };
+  CommandExit | { readonly type: 'interrupted' } | { readonly type: 'over-time' } | { readonly type: 'silent' };
 
 /** Matches the warning that Node 22 prints at every start because the sandbox sets proxy variables. */
 const proxyWarningPattern = /^\(node:\d+\) \[UNDICI-EHPA\]|^\(Use `node --trace-warnings /;

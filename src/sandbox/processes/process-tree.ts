@@ -66,7 +66,7 @@ export class ProcessTree {
   scanMembers(): ReadonlyMap<number, ProcessInfo> {
     const processes = new Map(this.#listProcesses(this.#processTag).map((info) => [info.pid, info]));
     const members = new Map<number, ProcessInfo>();
-    for (let hasGrown = true; hasGrown; ) {
+    for (let hasGrown = true; hasGrown;) {
       hasGrown = false;
       for (const info of processes.values()) {
         if (info.pid === process.pid || members.has(info.pid) || !this.#belongsToRun(info, processes)) continue;

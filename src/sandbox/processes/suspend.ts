@@ -62,7 +62,7 @@ async function stopAll(tree: ProcessTree, signaled: Signaled): Promise<void> {
   const isRunning = ({ pid }: ProcessInfo): boolean => !isStopped(pid, signaled.has(pid));
   // Require two scans that find nothing running: a process that forks and stops during a scan hides its child from that
   // scan.
-  for (let quietScans = 0; quietScans < 2; ) {
+  for (let quietScans = 0; quietScans < 2;) {
     let running = [...tree.scanMembers().values()].filter(isRunning);
     quietScans = running.length === 0 ? quietScans + 1 : 0;
     while (running.length > 0) {

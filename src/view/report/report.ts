@@ -19,8 +19,7 @@ import { listStateRows } from './state-rows.ts';
 
 /** The work as it is now, or the step that a person has named. `work` is null if the other steps are not known. */
 type Subject =
-  | { readonly work: Work; readonly step?: undefined }
-  | { readonly work: Work | null; readonly step: TaskJson };
+  { readonly work: Work; readonly step?: undefined } | { readonly work: Work | null; readonly step: TaskJson };
 
 const message = rowMakerFor('message');
 const evidence = rowMakerFor('evidence');

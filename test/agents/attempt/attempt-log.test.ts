@@ -57,7 +57,7 @@ test('a log that is read in pieces is cut only between characters', async () => 
   log.close();
   for (const limitBytes of [4, 5, 6, 7]) {
     let seen = '';
-    for (let offset = 0; ; ) {
+    for (let offset = 0; ;) {
       const piece = await read(offset, limitBytes);
       seen += piece.text;
       offset = piece.nextOffset;

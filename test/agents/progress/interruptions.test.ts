@@ -3,7 +3,7 @@
 
 /** The oracle is an uninterrupted run: an attempt that is interrupted at any moment must give people the same result. */
 import { isDeepStrictEqual } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { withoutWork } from '../../../src/agents/progress/resume.ts';
 import { noCheckHistory } from '../../../src/agents/testing/check-history.ts';
@@ -50,21 +50,23 @@ const turns = fc
 const withNumber = (turn: ScriptedTurn, index: number): ScriptedTurn =>
   turn.says ? { ...turn, says: `${turn.says} (${index + 1})` } : turn;
 
-const scenarios: readonly Scenario[] = fc.sample(
-  fc
-    .tuple(
-      fc.record({
-        turns: fc.array(turns, { minLength: 12, maxLength: 12 }).map((all) => all.map(withNumber)),
-        isPlanning: fc.constantFrom(...times(9, false), true),
-        isMoved: fc.constantFrom(...times(4, false), true),
-        hasHook: fc.constantFrom(...times(4, false), true),
-        maxRepairs: fc.constantFrom(0, 1, 2, 2),
-        budget: fc.constantFrom(1, 2, 3, ...times(4, 12)),
-      }),
-      fc.constantFrom({}, { remarks: 0 }, { remarks: 2 }),
-    )
-    .map(([scenario, review]) => ({ ...scenario, ...review })),
-  { numRuns: 500, unbiased: true },
+const scenarios: readonly Scenario[] = await fc.sample(
+  fc.noBias(
+    fc
+      .tuple(
+        fc.record({
+          turns: fc.array(turns, { minLength: 12, maxLength: 12 }).map((all) => all.map(withNumber)),
+          isPlanning: fc.constantFrom(...times(9, false), true),
+          isMoved: fc.constantFrom(...times(4, false), true),
+          hasHook: fc.constantFrom(...times(4, false), true),
+          maxRepairs: fc.constantFrom(0, 1, 2, 2),
+          budget: fc.constantFrom(1, 2, 3, ...times(4, 12)),
+        }),
+        fc.constantFrom({}, { remarks: 0 }, { remarks: 2 }),
+      )
+      .map(([scenario, review]) => ({ ...scenario, ...review })),
+  ),
+  { numRuns: 500 },
 );
 
 /** Returns the first interruption that makes a difference. */

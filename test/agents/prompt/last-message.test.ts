@@ -1,6 +1,6 @@
 /** Each message in `cases/` stands beside its meaning. A field that the JSON file leaves out must be empty. */
 import { readdirSync, readFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { takePartOf } from '../../../src/agents/description/issue-line.ts';
 import {
@@ -56,8 +56,8 @@ describe('a marker in random Markdown', () => {
   const blocks = ['Done.', '## Notes', '- one\n- two', '> A quote.', '```js\nrun();\n```', '| a |\n| - |', '---'];
   const intros = fc.array(fc.constantFrom(...blocks), { maxLength: 4 }).map((parts) => [...parts, ''].join('\n\n'));
 
-  test('counts, and its markup is not shown', () => {
-    fc.assert(
+  test('counts, and its markup is not shown', async () => {
+    await fc.assert(
       fc.property(intros, markedLines, (intro, { keyword, line }) => {
         const { summary: _, ...meaning } = meaningOf(intro + line);
         expect(meaning).toEqual({ ...noMarkers, ...meanings[keyword] });
@@ -72,14 +72,14 @@ describe('a marker in random Markdown', () => {
     );
   });
 
-  test('is ordinary text in a code block or a quote', () => {
+  test('is ordinary text in a code block or a quote', async () => {
     const containers = fc.constantFrom<(line: string) => string>(
       (line) => `\`\`\`\n${line}\n\`\`\``,
       (line) => `~~~md\n${line}\n~~~`,
       (line) => `- Output:\n  \`\`\`\n${line.replaceAll(/^/gm, '  ')}\n  \`\`\``,
       (line) => line.replaceAll(/^/gm, '> '),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(intros, markedLines, containers, (intro, { line }, contain) => {
         const message = intro + contain(line);
         expect(meaningOf(message)).toEqual({ ...noMarkers, summary: message });

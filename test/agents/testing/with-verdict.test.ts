@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { toCheckRows } from '../../../src/agents/testing/verdict-text.ts';
 import { withVerdict } from '../../../src/agents/testing/with-verdict.ts';
@@ -22,14 +22,14 @@ import { failureWith, finishedWith, verdicts } from '../../view/results.ts';
 
 const commit = 'a'.repeat(40) as CommitId;
 
-test('a result with any checks is valid, and keeps the failures first', () => {
+test('a result with any checks is valid, and keeps the failures first', async () => {
   const check = fc.record({
     name: fc.string({ unit: 'grapheme', maxLength: 100 }),
     folder: fc.constant(''),
     result: fc.constantFrom(...CheckResults),
     passedCount: fc.nat(100_000),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(check, { maxLength: 60 }), fc.nat(maxSubjectBytes), (checks, subjectBytes) => {
       const result = {
         branch: 'b',
@@ -65,7 +65,7 @@ test.each([
   );
 });
 
-test('packing keeps what the rules decide on, with up to 100 checks', () => {
+test('packing keeps what the rules decide on, with up to 100 checks', async () => {
   const published = {
     forkPoint: commit,
     incomplete: true,
@@ -73,7 +73,7 @@ test('packing keeps what the rules decide on, with up to 100 checks', () => {
     secondLook: { by: 'claude-code', remarks: 99 },
     tester: 'a'.repeat(8),
   } as const;
-  fc.assert(
+  await fc.assert(
     fc.property(verdicts, (verdict) => {
       const result = { branch: 'b', commit, pullRequest: null, verified: false, ...published };
       const done = withVerdict({ type: 'done', result, costUsd: null }, verdict);

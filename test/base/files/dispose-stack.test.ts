@@ -1,15 +1,15 @@
 import { expect, it } from 'vitest';
-import { DisposeStack } from '../../../src/base/files/dispose-stack.ts';
+import { moveResources } from '../../../src/base/files/dispose-stack.ts';
 
-it('closes everything, the latest first, even if one cannot be closed', async () => {
+it('moved resources stay open until the object that they were spread into is disposed of', async () => {
   const closed: string[] = [];
-  const opened = new DisposeStack();
-  opened.adopt('server', (name) => closed.push(name));
-  opened.defer(async () => {
-    closed.push('watcher');
-    throw new Error('the watcher hangs');
-  });
-  opened.use({ [Symbol.asyncDispose]: async () => void closed.push('screen') });
-  await expect(opened[Symbol.asyncDispose]()).rejects.toThrow('the watcher hangs');
-  expect(closed).toEqual(['screen', 'watcher', 'server']);
+  async function open() {
+    await using resources = new AsyncDisposableStack();
+    const name = resources.adopt('server', (one) => void closed.push(one));
+    return { name, ...moveResources(resources) };
+  }
+  const owner = await open();
+  expect(closed).toEqual([]);
+  await owner[Symbol.asyncDispose]();
+  expect(closed).toEqual(['server']);
 });

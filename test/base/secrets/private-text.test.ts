@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { registerFileSecrets } from '../../../src/base/secrets/private-text.ts';
 import { secrets } from '../../../src/base/secrets/secrets.ts';
@@ -38,8 +38,8 @@ test.each([
   expect(secrets.redactRegistered(`${everyday} is not ${secret}`)).toBe(`${everyday} is not ***`);
 });
 
-test.each(Object.entries(syntaxes))('any token in %s is known', (name, write) => {
-  fc.assert(
+test.each(Object.entries(syntaxes))('any token in %s is known', async (name, write) => {
+  await fc.assert(
     fc.property(madeUpToken, (token) => {
       registerFileSecrets(name, write(token));
       expect(secrets.redactRegistered(`it is ${token}.`)).toBe('it is ***.');

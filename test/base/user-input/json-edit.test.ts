@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { visit } from 'jsonc-parser';
 import { describe, expect, it } from 'vitest';
 import { parseJsonc } from '../../../src/base/user-input/json.ts';
@@ -46,7 +46,7 @@ function listComments(text: string): readonly string[] {
   return comments;
 }
 
-it('changes one value and loses no comment, in any layout', () => {
+it('changes one value and loses no comment, in any layout', async () => {
   const layouts = fc.record({
     gap: fc.constantFrom(' ', '\n  ', '\r\n\t', ' // a, "b": }\n  ', '\n  /* , */ ', '\r\n  // "x"\r\n  '),
     hasTrailingComma: fc.boolean(),
@@ -55,7 +55,7 @@ it('changes one value and loses no comment, in any layout', () => {
   const keys = fc.constantFrom('a', 'b', 'c', 'd/e');
   const values = fc.oneof(fc.nat(), fc.string(), fc.array(fc.constantFrom('//', '#', ','), { maxLength: 3 }));
   const edits = fc.array(fc.tuple(keys, fc.option(values, { nil: undefined })), { minLength: 1, maxLength: 5 });
-  fc.assert(
+  await fc.assert(
     fc.property(layouts, fc.dictionary(keys, values, { noNullPrototype: true }), edits, (layout, data, steps) => {
       const { gap, hasTrailingComma, start } = layout;
       const entries = Object.entries(data).map(([key, value]) => `${gap}"${key}": ${JSON.stringify(value)}`);

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import axe from 'axe-core';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Browser, BrowserContext, Locator, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createVerdict } from '../../../src/project/judge/verdict.ts';
@@ -229,9 +229,10 @@ describe.skipIf(program === null)('the page, in Chromium if it is on the PATH', 
 
   it('shows the checks, the failing tests and the proof of generated results', async () => {
     await using context = await browser.newContext({ viewport: phone });
-    const results = fc
-      .sample(verdicts, { numRuns: 10, seed: 1 })
-      .map((verdict, index) => ({ verdict, task: finishedWith(verdict, { issue: index + 1 }) }));
+    const results = (await fc.sample(verdicts, { numRuns: 10, seed: 1 })).map((verdict, index) => ({
+      verdict,
+      task: finishedWith(verdict, { issue: index + 1 }),
+    }));
     const page = await signInWith(
       context,
       results.map(({ task }) => task),

@@ -14,9 +14,6 @@ import {
   type Installed,
   installGlobally,
   installInProject,
-  newest,
-  oldest,
-  oldestVersion,
   packBuild,
 } from '../../support/programs/install.ts';
 import { isLongRun, leftToLongRun } from '../../support/vitest/long-run.ts';
@@ -33,16 +30,11 @@ beforeAll(async () => {
 
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-it.skipIf(oldest.program === null)(`OLDEST_NODE is Node ${oldestVersion}`, async () => {
-  const { stdout } = await run(oldest.program ?? '', ['--version']);
-  expect(stdout).toMatch(new RegExp(`^v${oldestVersion}\\.`));
-});
-
-describe.each([oldest, newest])('with nothing but $name, the package', ({ program }) => {
+describe('with nothing but Node, the package', () => {
   const at = mkdtempSync(join(folder, 'machine-'));
-  const env = program === null ? {} : emptyMachine(at, program);
+  const env = emptyMachine(at);
 
-  it.skipIf(program === null)('works as a global program', async () => {
+  it('works as a global program', async () => {
     const installed = await installGlobally(['--ignore-scripts', tarball], at, env);
     const licenses = readFileSync(join(installed.modules, 'issue-mesh/dist/third-party-licenses.txt'), 'utf8');
     expect(licenses).toMatch(/^libp2p \d/m);
@@ -53,12 +45,12 @@ describe.each([oldest, newest])('with nothing but $name, the package', ({ progra
     expect(filesBelow(prefix).filter((name) => !name.endsWith('.package-lock.json'))).toEqual([]);
   });
 
-  it.skipIf(program === null)('takes an issue to a verified pull request with only the login of gh', async () => {
+  it('takes an issue to a verified pull request with only the login of gh', async () => {
     const own = mkdtempSync(join(folder, 'gh-'));
     await worksWithGh(await installGlobally(['--ignore-scripts', tarball], own, env), env, own);
   });
 
-  it.skipIf(program === null)('works as a dependency of a project', async () => {
+  it('works as a dependency of a project', async () => {
     await works(await installInProject(tarball, at, env), env);
   });
 });
@@ -164,7 +156,7 @@ describe.runIf(isLongRun)(isLongRun ? 'from a git repository, npm' : leftToLongR
     const isNeeded = (path: string): boolean => !/\/(?:node_modules|dist|test|\.[^/]+|[^/]+\.tgz)$/.test(path);
     cpSync(root, source, { recursive: true, filter: isNeeded });
     const manifest = JSON.parse(readFileSync(join(source, 'package.json'), 'utf8'));
-    // They have many megabytes, and the build does not need them. It needs `node`, as the oldest runs no TypeScript.
+    // They have many megabytes, and the build does not need them.
     const unneeded = ['@biomejs/biome', 'typescript', 'vitest', 'playwright-core', 'etcd3', 'openapi-backend'];
     for (const name of unneeded) delete manifest.devDependencies[name];
     writeFileSync(join(source, 'package.json'), JSON.stringify(manifest));
@@ -173,39 +165,28 @@ describe.runIf(isLongRun)(isLongRun ? 'from a git repository, npm' : leftToLongR
     git(source, 'commit', '--quiet', '--message', 'All');
   });
 
-  it.for([oldest, newest])('of $name builds the dependency of a project', async ({ program }, { skip }) => {
-    skip(program === null, 'this Node is not on this machine');
-    const env = emptyMachine(mkdtempSync(join(folder, 'machine-')), program ?? '');
+  it('builds the dependency of a project', async () => {
+    const env = emptyMachine(mkdtempSync(join(folder, 'machine-')));
     await works(await installInProject(spec, folder, env), env);
   });
 
-  it.for([oldest, newest])("of $name installs the program with the guide's line", async ({ program }, { skip }) => {
-    skip(program === null, 'this Node is not on this machine');
+  it("installs the program with the guide's line", async () => {
     expect(readFileSync(join(root, 'docs/getting-started/installation.md'), 'utf8')).toContain(installLine);
     const at = mkdtempSync(join(folder, 'machine-'));
     const prefix = join(at, 'prefix');
-    const env = emptyMachine(at, program ?? '');
+    const env = emptyMachine(at);
     await run('npm', ['config', 'set', 'prefix', prefix], { cwd: at, env });
     await run('sh', ['-c', installLine.replace('git+URL', spec)], { cwd: at, env });
     await works({ bin: join(prefix, 'bin', 'peer') }, env);
   });
 
-  it.for([oldest, newest])('of $name installs the program from a clone', async ({ program }, { skip }) => {
-    skip(program === null, 'this Node is not on this machine');
+  it('installs the program from a clone', async () => {
     const at = mkdtempSync(join(folder, 'machine-'));
     const prefix = join(at, 'prefix');
-    const env = emptyMachine(at, program ?? '');
+    const env = emptyMachine(at);
     await run('npm', ['config', 'set', 'prefix', prefix], { cwd: at, env });
     git(at, 'clone', '--quiet', source, 'clone');
     await run('sh', ['-c', 'npm ci && npm run install:peer'], { cwd: join(at, 'clone'), env });
     await works({ bin: join(prefix, 'bin', 'peer') }, env);
-  });
-
-  // Later versions of npm either build it or refuse all git repositories.
-  it.skipIf(oldest.program === null)(`of ${oldest.name} says how to install the program globally`, async () => {
-    const at = mkdtempSync(join(folder, 'machine-'));
-    const install = installGlobally([spec], at, emptyMachine(at, oldest.program ?? ''));
-    await expect(install).rejects.toThrow(installLine);
-    await expect(install).rejects.toThrow('npm ci && npm run install:peer');
   });
 });

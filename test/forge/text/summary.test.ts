@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import MarkdownIt from 'markdown-it';
 import { describe, expect, test } from 'vitest';
 import { secrets } from '../../../src/base/secrets/secrets.ts';
@@ -137,7 +137,7 @@ test.each([
   expect(summary).toMatch(/^A List\\<Key\\> has .*\*.* in it$/);
 });
 
-test('every visible word of generated Markdown survives, and no mention or closing word acts', () => {
+test('every visible word of generated Markdown survives, and no mention or closing word acts', async () => {
   // Each `W` becomes a word of its own, and each `…` a line of spans.
   const words = ['W', '**W**', '_W_', '~~W~~', '`W <W> @W`', '$W$', '[W](https://a.test)', 'W[W](W)', 'W|W', 'W\\'];
   const tags = ['<W>', '</W>', 'W<W, W>', '<W W="W">', '<W::W>', '<?W W?>', '<script>W', '<svg>W</svg>', '<b>W</b>'];
@@ -149,7 +149,7 @@ test('every visible word of generated Markdown survives, and no mention or closi
     .tuple(fc.constantFrom(...containers, '```\nW <W>\n```', '<!--\n\nhidden\n-->'), line)
     .map(([container, spans]) => container.replaceAll('…', () => spans.join(' ')));
   const forge = new MarkdownIt({ html: true });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(block, { maxLength: 5 }), (blocks) => {
       const text = blocks.join('\n\n').replaceAll('W', (_, index) => `w${index}x`);
       const html = forge.render(sanitizeSummary(text));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   findReleaseWithNewEntry,
@@ -71,11 +71,11 @@ test.each([
   expect(keepsEntries(versionsOf('# U|- o|', '# U|- o|- a|', '# U|# 1.1|- o|'), toText(merged))).toBe(isKept);
 });
 
-test('after any series of merges, each entry is there once, between the same old lines', () => {
+test('after any series of merges, each entry is there once, between the same old lines', async () => {
   const old = ['# Unreleased\n', '- x\n', '## Fixed\n', '# 1.0\n', '- y\n  more\n'];
   const entry = fc.tuple(fc.nat(old.length - 1), fc.constantFrom('', '  more\n', '  - more\n'));
   const pulls = fc.array(fc.array(entry, { maxLength: 3 }), { maxLength: 8 });
-  fc.assert(
+  await fc.assert(
     fc.property(pulls, (places) => {
       const sides = places.map((one, pull) =>
         one.map(([at, rest], index) => ({ at, text: `- e${pull}${index}\n${rest}` })),

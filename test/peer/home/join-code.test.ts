@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   decodeJoinCode,
@@ -18,13 +18,13 @@ const refused = (message: RegExp) =>
   expect.objectContaining({ name: 'HomeError', code: 'bad-join-code', message: expect.stringMatching(message) });
 
 describe('join codes', () => {
-  test('contain the mesh, whatever its name', () => {
+  test('contain the mesh, whatever its name', async () => {
     const meshes = fc.record({
       name: fc.string({ minLength: 1, maxLength: 100, unit: 'grapheme' }).filter((name) => name.length <= 100),
       key: fc.uint8Array({ minLength: 32, maxLength: 32 }),
       addresses: fc.array(fc.string({ minLength: 1, maxLength: 100 }), { maxLength: 16 }),
     });
-    fc.assert(fc.property(meshes, (any) => same(parseJoinCode(encodeKeyJoinCode(any)), any)));
+    await fc.assert(fc.property(meshes, (any) => same(parseJoinCode(encodeKeyJoinCode(any)), any)));
   });
 
   test('fit on a line and need no quoting in a shell', () => {

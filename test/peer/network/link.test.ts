@@ -5,7 +5,7 @@ import { Link } from '../../../src/peer/network/streams/link.ts';
 import { answer } from '../../support/network/neighbour-bench.ts';
 import { streamPair } from '../../support/network/stream-pair.ts';
 
-const turn = (): Promise<void> => new Promise(setImmediate);
+const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 it('frames that wait here are handled before the end of the link, also if the neighbour has closed it', async () => {
   const [here, there] = streamPair();

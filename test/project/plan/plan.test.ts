@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { describeChecks, describeVerdict } from '../../../src/agents/testing/verdict-text.ts';
 import { learnDuration } from '../../../src/project/plan/allowance.ts';
@@ -38,6 +38,7 @@ describe.each(listCases<PlanCase>(import.meta.dirname))('$name', ({ name, input:
       return { type, problem, proof, oldTests };
     };
     const expected = decide([]);
-    for (const picks of fc.sample(fc.array(fc.nat(5)), 10)) expect(decide(picks), `${picks}`).toEqual(expected);
+    for (const picks of await fc.sample(fc.array(fc.nat(5)), { numRuns: 10 }))
+      expect(decide(picks), `${picks}`).toEqual(expected);
   });
 });

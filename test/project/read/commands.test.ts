@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { listCommands } from '../../../src/ecosystems/script.ts';
 import { findPublishingCommand, findRole } from '../../../src/project/read/commands/commands.ts';
@@ -44,7 +44,7 @@ test.each(['npx prisma db push', 'npm run db:push', 'drizzle-kit push', 'yarn mi
   },
 );
 
-test('each command of any script stands where it says', () => {
+test('each command of any script stands where it says', async () => {
   const parts = fc.constantFrom(
     'a',
     ' ',
@@ -62,7 +62,7 @@ test('each command of any script stands where it says', () => {
     'cd ',
     'é😀',
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit: parts }), (script) =>
       listCommands(script, '').every(({ start, text }) => script.startsWith(text, start)),
     ),

@@ -95,7 +95,7 @@ test('the printed file has versions of the actions that exist, and keeps the tim
   ]);
 });
 
-describe.each(listCases(import.meta.dirname))('$name', ({ name, input }) => {
+describe.each(await listCases(import.meta.dirname))('$name', ({ name, input }) => {
   test('has the expected pipeline', async () => {
     const { pipeline } = await readCase(input);
     const tests = pipeline.jobs.flatMap(({ steps }) => steps).filter(({ role }) => role === 'test');

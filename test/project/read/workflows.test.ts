@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { stringify } from 'yaml';
 import { readWorkflows } from '../../../src/project/read/workflows/read-workflows.ts';
@@ -367,7 +367,7 @@ describe('any workflow', () => {
   );
 
   it('gives the same plan however it is saved, with no expression and no publishing in a script', async () => {
-    const property = fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 4 }), async (steps) => {
+    const property = fc.property(fc.array(step, { minLength: 1, maxLength: 4 }), async (steps) => {
       const shared = job(steps, { strategy: { matrix: { v: [1, 'lint'] } } });
       const content = workflow({ a: shared, b: shared });
       const anchored = stringify(content);

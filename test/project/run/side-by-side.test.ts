@@ -1,7 +1,7 @@
 // @module-tag slow
 
 import { availableParallelism } from 'node:os';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { Rehearsal } from '../../../src/project/run/rehearse.ts';
 import { job, workflow } from '../support.ts';
@@ -40,7 +40,7 @@ const scripts = fc.record({
 
 test('idle cores never change a verdict', async ({ skip }) => {
   skip(availableParallelism() < 2, 'it needs two cores');
-  const property = fc.asyncProperty(scripts, async (byTarget) => {
+  const property = fc.property(scripts, async (byTarget) => {
     const files = {
       'a.c': '',
       Makefile: Object.entries(byTarget)

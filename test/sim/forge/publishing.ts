@@ -44,7 +44,7 @@ export class VirtualGrants {
 
   /** Asks for a grant until there is one that is still valid a moment later. */
   *granted(step: PublishStep, commit: CommitId, expectedTip: CommitId | null, job: Job): Waiting<void> {
-    for (let isValid = false; !isValid; ) {
+    for (let isValid = false; !isValid;) {
       const validMs = yield* waitFor<number>((resume) => {
         this.#waiting = { step, resume };
         this.#host.report(job.run, { type: 'ready', step, commit, expectedTip });
@@ -127,7 +127,7 @@ export class Publishing {
   *publish(commit: CommitId): Waiting<Published> {
     const { job, forge, host, grants } = this.#parts;
     if (this.start !== null) return yield* this.#addToPull(commit, this.start);
-    for (let moves = 0, losses = 0; moves < maxMoves; ) {
+    for (let moves = 0, losses = 0; moves < maxMoves;) {
       const tip = yield* this.#tip();
       if (tip === lost) return this.#unreachable();
       const verdict = judgeTip(

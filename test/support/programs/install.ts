@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, writeFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
@@ -7,36 +7,15 @@ import { promisify } from 'node:util';
 const run = promisify(execFile);
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 
-/** A Node that the package must work on, with the npm beside it. */
-export interface NodeVersion {
-  readonly name: string;
-  /** Null if it is not on this machine. */
-  readonly program: string | null;
-}
-
-/** The version that package.json names, such as `22.17`. */
-export const oldestVersion: string = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')).engines.node.slice(2);
-
-/** OLDEST_NODE and NEWEST_NODE name their programs. Without the newest, the Node of these tests takes its place. */
-export const oldest: NodeVersion = { name: `Node ${oldestVersion}`, program: there(process.env.OLDEST_NODE) };
-export const newest: NodeVersion = {
-  name: 'the newest Node',
-  program: there(process.env.NEWEST_NODE) ?? process.execPath,
-};
-
-function there(program: string | undefined): string | null {
-  return program !== undefined && existsSync(program) ? program : null;
-}
-
 /** A machine with nothing but this Node, npm and the programs of the system. */
-export function emptyMachine(folder: string, node: string): NodeJS.ProcessEnv {
+export function emptyMachine(folder: string): NodeJS.ProcessEnv {
   const home = join(folder, 'home');
   mkdirSync(home, { recursive: true });
   // Only where npm finds its packages, and the certificates for that.
   const { npm_config_cache, npm_config_globalconfig, NODE_EXTRA_CA_CERTS } = process.env;
   return {
     HOME: home,
-    PATH: [dirname(node), '/usr/bin', '/bin'].join(delimiter),
+    PATH: [dirname(process.execPath), '/usr/bin', '/bin'].join(delimiter),
     npm_config_prefer_offline: 'true',
     npm_config_audit: 'false',
     npm_config_fund: 'false',

@@ -1,5 +1,15 @@
 import { execFileSync } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { supportedProtocols } from '../../../src/protocol/mesh/hello.ts';
@@ -44,6 +54,9 @@ function extract(release: Release, kind: string, prepare: (folder: string) => vo
       const files = [...sources, 'package-lock.json'];
       const archive = execFileSync('git', ['archive', commit, ...files], { cwd: root, maxBuffer: 100 * 1024 ** 2 });
       execFileSync('tar', ['-x'], { cwd: folder, input: archive });
+      // Up to 0.12.0, the program calls `on()`, which today's p-queue lacks.
+      mkdirSync(join(folder, 'node_modules'));
+      symlinkSync(join(root, 'node_modules/p-queue-of-releases'), join(folder, 'node_modules/p-queue'));
       prepare(folder);
       renameSync(folder, built);
     } catch (error) {

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 const digest = (seed: number): Buffer => createHash('sha256').update(String(seed)).digest();
 const hex = (seed: number): string => digest(seed).toString('hex');

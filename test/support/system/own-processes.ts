@@ -36,7 +36,7 @@ export class OwnProcesses {
     // A new process has its parent's command line at first.
     const recent = [...this.#looks].flatMap(([pid, looks]) => (looks <= 2 ? [pid] : []));
     let others = recent.flatMap((pid) => statOf(pid) ?? []);
-    for (let isDone = false; !isDone; ) {
+    for (let isDone = false; !isDone;) {
       const own = others.filter(({ pid, ppid }) => ppid === process.pid || this.#own.has(ppid) || this.#own.has(pid));
       others = others.filter((one) => !own.includes(one));
       for (const { pid, startTime } of own) {

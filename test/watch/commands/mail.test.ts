@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { parseCommand } from '../../../src/watch/commands/command.ts';
 import { isMergeCommand, isOnlyCommand, parseMessage } from '../../../src/watch/commands/syntax/grammar.ts';
@@ -71,9 +71,9 @@ test('the agent still gets the quote', () => {
   expect(parseMessage(`/peer drop this\n\n${quote}`).text).toContain('> Closes #1.');
 });
 
-test('a sentence of the author is never taken for a part of the mail', () => {
+test('a sentence of the author is never taken for a part of the mail', async () => {
   const line = fc.constantFrom(...tails.flatMap((tail) => tail.split('\n')));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(line, { maxLength: 8 }), (lines) => {
       expect(isMergeCommand(['/peer merge', 'Only after the release.', ...lines].join('\n'))).toBe(false);
     }),

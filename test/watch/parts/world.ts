@@ -165,7 +165,7 @@ export class PartsWorld implements AsyncDisposable {
         .map(({ state }) => state.phase.name)}`;
     // A task from the page needs real time to find its leader.
     await this.#settle();
-    for (let before: string | null = null; before !== phases(); ) {
+    for (let before: string | null = null; before !== phases();) {
       before = phases();
       this.pass();
       await this.#poll();

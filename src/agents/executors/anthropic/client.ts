@@ -21,6 +21,6 @@ export function createClient({ baseUrl, pass: sessionToken }: Pick<AgentRequest,
     streamIdleTimeout: null,
     // Use `fetch` from the same undici as the dispatcher: Node's built-in `fetch` uses another version.
     fetch: fetch as unknown as typeof globalThis.fetch,
-    fetchOptions: { dispatcher: new EnvHttpProxyAgent({ noProxy: '', ...noTimeouts }) as never },
+    fetchOptions: { dispatcher: new EnvHttpProxyAgent({ noProxy: '', allowH2: false, ...noTimeouts }) as never },
   });
 }

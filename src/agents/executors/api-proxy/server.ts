@@ -47,7 +47,8 @@ const maxBufferedBytes = 64 * 1024 * 1024;
 /** Tracks the calls that the proxy is forwarding to the API, and limits their number and size. */
 export class InFlightCalls {
   // Uses the peer's outbound HTTP proxy, if any. No timeouts: a response may take as long as the run.
-  readonly dispatcher = new EnvHttpProxyAgent({ bodyTimeout: 0, headersTimeout: 0 });
+  // With HTTP/2, a call that is repeated after a sleep would use the same dead connection.
+  readonly dispatcher = new EnvHttpProxyAgent({ bodyTimeout: 0, headersTimeout: 0, allowH2: false });
   readonly #closeTimeoutMs: number;
   #bufferedBytes = 0;
   readonly #calls = new Set<Promise<void>>();

@@ -2,7 +2,6 @@ import { randomUUID } from 'node:crypto';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { claudeCodeProfile } from '../../../base/agents/profiles.ts';
-import { DisposeStack } from '../../../base/files/dispose-stack.ts';
 import { handoverModelOf, wantedModelOf } from '../../../protocol/task/wanted-model.ts';
 import { wallMs } from '../../../protocol/values/ids.ts';
 import { formatUsd } from '../../../protocol/values/money.ts';
@@ -215,7 +214,7 @@ export class ClaudeCodeExecutor implements Executor {
       cli,
       launch,
     );
-    await using resources = new DisposeStack();
+    await using resources = new AsyncDisposableStack();
     resources.defer(cleanup);
     if (loginSandbox?.hasRepositorySettings === false) onEvent(meshLogEvent(uncoveredSettingsText));
     const stdinPipe = supportsStreamingInput(capabilities) ? await openStreamingInput(context, launch.text) : null;

@@ -69,7 +69,7 @@ const extractProse = (text: string): string =>
 function findKeywords(text: string): readonly Keyword[] {
   const matches = new Set<Keyword>();
   const tokens = toTokens(text);
-  for (let index = 0; index < tokens.length; ) {
+  for (let index = 0; index < tokens.length;) {
     const { keyword, length } = matchLongestPhrase(tokens, index);
     if (keyword !== null) matches.add(keyword);
     index += length;

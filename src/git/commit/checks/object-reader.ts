@@ -26,7 +26,7 @@ export class ObjectReader {
   }
 
   write(bytes: Buffer): void {
-    for (let offset = 0; offset < bytes.length; )
+    for (let offset = 0; offset < bytes.length;)
       offset += this.#remainingBytes === 0 ? this.#readHeader(bytes, offset) : this.#readChunk(bytes, offset);
   }
 

@@ -142,7 +142,7 @@ function acceptedEntries(
     );
   };
   const untrustedAdmissions = new Set(entriesOnlyIn(list, otherList).filter(grantsAccess));
-  for (let previousSize = -1; previousSize !== untrustedAdmissions.size; ) {
+  for (let previousSize = -1; previousSize !== untrustedAdmissions.size;) {
     previousSize = untrustedAdmissions.size;
     for (const entry of untrustedAdmissions) {
       if (!isTrusted(entry.body.edit.by) && !exemptAdmissions.includes(entry)) continue;

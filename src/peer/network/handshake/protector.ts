@@ -1,4 +1,4 @@
-import { type Cipher, createCipheriv, createHmac, createSecretKey, randomBytes } from 'node:crypto';
+import { type Cipheriv, createCipheriv, createHmac, createSecretKey, randomBytes } from 'node:crypto';
 import type { AbortOptions, ConnectionProtector, MultiaddrConnection, StreamMessageEvent } from '@libp2p/interface';
 import { AbstractMultiaddrConnection, byteStream, type SendResult } from '@libp2p/utils';
 import type { Keyring, KeyScope } from './keyring.ts';
@@ -116,7 +116,7 @@ async function exchangeNonces(connection: MultiaddrConnection, options?: AbortOp
 /**
  * Creates the cipher for one direction of a connection. In counter mode, the same cipher both encrypts and decrypts.
  */
-function createCipher(secret: Uint8Array, senderNonce: Uint8Array, receiverNonce: Uint8Array): Cipher {
+function createCipher(secret: Uint8Array, senderNonce: Uint8Array, receiverNonce: Uint8Array): Cipheriv {
   const key = createHmac('sha256', createSecretKey(secret)).update(senderNonce).update(receiverNonce).digest();
   return createCipheriv('aes-256-ctr', createSecretKey(key), iv);
 }
@@ -124,9 +124,9 @@ function createCipher(secret: Uint8Array, senderNonce: Uint8Array, receiverNonce
 /** Wraps a raw connection, encrypting outgoing data and decrypting incoming data. */
 export class ProtectedConnection extends AbstractMultiaddrConnection {
   readonly #connection: MultiaddrConnection;
-  readonly #outgoingCipher: Cipher;
+  readonly #outgoingCipher: Cipheriv;
 
-  constructor(connection: MultiaddrConnection, outgoingCipher: Cipher, incomingCipher: Cipher) {
+  constructor(connection: MultiaddrConnection, outgoingCipher: Cipheriv, incomingCipher: Cipheriv) {
     const { log, remoteAddr, direction } = connection;
     super({ log, remoteAddr, direction });
     this.#connection = connection;

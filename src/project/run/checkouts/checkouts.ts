@@ -17,7 +17,7 @@
  * If a setup cannot build on the warm checkout, even during a step, `retryCold` repeats the whole job in a fresh clone.
  */
 
-import { DisposeStack } from '../../../base/files/dispose-stack.ts';
+import { moveResources } from '../../../base/files/dispose-stack.ts';
 import { Tree } from '../../../ecosystems/tree.ts';
 import type { OpenWorkspaceRequest } from '../../../git/workspace/open-request.ts';
 import type { WorkingCopies } from '../../../git/workspace/working-copies.ts';
@@ -87,11 +87,11 @@ export class Checkouts {
   async openForJob(target: Target, needs: InstallNeeds, request: CheckoutRequest) {
     await withWaitNotice('waiting for the warm checkout', this.#options.hostFor(target).onNotice, this.#besideAgent);
     if (target.source) await this.#warmUp('before-check');
-    await using resources = new DisposeStack();
+    await using resources = new AsyncDisposableStack();
     const checkout = resources.use(new JobCheckout(await this.#openWorkingCopy(target, request)));
     const setup = await checkout.setUp(request.deadline, needs);
     this.jobSetups.push(setup);
-    return { checkout, setup, ...resources.move() };
+    return { checkout, setup, ...moveResources(resources) };
   }
 
   async openForDownload(base: Target, request: CheckoutRequest): Promise<DownloadCheckout> {
@@ -118,7 +118,7 @@ export class Checkouts {
     const { workingCopies, hostFor } = this.#options;
     const { source, base, folder, changedPaths, hasLowPriority } = target;
     const host = hostFor({ ...target, label });
-    await using resources = new DisposeStack();
+    await using resources = new AsyncDisposableStack();
     const opening = workingCopies.open(target, isCold, deadline.signal);
     const { workingCopy, paths } = resources.use(
       await withWaitNotice('making a fresh checkout', host.onNotice, opening),

@@ -37,8 +37,7 @@ export interface Lookups {
 }
 
 export type Query =
-  | { readonly topic: 'labels' | 'blockers' | 'closer' }
-  | { readonly topic: 'pull'; readonly pull: number };
+  { readonly topic: 'labels' | 'blockers' | 'closer' } | { readonly topic: 'pull'; readonly pull: number };
 
 export interface Facts extends Lookups {
   readonly number: number;

@@ -118,7 +118,7 @@ export async function readDecision(sources: Sources, number: number, options: Re
     replyRulesSince: sources.mesh.pc.replyRulesSince,
   };
   const issueFacts = { label: sources.watch().label, pullCommands: shared?.commands ?? [], isBacklog, lacksTurn };
-  for (let { lookups = {} } = options; ; ) {
+  for (let { lookups = {} } = options; ;) {
     const decision = known.isPull
       ? decidePull({ ...known, ...common, ...lookups })
       : decideIssue({

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { z } from 'zod';
@@ -139,9 +139,9 @@ describe('words', () => {
     for (const word of [...wordsOf(keywords), ...Object.values(labelKeywords)]) expect(word).toMatch(/^[a-z0-9 ,\n]+$/);
   });
 
-  it('of any text give a valid result', () => {
+  it('of any text give a valid result', async () => {
     const requires = draftSchema.shape.requires;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.string({ unit: 'binary' }), fc.string(), fc.array(fc.string()), (title, text, labels) => {
         const found = inferRequirements({ title, text, labels });
         expect(requires.parse(found)).toEqual(found);

@@ -3,7 +3,7 @@
 
 import { Ajv2020, type ValidateFunction } from 'ajv/dist/2020.js';
 import addFormats from 'ajv-formats';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { stubControlDeps } from '../../../../src/peer/control/app.ts';
 import { buildOpenApiDocument } from '../../../../src/peer/control/http/openapi.ts';
@@ -154,7 +154,7 @@ describe('a request with arbitrary content', () => {
     const body = method === 'GET' ? fc.constant(undefined) : fc.oneof({ weight: 4, arbitrary: sound }, fc.jsonValue());
     const query = fc.webQueryParameters();
     await fc.assert(
-      fc.asyncProperty(ids, body, query, async (id, sent, parameters) => {
+      fc.property(ids, body, query, async (id, sent, parameters) => {
         const asked = { method, ...(sent !== undefined && { body: JSON.stringify(sent) }) };
         const response = await served.ask(`${pathOf(path, id)}?${parameters}`, asked);
         expect(response.status).toBeLessThan(500);
@@ -169,7 +169,7 @@ describe('a request with arbitrary content', () => {
       (one) => 'issue' in (one as Schema) !== 'prompt' in (one as Schema),
     );
     await fc.assert(
-      fc.asyncProperty(request, async (body) => {
+      fc.property(request, async (body) => {
         const response = await served.ask('/api/tasks', { method: 'POST', body });
         expect(response.status, await response.text()).toBe(201);
       }),

@@ -12,7 +12,7 @@ import { recipes } from './recipes.ts';
 const reason = await whyNoSandbox();
 const { pc, compare } = useOracle();
 
-const buildCases = listCases(changes, Object.keys(recipes).length);
+const buildCases = await listCases(changes, Object.keys(recipes).length);
 
 test.for(Object.entries(recipes).map(([name, recipe], index) => ({ name, recipe, cases: buildCases[index] ?? [] })))(
   'with $name, the result equals that of a fresh clone',

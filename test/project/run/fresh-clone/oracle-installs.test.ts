@@ -21,7 +21,7 @@ import { isInstalled, listCases, timeout, useOracle } from './oracle.ts';
 const reason = await whyNoSandbox();
 const { pc, compare } = useOracle();
 
-const installCases = listCases(dependencyChanges, Object.keys(managers).length);
+const installCases = await listCases(dependencyChanges, Object.keys(managers).length);
 
 test.for(
   Object.entries(managers).map(([name, manager], index) => ({ name, manager, cases: installCases[index] ?? [] })),

@@ -3,7 +3,7 @@
 
 /** Each harmful change aims at a way in which the checks save work. */
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'vitest';
 import { whyNoSandbox } from '../../../sandbox/support.ts';
 import { isLongRun, needsToolchain } from '../../../support/vitest/long-run.ts';
@@ -214,7 +214,9 @@ test.for(Object.entries(shortcuts))(
       pc.personPushes(pushed);
     }
     const all = Object.entries({ ...harmful, ...(harmless && { 'a harmless change': harmless }) });
-    for (const [change, edits] of isLongRun ? all : fc.sample(fc.constantFrom(...Object.entries(harmful)), 1))
+    for (const [change, edits] of isLongRun
+      ? all
+      : await fc.sample(fc.constantFrom(...Object.entries(harmful)), { numRuns: 1 }))
       await compare(
         { change, isComplete: edits === harmless, isBare: true, onlyLosesTests },
         before,

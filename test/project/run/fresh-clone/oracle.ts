@@ -10,7 +10,7 @@ import { existsSync, globSync, mkdtempSync, readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, expect } from 'vitest';
 import { CommandExecutor } from '../../../../src/agents/executors/command.ts';
 import type { Executor } from '../../../../src/agents/executors/executor.ts';
@@ -39,14 +39,16 @@ interface Case {
 }
 
 /** Returns the cases of each row. A sampled change is never the harmless one, which stale output would pass too. */
-export function listCases(table: Readonly<Record<string, object>>, rowCount: number): readonly (readonly Case[])[] {
+export async function listCases(
+  table: Readonly<Record<string, object>>,
+  rowCount: number,
+): Promise<readonly (readonly Case[])[]> {
   const harmful = Object.keys(table).filter((change) => Object.keys(table[change] ?? {}).length > 0);
   const all = Object.keys(table).flatMap((change) =>
     (harmful.includes(change) ? [false, true] : [true]).map((isComplete) => ({ change, isComplete })),
   );
-  return fc
-    .sample(fc.constantFrom(...harmful), rowCount)
-    .map((change) => (isLongRun ? all : [{ change, isComplete: false }]));
+  const sampled = await fc.sample(fc.constantFrom(...harmful), { numRuns: rowCount });
+  return sampled.map((change) => (isLongRun ? all : [{ change, isComplete: false }]));
 }
 
 export const isInstalled = (name: string): boolean => existsSync(name) || spawnSync('which', [name]).status === 0;

@@ -2,7 +2,7 @@
 
 import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { CommandExecutor } from '../../../../src/agents/executors/command.ts';
 import { lendFiles } from '../../../../src/project/run/setup/lend.ts';
@@ -157,7 +157,7 @@ describe('a file with the ordinary lines of a lent .env', () => {
   });
 });
 
-const tokens = fc.sample(madeUpToken, Object.keys(syntaxes).length);
+const tokens = await fc.sample(madeUpToken, { numRuns: Object.keys(syntaxes).length });
 
 test('a token that the agent copies out of a lent file reaches no commit, log, session or other PC', async () => {
   const files = Object.entries(syntaxes).map(([name, write], index) => {
@@ -175,7 +175,7 @@ test('a token that the agent copies out of a lent file reaches no commit, log, s
   expect(pc.filesOf(job.task)).toEqual(['a.txt', 'b.txt']);
   const output = [await log(), JSON.stringify(reports.all), pc.onBranch(job.task, 'log', '--patch')].join('\n');
   expect(tokens.filter((token) => output.includes(token))).toEqual([]);
-  const talk = `echo c > c.txt; echo '${fc.sample(fc.constantFrom(...tokens), 1)}' > "$PEER_SESSION_DIR/talk"`;
+  const talk = `echo c > c.txt; echo '${await fc.sample(fc.constantFrom(...tokens), { numRuns: 1 })}' > "$PEER_SESSION_DIR/talk"`;
   const next = start({
     setup,
     body: { title: 'Another' },

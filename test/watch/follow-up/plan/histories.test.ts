@@ -1,7 +1,7 @@
 // @module-tag slow
 // @module-tag ci
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isLongRun } from '../../../support/vitest/long-run.ts';
 import { PullWorld } from './world.ts';
@@ -49,7 +49,7 @@ async function leaveAlone(world: PullWorld): Promise<void> {
 test('in any history, each request gets one answer, each event one run, and the poller comes to rest', async () => {
   const seen = new Set<string>();
   const histories = fc.array(step, { maxLength: 40, size: 'max' });
-  const property = fc.asyncProperty(histories, fc.boolean(), async (history, mayMerge) => {
+  const property = fc.property(histories, fc.boolean(), async (history, mayMerge) => {
     const world = new PullWorld(mayMerge);
     for (const { event, choice, afterMs, polls } of history) {
       events[event](world, choice);
@@ -94,7 +94,7 @@ test('in any history, each request gets one answer, each event one run, and the 
 });
 
 test('a pull request that rests needs nothing however much time passes, so it need not be read', async () => {
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.array(step, { maxLength: 20, size: 'max' }),
     fc.boolean(),
     async (history, mayMerge) => {

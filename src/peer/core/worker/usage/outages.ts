@@ -16,9 +16,7 @@ export interface ServerError {
 
 /** What a server error holds back: all tasks of the agent, or only its own task for a while or for good. */
 export type ErrorEffect =
-  | { readonly type: 'pause' }
-  | { readonly type: 'backoff'; readonly until: WallMs }
-  | { readonly type: 'fail' };
+  { readonly type: 'pause' } | { readonly type: 'backoff'; readonly until: WallMs } | { readonly type: 'fail' };
 
 interface ErrorStreak {
   /** The number of errors that the task may have caused. */

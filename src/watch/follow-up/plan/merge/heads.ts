@@ -105,7 +105,7 @@ export function* traceRepairs(
   const pushed = (yield* facts.pushes()).listed?.map(({ commit }) => commit) ?? [];
   const repairs: TaskJson[] = [];
   const visited = new Set<CommitId>();
-  for (let commit = pull.head; commit !== start; ) {
+  for (let commit = pull.head; commit !== start;) {
     visited.add(commit);
     // A repair counts only if nobody else has pushed between the failing commit and the repair's commit.
     let previous = pushed[pushed.indexOf(commit) - 1];
