@@ -31,12 +31,12 @@ describe.skipIf(reason !== null)(reason ?? 'the first run on a PC', () => {
 
   /** Its status depends on a file of the user's. */
   function installClaude(needed: string): void {
-    standIn(at('bin'), 'claude', `echo 2.1.356; [ "$1" != auth ] || cat ${at(needed)}`);
-    writeFiles(at(''), { [needed]: '{}', 'user/.claude/.credentials.json': '{}' });
+    standIn(at('bin'), 'claude', `echo 2.1.356; [ "$1" != auth ] || cat "$HOME/${needed}"`);
+    writeFiles(at('user'), { [needed]: '{}', '.claude/.credentials.json': '{}' });
   }
 
   it('the doctor starts the agent with its login in the sandbox, and names the model', async () => {
-    installClaude('user/.claude/.credentials.json');
+    installClaude('.claude/.credentials.json');
     writeFiles(at('user'), { '.claude/settings.json': '{"env": {"ANTHROPIC_DEFAULT_OPUS_MODEL": "team-opus"}}' });
     expect(await findChecks('agent start')).toMatchObject([
       { state: 'good', detail: expect.stringContaining('team-opus') },
@@ -44,7 +44,7 @@ describe.skipIf(reason !== null)(reason ?? 'the first run on a PC', () => {
   });
 
   it('the doctor says why an agent that works in the terminal fails in the sandbox', async () => {
-    installClaude('user/wrapper-settings');
+    installClaude('wrapper-settings');
     expect(await findChecks('agent start')).toMatchObject([
       { state: 'bad', detail: expect.stringMatching(/wrapper-settings: No such file.*allowPaths/) },
     ]);

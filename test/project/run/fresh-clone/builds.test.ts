@@ -72,6 +72,6 @@ describe.skipIf(reason !== null)('a job of CI', () => {
       setup: { commands: {}, lend: {}, network: 'allowed', installTools: false },
     });
     expect(verified).not.toBe(true);
-    expect(log).toMatch(/`make all`: not run: the sandbox blocks a host \(`files\.test`\)/);
+    expect(log).toContain('not verified: the sandbox has blocked `files.test` during the checks');
   });
 });
