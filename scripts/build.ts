@@ -24,9 +24,9 @@ async function bundleForNode(input: string[], options: OutputOptions) {
 }
 
 // A peer starts its other programs by path. It looks for `supervisor.js` etc. in the folder of its own code.
-const largePrograms = ['src/cli.ts', 'src/agents/executors/anthropic/agent.ts'];
-/** Each is bundled alone. If it shared one function with a group below, it would load that whole group at each start. */
+// Each is bundled alone. If it shared one function with a group below, it would load that whole group at each start.
 const helpers = [
+  'src/agents/executors/anthropic/agent.ts',
   'src/sandbox/processes/supervisor.ts',
   'src/sandbox/network/binder.ts',
   'src/sandbox/login/relay/relay-server.ts',
@@ -47,7 +47,7 @@ const groups = {
 const codeSplitting = {
   groups: Object.entries(groups).map(([name, test], index, all) => ({ name, test, priority: all.length - index })),
 };
-const output = [...(await bundleForNode(largePrograms, { cleanDir: true, codeSplitting }))];
+const output = [...(await bundleForNode(['src/cli.ts'], { cleanDir: true, codeSplitting }))];
 for (const helper of helpers) output.push(...(await bundleForNode([helper], { codeSplitting: false })));
 
 // V8 keeps the text of a program in memory. With a single character beyond Latin-1, each one takes two bytes.

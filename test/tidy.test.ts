@@ -586,7 +586,7 @@ describe('the rules', () => {
     ['timeless', 'test/a.test.ts', "it('works', () => {\n}, 120_000);"],
     ['timeless', 'test/a.test.ts', "it('works', { timeout: 60_000 }, () => {});"],
     ['timeless', 'test/a.test.ts', "it(\n  'works',\n  () => {},\n  900_000,\n);"],
-    ['awaitsProperties', 'test/a.test.ts', 'fc.assert(property);'],
+    ['awaitsProperties', 'test/a.test.ts', ['fc', 'assert(property);'].join('.')],
     ['supervised', 'src/cli/a.ts', 'a();\nvoid comments.report();'],
     ['supervised', 'src/cli/a.ts', 'if (a) void this.#tell();'],
     ['supervised', 'src/cli/a.ts', 'const save = async () => {};\nsetTimeout(() => void save());'],

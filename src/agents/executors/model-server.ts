@@ -1,6 +1,8 @@
 /** Inspects the server of a self-hosted model, for `peer doctor` and before each run. It never calls the model. */
+
 import { z } from 'zod';
 import { parseJsonAs } from '../../base/parse-json.ts';
+import { proxyAgentOptions } from '../../base/proxy-agent-options.ts';
 import type { SelfHostedModel } from './self-hosted-model.ts';
 
 /** The context window that docs/guides/agents.md asks for, and that a server is assumed to have if it reports none. */
@@ -50,7 +52,7 @@ const noToolCallsWarning =
 /** Returns the response body, or null if the server does not respond. */
 async function fetchText(url: string): Promise<string | null> {
   const { EnvHttpProxyAgent, request } = await import('undici');
-  const dispatcher = new EnvHttpProxyAgent({ connectTimeout: requestTimeoutMs });
+  const dispatcher = new EnvHttpProxyAgent({ connectTimeout: requestTimeoutMs, ...proxyAgentOptions });
   try {
     const { body } = await request(url, {
       dispatcher,

@@ -1,14 +1,14 @@
 import { buffer } from 'node:stream/consumers';
 import { limitBytes } from '../../base/chunks.ts';
 import type { Environment } from '../../base/process-context.ts';
+import { proxyAgentOptions } from '../../base/proxy-agent-options.ts';
 
 export type Fetch = (url: string, init: RequestInit) => Promise<Response>;
 
 /**
  * Returns a `fetch` that honors `http_proxy`, `https_proxy` and `no_proxy`, as git and `gh` do, and speaks only HTTP/1.1.
  *
- * Node's own `fetch` ignores these variables. It also speaks HTTP/2 over TLS, and keeps such a connection
- * after a timeout. After a sleep or a change of the network, each repetition would then use the same dead connection.
+ * Node's own `fetch` ignores these variables. It also speaks HTTP/2 over TLS.
  */
 export function createProxyAwareFetch(env: Environment): Fetch {
   const readVariable = (name: string): string => env[name] || env[name.toUpperCase()] || '';
@@ -19,7 +19,7 @@ export function createProxyAwareFetch(env: Environment): Fetch {
     // are safe: undici's types are equivalent to Node's.
     const undici = await import('undici');
     const noProxy = readVariable('no_proxy');
-    const dispatcher = new undici.EnvHttpProxyAgent({ httpProxy, httpsProxy, noProxy, allowH2: false });
+    const dispatcher = new undici.EnvHttpProxyAgent({ httpProxy, httpsProxy, noProxy, ...proxyAgentOptions });
     return (url, init) => undici.fetch(url, { ...(init as object), dispatcher }) as Promise<Response>;
   };
   return async (url, init) => {

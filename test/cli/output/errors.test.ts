@@ -10,11 +10,7 @@ it.each([
     'there is no branch next: check --base',
   ],
   [new GitError('network', 'git fetch: no route to host', '', 128), 1, 'git fetch: no route to host'],
-  [
-    Object.assign(new Error(''), { name: 'SuppressedError', suppressed: new GitError('network', 'no route', '', 128) }),
-    1,
-    'no route',
-  ],
+  [new SuppressedError(new Error('cannot close'), new GitError('network', 'no route', '', 128)), 1, 'no route'],
   [
     new Error('x is undefined'),
     1,

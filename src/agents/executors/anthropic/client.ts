@@ -1,5 +1,6 @@
 import { Anthropic } from '@anthropic-ai/sdk';
 import { EnvHttpProxyAgent, fetch } from 'undici';
+import { proxyAgentOptions } from '../../../base/proxy-agent-options.ts';
 import type { AgentRequest } from './wire-protocol.ts';
 
 /**
@@ -21,6 +22,6 @@ export function createClient({ baseUrl, pass: sessionToken }: Pick<AgentRequest,
     streamIdleTimeout: null,
     // Use `fetch` from the same undici as the dispatcher: Node's built-in `fetch` uses another version.
     fetch: fetch as unknown as typeof globalThis.fetch,
-    fetchOptions: { dispatcher: new EnvHttpProxyAgent({ noProxy: '', allowH2: false, ...noTimeouts }) as never },
+    fetchOptions: { dispatcher: new EnvHttpProxyAgent({ noProxy: '', ...proxyAgentOptions, ...noTimeouts }) as never },
   });
 }

@@ -4,6 +4,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import type { AddressInfo } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import { EnvHttpProxyAgent } from 'undici';
+import { proxyAgentOptions } from '../../../base/proxy-agent-options.ts';
 
 /** A running local proxy that adds the real API key to an agent's model calls. */
 export interface ApiProxy {
@@ -47,8 +48,7 @@ const maxBufferedBytes = 64 * 1024 * 1024;
 /** Tracks the calls that the proxy is forwarding to the API, and limits their number and size. */
 export class InFlightCalls {
   // Uses the peer's outbound HTTP proxy, if any. No timeouts: a response may take as long as the run.
-  // With HTTP/2, a call that is repeated after a sleep would use the same dead connection.
-  readonly dispatcher = new EnvHttpProxyAgent({ bodyTimeout: 0, headersTimeout: 0, allowH2: false });
+  readonly dispatcher = new EnvHttpProxyAgent({ bodyTimeout: 0, headersTimeout: 0, ...proxyAgentOptions });
   readonly #closeTimeoutMs: number;
   #bufferedBytes = 0;
   readonly #calls = new Set<Promise<void>>();
