@@ -26,7 +26,7 @@ done
 ! grep -r '^<<<<' packages\n`,
 };
 const agent = `cat > /dev/null; mkdir -p adapters
-for file in $(grep -rl '^<<<<' packages); do echo 2 > $file; git add $file; done
+for file in $(grep -rl '^<<<<' packages); do { echo 2; echo optional; } > $file; git add $file; done
 name=$(sh test.sh | sed -n 's/^not ok //p'); [ -z "$name" ] || echo adapted > adapters/$name; echo Done.`;
 
 describe.skipIf(lacksGitea)(onGitea('ten updates of a bot, with the label and `/peer merge`'), () => {
@@ -42,7 +42,8 @@ describe.skipIf(lacksGitea)(onGitea('ten updates of a bot, with the label and `/
       const fields = { title: `Update ${name}`, body: 'Release notes.' };
       numbers.set(name, (await repository.openPull(`update-${name}`, fields, renovate)).number);
     }
-    for (const name of conflicting) await repository.commit('main', `packages/${name}`, '1.1\n');
+    // The repair keeps this neighbouring line. One that dropped the base's change would need another approval.
+    for (const name of conflicting) await repository.commit('main', `packages/${name}`, '1\noptional\n');
     const args = ['--executor', 'command', '--command', agent];
     await using mesh = await Mesh.start(
       ['alpha', 'beta'].map((name) => ({ name, args })),
