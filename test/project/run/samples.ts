@@ -136,7 +136,11 @@ export const samples: Readonly<Record<string, Sample>> = {
     source: 'src/main/java/Count.java',
     files: {
       ...java,
-      '.mvn/maven.config': `--offline\n-Dmaven.repo.local=${debianRepository}\n`,
+      '.mvn/maven.config': '--settings\n.mvn/settings.xml\n--lax-checksums\n',
+      // Java takes the home from the user's account, and the tests have another one.
+      '.mvn/settings.xml': `<settings><localRepository>\${env.HOME}/.m2/repository</localRepository>
+        <mirrors><mirror><id>debian</id><mirrorOf>*</mirrorOf>
+        <url>file://${debianRepository}</url></mirror></mirrors></settings>`,
       'pom.xml': `<project><modelVersion>4.0.0</modelVersion><groupId>a</groupId><artifactId>a</artifactId><version>1</version>
         <properties><maven.compiler.source>8</maven.compiler.source><maven.compiler.target>8</maven.compiler.target></properties>
         <dependencies><dependency><groupId>junit</groupId><artifactId>junit</artifactId><version>4.x</version></dependency></dependencies>

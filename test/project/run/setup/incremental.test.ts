@@ -3,7 +3,7 @@
 
 import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { join } from 'node:path';
+import { delimiter, dirname, join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import type { Files } from '../../../agents/support.ts';
 import { sandboxesFor, whyNoSandbox } from '../../../sandbox/support.ts';
@@ -15,13 +15,14 @@ const reason = await whyNoSandbox();
 const { pc, work, has } = useSetup();
 afterEach(() => void spawnSync('chmod', ['-R', 'u+rwX', pc.folder]));
 
+const env = { PATH: [process.env.PATH, process.env.TOOLCHAINS].filter(Boolean).join(delimiter) };
 const pathOf = (program: string): string =>
-  execFileSync('sh', ['-c', `command -v ${program}`])
+  execFileSync('sh', ['-c', `command -v ${program}`], { env })
     .toString()
     .trim();
 const lacks = (sample: string): boolean =>
   reason !== null ||
-  !samples[sample]?.needs.every((name) => existsSync(name) || spawnSync('which', [name]).status === 0);
+  !samples[sample]?.needs.every((name) => existsSync(name) || spawnSync('which', [name], { env }).status === 0);
 
 const units = ['edited', 'moved', 'untouched'];
 const inEachUnit = (filesOf: (unit: string) => Files): Files => Object.assign({}, ...units.map(filesOf));
@@ -62,18 +63,22 @@ describe('a later task compiles for its agent only what has changed', () => {
     'untouched/src/test/java/CountTest.java': `${samples[sample]?.files['src/test/java/CountTest.java']}`,
     '.gitignore': 'target\nbuild\n',
   });
-  const withoutQuiet = (program: string) => has(program, `exec ${pathOf(program)} $(echo "$*" | sed s/--quiet//)`);
+  function withoutQuiet(program: string): void {
+    has(program, `exec ${pathOf(program)} $(echo "$*" | sed s/--quiet//)`);
+    // The sandbox shows what is on the PATH.
+    process.env.PATH += delimiter + dirname(pathOf(program));
+  }
 
   test.skipIf(lacks('Maven'))('with Maven', async ({ skip }) => {
     skip(!isLongRun, leftToLongRun);
     withoutQuiet('mvn');
-    const { 'pom.xml': pom = '', '.mvn/maven.config': config = '' } = samples.Maven?.files ?? {};
+    const { 'pom.xml': pom = '', ...others } = samples.Maven?.files ?? {};
     const modules = `<packaging>pom</packaging><modules>${units.map((unit) => `<module>${unit}</module>`).join('')}</modules>`;
     const files = {
       ...java('Maven'),
       ...inEachUnit((unit) => ({ [`${unit}/pom.xml`]: pom.replace('<artifactId>a<', `<artifactId>${unit}<`) })),
       'pom.xml': pom.replace('<properties>', `${modules}<properties>`),
-      '.mvn/maven.config': config,
+      ...Object.fromEntries(Object.entries(others).filter(([path]) => path.startsWith('.mvn/'))),
     };
     const log = await runSecondTask(files, javaOf);
     expect(log.match(/(?<=Compiling \d+ source files? to .*\/)\w+(?=\/target)/g), log).toEqual(['moved']);
