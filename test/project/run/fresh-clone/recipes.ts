@@ -244,6 +244,7 @@ class Output(unittest.TestCase):
         ...workflow({ ci: job(['sh generate.sh generated', 'mvn test']) }),
         '.gitignore': 'target\ngenerated\n',
         '.mvn/maven.config': `${samples.Maven?.files['.mvn/maven.config']}`,
+        '.mvn/settings.xml': samples.Maven?.files['.mvn/settings.xml'] ?? '',
         'pom.xml': `${samples.Maven?.files['pom.xml']}`
           .replace('<properties>', `<properties><flag>${design.flag}</flag>`)
           .replace('<build>', `<build><resources>${toResource('units')}${toResource('generated')}</resources>`),
