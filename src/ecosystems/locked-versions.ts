@@ -16,21 +16,27 @@ export function locksSameVersions(fileName: string, before: string, after: strin
   return [...new Set([...old.keys(), ...now.keys()])].every((name) => {
     const [a, b] = [old.get(name), now.get(name)];
     if (a === undefined || b === undefined) return name.includes(' > ');
-    // uv has stopped writing a version that the build computes.
+    // Some formats leave a value out, as uv does with a version that the build computes.
     return a.size === 0 || b.size === 0 || isDeepStrictEqual(a, b);
   });
 }
 
 function readVersions(fileName: string, text: string): ReadonlyMap<string, ReadonlySet<string>> | null {
+  const content = text.replace(/^\uFEFF/, '').replaceAll('\r\n', '\n');
   try {
-    const pins = lockReaders[fileName]?.(text.replace(/^\uFEFF/, '').replaceAll('\r\n', '\n'));
-    const groups = pins && Map.groupBy(pins, ([name]) => name);
-    return groups
-      ? new Map([...groups].map(([name, all]) => [name, new Set(all.flatMap((pin) => pin[1] ?? []))]))
-      : null;
+    const pins = lockReaders[fileName]?.(content);
+    if (pins === undefined) return null;
+    const groups = Map.groupBy([...pins, readManifestRecord(content)], ([name]) => name);
+    return new Map([...groups].map(([name, all]) => [name, new Set(all.flatMap((pin) => pin[1] ?? []))]));
   } catch {
     return null;
   }
+}
+
+/** Many formats record the manifest's ranges or its hash. A frozen install fails until that record is up to date. */
+function readManifestRecord(content: string): Pin {
+  const values = content.match(/(?<=\b(?:specifier|content[-_]hash|sha256(?="))"?(?::| =) ["']?)[^"'\n]+/g);
+  return ['the manifest', values?.toSorted().join()];
 }
 
 /** A commit decides the version too, which some formats leave out beside it. Yarn 1 puts a checksum after `.tgz#`. */
@@ -142,8 +148,11 @@ const readToml = (toml: string): readonly Pin[] =>
       [name.toLowerCase().replaceAll(/[_.]/g, '-'), commitIn(JSON.stringify([source, revision])) ?? version],
       ...dependencies
         .map((dependency) => dependency.split(' '))
-        .flatMap(([other, pinned = '']): Pin[] =>
-          /^\d/.test(pinned) ? [[`${name} ${version} > ${other}`, pinned]] : [],
+        .map(
+          ([other = '', pinned = '']): Pin => [
+            `${name} ${version} needs ${/^[\w.-]*/.exec(other)}`,
+            /^\d/.test(pinned) ? pinned : undefined,
+          ],
         ),
     ]);
 
@@ -167,8 +176,7 @@ function readBundler(content: string): readonly Pin[] {
   if (!/^DEPENDENCIES$/m.test(content) || /^<{7}/m.test(content)) throw new SyntaxError('no lock file');
   return content.split('\n\n').flatMap((section) => {
     const commit = /^ {2}revision: (.*)/m.exec(section)?.[1];
-    // A platform follows the version after a hyphen.
-    return [...section.matchAll(/^ {4}(\S+) \(([^)-]+)/gm)].map(
+    return [...section.matchAll(/^ {4}(\S+) \(([^)]+)/gm)].map(
       ([, name = '', version]): Pin => [name, commit ?? version],
     );
   });

@@ -52,9 +52,9 @@ const samples: Readonly<Record<string, readonly [string, string]>> = {
     toml(`source = { git = "https://g.test#${commit}" }`),
     `revision = 3\n${toml(`source = { git = "https://g.test#${commit}" }`)}`,
   ],
-  'Pipfile.lock': ['old', 'new'].map((hash) =>
+  'Pipfile.lock': [5, 6].map((spec) =>
     json({
-      _meta: { hash },
+      _meta: { hash: { sha256: 'abc' }, 'pipfile-spec': spec },
       default: { a: { version: '==1.0.1' }, g: { ref: commit } },
       develop: { b: { version: '==1.0.2' } },
     }),
@@ -69,9 +69,9 @@ const samples: Readonly<Record<string, readonly [string, string]>> = {
       'plugin-api-version': api,
     }),
   ) as [string, string],
-  'Gemfile.lock': ['', '-x86_64-linux'].map(
-    (platform) =>
-      `GIT\n  revision: ${commit}\n  specs:\n    g (3.0.0)\n\nGEM\n  specs:\n    a (1.0.1${platform})\n    b (1.0.2)\n\nDEPENDENCIES\n  a\n`,
+  'Gemfile.lock': ['2.4.1', '2.6.2'].map(
+    (bundler) =>
+      `GIT\n  revision: ${commit}\n  specs:\n    g (3.0.0)\n\nGEM\n  specs:\n    a (1.0.1)\n    b (1.0.2)\n\nDEPENDENCIES\n  a\n\nBUNDLED WITH\n   ${bundler}\n`,
   ) as [string, string],
 };
 
@@ -93,6 +93,31 @@ test('a package that gets the other of two locked versions is a change', () => {
   const lock = (version: string) =>
     `lockfileVersion: '9.0'\npackages:\n  a@1.0.0: {}\n  b@1.0.1: {}\n  b@1.0.2: {}\nsnapshots:\n  a@1.0.0:\n    dependencies:\n      b: ${version}\n`;
   expect(locksSameVersions('pnpm-lock.yaml', lock('1.0.1'), lock('1.0.2'))).toBe(false);
+});
+
+describe('a repair for a frozen install is a change, although it keeps all versions:', () => {
+  const importer = (name: string) => `      ${name}:\n        specifier: ^1\n        version: 1.0.2\n`;
+
+  test.each([
+    ['another range', 'pnpm-lock.yaml', 'specifier: ^1', 'specifier: ^1.0.1'],
+    ['a dependency that was locked already', 'pnpm-lock.yaml', 'packages:', `${importer('b')}packages:`],
+    ['a dependency that was locked already', 'Cargo.lock', '"1.0.1"\n', '"1.0.1"\ndependencies = ["b"]\n'],
+    ['a gem for another platform', 'Gemfile.lock', '    b (', '    a (1.0.1-x86_64-linux)\n    b ('],
+    ['another hash of the manifest', 'Pipfile.lock', '"abc"', '"def"'],
+  ])('%s in %s', (_, name, from, to) => {
+    const [, text = ''] = samples[name] ?? [];
+    expect(locksSameVersions(name, text, text.replace(from, to))).toBe(false);
+  });
+
+  test.each([
+    ['poetry.lock', (value: string) => `${toml('')}[metadata]\ncontent-hash = "${value}"\n`],
+    ['pdm.lock', (value: string) => `${toml('')}[metadata]\ncontent_hash = "sha256:${value}"\n`],
+    ['uv.lock', (value: string) => toml(`metadata.requires-dist = [{ name = "a", specifier = ">=${value}" }]`)],
+    ['composer.lock', (value: string) => json({ 'content-hash': value, packages: [] })],
+  ])('another record of the manifest in %s', (name, lock) => {
+    expect(locksSameVersions(name, lock('1'), `${lock('1')}\n`)).toBe(true);
+    expect(locksSameVersions(name, lock('1'), lock('2'))).toBe(false);
+  });
 });
 
 test('only the binary format has no reader, so that each change of it is published', () => {
