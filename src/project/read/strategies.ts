@@ -354,7 +354,7 @@ function toCiJob(ciJob: RoledJob, choices: readonly Choice[]): Job {
     const mayBeOld = withMemberBuilds(own.command.build).some(({ hasImportedOutput }) => hasImportedOutput);
     if (!isOnly(chosen, own))
       return { ...toScriptStep(chosen.step), inlineEnv, builds: mayBeOld ? ownStep.builds : [] };
-    return { ...ownStep, id: step.id, ...(own.command.buildsItself && { builds: [] }) };
+    return { ...ownStep, id: step.id, ...(own.command.buildsItself && !mayBeOld && { builds: [] }) };
   });
   return {
     ...job,

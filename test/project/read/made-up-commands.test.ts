@@ -170,13 +170,18 @@ describe('a workspace without a build script', () => {
     });
   });
 
-  test.each([
-    ['turbo run test', ['^build'], 0],
-    ['turbo run test --parallel', ['^build'], 1],
-    ['turbo run test', [], 1],
-  ])('leaves the build to CI’s `%s` if the task depends on it: %j', async (test, dependsOn, count) => {
+  // `^build` builds only a member's dependencies, so the member's own tests would get its old output.
+  const ownOutput = { 'packages/api/dist/a.js': '', 'packages/api/a.test.js': "import '../dist/a.js';" };
+
+  test.each<[string, string[], Texts, number]>([
+    ['turbo run test', ['^build'], {}, 0],
+    ['turbo run test', ['^build'], ownOutput, 1],
+    ['turbo run test --parallel', ['^build'], {}, 1],
+    ['turbo run test', [], {}, 1],
+  ])('leaves the build to CI’s `%s` if the task depends on it: %j, %j', async (test, dependsOn, more, count) => {
     const files = {
       ...shop,
+      ...more,
       'package.json': JSON.stringify({ workspaces: ['packages/*'], scripts: { test, build: 'turbo run build' } }),
       'turbo.json': `// comment\n${JSON.stringify({ tasks: { test: { dependsOn } } })}`,
       ...workflow({ test: job(['npm test']) }),
