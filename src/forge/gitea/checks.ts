@@ -99,16 +99,16 @@ export async function fetchFailureDetails(
   return { step: null, log: log && extractStepLog(log, null, maxLogLength), annotations: [] };
 }
 
-/** Gitea 1.25 lists the runs only to an owner. Only the newest runs can belong to a check that has just failed. */
+/** Gitea 1.25 lists the runs only to an owner. The newest come first, and a run may have been deleted. */
 async function fetchLog(api: GiteaApi, path: string, runPage: string, jobPage: string): Promise<string | null> {
-  const isRun = ({ html_url }: { readonly html_url: string }): boolean => html_url.endsWith(runPage);
+  const numberOf = (page: string): number => Number(page.split('/').at(-1));
   const runs = await api.list(
     runsSchema.transform(({ workflow_runs }) => workflow_runs),
     `${path}/actions/runs`,
     {},
-    (found) => found.some(isRun),
+    (found) => found.some(({ html_url }) => numberOf(html_url) <= numberOf(runPage)),
   );
-  const run = runs.find(isRun);
+  const run = runs.find(({ html_url }) => html_url.endsWith(runPage));
   if (run === undefined) return null;
   const jobs = await api.list(
     jobsSchema.transform(({ jobs }) => jobs),

@@ -10,6 +10,8 @@ import { hasVersions, listRepeatedVersions, listSharedDependencies, parseUpdate,
 
 /** Enough for several bots and base branches. */
 const maxCachedUpdates = 10_000;
+/** A year has over a thousand updates. After a rate limit or a timeout, the next poll reads only the remaining batches. */
+const batchSize = 100;
 
 /** A pull request that updates one of the same dependencies. */
 export interface RelatedUpdate extends Pick<Pull, 'number' | 'state' | 'endedAt'> {
@@ -56,19 +58,22 @@ export class UpdateHistory {
 
   async #readUpdates(pulls: readonly Pick<Pull, 'number' | 'head'>[]): Promise<(head: CommitId) => Update> {
     const updates = new Map(this.#updatesByHead);
-    const updateOf = (head: CommitId) => updates.get(head) as Update;
+    const unread = pulls.filter(({ head }) => !updates.has(head));
+    for (let start = 0; start < unread.length; start += batchSize)
+      for await (const [head, update] of this.#readBatch(unread.slice(start, start + batchSize))) {
+        updates.set(head, update);
+        setBounded(this.#updatesByHead, head, update, maxCachedUpdates);
+      }
+    return (head) => updates.get(head) as Update;
+  }
+
+  async *#readBatch(pulls: readonly Pick<Pull, 'number' | 'head'>[]): AsyncGenerator<readonly [CommitId, Update]> {
     const messages = new Map<CommitId, readonly string[]>();
-    for (const { number, head } of pulls.filter((pull) => !updates.has(pull.head)))
-      messages.set(head, await this.#forge.reviews.listCommitMessages(number));
-    if (messages.size === 0) return updateOf;
+    for (const { number, head } of pulls) messages.set(head, await this.#forge.reviews.listCommitMessages(number));
     // A forge may list no commit of a new pull request yet, but its head is one.
     const commitCounts = new Map([...messages].map(([head, { length }]) => [head, Math.max(length, 1)]));
-    for await (const [head, patch] of readPatches(await this.#remote(), commitCounts, tmpdir())) {
-      const update = parseUpdate(messages.get(head) ?? [], patch);
-      updates.set(head, update);
-      setBounded(this.#updatesByHead, head, update, maxCachedUpdates);
-    }
-    return updateOf;
+    for await (const [head, patch] of readPatches(await this.#remote(), commitCounts, tmpdir()))
+      yield [head, parseUpdate(messages.get(head) ?? [], patch)];
   }
 
   /** A group and a single update may bring the same version at about the same time, so look at the base branch. */

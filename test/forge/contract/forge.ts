@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { findMergeBaseWithBranch } from '../../../src/forge/code-host.ts';
 import { PullRequestForge } from '../../../src/forge/pull-request-forge.ts';
 import { UpdateHistory } from '../../../src/forge/updates/history.ts';
@@ -247,6 +247,25 @@ function reviewsContract(start: () => Promise<ForgeWorld>, { lacksFiles, lacksSt
     const related = await new UpdateHistory(world.forge).listRelated(next, null, 0);
     expect(related).toMatchObject([{ number: next.number }, { number, state: 'merged', isReverted: false }]);
   });
+
+  if (!lacksFiles)
+    test('a long history of updates is not read again from its start after a failure', async () => {
+      await using world = await start();
+      const { reviews, number } = await openPull(world);
+      const pull = await reviews.fetchPull(number);
+      const oldest = { ...pull, number: 1_000, head: await world.commit('oldest') };
+      const history = [...Array.from({ length: 150 }, (_, at) => ({ ...pull, number: 100 + at })), oldest];
+      const listCommitMessages = vi.fn(async (asked: number) => {
+        if (asked === oldest.number) throw new Error('rate limit');
+        return [];
+      });
+      const forge = { ...world.forge, reviews: { ...reviews, listPullsBy: async () => history, listCommitMessages } };
+      const updates = new UpdateHistory(forge);
+      await expect(updates.listRelated(pull, null, 0)).rejects.toThrow('rate limit');
+      listCommitMessages.mockReset().mockResolvedValue([]);
+      await updates.listRelated(pull, null, 0);
+      expect(listCommitMessages.mock.calls).toEqual([[oldest.number]]);
+    });
 
   test('a branch gets one pull request, which is found until after its merge', async () => {
     await using world = await start();

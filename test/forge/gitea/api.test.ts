@@ -47,6 +47,28 @@ test('a check that links to another server gets no request', async () => {
   expect(other.logins).toEqual([]);
 });
 
+test('the search for a deleted run ends at the first older run', async () => {
+  const pages: number[] = [];
+  const { url, forge } = await serve(({ url: path = '' }, response) => {
+    if (!path.includes('/api/')) return void response.writeHead(404).end();
+    const page = Number(/page=(\d+)/.exec(path)?.[1] ?? 1);
+    pages.push(page);
+    const run = { id: page, html_url: `${url}/acme/widgets/actions/runs/${100 - 2 * page}` };
+    response.setHeader('x-total-count', 10).end(JSON.stringify({ workflow_runs: [run] }));
+  });
+  const jobUrl = `${url}/acme/widgets/actions/runs/97/jobs/0`;
+  const check = {
+    name: 'CI',
+    state: 'failed',
+    url: jobUrl,
+    jobId: null,
+    annotatedRunId: null,
+    outputText: '',
+  } as const;
+  expect(await forge.repository(widgets).reviews.fetchFailureDetails(check)).toMatchObject({ log: null });
+  expect(pages).toEqual([1, 2]);
+});
+
 test('a timeline is read to its end, also where it comes in pages of which one is empty', async () => {
   const label = { type: 'label', body: '1', label: { name: 'peer' }, created_at: '2026-01-01T00:00:00Z' };
   const entry = (id: number) => ({ ...label, id, old_title: '', new_title: '', ref_action: 'none' });
