@@ -77,7 +77,6 @@ export class World implements Records {
   readonly observed: Records['observed'] = [];
   readonly sent: Records['sent'] = [];
   readonly names: readonly string[];
-  /** Whether its peers have several versions. */
   readonly traffic: TrafficCounter;
   readonly #driver: Driver;
   readonly #ids: readonly PeerId[];

@@ -30,6 +30,8 @@ export const claimHolderSchema = z.object({
   sees: z.array(peerIdSchema).max(Limits.peersPerClaim).readonly(),
   /** False while the worker reaches too few electors to publish its work. */
   hasQuorum: z.boolean(),
+  /** The holder's clock at its own last write. Other PCs copy it, so readers can tell their writes from a renewal (C3). */
+  renewedAt: z.number().optional(),
   /** Set while the attempt waits to start. */
   isReservation: z.literal(true).optional(),
   /** Set if the reservation is for work that was offered at a reconnect (C7). A PC out of reach knows nothing of it. */

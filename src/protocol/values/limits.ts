@@ -96,7 +96,7 @@ export const Limits = {
   claim: 512 * 1024,
   endsPerClaim: 50,
   openTasksPerClaim: 8,
-  /** Repositories in an advert's `polled`. `fitAdvert` keeps fewer if the advert has no room. */
+  /** Repositories in an advert's `polled`. */
   polledPerAdvert: 8,
   peersPerClaim: 64,
   /** Size of one member list entry, in bytes. */

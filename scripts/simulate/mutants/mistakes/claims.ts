@@ -52,6 +52,14 @@ const mistakes: readonly Mutant[] = [
     edits: edit(`${folder}/reservations.ts`, 'this.#reserveSalvage(entry, step) ??', ''),
   },
   {
+    id: 'claim-renewed-by-others',
+    mistake: "C3: another PC's write into a dead holder's claim restarts its expiry",
+    breaks: ['I35'],
+    profile: 'nights',
+    firstSeed: 592310251,
+    edits: edit(`${folder}/claim-cache.ts`, 'isUnrenewed ? cached.seenAt : monoMs', 'monoMs'),
+  },
+  {
     id: 'discarded-cost-trimmed',
     mistake: 'C7: the summary of a long history leaves out what the losing history has cost',
     breaks: ['I33'],

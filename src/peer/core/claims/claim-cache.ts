@@ -27,7 +27,7 @@ export interface CachedClaim {
   readonly writtenAt: WallMs;
   readonly defect?: ClaimDefect;
   readonly hasUnreadableEnds?: boolean;
-  /** When this peer first saw the commit. Expiry counts from here, so the PCs' clocks need not agree. */
+  /** When this peer first saw the holder's last write. Expiry counts from here, so the PCs' clocks need not agree. */
   seenAt: MonoMs;
   isExpired?: boolean;
 }
@@ -163,6 +163,15 @@ export class ClaimCache {
     return request;
   }
 
+  /** C3: a write of another PC, such as one that adds a note, says nothing about the holder, and leaves the expiry alone. */
+  store(name: string, claim: Omit<CachedClaim, 'seenAt' | 'isExpired'>, { monoMs }: Step): void {
+    const cached = this.claims.get(name);
+    const { peer, renewedAt } = claim.holder ?? {};
+    const isUnrenewed =
+      renewedAt !== undefined && cached?.holder?.renewedAt === renewedAt && cached.holder.peer === peer;
+    this.claims.set(name, { ...claim, seenAt: isUnrenewed ? cached.seenAt : monoMs });
+  }
+
   #send(request: ClaimRequest, step: Step): void {
     this.#inFlight = request;
     step.requestClaims(this.repository, request);
@@ -196,12 +205,12 @@ export class ClaimCache {
     { writtenAt, claim }: { readonly writtenAt: WallMs; readonly claim: OutgoingClaim | ReceivedClaim | ClaimDefect },
     step: Step,
   ): void {
-    const ref = { commit, writtenAt, seenAt: step.monoMs };
+    const ref = { commit, writtenAt };
     if (typeof claim === 'string')
-      return void this.claims.set(name, { ...ref, holder: null, ends: [], open: [], defect: claim });
+      return this.store(name, { ...ref, holder: null, ends: [], open: [], defect: claim }, step);
     const ends = claim.ends.map(({ summary: { task, state, version } }) => ({ task, stamp: stampOf(state, version) }));
     const { holder, open = [], hasUnreadableEnds = false } = claim;
-    this.claims.set(name, { ...ref, holder, ends, open, hasUnreadableEnds });
+    this.store(name, { ...ref, holder, ends, open, hasUnreadableEnds }, step);
   }
 
   #onRefused(refusal: ClaimFault, step: Step): void {

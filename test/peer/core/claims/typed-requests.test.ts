@@ -168,6 +168,32 @@ describe('C10: a typed note', () => {
   });
 });
 
+describe('C3: notes that another PC writes into a claim every minute', () => {
+  function writeNotes(isHolderAlive: boolean): Mornings {
+    const home = new Mornings(20, ['desktop']);
+    const task = home.queueOne();
+    home.leaveHome();
+    home.wait(1);
+    home.resume('laptop');
+    home.wait(0.5);
+    if (!isHolderAlive) home.world.kill('laptop');
+    home.resume('desktop');
+    for (let minute = 1; minute <= 7; minute += 1) {
+      home.note('desktop', task, `minute-${minute}`);
+      home.wait(1);
+    }
+    return home;
+  }
+
+  it('do not keep the claim of a dead holder from expiring', () => {
+    expect(writeNotes(false).agents).toBe('laptop desktop');
+  });
+
+  it('do not keep a healthy holder from renewing it', () => {
+    expect(writeNotes(true).agents).toBe('laptop');
+  });
+});
+
 describe('C10: nothing is written', () => {
   it('in a complete mesh', () => {
     const home = new Mornings();
