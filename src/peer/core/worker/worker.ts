@@ -189,7 +189,7 @@ export class Worker implements RunQueries {
         this.#reporter.onAck(run, from, step);
         return this.#forwardNotes(run, message.notes ?? [], step);
       case 'stale':
-        return this.#discardRun(run, 'superseded', step);
+        return this.#discardRun(run, message.isCancelled ? 'cancelled' : 'superseded', step);
       case 'unknown':
         return;
     }

@@ -45,7 +45,7 @@ describe('cancel', () => {
       expect(world.reply(cancel(world, asked, task), 1_000)).toEqual({ type: 'cancelled' });
       untilPhase(world, task, 'cancelled', 1_000);
       world.until('the agent is gone', () => world.running(worker).length === 0, 1_000);
-      expect(world.stopped.map(({ peer, run }) => [peer, run])).toEqual([[worker, runOf(task, 1)]]);
+      expect(world.stopped).toMatchObject([{ peer: worker, run: runOf(task, 1), reason: 'cancelled' }]);
       world.runFor(20_000);
       expect(world.started).toHaveLength(1);
       expect(phaseAt(world, asked, task)).toBe('cancelled');
