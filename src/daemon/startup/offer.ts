@@ -33,11 +33,14 @@ export async function toAdvertisedAgents(
   const toAgent = async ({ executor, env }: ChosenAgent): Promise<Agent> => ({
     name: executor.name,
     account: await accountHashOf(executor.name, env),
-    isPrepaid: executor.isPrepaid === true,
+    // The user can log the agent's CLI in with an API key while the peer runs. The budgets must then apply.
+    get isPrepaid() {
+      return executor.isPrepaid === true;
+    },
     ...modelsOf(executor, configuredModel),
   });
   const [primary, ...fallbacks] = agentChoice.agents;
-  return { ...(await toAgent(primary)), next: await Promise.all(fallbacks.map(toAgent)) };
+  return Object.assign(await toAgent(primary), { next: await Promise.all(fallbacks.map(toAgent)) });
 }
 
 function modelsOf(executor: ChosenAgent['executor'], configuredModel: string | null): AgentModels {
