@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { commitIdSchema } from '../../protocol/values/ids.ts';
-import { nullIfNotFound } from '../errors.ts';
+import { ForgeError, nullIfNotFound } from '../errors.ts';
 import { type GiteaApi, pageSize } from './api.ts';
 import { accountSchema, issueSchema, listOf, timeSchema } from './schemas.ts';
 
@@ -29,7 +29,12 @@ const settingsSchema = z.object({ max_response_items: z.int().positive() });
 export async function fetchTimeline(api: GiteaApi, repository: string, issue: number): Promise<Timeline> {
   const path = `${repository}/issues/${issue}/timeline`;
   // Without `page`, Gitea 1.25 ignores `limit`, and sends the whole timeline. Later versions obey it.
-  const unpaged = await api.get(pageSchema, path, { limit: 1 });
+  const unpaged = await api.get(pageSchema, path, { limit: 1 }).catch(async (error) => {
+    // For a missing issue, the timeline has the status 500. The issue itself has 404.
+    if (error instanceof ForgeError && error.status === 500)
+      await api.get(z.unknown(), `${repository}/issues/${issue}`);
+    throw error;
+  });
   if (unpaged.length > 1) return unpaged;
   // Gitea drops line comments and private references from a page after it has cut it, and counts only that page. So the
   // end is a run of empty pages that the line comments cannot fill.

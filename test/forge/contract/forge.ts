@@ -1,6 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { describe, expect, test, vi } from 'vitest';
 import { findMergeBaseWithBranch } from '../../../src/forge/code-host.ts';
+import { nullIfNotFound } from '../../../src/forge/errors.ts';
 import { PullRequestForge } from '../../../src/forge/pull-request-forge.ts';
 import { UpdateHistory } from '../../../src/forge/updates/history.ts';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
@@ -95,6 +96,11 @@ function codeHostContract(start: () => Promise<ForgeWorld>, { lacksFiles }: Gaps
 }
 
 function trackerContract(start: () => Promise<ForgeWorld>): void {
+  test('asking for the events of an issue that does not exist is no outage', async () => {
+    await using world = await start();
+    expect((await nullIfNotFound(world.forge.tracker.listEvents(99))) ?? []).toEqual([]);
+  });
+
   test('reads issues, and lists the open ones with a label', async () => {
     await using world = await start();
     const { tracker, name } = world.forge;
