@@ -180,7 +180,7 @@ ${Object.values(EvidenceLimits)
 | Largest value of \`--max-open\` | ${Limits.maxOpen} |
 | Other repositories that a task can read with \`--with\` | ${Limits.otherRepositories} |
 | Size of the options of one watched repository | ${Limits.unknownFields} bytes for each of \`--requires\`, \`--ignore-check\`, \`--review-bot\` and \`--only-from\`. Each login for \`--only-from\` takes its own length, plus up to 12 bytes. |
-| Length of the branch name for \`peer watch --base\` | ${Limits.baseBranchName} bytes, if the name also fits into the size of the options |
+| Length of the branch name for \`peer watch --base\` | ${Limits.baseBranchName} bytes |
 | Time between two polls of a repository | [${duration(pollIntervalMs)}, or ${duration(activePollIntervalMs)}](../guides/github.md#polling) after activity |
 | Newly labelled issues that one poll takes in | [${maxTurnsPerPoll}](../guides/github.md#rate-limits) |
 | Age of a label or a comment that can still start work | [${duration(maxCommandAgeMs)}](comments-and-labels.md#old-commands), or less if [${count(Limits.tombstones)} tasks](comments-and-labels.md#old-commands) end in that time |

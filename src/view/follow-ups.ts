@@ -68,10 +68,13 @@ export function workTitleOf({ key, title }: Pick<TaskJson, 'key' | 'title'>): st
 export const recheckHint = 'For a recheck without an agent, comment `/peer retry` on a watched pull request';
 
 /**
- * Returns a warning if repeating the task opens another pull request, or null. A follow-up stays on its pull request,
- * and so does the retry of a draft. `--again` repeats a draft too.
+ * Returns a warning if repeating the task opens another pull request or leaves saved work aside, or null. A follow-up
+ * stays on its pull request, and so does the retry of a draft. `--again` repeats a draft too.
  */
-export function warnAboutRepeating({ id, key, result, status }: TaskJson, repeatsDraft = false): string | null {
+export function warnAboutRepeating(task: TaskJson, repeatsDraft = false): string | null {
+  const { id, key, result, status } = task;
+  if (task.stoppedWorkUntil !== undefined)
+    return `the agent does not continue the work that was saved before the stop. To get that work, run \`peer checkout ${shortTaskId(id)}\`.`;
   if (result === null) return null;
   const pull = result.pullRequest;
   if (status === 'merged')

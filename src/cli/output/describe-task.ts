@@ -37,6 +37,7 @@ import {
 } from '../../view/text/task-text.ts';
 import { rowTitle } from '../../view/text/titles.ts';
 import {
+  awaitsOtherPc,
   findMergeReason,
   isMerging,
   needsFix,
@@ -84,9 +85,9 @@ export function describeTask(
     ),
   );
   const attempts = listShownAttempts(task);
-  const needsOnlyGit = work?.waitsFor === 'review' && work.pull === null;
+  const needsNoPeer = work?.waitsFor === 'review' && work.pull?.mergeReason === undefined && !awaitsOtherPc(work);
   const details: readonly DetailRow[] = [
-    ...rows.map((row) => withFirstStep([row.label, rowText(row)], needsOnlyGit ? null : firstStep)),
+    ...rows.map((row) => withFirstStep([row.label, rowText(row)], needsNoPeer ? null : firstStep)),
     savedWorkRow(task),
     logsRow(task),
     ...submissionRows(withOwnTrigger(task, steps), nameOf, isVerbose).filter(

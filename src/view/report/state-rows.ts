@@ -72,7 +72,8 @@ export function listStateRows(
     ),
     ...state(nextRoundWord(task), retriedAs && `as ${shortTaskId(retriedAs)}`),
     ...state('now', progress && `${progress.text} · ${formatElapsed(nowMs - Date.parse(progress.at))} ago`),
-    ...state('why', explainPlacement(task, nameOf)),
+    // Below "cancelled", this row would read as the reason for that.
+    ...state('why', task.state === 'cancelled' ? null : explainPlacement(task, nameOf)),
     ...state('saved', checkpointsText(task, nowMs)),
     ...(result ? [] : cost),
     ...state('model', modelsText([task]) ?? (task.model === undefined ? null : `${task.model} (requested)`)),

@@ -63,7 +63,7 @@ describe('the status of a mesh', () => {
   it('names the versions of the PCs if they differ, also of those that are off', () => {
     const status = { ...statusJson(new FakeService()), names: { a: 'attic', b: 'desk', c: 'cabin' } };
     expect(describeStatus({ ...status, versions: { a: '0.2.0', b: '0.1.0', c: '0.2.0' } }, 0)).toContain(
-      'different versions: 0.2.0 on attic and cabin, 0.1.0 on desk. To update all PCs, run `peer update --all`.',
+      'different versions: 0.2.0 on attic and cabin, 0.1.0 on desk. To update all PCs, run `peer update --all PACKAGE`.',
     );
     expect(describeStatus({ ...status, versions: { a: '0.2.0', b: '0.2.0' } }, 0)).not.toContain('versions:');
   });

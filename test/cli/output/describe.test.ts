@@ -444,4 +444,6 @@ it('asks to start a peer before a retry, but not before the review of a verified
   };
   expect(describeOffline(endedAs({ type: 'failed', reason: 'no way', final: true }))).toMatch(/^next +First start/m);
   expect(describeOffline(endedAs({ type: 'done', result }))).toMatch(/^next +Review the branch/m);
+  const pullRequest = { number: 8, url: 'https://github.com/acme/widgets/pull/8', state: 'open' } as const;
+  expect(describeOffline(endedAs({ type: 'done', result: { ...result, pullRequest } }))).toMatch(/^next +Review the/m);
 });

@@ -75,6 +75,12 @@ it('the id of a stopped task stands for its own work, also after a new start', a
   expect((await desk.peer(laptop, ['task', id])).stdout).toContain(`\`peer checkout ${id}\``);
 });
 
+it('says that a task was stopped before it had saved anything', async () => {
+  const view = makeView('Early');
+  desk.service.change({ ...view, state: cancel(view.state, 'enough', null, wallMs(1)) });
+  expect((await desk.peer(laptop, ['diff', view.task.id])).stderr).toContain('cancelled before its first save');
+});
+
 it("prints no patch that contains one of the shell's secrets, and says why", async () => {
   const secret = randomBytes(16).toString('hex');
   write(laptop, { 'parser.ts': `${secret}\n` });

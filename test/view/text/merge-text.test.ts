@@ -130,6 +130,12 @@ test('`peer retry` says what it does, and names the recheck', () => {
   expect(warnAboutRepeating(first)).toMatch(/opens another one, without its follow-ups.*recheck.*`\/peer retry`/);
 });
 
+test('a new start after a stop says that it leaves the saved work aside', () => {
+  const stopped = step('Stopped', 1, { state: 'cancelled', result: null });
+  expect(warnAboutRepeating(stopped)).toBeNull();
+  expect(warnAboutRepeating({ ...stopped, stoppedWorkUntil: at(2) })).toMatch(/does not continue.*`peer checkout /);
+});
+
 test.each([
   ['unapproved-old-result', 'the base branch has moved'],
   ['unapproved-untested', 'the newest commit has no test result'],
