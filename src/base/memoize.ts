@@ -1,8 +1,5 @@
 /** Computes a value once for each immutable object, and keeps it only as long as that object lives. */
 export function memoize<Key extends object, Value>(compute: (key: Key) => Value): (key: Key) => Value {
   const values = new WeakMap<Key, Value>();
-  return (key) => {
-    if (!values.has(key)) values.set(key, compute(key));
-    return values.get(key) as Value;
-  };
+  return (key) => values.getOrInsertComputed(key, compute);
 }

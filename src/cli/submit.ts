@@ -91,8 +91,7 @@ function oncePerKey<Args extends unknown[], Result>(
   const results = new Map<string, Result>();
   return (...args: Args): Result => {
     const key = JSON.stringify(keyOf(...args));
-    if (!results.has(key)) results.set(key, run(...args));
-    return results.get(key) as Result;
+    return results.getOrInsertComputed(key, () => run(...args));
   };
 }
 

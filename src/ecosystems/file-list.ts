@@ -53,9 +53,9 @@ export class FileList {
 
   filter(filter: PathFilter): readonly string[] {
     if (!(filter instanceof RegExp)) return this.#pathsByTest(filter.test);
-    const paths = this.#pathsByPattern.get(String(filter)) ?? this.paths.filter((path) => filter.test(path));
-    this.#pathsByPattern.set(String(filter), paths);
-    return paths;
+    return this.#pathsByPattern.getOrInsertComputed(String(filter), () =>
+      this.paths.filter((path) => filter.test(path)),
+    );
   }
 
   /** Takes `paths`, or a result of `filter`. */

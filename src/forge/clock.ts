@@ -64,9 +64,7 @@ const clocks = new WeakMap<object, ForgeClock>();
 
 /** All clients of one environment share a clock. `owner` is what they have in common. */
 export function clockOf(owner: object): ForgeClock {
-  const clock = clocks.get(owner) ?? new ForgeClock();
-  clocks.set(owner, clock);
-  return clock;
+  return clocks.getOrInsertComputed(owner, () => new ForgeClock());
 }
 
 interface ServerWithClock {

@@ -18,11 +18,8 @@ export class Outbox {
   /** Sends all buffered messages. A message with several recipients is encoded only once. */
   flush(send: (to: PeerId, frame: Uint8Array) => void): void {
     const encodingCache = new Map<Message, Uint8Array>();
-    const encodeCached = (message: Message): Uint8Array => {
-      const bytes = encodingCache.get(message) ?? encodeMessage(message);
-      encodingCache.set(message, bytes);
-      return bytes;
-    };
+    const encodeCached = (message: Message): Uint8Array =>
+      encodingCache.getOrInsertComputed(message, () => encodeMessage(message));
     for (const [to, messages] of this.#byPeer) {
       for (const group of splitIntoFrames(messages.map(encodeCached))) send(to, joinIntoFrame(group));
     }

@@ -202,9 +202,7 @@ export class Bubblewrap implements Sandbox {
   }
 
   #getOrCreateSetup(paths: AttemptPaths, needs: SandboxNeeds): Promise<AttemptSetup> {
-    const setup = this.#setupsByStateDir.get(paths.stateDir) ?? this.#createSetup(paths, needs);
-    this.#setupsByStateDir.set(paths.stateDir, setup);
-    return setup;
+    return this.#setupsByStateDir.getOrInsertComputed(paths.stateDir, () => this.#createSetup(paths, needs));
   }
 
   async #createSetup(paths: AttemptPaths, { services = [], sharedHosts = [] }: SandboxNeeds): Promise<AttemptSetup> {

@@ -36,11 +36,7 @@ export class CommitReader {
       if (text !== null && modeAndId.endsWith(blobIdOf(text))) return text;
       return readCommitFile(commit, path, { gitDir: source?.gitDir ?? workspace.mirror.dir, signal });
     };
-    return Tree.of(workspace.clone, files, (file) => {
-      const text = this.#texts.get(file.modeAndId) ?? read(file);
-      this.#texts.set(file.modeAndId, text);
-      return text;
-    });
+    return Tree.of(workspace.clone, files, (file) => this.#texts.getOrInsertComputed(file.modeAndId, () => read(file)));
   }
 
   /** The starting commit moves if the base branch does. */

@@ -47,8 +47,7 @@ export class ClaimClient {
   /** Never rejects, because claims fail open. */
   async send(repository: Repository, request: ClaimRequest): Promise<ClaimResponse> {
     const key = JSON.stringify(repository);
-    const refs = this.#refs.get(key) ?? this.#open(repository, key);
-    this.#refs.set(key, refs);
+    const refs = this.#refs.getOrInsertComputed(key, () => this.#open(repository, key));
     try {
       if (request.type === 'read')
         return { type: 'read', refs: (await refs.read(request.knownCommits)).flatMap((ref) => this.#decode(ref)) };

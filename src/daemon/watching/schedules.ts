@@ -14,11 +14,8 @@ const listTimeoutMs = 5_000;
 export function watchSchedules(mesh: Mesh, server: ForgeServer) {
   const runs = connectRuns(mesh, server);
   const pollers = new Map<string, SchedulePoller>();
-  const pollerOf = (watch: Watch): SchedulePoller => {
-    const poller = pollers.get(watchKeyOf(watch)) ?? new SchedulePoller(server.repository(watch), runs);
-    pollers.set(watchKeyOf(watch), poller);
-    return poller;
-  };
+  const pollerOf = (watch: Watch): SchedulePoller =>
+    pollers.getOrInsertComputed(watchKeyOf(watch), () => new SchedulePoller(server.repository(watch), runs));
   return {
     /** The watcher reports what is wrong with the forge, and gives up a repository that it cannot poll. */
     async poll(): Promise<void> {

@@ -63,10 +63,7 @@ async function checkTokenPermissions(client: RepositoryClient): Promise<Permissi
     };
   }
   // The user token of an App has an empty list, and permissions instead.
-  const scopes = answer.headers
-    .get('x-oauth-scopes')
-    ?.match(/[^\s,]+/g)
-    ?.slice();
+  const scopes = answer.headers.get('x-oauth-scopes')?.match(/[^\s,]+/g) ?? undefined;
   if (scopes !== undefined) {
     const hasRepoScope = scopes.includes('repo') || (!isPrivate && scopes.includes('public_repo'));
     const missing = hasRepoScope ? [] : requirements.map(({ what }) => ({ what, permission: 'the scope repo' }));

@@ -14,9 +14,7 @@ const settingsCache = new WeakMap<Environment, GitHubSettings>();
  * then the `gh` login. An empty variable counts as unset.
  */
 export function gitHubSettings(env: Environment): GitHubSettings {
-  const settings = settingsCache.get(env) ?? readSettings(env);
-  settingsCache.set(env, settings);
-  return settings;
+  return settingsCache.getOrInsertComputed(env, () => readSettings(env));
 }
 
 export function gitHubAddress(env: Environment): ForgeAddress {

@@ -234,11 +234,10 @@ export class Bases {
   }
 
   #folderOf(id: string): BaseFolder {
-    const folder =
-      this.#folders.get(id) ??
-      new BaseFolder(join(this.#stateDir, 'downloads', id), join(this.#stateDir, 'tmp'), this.#readFreeBytes);
-    this.#folders.set(id, folder);
-    return folder;
+    return this.#folders.getOrInsertComputed(
+      id,
+      () => new BaseFolder(join(this.#stateDir, 'downloads', id), join(this.#stateDir, 'tmp'), this.#readFreeBytes),
+    );
   }
 }
 

@@ -130,8 +130,7 @@ export class Gateway {
     const maxNames = ports.length === 0 ? maxHostNames / 2 : maxHostNames;
     if (!this.#addressByHost.has(host) && this.#addressByHost.size >= maxNames)
       return isOpenToPublic ? this.#serveSharedAddress() : null;
-    const address = this.#addressByHost.get(host) ?? `127.77.0.${this.#addressByHost.size + 1}`;
-    this.#addressByHost.set(host, address);
+    const address = this.#addressByHost.getOrInsertComputed(host, () => `127.77.0.${this.#addressByHost.size + 1}`);
     await Promise.all([...ports, ...defaultPorts, sshPort].map((port) => this.#exposeTarget(address, { host, port })));
     return address;
   }
@@ -159,9 +158,7 @@ export class Gateway {
   #ensureListener(address: string, port: number, serve: (client: Socket) => void): Promise<boolean> {
     if (this.#isClosed) return Promise.resolve(false);
     const key = `${address} ${port}`;
-    const listener = this.#listeners.get(key) ?? this.#listen(address, port, serve);
-    this.#listeners.set(key, listener);
-    return listener;
+    return this.#listeners.getOrInsertComputed(key, () => this.#listen(address, port, serve));
   }
 
   async #listen(address: string, port: number, serve: (client: Socket) => void): Promise<boolean> {

@@ -226,9 +226,9 @@ export class RuntimeSandbox implements Sandbox {
   }
 
   #getOrCreateSetup(attemptPaths: AttemptPaths): Promise<AttemptSetup> {
-    const setup = this.#setups.get(attemptPaths.stateDir) ?? this.#createSetup(sandboxHomeOf(attemptPaths));
-    this.#setups.set(attemptPaths.stateDir, setup);
-    return setup;
+    return this.#setups.getOrInsertComputed(attemptPaths.stateDir, () =>
+      this.#createSetup(sandboxHomeOf(attemptPaths)),
+    );
   }
 
   async #createSetup(sandboxHome: string): Promise<AttemptSetup> {

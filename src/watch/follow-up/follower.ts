@@ -193,8 +193,10 @@ export class Follower {
 
   #handlerOf(repository: FollowedRepository, tracked: TrackedPull): PullHandler {
     const { pullTasks, commands, now } = this.#deps;
-    const state = this.#states.get(tracked.number) ?? { planner: new PullPlanner(), lastError: null };
-    this.#states.set(tracked.number, state);
+    const state = this.#states.getOrInsertComputed(tracked.number, () => ({
+      planner: new PullPlanner(),
+      lastError: null,
+    }));
     const { lastError } = state;
     state.lastError = null;
     const prefix = pullKeyPrefix(repository, tracked.number);

@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { findRerunTime } from '../../forge/checks/outages.ts';
 import { nullIfNotFound, nullOn } from '../../forge/errors.ts';
 import type { Pull, PullCheck, PullFingerprint } from '../../forge/reviews.ts';
@@ -186,10 +186,7 @@ export class PullPoller {
 function digestOf(number: number, state: unknown, now: number): string {
   // Give each pull request its own start of the day. Multiples of the golden ratio spread those times evenly.
   const day = Math.floor(now / fullReadIntervalMs + ((number * 0.618034) % 1));
-  return createHash('sha256')
-    .update(JSON.stringify([state, day]))
-    .digest('hex')
-    .slice(0, 16);
+  return hash('sha256', JSON.stringify([state, day])).slice(0, 16);
 }
 
 function summarizeChecks(checks: readonly PullCheck[]): PullRequestStatus['checks'] {

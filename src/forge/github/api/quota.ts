@@ -58,7 +58,5 @@ const quotasByLogin = new WeakMap<GitHubLogin, Quotas>();
  * every client.
  */
 export function quotasOf(login: GitHubLogin): Quotas {
-  const quotas = quotasByLogin.get(login) ?? { rest: new GitHubQuota(), graphql: new GitHubQuota() };
-  quotasByLogin.set(login, quotas);
-  return quotas;
+  return quotasByLogin.getOrInsertComputed(login, () => ({ rest: new GitHubQuota(), graphql: new GitHubQuota() }));
 }

@@ -55,7 +55,5 @@ export class RefusalTimes {
 const timesByLogin = new WeakMap<GitHubLogin, RefusalTimes>();
 
 export function refusalTimesOf(login: GitHubLogin): RefusalTimes {
-  const times = timesByLogin.get(login) ?? new RefusalTimes();
-  timesByLogin.set(login, times);
-  return times;
+  return timesByLogin.getOrInsertComputed(login, () => new RefusalTimes());
 }

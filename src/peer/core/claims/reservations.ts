@@ -98,8 +98,7 @@ export class Reservations {
     const { config, locator, bids } = this.#deps;
     if (!locator.goesFirst(entry, step.monoMs) || !bids.lacksOnlySlot(entry, step)) return null;
     const { task, state } = entry;
-    const since = this.#reservedSince.get(task) ?? step.monoMs;
-    this.#reservedSince.set(task, since);
+    const since = this.#reservedSince.getOrInsert(task, step.monoMs);
     if (step.monoMs - since >= config.timing.maxReservationMs) return null;
     return { task, attempt: state.attemptsStarted + 1, isReservation: true };
   }

@@ -78,8 +78,7 @@ export class WorkLocator implements EarlierWorkQueries {
     const failedAt = this.#failedFetches.get(task)?.at ?? -Infinity;
     if (holder === undefined) return step.monoMs - failedAt < detectionMs(timing) ? decline(why) : null;
     if (isHandover(task)) return step.wallMs < this.#expiryOf(task) ? decline({ ...why, isHandover: true }) : null;
-    const since = this.#waitingSince.get(task) ?? step.monoMs;
-    this.#waitingSince.set(task, since);
+    const since = this.#waitingSince.getOrInsert(task, step.monoMs);
     const remainingMs = since + timing.savedWorkWaitMs - step.monoMs;
     return remainingMs > 0 ? decline(why, wallMs(Math.ceil(step.wallMs + remainingMs))) : null;
   }

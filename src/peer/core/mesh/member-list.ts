@@ -204,9 +204,7 @@ const compareEntries = (a: MemberListEntry, b: MemberListEntry): number =>
 const hashCache = new WeakMap<MemberListEntry, string>();
 
 function hashOf(entry: MemberListEntry): string {
-  const hash = hashCache.get(entry) ?? bytesToHex(sha256(entry.signed.bytes));
-  hashCache.set(entry, hash);
-  return hash;
+  return hashCache.getOrInsertComputed(entry, () => bytesToHex(sha256(entry.signed.bytes)));
 }
 
 const shortHashOf = (entry: MemberListEntry): string => hashOf(entry).slice(0, 12);

@@ -58,8 +58,7 @@ function createFileReader(source: Source): ReadFile {
   return async (path, read) => {
     if (!paths.has(path)) return null;
     if (read === undefined) return {};
-    const text = texts.get(path) ?? source.readFile(path);
-    texts.set(path, text);
+    const text = texts.getOrInsertComputed(path, () => source.readFile(path));
     return read(((await text) ?? '').replaceAll('\r', ''));
   };
 }

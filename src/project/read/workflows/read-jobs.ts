@@ -83,10 +83,7 @@ async function planJobs(workflow: Workflow, idPrefix: string, outer: Scope): Pro
     return /\b(?:always|cancelled|failure)\(/.test(job.if ?? '') || job.needs.every((key) => hasStarted(key));
   };
   const started = new Map<string, boolean>();
-  const hasStarted = (key: string): boolean => {
-    if (!started.has(key)) started.set(key, isStarted(workflow.jobs[key]));
-    return started.get(key) === true;
-  };
+  const hasStarted = (key: string): boolean => started.getOrInsertComputed(key, () => isStarted(workflow.jobs[key]));
   const jobs: CiJob[] = [];
   for (const [key, job] of Object.entries(workflow.jobs)) {
     const label = { id: idPrefix + key, name: job?.name?.includes('${{') ? key : (job?.name ?? key) };

@@ -36,8 +36,7 @@ export class GoEvents {
     if (!event) return null;
     const { Action: action, Package: name, Test: test, Output: output } = event;
     if (action === 'build-output') return toLines(output);
-    const outputs = this.#pending.get(name) ?? new Map<string, string>();
-    this.#pending.set(name, outputs);
+    const outputs = this.#pending.getOrInsertComputed(name, () => new Map<string, string>());
     const printed = outputs.get(test) ?? '';
     if (action === 'output' && !output.startsWith('=== ')) outputs.set(test, shorten(printed + output));
     if (action !== 'pass' && action !== 'skip' && action !== 'fail') return [];

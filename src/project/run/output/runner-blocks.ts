@@ -20,9 +20,7 @@ class OpenBlocks {
   }
 
   open(name: string): Block {
-    const block = this.#blocks.get(name) ?? { origin: null };
-    this.#blocks.set(name, block);
-    return block;
+    return this.#blocks.getOrInsertComputed(name, () => ({ origin: null }));
   }
 
   close(name: string, origin: LineOrigin): void {

@@ -84,8 +84,7 @@ export class Installer {
 
   /** Returns a test for the paths of the clone that the project's install can read. */
   async #findInputs({ ecosystem, tree, install }: Project): Promise<(path: string) => boolean> {
-    const inputs = this.#inputs.get(ecosystem) ?? findInstallInputs(ecosystem, tree.root);
-    this.#inputs.set(ecosystem, inputs);
+    const inputs = this.#inputs.getOrInsertComputed(ecosystem, () => findInstallInputs(ecosystem, tree.root));
     const isInput = await inputs;
     return (path) => isInput(path) || (install?.copiedFolders ?? []).some((folder) => isInFolder(path, folder));
   }

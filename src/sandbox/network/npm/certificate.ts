@@ -15,9 +15,7 @@ const certificates = new Map<string, Promise<RegistryCertificate>>();
 /** Returns the certificate that the peer's state folder keeps, or makes one. */
 export function loadCertificate(peerHome: string): Promise<RegistryCertificate> {
   const file = join(peerHome, 'registry-certificate.json');
-  const certificate = certificates.get(file) ?? readUsable(file).catch(() => replace(file));
-  certificates.set(file, certificate);
-  return certificate;
+  return certificates.getOrInsertComputed(file, () => readUsable(file).catch(() => replace(file)));
 }
 
 async function readUsable(file: string): Promise<RegistryCertificate> {

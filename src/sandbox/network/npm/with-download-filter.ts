@@ -76,9 +76,7 @@ export function withDownloadFilter(
       await writeFile(file, text);
       return file;
     };
-    const bundle = bundles.get(key) ?? write();
-    bundles.set(key, bundle);
-    return bundle;
+    return bundles.getOrInsertComputed(key, write);
   }
 
   const filtered = withConfine(sandbox, async (command, needs, paths) => {

@@ -2,7 +2,7 @@
  * A person must accept each warning. The mesh lists all current warnings in one comment, and a later `/peer merge`
  * accepts them. The comment's marker has a key for each warning, so every PC knows which warnings were listed.
  */
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import type { Warning } from '../../../../view/merge-reason.ts';
 import type { Notice, PlanInput } from '../input.ts';
 import { type ApprovalState, findMergeCommand, isAutomatic } from './approval.ts';
@@ -18,10 +18,7 @@ export interface KeyedWarning {
  */
 export const withKey = (warning: Warning, ...subject: readonly unknown[]): KeyedWarning => ({
   warning,
-  key: createHash('sha256')
-    .update(JSON.stringify([warning.type, ...subject]))
-    .digest('hex')
-    .slice(0, 8),
+  key: hash('sha256', JSON.stringify([warning.type, ...subject])).slice(0, 8),
 });
 
 const lists = ({ marker }: Notice, { key }: KeyedWarning): boolean =>
