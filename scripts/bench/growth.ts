@@ -1,9 +1,10 @@
 /** Does a job at its usual size and at ten times that, on two peers. Linux only. */
-import { randomBytes } from 'node:crypto';
+import { randomBytes, randomUUID } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Scene, slug } from '../../test/e2e/support.ts';
+import type { FakeRepository } from '../../test/support/fake-github/given.ts';
 import { git } from '../../test/support/git/repository.ts';
 import { type Figure, figure } from './figures.ts';
 import { reapedCpuMs, treeCpuMs } from './support/cpu.ts';
@@ -13,9 +14,10 @@ interface SizedJob {
   readonly name: string;
   /** The files of the default branch. `scale` is 1 or 10. */
   readonly files?: (scale: number) => Files;
+  readonly forge?: (scale: number) => Partial<FakeRepository>;
   readonly agent: (scale: number) => string;
   /** Returns the arguments of `peer submit`, which runs in `clone`. Without it, the task is the issue 7. */
-  readonly request?: (scale: number, clone: string) => readonly string[];
+  readonly request?: (scale: number, clone: string, scene: Scene) => readonly string[];
 }
 
 type Files = Readonly<Record<string, string>>;
@@ -26,6 +28,11 @@ const textOf = (bytes: number): string =>
   randomBytes(bytes / 2)
     .toString('hex')
     .replaceAll(/(.{8})(.{8})(.{8})/g, '$1 $2 $3\n');
+
+/** The peer accepts an image only if it can read its size, here 800 × 600. */
+const pngHeader = Buffer.from('89504e470d0a1a0a0000000d494844520000032000000258', 'hex');
+const imageIds = [randomUUID(), randomUUID()];
+const logNames = ['1/crash.log', '2/crash.log'];
 
 const sizedJobs: readonly SizedJob[] = [
   {
@@ -45,6 +52,27 @@ const sizedJobs: readonly SizedJob[] = [
       lines: '1',
     }),
     agent: (scale) => `echo ${20_000 * scale} > lines`,
+  },
+  {
+    name: 'an issue with 2 images of 0.5 MB and 2 files of 2.5 MB',
+    forge: (scale) => {
+      const png = Buffer.concat([pngHeader, randomBytes(500_000 * scale)]);
+      return {
+        pictures: Object.fromEntries(imageIds.map((id) => [id, png])),
+        files: Object.fromEntries(logNames.map((name) => [name, textOf(2_200_000 * scale)])),
+      };
+    },
+    request: (_, __, { github }) => {
+      const url = `${github.serverUrl}/user-attachments`;
+      const links = [
+        ...imageIds.map((id) => `![a screenshot](${url}/assets/${id})`),
+        ...logNames.map((name) => `[crash.log](${url}/files/${name})`),
+      ];
+      github.addIssue({ number: 9, title: 'It crashes', body: links.join('\n') });
+      return ['9'];
+    },
+    // Without the files, the agent changes nothing, and the task fails.
+    agent: () => `cksum $(grep -o '/[^ )]*\\(crash.log\\|png\\)') > sums && [ $(wc -l < sums) = 4 ] || rm sums`,
   },
   {
     name: 'a checkpoint of 200 files and 4 MB',
@@ -82,7 +110,7 @@ const program = fileURLToPath(new URL('support/timed-peer.ts', import.meta.url))
 /** The CPU time is that of the command, and of both peers with their children. */
 async function measure(job: SizedJob, scale: number) {
   const starts = ['alpha', 'beta'].map((name) => ({ name, program, args: ['--no-notify'] }));
-  await using scene = await Scene.start(starts, job.agent(scale));
+  await using scene = await Scene.start(starts, job.agent(scale), job.forge?.(scale));
   const { peers, folder } = scene.mesh;
   const clone = join(folder, 'clone');
   git(folder, 'clone', '--quiet', scene.bare, clone);
@@ -90,7 +118,7 @@ async function measure(job: SizedJob, scale: number) {
   commitAll(clone);
   git(clone, 'push', '--quiet');
   git(clone, 'remote', 'set-url', 'origin', `${scene.github.serverUrl}/${slug}.git`);
-  const request = job.request?.(scale, clone) ?? ['7'];
+  const request = job.request?.(scale, clone, scene) ?? ['7'];
 
   const cpuNow = (): number => peers.reduce((sum, { pid }) => sum + treeCpuMs(pid), reapedCpuMs(process.pid));
   const [cpuBefore, logLengths] = [cpuNow(), peers.map(({ log }) => log.length)];
