@@ -33,6 +33,7 @@ const command = { name: 'make check', id: checkIdOf('make check') };
 const towerCommandId = checkIdOf('npm test');
 
 interface Finding {
+  readonly pc: PcName;
   readonly branch: string;
   readonly commit: CommitId;
   readonly at: number;
@@ -51,6 +52,7 @@ export class Pcs {
   readonly #fixes = new Set<CommitId>();
   readonly #objections = new Map<TaskId, Finding>();
   readonly #failures: Finding[] = [];
+  readonly #absences: { readonly pc: PcName; readonly from: number; until: number }[] = [];
   readonly #workers = new Map<TaskId, PeerId>();
 
   constructor(kind: MeshKind, random: Random, tell: (line: string) => void) {
@@ -70,6 +72,18 @@ export class Pcs {
   /** Every failure, whatever its cause. */
   failuresOn = (branch: string): readonly Finding[] => this.#failures.filter((one) => one.branch === branch);
 
+  setOn(pc: PcName, isOn: boolean): void {
+    if (this.on.has(pc) === isOn) return;
+    const absence = this.#absences.findLast((one) => one.pc === pc);
+    if (isOn && absence) absence.until = Date.now();
+    if (!isOn) this.#absences.push({ pc, from: Date.now(), until: Number.POSITIVE_INFINITY });
+    this.on[isOn ? 'add' : 'delete'](pc);
+  }
+
+  /** Whether `setOn` had the PC off at any time in this period. */
+  wasOff = (pc: PcName, from: number, until: number): boolean =>
+    this.#absences.some((one) => one.pc === pc && one.from <= until && one.until >= from);
+
   fix(commit: Commit): void {
     this.#fixes.add(commit.id);
   }
@@ -88,9 +102,10 @@ export class Pcs {
     const hasFoundBug = seesBug && isChangeAtFault(verdict);
     // A later attempt starts anew if somebody has pushed meanwhile. The commit of the earlier one is never published.
     if (job.attempt > 1 && this.#objections.get(task.id)?.commit !== commit.id) this.#objections.delete(task.id);
+    const finding = { pc, branch, commit: commit.id, at: Date.now() };
     if (hasBug && (hasFoundBug || verdict.borrowedChecks !== undefined))
-      this.#objections.set(task.id, { branch, commit: commit.id, at: Date.now(), isWait: !hasFoundBug });
-    if (isChangeAtFault(verdict)) this.#failures.push({ branch, commit: commit.id, at: Date.now(), isWait: false });
+      this.#objections.set(task.id, { ...finding, isWait: !hasFoundBug });
+    if (isChangeAtFault(verdict)) this.#failures.push({ ...finding, isWait: false });
     this.#tell(
       `${pc} tests ${commit.id.slice(0, 7)}${hasBug ? ', with its bug' : ''}: ${verdict.problem?.code ?? verdict.type}`,
     );

@@ -18,6 +18,7 @@ export async function simulateUnequalWeek(seed: number, { isAnonymous = false } 
   return await withUpdates(random, settings, async (world) => {
     lines.tell = world.tell;
     world.tell(`the PCs are ${kind}${settings.autoMerge ? ', with --auto-merge' : ''}`);
+    const writes = recordWrites(world);
     world.fates.push(...Array(200).fill('passed'));
     const deedCount = random.fork('deeds').whole(14, 28);
     for (let deed = 0; deed < deedCount; deed += 1) {
@@ -28,10 +29,26 @@ export async function simulateUnequalWeek(seed: number, { isAnonymous = false } 
     world.tell('from now on, all PCs work');
     world.network.hasFaults = false;
     pcs.lacksProgram = false;
-    for (const name of pcNames) pcs.on.add(name);
+    for (const name of pcNames) pcs.setOn(name, true);
     await world.settle();
-    world.bugs.push(...[...world.forge.pulls.values()].flatMap((pull) => findViolations(pull, world, pcs)));
+    world.bugs.push(...[...world.forge.pulls.values()].flatMap((pull) => findViolations(pull, world, pcs, writes)));
   });
+}
+
+interface Write {
+  readonly text: string;
+  readonly at: number;
+}
+
+/** The forge keeps only the last wording of a description or a comment. */
+function recordWrites({ forge }: UpdateWorld): readonly Write[] {
+  const writes: Write[] = [];
+  const noteWrite = forge.noteWrite.bind(forge);
+  forge.noteWrite = (text) => {
+    writes.push({ text, at: Date.now() });
+    noteWrite(text);
+  };
+  return writes;
 }
 
 function listDeeds(world: UpdateWorld, pcs: Pcs, random: Random): Deeds {
@@ -40,7 +57,7 @@ function listDeeds(world: UpdateWorld, pcs: Pcs, random: Random): Deeds {
   const name = 'abcdef'[[...forge.pulls.values()].filter(({ author }) => author !== null).length];
   const pc = random.fork('PC').pick(['desktop', 'desktop', 'laptop'] as const);
   const togglePc = (): void => {
-    if (!pcs.on.delete(pc)) pcs.on.add(pc);
+    pcs.setOn(pc, !pcs.on.has(pc));
     world.tell(`${pc} is ${pcs.on.has(pc) ? 'on' : 'off'}`);
   };
   const toggleProgram = (): void => {
@@ -67,8 +84,15 @@ function listDeeds(world: UpdateWorld, pcs: Pcs, random: Random): Deeds {
 
 const warningPattern = /The mesh cannot get a result from that PC now/;
 
+/** A PC may come back between the poller's decision and its request to merge. */
+const pollMs = minuteMs / 2;
+
+/** Whether the text says that the checks of this commit fail. */
+const reportsFailure = (text: string, commit: string): boolean =>
+  text.includes(commit.slice(0, 7)) && (text.includes('**Not ready') || text.includes(overrulingText));
+
 /** The rules read what has happened on the forge and on the PCs, and no decision of the poller but its status. */
-function findViolations(pull: StoredPull, world: UpdateWorld, pcs: Pcs): readonly string[] {
+function findViolations(pull: StoredPull, world: UpdateWorld, pcs: Pcs, writes: readonly Write[]): readonly string[] {
   const { number, branch, head, mergedBy, state, body } = pull;
   const comments = world.forge.commentsOn(number);
   const warnings = comments.filter((one) => one.by === meshAccount && warningPattern.test(one.body));
@@ -82,9 +106,11 @@ function findViolations(pull: StoredPull, world: UpdateWorld, pcs: Pcs): readonl
   );
   const findings = pcs.findingsOn(branch);
   const rejection = findings.findLast(({ isWait }) => !isWait);
+  const mergedAt = pull.endedAt ?? 0;
   const overrules = ({ at }: { readonly at: number }): boolean =>
     rejection !== undefined &&
-    at > rejection.at &&
+    pcs.wasOff(rejection.pc, mergedAt - pollMs, mergedAt) &&
+    writes.some((one) => one.at >= rejection.at && one.at < at && reportsFailure(one.text, rejection.commit)) &&
     pull.pushes.findLast((push) => push.at <= at)?.commit !== rejection.commit;
   const isAccepted = hasAcceptedWarning || (commands.some(overrules) && !(pcs.kind === 'skipping' && pcs.countsSkips));
   const hasKnownBug = findings.length > 0 && pcs.hasBug(branch, head);
