@@ -30,6 +30,7 @@ describe('a commit that a force push has removed from the base branch', () => {
     mesh.push('main');
     expect([await mesh.reason(), mesh.notices()]).toEqual(['unapproved-old-result', []]);
     moveBranch(mesh, 'main', `${removed}~`);
+    expect((await mesh.preview()).warnings).toMatchObject([{ type: 'removed-commits', needsSecondApproval: true }]);
     expect(await mesh.reason()).toBe('removed-commits');
     expect(mesh.notices()).toEqual([expect.stringContaining(`git rebase --onto origin/main ${removed.slice(0, 12)}`)]);
     expect(mesh.openStep()).toBeUndefined();

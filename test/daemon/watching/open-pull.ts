@@ -61,6 +61,7 @@ async function follow(mesh: Awaited<ReturnType<typeof watchedMesh>>, number: num
     pull,
     poll,
     lastStatus,
+    preview: () => mesh.previewOf(number),
     openStep: () => openTask()?.task.body,
     said: () => github.comments(number).map(({ body }) => body),
     push: (to: string) =>

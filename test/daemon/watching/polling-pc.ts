@@ -1,3 +1,4 @@
+import { expect } from 'vitest';
 import { toReportedTask } from '../../../src/daemon/progress-reporter.ts';
 import { connectMesh } from '../../../src/daemon/watching/connect-mesh.ts';
 import type { KnownPulls } from '../../../src/daemon/watching/known-pulls.ts';
@@ -9,6 +10,7 @@ import { issueKey } from '../../../src/protocol/values/task-key.ts';
 import { type Watch, watchKeyOf } from '../../../src/protocol/watching/watch.ts';
 import type { Tester } from '../../../src/view/concerns/answers.ts';
 import { RepositoryWatcher } from '../../../src/watch/intake/poll/repository-watcher.ts';
+import { readMergePreview } from '../../../src/watch/intake/preview-merge.ts';
 import { ProgressComments } from '../../../src/watch/report/progress-comments.ts';
 import { CliWorld } from '../../cli/world.ts';
 import { name, Setup } from '../../forge/github/setup.ts';
@@ -67,15 +69,26 @@ export async function watchedMesh(
     return number;
   };
 
+  const connect = (knownPulls?: KnownPulls) => ({
+    ...connectMesh(world.context(setup.env()).env, service, () => {}, { knownPulls }),
+    listTesters: () => [...testers.values()],
+  });
+
+  /** What a peer tells Anna's `peer merge` about this pull request. */
+  const previewOf = async (number: number) => {
+    const forge = openForge(setup.env(), { now: clock.now }).repository(watch);
+    return (
+      (await readMergePreview(forge, watch, connect(), { number, login: 'anna' }, clock.now)) ?? expect.unreachable()
+    );
+  };
+
   /** A peer that has just started on the PC of this name. Returns its poll, which takes 30 seconds. */
   const start = (pc: string, knownPulls?: KnownPulls) => {
     const env = setup.env();
-    const connected = connectMesh(world.context(env).env, service, () => {}, { knownPulls });
-    const mesh = { ...connected, listTesters: () => [...testers.values()] };
     const watcher = new RepositoryWatcher(
       watch,
       pollingForge(env, clock.now).repository(watch),
-      mesh,
+      connect(knownPulls),
       clock.now,
       () => {},
     );
@@ -112,6 +125,7 @@ export async function watchedMesh(
     commit,
     tip,
     publish,
+    previewOf,
     start,
     submitted,
     [Symbol.asyncDispose]: end,

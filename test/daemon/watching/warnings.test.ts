@@ -120,6 +120,7 @@ test('checks that may have expired are a warning', async () => {
   await mesh.say('/peer merge');
   await mesh.settle();
   mesh.endStep();
+  expect((await mesh.preview()).warnings).toMatchObject([{ type: 'checks-expired', needsSecondApproval: true }]);
   expect(await mesh.reason()).toBe('checks-expired');
   await mesh.say('/peer merge');
   expect(await mesh.reason()).toBe('merged');
@@ -134,6 +135,15 @@ test('a `/peer merge` after the comment of 0.2 on an overdue check gets today’
   expect(await mesh.reason()).toBe('check-stalled');
   await mesh.say('/peer merge');
   expect(await mesh.reason()).toBe('merged');
+});
+
+test('a long reason is cut between two characters, because every PC gets it in each status', async () => {
+  await using mesh = await start();
+  endRun(mesh, 1, 'ü'.repeat(200), 'action_required');
+  await mesh.say('/peer merge');
+  const reason = await mesh.reason();
+  expect(mesh.waitsFor()).toMatch(/ü…$/);
+  expect(Buffer.byteLength(`${reason}${mesh.waitsFor()}`)).toBeLessThanOrEqual(100);
 });
 
 describe('a refusal by the forge', () => {
