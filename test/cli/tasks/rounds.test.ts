@@ -168,7 +168,9 @@ it('`peer retry` announces no other pull request while another PC has an objecti
   const key = pullKey(name, pull.number, { kind: 'checks', id: commit });
   for (const view of [opening, makeView('Repair', { state: rejected }, { key, source, repository }, 2_500)])
     service.change(view);
-  await world.run(['retry', opening.task.id]);
+  service.reply = () => ({ type: 'submitted', task: second.task.id });
+  expect(await world.run(['retry', opening.task.id])).toBe(0);
+  expect(service.commands).toMatchObject([{ type: 'submit', draft: { source: { continues: { pull } } } }]);
   expect(world.stderr.join()).not.toContain('opens another one');
 });
 
