@@ -11,6 +11,7 @@ import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 
 import { issueCertificate } from '../../src/sandbox/network/npm/issue-certificate.ts';
 import { supervise } from '../../src/sandbox/processes/supervised.ts';
 import { useFolder } from '../agents/support.ts';
+import { waitFor } from '../support/wait.ts';
 import { placesIn, sandboxesFor, whyNoSandbox } from './support.ts';
 
 const host = 'registry.npmjs.org';
@@ -137,7 +138,8 @@ describe.skipIf((await whyNoSandbox()) !== null)("npm's registry in a sandbox", 
     if (!knowsCompany) vi.stubEnv('REQUESTS_CA_BUNDLE', undefined);
     const { say, denied } = await open();
     await say(`${first}; ${send(`https://${host}`, ['/tiny'])}`);
-    await expect.poll(() => denied).toEqual([expect.stringMatching(`${reason}.*allowHosts ${host}`)]);
+    await waitFor('the refusal', () => denied.length > 0);
+    expect(denied).toEqual([expect.stringMatching(`${reason}.*allowHosts ${host}`)]);
     expect(requests).toEqual([]);
   });
 
