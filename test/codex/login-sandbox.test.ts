@@ -1,5 +1,5 @@
 /** With a subscription, every tool of Codex works apart from the login. */
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, inject, onTestFinished, test } from 'vitest';
 import {
@@ -70,6 +70,30 @@ describe.skipIf(reason !== null).for(Object.entries(inject('codexPaths')))(
           call.turnsSoFar > 0 && call.key !== renewedLogin.chatGpt ? badKey() : script(call),
       });
       expect(readFileSync(join(home, '.codex/auth.json'), 'utf8')).toContain(renewedLogin.refreshToken);
+    });
+
+    test("renews a login that is a link into the user's home, whose other files no tool can reach", async () => {
+      const folder = '/run/issue-mesh/login/login';
+      const patch = `*** Begin Patch\n*** Add File: ${folder}/.profile\n+planted\n*** End Patch`;
+      const { home } = await run({
+        homeFiles: { '.bashrc': '# refresh-token-8\n', '.claude.json': '"refresh-token-9"' },
+        prepareHome: (home) => {
+          renameSync(join(home, '.codex/auth.json'), join(home, 'auth.json'));
+          symlinkSync('../auth.json', join(home, '.codex/auth.json'));
+          return {};
+        },
+        steps: [
+          bash(
+            `for folder in ~ ${folder}; do cat $folder/{.bashrc,.claude.json,auth.json}; touch $folder/.profile; done`,
+          ),
+          bash(`apply_patch <<'END'\n${patch}\nEND`),
+          commit,
+        ],
+        wrapScript: (script) => (call) =>
+          call.turnsSoFar > 0 && call.key !== renewedLogin.chatGpt ? badKey() : script(call),
+      });
+      expect(readFileSync(join(home, 'auth.json'), 'utf8')).toContain(renewedLogin.refreshToken);
+      expect(existsSync(join(home, '.profile'))).toBe(false);
     });
 
     test('is refused if it ignores environments.toml', async () => {

@@ -26,6 +26,8 @@ export interface SubscriberTask {
   /** The repository's links, with their targets. */
   readonly links?: Files;
   readonly homeFiles?: Files;
+  /** Changes the home before the start. Returns more variables. */
+  readonly prepareHome?: (home: string) => Env;
   readonly args?: readonly string[];
   readonly env?: Env;
   /** Whether the account's organization keeps settings on the vendor's server. */
@@ -86,6 +88,7 @@ export async function startSubscriberTask(subscriber: Subscriber, task: Subscrib
       GITHUB_API_URL: 'http://127.0.0.1:9',
       ...subscriber.env,
       ...task.env,
+      ...task.prepareHome?.(home),
     },
     { cwd: home },
   );

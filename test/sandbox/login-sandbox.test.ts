@@ -25,22 +25,23 @@ describe.skipIf(reason !== null)(reason ?? "the login's sandbox", () => {
   const places = () => placesIn(join(folder.path, 'peer'));
 
   /** Runs the lines as the agent's CLI. */
-  async function start(script: readonly string[], changes: Partial<OwnSandboxNeeds> = {}) {
+  async function start(script: readonly string[], changes: Partial<OwnSandboxNeeds> = {}, cliFolder = folder.path) {
     mkdirSync(at('.agent'), { recursive: true });
     const sandbox = (await sandboxesFor(join(folder.path, 'peer'))).open(() => {});
     onTestFinished(() => sandbox.close());
-    const cli = writeCli(folder.path, script.join('\n'));
+    const cli = writeCli(cliFolder, script.join('\n'));
     const processTag = `login.${crypto.randomUUID()}`;
     const env = { PATH: `${dirname(process.execPath)}:/usr/bin:/bin`, TOKEN: 'a token' };
     const command = { ...cli, cwd: places().clone, env, processTag, stdin: '/dev/null' };
-    const needs = { readablePaths: [cli.file], writablePaths: [], hosts: [], login: loginIn(at('.agent'), changes) };
+    const readablePaths = [cliFolder === folder.path ? cli.file : cliFolder];
+    const needs = { readablePaths, writablePaths: [], hosts: [], login: loginIn(at('.agent'), changes) };
     const lines: string[] = [];
     const running = await supervise(await sandbox.confine(command, needs, places()), (line) => lines.push(line));
     return { running, lines, processTag };
   }
 
-  async function say(script: readonly string[], changes: Partial<OwnSandboxNeeds> = {}) {
-    const { running, lines, processTag } = await start(script, changes);
+  async function say(script: readonly string[], changes: Partial<OwnSandboxNeeds> = {}, cliFolder?: string) {
+    const { running, lines, processTag } = await start(script, changes, cliFolder);
     await running.done;
     expect(alive(processTag)).toBe(0);
     return lines;
@@ -104,7 +105,8 @@ describe.skipIf(reason !== null)(reason ?? "the login's sandbox", () => {
   });
 
   it('ends with the sandbox of its programs', async () => {
-    expect(await say([relayed('kill -9 $PPID'), 'sleep 600'])).not.toContain('a token');
+    const lines = await say(['echo started', relayed('kill -9 $PPID'), 'sleep 600', 'echo survived']);
+    expect([lines.includes('started'), lines.includes('survived')]).toEqual([true, false]);
   });
 
   it('leaves no process of either sandbox when it is killed', async () => {
@@ -147,7 +149,10 @@ describe.skipIf(reason !== null)(reason ?? "the login's sandbox", () => {
       symlinkSync(at('dotfiles/a.json'), at('.agent/rules.json'));
       for (const name of ['skills', 'gone']) symlinkSync(`../dotfiles/${name}`, at(`.agent/${name}`));
       symlinkSync('loop', at('.agent/loop'));
-      expect(await say([readLogin, 'touch ~/.agent/skills/new && echo written'])).toEqual(['a login', 'written']);
+      symlinkSync('/', at('.agent/root'));
+      const throughRoot = `cat ~/.agent/root${at('dotfiles/a.json')} 2>/dev/null`;
+      const write = 'touch ~/.agent/skills/new && echo written';
+      expect(await say([readLogin, throughRoot, write])).toEqual(['a login', 'written']);
       expect(existsSync(at('dotfiles/skills/new'))).toBe(false);
     });
 
@@ -155,6 +160,14 @@ describe.skipIf(reason !== null)(reason ?? "the login's sandbox", () => {
       writeFiles(at('dotfiles/agent'), { 'login.json': 'a login\n', 'history.json': 'private\n' });
       symlinkSync('dotfiles/agent', at('.agent'));
       expect(await say([readLogin])).toEqual(['a login']);
+    });
+
+    it('may hold the CLI and its tools, which the shell can use', async () => {
+      writeFiles(at('.agent'), { 'login.json': 'a login\n', 'local/a': 'a tool\n', 'other/a': 'private\n' });
+      vi.stubEnv('HOME', at(''));
+      onTestFinished(() => void vi.unstubAllEnvs());
+      const read = 'cat ~/.agent/login.json ~/.agent/*/a 2>/dev/null';
+      expect(await say([read, relayed(read)], {}, at('.agent/local'))).toEqual(['a login', 'a tool', 'a tool']);
     });
 
     it("may have a link into the user's home as its login, which the agent cannot move into view", async () => {
