@@ -233,6 +233,19 @@ describe.skipIf(reason !== null)(reason ?? "Claude Code in the login's sandbox",
       });
       expect(seen).toContain('No such tool available: LSP');
     });
+
+    test('does not start either if CLAUDE_CONFIG_DIR puts that trust into the folder of the login', async () => {
+      const { seen } = await run({
+        files: filesIn('/code/shop'),
+        homeFiles: { 'work-login/.claude.json': trusting('/code/shop') },
+        prepareHome: (home) => {
+          renameSync(join(home, '.claude/.credentials.json'), join(home, 'work-login/.credentials.json'));
+          return { CLAUDE_CONFIG_DIR: join(home, 'work-login') };
+        },
+        steps: [bash(put('lsp', server)), hoverIn('/code/shop'), commit],
+      });
+      expect(seen).toContain('No such tool available: LSP');
+    });
   });
 
   test("keeps its file tools and its prompt's files from the login, also through links", async () => {
