@@ -133,8 +133,11 @@ export async function openWorkingCopy(
     if (saveRequest.onlyPaths) return store(root, { ...saveRequest, commit, copies });
     // Otherwise git would read, in every later working copy, each file that it wrote in the same second as the index.
     await refreshIndex(indexOptions);
+    const isUntouched = warm === null && !saveRequest.hasRunCommands && saveRequest.lentFiles.length === 0;
     // A package manager makes the programs of its packages executable, which belongs to the install.
-    const editedPaths = await listModifiedFiles({ ...indexOptions, settings: [['core.fileMode', 'false']] });
+    const editedPaths = isUntouched
+      ? []
+      : await listModifiedFiles({ ...indexOptions, settings: [['core.fileMode', 'false']] });
     return store(root, {
       ...saveRequest,
       commit,
