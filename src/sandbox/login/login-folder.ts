@@ -12,9 +12,6 @@ import { type LoginNeeds, type OwnSandboxNeeds, SandboxError } from '../sandbox.
 
 type LoginFolder = Pick<LoginNeeds, 'folder'> & Pick<OwnSandboxNeeds, 'mountPath'>;
 
-/** Claude Code's account file. It lies next to the credentials only if the user has relocated the config folder. */
-export const accountFileName = '.claude.json';
-
 /**
  * Returns the path at which the CLI finds an entry of the login folder. Only the first link counts, because the sandbox
  * shows no link that lies elsewhere in the user's home.
@@ -40,7 +37,7 @@ export function mountLoginFolder(login: LoginFolder & LoginNeeds, earlier: reado
   const isVisible = (path: string): boolean =>
     earlier.some((mount) => 'source' in mount && mount.source === mount.path && isWithin(path, mount.path));
   const mounts = readLoginFolder(folder).flatMap((entry): Mount | [] => {
-    const isLogin = entry.name === accountFileName || entry.name.startsWith(credentialsFileName);
+    const isLogin = entry.name.startsWith(credentialsFileName);
     const path = followEntry(login, entry.name);
     if (!entry.isSymbolicLink())
       return isLogin || entry.name.includes('.lock') ? [] : { type: entry.isDirectory() ? 'empty' : 'masked', path };

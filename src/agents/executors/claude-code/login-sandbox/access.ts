@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import type { Mount } from '../../../../sandbox/files/mount.ts';
 import { loginHome, loginVariables, relayBin, relayShell, toRelayed } from '../../../../sandbox/login/layout.ts';
-import { accountFileName, followEntry } from '../../../../sandbox/login/login-folder.ts';
+import { followEntry } from '../../../../sandbox/login/login-folder.ts';
 import type { LaunchContext } from '../../executor.ts';
 import { listFoldersDownTo } from '../../guidance.ts';
 import { type ClaudeModelAccess, listVendorHosts, procDenyRules, sandboxLogin } from '../access.ts';
@@ -14,6 +14,9 @@ import { coverSettingsFolders } from './settings-folders.ts';
 
 /** Where the CLI finds the folder of its launch. */
 export const launchMountPath = '/run/issue-mesh/launch';
+
+/** Claude Code's account file. The owner's lies next to the credentials if they have relocated the config folder. */
+const accountFileName = '.claude.json';
 
 export const settingsFolderRule =
   'Your file tools show `.claude` as the base commit has it, and cannot write there. To read or change its current files, use the shell. That folder cannot be renamed.';
@@ -75,8 +78,10 @@ export async function setUpLoginSandbox(
   ]);
   const fixedByRepository = Object.entries(repository.env).filter(([name]) => name in fixedVariables);
   const covered = coverSettingsFolders(context, settingsPaths, baseRoot, folder);
+  // With this variable, the CLI would read the owner's account file, whose trust in a folder can start its programs.
+  const { CLAUDE_CONFIG_DIR: _, ...env } = userCli.env;
   return {
-    env: { ...userCli.env, ...(!userCli.isDefaultConfigDir && { CLAUDE_CONFIG_DIR: mountPath }) },
+    env,
     cliOptions: [
       ['--permission-prompt-tool', 'stdio'],
       // The CLI would look for local settings wherever the agent's `.git` leads.
