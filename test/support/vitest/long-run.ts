@@ -1,4 +1,4 @@
-/** `.ci/run --long` sets LONG_RUN. It adds the rarer toolchains, and live meshes with every release. */
+/** `.ci/run --long` sets LONG_RUN. It adds the rarer toolchains, and the state folders of every release. */
 export const isLongRun = process.env.LONG_RUN !== undefined;
 
 /** The note of `skip()` for a case of the long run. It is the only excuse for skipping a promise's test in `.ci/run`. */
