@@ -51,11 +51,11 @@ export function addRetryCommand(program: Command, context: Context): void {
       'after',
       `
 A task that failed continues from its saved work. If only publishing failed, no
-agent runs again. A cancelled task starts from scratch. Work on a draft continues
-in the same pull request. A draft that waits for another PC is only tested, on
-that PC. Other finished work is repeated on a new branch. To add to the existing
-branch instead, use \`peer answer\`. If the pull request is still open, the
-command asks first in a terminal.
+agent runs again. A cancelled task starts from scratch. Work on a draft
+continues in the same pull request. A draft that waits for another PC is only
+tested, on that PC. Other finished work is repeated on a new branch. To add to
+the existing branch instead, use \`peer answer\`. If the pull request is still
+open, the command asks first in a terminal.
 
 With --model, the command also works on a task that waits, for example for the
 usage limit of its model. The task keeps its saved work.

@@ -445,5 +445,6 @@ it('asks to start a peer before a retry, but not before the review of a verified
   expect(describeOffline(endedAs({ type: 'failed', reason: 'no way', final: true }))).toMatch(/^next +First start/m);
   expect(describeOffline(endedAs({ type: 'done', result }))).toMatch(/^next +Review the branch/m);
   const pullRequest = { number: 8, url: 'https://github.com/acme/widgets/pull/8', state: 'open' } as const;
-  expect(describeOffline(endedAs({ type: 'done', result: { ...result, pullRequest } }))).toMatch(/^next +Review the/m);
+  const justOpened = { ...endedAs({ type: 'done', result: { ...result, pullRequest } }), endedAt: wallMs(Date.now()) };
+  expect(describeOffline(justOpened)).toMatch(/^next +Review the pull request/m);
 });
