@@ -29,8 +29,8 @@ const mostTotalGrowth = 1.2;
 /** Applies from `first` on. A command's time varies more than the live objects, where a leak shows first. */
 const mostGrowth = { heapMb: 1.03, diskMb: 1.2, descriptors: 1.1, status: 1.2 };
 /**
- * The resident memory has no ratio, because it also grows without a leak: glibc's heap fragments, by about 2.5 MB for
- * every 1,000 tasks. A user notices only what is missing for other programs, and this is 3 % of a laptop with 8 GB.
+ * The resident memory has no ratio, because it can grow without a leak when the allocator's heap fragments. A user
+ * notices only what is missing for other programs, and this is 3 % of a laptop with 8 GB.
  */
 const mostMemoryMb = 250;
 const timedRuns = 20;
