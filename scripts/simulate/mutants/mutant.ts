@@ -74,7 +74,7 @@ export interface Mutant {
   readonly beside?: OtherVersion;
   /** The size of these runs, if it shows only there. */
   readonly size?: Pick<RunOptions, 'peers' | 'tasks'>;
-  /** Where the hunt begins, if the mistake shows too rarely to search from seed 1. */
+  /** Where the hunt begins, if a search from seed 1 would take minutes. */
   readonly firstSeed?: number;
   readonly edits: readonly Edit[];
 }

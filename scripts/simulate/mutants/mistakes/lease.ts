@@ -70,6 +70,7 @@ export const leaseMutants: readonly Mutant[] = [
     id: 'no-drift-margin',
     mistake: 'Timing: D_A is D_P, without the margin for a slow clock',
     breaks: ['I1', 'I2', 'I9'],
+    firstSeed: 147,
     edits: [timing('electorLeaseMs: 4_400', 'electorLeaseMs: 4_000')],
   },
   {

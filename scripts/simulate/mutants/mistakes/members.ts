@@ -43,6 +43,7 @@ export const memberMutants: readonly Mutant[] = [
     mistake: 'R1: an admission with a higher number overrides a removal that its author did not know',
     breaks: ['I21'],
     profile: 'members',
+    firstSeed: 210,
     edits: [{ file: list, find: 'body.overrides?.includes(shortHashOf(removal)) ?? ', replace: '' }],
   },
   {

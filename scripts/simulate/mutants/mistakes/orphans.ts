@@ -88,12 +88,14 @@ const mistakes: readonly Mutant[] = [
     id: 'known-checkpoint-salvaged',
     mistake: 'C7: a holder that has saved nothing offers the checkpoint that it began with, and replaces a newer one',
     breaks: ['I10'],
+    firstSeed: 85,
     edits: [edit('claims/salvage.ts', ' && !isKnown)', ')')],
   },
   {
     id: 'released-claim-salvaged',
     mistake: "C7: a PC that wakes takes a released claim for its own, and offers its old work in place of another PC's",
     breaks: ['I10'],
+    firstSeed: 79,
     edits: [edit('claims/salvage.ts', "lastWorker === 'this-pc' || ", 'true || ')],
   },
   {

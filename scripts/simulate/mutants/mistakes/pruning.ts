@@ -50,6 +50,7 @@ export const pruningMutants: readonly Mutant[] = [
     id: 'tombstone-ignored',
     mistake: 'Pruning: a peer that knows a task as open continues it despite a tombstone',
     breaks: ['I5'],
+    firstSeed: 67,
     edits: [
       pruning(
         '    if (entry !== undefined) this.#deleteTask(entry, step);\n',

@@ -76,6 +76,7 @@ export const publishingMutants: readonly Mutant[] = [
     mistake: 'Grants: a leader that wins its own lease again waits for a whole grant again',
     breaks: ['I35'],
     profile: 'nights',
+    firstSeed: 258,
     edits: [supervision('this.#tenure.inheritedGrantExpiry ?? ', '')],
   },
   {
@@ -106,6 +107,7 @@ export const publishingMutants: readonly Mutant[] = [
     id: 'duplicate-unrecognized',
     mistake: 'Fence: the work of a duplicate counts as that of another mesh, so a second branch is used beside it',
     breaks: ['I3'],
+    firstSeed: 289,
     edits: [
       tip("blockingCommit.event === work.event ? 'duplicate' : 'others'", "'others'"),
       { file: 'test/sim/forge/forge.ts', find: ' || at?.event === event', replace: '' },
@@ -117,6 +119,7 @@ export const publishingMutants: readonly Mutant[] = [
     id: 'follow-up-overwrites',
     mistake: 'Fence: a follow-up replaces what others have pushed to the pull request since it started',
     breaks: ['I3'],
+    firstSeed: 357,
     edits: [
       tip(
         "return tip.commit === work.start ? { type: 'push', expectedTip: work.start } : { type: 'moved' };",

@@ -36,6 +36,7 @@ export const registerMutants: readonly Mutant[] = [
     id: 'promises-by-message',
     mistake: 'P2: promises are counted, not the electors that made them',
     breaks: ['I1', 'I2', 'I9'],
+    firstSeed: 197,
     edits: [
       proposer(
         'this.#promises.set(from, message.accepted);',
@@ -47,6 +48,7 @@ export const registerMutants: readonly Mutant[] = [
     id: 'acks-by-message',
     mistake: 'P4: acks are counted, not the electors that sent them',
     breaks: ['I1', 'I2', 'I6', 'I9'],
+    firstSeed: 147,
     edits: [proposer('lastWrite.acks.add(from);', 'lastWrite.acks.add((from + lastWrite.acks.size) as PeerId);')],
   },
   {
@@ -64,6 +66,7 @@ export const registerMutants: readonly Mutant[] = [
     id: 'promise-lost',
     mistake: 'A4: a restarted elector has forgotten its promise',
     breaks: ['I1', 'I2'],
+    firstSeed: 71,
     edits: [acceptor('return { promised, accepted, lease };', 'return { promised: null, accepted, lease };')],
   },
   {

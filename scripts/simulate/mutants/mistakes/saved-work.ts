@@ -40,6 +40,7 @@ export const savedWorkMutants: readonly Mutant[] = [
     id: 'withdrawal-runs-on',
     mistake: 'Saved work: a leader that is its own worker lets the agent of a withdrawn round go on',
     breaks: ['I8'],
+    firstSeed: 81,
     edits: [
       { file: 'src/peer/core/leader/leadership.ts', find: " || outcome?.type === 'stopped'", replace: '' },
       {
@@ -96,6 +97,7 @@ export const savedWorkMutants: readonly Mutant[] = [
     id: 'answered-again',
     mistake: 'Questions: a peer accepts an answer although it knows a later round, and starts another one',
     breaks: ['I16'],
+    firstSeed: 87,
     edits: [
       {
         file: 'src/peer/core/requests/submissions.ts',
