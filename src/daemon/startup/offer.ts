@@ -40,6 +40,7 @@ export async function toAdvertisedAgents(
     ...modelsOf(executor, configuredModel),
   });
   const [primary, ...fallbacks] = agentChoice.agents;
+  // A spread would read `isPrepaid` only once.
   return Object.assign(await toAgent(primary), { next: await Promise.all(fallbacks.map(toAgent)) });
 }
 
