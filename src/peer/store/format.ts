@@ -86,7 +86,6 @@ const peerSchema = z.object({
   addresses: z.array(z.string()),
   version: z.string().optional(),
   heardAt: wallMsSchema.optional(),
-  supportsNotes: z.boolean().optional(),
   hasSandbox: z.boolean().optional(),
   meshBudgetUsd: totalCostSchema.optional(),
 });

@@ -29,7 +29,7 @@ const configure = (config: object): void => writeFileSync(join(world.home, 'conf
 function receive(fresh: SettingsDocument, ageMs = 2 * hourMs, more: Partial<PcRecord> = {}): Promise<void> {
   const document = { ...fresh, signedAt: wallMs(fresh.signedAt - ageMs) };
   const signed = { body: JSON.stringify(document), signature: '' };
-  return records.save({ peer: document.peer, role: 'member', signed, document, olderVersion: null, ...more });
+  return records.save({ peer: document.peer, role: 'member', signed, document, ...more });
 }
 
 const desktop = () =>

@@ -80,7 +80,7 @@ async function rehearseBorrowed(command: string) {
   const document = documentOf('desktop', { verify: { [repo]: command } });
   const signed = { body: JSON.stringify(document), signature: '' };
   const records = new RecordFolder(home, meshIdOf(mesh));
-  await records.save({ peer: document.peer, role: 'member', signed, document, olderVersion: null });
+  await records.save({ peer: document.peer, role: 'member', signed, document });
   // Work does not wait for a PC that has less protection than this one.
   writeFileSync(join(world.home, 'config.json'), '{"sandbox": "off"}');
   return rehearse(repo);

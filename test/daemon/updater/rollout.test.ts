@@ -319,11 +319,11 @@ it('a PC that cannot unpack the package says why, and counts as failed', async (
   expect(two.logged.at(-1)).toMatch(/^this PC cannot change to version 9\.0\.0: this is not a package/);
 });
 
-it.each(['0.2.0', '0.11.9'])('refuses version %s, which could misread the store', async (version) => {
+it.each(['0.2.0', '0.12.9'])('refuses version %s, which could misread the store', async (version) => {
   const source = join(folder, version);
   mkdirSync(join(source, 'package'), { recursive: true });
   writeFileSync(join(source, 'package', 'package.json'), JSON.stringify({ name: 'issue-mesh', version }));
   execFileSync('tar', ['-czf', 'package.tgz', 'package'], { cwd: source });
   const adding = addVersion(first, join(source, 'package.tgz'), readVersionChoice(first, installed));
-  await expect(adding).rejects.toThrow('use a package of 0.12.0 or later');
+  await expect(adding).rejects.toThrow('use a package of 0.13.0 or later');
 });

@@ -293,7 +293,7 @@ it("release 0.7.0's withdrawn round and approval go on after an update", async (
 });
 
 it("release 0.8.0's pending cancel, takeover and usage limit remain after an update", async ({ skip }) => {
-  if (whyNotReleased !== null) skip(whyNotReleased);
+  if (whyNotOlder !== null) skip(whyNotOlder);
   const work = conversation([turn([uses('bash', { command: 'echo hello > greeting.txt' })]), turn([says('Done.')])]);
   const limit = usageLimit(Math.ceil(Date.now() / 1_000) + 3_600);
   await using api = await new MessagesApi((call) => (call.turnsSoFar === 0 ? work(call) : limit)).start();
@@ -492,6 +492,53 @@ it("release 0.12.0's open objection blocks the merge after an update, until its 
   await desktop.update();
   await waitFor('the merge', () => pull().state === 'merged', tasks);
   expect(await listTesters()).toContain(desktop.id);
+});
+
+const plansInParts = `cat > /dev/null
+case "$(cat "$PEER_TASK_FILE")" in
+  *'"plan": "wanted"'*'Fix it again'* | *'Fix it again'*'"plan": "wanted"'*) echo 'Write c.txt.' ;;
+  *'"plan": "wanted"'*) printf '## Part 1: Add a\\nWrite it.\\n\\n## Part 2: Add b\\nAfter: 1\\nWrite it.\\n' ;;
+  *'"title": "Add a"'*) echo a >> a.txt ;;
+  *'"title": "Add b"'*) echo b >> b.txt ;;
+  *'Fix it again'*) echo c >> c.txt ;;
+  *'Pick a client'*) echo 'Which client?'; exit 10 ;;
+  *) echo 'NOTHING TO DO: All is there.' ;;
+esac`;
+
+it("release 0.13.0's waiting plan, dismissal and issue in parts go on after an update", async ({ skip }) => {
+  if (whyNotReleased !== null) skip(whyNotReleased);
+  await using scene = await Scene.start([{ name: 'alpha', program: releasedProgram('0.13.0') }], plansInParts);
+  const [{ github }, alpha] = [scene, scene.peer('alpha')];
+  const listTasks = async () => (await alpha.cli(['tasks'])).stdout;
+  const submit = async (...args: readonly string[]) => {
+    const { id } = await alpha.json<TaskJson>(['submit', ...args, '--repo', slug]);
+    await alpha.taskWhere(id, 'it waits for a person', ({ status }) => status === 'needs-answer');
+    return id;
+  };
+  const waitForPull = (title: string) => {
+    const branch = () => `peer/issue-${github.issues().find((issue) => issue.title === title)?.number}`;
+    return waitFor(title, () => github.pulls().find(({ head }) => head === branch()), listTasks);
+  };
+  await alpha.json(['watch', '--repo', slug]);
+  await submit('7', '--plan');
+  const planned = await submit('8', '--plan');
+  const dismissed = await submit('--prompt', 'Pick a client');
+  await alpha.json(['dismiss', dismissed]);
+  await alpha.json(['answer', '7', '--approve']);
+  const first = await waitForPull('Add a');
+  await waitFor('its task has ended', async () => (await alpha.status()).tasks.some(({ result }) => result !== null));
+
+  await alpha.update();
+  expect(await alpha.task(dismissed)).toMatchObject({ dismissed: true });
+  expect(await alpha.task(planned)).toMatchObject({ status: 'needs-answer', plan: 'Write c.txt.' });
+  const { result } = await alpha.done((await alpha.json<TaskJson>(['answer', '8', '--approve'])).id);
+  expect(scene.fileAt(result?.commit ?? '', 'c.txt')).toBe('c\n');
+  github.mergePull(first.number);
+  github.mergePull((await waitForPull('Add b')).number);
+  const isClosed = () => github.issues().find(({ number }) => number === 7)?.state === 'closed';
+  await waitFor('the parent issue is closed', isClosed, listTasks);
+  expect(['a.txt', 'b.txt'].map((file) => scene.fileAt('main', file))).toEqual(['a\n', 'b\n']);
+  expect([github.issues().length, github.pulls().length, github.violations()]).toEqual([4, 3, []]);
 });
 
 const dayMs = 24 * 3_600_000;

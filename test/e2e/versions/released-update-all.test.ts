@@ -58,8 +58,8 @@ describe.skipIf(whyNotReleased !== null)(whyNotReleased ?? '`peer update --all`'
     expect(updated, updated.stderr).toMatchObject({ code: 0 });
     await waitForVersions(scene, [current, current, current]);
 
-    const refused = await update(scene, 'gamma', latestRelease, await packAs(folder, '0.11.0'));
-    expect(refused).toMatchObject({ code: 2, stderr: expect.stringContaining('0.12.0 or later') });
+    const refused = await update(scene, 'gamma', latestRelease, await packAs(folder, '0.12.0'));
+    expect(refused).toMatchObject({ code: 2, stderr: expect.stringContaining('0.13.0 or later') });
     const previous = await packFolder(folder, join(releasedProgram(latestRelease), '../..'));
     const rolledBack = await update(scene, 'gamma', latestRelease, previous);
     expect(rolledBack, rolledBack.stderr).toMatchObject({ code: 0 });

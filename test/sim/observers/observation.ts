@@ -92,7 +92,6 @@ type PeerObservation =
       readonly task: TaskId;
       readonly wallMs: number;
       readonly dropsSession?: boolean;
-      readonly version?: string;
     }
   /** An attempt continues from the saved work of an earlier one. */
   | { readonly type: 'went-on'; readonly run: RunId; readonly blob: BlobId }

@@ -72,8 +72,6 @@ export const Exceptions = {
   'request-unwritten': ['I39'],
   /** Finished work has moved to a PC that can test or publish it. That PC repairs it with the models that it has. */
   'moved-for-tests': ['I42'],
-  /** A PC with 0.12.0 deletes its own copy of the work of a cancelled task, and of its earlier rounds. */
-  'previous-release': ['I13'],
 } as const satisfies Record<string, readonly string[]>;
 export type Exception = keyof typeof Exceptions;
 

@@ -391,8 +391,7 @@ export class Driver {
   #noteRemoved(node: Node, task: TaskId, keepsNewest = false): void {
     const { wallMs } = this.now(node);
     const dropsSession = !keepsNewest;
-    const { version } = node.program;
-    this.observe({ at: this.nowMs, peer: node.name, type: 'checkpoints-removed', task, wallMs, dropsSession, version });
+    this.observe({ at: this.nowMs, peer: node.name, type: 'checkpoints-removed', task, wallMs, dropsSession });
   }
 
   #noteEnded(node: Node, run: RunId, how: string): void {

@@ -13,7 +13,7 @@ import {
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { supportedProtocols } from '../../../src/protocol/mesh/hello.ts';
-import { commits, type Release } from './releases.ts';
+import { commits, isBefore, type Release } from './releases.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 /** Below the project, so that the program finds the packages that are installed there. */
@@ -55,8 +55,10 @@ function extract(release: Release, kind: string, prepare: (folder: string) => vo
       const archive = execFileSync('git', ['archive', commit, ...files], { cwd: root, maxBuffer: 100 * 1024 ** 2 });
       execFileSync('tar', ['-x'], { cwd: folder, input: archive });
       // Up to 0.12.0, the program calls `on()`, which today's p-queue lacks.
-      mkdirSync(join(folder, 'node_modules'));
-      symlinkSync(join(root, 'node_modules/p-queue-of-releases'), join(folder, 'node_modules/p-queue'));
+      if (isBefore(release, '0.13.0')) {
+        mkdirSync(join(folder, 'node_modules'));
+        symlinkSync(join(root, 'node_modules/p-queue-of-releases'), join(folder, 'node_modules/p-queue'));
+      }
       prepare(folder);
       renameSync(folder, built);
     } catch (error) {

@@ -21,6 +21,7 @@ export const commits = {
   '0.10.0': 'e9a832813b0aa4c3a3309702840b260395ae9437',
   '0.11.0': '2fe3ecabe7b7886f657fe73b9ebe371a6a3197d4',
   '0.12.0': 'c4eabe0dca525c60324bc819987e085d566b66b9',
+  '0.13.0': 'b60e1f3b132032d775278ce9ce7ab3e1984ae6cc',
 } as const;
 export type Release = keyof typeof commits;
 export const releases = Object.keys(commits) as readonly Release[];

@@ -74,8 +74,6 @@ export interface StoredPeer {
   readonly version?: string | undefined;
   /** When the peer was last seen, accurate to one day. */
   readonly heardAt?: WallMs | undefined;
-  /** Only 0.12.0 reads this field, after a rollback. */
-  readonly supportsNotes?: boolean | undefined;
   /** Missing in records before 0.11.0. */
   readonly hasSandbox?: boolean | undefined;
   /** The peer's `meshDailyBudgetUsd`, which binds this peer also while that one is off. */

@@ -90,7 +90,7 @@ export class KeptForRetries implements Observer {
     else if (end.duplicateOf === null) this.#stopped.set(id, state);
   }
 
-  #onRemoved({ at, peer, task: id, wallMs, dropsSession, version }: ObservationOf<'checkpoints-removed'>): void {
+  #onRemoved({ at, peer, task: id, wallMs, dropsSession }: ObservationOf<'checkpoints-removed'>): void {
     const [task, state] = [
       this.#tasks.get(id),
       this.#failed.get(id) ?? this.#stopped.get(id) ?? (dropsSession ? this.#published.get(id) : undefined),
@@ -104,20 +104,13 @@ export class KeptForRetries implements Observer {
       : !this.#stopped.has(id) &&
         [...this.#published].some(([other, otherState]) => other !== id && branchOf(otherState) === branchOf(state));
     if (isOld || !isElector || isReplaced) return;
-    const isOldStop = version === '0.12.0' && [...this.#stopped.keys()].some((other) => this.#isFrom(other, task));
     this.#report({
       invariant: 'I13',
       at,
       task: id,
       text: `${peer} removes the saved work of the ${state.phase.name} task`,
-      exception: isOldStop ? 'previous-release' : this.#electorates.exceptionFor(id),
+      exception: this.#electorates.exceptionFor(id),
     });
-  }
-
-  /** Whether `id` is this task, or a later round of it. */
-  #isFrom(id: TaskId, { body }: Task): boolean {
-    const other = this.#tasks.get(id)?.body;
-    return other?.key === body.key && other.round >= body.round;
   }
 
   #onReply({ at, peer, id, reply }: ObservationOf<'replied'>): void {
