@@ -49,9 +49,12 @@ test('an agent whose conversation is rejected in the middle of its work gets a n
   expect(bench.progress().filter((line) => line.startsWith('going on in a new conversation'))).toHaveLength(1);
 });
 
-test('an agent that asks for a login gets the method whose variable is set', async () => {
-  expect(await bench.run(agent('finishes', 'wantsKey', 'MODEL_KEY=made-up'))).toMatchObject({ type: 'finished' });
-});
+test.for(['MODEL_KEY', 'VENDOR_KEY', 'GATEWAY_API_KEY'])(
+  'an agent that asks for a login is told to use %s',
+  async (name) => {
+    expect(await bench.run(agent('finishes', 'wantsKey', `${name}=made-up`))).toMatchObject({ type: 'finished' });
+  },
+);
 
 test('an agent that only lists its models, as Gemini CLI does, gets the chosen one', async () => {
   await bench.run(agent('finishes', 'listsModels'), { specialist: { model: 'large' } });

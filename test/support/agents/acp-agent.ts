@@ -131,6 +131,8 @@ acp
     agentCapabilities: { loadSession: text !== 'cannotLoad' },
     authMethods: [
       { id: 'browser', name: 'Browser' },
+      { id: 'GATEWAY_API_KEY', name: 'Gateway' },
+      { id: 'VENDOR_KEY', name: 'Vendor', _meta: { 'api-key': { provider: 'vendor' } } },
       ...['UNSET_KEY', 'MODEL_KEY'].map(
         (name) => ({ type: 'env_var', id: name, name, vars: [{ name }] }) as acp.AuthMethod,
       ),

@@ -170,7 +170,7 @@ export class AcpConversation {
    */
   async #withLogin<T>(methods: readonly acp.AuthMethod[], action: () => Promise<T>): Promise<T> {
     let result = action();
-    for (const { id: methodId } of methods.filter((method) => 'vars' in method)) {
+    for (const { id: methodId } of methods.filter(isKeyMethod)) {
       result = result.catch(async (error: unknown) => {
         if (!(error instanceof acp.RequestError) || error.code !== authRequiredCode) throw error;
         await this.#connection.agent.request('authenticate', { methodId }).catch(() => Promise.reject(error));
@@ -273,6 +273,14 @@ export class AcpConversation {
     };
   }
 }
+
+/**
+ * The protocol no longer says which methods take a key from the environment. Older agents list `vars`, and newer ones, such
+ * as codex-acp and Gemini CLI, name such a method after the key.
+ */
+const isKeyMethod = (method: acp.AuthMethod): boolean =>
+  !('type' in method && method.type === 'terminal') &&
+  ('vars' in method || method._meta?.['api-key'] !== undefined || /api[-_]?key/i.test(method.id));
 
 const toNameValueList = (record: Readonly<Record<string, string>>) =>
   Object.entries(record).map(([name, value]) => ({ name, value }));
