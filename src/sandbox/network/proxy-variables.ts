@@ -3,6 +3,8 @@ const noProxyVariables = ['NO_PROXY', 'no_proxy'];
 /** Yarn 2 and later read only their own variables. */
 const yarnProxyVariables = ['YARN_HTTP_PROXY', 'YARN_HTTPS_PROXY'];
 
+const mavenSwitches = ['connector.http', 'transport.apache'].map((name) => `-Daether.${name}.useSystemProperties=true`);
+
 export const proxyVariableNames: readonly string[] = [...proxyUrlVariables, ...noProxyVariables, 'NODE_USE_ENV_PROXY'];
 
 /** Returns environment variables that route all traffic through this proxy, except loopback traffic in the sandbox. */
@@ -19,7 +21,8 @@ export function proxyVariablesForBuildTools(url: string): Readonly<Record<string
   );
   return {
     ...Object.fromEntries(yarnProxyVariables.map((name) => [name, url])),
-    MAVEN_OPTS: javaOptions.join(' '),
+    // Without these switches, the resolver of Maven 3.9 and that of 3.10 ignore Java's proxy.
+    MAVEN_OPTS: [...javaOptions, ...mavenSwitches].join(' '),
     GRADLE_OPTS: javaOptions.join(' '),
   };
 }
