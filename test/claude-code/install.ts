@@ -15,7 +15,7 @@ declare module 'vitest' {
 }
 
 /** The newest version that these tests were written against, and the oldest that docs/guides/agents.md names. */
-const versions = process.env.CLAUDE_CODE_VERSION?.split(',') ?? ['2.1.356', claudeCode.minVersion];
+const versions = process.env.CLAUDE_CODE_VERSION?.split(',') ?? ['2.1.361', claudeCode.minVersion];
 
 let home = '';
 

@@ -13,7 +13,7 @@ declare module 'vitest' {
 }
 
 /** The newest version that these tests were written against, and the oldest that docs/guides/agents.md names. */
-const versions = process.env.CODEX_VERSION?.split(',') ?? ['0.177.3', '0.150.0'];
+const versions = process.env.CODEX_VERSION?.split(',') ?? ['0.182.0', '0.150.0'];
 
 let home = '';
 

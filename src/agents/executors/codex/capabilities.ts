@@ -10,7 +10,7 @@ export const codex: CliProduct = {
   installCommand: 'npm install -g @openai/codex',
   updateCommand: 'npm install -g @openai/codex',
   minVersion: '0.150',
-  maxTestedVersion: [0, 177],
+  maxTestedVersion: [0, 182],
 };
 
 const requiredOptions = ['--json', '--cd', '--skip-git-repo-check'];
