@@ -15,7 +15,7 @@ import { systemMounts } from './files/system-files.ts';
 import { findTools } from './files/tools.ts';
 import { clearMountPoints, isWithin, mountArgs, mountSources, visibleFileMounts } from './files/visible-files.ts';
 import { loginHome } from './login/layout.ts';
-import { planLoginSandbox, type SandboxContents } from './login/login-sandbox.ts';
+import { planLoginSandbox, type SandboxContents, shareWithLogin } from './login/login-sandbox.ts';
 import { AllowList, anyPublicHost, isLoopback } from './network/allow-list.ts';
 import { DenialTracker } from './network/denial-tracker.ts';
 import { formatTarget, type Lookup } from './network/dial.ts';
@@ -121,17 +121,21 @@ export class Bubblewrap implements Sandbox {
       ![paths.clone, ...paths.writableDirs].some((folder) => isWithin(path, folder));
     const mounts: readonly Mount[] = [
       ...setup.mounts,
-      ...paths.writableDirs.map(
-        (dir): Mount => ({ type: 'writable', path: this.toSandboxPath(dir, paths), source: dir }),
+      ...shareWithLogin(
+        paths.writableDirs.map(
+          (dir): Mount => ({ type: 'writable', path: this.toSandboxPath(dir, paths), source: dir }),
+        ),
       ),
-      ...(await visibleFileMounts({
-        userHome,
-        sandboxHome: sandboxHomeOf(paths),
-        peerHome,
-        tools,
-        readablePaths: [...paths.readableDirs, ...needs.readablePaths.filter(isOutsideWritableFolders)],
-        writablePaths: [...paths.writableDirs, ...needs.writablePaths.filter(isOutsideWritableFolders)],
-      })),
+      ...shareWithLogin(
+        await visibleFileMounts({
+          userHome,
+          sandboxHome: sandboxHomeOf(paths),
+          peerHome,
+          tools,
+          readablePaths: [...paths.readableDirs, ...needs.readablePaths.filter(isOutsideWritableFolders)],
+          writablePaths: [...paths.writableDirs, ...needs.writablePaths.filter(isOutsideWritableFolders)],
+        }),
+      ),
     ];
     // Drop the user's proxy variables, because the sandbox cannot reach the user's proxy. The peer uses that proxy on
     // the sandbox's behalf.
@@ -220,7 +224,7 @@ export class Bubblewrap implements Sandbox {
     const createAllowList = (hosts: readonly string[]) =>
       new AllowList([...defaultRegistryHosts, ...sharedHosts, ...allowHosts, ...hosts], settings.hosts);
     const sandboxClonePath = this.toSandboxPath(paths.clone, paths);
-    const mounts: readonly Mount[] = [
+    const mounts = shareWithLogin([
       ...(await this.#commonMounts),
       ...(await createDnsMounts(
         paths.stateDir,
@@ -238,7 +242,7 @@ export class Bubblewrap implements Sandbox {
       // the symlink on a tmpfs, because bubblewrap fails if an earlier command has left the symlink behind.
       { type: 'empty', path: dirname(paths.clone) },
       { type: 'link', path: paths.clone, target: sandboxClonePath },
-    ];
+    ]);
     return { mounts, variables: settings.variables, createAllowList };
   }
 

@@ -79,14 +79,16 @@ export interface LoginNeeds {
 
 /** How the sandbox of a CLI with a login differs from the agent's sandbox, in which the CLI's programs run. */
 export interface OwnSandboxNeeds {
-  /** Where the CLI finds the folder of its login. */
-  readonly mountPath: string;
-  /** Environment variables that no program of the agent gets. */
-  readonly privateVariables: readonly string[];
+  /** Whether the CLI obeys a variable of its command. The programs that the CLI starts get all of them. */
+  readonly obeysVariable: (name: string) => boolean;
+  /** Further variables of the CLI, which no program of the agent gets. */
+  readonly privateEnv: Readonly<Record<string, string>>;
   /** Whether the CLI reads and writes the agent's files itself. Its sandbox then has the agent's writable folders. */
   readonly hasFileTools: boolean;
   /** Programs with an argument, such as `git check-ignore`. If the CLI itself starts one, it succeeds without running. */
   readonly skippedCommands: readonly string[];
+  /** Further programs on the CLI's PATH, as scripts of bash. Each does its work through the relay's `sh`. */
+  readonly scripts: Readonly<Record<string, string>>;
   /** Further mounts of the CLI's sandbox. They win over those that it shares with the agent's. */
   readonly cliMounts: readonly Mount[];
   readonly agentMounts: readonly Mount[];
@@ -115,6 +117,8 @@ export interface Sandbox {
   readonly publicAccess?: Pick<PublicAccess, 'during'> | undefined;
   /** Whether commands get a secret through `passEnv`. */
   readonly passesSecrets?: boolean | undefined;
+  /** Whether `allowHosts` has `*`. */
+  readonly allowsEveryHost?: boolean | undefined;
   /**
    * Returns the command wrapped in the sandbox, with access to `attemptPaths` and `needs`. The wrapped command has a
    * private home, and can persist files only in the writable folders.
@@ -139,6 +143,7 @@ export const withConfine = (sandbox: Sandbox, confine: Sandbox['confine']): Sand
   isInPlace: sandbox.isInPlace === true,
   publicAccess: sandbox.publicAccess,
   passesSecrets: sandbox.passesSecrets,
+  allowsEveryHost: sandbox.allowsEveryHost,
   confine,
   toSandboxPath: (path, attemptPaths) => sandbox.toSandboxPath(path, attemptPaths),
   blockedHosts: () => sandbox.blockedHosts(),

@@ -9,6 +9,7 @@ import { configAddCommand } from '../base/user-input/config-command.ts';
 import { findTools, type Tools } from './files/tools.ts';
 import { exceptWithin, isWithin } from './files/visible-files.ts';
 import type { ProcessLimits } from './limits/limits.ts';
+import { anyPublicHost } from './network/allow-list.ts';
 import { certificateVariables } from './processes/environment.ts';
 import { prepareSupervisor } from './processes/supervised.ts';
 import { type SandboxFactory, withConfine } from './sandbox.ts';
@@ -22,6 +23,7 @@ export interface SharingSettings {
   readonly passEnv: readonly string[];
   /** Extra paths that agents may read. */
   readonly allowPaths: readonly string[];
+  readonly allowHosts?: readonly string[];
   readonly limits: ProcessLimits;
 }
 
@@ -59,7 +61,7 @@ export async function withSharedAccess(
           attemptPaths,
         );
       });
-      return { ...shared, passesSecrets };
+      return { ...shared, passesSecrets, allowsEveryHost: settings.allowHosts?.includes(anyPublicHost) };
     },
   };
 }

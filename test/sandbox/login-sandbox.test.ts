@@ -1,12 +1,13 @@
 // @module-tag slow
 // @module-tag promise (agents get no keys)
 
-import { existsSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs';
+import { mkdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { assert, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { shellQuote } from '../../src/base/console-text.ts';
 import { relayShell } from '../../src/sandbox/login/layout.ts';
+import { planLoginSandbox, type SandboxContents, shareWithLogin } from '../../src/sandbox/login/login-sandbox.ts';
 import { supervise } from '../../src/sandbox/processes/supervised.ts';
 import type { OwnSandboxNeeds } from '../../src/sandbox/sandbox.ts';
 import { writeFiles } from '../agents/specialists/files.ts';
@@ -31,7 +32,12 @@ describe.skipIf(reason !== null)(reason ?? "the login's sandbox", () => {
     onTestFinished(() => sandbox.close());
     const cli = writeCli(cliFolder, script.join('\n'));
     const processTag = `login.${crypto.randomUUID()}`;
-    const env = { PATH: `${dirname(process.execPath)}:/usr/bin:/bin`, TOKEN: 'a token' };
+    const env = {
+      PATH: `${dirname(process.execPath)}:/usr/bin:/bin`,
+      TOKEN: 'a token',
+      LISTED: 'listed',
+      OTHER: 'other',
+    };
     const command = { ...cli, cwd: places().clone, env, processTag, stdin: '/dev/null' };
     const readablePaths = [cliFolder === folder.path ? cli.file : cliFolder];
     const needs = { readablePaths, writablePaths: [], hosts: [], login: loginIn(at('.agent'), changes) };
@@ -56,9 +62,9 @@ describe.skipIf(reason !== null)(reason ?? "the login's sandbox", () => {
     const countTokens = 'cat /proc/[0-9]*/environ | grep -ac "a toke[n]"';
     expect(
       await say([
-        'cat ~/.agent/*.json ~/.agent/history/* 2>/dev/null; echo "$TOKEN"',
-        'echo new > ~/.agent/next; mv ~/.agent/next ~/.agent/login.json',
-        relayed(`cat /run/issue-mesh/login/.agent/* ~/.agent/* 2>/dev/null; ${countTokens}`),
+        'cat ~/login/*.json ~/login/history/* 2>/dev/null; echo "$TOKEN"',
+        'echo new > ~/login/next; mv ~/login/next ~/login/login.json',
+        relayed(`cat /run/issue-mesh/login/login/* ~/.agent/* 2>/dev/null; ${countTokens}`),
       ]),
     ).toEqual(['a login', 'a token', '0']);
     expect(readFileSync(at('.agent/login.json'), 'utf8')).toBe('new\n');
@@ -92,6 +98,39 @@ describe.skipIf(reason !== null)(reason ?? "the login's sandbox", () => {
       `ISSUE_MESH_RELAYED_LD_LIBRARY_PATH='a\nb=c' sh -c 'echo "$LD_LIBRARY_PATH"'`,
     ]);
     expect(lines).toEqual(['node undefined', 'bash []', 'a', 'b=c']);
+  });
+
+  it('gives the CLI only the variables that it is to obey, and its programs all of them', async () => {
+    const show = 'echo "[$LISTED] [$OTHER]"';
+    const lines = await say([show, relayed(show)], { obeysVariable: (name) => name === 'LISTED' });
+    expect(lines).toEqual(['[listed] []', '[listed] [other]']);
+  });
+
+  it("gets a mount of the agent's sandbox only if the mount is shared with it", async () => {
+    const { clone, stateDir } = places();
+    mkdirSync(stateDir);
+    const mountAt = (path: string) => ({ type: 'read-only', path, source: clone }) as const;
+    const command = { ...writeCli(clone, ''), cwd: clone, env: {}, processTag: 'none', stdin: '/dev/null' };
+    const { ownSandbox, ...login } = loginIn(null);
+    assert(ownSandbox);
+    const plan = await planLoginSandbox({
+      command,
+      login: { ...login, ...ownSandbox },
+      mounts: [
+        ...shareWithLogin([mountAt('/new/shared')]),
+        mountAt('/new/other'),
+        { type: 'masked', path: '/new/hidden' },
+      ],
+      paths: places(),
+      userHome: at(''),
+      vendorProxyEnv: {},
+    });
+    const newPathsOf = ({ mounts }: SandboxContents) =>
+      mounts.flatMap(({ path }) => /^\/new\/(.*)/.exec(path)?.[1] ?? []);
+    expect([plan.agent, plan.login].map(newPathsOf)).toEqual([
+      ['shared', 'other', 'hidden'],
+      ['shared', 'hidden'],
+    ]);
   });
 
   it('ends a program with its caller, but leaves what a finished one has started in the background', async () => {
@@ -138,7 +177,7 @@ describe.skipIf(reason !== null)(reason ?? "the login's sandbox", () => {
   });
 
   describe('the folder of the login', () => {
-    const readLogin = 'find -L ~/.agent -maxdepth 2 -name "*.json" -exec cat {} + 2>/dev/null';
+    const readLogin = 'find -L ~/login -maxdepth 2 -name "*.json" -exec cat {} + 2>/dev/null';
 
     it('may have links, which lead to nothing private', async () => {
       writeFiles(at(''), {
@@ -150,10 +189,8 @@ describe.skipIf(reason !== null)(reason ?? "the login's sandbox", () => {
       for (const name of ['skills', 'gone']) symlinkSync(`../dotfiles/${name}`, at(`.agent/${name}`));
       symlinkSync('loop', at('.agent/loop'));
       symlinkSync('/', at('.agent/root'));
-      const throughRoot = `cat ~/.agent/root${at('dotfiles/a.json')} 2>/dev/null`;
-      const write = 'touch ~/.agent/skills/new && echo written';
-      expect(await say([readLogin, throughRoot, write])).toEqual(['a login', 'written']);
-      expect(existsSync(at('dotfiles/skills/new'))).toBe(false);
+      const throughRoot = `cat ~/login/root${at('dotfiles/a.json')} 2>/dev/null`;
+      expect(await say([readLogin, throughRoot])).toEqual(['a login']);
     });
 
     it('may be a link', async () => {
@@ -166,7 +203,7 @@ describe.skipIf(reason !== null)(reason ?? "the login's sandbox", () => {
       writeFiles(at('.agent'), { 'login.json': 'a login\n', 'local/a': 'a tool\n', 'other/a': 'private\n' });
       vi.stubEnv('HOME', at(''));
       onTestFinished(() => void vi.unstubAllEnvs());
-      const read = 'cat ~/.agent/login.json ~/.agent/*/a 2>/dev/null';
+      const read = 'cat ~/login/login.json ~/.agent/login.json ~/.agent/*/a 2>/dev/null';
       expect(await say([read, relayed(read)], {}, at('.agent/local'))).toEqual(['a login', 'a tool', 'a tool']);
     });
 

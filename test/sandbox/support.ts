@@ -1,6 +1,5 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { loginHome } from '../../src/sandbox/login/layout.ts';
 import { openSandboxes, type SandboxOptions } from '../../src/sandbox/open-sandboxes.ts';
 import type { AttemptPaths, LoginNeeds, OwnSandboxNeeds } from '../../src/sandbox/sandbox.ts';
 
@@ -41,10 +40,11 @@ export const loginIn = (folder: string | null, changes: Partial<OwnSandboxNeeds>
   names: { program: 'An agent', key: 'AGENT_KEY' },
   token: { variable: 'TOKEN', fdVariable: 'TOKEN_FD' },
   ownSandbox: {
-    mountPath: join(loginHome, '.agent'),
-    privateVariables: ['TOKEN'],
+    obeysVariable: () => false,
+    privateEnv: { TOKEN: 'a token' },
     hasFileTools: true,
     skippedCommands: [],
+    scripts: {},
     cliMounts: [],
     agentMounts: [],
     pinnedFolders: [],

@@ -8,6 +8,8 @@ export type Mount =
       readonly isLinked?: true;
       /** Set for a new file in /etc, which only the login's sandbox can have. */
       readonly isAdded?: true;
+      /** Set by `shareWithLogin`. */
+      readonly isSharedWithLogin?: true;
     }
   | { readonly type: 'link'; readonly path: string; readonly target: string }
   /** An empty folder that disappears with the sandbox. */

@@ -3,17 +3,17 @@
  * credentials, and the password for the vendor's hosts. Every program that the CLI starts runs in the agent's sandbox
  * beside it, through the relay. Both share the attempt's network.
  */
-import { mkdirSync, realpathSync, writeFileSync } from 'node:fs';
+import { mkdirSync, realpathSync } from 'node:fs';
 import { delimiter, isAbsolute, join, relative } from 'node:path';
 import { shellQuote } from '../../base/console-text.ts';
-import { listEntries, readFileHead, readFileOrEmpty, realpathOrNull } from '../../base/files/inspect.ts';
+import { listEntries, readFileHead, realpathOrNull } from '../../base/files/inspect.ts';
 import { removeFolder } from '../../base/files/remove.ts';
 import type { Mount } from '../files/mount.ts';
 import { isWithin } from '../files/visible-files.ts';
-import { proxyVariableNames } from '../network/proxy-variables.ts';
+import { certificateVariables } from '../processes/environment.ts';
 import { announceStart, type SupervisedCommand } from '../processes/supervised.ts';
 import { type AttemptPaths, type LoginNeeds, type OwnSandboxNeeds, SandboxError } from '../sandbox.ts';
-import { commandsEnvFile, loginHome, loginVariables, relayBin, toRelayed, wrapperVariable } from './layout.ts';
+import { loginHome, relayBin, toRelayed, wrapperVariable } from './layout.ts';
 import { mountLoginFolder } from './login-folder.ts';
 import { writeRelay } from './relay/relay.ts';
 
@@ -37,6 +37,16 @@ interface LoginSandboxOptions {
   readonly vendorProxyEnv: Variables;
 }
 
+/**
+ * The variables that every CLI obeys beside its login. Others may name a file that the agent can write, as `LD_PRELOAD`
+ * and `NODE_OPTIONS` do, or an address that would get the login.
+ */
+const basicNames = ['USER', 'LOGNAME', 'TERM', 'TZ', 'LANG', 'TMPDIR', ...certificateVariables];
+
+/** Says that the login's sandbox gets these mounts too. It gets no other file or device of the agent's sandbox. */
+export const shareWithLogin = (mounts: readonly Mount[]): readonly Mount[] =>
+  mounts.map((mount) => ('source' in mount ? { ...mount, isSharedWithLogin: true } : mount));
+
 /** Divides a command between the two sandboxes. `env` is that of the login's sandbox. */
 export async function planLoginSandbox(
   options: LoginSandboxOptions,
@@ -45,18 +55,26 @@ export async function planLoginSandbox(
   const folder = join(paths.stateDir, 'relay');
   await removeFolder(folder);
   mkdirSync(folder, { mode: 0o700 });
-  const { PATH = '', CLAUDE_ENV_FILE: envFile = '' } = command.env;
-  const replacedNames = [...Object.keys(loginVariables), ...proxyVariableNames];
+  const { PATH = '' } = command.env;
+  const isScript = (await readFileHead(command.file)).startsWith('#!');
+  const cliFolders = isScript ? PATH.split(delimiter).filter(isAbsolute) : [];
+  const privateEnv = {
+    ...login.privateEnv,
+    ...vendorProxyEnv,
+    HOME: loginHome,
+    PATH: [relayBin, ...cliFolders.map((path) => toLoginHome(path, options.userHome))].join(delimiter),
+    SHELL: `${relayBin}/bash`,
+    [wrapperVariable]: isScript ? '1' : '',
+  };
+  const shared = Object.entries(command.env).filter(([name]) => name !== login.token?.variable);
+  const obeyed = shared.filter(([name]) => basicNames.includes(name) || login.obeysVariable(name));
   const relay = await writeRelay({
     folder,
     searchPath: PATH,
-    withheldNames: [...login.privateVariables, ...replacedNames],
+    withheldNames: [...Object.keys(privateEnv), login.token?.variable ?? []].flat(),
     skippedCommands: login.skippedCommands,
+    scripts: login.scripts,
   });
-  // Claude Code starts each command with its own PATH.
-  writeFileSync(join(folder, 'env.sh'), `export PATH=${shellQuote(PATH)}\n${readFileOrEmpty(envFile)}`);
-  const isScript = (await readFileHead(command.file)).startsWith('#!');
-  const cliMounts = [...listMountsOfCli(options, isScript), ...relay.clientMounts];
   // A command that runs in the agent's sandbox shows that both sandboxes have their mounts.
   const announcement =
     command.onMounted === undefined ? '' : `${relayBin}/sh -c ${shellQuote(announceStart(command))}\n`;
@@ -66,26 +84,29 @@ export async function planLoginSandbox(
       commandLine: relay.serverCommand,
     },
     login: {
-      mounts: withEditableEtc([
-        ...cliMounts,
-        { type: 'read-only', path: commandsEnvFile, source: join(folder, 'env.sh') },
-      ]),
+      mounts: withEditableEtc([...listMountsOfCli(options, isScript), ...relay.clientMounts]),
       commandLine: [relay.realShell, '-c', `${announcement}exec "$@"`, 'sh', command.file, ...command.args],
     },
     env: {
-      ...command.env,
-      ...toRelayed(Object.fromEntries(Object.entries(command.env).filter(([name]) => replacedNames.includes(name)))),
-      ...vendorProxyEnv,
-      ...loginVariables,
-      ...(isScript && {
-        [wrapperVariable]: '1',
-        PATH: [relayBin, ...PATH.split(delimiter).filter(isAbsolute)].join(delimiter),
-      }),
+      ...Object.fromEntries(obeyed),
+      ...toRelayed(Object.fromEntries(shared)),
+      ...privateEnv,
     },
   };
 }
 
-function listMountsOfCli({ login, mounts, userHome }: LoginSandboxOptions, isScript: boolean): readonly Mount[] {
+/** The agent can replace folders of its own home, but not their copies in the CLI's. */
+const toLoginHome = (path: string, userHome: string): string =>
+  isWithin(path, userHome) ? join(loginHome, relative(userHome, path)) : path;
+
+/** The mounts that bring no file of this PC into a sandbox. */
+const selfContainedTypes: readonly Mount['type'][] = ['link', 'empty', 'masked', 'proc', 'dev'];
+
+function listMountsOfCli(options: LoginSandboxOptions, isScript: boolean): readonly Mount[] {
+  const { login, userHome } = options;
+  const mounts = options.mounts.filter(
+    (mount) => 'isSharedWithLogin' in mount || selfContainedTypes.includes(mount.type),
+  );
   const loginMounts = mountLoginFolder(login, mounts);
   // In a shared home, the agent could move the target of linked credentials to a path that no rule denies.
   const hasLoginInHome = loginMounts.some(({ type, path }) => type === 'read-only' && isWithin(path, userHome));
@@ -101,7 +122,7 @@ function listMountsOfCli({ login, mounts, userHome }: LoginSandboxOptions, isScr
     ),
     { type: 'empty', path: loginHome },
     ...loginMounts,
-    ...programsInHome.map((mount) => ({ ...mount, path: join(loginHome, relative(userHome, mount.path)) })),
+    ...programsInHome.map((mount) => ({ ...mount, path: toLoginHome(mount.path, userHome) })),
     ...login.cliMounts,
   ];
 }

@@ -118,7 +118,12 @@ export async function buildClaudeCommand(
   const systemPrompt = `${specialist.prompt}\n\n${standingRules}\n\n${hasOwnSandbox ? settingsFolderRule : ''}`.trim();
   await writeFreshFile(systemPromptFile, systemPrompt);
   const paths = { folder, cwd, isConfined, toSandboxPath, projectsDir: await prepareSession(sessionDir, launch.id) };
-  const loginSandbox = hasOwnSandbox ? await setUpLoginSandbox(context, settings, paths) : null;
+  const buildEnv = (access: EnvOptions['access']) => ({
+    ...buildClaudeEnv({ tmp: toSandboxPath(context.tmpDir), access, retries: settings.retries, limits }),
+    ...modelAliasEnv(settings),
+  });
+  const ownNames = [...Object.keys(buildEnv({ env: {} })), 'ENABLE_TOOL_SEARCH'];
+  const loginSandbox = hasOwnSandbox ? await setUpLoginSandbox(context, settings, { ...paths, ownNames }) : null;
   const access =
     loginSandbox ??
     (await (proxy === null ? setUpSubscriptionAccess(settings, paths) : setUpProxyAccess(proxy, paths)));
@@ -159,8 +164,7 @@ export async function buildClaudeCommand(
     ],
   });
   const env = {
-    ...buildClaudeEnv({ tmp: toSandboxPath(context.tmpDir), access, retries: settings.retries, limits }),
-    ...modelAliasEnv(settings),
+    ...buildEnv(access),
     ...(hasToolSearch && { ENABLE_TOOL_SEARCH: settings.toolSearch }),
     // Tell the CLI the self-hosted model's context window. By default, the CLI compacts its conversation only at
     // 200,000 tokens.
@@ -177,10 +181,13 @@ export async function buildClaudeCommand(
  * `skipWebFetchPreflight` stops the CLI from checking each fetched domain with Anthropic: the sandbox controls network
  * access.
  *
+ * The owner's connectors of claude.ai would run at Anthropic, out of the sandbox's reach.
+ *
  * A repository may turn on the CLI's own sandbox. That cannot start inside the peer's, and every command would fail.
  */
 const buildCliSettings = (isConfined: boolean) => ({
   skipWebFetchPreflight: true,
+  disableClaudeAiConnectors: true,
   ...(isConfined && { sandbox: { enabled: false } }),
 });
 
@@ -306,6 +313,7 @@ export function buildClaudeEnv({ tmp, access, retries, limits }: EnvOptions): Re
     CLAUDE_CODE_MAX_RETRIES: String(retries),
     CLAUDE_CODE_DISABLE_NONESSENTIAL_TRAFFIC: '1',
     DISABLE_AUTOUPDATER: '1',
+    ENABLE_CLAUDEAI_MCP_SERVERS: 'false',
     CLAUDE_CODE_DISABLE_AUTO_MEMORY: '1',
     // With background tasks, the CLI would wait for them before exiting, and then call the model again.
     CLAUDE_CODE_DISABLE_BACKGROUND_TASKS: '1',

@@ -15,6 +15,7 @@ import { type DrivableAgent, driveAgent, type LaunchOutcome } from '../cli/drive
 import { type AgentExecutable, findAgentExecutable } from '../cli/executable.ts';
 import { withJsonLines } from '../cli/json-lines.ts';
 import { declineRun, meshLogEvent } from '../cli/output.ts';
+import { ProbeCache } from '../cli/probe-cache.ts';
 import { absentProxy, probeLaunch } from '../cli/probe-launch.ts';
 import { takeUntestedVersionWarnings, unsupportedVersionReason } from '../cli/version.ts';
 import {
@@ -24,6 +25,7 @@ import {
   type ExecutorEvent,
   type ExecutorOutcome,
   failedOutcome,
+  hasLoginSandbox,
   type LaunchContext,
   type ProbeResult,
   type UnusableReason,
@@ -36,6 +38,7 @@ import { ClaudeCapabilityProbe, type CliCapabilities, claudeCode, parseUnknownOp
 import { buildClaudeCommand, type ClaudeLaunchOptions, formatUserMessage, supportsStreamingInput } from './command.ts';
 import { describeClaudeLogin, describeClaudePayer, findUnusedTokenWarning, resolveClaudeLogin } from './login.ts';
 import { answerPermissionRequest } from './login-sandbox/permissions.ts';
+import { probeLoginFolder } from './login-sandbox/probe.ts';
 import { chooseClaudeModel, defaultModelFor, findGatewayModelWarning, resolveAlias } from './model.ts';
 import { toClaudeOutcome } from './outcome.ts';
 import { ClaudeTranscript } from './output/transcript.ts';
@@ -79,6 +82,7 @@ export class ClaudeCodeExecutor implements Executor {
   readonly #settings: ClaudeCodeSettings;
   readonly #prices: PriceList;
   readonly #capabilityProbe: ClaudeCapabilityProbe;
+  readonly #loginFolderCache = new ProbeCache((file) => probeLoginFolder(file, this.#settings.userCli));
   readonly #warnedVersions = new Set<string>();
   /** The most recently detected login. */
   #login: ClaudeLogin;
@@ -125,7 +129,7 @@ export class ClaudeCodeExecutor implements Executor {
   }
 
   async probe(context: LaunchContext): Promise<ProbeResult> {
-    const cli = await this.#detectCli(false);
+    const cli = await this.#detectCliFor(context);
     if ('problem' in cli) return cli;
     const { executable, capabilities, login } = cli;
     const settings = this.#settings;
@@ -154,7 +158,7 @@ export class ClaudeCodeExecutor implements Executor {
 
   async run(context: ExecutorContext, onEvent: OnEvent): Promise<ExecutorOutcome> {
     if (context.signal.aborted) return { type: 'interrupted' };
-    const cli = await this.#detectCli(false);
+    const cli = await this.#detectCliFor(context);
     if ('problem' in cli) return declineRun(cli, onEvent);
     for (const text of takeUntestedVersionWarnings(claudeCode, cli.capabilities.version, this.#warnedVersions))
       onEvent(meshLogEvent(text));
@@ -181,6 +185,13 @@ export class ClaudeCodeExecutor implements Executor {
     };
     const billing = { prices: this.#prices, isPrepaid: this.isPrepaid, expectsPriceCorrection: true };
     return runMeteredAnthropic({ ...apiOptions, ...billing, context, onEvent }, runAgent);
+  }
+
+  async #detectCliFor(context: LaunchContext): Promise<InstalledCli | UnusableReason> {
+    const cli = await this.#detectCli(false);
+    if ('problem' in cli || cli.login.type !== 'plan' || !hasLoginSandbox(context)) return cli;
+    const support = await this.#loginFolderCache.get(cli.executable.file);
+    return 'problem' in support ? support : cli;
   }
 
   async #detectCli(forceStatusCheck: boolean): Promise<InstalledCli | UnusableReason> {
@@ -217,6 +228,8 @@ export class ClaudeCodeExecutor implements Executor {
     await using resources = new AsyncDisposableStack();
     resources.defer(cleanup);
     if (loginSandbox?.hasRepositorySettings === false) onEvent(meshLogEvent(uncoveredSettingsText));
+    for (const name of loginSandbox?.malformedSettings ?? [])
+      onEvent(meshLogEvent(`Claude Code runs without ${name}, which is malformed`));
     const stdinPipe = supportsStreamingInput(capabilities) ? await openStreamingInput(context, launch.text) : null;
     resources.defer(async () => stdinPipe?.close());
     const commandWithStdin = stdinPipe === null ? command : { ...command, stdin: stdinPipe.path };

@@ -2,7 +2,7 @@ import { symlink } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import type { TomlValue } from 'smol-toml';
 import { tryRealpath } from '../../../sandbox/files/visible-files.ts';
-import { loginHome } from '../../../sandbox/login/layout.ts';
+import { loginMountPath } from '../../../sandbox/login/layout.ts';
 import type { SandboxNeeds } from '../../../sandbox/sandbox.ts';
 import type { ApiProxy } from '../api-proxy/server.ts';
 import { loginFile } from './login.ts';
@@ -46,9 +46,6 @@ export const codexProxyAccess = (
 const openAiHosts = ['chatgpt.com', '*.chatgpt.com', 'auth.openai.com'];
 
 export const codexLoginNames = { program: 'Codex', key: 'CODEX_API_KEY' };
-
-/** The CLI needs nothing else of the user's folder, so the sandbox shows the login apart from it. */
-export const loginMountPath = join(loginHome, 'login');
 
 /**
  * Lets the CLI call OpenAI directly with the user's login. Symlinks the login file into `codexHome`, so that a token

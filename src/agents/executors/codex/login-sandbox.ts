@@ -6,17 +6,19 @@ import { existsSync } from 'node:fs';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join, relative } from 'node:path';
 import { shellQuote } from '../../../base/console-text.ts';
+import { writeFreshFile } from '../../../base/files/fresh-file.ts';
 import { readFileHead } from '../../../base/files/inspect.ts';
 import { createTempFolder } from '../../../base/files/temp-folder.ts';
 import { run } from '../../../base/processes/run.ts';
 import type { Mount } from '../../../sandbox/files/mount.ts';
-import { loginHome, relayShell, toRelayed } from '../../../sandbox/login/layout.ts';
+import { loginHome, relayShell } from '../../../sandbox/login/layout.ts';
 import { resolveNodePath } from '../../../sandbox/processes/node-path.ts';
+import type { OwnSandboxNeeds } from '../../../sandbox/sandbox.ts';
 import { offlineEnv } from '../cli/probe-launch.ts';
 import { unsupportedVersionReason } from '../cli/version.ts';
 import type { LaunchContext, UnusableReason } from '../executor.ts';
 import { listFoldersDownTo } from '../guidance.ts';
-import { type CodexModelAccess, loginMountPath } from './access.ts';
+import type { CodexModelAccess } from './access.ts';
 import { codex } from './capabilities.ts';
 import type { UserCodexCli } from './settings.ts';
 
@@ -51,6 +53,8 @@ export async function setUpLoginSandbox(
   const node = (await readFileHead(file)).startsWith('#!/usr/bin/env node') ? [resolveNodePath()] : [];
   const server = [...node, file, 'exec-server', '--listen', 'stdio'];
   await writeEnvironments(codexHome, relayShell, [`exec ${server.map(shellQuote).join(' ')}`]);
+  // The server has its own settings, and would try to send metrics from the agent's sandbox.
+  await writeFreshFile(join(folder, 'config.toml'), '[analytics]\nenabled = false\n');
 
   // Codex lists a repository's skills from its own view of the clone, and finds the repository's root by `.git`.
   const scratch = join(codexHome, '..');
@@ -63,11 +67,12 @@ export async function setUpLoginSandbox(
   await writeFile(join(view, '.git', 'HEAD'), '');
 
   const readOnly = (path: string, source: string): Mount => ({ type: 'read-only', path, source });
-  const ownSandbox = {
-    mountPath: loginMountPath,
-    privateVariables: [],
+  const ownSandbox: OwnSandboxNeeds = {
+    obeysVariable: () => false,
+    privateEnv: { CODEX_HOME: codexHomePath },
     hasFileTools: false,
     skippedCommands: [],
+    scripts: {},
     cliMounts: [
       readOnly(toSandboxPath(clone), view),
       { type: 'writable', path: codexHomePath, source: codexHome },
@@ -80,11 +85,11 @@ export async function setUpLoginSandbox(
       readOnly(sessionDir, sessionDir),
     ],
     pinnedFolders: [],
-  } as const;
+  };
   const { hosts, login } = access.sandboxNeeds;
   return {
     config: access.config,
-    env: { CODEX_HOME: codexHomePath, ...toRelayed({ CODEX_HOME: toSandboxPath(folder) }) },
+    env: { CODEX_HOME: toSandboxPath(folder) },
     sandboxNeeds: { hosts, ...(login && { login: { ...login, ownSandbox } }) },
   };
 }

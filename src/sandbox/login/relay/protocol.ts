@@ -14,3 +14,6 @@ export const relayAddress = { host: '127.78.0.1', port: 61_078 } as const;
 
 /** A variable with this prefix means nothing beside the login. The started program gets it without the prefix. */
 export const relayedPrefix = 'ISSUE_MESH_RELAYED_';
+
+/** Each started program gets a copy of its PATH under this name, because a CLI's command line may set the CLI's own. */
+export const agentPathVariable = 'ISSUE_MESH_PATH';

@@ -10,7 +10,7 @@ import { basename, isAbsolute } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ProcessTree } from '../../processes/process-tree.ts';
 import { sendSignal } from '../../processes/processes.ts';
-import { relayAddress, relayedPrefix } from './protocol.ts';
+import { agentPathVariable, relayAddress, relayedPrefix } from './protocol.ts';
 
 const [secret = ''] = process.argv.slice(2);
 
@@ -44,7 +44,8 @@ function toEnvironment(entries: readonly string[]): Record<string, string> {
   const isRelayed = (entry: string): boolean => entry.startsWith(relayedPrefix);
   const relayed = entries.filter(isRelayed).map((entry) => entry.slice(relayedPrefix.length));
   const all = [...entries.filter((entry) => !isRelayed(entry)), ...relayed];
-  return Object.fromEntries(all.map((entry) => entry.split(/=(.*)/s)));
+  const env = Object.fromEntries(all.map((entry) => entry.split(/=(.*)/s)));
+  return { ...env, [agentPathVariable]: env.PATH };
 }
 
 /** A file that the program gets itself also takes the output of a process that stays in the background. */

@@ -12,7 +12,7 @@ import { isSystemPath } from '../../files/system-files.ts';
 import { resolveInstalledFile } from '../../processes/install-snapshot.ts';
 import { resolveNodePath } from '../../processes/node-path.ts';
 import { findExecutable } from '../../processes/search-path.ts';
-import { SandboxError } from '../../sandbox.ts';
+import { type OwnSandboxNeeds, SandboxError } from '../../sandbox.ts';
 import { relayBin } from '../layout.ts';
 import { type ClientOptions, clientPrograms, formatClientScript } from './client-script.ts';
 
@@ -36,14 +36,16 @@ export interface Relay {
   readonly realShell: string;
 }
 
-interface RelayOptions extends Pick<ClientOptions, 'skippedCommands' | 'withheldNames'> {
+interface RelayOptions
+  extends Pick<ClientOptions, 'skippedCommands' | 'withheldNames'>,
+    Pick<OwnSandboxNeeds, 'scripts'> {
   /** An empty folder of the peer. */
   readonly folder: string;
   /** The agent's PATH. */
   readonly searchPath: string;
 }
 
-export async function writeRelay({ folder, searchPath, ...clientOptions }: RelayOptions): Promise<Relay> {
+export async function writeRelay({ folder, searchPath, scripts, ...clientOptions }: RelayOptions): Promise<Relay> {
   const secret = randomUUID();
   const [clientBin, serverBin] = [join(folder, 'client'), join(folder, 'server')];
   for (const bin of [clientBin, serverBin]) mkdirSync(bin);
@@ -51,6 +53,8 @@ export async function writeRelay({ folder, searchPath, ...clientOptions }: Relay
   const stub = join(clientBin, 'shell');
   writeFileSync(stub, formatClientScript({ ...clientOptions, systemBin, secret }), { mode: 0o755 });
   writeFileSync(join(serverBin, 'shell'), '#!/bin/sh\nexec bash -c "$1"\n', { mode: 0o755 });
+  for (const [name, script] of Object.entries(scripts))
+    writeFileSync(join(clientBin, name), `#!${systemBin}/bash -p\n${script}`, { mode: 0o755 });
   const covered = new Set([realpathSync('/bin/sh')]);
   for (const name of standIns) {
     symlinkSync('shell', join(clientBin, name));

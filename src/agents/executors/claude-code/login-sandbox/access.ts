@@ -2,38 +2,43 @@
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import type { Mount } from '../../../../sandbox/files/mount.ts';
-import { loginHome, loginVariables, relayBin, relayShell, toRelayed } from '../../../../sandbox/login/layout.ts';
+import { loginHome, loginMountPath, relayBin, relayShell, toRelayed } from '../../../../sandbox/login/layout.ts';
 import { followEntry } from '../../../../sandbox/login/login-folder.ts';
+import { agentPathVariable } from '../../../../sandbox/login/relay/protocol.ts';
 import type { LaunchContext } from '../../executor.ts';
 import { listFoldersDownTo } from '../../guidance.ts';
 import { type ClaudeModelAccess, listVendorHosts, procDenyRules, sandboxLogin } from '../access.ts';
 import { type ClaudeCodeSettings, passthroughVariables } from '../settings.ts';
 import { managedDir, mountManagedHooks } from './managed-hooks.ts';
+import { pdfScripts } from './pdf-tools.ts';
 import { formatMcpConfig, readRepositorySettings } from './repository-settings.ts';
 import { coverSettingsFolders } from './settings-folders.ts';
+import { isListedVariable } from './variables.ts';
 
 /** Where the CLI finds the folder of its launch. */
 export const launchMountPath = '/run/issue-mesh/launch';
 
-/** Claude Code's account file. The owner's lies next to the credentials if they have relocated the config folder. */
-const accountFileName = '.claude.json';
+/** The CLI's config folder, which lasts for one launch, and its account file. */
+const configPath = join(loginHome, '.claude');
+const accountPath = join(loginHome, '.claude.json');
 
 export const settingsFolderRule =
   'Your file tools show `.claude` as the base commit has it, and cannot write there. To read or change its current files, use the shell. That folder cannot be renamed.';
 
-/** A repository's settings must not change these. */
-const fixedVariables = {
-  ...loginVariables,
-  CLAUDE_CODE_SHELL: `${relayBin}/bash`,
-  CLAUDE_CODE_SHELL_PREFIX: relayShell,
-  CLAUDE_CODE_PROCESS_WRAPPER: '',
-  // The CLI searches files by starting its own program again, which is built on Bun.
-  BUN_OPTIONS: '',
-};
+/** Makes the CLI keep its credentials, and the lock for their renewal, apart from its config folder. */
+export const loginFolderVariable = 'CLAUDE_SECURESTORAGE_CONFIG_DIR';
+
+/**
+ * The CLI puts its own PATH and this text before each command. There, `CLAUDE_ENV_FILE` names the script that gives
+ * commands the shell of the tests.
+ */
+const commandPrelude = `export PATH="$${agentPathVariable}"\nif [ -n "\${CLAUDE_ENV_FILE-}" ]; then . "$CLAUDE_ENV_FILE"; fi\n`;
 
 export interface LoginSandboxAccess extends ClaudeModelAccess {
   /** Additions to `--settings`. */
   readonly settings: object;
+  /** Names the parts of the repository's settings that the CLI does not get. */
+  readonly malformedSettings: readonly string[];
   readonly mcpServerNames: readonly string[];
   /** Whether the CLI should report `hooksMarker`. */
   readonly hasHooks: boolean;
@@ -43,11 +48,18 @@ export interface LoginSandboxAccess extends ClaudeModelAccess {
   readonly replaced: AbortSignal;
 }
 
-/** `folder` is the launch's own, and out of the agent's reach. */
+interface LaunchSetup {
+  /** The launch's own folder, out of the agent's reach. */
+  readonly folder: string;
+  readonly projectsDir: string;
+  /** The variables that the peer sets for the CLI. */
+  readonly ownNames: readonly string[];
+}
+
 export async function setUpLoginSandbox(
   context: LaunchContext,
   settings: ClaudeCodeSettings,
-  { folder, projectsDir }: { readonly folder: string; readonly projectsDir: string },
+  { folder, projectsDir, ownNames }: LaunchSetup,
 ): Promise<LoginSandboxAccess> {
   const { clone, cwd, baseCommit, sessionDir, personal, toSandboxPath } = context;
   const folders = listFoldersDownTo(clone, cwd).map((path) => relative(clone, path));
@@ -59,82 +71,66 @@ export async function setUpLoginSandbox(
   writeFileSync(join(folder, 'mcp.json'), formatMcpConfig(mcpServers), { mode: 0o600 });
   const hookMounts = mountManagedHooks(repository.hooks, folder);
 
-  const { userCli } = settings;
-  const mountPath = join(loginHome, '.claude');
-  const loginFolder = { folder: settings.login.type === 'plan' ? userCli.configDir : null, mountPath };
+  const loginFolder = settings.login.type === 'plan' ? settings.userCli.configDir : null;
   const [snapshotsDir, personalDir] = [join(folder, 'shell-snapshots'), join(folder, 'personal')];
   for (const path of [snapshotsDir, personalDir]) mkdirSync(path, { recursive: true });
-  const [accountPath, accountFile] = [join(loginHome, accountFileName), join(folder, 'account.json')];
+  const accountFile = join(folder, 'account.json');
   writeFileSync(accountFile, '{}', { mode: 0o600 });
+  writeFileSync(join(folder, 'env.sh'), commandPrelude);
   const sharedMounts: readonly Mount[] = [
     // The CLI follows the links in its conversations' folder.
     { type: 'read-only', path: toSandboxPath(sessionDir), source: sessionDir },
     { type: 'read-only', path: sessionDir, source: sessionDir },
     { type: 'read-only', path: join(launchMountPath, 'personal'), source: personalDir },
+    { type: 'writable', path: join(configPath, 'shell-snapshots'), source: snapshotsDir },
   ];
-  const privatePaths = [sandboxLogin.credentialsFileName, accountFileName].flatMap((name) => [
-    `${join(mountPath, name)}*`,
-    followEntry(loginFolder, name),
-  ]);
-  const fixedByRepository = Object.entries(repository.env).filter(([name]) => name in fixedVariables);
   const covered = coverSettingsFolders(context, settingsPaths, baseRoot, folder);
-  // With this variable, the CLI would read the owner's account file, whose trust in a folder can start its programs.
-  const { CLAUDE_CONFIG_DIR: _, ...env } = userCli.env;
+  const projectEnv = covered.areCovered ? repository.env : {};
+  const listedEnv = Object.fromEntries(Object.entries(projectEnv).filter(([name]) => isListedVariable(name)));
   return {
-    env,
+    env: {},
     cliOptions: [
       ['--permission-prompt-tool', 'stdio'],
       // The CLI would look for local settings wherever the agent's `.git` leads.
       ['--setting-sources', covered.areCovered ? 'project' : ''],
-      [
-        '--disallowedTools',
-        ...privatePaths.map((path) => `Read(/${path})`),
-        // A file loses its mask when the owner's own CLI saves it during the run.
-        `Read(/${mountPath}/*.*)`,
-        ...procDenyRules,
-        // The rest of the home is read-only. A rule for it would also deny a command such as `mkdir ~/x`.
-        `Edit(/${mountPath}/**)`,
-        `Edit(/${accountPath})`,
-      ],
+      ['--disallowedTools', ...listDenyRules(loginFolder)],
       // An administrator's list of servers replaces all others, and the CLI then refuses these options.
       ...(existsSync(join(managedDir, 'managed-mcp.json'))
         ? []
         : ([['--strict-mcp-config'], ['--mcp-config', join(launchMountPath, 'mcp.json')]] as const)),
     ],
-    settings: {
-      disableAllHooks: true,
-      env: { ...toRelayed(Object.fromEntries(fixedByRepository)), ...fixedVariables },
-    },
+    settings: { disableAllHooks: true, env: { ...toRelayed(projectEnv), ...listedEnv } },
+    malformedSettings: repository.malformed,
     sandboxNeeds: {
       hosts: listVendorHosts(settings),
       login: {
         ...sandboxLogin,
-        folder: loginFolder.folder,
+        folder: loginFolder,
         ownSandbox: {
-          mountPath,
-          privateVariables: [...passthroughVariables, ...Object.keys(fixedVariables)],
+          obeysVariable: (name) => ownNames.includes(name) || isListedVariable(name),
+          privateEnv: buildPrivateEnv(settings),
           hasFileTools: true,
           // The CLI loads the skills of a subfolder unless git ignores that folder. One could be a link to the credentials.
           skippedCommands: ['git check-ignore'],
+          scripts: pdfScripts,
           cliMounts: [
+            { type: 'empty', path: configPath },
             ...sharedMounts,
             ...covered.mounts,
             ...hookMounts,
             { type: 'read-only', path: launchMountPath, source: folder },
             { type: 'writable', path: accountPath, source: accountFile },
-            { type: 'writable', path: followEntry(loginFolder, 'projects'), source: projectsDir },
-            { type: 'writable', path: followEntry(loginFolder, 'shell-snapshots'), source: snapshotsDir },
+            { type: 'writable', path: join(configPath, 'projects'), source: projectsDir },
           ],
           agentMounts: [
             ...sharedMounts,
-            { type: 'read-only', path: join(mountPath, 'projects'), source: projectsDir },
-            { type: 'writable', path: join(mountPath, 'shell-snapshots'), source: snapshotsDir },
+            { type: 'read-only', path: join(configPath, 'projects'), source: projectsDir },
           ],
           pinnedFolders: covered.pinnedFolders,
         },
       },
     },
-    projectsAlias: join(mountPath, 'projects'),
+    projectsAlias: join(configPath, 'projects'),
     cleanup: async () => covered.close(),
     mcpServerNames: Object.keys(mcpServers),
     hasHooks: hookMounts.length > 0,
@@ -142,3 +138,26 @@ export async function setUpLoginSandbox(
     replaced: covered.replaced,
   };
 }
+
+function buildPrivateEnv({ login, userCli }: ClaudeCodeSettings): Readonly<Record<string, string>> {
+  // With `CLAUDE_CONFIG_DIR`, the CLI would read the owner's account file, whose trust in a folder can start its programs.
+  const isPassed = (name: string): boolean => passthroughVariables.includes(name) && name !== 'CLAUDE_CONFIG_DIR';
+  return {
+    ...Object.fromEntries(Object.entries(userCli.env).filter(([name]) => isPassed(name))),
+    ...(login.type === 'plan' && { [loginFolderVariable]: loginMountPath }),
+    CLAUDE_CODE_SHELL: `${relayBin}/bash`,
+    CLAUDE_CODE_SHELL_PREFIX: relayShell,
+    CLAUDE_ENV_FILE: join(launchMountPath, 'env.sh'),
+  };
+}
+
+const listDenyRules = (loginFolder: string | null): readonly string[] => [
+  // The whole folder, because no mount hides what the owner's own CLI makes or saves there during the run.
+  `Read(/${loginMountPath}/**)`,
+  ...(loginFolder === null ? [] : [`Read(/${followEntry(loginFolder, sandboxLogin.credentialsFileName)})`]),
+  // The CLI keeps the account's details and its organization's settings here.
+  `Read(/${configPath}/*.*)`,
+  ...procDenyRules,
+  // The rest of the home is read-only. A rule for it would also deny a command such as `mkdir ~/x`.
+  ...[`${loginMountPath}/**`, `${configPath}/**`, accountPath].map((path) => `Edit(/${path})`),
+];

@@ -11,6 +11,7 @@ import { resolveInCommit } from '../../../../git/commit-files.ts';
 import type { Mount } from '../../../../sandbox/files/mount.ts';
 import type { LaunchContext } from '../../executor.ts';
 import { listFoldersDownTo } from '../../guidance.ts';
+import { removeVariables } from './repository-settings.ts';
 
 export interface SettingsFolders {
   readonly mounts: readonly Mount[];
@@ -47,6 +48,7 @@ export function coverSettingsFolders(
     const source = join(scratch, `settings-${index}`);
     mkdirSync(source);
     copyFolder(baseRoot, join(baseRoot, path), source, []);
+    removeVariables(source);
     return { entry, folder, source };
   });
   // Without `.git`, the CLI goes on to look for skills above the clone.
