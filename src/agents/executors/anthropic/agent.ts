@@ -7,6 +7,7 @@
  */
 import { readFileSync, writeSync } from 'node:fs';
 import { createInterface } from 'node:readline';
+import { LimitError, orLimitError } from '../../../base/evidence-limits.ts';
 import { createClient } from './client.ts';
 import { Conversation } from './conversation.ts';
 import { RepositoryInstructions } from './instructions.ts';
@@ -49,9 +50,11 @@ async function runAgent(request: AgentRequest): Promise<AgentLoopOutcome> {
 }
 
 const [, , requestFile = ''] = process.argv;
+const outcome = await orLimitError(runAgent(agentRequestSchema.parse(JSON.parse(readFileSync(requestFile, 'utf8')))));
+// Another attempt would meet the same limit.
 send({
   type: 'ended',
-  outcome: await runAgent(agentRequestSchema.parse(JSON.parse(readFileSync(requestFile, 'utf8')))),
+  outcome: outcome instanceof LimitError ? { type: 'failed', reason: outcome.message, isFinal: true } : outcome,
 });
 // Exit explicitly: the connection pool or a background command would keep this process alive.
 process.exit(0);

@@ -97,6 +97,15 @@ describe('the tools', () => {
     expect(resultsOf()).toEqual([expect.stringMatching(/^A\n.*Use hooks\.$/s), 'B']);
   });
 
+  test('never run if an instruction file exceeds its limit, which fails the task at once', async () => {
+    writeFiles(bench.cwd, { 'AGENTS.md': 'x'.repeat(256 * 1024 + 1) });
+    expect(await bench.run(await executorOf(conversation([done])))).toMatchObject({
+      type: 'failed',
+      reason: expect.stringMatching(/^AGENTS\.md exceeds the limit of 256 KiB/),
+      isFinal: true,
+    });
+  });
+
   test('go on after a failure under `set -e`, while a server runs in the background', async () => {
     const commands = ['sleep 300 & word=before', 'set -e; echo $word; false', 'echo after'];
     await bench.run(await executorOf(conversation([...commands.map(bash), done])));
