@@ -29,8 +29,9 @@ export function addCancelCommand(program: Command, context: Context): void {
     .addHelpText(
       'after',
       `
-The work that the agent has saved stays for 14 days, for \`peer diff\` and
-\`peer checkout\`. A new start does not continue it. An open pull request stays.
+The agent stops at once, and its PC then saves the files. That work stays for 14
+days, for \`peer diff\` and \`peer checkout\`. A new start does not continue it.
+An open pull request stays.
 A task whose result is already being published cannot be cancelled.
 
 Examples:
@@ -48,7 +49,16 @@ export function addDismissCommand(program: Command, context: Context): void {
     .option(...repoOption)
     .hook('preAction', applyRepoOption(context))
     .option('--json', 'as JSON, one line for each task')
-    .addHelpText('after', '\nExamples:\n  peer dismiss 3f9a\n  peer dismiss 12 14')
+    .addHelpText(
+      'after',
+      `
+A new request does not continue the dismissed work. Only \`peer retry\` with the
+task's id does.
+
+Examples:
+  peer dismiss 3f9a
+  peer dismiss 12 14`,
+    )
     .action((ids: readonly string[], flags: Flags) => forEachTask(context, ids, 'dismiss', flags, dismiss));
 }
 
@@ -107,7 +117,7 @@ async function cancel(context: Context, connection: MeshConnection, id: string, 
     );
   switch (reply.type) {
     case 'cancelled':
-      if (json !== true) context.out([`cancelled ${name}`, stoppedWorkText(task) ?? []].flat().join('\n'));
+      if (json !== true) context.out([`cancelled ${name}`, describeCancelledWork(task) ?? []].flat().join('\n'));
       if (task.isCancelUnclaimed) context.err(`note: ${unclaimedCancelText}`);
       return;
     case 'cancel-pending':
@@ -118,6 +128,12 @@ async function cancel(context: Context, connection: MeshConnection, id: string, 
     case 'unknown-task':
       throw await alreadyEndedError(client, task);
   }
+}
+
+/** The worker saves the files after the cancel, so there may be no checkpoint yet. */
+function describeCancelledWork(task: TaskJson): string | null {
+  const hint = `If the agent has changed files, \`peer checkout ${shortTaskId(task.id)}\` gets them.`;
+  return stoppedWorkText(task) ?? (task.attempts.length > 0 ? hint : null);
 }
 
 const unclaimedCancelText =

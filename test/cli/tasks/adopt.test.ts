@@ -77,7 +77,7 @@ describe('peer cancel', () => {
     expect(await world.run(['cancel', short])).toBe(0);
     expect(await world.run(['cancel', short, '--json'])).toBe(0);
     const [text, json = ''] = world.stdout;
-    expect(text).toBe(`cancelled ${named}`);
+    expect(text).toBe(`cancelled ${named}\nIf the agent has changed files, \`peer checkout ${short}\` gets them.`);
     expect(JSON.parse(json)).toEqual({ id, title: 'Fix the greeting', result: 'cancelled' });
   });
 
@@ -134,7 +134,10 @@ describe('peer cancel', () => {
 
     it('tells about each, and continues after one that is refused', async () => {
       expect(await world.run(['cancel', short, published, '999', last])).toBe(1);
-      expect(world.stdout).toEqual([`cancelled ${named}`, `cancelled ${last} (Sort the list)`]);
+      expect(world.stdout.map((text) => text.split('\n')[0])).toEqual([
+        `cancelled ${named}`,
+        `cancelled ${last} (Sort the list)`,
+      ]);
       expect(world.stderr).toEqual([
         `peer: ${published} (Add a footer) was not cancelled: its result is already being published`,
         expect.stringMatching(/^peer: there is no task for an issue or pull request 999: /),

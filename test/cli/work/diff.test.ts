@@ -78,7 +78,9 @@ it('the id of a stopped task stands for its own work, also after a new start', a
 it('says that a task was stopped before it had saved anything', async () => {
   const view = makeView('Early');
   desk.service.change({ ...view, state: cancel(view.state, 'enough', null, wallMs(1)) });
-  expect((await desk.peer(laptop, ['diff', view.task.id])).stderr).toContain('cancelled before its first save');
+  expect((await desk.peer(laptop, ['diff', view.task.id])).stderr).toContain(
+    'its PC has not saved the files since the cancel',
+  );
 });
 
 it("prints no patch that contains one of the shell's secrets, and says why", async () => {

@@ -192,7 +192,7 @@ export class Workers implements VirtualAgents {
     if (work.hears === 'now') sayHeard(work);
   }
 
-  /** Work that is handed over is saved first. */
+  /** Work that is handed over or cancelled is saved first. */
   stop({ peer }: AgentHost, { run }: Job, reason: StopReason): void {
     const running = this.#running.get(keyOf(peer, run));
     running?.steps.stop();

@@ -44,6 +44,7 @@ import { Progress } from './scheduling/progress.ts';
 import { PromptStarts } from './scheduling/prompt.ts';
 import { AgreedWatches } from './watches.ts';
 import { AuthorsAnswer } from './work/authors.ts';
+import { LastEditsKept } from './work/cancelled-work.ts';
 import { NewestCheckpoint } from './work/checkpoints.ts';
 import { BoundedMoves, NoVerdictShopping, TestedElsewhere } from './work/moves.ts';
 import { HeardNotes } from './work/notes.ts';
@@ -96,6 +97,7 @@ export class Judge implements Observer {
       new RecordedGrants(report),
       new NewestCheckpoint(report, this.registers, this.#electorates),
       new KeptForRetries(report, this.#electorates, idOf),
+      new LastEditsKept(report, this.#electorates, idOf),
       new AnsweredQuestions(report, idOf),
       new HeardNotes(report, idOf),
       new WithinFunds(report),

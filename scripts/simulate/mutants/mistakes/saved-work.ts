@@ -21,8 +21,20 @@ export const savedWorkMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/peer/core/tasks/saved-work.ts',
-        find: 'return hasStoppedWork(entry, step, timing);',
+        find: 'return step.wallMs < workExpiryOf(entry, timing);',
         replace: 'return false;',
+      },
+    ],
+  },
+  {
+    id: 'last-edits-forgotten',
+    mistake: 'Saved work: a worker tells nobody of the checkpoint that it makes after a cancel',
+    breaks: ['I13'],
+    edits: [
+      {
+        file: 'src/peer/core/worker/worker.ts',
+        find: "isCancelled = stopReason === 'cancelled'",
+        replace: 'isCancelled = false',
       },
     ],
   },

@@ -45,7 +45,7 @@ export type RunPhase =
   /** The run performs one granted operation. The next operation needs another grant. */
   | { readonly name: 'publishing'; readonly operation: PublishStep; readonly validMs: number }
   /**
-   * The agent has been told to stop. It saves its work first, unless the reason is `cancelled` or `superseded`.
+   * The agent has been told to stop. It saves its work first, unless the reason is `superseded` or `moved`.
    * `outcome` is null if no leader needs a report.
    */
   | { readonly name: 'stopping'; readonly stopReason: StopReason; readonly outcome: Outcome | null }

@@ -452,7 +452,11 @@ export class Worker implements RunQueries {
     if (hasAgent(lastPhase)) step.emit({ type: 'attempt-ended', task: task.id, attempt, how: stopReason ?? 'stopped' });
     const isDisplaced = stopReason === 'displaced' && lastPhase.name !== 'reporting';
     const checkpoint = run.replicator.latestCheckpoint;
-    this.#onRunClosed({ task, attempt, agent, costUsd, isDisplaced, checkpoint, resumedWork, notes }, step);
+    const isCancelled = stopReason === 'cancelled';
+    this.#onRunClosed(
+      { task, attempt, agent, costUsd, isDisplaced, isCancelled, checkpoint, resumedWork, notes },
+      step,
+    );
     this.#runs.delete(run.id);
     step.emit({ type: 'task', task: run.task.id });
   }

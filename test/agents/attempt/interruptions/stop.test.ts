@@ -24,6 +24,17 @@ describe('stopping an attempt', () => {
     expect(reports.all.at(-1)).toEqual({ type: 'stopped' });
   });
 
+  test('for a cancel saves what the agent has written, and publishes nothing', async () => {
+    const { agents, reports, job, said } = pc.start('echo new > feature.txt; echo up; sleep 300');
+    await said('up');
+    agents.stop(job.run, 'cancelled');
+    await reports.wait('stopped');
+    expect(reports.all.filter(({ type }) => type === 'checkpoint')).toMatchObject([
+      { checkpoint: { finished: false } },
+    ]);
+    expect([pc.forge.pushes, pc.clones()]).toEqual([[], []]);
+  });
+
   test('while it waits for a grant prevents the push', async () => {
     const { agents, reports, job } = pc.start(writes);
     await reports.wait('ready');
