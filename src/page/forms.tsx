@@ -5,7 +5,7 @@ import { isInParts } from '../view/parts.ts';
 import type { TaskJson } from '../view/task-json.ts';
 import { needsPermission } from '../view/text/permission-text.ts';
 import { isEnded, statusWord } from '../view/text/task-text.ts';
-import type { Work } from '../view/work.ts';
+import { findAskingTask, type Work } from '../view/work.ts';
 import { call } from './api.ts';
 import { Line } from './text.tsx';
 
@@ -38,6 +38,15 @@ function useDraft(name: string, initial = '') {
   };
   const onInput = (event: { currentTarget: { value: string } }) => set(event.currentTarget.value);
   return { field: { value, onInput }, text: value.trim(), set };
+}
+
+/** Sends a request with an id that stays until a reply has come. If the reply is lost, the peer knows the repetition. */
+async function sendOnce<Reply>(content: string, send: (requestId: string) => Promise<Reply>): Promise<Reply> {
+  const requestId = sessionStorage.getItem(content) ?? crypto.getRandomValues(new BigUint64Array(2)).join('-');
+  sessionStorage.setItem(content, requestId);
+  const reply = await send(requestId);
+  sessionStorage.removeItem(content);
+  return reply;
 }
 
 const replyTexts: Partial<Record<SubmitReplyJson['type'], string>> = {
@@ -82,19 +91,31 @@ function replyWords(task: TaskJson): readonly [label: string, button: string] | 
   return isEnded(task) ? null : ['A note for the agent', 'Send note'];
 }
 
-export function TaskActions({ task, workId }: { task: TaskJson; workId: string }) {
+export function TaskActions({ task, work }: { task: TaskJson; work: Work }) {
   const { id, status } = task;
   const hasParts = task.parts?.state === 'running';
   const needsNoText = (status === 'failed' && !needsPermission(task)) || task.parts?.state === 'stopped';
   const { run, outcome } = useAction();
-  const draft = useDraft(workId);
+  const draft = useDraft(work.id);
+  // A text is for the question that was shown when the person began to type. The agent may have asked anew since.
+  const shownQuestion = findAskingTask(work) ?? '';
+  const draftQuestion = useDraft(`${work.id} question`, shownQuestion);
+  const onInput: typeof draft.field.onInput = (event) => {
+    if (draft.text === '') draftQuestion.set(shownQuestion);
+    draft.field.onInput(event);
+  };
   // The task may end while a person types.
   const [label, button] = replyWords(task) ?? (draft.text === '' ? [] : ['Your message', 'Send']);
   const goOn = (body: RetryRequest) =>
     run(async () => {
       if (body.answer === '') throw new Error('Enter a text first.');
       const from = location.hash;
-      const text = follow(await call('retry', { id, body }), from);
+      const askedBy = (draft.text === '' ? shownQuestion : draftQuestion.text) || null;
+      const reply = await sendOnce(`${work.id} sends ${draft.text || id}`, (requestId) =>
+        call('retry', { id, body: { ...body, askedBy, requestId } }),
+      );
+      draftQuestion.set(shownQuestion);
+      const text = follow(reply, from);
       if (body.answer !== undefined) draft.set('');
       return text;
     });
@@ -129,7 +150,7 @@ export function TaskActions({ task, workId }: { task: TaskJson; workId: string }
       {label && (
         <label>
           {label}
-          <textarea required={!needsNoText} rows={2} {...draft.field} />
+          <textarea required={!needsNoText} rows={2} value={draft.field.value} onInput={onInput} />
         </label>
       )}
       <div class="row">
@@ -167,12 +188,8 @@ export function NewTask({ status: { tasks, watches } }: { status: StatusJson }) 
   const submit = run(async () => {
     if ((prompt.text === '') === (issue.text === ''))
       throw new Error('Enter either a description of the task or an issue number.');
-    // If the reply is lost, the same form is sent with the same id.
-    const requestId = sessionStorage.getItem(form) ?? crypto.getRandomValues(new BigUint64Array(2)).join('-');
-    sessionStorage.setItem(form, requestId);
     const from = location.hash;
-    const reply = await call('submit', { body: { ...fields, requestId, again } });
-    sessionStorage.removeItem(form);
+    const reply = await sendOnce(form, (requestId) => call('submit', { body: { ...fields, requestId, again } }));
     if (reply.type === 'existing' && reply.ended && issue.text !== '') {
       setEnded({ form, task: reply.task });
       return `The task for this issue has already ended${reply.view ? ` (${statusWord(reply.view)})` : ''}. You can start a new one.`;

@@ -95,12 +95,10 @@ export function WorkPage({ work, parent, nameOf, isConnected }: WorkPageProps) {
       )}
       {commit && status !== 'cancelled' && (
         <Fold title={titleOfChanges(work, changed)} isOpen={status === 'in-review'}>
-          <Diff task={changed} isConnected={isConnected} onDescription={setDescription} />
+          <Diff key={work.head?.commit} task={changed} isConnected={isConnected} onDescription={setDescription} />
         </Fold>
       )}
-      {canAct() && (
-        <TaskActions task={work.waitsFor === 'request' ? current : { ...current, status }} workId={work.id} />
-      )}
+      {canAct() && <TaskActions task={work.waitsFor === 'request' ? current : { ...current, status }} work={work} />}
       {!canAct() && isAsking && (
         <p class="quiet">
           To answer here, sign in with a link from <code>peer status --link --write</code>.

@@ -9,6 +9,22 @@ export const visible = (text: string): string =>
 /** No links, images or HTML: such text is shown as it was written, so it can neither hide anything nor lead anywhere. */
 const rules = ['heading', 'list', 'fence', 'backticks', 'emphasis'];
 const markdown = new MarkdownIt('zero').enable(rules);
+
+/** Whether two asterisks between these characters begin or end bold words, unlike those of a power or a glob. */
+const isBoldMarker = (before = ' ', after = ' '): boolean =>
+  (/[\s(]/.test(before) && /[\p{L}\p{N}`]/u.test(after)) || (/[^\s/]/.test(before) && /[\s.,:;!?)]/.test(after));
+
+// A plan is approved word by word, so all other asterisks stay text, as in 60*60*24.
+markdown.inline.ruler.before('emphasis', 'asterisks', (state) => {
+  const { src, pos } = state;
+  let end = pos;
+  while (src[end] === '*') end += 1;
+  if (end === pos || (end === pos + 2 && isBoldMarker(src[pos - 1], src[end]))) return false;
+  state.pending += src.slice(pos, end);
+  state.pos = end;
+  return true;
+});
+
 /** Nobody approves a description word by word, so it may have more. Only pictures that came with it are shown. */
 const descriptionMarkdown = new MarkdownIt('zero').enable([...rules, 'image', 'table', 'escape']);
 

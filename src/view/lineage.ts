@@ -54,6 +54,16 @@ export function findLineage<T extends StoredTask>(view: StoredTasks<T>, found: T
   return { tasks, newest, openBranch: findOpenBranch(published) };
 }
 
+/** Whether a person has given up on the task's unpublished work. */
+export const isDismissed = ({ state, resolution }: StoredTask): boolean =>
+  state.phase.name !== 'done' && resolution?.state === 'dismissed';
+
+/** Leaves out each dismissed task, and the failures and questions before it, whose saved work it may contain. */
+export function withoutDismissedWork<T extends StoredTask>(tasks: readonly T[]): readonly T[] {
+  const lastIndex = tasks.findLastIndex(isDismissed);
+  return tasks.filter(({ state }, index) => index > lastIndex || state.phase.name !== 'failed');
+}
+
 /** A task without published work stands for its last ended round, which has every answer so far (B5). */
 export function findRoundToRetry<T extends StoredTask>(view: StoredTasks<T>, named: T): T {
   const { phase } = named.state;

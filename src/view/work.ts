@@ -114,12 +114,18 @@ function withParts(work: Work, pieces: readonly Work[]): Work {
 export const workWithStep = (pieces: readonly Work[], id: string): Work | undefined =>
   pieces.find(({ steps }) => steps.some((step) => step.id === id));
 
+/** Whether a person has named the task by its id, and not by the number of its issue or pull request. */
+export const isIdOf = (id: string, reference: string): boolean => reference.length > 3 && id.startsWith(reference);
+
 /** A dismissed follow-up has left the work as it was. So it is shown only if `reference` is its id. */
 export function findShownStep(task: TaskJson, reference: string, tasks: readonly TaskJson[]): TaskJson {
-  if (!task.dismissed || task.continues === undefined || (reference.length > 3 && task.id.startsWith(reference)))
-    return task;
+  if (!task.dismissed || task.continues === undefined || isIdOf(task.id, reference)) return task;
   return workWithStep(piecesOfWork(tasks), task.id)?.current ?? task;
 }
+
+/** Returns the id of the task whose question or plan the work shows, or null. */
+export const findAskingTask = ({ status, current }: Work): string | null =>
+  status === 'needs-answer' ? current.id : null;
 
 /** What the whole change does. The message of a follow-up is only about its own commits. */
 export const descriptionOf = (work: Work): string | undefined =>
@@ -299,6 +305,17 @@ export function isMerging({ pull, waitsFor }: Work): boolean {
   if (pull === null || pull.stopped || pull.unknownSince !== undefined) return false;
   if (waitsFor !== 'review' && waitsFor !== 'fix' && waitsFor !== 'agent' && waitsFor !== 'pc') return false;
   return pull.placeInLine !== undefined || reasonsInLine.includes(polledReasonOf(pull));
+}
+
+/**
+ * Says whether the mesh has a repair for a failing head in line, or at work. A queued repair has no task yet, and the
+ * task of a running one may reach this PC after the poller's reason.
+ */
+export function findRepairState({ pull, waitsFor }: Work): 'queued' | 'running' | null {
+  if (waitsFor !== 'fix' || pull === null || pull.unknownSince !== undefined) return null;
+  const reason = polledReasonOf(pull);
+  if (reason === 'agent-working') return 'running';
+  return reason === 'repair-waits' ? 'queued' : null;
 }
 
 /** Whether a person has approved the merge, and must come back for it. */

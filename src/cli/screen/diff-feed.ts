@@ -8,7 +8,7 @@ import type { ScreenInput } from './model.ts';
 
 const maxLines = 5_000;
 
-/** Loads the diff of the displayed task, and reloads it after each checkpoint. */
+/** Loads the diff of the displayed task, and reloads it after each checkpoint or push. */
 export class DiffFeed {
   readonly #load: (task: TaskJson) => Promise<Pick<Diff, 'ageText' | 'text'>>;
   readonly #dispatch: (input: ScreenInput) => void;
@@ -26,7 +26,7 @@ export class DiffFeed {
   /** Starts loading the diff of `task`, unless it is already up to date. Pass null when no diff is displayed. */
   select(task: TaskJson | null): void {
     const lastCheckpoint = task?.attempts.flatMap(({ checkpoints }) => checkpoints).at(-1);
-    const key = task && `${task.id} ${task.state} ${lastCheckpoint?.at}`;
+    const key = task && `${task.id} ${task.state} ${lastCheckpoint?.at} ${task.result?.pullRequest?.head}`;
     if (key === this.#currentKey) return;
     this.#currentKey = key;
     if (task === null) return;

@@ -2,14 +2,17 @@
 import type { Environment } from '../../base/process-context.ts';
 import { openForge } from '../../forge/open.ts';
 import { ControlError } from '../../peer/control/errors.ts';
-import { foundTaskJson } from '../../peer/control/json.ts';
+import { foundTaskJson, tasksJson } from '../../peer/control/json.ts';
 import type { ReplyService } from '../../peer/control/tasks/handlers.ts';
 import { requireWithinReach } from '../../peer/control/tasks/remote-work.ts';
 import type { Log } from '../../peer/driver.ts';
 import type { PeerService } from '../../peer/service.ts';
 import type { ContinuedBranch } from '../../protocol/task/source.ts';
 import type { TaskId } from '../../protocol/values/ids.ts';
+import { setBounded } from '../../protocol/values/set-bounded.ts';
 import { recheckHint, warnAboutRepeating } from '../../view/follow-ups.ts';
+import { findAskingTask, piecesOfWork, workWithStep } from '../../view/work.ts';
+import type { ReplyDecision } from '../../watch/replies/decide.ts';
 import { formatReplyRefusal, type ReplyRefusal } from '../../watch/replies/refusals.ts';
 import { Replies } from '../../watch/replies/replies.ts';
 import { replyFromTerminal } from '../../watch/replies/reply.ts';
@@ -25,6 +28,21 @@ const errorCodes: Partial<Record<ReplyRefusal['type'], ControlError['code']>> = 
   full: 'conflict',
   'long-note': 'bad-request',
 };
+
+const maxRememberedRequests = 1_000;
+
+/** Gives a repeated request the reply of the first one. After a refusal or an error, the request is judged anew. */
+function oncePerRequest(send: ReplyService['send']): ReplyService['send'] {
+  const sent = new Map<string, ReturnType<ReplyService['send']>>();
+  return async (task, { requestId, ...request }) => {
+    if (requestId === undefined) return send(task, request);
+    const sending = sent.get(requestId) ?? send(task, request);
+    setBounded(sent, requestId, sending, maxRememberedRequests);
+    const outcome = await sending.catch(() => null);
+    if (outcome === null || outcome.reply.type === 'refused') sent.delete(requestId);
+    return sending;
+  };
+}
 
 /** Says whether the retry of a draft pays an agent. */
 function explainRetry({ branch, pull, testsFirst, onlyTests, author }: ContinuedBranch, service: PeerService): string {
@@ -48,10 +66,16 @@ export function createReplyService(
     const view = service.view().task(id);
     return view && warnAboutRepeating(foundTaskJson(service.view(), { type: 'found', view }));
   };
+  const findOutdatedView = (task: TaskId, askedBy: string | null): ReplyDecision | null => {
+    const work = workWithStep(piecesOfWork(tasksJson(service.view())), task);
+    const asking = work ? findAskingTask(work) : null;
+    if (asking === askedBy) return null;
+    return { type: 'refusal', refusal: { type: asking === null ? 'question-closed' : 'new-question' } };
+  };
   return {
-    send: async (task, request) => {
+    send: oncePerRequest(async (task, { askedBy, ...request }) => {
       const reply = replyFromTerminal(request);
-      const decision = replies.decide(task, reply);
+      const decision = (askedBy === undefined ? null : findOutdatedView(task, askedBy)) ?? replies.decide(task, reply);
       if (decision.type === 'note') requireWithinReach(service, decision.task.task.id, '/peer');
       const isBareRetry = decision.type === 'branch' && reply.intent === 'retry';
       const warning =
@@ -67,7 +91,7 @@ export function createReplyService(
       const [code, reason] = [errorCodes[outcome.refusal.type], formatReplyRefusal(outcome.refusal)];
       if (code !== undefined) throw new ControlError(code, reason);
       return { reply: { type: 'refused', reason }, notices: [] };
-    },
+    }),
     completeRestart: (draft) => replies.reader.withEarlierRoundsOrKeep(draft),
   };
 }

@@ -18,6 +18,7 @@ import { Limits } from '../../protocol/values/limits.ts';
 import { promptKey } from '../../protocol/values/task-key.ts';
 import { findRetryRun, toOpenObjections } from '../../view/concerns/answers.ts';
 import { removesTests } from '../../view/concerns/head.ts';
+import { isDismissed } from '../../view/lineage.ts';
 import { needsFix, piecesOfWork, workWithStep } from '../../view/work.ts';
 import { historyOf, passagesWithNotes } from '../conversation/history.ts';
 import { withQuote } from '../conversation/notes.ts';
@@ -149,11 +150,12 @@ export class Replies {
       return { type: 'sent', result: { type: 'existing', task: findLatest(), ended: false }, notices: [] };
     const ended = isTerminal(decision.task.state) ? decision.task : await this.#endWait(task.id);
     if (typeof ended === 'string') return refuse(ended);
-    const isAnswer = decision.question !== null;
-    return this.#submit(
-      { type: 'retry', task: task.id, draft: draftNextRound({ ...decision, task: ended }, current, reply), isAnswer },
-      notices,
-    );
+    const next = draftNextRound({ ...decision, task: ended }, current, reply);
+    // A retry continues the saved work of the key's last round, which may be a dismissed follow-up of this task.
+    const lastRound = findLatestTask(this.#mesh.view(), task.body.key);
+    if (lastRound !== null && lastRound.task.id !== task.id && isDismissed(lastRound))
+      return this.#submit({ type: 'submit', draft: next, again: true }, notices);
+    return this.#submit({ type: 'retry', task: task.id, draft: next, isAnswer: decision.question !== null }, notices);
   }
 
   /** Ends a waiting task, and keeps its work. The forge has been read before, so the next round follows at once. */

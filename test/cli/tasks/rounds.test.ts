@@ -28,7 +28,7 @@ beforeEach(async () => {
 afterEach(() => world[Symbol.asyncDispose]());
 
 describe('a dismissed follow-up', () => {
-  it("gives way to its issue's result in `peer task`, and does not claim the label that started it", async () => {
+  it("gives way to its issue's result in `peer task` and `peer retry`, and does not claim the label that started it", async () => {
     const trigger = { event: 'label', by: 'anna', at: wallMs(1), id: 1 } as const;
     const source = { type: 'issue' as const, number: 7, url: 'u', author: 'anna', labels: [], trigger };
     const key = 'github:acme/widgets#7' as TaskKey;
@@ -42,6 +42,9 @@ describe('a dismissed follow-up', () => {
     world.stdout.length = 0;
     await world.run(['task', request.task.id.slice(0, 8)]);
     expect(world.stdout.join()).toMatch(/^\w+ {2}dismissed(?!.*\nstarted )/s);
+    expect(await world.run(['retry', 'acme/widgets#7'])).not.toBe(0);
+    expect(world.stderr.join()).toContain(`to continue that work, run \`peer retry ${request.task.id.slice(0, 8)}\``);
+    expect(service.commands).toEqual([]);
   });
 });
 

@@ -16,7 +16,7 @@ import { launchBrowser, phone, program, signIn } from './browser.ts';
 
 const agent = `case "$(cat)" in
   *'Shout it'*) echo SHOUTED >> greet.js; echo 'How loud?'; exit 10 ;;
-  *'Make a package'*) echo 'I will add __init__.py and **one** test.' ;;
+  *'Make a package'*) echo 'I will add __init__.py and **one** test of 60*60*24 to src/**/*.js and test/**/*.js.' ;;
   *'Print much'*) yes "$(printf '%0999d' 0)" | head -n 200; echo 'The last line'; sleep 300 ;;
   *) echo Hello > greet.js; echo new > added.txt; rm old.txt; echo 'It greets.' ;;
 esac`;
@@ -84,7 +84,9 @@ describe.skipIf(program === null)('the page on a phone, in Chromium if it is on 
     await tap(page, 'Start task');
     await page.getByText('This task was already submitted.').waitFor();
     await page.getByRole('button', { name: 'Approve plan' }).waitFor();
-    expect(await page.locator('.prose').first().innerText()).toBe('I will add __init__.py and one test.');
+    expect(await page.locator('.prose').first().innerText()).toBe(
+      'I will add __init__.py and one test of 60*60*24 to src/**/*.js and test/**/*.js.',
+    );
     expect(await peer.json<TaskJson[]>(['tasks'])).toHaveLength(1);
 
     await page.getByLabel('Or correct the plan').fill('   ');
@@ -138,8 +140,13 @@ describe.skipIf(program === null)('the page on a phone, in Chromium if it is on 
       expect.arrayContaining(['added.txt new +1 −0', 'old.txt deleted +0 −1']),
     );
     await page.getByLabel('Request more changes').fill('Shout it');
+    await page.route(/\/retry\?/, (route) => route.fetch().then(() => route.abort()), { times: 1 });
     await tap(page, 'Send request');
-    await page.getByRole('button', { name: 'Dismiss' }).waitFor();
+    await page.getByText('no connection to the PC').waitFor();
+    // The text is still there, and must not answer the question that it has led to.
+    await tap(page, 'Send answer');
+    await expect.poll(() => page.getByLabel('Your answer').inputValue()).toBe('');
+    expect((await peer.json<TaskJson[]>(['tasks'])).filter(({ continues }) => continues)).toHaveLength(1);
     // A reload closes the fold.
     await page.reload();
     await main.getByText('Changes, with unpublished work').click();

@@ -61,6 +61,7 @@ export class ConversationWorld {
   readonly service: PeerService;
   readonly #edits: { readonly by: string; readonly at: number }[] = [];
   #pc: Pc | null = null;
+  #replies: ReturnType<typeof createReplyService> | null = null;
 
   constructor(options: WorldOptions) {
     const { tell } = this;
@@ -225,12 +226,11 @@ export class ConversationWorld {
   }
 
   /** As `peer answer`, `peer retry` and the page do. Returns the notices, or the refusal. */
-  async useTerminal(request: RetryRequest): Promise<readonly string[]> {
-    const view = this.tasks.at(-1) as TaskView;
-    const replies = createReplyService(envOf(this.server), this.service, (_level, _event, fields) =>
+  async useTerminal(request: RetryRequest, view = this.tasks.at(-1) as TaskView): Promise<readonly string[]> {
+    this.#replies ??= createReplyService(envOf(this.server), this.service, (_level, _event, fields) =>
       this.tell(`logs: ${fields?.reason}`),
     );
-    const result = replies.send(view.task.id, retryRequestSchema.parse(request));
+    const result = this.#replies.send(view.task.id, retryRequestSchema.parse(request));
     result.catch(() => {});
     await this.pass(1);
     const { reply, notices } = await result;

@@ -90,6 +90,8 @@ const boundedTextSchema = (maxLength: number) =>
     .max(maxLength)
     .regex(/^[^\0]*$/, 'contains a NUL character');
 
+const requestIdSchema = z.string().regex(/^[\w-]{16,64}$/, 'use 16 to 64 letters, digits or hyphens');
+
 /**
  * The body of `POST /api/tasks` for scripts and other programs. The fields are named after the flags of `peer submit`.
  */
@@ -120,10 +122,7 @@ export const taskRequestSchema = z
     /** Whether to submit an issue even if it is closed or its task has ended. */
     again: z.boolean().default(false),
     /** A random text. It lets a client repeat a prompt's request whose reply was lost. */
-    requestId: z
-      .string()
-      .regex(/^[\w-]{16,64}$/, 'use 16 to 64 letters, digits or hyphens')
-      .exactOptional(),
+    requestId: requestIdSchema.exactOptional(),
   })
   .refine(({ issue, prompt }) => (issue === undefined) !== (prompt === undefined), 'give either "issue" or "prompt"')
   .meta({ oneOf: [{ required: ['issue'] }, { required: ['prompt'] }] });
@@ -166,6 +165,13 @@ export const retryRequestSchema = z.strictObject({
   words: replyTextSchema.exactOptional(),
   /** Approves the task's plan. An `answer` without it corrects the plan, and the agent presents a new one. */
   approve: z.boolean().exactOptional(),
+  /**
+   * The id of the task whose question or plan the sender has seen, or null for none. The request is refused if the work
+   * now shows something else.
+   */
+  askedBy: z.string().max(Limits.line).nullable().exactOptional(),
+  /** A random text. It lets a client repeat a request whose reply was lost. */
+  requestId: requestIdSchema.exactOptional(),
 });
 export type RetryRequest = z.input<typeof retryRequestSchema>;
 

@@ -2,13 +2,14 @@ import type { Context } from 'hono';
 import type { z } from 'zod';
 import { asField } from '../../../base/text/option-text.ts';
 import { type Draft, localDraftSchema } from '../../../protocol/task/draft.ts';
-import { handoverOf } from '../../../protocol/task/source.ts';
+import { existingBranchOf, handoverOf } from '../../../protocol/task/source.ts';
 import { type TaskId, wallMs } from '../../../protocol/values/ids.ts';
 import { shortTaskId } from '../../../protocol/values/short-ids.ts';
-import { followOrder } from '../../../view/lineage.ts';
+import { followOrder, isDismissed } from '../../../view/lineage.ts';
 import type { TaskJson } from '../../../view/task-json.ts';
 import { toIsoTime } from '../../../view/text/cause-text.ts';
-import type { Reply } from '../../core/step/io.ts';
+import { isIdOf } from '../../../view/work.ts';
+import type { Reply, TaskView } from '../../core/step/io.ts';
 import type { PeerService } from '../../service.ts';
 import { ControlError, validateRequest } from '../errors.ts';
 import { foundTaskJson, tasksJson } from '../json.ts';
@@ -100,8 +101,10 @@ export function taskHandlers(
     },
     retry: async ({ id, body }, c) => {
       await readClaimsOf(service, id);
-      const found = requireTask(service, id, body.answer === undefined && !body.approve ? findTaskToRetry : findTask);
+      const isRetry = body.answer === undefined && !body.approve;
+      const found = requireTask(service, id, isRetry ? findTaskToRetry : findTask);
       if (found.type === 'found') {
+        if (isRetry) refuseUnnamedDismissal(found.view, id);
         const { reply, notices } = await replies.send(found.view.task.id, body);
         const advice = reply.type === 'submitted' ? adviseOnAbsentWork(service, reply.task, body) : [];
         return respond(c, { reply, notices: [...notices, ...advice] }, found);
@@ -148,6 +151,14 @@ async function applyToOpenTask(
   if (priority !== undefined && !hasPriority(service, task, priority)) await changePriority(service, task, priority);
   const ignored = differences.filter((field) => field in request);
   return ignored.length === 0 ? [] : [describeIgnoredOptions(ignored)(asField)];
+}
+
+/** A number stands for the published work, of which a dismissed follow-up is no part. @throws ControlError */
+function refuseUnnamedDismissal(view: TaskView, reference: string): void {
+  const { id, body } = view.task;
+  if (!isDismissed(view) || existingBranchOf(body) === null || isIdOf(id, reference)) return;
+  const advice = `to continue that work, run \`peer retry ${shortTaskId(id)}\`. For another change, run \`peer answer ${shortTaskId(id)} TEXT\``;
+  throw new ControlError('conflict', `the follow-up was dismissed: ${advice}`);
 }
 
 /** Returns why the task cannot be dismissed, or null if it can. */
