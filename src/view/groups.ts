@@ -1,7 +1,7 @@
 import { type QueuedTask, queueOrderOf } from '../election/placement/queue.ts';
 import { findPendingMove } from './attempts.ts';
 import type { TaskJson } from './task-json.ts';
-import { isApprovedButBlocked, isMerging, type Work } from './work.ts';
+import { findRepairState, isApprovedButBlocked, isMerging, type Work } from './work.ts';
 
 /** The groups of `peer status` and of the page, most urgent first. `person` is "Needs you". */
 export const GroupNames = ['person', 'review', 'merging', 'working', 'waiting', 'merged', 'ended'] as const;
@@ -83,8 +83,9 @@ function groupOf(work: Work, nowMs: number): GroupName {
   if (waitsFor === null) return status === 'merged' ? 'merged' : 'ended';
   if (waitsFor === 'help' || isApprovedButBlocked(work)) return 'person';
   if (isMerging(work)) return 'merging';
-  if (waitsFor === 'agent') return 'working';
-  if (waitsFor === 'pc' || waitsFor === 'parts') return 'waiting';
+  const repair = findRepairState(work);
+  if (waitsFor === 'agent' || repair === 'running') return 'working';
+  if (waitsFor === 'pc' || waitsFor === 'parts' || repair === 'queued') return 'waiting';
   if (nowMs - Date.parse(changedAt) < attentionPeriodMs && waitsFor !== 'request')
     return waitsFor === 'review' ? 'review' : 'person';
   // The mesh cannot tell whether a git server has merged a plain branch, so an old one counts as ended.

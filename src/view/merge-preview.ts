@@ -19,6 +19,8 @@ export const mergePreviewSchema = z.object({
   /** Why the pull request is not merged without the approval, and with it. Null if the mesh would merge it. */
   before: namedReasonSchema.nullable(),
   after: namedReasonSchema.nullable(),
+  /** All that a person must still remove after the approval. `after` may be one of them. */
+  blockers: z.array(namedReasonSchema).optional(),
   /** Why the approval would lead to no merge, or would override a person's stop. */
   obstacle: reasonTypeSchema.nullable(),
   /** One for each type. `/peer merge` accepts some warnings only after the mesh has listed them in a comment. */

@@ -116,6 +116,7 @@ type OtherReason =
   | { readonly type: 'update-reverted'; readonly pull: number }
   | { readonly type: 'review-requested'; readonly names: readonly string[] }
   | { readonly type: 'hold-label'; readonly label: string }
+  | { readonly type: 'hold-title'; readonly marker: string }
   | { readonly type: 'check-not-inherited'; readonly check: NamedCheck; readonly base: string }
   | { readonly type: 'required-run-stuck'; readonly check: NamedCheck }
   | { readonly type: 'run-failed'; readonly check: NamedCheck }
@@ -123,6 +124,9 @@ type OtherReason =
   | WithChecks<'required-check-late'>
   /** `message` is the forge's own. */
   | { readonly type: 'merge-refused'; readonly message: string | null }
+  /** The poller cannot read the pull request or its issue. A refusal lasts, and another failure may pass. */
+  | { readonly type: 'read-refused'; readonly message: string }
+  | { readonly type: 'read-failed'; readonly message: string }
   | { readonly type: 'merge-impossible'; readonly message: string }
   | { readonly type: 'long-lived-head'; readonly branch: string }
   /** `pull` is the merged or closed pull request from the branch `base`. */

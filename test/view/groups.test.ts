@@ -265,3 +265,13 @@ it.each([
   expect(notesIn(draft)).toEqual([expect.stringContaining('waits for another PC')]);
   expect(describeTask(draft, () => 'laptop', null, [draft])).toMatch(next);
 });
+
+it.each([
+  ['agent-working', 'working'],
+  ['repair-waits', 'waiting'],
+  ['check-failed', 'person'],
+  ['conflict-returns', 'person'],
+])('failing CI with the reason %s is in the group %s', (mergeReason, group) => {
+  const work = step('Fix it', 1, pushed(1, true, { checks: 'failed', mergeReason }));
+  expect(namesIn(work)).toEqual({ [group]: ['Fix it'] });
+});

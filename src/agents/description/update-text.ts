@@ -5,6 +5,7 @@ import { stripInvisible } from '../../base/text/invisible.ts';
 import { sanitizeLineForForge } from '../../base/text/sanitize-for-forge.ts';
 import { nullIfFailed } from '../../forge/errors.ts';
 import type { Forge } from '../../forge/forge.ts';
+import { findTitleMarker } from '../../forge/text/hold-markers.ts';
 import type { ReplyPictures } from '../../forge/text/replies.ts';
 import type { Job } from '../../protocol/agent.ts';
 import { formatIssueLine, parseClosedIssue, takePartOf } from './issue-line.ts';
@@ -67,7 +68,8 @@ export async function updateText(
     return present.isEdited ? stays('someone edited them while the agent was working') : null;
   const { before, after, isMarked, isEdited } = present;
   const room = Math.min(maxTextLength, maxDescriptionLength - markerRoom - before.length - after.length);
-  const title = change.title === null ? present.title : toPullTitle(change.title);
+  const wantedTitle = change.title === null ? present.title : toPullTitle(change.title);
+  const title = findTitleMarker(present.title) === undefined ? wantedTitle : present.title;
   // A reviewer may have found that the change leaves some of its issue undone.
   const issue = isMarked && !deps.job?.task.body.part ? parseClosedIssue(before) : null;
   const own = takePartOf(change.body, issue ?? 0);
@@ -83,7 +85,7 @@ export async function updateText(
   if ((await tryRequest(deps, update)) === null) return stays('the server rejected the change');
   for (const url of present.uploads.values())
     if (!body.includes(url)) await tryRequest(deps, async () => forge.removePicture?.(pull, url));
-  return null;
+  return title === wantedTitle ? null : 'The title was not updated, because it blocks the merge.';
 }
 
 /** Turns the first line `Closes #N.` into `Part of #N.` A part is done with its pull request, so its line stays. */

@@ -14,7 +14,7 @@ import { hasRunChecks, settingsNotesOf } from '../../view/concerns/head.ts';
 import { listLateNotes, listUnsettledSteps, type UnsettledStep } from '../../view/concerns/unsettled-steps.ts';
 import { endTypeOf } from '../../view/end-type.ts';
 import { workTitleOf } from '../../view/follow-ups.ts';
-import type { MergePreview } from '../../view/merge-preview.ts';
+import type { MergePreview, NamedReason } from '../../view/merge-preview.ts';
 import type { MergeReasonType } from '../../view/merge-reason.ts';
 import { awaitedPcsText, objectingPcsText } from '../../view/text/checks/wait-text.ts';
 import { rowOf } from '../../view/text/merge/merge-table.ts';
@@ -295,15 +295,19 @@ export const ownSteps: Readonly<Partial<Record<MergeReasonType, (base: string) =
   'forge-pending': () => 'check it for conflicts',
 };
 
-/** Says what the merge waits for after the approval, as in "for an approving review". */
-export function describeWaitAfterApproval(state: ReviewState): string | null {
-  const { work, pull, login, preview } = state;
+/** Lists what the merge waits for after the approval, apart from the mesh's own steps. */
+export function listWaitsAfterApproval({ preview: { after, blockers = [] } }: ReviewState): readonly NamedReason[] {
+  const isFirst = after !== null && !(after.type in ownSteps) && !blockers.some(({ type }) => type === after.type);
+  return isFirst ? [after, ...blockers] : blockers;
+}
+
+/** As in "for an approving review". */
+export function describeWaitAfterApproval({ type, needs }: NamedReason, state: ReviewState): string {
+  const { work, pull, login } = state;
   const { head, concerns } = work;
-  if (preview.after === null || preview.after.type in ownSteps) return null;
-  const { type, needs } = preview.after;
   if (type === 'checks-running') return 'for CI';
   if (type === 'review-required') return 'for an approving review';
-  if (isAskingPc(state) && head !== null) {
+  if (isAskingPc(state) && type === state.preview.after?.type && head !== null) {
     const isObjection = hasConcern(concerns, 'open-objection');
     return `for ${isObjection ? objectingPcsText(head.objections) : awaitedPcsText(settingsNotesOf(head))} to test the change`;
   }
@@ -332,9 +336,10 @@ function listReasons(state: ReviewState): readonly Finding[] {
     if (kind !== 'wait' && !isReady && !isShown)
       findings.push({ label: kind === 'warning' ? 'warning' : 'note', text });
   }
-  const isPlain = after === null || after.type === 'checks-running' || rowOf(after.type).kind === 'warning';
-  const wait = obstacle !== null || isPlain ? null : describeWaitAfterApproval(state);
-  return wait === null ? findings : [...findings, { label: 'waits', text: wait, isPassing: true }];
+  const waits = (obstacle === null ? listWaitsAfterApproval(state) : [])
+    .filter(({ type }) => type !== 'checks-running' && rowOf(type).kind !== 'warning')
+    .map((wait): Finding => ({ label: 'waits', text: describeWaitAfterApproval(wait, state), isPassing: true }));
+  return [...findings, ...waits];
 }
 
 const isConcern = ({ concerns }: Work, type: MergeReasonType): boolean => concerns.some(({ key }) => key === type);

@@ -14,6 +14,8 @@ import { isMerging, type Work } from '../../view/work.ts';
 import { isNonActionable } from '../../watch/commands/syntax/courtesy.ts';
 import { hasPeerCommand, isMergeCommand } from '../../watch/commands/syntax/grammar.ts';
 import { type Post, passageOfPost } from '../../watch/conversation/posts.ts';
+import { listHolds } from '../../watch/follow-up/plan/merge/decide.ts';
+import { nameBlocker } from '../../watch/follow-up/plan/merge/preview.ts';
 import { isConflictRepair } from '../../watch/follow-up/plan/merge-line/repairs.ts';
 import {
   hasWords,
@@ -68,9 +70,19 @@ export function orLastPoll(preview: MergePreview | null, state: Omit<ReviewState
     isApproved: isMerging(work) && work.pull?.head === pull.head && isMergeCommand(posts.at(-1)?.body ?? ''),
     before: reason,
     after: kind === 'wait' || kind === 'blocker' ? reason : { type: 'rechecking' },
+    blockers: [
+      ...listHolds(pull).map(nameBlocker),
+      ...(hasRequestedChanges(state) ? [{ type: 'changes-requested' } as const] : []),
+    ],
     obstacle: failure ?? obstacle,
   };
 }
+
+/** Of the others, only a user with write access can block a merge, and `posts` has the reviews of those. */
+const hasRequestedChanges = ({ pull, posts, login }: Omit<ReviewState, 'preview'>): boolean =>
+  pull.decisions.some(
+    ({ by, verdict }) => verdict === 'changes-requested' && (by === login || posts.some((post) => post.by === by)),
+  );
 
 /** Many conflicts need no agent, and no recheck does. */
 function describeOpenStep({ current, waitsFor }: Work): string {

@@ -2,7 +2,8 @@
 
 import { failedError } from '../../base/exit.ts';
 import { MeshComments } from '../../forge/comments.ts';
-import { nullIfFailed, nullIfInaccessible, nullIfNotFound } from '../../forge/errors.ts';
+import { nullIfFailed, nullIfInaccessible } from '../../forge/errors.ts';
+import { listUnlessGone } from '../../forge/pulls/gone-issue.ts';
 import type { LineComment, Pull, Push } from '../../forge/reviews.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
 import { onceMarkerPrefix } from '../../forge/text/marker.ts';
@@ -48,12 +49,13 @@ export async function withNewestHead({ host }: ForgeRepository, pull: Pull): Pro
 }
 
 /** Reads what people have written on the pull request, on the work's issue and on its parent. */
-export async function readDiscussion({ reviews, tracker }: ForgeRepository, { origin }: Work, pull: Pull) {
+export async function readDiscussion(forge: ForgeRepository, { origin }: Work, pull: Pull) {
+  const { reviews, tracker } = forge;
   const issue = parseIssueKey(origin.key)?.number;
   const [rawReviews, onIssue, onParent, onPull, rawLineComments] = await Promise.all([
     reviews.listReviews(pull.number),
-    issue === undefined ? [] : tracker.listComments(issue),
-    origin.part && nullIfNotFound(tracker.listComments(origin.part.parent)),
+    issue === undefined ? [] : listUnlessGone(forge, tracker.listComments(issue)),
+    origin.part && listUnlessGone(forge, tracker.listComments(origin.part.parent)),
     tracker.listComments(pull.number),
     reviews.listLineComments(pull.number),
   ]);
@@ -83,7 +85,7 @@ export async function readPullState(source: PullSource, work: Work, number: numb
   };
   const [state, events, issue] = await Promise.all([
     readPull(),
-    Promise.all(places.map((place) => tracker.listEvents(place))),
+    Promise.all(places.map((place) => listUnlessGone(source.forge, tracker.listEvents(place)))),
     issueNumber === undefined ? null : nullIfFailed(tracker.fetchIssue(issueNumber)),
   ]);
   return { ...state, issue, events: events.flat() };

@@ -7,7 +7,14 @@ import { reportOn } from '../../view/report/report.ts';
 import { rowText, withoutRepeatedLabels } from '../../view/report/row.ts';
 import type { PeerNameLookup } from '../../view/text/task-text.ts';
 import { formatDetails, planLines } from '../output/describe-task.ts';
-import { describeWaitAfterApproval, type Finding, listFindings, ownSteps, type ReviewState } from './findings.ts';
+import {
+  describeWaitAfterApproval,
+  type Finding,
+  listFindings,
+  listWaitsAfterApproval,
+  ownSteps,
+  type ReviewState,
+} from './findings.ts';
 
 const secondApprovalText = 'The mesh will list this warning in a comment, and only a second approval accepts it.';
 
@@ -51,8 +58,8 @@ export function describeNextStep(state: ReviewState): string {
   const { pull, preview } = state;
   if (preview.warnings.some(({ needsSecondApproval }) => needsSecondApproval))
     return `The mesh will list its warnings. To accept them, run \`peer merge ${pull.number}\` again.`;
-  const wait = describeWaitAfterApproval(state);
-  if (wait !== null) return sanitizeLine(`The merge waits ${wait}.`);
+  const waits = listWaitsAfterApproval(state).map((wait) => describeWaitAfterApproval(wait, state));
+  if (waits.length > 0) return sanitizeLine(`The merge waits ${waits.join('. It also waits ')}.`);
   const step = preview.after && ownSteps[preview.after.type]?.(inlineCode(pull.base));
   return sanitizeLine(`The mesh will ${step ? `${step}, and then ` : ''}merge it.`);
 }

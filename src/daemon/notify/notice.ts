@@ -15,7 +15,15 @@ import { findEndedPart } from '../../view/text/parts-text.ts';
 import { needsPermission, permissionHint } from '../../view/text/permission-text.ts';
 import { adviseOnSpecialties } from '../../view/text/placement/specialty-hint.ts';
 import { formatWaitReason } from '../../view/text/placement/wait-reason.ts';
-import { awaitsOtherPc, findIssueAnswer, findMergeReason, isMerging, isRequested, type Work } from '../../view/work.ts';
+import {
+  awaitsOtherPc,
+  findIssueAnswer,
+  findMergeReason,
+  findRepairState,
+  isMerging,
+  isRequested,
+  type Work,
+} from '../../view/work.ts';
 
 /**
  * The events that trigger a notification. Each is sent at most once per topic, and only in this order. `failed` also
@@ -143,6 +151,7 @@ function newsOfResult(work: Work): News | null {
     const shared = { topic: `base ${lastResultOfNote(work, true).id}`, sharedCause: current.repository };
     return { ...about(work, head.checkedBy), ...shared, event: 'failed', title: 'The checks of a base branch fail' };
   }
+  if (findRepairState(work) !== null) return null;
   // Somebody may have to switch on the PC that an approved pull request waits for.
   if (isMerging(work) && !hasBaseTurnedRed(work) && !head?.wait) return null;
   // The PC that has found a bug is asked at once, and its answer is the news.

@@ -87,7 +87,7 @@ export class GiteaTracker implements Tracker {
 
   async listComments(issue: number): Promise<readonly Comment[]> {
     const path = `${this.#path}/issues/${issue}`;
-    const listed = await this.#api.get(listOf(commentSchema), `${path}/comments`);
+    const listed = await this.#readListOf(issue, this.#api.get(listOf(commentSchema), `${path}/comments`));
     return this.#api.knownComments.complete(
       path,
       listed.map((comment) => this.#toComment(comment)),
@@ -247,7 +247,17 @@ export class GiteaTracker implements Tracker {
   }
 
   #fetchTimeline(issue: number): Promise<Timeline> {
-    return fetchTimeline(this.#api, this.#path, issue);
+    return this.#readListOf(issue, fetchTimeline(this.#api, this.#path, issue));
+  }
+
+  /** Gitea answers 500 for the lists of a deleted issue. Only the issue itself gives 404. */
+  async #readListOf<List>(issue: number, listing: Promise<List>): Promise<List> {
+    try {
+      return await listing;
+    } catch (error) {
+      if (error instanceof ForgeError && error.status === 500) await this.fetchIssue(issue);
+      throw error;
+    }
   }
 
   async #toClosingPull({ repository, number }: GiteaIssue): Promise<ClosingPull> {

@@ -29,7 +29,7 @@ import {
   resultText,
   statusWord,
 } from '../text/task-text.ts';
-import { awaitsOtherPc, findMergeReason, isMerging, needsFix, type Work } from '../work.ts';
+import { awaitsOtherPc, findMergeReason, findRepairState, isMerging, needsFix, type Work } from '../work.ts';
 import { type ReportRow, rowMakerFor } from './row.ts';
 import { shownResultOf } from './shown-result.ts';
 
@@ -151,6 +151,7 @@ const proposalText = ({ parts, status }: TaskJson): string | null =>
 /** The mesh fixes failed CI by itself. A head that failed the mesh's own checks waits for a person. */
 function fixHint({ id }: TaskJson, work: Work | null): string | null {
   if (work?.current.id !== id || work.waitsFor !== 'fix' || !needsFix(work) || isMerging(work)) return null;
+  if (findRepairState(work) !== null) return null;
   // A person's pull request may come from a fork, which only a follow-up can push to.
   if (parsePullKey(work.origin.key) !== null)
     return 'To ask an agent for a fix, comment `/peer TEXT` on the pull request. You can also fix the branch yourself.';

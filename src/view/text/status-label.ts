@@ -5,7 +5,7 @@ import { awaitsAgent, followUpStateOf } from '../follow-ups.ts';
 import { type GroupName, pullTrackingMs, type WorkRow } from '../groups.ts';
 import { isInParts } from '../parts.ts';
 import type { PullJson, TaskJson } from '../task-json.ts';
-import { lastChangeTimeOf, type Work } from '../work.ts';
+import { findRepairState, lastChangeTimeOf, type Work } from '../work.ts';
 import { verdictText } from './checks/verdict-text.ts';
 import { parentTexts, partText } from './parts-text.ts';
 import { needsPermission } from './permission-text.ts';
@@ -43,7 +43,8 @@ export function workLabel(work: Work, group: GroupName, nameOf: PeerNameLookup, 
       [endText(work), formatLocalTime(work.changedAt, nowMs)].filter(Boolean).map(toFact),
       groupTones[group],
     );
-  return toLabel(listRowFacts(work, nameOf, nowMs), work.waitsFor === 'fix' ? 'act' : groupTones[group]);
+  const needsPerson = work.waitsFor === 'fix' && findRepairState(work) === null;
+  return toLabel(listRowFacts(work, nameOf, nowMs), needsPerson ? 'act' : groupTones[group]);
 }
 
 /** Names the pull request, and its place in line. While its repair waits, a narrow row needs the room to say so. */

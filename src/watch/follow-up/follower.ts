@@ -1,7 +1,7 @@
 import { messageOf } from '../../base/exit.ts';
 import { isTransient } from '../../base/retry.ts';
 import { ensureSection, MeshComments } from '../../forge/comments.ts';
-import { ForgeError, nullIfRefused, nullIfUnconfirmed } from '../../forge/errors.ts';
+import { ForgeError, isFinalRefusal, nullIfRefused, nullIfUnconfirmed } from '../../forge/errors.ts';
 import { holdPull } from '../../forge/pulls/hold.ts';
 import { deleteMergedBranch, findLongLivedCause, updateHeadBranch } from '../../forge/pulls/long-lived.ts';
 import { toMergeRefusal } from '../../forge/pulls/merge-refusal.ts';
@@ -25,7 +25,7 @@ import type { OpenPull } from './open-pull.ts';
 import { describeDroppedRequests } from './plan/dropped-requests.ts';
 import type { PullSnapshot } from './plan/input.ts';
 import { schedulerOf } from './plan/merge/actions.ts';
-import { toStatus } from './plan/merge/status.ts';
+import { toReasonFields, toStatus } from './plan/merge/status.ts';
 import { isConflictRepair } from './plan/merge-line/repairs.ts';
 import { answerStateOf, findOpenRecheck, recheckStateOf } from './plan/recheck.ts';
 import type { ActionResult, PullAction } from './plan/steps.ts';
@@ -278,6 +278,12 @@ export class Follower {
         state.lastError = messageOf(error);
         if (state.lastError !== lastError) pullTasks.warnFollowUpProblem(repository, tracked.number, state.lastError);
         return true;
+      },
+      explainError: (error) => {
+        const message = messageOf(error);
+        if (isFinalRefusal(error)) return toReasonFields({ type: 'read-refused', message });
+        // A single failure is no news.
+        return lastError === null ? null : toReasonFields({ type: 'read-failed', message });
       },
     };
   }

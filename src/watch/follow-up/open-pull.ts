@@ -1,7 +1,7 @@
 import { type CheckSelection, defaultCheckSelection, readChecks } from '../../forge/checks/counted-checks.ts';
-import { nullIfNotFound } from '../../forge/errors.ts';
 import { requireConfirmed } from '../../forge/known-comments.ts';
 import type { RepositoryName } from '../../forge/names.ts';
+import { listUnlessGone } from '../../forge/pulls/gone-issue.ts';
 import {
   type FailureDetails,
   type LineComment,
@@ -81,7 +81,7 @@ export interface OpenPull extends Pick<Pull, PullFacts | PullFlags | 'openedAt'>
  * @throws ForgeError
  */
 export async function readOpenPull(
-  { name, reviews, tracker }: ForgeRepository,
+  forge: ForgeRepository,
   pull: Pull,
   now: WallMs,
   isWorkRequest: (comment: Comment) => boolean = () => false,
@@ -89,10 +89,13 @@ export async function readOpenPull(
   selection = defaultCheckSelection,
   replyRulesSince = 0,
 ): Promise<OpenPull> {
+  const { name, reviews, tracker } = forge;
+  const listOnIssue = async (number: number | undefined) =>
+    number === undefined ? [] : listUnlessGone(forge, tracker.listComments(number));
   const listed = {
     rawReviews: await reviews.listReviews(pull.number),
-    onIssue: issue === null ? [] : await tracker.listComments(issue.number),
-    parentComments: (issue?.parent && (await nullIfNotFound(tracker.listComments(issue.parent)))) || [],
+    onIssue: await listOnIssue(issue?.number),
+    parentComments: await listOnIssue(issue?.parent),
     onPull: await tracker.listComments(pull.number),
     rawLineComments: await reviews.listLineComments(pull.number),
   };

@@ -1,4 +1,5 @@
 /** Reads the labels and `/peer` commands that apply to a pull request, including those on its issue. */
+import { listUnlessGone } from '../../forge/pulls/gone-issue.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
 import { isByMesh } from '../../forge/text/replies.ts';
 import type { Comment } from '../../forge/tracker.ts';
@@ -133,9 +134,10 @@ const startOf = ({ task, issue }: TrackedPull, { openedAt }: OpenPull, tasks: re
   task === null ? Math.min(...tasks.map(({ createdAt = Infinity }) => createdAt)) : (issue?.askedAt ?? openedAt);
 
 async function readTimeline({ deps, pull, isOwnPull, from }: Reading, place: number): Promise<Timeline> {
-  const events = await deps.histories.readEvents(place, from);
-  const comments = pull.relatedComments.filter(({ issue }) => issue === place);
   const isPull = place === pull.number;
+  const listing = deps.histories.readEvents(place, from);
+  const events = await (isPull ? listing : listUnlessGone(deps.forge, listing));
+  const comments = pull.relatedComments.filter(({ issue }) => issue === place);
   return deps.timelines.read({ events, comments, isPull }, { isOwnPull: isPull && isOwnPull });
 }
 

@@ -27,6 +27,8 @@ export interface PullHandler {
   onEnded?(state: 'merged' | 'closed', pull?: Pull): Promise<boolean>;
   /** Returns whether to go on with the other pull requests. */
   onError(error: unknown): boolean;
+  /** Returns what the status says about the error that `onError` has got. Null leaves the status as it is. */
+  explainError?(error: unknown): Pick<PullRequestStatus, 'merge' | 'reason' | 'waitsFor'> | null;
 }
 
 /** Decides what depends on all pull requests together. */
@@ -108,6 +110,8 @@ export class PullPoller {
             if (status !== undefined) statuses.set(state, status);
           } catch (error) {
             if (!handler.onError(error)) return;
+            const reason = (last?.state ?? 'open') === 'open' && handler.explainError?.(error);
+            if (reason) statuses.set(state, { ...this.#toUnreadStatus(tracked.number, last), ...reason });
           }
         }
         const numbers = coordinator?.listNextReads() ?? [];
@@ -119,6 +123,12 @@ export class PullPoller {
     } finally {
       await this.#broadcast([...statuses].map(([state, one]) => [state, coordinator?.completeStatus(one) ?? one]));
     }
+  }
+
+  /** Keeps what was last known. Without a digest, the next poll reads the pull request again. */
+  #toUnreadStatus(number: number, last: PullRequestStatus | undefined): PullRequestStatus {
+    const blank = { repository: watchKeyOf(this.#forge.name), number, isStopped: false, checks: null, review: null };
+    return { ...blank, ...last, state: 'open', at: this.#now(), digest: undefined };
   }
 
   async #broadcast(statuses: readonly (readonly [PollState, PullRequestStatus])[]): Promise<void> {

@@ -217,6 +217,13 @@ describe('a follow-up', () => {
     expect(pc.forge.replies.at(-1)?.body).toContain('someone edited them while the agent was working');
   });
 
+  test('keeps a title that blocks the merge, and says so', async () => {
+    await pc.forge.updatePullText(1, { title: 'WIP: Paint it' });
+    await followUp(describes('# Paint it red\n\nIt is red.')).answered();
+    expect(pull()).toMatchObject({ title: 'WIP: Paint it', body: expect.stringContaining('It is red.') });
+    expect(pc.forge.replies.at(-1)?.body).toContain('The title was not updated, because it blocks the merge.');
+  });
+
   test('keeps the closing words of a person’s own description, and adds none', async () => {
     await pc.forge.updatePullText(1, { body: 'Mine.\n\nFixes #3' });
     await followUp(`echo 'Fixes #4' >> ${file}`).answered();

@@ -457,3 +457,22 @@ test('another open result with the same file is a note, but neither news nor a w
   expect(summaryOf(situation).match(/.*PR #.*/g)).toEqual(['note       PR #3 (Work 3) also changes `cart.js`.']);
   expect([listNews(stateOf(), stateOf(situation)), findUnseen(stateOf(situation), [])]).toEqual([[], null]);
 });
+
+test.each<[string, Situation]>([
+  [
+    'the peer',
+    {
+      preview: {
+        after: { type: 'repair-waits' },
+        blockers: [{ type: 'hold-label', needs: 'the label `hold` to be removed' }, { type: 'changes-requested' }],
+      },
+    },
+  ],
+  ['the pull request, if the peer has no login', { polled: { mergeReason: 'repair-waits' } }],
+])('each blocker behind a conflict is named, from %s', (_, situation) => {
+  const ownReview = { id: 1, by: 'anna', body: '', at: timeOf(3), commit: commit(1) };
+  const pull = { labels: ['hold'], decisions: [{ ...ownReview, verdict: 'changes-requested' as const }] };
+  const named = /the label `hold` to be removed.*your own review still requests changes/s;
+  expect(summaryOf({ ...situation, pull })).toMatch(named);
+  expect(describeNextStep(stateOf({ ...situation, pull }))).toMatch(named);
+});

@@ -138,3 +138,11 @@ describe('the news of a piece of work', () => {
     expect(newsIn(issue({ requestWaiting: true }))).toEqual([null]);
   });
 });
+
+it.each([
+  ['agent-working', undefined],
+  ['repair-waits', undefined],
+  ['check-failed', 'A pull request needs you: CI fails'],
+])('failing CI with the reason %s gives the notification %s', (mergeReason, title) => {
+  expect(noticeOf(step('Fix it', 1, pushed(1, true, { checks: 'failed', mergeReason })))?.title).toBe(title);
+});

@@ -229,6 +229,15 @@ describe('after a yes,', () => {
     },
   );
 
+  test('a marker in the title holds it', async () => {
+    await using mesh = await onFreePlan();
+    await mesh.forge.reviews.retitle(mesh.number, '[DO NOT MERGE] Fix it');
+    await mesh.say('/peer merge');
+    expect([await mesh.reason(), mesh.notices()]).toEqual(['hold-title', [expect.stringContaining('[DO NOT MERGE]')]]);
+    await mesh.forge.reviews.retitle(mesh.number, 'Blocked users can still log in');
+    expect(await mesh.settle()).toBe('merged');
+  });
+
   test('words take it out of the merge queue', async () => {
     await using mesh = await startWithPull({ requiredChecks: [], hasMergeQueue: true }, false);
     await mesh.say('/peer merge');

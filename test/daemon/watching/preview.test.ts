@@ -58,3 +58,16 @@ describe('an earlier `/peer merge`', () => {
     expect((await mesh.preview()).warnings).toEqual([{ ...warning, needsSecondApproval: false }]);
   });
 });
+
+test('a conflict hides no blocker that needs a person', async () => {
+  await using mesh = await start();
+  expect((await mesh.preview()).blockers).toEqual([]);
+  mesh.github.lagPull(mesh.number, { isMergeable: false });
+  const review = { pull: mesh.number, author: 'anna', body: '', commit: mesh.head() };
+  mesh.github.discussion().review({ ...review, state: 'CHANGES_REQUESTED' });
+  mesh.github.label(mesh.number, 'hold', 'anna');
+  await mesh.forge.reviews.retitle(mesh.number, 'WIP: Fix it');
+  const { after, blockers = [] } = await mesh.preview();
+  expect(after?.type).toBe('repair-waits');
+  expect(blockers.map(({ type }) => type)).toEqual(['hold-label', 'hold-title', 'changes-requested']);
+});

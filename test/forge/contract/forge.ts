@@ -41,6 +41,7 @@ function codeHostContract(start: () => Promise<ForgeWorld>, { lacksFiles }: Gaps
     const missing = server.repository({ ...name, name: 'missing' }).host;
     await expect(missing.fetchInfo()).rejects.toMatchObject(notFound);
     expect(await missing.fetchInfo(info.id)).toMatchObject(name);
+    await expect(server.repository(name).tracker.listComments(999)).rejects.toMatchObject(notFound);
     expect((await host.checkPermissions()).missing).toEqual([]);
     expect(server.loginProblem()).toBeNull();
   });

@@ -58,6 +58,14 @@ describe('no agent is paid for a check', () => {
     expect(followed.github.pulls()[0]?.title).toBe('fix: issue #12 is broken again');
   });
 
+  test('of a title that blocks the merge, which stays', async () => {
+    await using followed = await Followed.start({}, {}, 'WIP: Round the sum');
+    followed.github.discussion().check(followed.head(), [{ ...failed, name: 'Semantic Pull Request' }]);
+    await followed.look();
+    await followed.look(minute / 2);
+    expect(followed.github.pulls()[0]?.title).toBe('WIP: Round the sum');
+  });
+
   test.each([
     [{ step: 'Check the PR description' }, 'description'],
     [{ name: 'require-labels' }, 'label'],

@@ -123,3 +123,12 @@ test('the reply on the pull request quotes the request from the terminal, and no
 test('a command is no prompt for a new task either', async () => {
   await expect(createPromptRequest({ env: {}, cwd: '/' }, '/peer merge', {})).rejects.toThrow('run `peer merge TASK`');
 });
+
+test('a request on a pull request goes on after its issue was deleted', () =>
+  inWorld(async (world) => {
+    await openPull(world);
+    world.forge.issues.delete(1);
+    await world.useTerminal({ answer: 'Add a test.' });
+    await world.pass();
+    expect(world.tasks.map(({ state }) => state.phase.name)).toEqual(['done', 'assigned']);
+  }));

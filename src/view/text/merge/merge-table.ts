@@ -82,6 +82,15 @@ const asksForRecheck = (text: string) => ({
   phrase: () => text,
 });
 
+const unread = {
+  wire: 'forge',
+  label: 'Cannot be read',
+  comment: 'never',
+  inRow: 'first',
+  needs: ({ message }: { readonly message: string }) => message,
+  phrase: (message: string) => `the pull request or its issue cannot be read (${message})`,
+} as const;
+
 /** A later version's reason is read as the first row with the same `wire`. */
 export const mergeTable: MergeTable = {
   'not-approved': { ...ready, text: 'merge the pull request, or comment `/peer merge` (or run `peer merge`)' },
@@ -514,6 +523,12 @@ export const mergeTable: MergeTable = {
     text: 'remove the label that blocks the merge',
     needs: ({ label }) => `the label \`${label.replaceAll('`', "'")}\` to be removed`,
   },
+  'hold-title': {
+    ...blocker,
+    ...onHold,
+    text: 'remove the marker that blocks the merge from the title',
+    needs: ({ marker }) => `\`${marker.replaceAll('`', "'")}\` to be removed from its title`,
+  },
   'edits-checks-file': {
     ...blocker,
     wire: 'person',
@@ -629,6 +644,8 @@ export const mergeTable: MergeTable = {
       `${isMergeOnly ? 'a merge by hand or ' : ''}a \`/peer retry\`, as the checks could not run in three tries`,
     comment: 'always',
   },
+  'read-refused': { ...blocker, ...unread, text: 'let the mesh’s token read the pull request and its issue' },
+  'read-failed': { ...wait, ...unread, text: 'the last tries to read the pull request or its issue have failed' },
   'merge-refused': {
     ...blocker,
     wire: 'refused',

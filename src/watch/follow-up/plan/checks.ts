@@ -2,6 +2,7 @@ import { sanitizeLineForForge } from '../../../base/text/sanitize-for-forge.ts';
 import { findUnfixableCause } from '../../../forge/checks/unfixable-checks.ts';
 import { failsAlike, type PullCheck } from '../../../forge/reviews.ts';
 import { isConventional, toConventionalTitle } from '../../../forge/text/conventional-commits.ts';
+import { findTitleMarker } from '../../../forge/text/hold-markers.ts';
 import { holdCauseOf } from '../../../view/concerns/head.ts';
 import { hadNoAgent } from '../../../view/work.ts';
 import type { Rule } from '../facts/fact.ts';
@@ -86,10 +87,10 @@ function planUnfixableCheck(input: PlanInput, failure: FailedCheck): PullStep | 
   const title = sanitizeLineForForge(toConventionalTitle(input.pull.title, []), 250);
   const retitleAction = { type: 'retitle', id: 'retitle', title } as const;
   const isRetitleNeededOrDone = !isConventional(input.pull.title) || unlessPerformed(input, retitleAction) === null;
+  // `fix: WIP: …` would no longer block the merge.
+  const mayRetitle = input.trackedPull.task !== null && findTitleMarker(input.pull.title) === undefined;
   const retitleStep =
-    needsConventionalTitle && input.trackedPull.task !== null && isRetitleNeededOrDone
-      ? performThenWait(input, retitleAction)
-      : null;
+    needsConventionalTitle && mayRetitle && isRetitleNeededOrDone ? performThenWait(input, retitleAction) : null;
   const explanation = explainUnfixableCause(cause, annotations);
   // Post one comment per cause: if the account is out of Actions minutes, a hundred jobs may fail alike.
   return (

@@ -7,6 +7,7 @@ import { isBlockedComment, isMeshComment } from '../../../forge/text/marker.ts';
 import { isByMesh } from '../../../forge/text/replies.ts';
 import type { Issue } from '../../../forge/tracker.ts';
 import type { WallMs } from '../../../protocol/values/ids.ts';
+import { issueKey } from '../../../protocol/values/task-key.ts';
 import { withFormerNames } from '../../../protocol/watching/repository-names.ts';
 import { serverHashOf, type Watch, watchKeyOf } from '../../../protocol/watching/watch.ts';
 import { checkExemptionsOf } from '../../commands/access/bots.ts';
@@ -18,6 +19,7 @@ import { Follower } from '../../follow-up/follower.ts';
 import { watchedCommands } from '../../follow-up/pull-commands.ts';
 import type { FollowedRepository } from '../../follow-up/tracked-pull.ts';
 import type { Mesh } from '../../mesh/mesh.ts';
+import { roundsOf } from '../../mesh/mesh-tasks.ts';
 import { LaterChanges } from '../../replies/later-changes.ts';
 import { Performer, type RejectedTrigger, type TriggerListener } from '../perform/performer.ts';
 import { openSources, type Sources } from '../read/sources.ts';
@@ -237,6 +239,9 @@ export class RepositoryWatcher {
         continue;
       }
       if (found !== 'gone' && !this.#isWatchedRepository(await this.checkAccess())) return null;
+      // The pull request outlives its issue, and so does the task that `peer answer` has started on it.
+      if (roundsOf(this.#mesh, issueKey(this.watch, issue)).some(({ endedAt, pull }) => endedAt === null && pull))
+        continue;
       const stop = { ...withoutText, type: 'stop', source: 'closed', issue, by: null, at: this.#now() } as const;
       await this.#performer.stop(issue, stop);
     }

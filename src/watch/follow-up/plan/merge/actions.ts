@@ -20,7 +20,7 @@ function findDequeueCause(type: MergeReasonType): string | null {
   if (type === 'base-ended') return 'the pull request of its base branch has ended';
   if (type === 'awaits-author') return 'another PC must test the pull request first';
   if (['agent-working', 'request-waiting', 'draft'].includes(type)) return 'the pull request needs more work';
-  return rowOf(type).wire === 'consent' ? 'it needs a new approval, or a label blocks the merge' : null;
+  return rowOf(type).wire === 'consent' ? 'it needs a new approval, or a label or its title blocks the merge' : null;
 }
 
 /**

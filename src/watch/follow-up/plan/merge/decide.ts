@@ -3,6 +3,7 @@
  * `decideMerge` runs at each poll, and once more right before the merge. See docs/guides/merging.md.
  */
 
+import { findHoldLabel, findTitleMarker } from '../../../../forge/text/hold-markers.ts';
 import { isRecheck } from '../../../../protocol/values/task-key.ts';
 import { hasRunChecks } from '../../../../view/concerns/head.ts';
 import { isHeld } from '../../../../view/concerns/holds.ts';
@@ -76,7 +77,7 @@ const orderedRules: readonly MergeRule[] = [
   findRequestedChanges,
   findChecksFileEdit,
   findUnknownTask,
-  findCancellationOrHoldLabel,
+  findCancellationOrHold,
   findEndedBase,
   findWarnings,
   findLabelObstacle,
@@ -98,7 +99,7 @@ const rulesAfterRepair: readonly MergeRule[] = [
   findAbsentAuthor,
   findRequestedChanges,
   findChecksFileEdit,
-  findCancellationOrHoldLabel,
+  findCancellationOrHold,
   findEndedBase,
   findWarnings,
   ({ requirements }) =>
@@ -169,6 +170,17 @@ export function* findSufficientApproval(input: PlanInput): Rule<ApprovalState | 
   return reason === null || (reason.type === 'forge-pending' && approval?.type === 'unknown') ? approval : null;
 }
 
+/** Lists all that a person must remove, whatever comes first. `decideMerge` names only one reason, such as a conflict. */
+export function* listBlockers(input: PlanInput): Rule<readonly MergeReason[]> {
+  const reasons = [...listHolds(input.pull), ...(yield* listRequirements(input))];
+  for (const rule of [findRequestedChanges, findEndedBase, findRequiredReview]) {
+    const { reason } = yield* decideMerge(input, [rule]);
+    if (reason !== null) reasons.push(reason);
+  }
+  // A required check may not start on a commit with a conflict.
+  return reasons.filter(({ type }) => type !== 'required-check-absent' || input.pull.isMergeable !== false);
+}
+
 /** Whether the mesh has made the pull request a draft, and is about to get the result that ends the draft. */
 function isDraftPassing(input: PlanInput): boolean {
   const next = nextAnswerOf(input)?.type;
@@ -217,7 +229,7 @@ function* findUnreportedLoss(input: MergeInput): Rule<Finding> {
   if (listAgentRepairs(input).length === 0) return null;
   const state = yield* judgeApprovals(input);
   if (state.type !== 'cancelled' || state.reason.type !== 'change-undone') return null;
-  return wasReportedAsCancelled(input, state.approval) ? null : yield* findCancellationOrHoldLabel(input);
+  return wasReportedAsCancelled(input, state.approval) ? null : yield* findCancellationOrHold(input);
 }
 
 /** W7: the merge waits for the PC that must answer. If that PC cannot be asked, `findWarnings` has a warning. */
@@ -226,7 +238,7 @@ function* findOpenObjection(input: MergeInput): Rule<Finding> {
   // No PC can test a commit with a conflict.
   if (next === undefined || next === 'later' || input.pull.isMergeable === false || input.pull.isEmpty) return null;
   // The wait may last for days, and nobody must rely on an approval that has ended meanwhile.
-  if ((yield* input.approval()).type === 'cancelled') return yield* findCancellationOrHoldLabel(input);
+  if ((yield* input.approval()).type === 'cancelled') return yield* findCancellationOrHold(input);
   // The draft must not hide the warning, because accepting the warning ends the draft.
   if (next === 'person') return input.pull.isDraft ? yield* findWarnings(input) : null;
   const hasNoTryLeft = next === 'any-pc' && findOpenRecheck(input.work) === undefined && !canRecheck(input);
@@ -271,17 +283,21 @@ function* findUnknownTask({ knowsEndOf, approval }: MergeInput): Rule<Finding> {
   return (yield* facts.tasksOfCommits()).every(knowsEndOf) ? null : { type: 'unknown-task' };
 }
 
-/** Matches labels such as `do-not-merge/hold` or `status: on hold`, once their punctuation is replaced by spaces. */
-const holdLabelPattern = /\b(?:(?:do not|don ?t|no) merge|donotmerge|dnm|hold|wip|work in progress|blocked)\b/i;
+/** Lists the label and the marker in the title that block the merge. */
+export function listHolds({ labels, title }: Pick<PlanInput['pull'], 'labels' | 'title'>): readonly MergeReason[] {
+  const [label, marker] = [findHoldLabel(labels), findTitleMarker(title)];
+  return [
+    ...(label === undefined ? [] : [{ type: 'hold-label', label } as const]),
+    ...(marker === undefined ? [] : [{ type: 'hold-title', marker } as const]),
+  ];
+}
 
-function* findCancellationOrHoldLabel(input: MergeInput): Rule<Finding> {
+function* findCancellationOrHold(input: MergeInput): Rule<Finding> {
   const { pull, approval } = input;
   const state = yield* approval();
   if (state.type === 'cancelled')
     return state.reason.type === 'bot-review' && hasOpenBotFindings(input) ? { type: 'bot-findings' } : state.reason;
-  const label = pull.labels.find((name) => holdLabelPattern.test(name.replaceAll(/[\W_]+/g, ' ')));
-  if (label !== undefined) return { type: 'hold-label', label };
-  return state.type === 'unknown' ? { type: 'forge-pending' } : null;
+  return listHolds(pull)[0] ?? (state.type === 'unknown' ? { type: 'forge-pending' } : null);
 }
 
 /** Blocks the merge if the base branch's own pull request has ended, because the change would never reach `main`. */

@@ -1,6 +1,7 @@
 /** What `decideMerge` would say if a person commented `/peer merge` now. `peer merge` shows it above its question. */
 import { wallMs } from '../../../../protocol/values/ids.ts';
 import type { MergePreview, NamedReason } from '../../../../view/merge-preview.ts';
+import type { MergeReason } from '../../../../view/merge-reason.ts';
 import type { Rule } from '../../facts/fact.ts';
 import type { PlanInput } from '../input.ts';
 import { planReady } from '../verdict.ts';
@@ -8,7 +9,7 @@ import { groupWarnings, type KeyedWarning } from './acceptance.ts';
 import { type ApprovalState, judgeApprovals } from './approval.ts';
 import { isFailing, judgeCi, listMissingChecks, listOwnFailures } from './ci.ts';
 import { explain } from './comments.ts';
-import { decideMerge, listChangeWarnings, type MergeDecision, rulesBeforeApproval } from './decide.ts';
+import { decideMerge, listBlockers, listChangeWarnings, type MergeDecision, rulesBeforeApproval } from './decide.ts';
 import { describeNeeds } from './status.ts';
 
 export function* previewMerge(read: PlanInput, login: string): Rule<MergePreview> {
@@ -25,6 +26,7 @@ export function* previewMerge(read: PlanInput, login: string): Rule<MergePreview
     // An earlier rule, such as that for conflicts, must not hide why the approval has ended.
     before: nameReason(state.type === 'cancelled' ? { ...before, reason: state.reason } : before),
     after: nameReason(after),
+    blockers: (yield* listBlockers(approved)).map(nameBlocker),
     obstacle: (yield* decideMerge(approved, rulesBeforeApproval)).reason?.type ?? null,
     warnings: groupWarnings(all).map((warning) => ({
       type: warning.type,
@@ -81,6 +83,11 @@ function* describeChecks(input: PlanInput, state: ApprovalState) {
     })),
   };
 }
+
+export const nameBlocker = (reason: MergeReason): NamedReason => ({
+  type: reason.type,
+  needs: describeNeeds(reason, []),
+});
 
 function nameReason({ reason, requirements }: MergeDecision): NamedReason | null {
   return reason && { type: reason.type, needs: describeNeeds(reason, requirements) };

@@ -28,19 +28,25 @@ function isApprovedByPerson(state: ApprovalState | undefined): boolean {
   return counts && !isAutomatic(state.approval);
 }
 
+/** Returns the fields of a status that say why the pull request is not merged. */
+export function toReasonFields(reason: MergeReason, requirements: readonly MergeReason[] = []) {
+  const needs = describeNeeds(reason, requirements);
+  return {
+    merge: rowOf(reason.type).wire,
+    reason: reason.type,
+    ...(needs && { waitsFor: truncate(needs, maxReasonBytes - reason.type.length) }),
+  };
+}
+
 /** Returns the merge status that the poller sends to all PCs, for `peer status` and the web page. */
 export function toStatus(input: PlanInput, decision: MergeDecision) {
   const { pull, isStopped, baseTip } = input;
-  const reason = decision.reason ?? { type: 'forge-pending' };
-  const needs = describeNeeds(reason, decision.requirements);
   const hasRequest = !isStopped && !pull.pushObstacle && findWaitingRequest(input) !== null;
   return {
     isStopped,
-    merge: rowOf(reason.type).wire,
-    reason: reason.type,
+    ...toReasonFields(decision.reason ?? { type: 'forge-pending' }, decision.requirements),
     ...(baseTip && { base: baseTip.slice(0, baseDigits) }),
     ...(hasRequest && { hasRequest }),
     ...(isApprovedByPerson(decision.approval) && { isApproved: true }),
-    ...(needs && { waitsFor: truncate(needs, maxReasonBytes - reason.type.length) }),
   };
 }
