@@ -6,7 +6,6 @@ import { maxTextLength as maxDescriptionLength } from '../../src/agents/descript
 import { maxImages } from '../../src/agents/executors/anthropic/conversation.ts';
 import { maxCommandTimeoutMs } from '../../src/agents/executors/anthropic/tools.ts';
 import { maxEventLength } from '../../src/agents/executors/cli/json-lines.ts';
-import { defaultAttemptBudgetUsd, defaultTaskBudgetUsd } from '../../src/agents/executors/executor.ts';
 import { reviewTimeoutMs } from '../../src/agents/review/review-change.ts';
 import { maxSpecialistFileBytes, maxFiles as maxSpecialists } from '../../src/agents/specialists/read-specialists.ts';
 import { EvidenceLimits, formatLimit } from '../../src/base/evidence-limits.ts';
@@ -36,6 +35,7 @@ import { maxPassAgeMs } from '../../src/project/run/starting-commit.ts';
 import { maxTimeoutMs as maxTestTimeoutMs } from '../../src/project/run/time-limit.ts';
 import { documentLifetimeMs, maxDocumentBytes } from '../../src/protocol/mesh/shared-settings.ts';
 import { AttemptLimits } from '../../src/protocol/state.ts';
+import { defaultBudgetUsd } from '../../src/protocol/task/budget.ts';
 import { defaultTiming } from '../../src/protocol/timing.ts';
 import { Limits } from '../../src/protocol/values/limits.ts';
 import { minFreeBytes as minFreeMemoryBytes } from '../../src/sandbox/limits/limits.ts';
@@ -71,11 +71,10 @@ limit only if its row names a setting.
 | Failed attempts before a task fails | [${AttemptLimits.maxFailures}](../guides/issues.md#retry-after-a-failure) | |
 | Time that an agent can work in one attempt | [${duration(defaultTaskTimeoutMs)}](../guides/issues.md#change-the-agents-timeout) | \`--timeout\` |
 | Time that an agent can run without printing anything | [${duration(defaultIdleTimeoutMs)}](../guides/issues.md#change-the-agents-timeout) | |
-| Model turns in one run of Claude Code, Codex or the \`anthropic\` agent | ${defaultMaxTurns} | |
+| Model turns in one run of Claude Code, Codex or the \`anthropic\` agent, after which the task fails | ${defaultMaxTurns} | |
 | Errors with the status 500 in a row, on one PC, before a task fails | [${maxOwnServerErrors} if other tasks succeed, otherwise ${maxServerErrorsInRow}](../guides/models.md#what-happens-in-an-outage) | |
 | Time for a foreground command of the \`anthropic\` agent | At most ${maxCommandTimeoutMs / 1_000} seconds | |
-| Cost of an attempt with an API key | [$${defaultAttemptBudgetUsd}](../guides/costs.md#what-does-an-issue-cost) | \`--budget-usd\`, \`dailyBudgetUsd\` |
-| Cost of a task with an API key | [$${defaultTaskBudgetUsd}](../guides/costs.md#what-does-an-issue-cost) | \`--budget-usd\`, \`dailyBudgetUsd\` |
+| Billed cost of a task and the repairs that follow it | [$${defaultBudgetUsd}](../guides/costs.md#what-does-an-issue-cost) | \`--budget-usd\` |
 | Cost per day | No limit | \`dailyBudgetUsd\`, \`meshDailyBudgetUsd\` |
 | Chances for an agent to fix failing checks, in each attempt | [${settings.maxFixes.default}](../guides/tests.md#what-verified-means) | \`maxFixes\` |
 | Time for a review by a second agent | [${duration(reviewTimeoutMs)}](../guides/agents.md#have-a-second-agent-review-each-change) | |
@@ -96,7 +95,7 @@ limit only if its row names a setting.
 | Limit | Value |
 | --- | --- |
 | Time for which the mesh follows a pull request | [${duration(pullTrackingMs)}](comments-and-labels.md#how-long-the-mesh-follows-a-pull-request) |
-| Follow-ups on one pull request | [${maxFollowUps}](../guides/costs.md#what-does-an-issue-cost), one at a time |
+| Follow-ups on one pull request | ${maxFollowUps}, one at a time |
 | Repairs of CI in a row, before the mesh waits for a commit from you | [${maxCheckFixes}](../guides/pull-requests.md#when-ci-fails) |
 | Conflict repairs by agents while a pull request needs a person | ${maxUnattendedRepairs} |
 | Time without a change of the base branch before such a repair | ${duration(quietBaseMs)} |

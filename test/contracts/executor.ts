@@ -130,7 +130,7 @@ export function useBench(): Bench {
     specialist: { ...defaultSpecialist, ...specialist },
     prompt: prompt ?? 'Please add b.txt.',
     followUp: followUp ?? null,
-    limits: { wallMs: 3_600_000, idleMs: 600_000, turns: 50, costUsd: null, ...limits },
+    limits: { wallMs: 3_600_000, idleMs: 600_000, turns: 50, costUsd: null, billedUsd: 5, ...limits },
     confine: confine ?? (async (command) => ({ ...command, ...(outputTransport && { outputTransport }) })),
     isConfined: confine !== undefined,
     isInPlace,

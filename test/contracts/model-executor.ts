@@ -381,7 +381,7 @@ const cases = {
     expect(outcome).toMatchObject({
       type: 'failed',
       reason: expect.stringMatching(/3 turns|turns.*3/),
-      isAtTurnLimit: true,
+      isFinal: true,
     });
     expect(mainCalls(world)).toHaveLength(3);
   },

@@ -1,15 +1,14 @@
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import type { Job } from '../../protocol/agent.ts';
+import { findSpentBudget, remainingBudgetOf } from '../../protocol/task/budget.ts';
 import { withoutHandoverModel } from '../../protocol/task/wanted-model.ts';
-import { formatUsd, remainingUsd } from '../../protocol/values/money.ts';
+import { addUsd, formatUsd, remainingUsd } from '../../protocol/values/money.ts';
 import { AwakeClock } from '../../sandbox/limits/awake-clock.ts';
 import { openTmpDir } from '../../sandbox/processes/environment.ts';
 import { type AttemptPaths, type LoginNeeds, noSandbox, type Sandbox } from '../../sandbox/sandbox.ts';
 import {
   costLimitOf,
-  defaultAttemptBudgetUsd,
-  defaultTaskBudgetUsd,
   type Executor,
   type ExecutorContext,
   type ExecutorEvent,
@@ -22,10 +21,10 @@ import type { StepDeps } from './deps.ts';
 import { createAgentPathShortener, withShortPaths } from './short-paths.ts';
 
 /** Maximum number of model turns in one agent run. High enough for any issue, but stops an agent that loops. */
-export const defaultMaxTurns = 200;
+export const defaultMaxTurns = 300;
 
 export interface AgentRunsDeps extends Pick<StepDeps, 'sandbox' | 'processTagPrefix' | 'signal' | 'onEvent'> {
-  readonly job: Pick<Job, 'task' | 'attempt' | 'spendableUsd' | 'leftTodayUsd'> & Partial<Pick<Job, 'earlierCostUsd'>>;
+  readonly job: Pick<Job, 'task' | 'attempt' | 'spendableUsd' | 'leftTodayUsd' | 'earlierCostUsd'>;
 }
 
 /** The options that differ between the runs of an attempt. */
@@ -109,6 +108,10 @@ export class AgentRuns {
       isInPlace: sandbox.isInPlace === true,
       processTag: this.createProcessTag(),
     };
+    const costBeforeUsd = this.taskCostUsd;
+    // With a subscription, the agent's estimate is held only against `costUsd`, which may be a daily budget.
+    const capUsd = isBilled(executor) ? costLimitOf(context.limits) : context.limits.costUsd;
+    const isBoundByTask = capUsd === this.#remainingBudgetUsd;
     const clock = new AwakeClock();
     const clockTimer = setInterval(() => clock.tick(), 1_000);
     try {
@@ -122,6 +125,16 @@ export class AgentRuns {
       if (outcome.type === 'finished' || outcome.type === 'asked') {
         onAnswer?.();
         if (!isReview) this.#onEvent({ type: 'turn-finished' });
+      }
+      if (outcome.type === 'failed') {
+        const isBilledRun = isBilled(executor) || this.taskCostUsd > costBeforeUsd;
+        const estimateReason =
+          outcome.isAtCostLimit && isBoundByTask
+            ? `by the agent's own estimate, the last ${formatUsd(capUsd)} of its budget are spent`
+            : null;
+        const reason = (isBilledRun ? findSpentBudget(job.task.body, this.taskCostUsd) : null) ?? estimateReason;
+        // Only a daily budget is worth a wait. The task's budget is spent for every later attempt too.
+        if (reason !== null) return { type: 'failed', reason, isFinal: true };
       }
       return withShortPaths(outcome, createAgentPathShortener(sandbox, attemptPaths, runOptions.outputDir));
     } finally {
@@ -139,10 +152,20 @@ export class AgentRuns {
     return `${this.#deps.processTagPrefix}${randomUUID()}`;
   }
 
-  /** Whether enough time and budget remain for another run. */
-  get canContinue(): boolean {
-    const { costUsd } = this.#remainingLimits();
-    return this.remainingMs > 1_000 && (costUsd === null || costUsd > 0);
+  /** What all attempts of the task have cost so far. */
+  get taskCostUsd(): number {
+    return addUsd(this.#deps.job.earlierCostUsd, this.#usage.spentUsd);
+  }
+
+  /** Whether enough time and budget remain for another run of this agent. */
+  canContinue(executor: Executor): boolean {
+    return this.remainingMs > 1_000 && this.#spendableUsd !== 0 && this.findSpentBudget(executor) === null;
+  }
+
+  /** Returns why the task's budget allows no further run of this agent on any PC, or null. */
+  findSpentBudget(executor: Executor): string | null {
+    const { body } = this.#deps.job.task;
+    return body.limits.budgetUsd !== null || isBilled(executor) ? findSpentBudget(body, this.taskCostUsd) : null;
   }
 
   /** The agents' remaining time. At least 1 ms, because a time limit of 0 would mean no limit. */
@@ -155,35 +178,36 @@ export class AgentRuns {
     this.#deps.onEvent(event.type === 'usage' ? this.#usage.update(event) : event);
   }
 
-  /**
-   * Returns the limits of the next run. A run that is billed by usage is also capped at today's remaining budget. The
-   * cap is applied here because `job.spendableUsd` omits it if the task's main agent is prepaid or runs on another PC.
-   */
-  #limitsForExecutor({ isPrepaid }: Executor, timeoutMs: number, isReview: boolean): RunLimits {
-    const { leftTodayUsd } = this.#deps.job;
-    const limits = this.#remainingLimits(timeoutMs);
-    if (leftTodayUsd === undefined) return limits;
-    const cappedUsd = Math.min(costLimitOf(limits), remainingUsd(leftTodayUsd, this.#usage.spentUsd));
-    if (isPrepaid !== true) return { ...limits, costUsd: cappedUsd };
-    // The core limits the extra usage of the main agent, but not that of a reviewer.
-    return isReview ? { ...limits, extraUsageUsd: cappedUsd } : limits;
+  get #remainingBudgetUsd(): number {
+    return remainingBudgetOf(this.#deps.job.task.body, this.taskCostUsd);
   }
 
-  #remainingLimits(timeoutMs = Infinity): RunLimits {
-    const { task, spendableUsd, earlierCostUsd = 0 } = this.#deps.job;
-    const { spentUsd } = this.#usage;
+  get #spendableUsd(): number | null {
+    const { spendableUsd } = this.#deps.job;
+    return spendableUsd === null ? null : remainingUsd(spendableUsd, this.#usage.spentUsd);
+  }
+
+  /**
+   * Returns the limits of the next run, of which the lowest applies. Today's remaining budget is among them, because
+   * `job.spendableUsd` omits it if the task's main agent is prepaid or runs on another PC.
+   */
+  #limitsForExecutor({ isPrepaid }: Executor, timeoutMs: number, isReview: boolean): RunLimits {
+    const { task, leftTodayUsd } = this.#deps.job;
+    // The core limits the extra usage of the main agent, but not that of a reviewer.
+    const hasDailyCap = leftTodayUsd !== undefined && (isPrepaid !== true || isReview);
+    const dailyCapUsd = hasDailyCap ? remainingUsd(leftTodayUsd, this.#usage.spentUsd) : Infinity;
     return {
       wallMs: Math.min(this.remainingMs, timeoutMs),
       idleMs: task.body.limits.idleMs,
       turns: defaultMaxTurns,
-      costUsd: spendableUsd === null ? null : spendableUsd - spentUsd,
-      // A handover to another PC does not count as a failure, so the retry limit does not bound a task's total cost.
-      // Earlier attempts may use the default task budget minus one attempt's budget. Count any excess as spent by this
-      // attempt, so that the task stays within its default budget.
-      spentUsd: spentUsd + remainingUsd(earlierCostUsd, defaultTaskBudgetUsd - defaultAttemptBudgetUsd),
+      costUsd: this.#spendableUsd,
+      billedUsd: Math.min(this.#remainingBudgetUsd, dailyCapUsd),
     };
   }
 }
+
+/** Nobody knows what a `command` agent costs. */
+const isBilled = ({ name, isPrepaid }: Executor): boolean => isPrepaid !== true && name !== 'command';
 
 /**
  * Adapts an event of a review run. Drops the model and subscription plan events, which describe the reviewer and not
@@ -195,15 +219,4 @@ function toReviewEvent({ name }: Executor, event: ExecutorEvent): ExecutorEvent 
   if (event.type === 'progress') return { ...event, text: `${name} reviews the change: ${event.text}` };
   if (event.type !== 'usage' || event.costUsd === null) return event;
   return { ...event, review: event.review ?? { agent: name, costUsd: event.costUsd } };
-}
-
-/** Returns why the task's budget allows no further run, or null if an agent may start. */
-export function budgetExhaustedReason(job: Job, { name, isPrepaid }: Executor): string | null {
-  const { earlierCostUsd } = job;
-  const { budgetUsd } = job.task.body.limits;
-  // An unfunded PC may spend nothing, whatever the task has left.
-  const spendableUsd = job.isUnfunded ? budgetUsd && remainingUsd(budgetUsd, earlierCostUsd) : job.spendableUsd;
-  if (spendableUsd !== null) return spendableUsd > 0 ? null : 'nothing is left of what the task may cost';
-  if (isPrepaid === true || name === 'command' || earlierCostUsd < defaultTaskBudgetUsd) return null;
-  return `it has cost ${formatUsd(earlierCostUsd)}, and a task without a budget may cost ${formatUsd(defaultTaskBudgetUsd)}`;
 }

@@ -4,7 +4,6 @@ import type { Cause } from '../../protocol/causes.ts';
 import type { Task } from '../../protocol/record.ts';
 import type { AttemptDetails } from '../../protocol/values/attempt/attempt-details.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
-import { remainingUsd } from '../../protocol/values/money.ts';
 import type { TimeLimits } from '../../sandbox/limits/time-limits.ts';
 import type { Confine, LoginNeeds } from '../../sandbox/sandbox.ts';
 import type { PersonalConfig } from '../specialists/personal.ts';
@@ -15,23 +14,14 @@ import type { SelfHostedModel } from './self-hosted-model.ts';
 export interface RunLimits extends TimeLimits {
   /** The maximum number of model calls. */
   readonly turns: number;
-  /**
-   * The maximum cost. Null if no limit is configured: executors that are billed by usage then apply
-   * `defaultAttemptBudgetUsd`.
-   */
+  /** The budget that the user has set, or null. Claude Code also applies it to its estimate of a subscription's calls. */
   readonly costUsd: number | null;
-  /** How much of `defaultAttemptBudgetUsd` is already spent, for example by the attempt's earlier runs. */
-  readonly spentUsd?: number;
-  /** The maximum cost of a subscription's extra usage, if it is lower than the maximum cost. */
-  readonly extraUsageUsd?: number;
+  /** A further limit for calls that are billed, which include a subscription's extra usage. */
+  readonly billedUsd: number;
 }
 
-export const defaultAttemptBudgetUsd = 5;
-/** The default cost limit of all attempts of a task together. */
-export const defaultTaskBudgetUsd = 15;
-
-export const costLimitOf = ({ costUsd, spentUsd = 0 }: Pick<RunLimits, 'costUsd' | 'spentUsd'>): number =>
-  costUsd ?? remainingUsd(defaultAttemptBudgetUsd, spentUsd);
+/** Returns how much the run's billed calls may cost. */
+export const costLimitOf = ({ costUsd, billedUsd }: RunLimits): number => Math.min(costUsd ?? Infinity, billedUsd);
 
 /**
  * The timeout of one shell command, as a fraction of the run's idle timeout. A command that prints nothing then times
@@ -198,8 +188,14 @@ export interface TurnReport {
  */
 export type ExecutorOutcome =
   | ({ readonly type: 'finished' } & TurnReport)
-  /** `isFinal` is set if another attempt would fail in the same way. */
-  | { readonly type: 'failed'; readonly reason: string; readonly isFinal?: true; readonly isAtTurnLimit?: true }
+  | {
+      readonly type: 'failed';
+      readonly reason: string;
+      /** Set if another attempt would fail in the same way. */
+      readonly isFinal?: true;
+      /** Set if the agent's CLI has stopped because of its own estimate of the cost. */
+      readonly isAtCostLimit?: true;
+    }
   /** The agent cannot continue without an answer from a user. `message` also has all that leads to the question. */
   | { readonly type: 'asked'; readonly question: string; readonly message?: string }
   | { readonly type: 'quota'; readonly until: WallMs | null; readonly why: Cause; readonly mayBeTaskFault?: true }
@@ -207,8 +203,9 @@ export type ExecutorOutcome =
 
 export const failedOutcome = (reason: string): ExecutorOutcome => ({ type: 'failed', reason });
 
+/** Another attempt would only resume the conversation that goes in circles. */
 export const turnLimitOutcome = (turns: number) =>
-  ({ type: 'failed', reason: `the agent was not done after ${turns} turns`, isAtTurnLimit: true }) as const;
+  ({ type: 'failed', reason: `the agent was not done after ${turns} turns`, isFinal: true }) as const;
 
 /** Why an executor cannot run on this PC. */
 export interface UnusableReason {

@@ -41,8 +41,8 @@ export async function reviewChange(deps: ReviewChangeDeps, snapshot: Snapshot): 
   const { reviewer, agentRuns, signal } = deps;
   const { name: reviewerName } = reviewer;
   const failedReview = (reason: string): Review => ({ by: reviewerName, remarks: null, details: reason });
-  if (!agentRuns.canContinue) return failedReview('had no time or budget left');
   const executor = 'reason' in reviewer ? createRemoteExecutor(deps, reviewer) : reviewer;
+  if (!agentRuns.canContinue(executor)) return failedReview('had no time or budget left');
   const outcome = await runReviewer(deps, executor, snapshot).catch((error: unknown): ExecutorOutcome => {
     signal.throwIfAborted();
     return { type: 'failed', reason: messageOf(error) };
@@ -68,7 +68,7 @@ export async function reviewChange(deps: ReviewChangeDeps, snapshot: Snapshot): 
 
 /** Creates an executor that delegates the review to another PC, because this PC does not have the reviewing agent. */
 const createRemoteExecutor = (
-  { askForReview, checkpoint }: ReviewChangeDeps,
+  { askForReview, checkpoint, agentRuns }: ReviewChangeDeps,
   { name, reason }: NoExecutor & { readonly name: string },
 ): Executor => ({
   name,
@@ -94,6 +94,7 @@ const createRemoteExecutor = (
       agent: name,
       prompt,
       limits: { wallMs: Math.ceil(limits.wallMs), idleMs, costUsd },
+      taskCostUsd: agentRuns.taskCostUsd,
     };
     // PCs are asked one after another, and all of them share this deadline.
     const deadline = new AbortController();

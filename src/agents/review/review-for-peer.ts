@@ -112,6 +112,7 @@ async function runReview(
         task: limitedTask,
         attempt: 1,
         spendableUsd: costUsd,
+        earlierCostUsd: request.taskCostUsd ?? 0,
         ...(leftTodayUsd !== undefined && { leftTodayUsd }),
       },
       sandbox,

@@ -7,6 +7,7 @@ import {
   parseSpecialties,
   parseUsdOption,
 } from '../../peer/home/settings/flag-parsers.ts';
+import { defaultBudgetUsd } from '../../protocol/task/budget.ts';
 import { Priorities } from '../../protocol/values/names.ts';
 import type { Context } from '../context.ts';
 import { exitCodeHelp, followOption } from '../follow/help.ts';
@@ -104,8 +105,8 @@ Examples:
 A task gets up to three attempts, each on a different PC if one is free. An
 attempt also fails if the agent runs out of time, or prints nothing for 10
 minutes. If the agent changes nothing and says why, you get its answer instead
-of another attempt. With an API key, each attempt can cost up to $5. To limit
-the total, use --budget-usd.
+of another attempt. With an API key, all attempts together can cost up to $${defaultBudgetUsd}.
+To change that limit, use --budget-usd.
 
 To open a pull request, the peer that does the work needs GitHub credentials.
 Set GITHUB_TOKEN or GH_TOKEN before you start the peer, or run \`gh auth login\`.

@@ -45,7 +45,7 @@ async function probeCli(
   const { sandbox, paths, isConfined } = attempt;
   const context: LaunchContext = {
     specialist: { ...defaultSpecialist, model, ...(effort && { effort }) },
-    limits: { wallMs: timeoutMs, idleMs: timeoutMs, turns: 1, costUsd: null },
+    limits: { wallMs: timeoutMs, idleMs: timeoutMs, turns: 1, costUsd: null, billedUsd: 0 },
     confine: (command, needs) => sandbox.confine(command, needs, paths),
     isConfined,
     isInPlace: sandbox.isInPlace === true,

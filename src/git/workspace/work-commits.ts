@@ -6,8 +6,8 @@ import type { CommitChecks } from '../commit/commit.ts';
 import { initPublishRepository } from '../commit/import.ts';
 import { type LaterChanges, readLaterChanges } from '../commit/later-changes.ts';
 import { type MergeContext, rebaseWork } from '../commit/merge.ts';
-import { readWork, recreateCommit, takeSnapshot, type WorkSnapshot } from '../commit/snapshot.ts';
-import type { SealedSnapshot, Snapshot, Work } from '../commit/work.ts';
+import { recreateCommit, takeSnapshot, type WorkSnapshot } from '../commit/snapshot.ts';
+import type { SealedSnapshot, Snapshot } from '../commit/work.ts';
 import { excludeWorkflowChanges } from '../commit/workflows.ts';
 import { WorkspaceError } from '../errors.ts';
 import { attemptPaths, withTempDir } from '../folders.ts';
@@ -93,13 +93,6 @@ export class WorkCommits {
     const gitDir = this.#createPath();
     await initPublishRepository({ base: commit, mirrorDir: this.#context.mirror.dir, publishDir: gitDir });
     return { commit, parents: [commit], gitDir, remoteBase: commit, excludedPaths: [], mayChangeWorkflows: true };
-  }
-
-  /** Returns the tree ids of the clone's files, committed or not, and of the base commit. */
-  readTrees(signal: AbortSignal): Promise<Pick<Work, 'tree' | 'baseTree'>> {
-    return withTempDir(this.#context.root, 'snapshot-', (scratch) =>
-      readWork(this.#tree.snapshotRequest(scratch, signal)),
-    );
   }
 
   readChangesSince({ commit, gitDir }: Snapshot, signal: AbortSignal): Promise<LaterChanges> {

@@ -1,4 +1,5 @@
 import { turnsOf } from '../../protocol/parts/sections.ts';
+import { defaultBudgetUsd } from '../../protocol/task/budget.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import type { PartJson, PartsJson } from '../task-json.ts';
@@ -21,7 +22,7 @@ export function describeProposal({ list, budgetUsd = null }: PartsJson): readonl
     `${formatPartNames(first.map(({ number }) => number))} ${starts}`,
     ...later.flat().map(({ number, after }) => `part ${number} starts after the merge of ${formatPartNames(after)}`),
     budgetUsd === null
-      ? 'no budget is set for this repository, so the total cost has no limit'
+      ? `with an API key, each part and a final check have the default budget of ${formatUsd(defaultBudgetUsd)}, which is ${formatUsd(defaultBudgetUsd * (list.length + 1))} in total`
       : `the total budget is ${formatUsd(budgetUsd * (list.length + 1))}: ${formatUsd(budgetUsd)} for each part, and the same for a final check that nothing is missing`,
   ];
   return sentences.map((sentence) => `${sentence.charAt(0).toUpperCase()}${sentence.slice(1)}.`);

@@ -76,6 +76,8 @@ export interface FollowUpDraft {
   readonly resumes?: TaskKey;
   /** The login of the person whose request is the newest. */
   readonly requestedBy?: string | undefined;
+  /** Set if no person has asked for the follow-up: when a person last did something that renews the default budget. */
+  readonly budgetRenewedAt?: WallMs;
   /** The last `--model` in a comment on the pull request or its issue. */
   readonly modelChoice?: ModelChoice | undefined;
   readonly source: Extract<TaskSource, { type: 'pull' }>;

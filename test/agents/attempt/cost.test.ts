@@ -2,13 +2,14 @@
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import {
   costLimitOf,
   type Executor,
   type ExecutorEvent,
   type ExecutorOutcome,
 } from '../../../src/agents/executors/executor.ts';
+import type { Job } from '../../../src/protocol/agent.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { documentOf } from '../../daemon/settings/documents.ts';
 import { waitFor } from '../../support/wait.ts';
@@ -57,19 +58,92 @@ test('with no money to spend, no agent is started', async () => {
   expect(await reports.wait('failed')).toMatchObject({ final: true, costUsd: null });
 });
 
-test('a task without a budget ends at $15, also if its attempts were handed over and none has failed', async () => {
-  const limits: number[] = [];
-  const seeing: Executor = {
-    ...dear(overLimit),
-    run: (context) => {
-      limits.push(costLimitOf(context.limits));
-      return overLimit();
-    },
+/** An agent that spends all that it may, and then fails. */
+const spendthrift = (isPrepaid = false): Executor => ({
+  ...dear(overLimit),
+  isPrepaid,
+  run: ({ cwd, limits }, onEvent) => {
+    writeFileSync(join(cwd, 'b.txt'), 'half of it');
+    onEvent({ type: 'usage', inputTokens: 1, outputTokens: 1, costUsd: costLimitOf(limits) + 0.25 });
+    return overLimit();
+  },
+});
+
+const spentText = 'the default budget of $15.00 is spent: $15.25 so far';
+
+test.each<[string, Executor, Partial<Job>, costUsd: number]>([
+  ['in its first attempt', spendthrift(), {}, 15.25],
+  ['with its earlier attempts', spendthrift(), { earlierCostUsd: 13 }, 2.25],
+  ['beside a higher daily budget', spendthrift(), { spendableUsd: 40, leftTodayUsd: 40 }, 15.25],
+  ['by extra usage, beside a higher daily budget', spendthrift(true), { spendableUsd: 40, leftTodayUsd: 40 }, 15.25],
+])(
+  'a task that spends the default budget %s fails at once, with the total and saved work',
+  async (_, agent, job, costUsd) => {
+    const { reports } = pc.start(agent, { ...jobFor(pc.task()), ...job });
+    expect(await reports.wait('failed')).toMatchObject({ final: true, costUsd, reason: spentText });
+    expect(reports.of('checkpoint')).toHaveLength(1);
+  },
+);
+
+test('a budget that is set replaces the default, and a lower daily budget only ends the attempt', async () => {
+  const task = pc.task({ limits: { ...pc.task().body.limits, budgetUsd: 20 } });
+  const capped = pc.start(spendthrift(), { ...jobFor(task), spendableUsd: 4, leftTodayUsd: 4 });
+  expect(await capped.reports.wait('failed')).toMatchObject({ final: false, costUsd: 4.25 });
+  const rest = pc.start(spendthrift(), { ...jobFor(task, 2), spendableUsd: 15.75, earlierCostUsd: 4.25 });
+  const reason = 'its budget of $20.00 is spent: $20.25 so far';
+  expect(await rest.reports.wait('failed')).toMatchObject({ final: true, costUsd: 16, reason });
+});
+
+test.each([
+  ['the task', 2, true],
+  ['the day', 1, false],
+])("a subscriber's estimate that reaches the budget of %s", async (_, spendableUsd, final) => {
+  const agent = { ...telling(), run: async () => ({ type: 'failed', reason: 'x', isAtCostLimit: true }) as const };
+  const task = pc.task({ limits: { ...pc.task().body.limits, budgetUsd: 2 } });
+  expect(await pc.start(agent, { ...jobFor(task), spendableUsd }).reports.wait('failed')).toMatchObject({ final });
+});
+
+describe('a repair that shares the default budget', () => {
+  const startRepair = (agent: Executor, sharedUsd: number, round = 1): Attempt => {
+    const branch = 'peer/issue-7';
+    pc.opensPullRequests();
+    pc.personPushes({ 'a.txt': 'ours\n' }, branch);
+    const source = {
+      type: 'pull' as const,
+      number: 12,
+      url: 'u',
+      branch,
+      why: 'checks' as const,
+      threads: [],
+      sharedUsd,
+    };
+    return pc.start(agent, jobFor(pc.task({ base: 'main', source, round })));
   };
-  await pc.start(seeing, { ...jobFor(pc.task()), earlierCostUsd: 13 }).reports.wait('failed');
-  const last = pc.start(seeing, { ...jobFor(pc.task()), attempt: 2, earlierCostUsd: 15.1 });
-  expect(await last.reports.wait('failed')).toMatchObject({ final: true, reason: expect.stringContaining('$15.00') });
-  expect(limits).toEqual([2]);
+  const reason = 'the default budget of $15.00 is spent: $15.25 since a person last asked for work or approved a merge';
+
+  test.each([
+    [12, 3.25],
+    [15.25, null],
+  ])('gets what is left after %s dollars', async (sharedUsd, costUsd) => {
+    const { reports } = startRepair(spendthrift(), sharedUsd);
+    expect(await reports.wait('failed')).toMatchObject({ final: true, costUsd, reason });
+  });
+
+  test('gets all of it when a person retries', async () => {
+    expect(await startRepair(spendthrift(), 15.25, 2).reports.wait('failed')).toMatchObject({ costUsd: 15.25 });
+  });
+
+  test('runs on a subscription if nothing is left', async () => {
+    const { reports } = startRepair({ ...telling(), run: overLimit }, 15.25);
+    expect(await reports.wait('failed')).toMatchObject({ final: false, reason: 'over its limit' });
+  });
+});
+
+test('work whose last call has spent the default budget is published', async () => {
+  const agent = dear(async () => ({ type: 'finished', summary: 'Done.' }));
+  const job = { ...jobFor(pc.task()), earlierCostUsd: 14.5 };
+  await pc.start(agent, job).published();
+  expect(pc.fileOf(job.task, 'b.txt')).toBe('half of it');
 });
 
 const telling = (...events: readonly ExecutorEvent[]): Executor => ({
@@ -99,7 +173,7 @@ test.each([
     ...dear(overLimit),
     isPrepaid,
     run: async ({ limits }, onEvent) => {
-      const costUsd = limits.extraUsageUsd ?? costLimitOf(limits);
+      const costUsd = costLimitOf(limits);
       onEvent({ type: 'usage', inputTokens: 1, outputTokens: 1, costUsd });
       return { type: 'finished', summary: 'NO REMARKS' };
     },

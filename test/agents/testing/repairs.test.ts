@@ -178,14 +178,14 @@ describe('all rounds of an attempt', () => {
     expect(told).toEqual(told.toSorted((a, b) => a - b));
   });
 
-  test('know the cost of the earlier ones even without a budget', async () => {
+  test('share the default budget', async () => {
     const seen: ExecutorContext[] = [];
     const { published } = start({ executor: costly(seen), body: { verify: 'false' } });
     await published();
-    expect(seen.map(({ limits }) => [limits.costUsd, limits.spentUsd])).toEqual([
-      [null, 0],
-      [null, 2],
-      [null, 4],
+    expect(seen.map(({ limits }) => [limits.costUsd, limits.billedUsd])).toEqual([
+      [null, 15],
+      [null, 13],
+      [null, 11],
     ]);
   });
 

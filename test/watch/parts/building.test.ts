@@ -69,7 +69,7 @@ test('one approval builds three parts in their order, and the parent closes last
 test('the last agent plans no more, and its pull request closes the parent', async () => {
   await using world = await PartsWorld.start();
   await world.propose(plan, 'peer:plan');
-  expect(world.said(1).at(-1)).toContain('the total cost has no limit');
+  expect(world.said(1).at(-1)).toContain('have the default budget of \\$15.00');
   await world.say(1, '/peer approve');
   for (const issue of [2, 3, 4]) await world.completes(issue);
   await world.ends(1, { type: 'failed', reason: 'no way', final: true, costUsd: null });

@@ -34,6 +34,12 @@ function drawFate(random: Random, { body }: Task): Fate {
   return fate === 'passed' && random.fork('removal').chance(0.15) ? 'removes' : fate;
 }
 
+export interface Bill {
+  readonly costUsd: number;
+  /** Why the agent has got no further call, or null. */
+  readonly refusal: string | null;
+}
+
 export interface AgentWorld {
   readonly forge: MemoryForge;
   readonly server: ForgeServer;
@@ -49,6 +55,8 @@ export interface AgentWorld {
   readonly propose: (task: Task) => string | null;
   /** Turns the verdict that all PCs agree on into that of one PC. */
   readonly check?: (job: Job, commit: Commit, common: Verdict, report: (report: AgentReport) => void) => Verdict;
+  /** Makes the calls of an agent's turn. Without it, agents cost nothing. */
+  readonly spend?: ((job: Job, random: Random) => Bill) | undefined;
   /** Replaces the dice for an agent's turn. */
   readonly takeTurn?: (job: Job, notes: Notes, report: (report: AgentReport) => void) => Promise<Fate>;
 }
@@ -71,6 +79,7 @@ export class Attempt {
   readonly #name: string;
   readonly #random: Random;
   readonly #report: (report: AgentReport) => void;
+  #bill: Bill | undefined;
 
   constructor(job: Job, world: AgentWorld, report: (report: AgentReport) => void) {
     this.#job = job;
@@ -95,7 +104,7 @@ export class Attempt {
     );
     const report = this.#abort.signal.aborted && result.type !== 'done' ? ({ type: 'stopped' } as const) : result;
     this.#tell(report.type === 'failed' ? `fails: ${report.reason}` : `is ${report.type}`);
-    this.#report(report);
+    this.#report(this.#bill && report.type !== 'refused' ? { ...report, costUsd: this.#bill.costUsd } : report);
   }
 
   #tell(text: string): void {
@@ -164,6 +173,8 @@ export class Attempt {
     const tipAtStart = this.#baseTip();
     if (forge.overlap === 'change-log' && target?.followUp?.why === 'conflict')
       this.#report({ type: 'details', details: { noAgent: true } });
+    this.#bill = this.#world.spend?.(this.#job, random.fork('calls'));
+    if (this.#bill?.refusal) return failedResult(this.#bill.refusal, null, true);
     const fate = await (this.#world.takeTurn?.(this.#job, this.notes, this.#report) ?? this.#takeTurn());
     if (fate === 'crashes' || fate === 'quits') return failedResult(`the agent ${fate}`, null, fate === 'quits');
     // Each text is new, so that a text which appears twice is the mesh's doing.

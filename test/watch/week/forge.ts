@@ -29,6 +29,9 @@ export const bert: Account = { login: 'bert', id: 4, isBot: false };
 /** The watch does not allow this bot to give commands. */
 export const updater: Account = { login: 'renovate[bot]', id: 5, isBot: true };
 
+/** In a week with costs, `--review-bot` names this bot. */
+export const critic: Account = { login: 'critic[bot]', id: 7, isBot: true };
+
 /** She gives commands before she may write. */
 export const carol: Account = { login: 'carol', id: 6, isBot: false };
 

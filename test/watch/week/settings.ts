@@ -47,6 +47,8 @@ export interface Settings {
   readonly hasRestarts: boolean;
   /** The PC `away` has its own tasks and polls all week. It reaches only the forge. */
   readonly hasTwoSides?: boolean;
+  /** Agents are billed, a review bot may start them, and main conflicts more often. */
+  readonly hasCosts?: boolean;
   /** The place in which every change conflicts with every other one. Agents and CI then fail only if a script says so. */
   readonly overlap?: 'code' | 'change-log';
 }

@@ -13,8 +13,9 @@ import { alpha } from '../../peer/control/fake-service.ts';
 import type { VirtualClaimRefs } from '../../sim/forge/claim-refs.ts';
 import { Random } from '../../sim/random.ts';
 import { type Fate, sleep } from './agents.ts';
+import { Bills } from './costs/bills.ts';
 import { type Decide, type Decision, numberOf, observeTasks } from './decisions.ts';
-import { MemoryForge, repository } from './forge.ts';
+import { critic, MemoryForge, repository } from './forge.ts';
 import { openMemoryForge } from './forge-client.ts';
 import { Mesh } from './mesh.ts';
 import { maxDelayMs, Network, type Wire } from './network.ts';
@@ -103,6 +104,7 @@ export class WeekWorld {
   readonly #commands: Commands;
   readonly #starts: Starts;
   readonly #limit: Limit;
+  readonly #bills = new Bills();
   readonly #watch: Watch;
   readonly #pcs = new Map<string, Pc>();
   /** A PC that has not heard yet that another one polls. */
@@ -115,7 +117,12 @@ export class WeekWorld {
     const forge = new MemoryForge(settings, random.fork('forge'), tell, this.#decide);
     const watch = { ...repository, label: 'peer', bots: [], budgetUsd: null, autoMerge, anyBranch, id: 1 };
     this.forge = forge;
-    this.#watch = { ...watch, since: forge.now(), ...(settings.maxOpen !== null && { maxOpen: settings.maxOpen }) };
+    this.#watch = {
+      ...watch,
+      since: forge.now(),
+      ...(settings.maxOpen !== null && { maxOpen: settings.maxOpen }),
+      ...(settings.hasCosts && { reviewBots: [critic.login] }),
+    };
     this.network = new Network(random.fork('network'), settings.hasFaults, tell);
     this.plans = new Plans(forge, random.fork('plans'));
     const propose = ({ body }: Task): string | null =>
@@ -123,7 +130,8 @@ export class WeekWorld {
         ? this.plans.make(body.source.number)
         : null;
     const server = openMemoryForge(forge, this.network.wire);
-    const agentWorld = { forge, server, propose, random: random.fork('agents'), fates, heard, tell };
+    const spend = settings.hasCosts ? this.#bills.spend : undefined;
+    const agentWorld = { forge, server, propose, spend, random: random.fork('agents'), fates, heard, tell };
     const sides = settings.hasTwoSides ? createSides(random.fork('claims')) : null;
     this.claimRefs = sides?.home.claimRefs ?? null;
     this.mesh = new Mesh(agentWorld, new Random(1), settings.endedKept, this.onBug, sides?.home);
@@ -136,6 +144,7 @@ export class WeekWorld {
     const service = this.serviceOf('page');
     this.consent = consent;
     this.person = new Person({ forge, consent, service, settings, random: random.fork('Anna'), tell: this.tellDeed });
+    this.person.onAct = (issue) => this.#bills.noteAct(issue);
     this.others = new Others(forge, settings, this.tellDeed);
     this.branches = new Branches(forge, this.person, this.others, this.tellDeed);
     this.#rechecks = new Rechecks(forge, this.person, consent, this.mesh);
@@ -280,6 +289,7 @@ export class WeekWorld {
     return {
       violations: [
         ...this.#bugs,
+        ...this.#bills.listViolations(forge, mesh),
         ...listDoubledRequests(this.awayMesh ? [mesh, this.awayMesh] : []),
         ...new Set([...unseenWaits, ...listUnseenWaits(forge, meshes, this.#watch)]),
         ...violations.filter((one) => !gaps.includes(one)),

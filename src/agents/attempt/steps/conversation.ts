@@ -30,7 +30,6 @@ import { buildFixTestsPrompt } from '../../testing/verdict-text.ts';
 import type { TurnOutcome } from '../driver.ts';
 import type { Notes } from '../notes.ts';
 import type { Briefing } from './briefing.ts';
-import { TurnLimit } from './turn-limit.ts';
 import type { Workbench } from './workbench.ts';
 
 interface ConversationComponents {
@@ -48,12 +47,10 @@ export class Conversation {
   /** When this attempt's first turn has started. Before that, the clone has no work that could be lost. */
   startedAtMs: number | null = null;
   readonly #components: ConversationComponents;
-  readonly #turnLimit: TurnLimit;
   #briefing: Briefing | null = null;
 
   constructor(components: ConversationComponents) {
     this.#components = components;
-    this.#turnLimit = new TurnLimit(components.job, components.bench);
   }
 
   /** What people have asked for, with the paths of the attachments if an agent has got them. */
@@ -106,7 +103,6 @@ export class Conversation {
     notes.open();
     if (notes.hasPending) reportProgress('sending the new messages to the agent');
     const prompts = await this.#takePrompts(progress, briefing);
-    if (this.startedAtMs === null) await this.#turnLimit.recordStart();
     this.startedAtMs ??= performance.now();
     const runAgent = (sandbox: Sandbox): Promise<ExecutorOutcome> =>
       runs.run(executor, {
@@ -138,8 +134,7 @@ export class Conversation {
       )
       .finally(() => workspace.tree.makeReadable());
     if (outcome.type === 'interrupted') throw new Error('the agent was interrupted');
-    if (outcome.type === 'failed') return this.#turnLimit.judge(outcome);
-    if (outcome.type === 'quota') return outcome;
+    if (outcome.type === 'failed' || outcome.type === 'quota') return outcome;
     return { type: 'ended', turn: this.#toTurn(outcome, progress.request) };
   }
 

@@ -8,7 +8,7 @@ import type { CommitId } from '../../../protocol/values/ids.ts';
 import { parsePullKey } from '../../../protocol/values/task-key.ts';
 import { HostFaultError } from '../../../sandbox/host-fault-error.ts';
 import { type AttemptResult, failedResult } from '../../attempt-result.ts';
-import { AgentRuns, budgetExhaustedReason } from '../../context/agent-runs.ts';
+import { AgentRuns } from '../../context/agent-runs.ts';
 import { readOutput } from '../../description/output.ts';
 import type { At, Change, Facts, Progress, Work } from '../../progress/progress.ts';
 import { isBeforeFirstAnswer, isFinished, type SavePoint } from '../../progress/resume.ts';
@@ -131,14 +131,16 @@ export class Steps {
 
   #readFacts(): Facts {
     const { job, context, executor, publisher, notes } = this.#attempt;
-    const isUsedUp = this.runs.hasAgentStarted && !this.runs.canContinue;
+    const isUsedUp = this.runs.hasAgentStarted
+      ? !this.runs.canContinue(executor)
+      : job.spendableUsd === 0 && !job.isUnfunded;
     return {
       isPlanning: isPlanning(job.task.body),
       mayHaveParts: context.mayHaveParts(job.task.body),
       maxRepairs: context.verify.maxFixes,
       wantsReview: context.reviewer !== null && publisher.isNewWork,
       wantsProof: executor.name !== 'command' && publisher.isNewWork,
-      exhaustion: budgetExhaustedReason(job, executor) ?? (isUsedUp ? 'its time or budget is used up' : null),
+      exhaustion: this.runs.findSpentBudget(executor) ?? (isUsedUp ? 'its time or budget is used up' : null),
       isUnfunded: job.isUnfunded === true,
       isOvertaken: isOvertakenRepair(job.task.body, context.workspace.tipAtStart),
       hasUnheardNotes: notes.hasPending,

@@ -51,7 +51,6 @@ const outcomeSchema = z.discriminatedUnion('type', [
     type: z.literal('failed'),
     reason: textSchema,
     isFinal: z.literal(true).exactOptional(),
-    isAtTurnLimit: z.literal(true).exactOptional(),
   }),
   z.object({ type: z.literal('quota'), until: wallMsSchema.nullable(), why: apiRefusalSchema }),
 ]);

@@ -238,7 +238,7 @@ export class ClaudeCodeExecutor implements Executor {
     const loginAbort = new AbortController();
     // The CLI's own limit would also count the calls that the subscription covers.
     const budgetAbort = new AbortController();
-    const budgetUsd = limits.extraUsageUsd ?? costLimitOf(limits);
+    const budgetUsd = costLimitOf(limits);
     const exit = await runWithTimeLimits(
       withJsonLines(
         await confine(commandWithStdin, {

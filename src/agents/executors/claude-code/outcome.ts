@@ -86,7 +86,8 @@ function outcomeOfError(result: ResultEvent, launch: EndedClaudeLaunch): LaunchO
   const serverStatus = status ?? (transcript.apiError === 'server_error' ? statusOfNetworkError(connectionCode) : 0);
   if (isServerError(serverStatus) && !isBilled(launch.login)) return outageOutcome(message, serverStatus);
   if (result.subtype === 'error_max_turns') return turnLimitOutcome(limits.turns);
-  if (result.subtype === 'error_max_budget_usd') return failedOutcome(`the agent's budget is spent (${message})`);
+  if (result.subtype === 'error_max_budget_usd')
+    return { type: 'failed', reason: `the agent's budget is spent (${message})`, isAtCostLimit: true };
   if (result.terminal_reason === 'prompt_too_long') return { type: 'no-session', reason: message };
   if (/No conversation found/.test(message)) return { type: 'no-session' };
   if (result.stop_reason === 'refusal' || (status === 400 && contentFilterPattern.test(message)))

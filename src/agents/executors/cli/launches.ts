@@ -31,8 +31,7 @@ export class Launches {
         ...limits,
         wallMs,
         costUsd: limits.costUsd === null ? null : remainingUsd(limits.costUsd, spentUsd),
-        spentUsd: (limits.spentUsd ?? 0) + spentUsd,
-        ...(limits.extraUsageUsd !== undefined && { extraUsageUsd: remainingUsd(limits.extraUsageUsd, spentUsd) }),
+        billedUsd: remainingUsd(limits.billedUsd, spentUsd),
       },
     };
   }

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { blobIdSchema, commitIdSchema, peerIdSchema, taskIdSchema } from '../ids.ts';
 import { Limits } from '../limits.ts';
-import { costSchema } from '../schemas.ts';
+import { costSchema, totalCostSchema } from '../schemas.ts';
 
 const durationSchema = z.int().positive().max(Limits.timerMs);
 
@@ -14,6 +14,8 @@ export const reviewRequestSchema = z.object({
   work: z.object({ blob: blobIdSchema, base: commitIdSchema, commit: commitIdSchema }),
   prompt: z.string().max(2 * Limits.prompt),
   limits: z.object({ wallMs: durationSchema, idleMs: durationSchema, costUsd: costSchema.nullable() }),
+  /** What the task has cost so far. A billed reviewer gets only the rest of the default budget. */
+  taskCostUsd: totalCostSchema.exactOptional(),
 });
 /**
  * A review request. `leftTodayUsd` is the remaining daily budget of the receiving PC, which adds the field if it has

@@ -11,7 +11,12 @@ afterEach(() => vi.restoreAllMocks());
 test('neither a night with the lid closed nor the checks are taken from the time of the agent', async () => {
   await inVirtualTime(async (pass) => {
     const limits = { wallMs: 3_600_000, idleMs: 600_000, budgetUsd: null };
-    const job = { task: { body: { limits } }, attempt: 1, spendableUsd: null } as unknown as AgentRunsDeps['job'];
+    const job = {
+      task: { body: { limits } },
+      attempt: 1,
+      spendableUsd: null,
+      earlierCostUsd: 0,
+    } as unknown as AgentRunsDeps['job'];
     const { signal } = new AbortController();
     const runs = new AgentRuns({ job, signal, sandbox: noSandbox, processTagPrefix: 'x', onEvent: () => {} });
     const run = async (): ReturnType<Executor['run']> => {

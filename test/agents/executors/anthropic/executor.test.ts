@@ -219,7 +219,7 @@ test('a call that names an unknown model is not retried', async () => {
   expect(api.calls.map(({ model }) => model)).toEqual(['claude-nobody']);
 });
 
-test('without a configured budget, a run ends after five dollars', async () => {
+test('without a configured budget, a run ends at its limit for billed calls', async () => {
   const executor = await executorOf(() => turn([uses('bash', { command: 'true' })], { usage: { input: 1_000_000 } }));
   const outcome = await bench.run(executor);
   expect(outcome).toEqual({ type: 'failed', reason: 'the budget of $5.00 is spent ($6.00)' });
@@ -251,7 +251,7 @@ test('a child process cannot make the peer believe that the API key was rejected
 
 test('a run whose budget is spent makes no request', async () => {
   const executor = await executorOf(conversation([done]));
-  for (const limits of [{ costUsd: 0 }, { spentUsd: 6 }]) {
+  for (const limits of [{ costUsd: 0 }, { billedUsd: 0 }]) {
     const reason = 'the budget of $0.00 is spent ($0.00)';
     expect(await bench.run(executor, { limits })).toEqual({ type: 'failed', reason });
   }

@@ -22,7 +22,7 @@ const outcomeIn = (
     exit,
     transcript: hear(lines).transcript,
     stderrTail: [],
-    limits: { wallMs: 60_000, idleMs: 30_000, turns: 2, costUsd: null },
+    limits: { wallMs: 60_000, idleMs: 30_000, billedUsd: 15, turns: 2, costUsd: null },
     login: { type: 'api-key', key: 'a key' },
     rateLimitResetsAt: null,
     hasProxyRefused: false,
@@ -50,8 +50,8 @@ test.each<[string, object]>([
   ['no-credit', { type: 'quota', until: null, why: { code: 'no-credit', said: expect.stringMatching(/credit/i) } }],
   ['plan-limit', { type: 'quota', until: 1_800_000_000_000, why: limited(/5-hour limit/) }],
   ['overloaded', { type: 'failed', reason: expect.stringMatching(/529/) }],
-  ['max-turns', { type: 'failed', reason: expect.stringMatching(/2 turns/), isAtTurnLimit: true }],
-  ['budget', { type: 'failed', reason: expect.stringMatching(/budget.*0\.015/) }],
+  ['max-turns', { type: 'failed', reason: expect.stringMatching(/2 turns/), isFinal: true }],
+  ['budget', { type: 'failed', reason: expect.stringMatching(/budget.*0\.015/), isAtCostLimit: true }],
   ['no-conversation', { type: 'no-session' }],
 ])('the transcript "%s" of the real CLI is understood', (name, outcome) => {
   // Most of these end with the subtype `success`.
@@ -134,7 +134,7 @@ test('with a plan, a run that ends because the API is overloaded does not count'
 test('a plan’s limit is no limit while extra usage pays for the calls', () => {
   const limit = { status: 'rejected', resetsAt: 1_800_000_000, rateLimitType: 'five_hour', overageStatus: 'allowed' };
   const told = JSON.stringify({ type: 'rate_limit_event', rate_limit_info: { ...limit, isUsingOverage: true } });
-  const failed = { type: 'failed', reason: expect.stringMatching(/2 turns/), isAtTurnLimit: true };
+  const failed = { type: 'failed', reason: expect.stringMatching(/2 turns/), isFinal: true };
   expect(outcomeIn([told, ...recorded('max-turns')], exited(1), { login: { type: 'plan' } })).toEqual(failed);
 });
 

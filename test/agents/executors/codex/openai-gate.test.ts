@@ -129,7 +129,7 @@ function endAfter(status: number, headers: Readonly<Record<string, string>>, tex
     stderrTail: [],
     isResumed: false,
     now: wallMs(1),
-    limits: { wallMs: 1, idleMs: 1, turns: 9, costUsd: null },
+    limits: { wallMs: 1, idleMs: 1, billedUsd: 15, turns: 9, costUsd: null },
     login: { type: 'api-key', key: 'the key', origin: 'CODEX_API_KEY' },
   });
 }

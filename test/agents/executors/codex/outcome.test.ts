@@ -27,7 +27,7 @@ const outcomeOf = (message: string, sessionLog: CodexExit['sessionLog']) =>
     sessionLog,
     apiError: null,
     stderrTail: [],
-    limits: { wallMs: 60_000, idleMs: 30_000, turns: 2, costUsd: null },
+    limits: { wallMs: 60_000, idleMs: 30_000, billedUsd: 15, turns: 2, costUsd: null },
     login: { type: 'own' },
     isResumed: false,
     now,

@@ -1,6 +1,6 @@
 import type { Account } from '../../../../src/forge/tracker.ts';
 import type { Random } from '../../../sim/random.ts';
-import { anna, bert, type MemoryForge, mallory, type StoredPull, updater } from '../forge.ts';
+import { anna, bert, critic, type MemoryForge, mallory, type StoredPull, updater } from '../forge.ts';
 import type { Settings } from '../settings.ts';
 import { type Deeds, onOneOf } from './choice.ts';
 
@@ -34,6 +34,11 @@ export class Others {
         openWeight / 2,
         () => this.openPull(bert, random.fork('fixes').chance(0.5) ? issues.at(-1)?.number : undefined),
       ],
+      ...(this.#settings.hasCosts &&
+        onOneOf(random, forge.openPulls(), (pull) => ({
+          'review as a bot': [40, () => this.#criticize(pull)],
+          'push a conflict': [40, () => this.#pushConflict(pull)],
+        }))),
       ...(hasStrangers && {
         'file with a form': [
           1,
@@ -76,6 +81,20 @@ export class Others {
 
   say(place: number, by: Account, body: string): void {
     this.#tell(place, `${by.login} writes ${this.#forge.comment(place, by, body)} on #${place}: ${body}`);
+  }
+
+  #criticize({ number, lineComments }: StoredPull): void {
+    const [id, at] = [this.#forge.nextId(), this.#forge.now()];
+    this.#tell(number, `${critic.login} writes ${id} on a line of #${number}`);
+    const place = { path: 'a.ts', position: `line ${id}`, hunk: '+a' };
+    lineComments.push({ id, thread: id, by: critic.login, body: 'This may be null.', at, editedAt: at, ...place });
+    this.#forge.noteActivity(null);
+  }
+
+  #pushConflict(pull: StoredPull): void {
+    this.#tell(0, `${bert.login} pushes a conflict with #${pull.number} to main`);
+    this.#forge.moveMain({});
+    pull.hasConflict = true;
   }
 
   #toggleLabel(number: number, by: Account): void {

@@ -55,6 +55,8 @@ export class Person {
   readonly #consents = new Map<number, number>();
   /** When she last wrote `/peer`, put the label on or approved, by issue. She then waits for a fresh verdict. */
   readonly askedAt = new Map<number, number>();
+  /** Hears whenever she asks for work on an issue, or approves its pull request. */
+  onAct: (issue: number) => void = () => {};
   readonly #consent: Consent;
   readonly #forge: MemoryForge;
   readonly #service: PeerService;
@@ -222,6 +224,7 @@ export class Person {
     if (!isInReview) this.#followed.add(issue);
     this.#stopped.delete(issue);
     this.commanded.add(issue);
+    this.onAct(issue);
     this.askedAt.set(issue, this.#forge.exactNow());
   }
 
@@ -271,6 +274,7 @@ export class Person {
   sayMerge(pull: StoredPull): void {
     this.#consent.note(this.#post(pull.number, '/peer merge'), pull);
     this.#consents.set(pull.issue, this.#forge.exactNow());
+    this.onAct(pull.issue);
   }
 
   #toggleHold(pull: StoredPull): void {
@@ -349,6 +353,7 @@ export class Person {
     if (words !== undefined) this.#wish(pull.issue, `pullrequestreview-${id}\\)`);
     pull.reviews.push({ id, by: anna.login, body, at: this.#forge.now(), verdict, commit: pull.head.id });
     this.#consent.note(id, pull);
+    if (verdict === 'approved') this.onAct(pull.issue);
     this.#forge.noteActivity(null);
     if (verdict === 'approved') this.#consents.set(pull.issue, this.#forge.exactNow());
   }

@@ -11,6 +11,7 @@ import { type FollowUpNeed, toPullSource } from '../../pull-to-task.ts';
 import type { FollowUpDraft } from '../../tracked-pull.ts';
 import type { PlanInput } from '../input.ts';
 import { listRemarks } from '../posts.ts';
+import { findBudgetRenewal } from './budget-renewal.ts';
 import { findFailedWork } from './failed-work.ts';
 import { listOpinionsFor } from './review-bots.ts';
 
@@ -41,6 +42,7 @@ export function toFollowUpDraft(
     .map(({ name, jobId, url }) => ({ name: clip(name, 70), jobId, url }));
   const failed = need.kind === 'reviews' ? findFailedWork(input) : null;
   const objections = toOpenObjections(work);
+  const isAutomatic = (need.kind !== 'reviews' || need.isFromBot) && !input.isAskedNow;
   const repairsRejection = need.kind === 'checks' && need.recheckReport !== undefined;
   return {
     key: need.key,
@@ -63,6 +65,7 @@ export function toFollowUpDraft(
     },
     ...(need.kind === 'reviews' &&
       !need.isFromBot && { requestedBy: pull.posts.findLast((post) => isQuotedIn(need, post))?.by }),
+    ...(isAutomatic && { budgetRenewedAt: findBudgetRenewal(input) }),
     base: pull.base,
     ...(failed && { resumes: failed.key }),
   };
