@@ -6,6 +6,7 @@ import * as fc from 'fast-check';
 import type { Browser, BrowserContext, Locator, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createVerdict } from '../../../src/project/judge/verdict.ts';
+import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import type { TaskJson } from '../../../src/view/task-json.ts';
 import { makeBareRepository } from '../../support/git/repository.ts';
 import { Mesh, type PeerProcess } from '../../support/mesh.ts';
@@ -199,6 +200,24 @@ describe.skipIf(program === null)('the page, in Chromium if it is on the PATH', 
     await page.evaluate('scrollTo(0, document.body.scrollHeight)');
     const { y = -1 } = (await main.getByRole('link', { name: 'Next result' }).last().boundingBox()) ?? {};
     expect(y).toBeGreaterThan(phone.height / 2);
+  });
+
+  it('shows the diff of a new head without a reload', async () => {
+    await using context = await browser.newContext({ viewport: desktop });
+    const pull = { head: 'a'.repeat(40) as CommitId };
+    const task = finishedWith(createVerdict('passed'), { pull });
+    const tasks = [task];
+    await context.route(/\/diff\b/, (route) =>
+      route.fulfill({ json: { diff: `--- a/a\n+++ b/a\n@@ -0,0 +1 @@\n+at ${pull.head}\n`, truncated: false } }),
+    );
+    const page = await signInWith(context, tasks);
+    await page.getByRole('navigation').getByRole('link').click();
+    await page.getByText(`+at ${pull.head}`).waitFor();
+    pull.head = 'b'.repeat(40) as CommitId;
+    tasks[0] = { ...finishedWith(createVerdict('passed'), { pull }), id: task.id };
+    // The page then asks for the status again, and stays connected.
+    await page.evaluate('document.dispatchEvent(new Event("visibilitychange"))');
+    await page.getByText(`+at ${pull.head}`).waitFor();
   });
 
   it('names the conflict of a pull request once on its card', async () => {

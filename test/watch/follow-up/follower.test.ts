@@ -366,7 +366,10 @@ describe('an open pull request of the mesh', () => {
     forge.reviews.fetchPull = (number) => (number === 999 ? Promise.reject(refusal) : fetchPull(number));
     await look();
     await look();
-    expect(told).toMatchObject([{ number: pull, state: 'open' }]);
+    expect(told).toMatchObject([
+      { number: pull, state: 'open' },
+      { number: 999, reason: 'read-refused', waitsFor: 'it is hidden: ask' },
+    ]);
     expect(warnings).toEqual(['999: it is hidden: ask']);
   });
 

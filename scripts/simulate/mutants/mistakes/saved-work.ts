@@ -30,6 +30,7 @@ export const savedWorkMutants: readonly Mutant[] = [
     id: 'last-edits-forgotten',
     mistake: 'Saved work: a worker tells nobody of the checkpoint that it makes after a cancel',
     breaks: ['I13'],
+    firstSeed: 83,
     edits: [
       {
         file: 'src/peer/core/worker/worker.ts',
