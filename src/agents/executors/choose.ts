@@ -138,6 +138,7 @@ export async function chooseExecutor(config: ExecutorConfig): Promise<ChosenExec
     const choice = await createIfUsable(descriptor, config);
     if (!('problem' in choice)) return { ...choice, choiceReason: explainAutoChoice(skipped) };
     skipped.push({ name: descriptor.name, ...choice });
+    if (choice.endsAutoChoice) break;
   }
   const fixes = [...new Set(skipped.flatMap((candidate) => candidate.fixes))];
   return { reason: `no agent to run: ${fixes.join(', or ')}`, fixes, isFatal: false };

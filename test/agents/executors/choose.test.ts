@@ -3,7 +3,7 @@
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { chooseAgents, chooseExecutor, describePayers } from '../../../src/agents/executors/choose.ts';
 import { useFolder } from '../support.ts';
 import { standIn } from './claude-code/support.ts';
@@ -49,6 +49,37 @@ test('says that a key pays instead of the subscription', async () => {
   expect(await payers(key)).toEqual([
     'claude-code is paid by ANTHROPIC_API_KEY, for each API call, and not by your Claude subscription',
   ]);
+});
+
+describe('a key that the owner has rejected in Claude Code', () => {
+  const apiKey = 'sk-ant-of-another-program-0123456789';
+  const oauthAccount = { accountUuid: 'ann' };
+  const choose = (stored: object, more: object = {}, isLoggedIn = true) => {
+    const customApiKeyResponses = { rejected: [apiKey.slice(-20)] };
+    writeFileSync(join(folder.path, '.claude.json'), JSON.stringify({ customApiKeyResponses, ...stored }));
+    const env = {
+      CLAUDE_CODE_PATH: standIn(folder.path, { isLoggedIn }),
+      HOME: folder.path,
+      ANTHROPIC_API_KEY: apiKey,
+    };
+    return chooseExecutor({ executor: 'auto', command: null, env: { ...env, ...more } });
+  };
+
+  test.each([
+    ['is ignored beside a login', { oauthAccount }, {}, true],
+    ["is ignored beside a subscription's token", {}, { CLAUDE_CODE_OAUTH_TOKEN: 'a token' }, true],
+    ['pays if there is no subscription', {}, {}, false],
+    ['says nothing about another key', { oauthAccount }, key, false],
+  ])('%s', async (_, stored, env, isPrepaid) => {
+    expect(await choose(stored, env)).toMatchObject({ executor: { name: 'claude-code', isPrepaid } });
+  });
+
+  test('is not billed by another agent while the login cannot be read', async () => {
+    expect(await choose({ oauthAccount }, {}, false)).toMatchObject({
+      reason: expect.stringContaining('/login'),
+      isFatal: false,
+    });
+  });
 });
 
 test('auto uses Codex only if there is nothing of Anthropic’s', async () => {

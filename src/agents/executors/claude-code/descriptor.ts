@@ -3,8 +3,7 @@ import type { AgentDescriptor } from '../descriptor.ts';
 import { selfHostedModelFromEnv } from '../self-hosted-model.ts';
 import { claudeCodeConversations } from './conversations.ts';
 import { ClaudeCodeExecutor } from './executor.ts';
-import { readStoredAccount } from './login.ts';
-import { isBilled, readClaudeCodeSettings } from './settings.ts';
+import { isBilled, readClaudeCodeSettings, readStoredAccount } from './settings.ts';
 
 export const claudeCodeDescriptor: AgentDescriptor = {
   ...claudeCodeProfile,
@@ -18,6 +17,6 @@ export const claudeCodeDescriptor: AgentDescriptor = {
     const { login, userCli } = readClaudeCodeSettings(env);
     if (isBilled(login)) return typeof login.key === 'string' ? login.key : null;
     // Only a stored subscription login has an account id. A token alone does not reveal its account.
-    return login.type === 'plan' ? ((await readStoredAccount(userCli))?.oauthAccount?.accountUuid ?? null) : null;
+    return login.type === 'plan' ? (readStoredAccount(userCli)?.oauthAccount?.accountUuid ?? null) : null;
   },
 };

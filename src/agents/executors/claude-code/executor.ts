@@ -124,7 +124,7 @@ export class ClaudeCodeExecutor implements Executor {
       ...(warning && { warning }),
       ...(cli.login.type === 'plan' && { storedLogin: sandboxLogin.names }),
       description: `Claude Code ${cli.capabilities.version}, ${loginDescription}`,
-      ...(selfHostedModel === null && { paidBy: await describeClaudePayer(cli.login, this.#settings.userCli) }),
+      ...(selfHostedModel === null && { paidBy: describeClaudePayer(cli.login, this.#settings.userCli) }),
     };
   }
 

@@ -1,5 +1,3 @@
-import { readFile } from 'node:fs/promises';
-import { join } from 'node:path';
 import { z } from 'zod';
 import { oneLine } from '../../../base/lines.ts';
 import { parseJsonAs } from '../../../base/parse-json.ts';
@@ -7,27 +5,18 @@ import { run } from '../../../base/processes/run.ts';
 import { secrets } from '../../../base/secrets/secrets.ts';
 import { offlineEnv } from '../cli/probe-launch.ts';
 import type { UnusableReason } from '../executor.ts';
-import { type ClaudeCodeSettings, type ClaudeLogin, isBilled, type UserClaudeCli } from './settings.ts';
+import {
+  type ClaudeCodeSettings,
+  type ClaudeLogin,
+  isBilled,
+  readStoredAccount,
+  type UserClaudeCli,
+} from './settings.ts';
 
 const statusSchema = z.object({
   loggedIn: z.boolean(),
   authMethod: z.string().default('claude.ai'),
 });
-const storedAccountSchema = z.object({
-  primaryApiKey: z.string().min(1).optional().catch(undefined),
-  oauthAccount: z
-    .object({ accountUuid: z.string().min(1), seatTier: z.string().optional().catch(undefined) })
-    .optional()
-    .catch(undefined),
-});
-
-/**
- * Reads the CLI's `.claude.json`, which holds the account id and, after a login to the Anthropic Console, an API key.
- */
-export async function readStoredAccount({ home, configDir, isDefaultConfigDir }: UserClaudeCli) {
-  const text = await readFile(join(isDefaultConfigDir ? home : configDir, '.claude.json'), 'utf8').catch(() => '');
-  return parseJsonAs(storedAccountSchema, text);
-}
 
 /**
  * Returns the login that agents use, or the reason why there is none. A pay-per-use login is unusable if the peer
@@ -45,7 +34,7 @@ export async function resolveClaudeLogin(
     return unmeteredLoginProblem(`${cloudPlatformVariable} is set`, `unset ${cloudPlatformVariable}`);
   if (keyHelper !== null) return loginWithKeyHelper(keyHelper, userCli);
   if (login.type !== 'plan') return login;
-  const { primaryApiKey: key, oauthAccount } = (await readStoredAccount(userCli)) ?? {};
+  const { primaryApiKey: key, oauthAccount } = readStoredAccount(userCli) ?? {};
   const plan: ClaudeLogin =
     oauthAccount?.seatTier === 'enterprise_usage_based' ? { ...login, isUsageBased: true } : login;
   if (!forceStatusCheck && key === undefined) return plan;
@@ -57,6 +46,11 @@ export async function resolveClaudeLogin(
   });
   const { loggedIn = true, authMethod = 'claude.ai' } = parseJsonAs(statusSchema, stdout) ?? {};
   // A missing login may be transient: a service can start before the user unlocks the macOS keychain.
+  if (!loggedIn && settings.ignoresKey) {
+    const fixes = ['run `claude` and /login', 'choose `--executor anthropic` to pay with the key'];
+    const problem = 'no login, and ANTHROPIC_API_KEY is rejected in Claude Code';
+    return { problem, fixes, isTransient: true, endsAutoChoice: true };
+  }
   if (!loggedIn)
     return { problem: 'no login', fixes: ['run `claude` and /login', 'set ANTHROPIC_API_KEY'], isTransient: true };
   if (authMethod === 'claude.ai') return plan;
@@ -113,10 +107,10 @@ export function describeClaudeLogin(login: ClaudeLogin): string {
 }
 
 /** Says who pays. A key that was set for another program silently takes the place of a subscription. */
-export async function describeClaudePayer(login: ClaudeLogin, userCli: UserClaudeCli): Promise<string> {
+export function describeClaudePayer(login: ClaudeLogin, userCli: UserClaudeCli): string {
   if (login.type === 'plan' && login.isUsageBased) return 'your Claude Enterprise plan, for each token';
   if (!isBilled(login)) return 'your Claude subscription';
-  const stored = await readStoredAccount(userCli);
+  const stored = readStoredAccount(userCli);
   const hasSubscription = stored?.oauthAccount !== undefined && stored.primaryApiKey === undefined;
   return `${originOf(login)}, for each API call${hasSubscription ? ', and not by your Claude subscription' : ''}`;
 }

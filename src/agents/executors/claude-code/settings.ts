@@ -75,11 +75,15 @@ export function readClaudeCodeSettings(shellEnv: Environment) {
   secrets.registerVariables(loginEnv);
   const modelEnv = Object.fromEntries(entries.filter(([name]) => modelNameVariables.includes(name)));
   const env: Environment = { ...shellEnv, ...loginEnv, ...modelEnv };
+  const userCli = userCliFromEnv(env);
+  const ignoresKey = prefersSubscription(env, userCli);
   return {
     /** The path of the executable. Null means `claude` on the PATH. */
     path: env.CLAUDE_CODE_PATH || null,
     searchPath: env.PATH ?? '',
-    login: loginFromEnv(env),
+    login: loginFromEnv(ignoresKey ? { ...env, ANTHROPIC_API_KEY: undefined } : env),
+    /** Whether the user has a subscription, and has told Claude Code not to use ANTHROPIC_API_KEY. */
+    ignoresKey,
     /**
      * A command that prints an API key, and the environment to run it in. Takes precedence over a subscription plan.
      */
@@ -107,7 +111,7 @@ export function readClaudeCodeSettings(shellEnv: Environment) {
     contextTokens: Number(env.CLAUDE_CODE_MAX_CONTEXT_TOKENS) || null,
     /** How many times the CLI retries a call after a transient failure. The waits add up to about 90 s. */
     retries: 8,
-    userCli: userCliFromEnv(env),
+    userCli,
   };
 }
 
@@ -118,6 +122,35 @@ function readUserSettings({ CLAUDE_CONFIG_DIR: customConfigDir, HOME: home }: En
 
 const pickVariables = (env: Environment, names: readonly string[]): Readonly<Record<string, string>> =>
   Object.fromEntries(names.flatMap((name) => (env[name] ? [[name, env[name]]] : [])));
+
+const storedAccountSchema = z.object({
+  primaryApiKey: z.string().min(1).optional().catch(undefined),
+  oauthAccount: z
+    .object({ accountUuid: z.string().min(1), seatTier: z.string().optional().catch(undefined) })
+    .optional()
+    .catch(undefined),
+  /** The CLI asks once whether to use a key of the environment, and remembers the last 20 characters of a rejected one. */
+  customApiKeyResponses: z
+    .object({ rejected: z.array(z.string()) })
+    .optional()
+    .catch(undefined),
+});
+
+/**
+ * Reads the CLI's `.claude.json`, which holds the account id and, after a login to the Anthropic Console, an API key.
+ */
+export const readStoredAccount = ({ home, configDir, isDefaultConfigDir }: UserClaudeCli) =>
+  parseJsonAs(storedAccountSchema, readTextOrEmpty(join(isDefaultConfigDir ? home : configDir, '.claude.json')));
+
+/** Any other key wins over a subscription, because a service or a shared mesh has nobody who could approve it. */
+function prefersSubscription(env: Environment, userCli: UserClaudeCli): boolean {
+  const key = env.ANTHROPIC_API_KEY?.trim();
+  if (!key || selfHostedModelFromEnv(env) !== null) return false;
+  const { oauthAccount, primaryApiKey, customApiKeyResponses } = readStoredAccount(userCli) ?? {};
+  const isLoggedInToPlan = oauthAccount !== undefined && primaryApiKey === undefined;
+  const hasSubscription = isLoggedInToPlan || Boolean(env.CLAUDE_CODE_OAUTH_TOKEN);
+  return hasSubscription && customApiKeyResponses?.rejected.includes(key.slice(-20)) === true;
+}
 
 function loginFromEnv(env: Environment): ClaudeLogin {
   if (env.ANTHROPIC_AUTH_TOKEN) return { type: 'auth-token', key: env.ANTHROPIC_AUTH_TOKEN };
