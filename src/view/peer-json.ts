@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { localApiCauseSchema } from '../protocol/causes.ts';
+import { payerSchema } from '../protocol/mesh/hello.ts';
 import { peerIdSchema } from '../protocol/values/ids.ts';
 import { costUsdSchema, timestampSchema } from './task-json.ts';
 
@@ -31,9 +32,13 @@ export const peerJsonSchema = z.object({
   executor: z.string().nullable(),
   /**
    * All of the PC's agents in order of preference. `until` says when an unavailable agent can work again. Empty if the
-   * PC runs a version that does not report its agents.
+   * PC runs a version that does not report its agents. `paidBy` is absent if nobody pays, or if that is unknown.
    */
-  agents: z.array(z.object({ name: z.string(), until: timestampSchema.nullable() })).default([]),
+  agents: z
+    .array(
+      z.object({ name: z.string(), until: timestampSchema.nullable(), paidBy: payerSchema.shape.by.exactOptional() }),
+    )
+    .default([]),
   /** The name of the PC's sandbox. Null if agents run unconfined. */
   sandbox: z.string().nullable(),
   /** Set while the PC takes no work. `reason` is the cause as text, and `why` is the cause as structured data. */

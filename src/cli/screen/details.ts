@@ -15,6 +15,7 @@ import {
   hasActiveWorker,
   isCostUnknown,
   lostPeerText,
+  payersText,
   slotsText,
   unavailableText,
 } from '../../view/text/peer-text.ts';
@@ -122,6 +123,7 @@ function peerFields({ nowMs, tasks, titleOf, nameOf }: ScreenState, peer: PeerJs
       field('quota', `${agent}, ${age}: ${windows.map(({ name, text }) => `${name} ${text}`).join('; ')}`),
     ),
     ...field('agent', agentsText(peer, nowMs)),
+    ...field('paid by', payersText(peer)),
     ...field('sandbox', peer.executor === null ? null : (peer.sandbox ?? 'none: agents there can read all your files')),
     ...field('best at', peer.specialties.join(', ') || null),
     ...field('today', isCostUnknown(peer) ? null : formatUsd(peer.spentTodayUsd ?? 0)),

@@ -3,7 +3,14 @@ import { formatUsd } from '../../protocol/values/money.ts';
 import { groupHeadings, groupNotes } from '../../view/groups.ts';
 import type { PeerJson } from '../../view/peer-json.ts';
 import { shortQuotaText } from '../../view/text/models/quota-text.ts';
-import { absentPcText, isCostUnknown, lostPeerText, peerActivity, titlesByWorker } from '../../view/text/peer-text.ts';
+import {
+  absentPcText,
+  isCostUnknown,
+  lostPeerText,
+  payersText,
+  peerActivity,
+  titlesByWorker,
+} from '../../view/text/peer-text.ts';
 import { isSpecial } from '../../view/text/review-text.ts';
 import { factSeparator, isUpForReview, rowLabel } from '../../view/text/status-label.ts';
 import { rowTitle } from '../../view/text/titles.ts';
@@ -25,7 +32,7 @@ export function renderPeerTable(state: ScreenState, width: number, height: numbe
   const columns = layOutPeerColumns(rows, width, state.nowMs);
   const headingLine = [
     fitSpan(span(' PC', 'bold'), columns.nameWidth + 5),
-    ...peerCells(['LOAD', 'SPECIALTIES', 'AGENT', 'TODAY', 'QUOTA'], columns).map((headingCell) => ({
+    ...peerCells(['LOAD', 'SPECIALTIES', 'AGENT', 'PAID BY', 'TODAY', 'QUOTA'], columns).map((headingCell) => ({
       ...headingCell,
       styles: ['dim'] as const,
     })),
@@ -49,7 +56,7 @@ function peerRowName(row: PeerRow): string {
 
 interface PeerColumns {
   readonly nameWidth: number;
-  /** The widths of the load, the specialties, the agent, the cost and the quota, each with its gap. 0 omits a column. */
+  /** The widths of the load, the specialties, the agent, its payer, the cost and the quota, each with its gap. 0 omits a column. */
   readonly cellWidths: readonly number[];
 }
 
@@ -71,10 +78,13 @@ function layOutPeerColumns(rows: readonly PeerRow[], width: number, nowMs: numbe
     Math.min(spareWidth, widthFor(['', ...peers.map(specialtiesOf)])),
   );
   const agentWidth = widthFor(['AGENT', ...peers.map(({ executor }) => executor ?? 'none')]);
-  const hasAgentColumn = specialtiesWidth + agentWidth <= spareWidth;
+  const payers = peers.flatMap((peer) => payersText(peer) ?? []);
+  const wantedPayerWidth = payers.length === 0 ? 0 : widthFor(payers);
+  const payerWidth = specialtiesWidth + wantedPayerWidth <= spareWidth ? wantedPayerWidth : 0;
+  const hasAgentColumn = specialtiesWidth + payerWidth + agentWidth <= spareWidth;
   return {
     nameWidth,
-    cellWidths: [loadWidth, specialtiesWidth, hasAgentColumn ? agentWidth : 0, costWidth, quotaWidth],
+    cellWidths: [loadWidth, specialtiesWidth, hasAgentColumn ? agentWidth : 0, payerWidth, costWidth, quotaWidth],
   };
 }
 
@@ -98,7 +108,14 @@ function renderPeerLine(
   const { executor, spentTodayUsd } = peer;
   const cost = isCostUnknown(peer) ? '-' : formatUsd(spentTodayUsd ?? 0);
   const cells = peerCells(
-    [loadOf(peer), specialtiesOf(peer), executor ?? 'none', cost, shortQuotaText(peer, state.nowMs) ?? '-'],
+    [
+      loadOf(peer),
+      specialtiesOf(peer),
+      executor ?? 'none',
+      payersText(peer) ?? '-',
+      cost,
+      shortQuotaText(peer, state.nowMs) ?? '-',
+    ],
     columns,
   );
   const limit = cannotTestText(peer);

@@ -11,6 +11,7 @@ import { maxLogBytes } from '../../daemon/log/rotate-log.ts';
 import { cliPath } from '../../daemon/updater/cli-path.ts';
 import { type Home, openHome } from '../../peer/home/home.ts';
 import { type Context, clientOf } from '../context.ts';
+import { printBilling } from '../output/billing.ts';
 import { withProgress } from '../output/progress.ts';
 import { findInstalledService } from '../service/install.ts';
 
@@ -37,6 +38,8 @@ export async function startInBackground(context: Context, startArgs: readonly st
   const output = (await text(createReadStream(home.log, { start: logOffset }))).trimEnd();
   if (!isReady) throw createStartError(child, output, home);
   context.err(output);
+  // The overview in the log says this too, but it may still wait for the forge.
+  await printBilling(context, clientOf(context));
   context.out(
     `the peer is running in the background (process ${child.pid})\nto read its log: tail -F ${shellQuote(home.log)}\nto stop it: peer stop`,
   );

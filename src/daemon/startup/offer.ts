@@ -30,13 +30,14 @@ export async function toAdvertisedAgents(
   configuredModel: string | null,
 ): Promise<CoreConfig['executor']> {
   if ('reason' in agentChoice) return { fixes: agentChoice.fixes };
-  const toAgent = async ({ executor, env }: ChosenAgent): Promise<Agent> => ({
+  const toAgent = async ({ executor, env, paidBy }: ChosenAgent): Promise<Agent> => ({
     name: executor.name,
     account: await accountHashOf(executor.name, env),
     // The user can log the agent's CLI in with an API key while the peer runs. The budgets must then apply.
     get isPrepaid() {
       return executor.isPrepaid === true;
     },
+    hasPayer: paidBy !== undefined,
     ...modelsOf(executor, configuredModel),
   });
   const [primary, ...fallbacks] = agentChoice.agents;

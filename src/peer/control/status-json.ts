@@ -38,7 +38,10 @@ export function peerJson(
     capacity,
     running,
     executor,
-    agents: agentsOf(advert).map((agent) => ({ name: agent.name, until: toIsoOrNull(agent.until) })),
+    agents: agentsOf(advert).map(({ name, until }) => {
+      const paidBy = advert.payers?.find(({ agent }) => agent === name)?.by;
+      return { name, until: toIsoOrNull(until), ...(paidBy && { paidBy }) };
+    }),
     sandbox: sandbox ?? null,
     unavailable: unavailable && unavailableJson(unavailable),
     noGitHub: noGitHub === undefined ? null : { reason: causeText(noGitHub, null, null), why: noGitHub },

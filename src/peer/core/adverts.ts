@@ -137,6 +137,7 @@ const isEqualIgnoringSpend = (a: AdvertStatus, b: AdvertStatus | null): boolean 
   a.running === b.running &&
   a.membershipHash === b.membershipHash &&
   a.agents?.map(({ until }) => until).join() === b.agents?.map(({ until }) => until).join() &&
+  a.payers?.map(({ by }) => by).join() === b.payers?.map(({ by }) => by).join() &&
   a.polls?.join() === b.polls?.join() &&
   a.polled?.join() === b.polled?.join() &&
   a.unavailable?.why.code === b.unavailable?.why.code &&

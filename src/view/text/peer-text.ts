@@ -53,6 +53,12 @@ export function unavailableText({ unavailable, noGitHub, running }: PeerJson, no
   return untilPrefix + causeText(unavailable.why, null, null);
 }
 
+const payerNames = { subscription: 'subscription', 'api-key': 'API key' } as const;
+
+/** Says who pays for a PC's agents in their order, such as `subscription, then API key`. Null if that is unknown. */
+export const payersText = ({ agents }: PeerJson): string | null =>
+  [...new Set(agents.flatMap(({ paidBy }) => (paidBy ? payerNames[paidBy] : [])))].join(', then ') || null;
+
 /** Describes a PC's agents, such as `codex takes new work, claude-code is paused until 17:00`. */
 export function agentsText({ agents, executor }: PeerJson, nowMs: number): string {
   if (agents.length < 2) return executor ?? 'none';

@@ -11,4 +11,12 @@ it("each command that leads to paid work says who pays, by the running peer's en
     const { stderr } = await scene.peer('alpha').cli([...args, '--repo', slug]);
     expect(stderr, args[0]).toContain('On this PC, anthropic is paid by ANTHROPIC_API_KEY, for each API call.');
   }
+  expect((await scene.peer('alpha').cli(['status'])).stdout).toMatch(/ PAID BY .*\nalpha .* anthropic +API key /);
+
+  // With JSON logs, the peer prints no overview.
+  await scene.peer('alpha').end('SIGTERM');
+  const flags = ['--executor', 'anthropic', '--log-format', 'json', '--listen', '/ip4/127.0.0.1/tcp/0', '--no-mdns'];
+  const { stderr } = await scene.peer('alpha').cli(['start', '--background', ...flags]);
+  await scene.peer('alpha').cli(['stop']);
+  expect(stderr).toContain('On this PC, anthropic is paid by ANTHROPIC_API_KEY');
 });

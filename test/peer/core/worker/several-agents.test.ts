@@ -38,6 +38,15 @@ const limited = (world: World, task: TaskId, attempt: number, ms: number): void 
   world.report('beta', runOf(task, attempt), quota(inMs(world, ms)));
 
 describe('a PC with two agents', () => {
+  it('tells the other PCs who pays for each, unless nobody does', () => {
+    const paid = agents.map((agent) => ({ ...agent, hasPayer: true }));
+    const { world } = atWork({ agents: [{ name: 'local', isPrepaid: true }, ...paid] });
+    expect(advertOf(world, 'alpha')?.payers).toEqual([
+      { agent: 'plan', by: 'subscription' },
+      { agent: 'key', by: 'api-key' },
+    ]);
+  });
+
   it('goes on with the second within seconds when the first reaches its limit, and later returns to the first', () => {
     const { world, task } = atWork({ capacity: 2 });
     limited(world, task, 1, 10 * minute);

@@ -113,15 +113,19 @@ export class UsagePolicy {
   }
 
   /** Returns the information about agents and spending that this peer advertises to the mesh. */
-  toAdvert(now: WallMs): Pick<Advert, 'executor' | 'agents' | 'account' | 'spentToday'> {
+  toAdvert(now: WallMs): Pick<Advert, 'executor' | 'agents' | 'payers' | 'account' | 'spentToday'> {
     const account = this.#agentLimits[0]?.toAdvert(now);
     const statuses = this.#listAgents(now);
     const agents = statuses.map(({ name, limits }) => ({ name, until: findLimit(limits, [], now)?.until ?? null }));
+    const payers = this.#agentLimits.flatMap(({ agent: { name, hasPayer, isPrepaid } }) =>
+      hasPayer ? ({ agent: name, by: isPrepaid ? 'subscription' : 'api-key' } as const) : [],
+    );
     const meshBudgetUsd = this.#config.budgets.meshDailyUsd;
     const quotas = this.#readings.list(now);
     return {
       executor: chooseAgent(anyAgent, statuses, now).agent,
       ...(agents.length > 1 && { agents }),
+      ...(payers.length > 0 && { payers }),
       ...(account !== undefined && { account }),
       spentToday: {
         ...this.spending.localSpendToday(now),
