@@ -2,6 +2,7 @@
  * npm's registry takes uploads at the host that serves its packages, and an agent can bring a token of its own. So the
  * peer ends TLS for that host, and passes on only the requests that download.
  */
+import { once } from 'node:events';
 import { Agent, createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { type Duplex, duplexPair } from 'node:stream';
 import { connect, type SecureContext, TLSSocket } from 'node:tls';
@@ -88,11 +89,14 @@ export class DownloadFilter {
   async #connectTls(socket: Duplex, target: NetworkTarget): Promise<Duplex> {
     const secureContext = await this.#options.getRegistryContext();
     const secure = connect({ socket, servername: target.host, secureContext, rejectUnauthorized: true });
-    return secure.once('error', ({ message }) => {
+    secure.once('error', ({ message }) => {
       if (!secure.authorizationError) return;
       const reason = `the peer cannot verify the registry's certificate (${message}): set NODE_EXTRA_CA_CERTS for the peer`;
       this.#options.onDenied(target, new DeniedError(reason, target.host));
     });
+    // Node's HTTP client drops a socket that has unread bytes, such as the registry's half of the handshake.
+    await once(secure, 'secureConnect');
+    return secure;
   }
 
   #acceptTls(socket: Duplex, secureContext: SecureContext, target: NetworkTarget): Duplex {
