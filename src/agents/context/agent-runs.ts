@@ -6,7 +6,7 @@ import { withoutHandoverModel } from '../../protocol/task/wanted-model.ts';
 import { addUsd, formatUsd, remainingUsd } from '../../protocol/values/money.ts';
 import { AwakeClock } from '../../sandbox/limits/awake-clock.ts';
 import { openTmpDir } from '../../sandbox/processes/environment.ts';
-import { type AttemptPaths, type LoginNeeds, noSandbox, type Sandbox } from '../../sandbox/sandbox.ts';
+import { type AttemptPaths, noSandbox, type Sandbox } from '../../sandbox/sandbox.ts';
 import {
   costLimitOf,
   type Executor,
@@ -15,7 +15,7 @@ import {
   type ExecutorOutcome,
   type RunLimits,
 } from '../executors/executor.ts';
-import { registerLoginSecrets } from '../executors/login-secrets.ts';
+import { LoginSecrets } from '../executors/login-secrets.ts';
 import { UsageTotals } from '../executors/usage-totals.ts';
 import type { StepDeps } from './deps.ts';
 import { createAgentPathShortener, withShortPaths } from './short-paths.ts';
@@ -80,10 +80,9 @@ export class AgentRuns {
     const { job, signal } = this.#deps;
     const isConfined = sandbox.name !== noSandbox.name;
     const toSandboxPath = (path: string): string => sandbox.toSandboxPath(path, attemptPaths);
-    let loginNeeds: LoginNeeds | undefined;
+    const loginSecrets = new LoginSecrets();
     const confine: ExecutorContext['confine'] = async (command, sandboxNeeds) => {
-      loginNeeds = sandboxNeeds.login ?? loginNeeds;
-      await registerLoginSecrets(loginNeeds);
+      loginSecrets.update(sandboxNeeds.login);
       const env = {
         ...command.env,
         ...(runOptions.outputDir && { PEER_OUTPUT_DIR: toSandboxPath(runOptions.outputDir) }),
@@ -106,6 +105,7 @@ export class AgentRuns {
       tmpDir: tmpDir.path,
       isConfined,
       isInPlace: sandbox.isInPlace === true,
+      allowsEveryHost: sandbox.allowsEveryHost === true,
       processTag: this.createProcessTag(),
     };
     const costBeforeUsd = this.taskCostUsd;
@@ -117,6 +117,7 @@ export class AgentRuns {
     try {
       const outcome = await executor.run(context, (event) => {
         this.hasAgentStarted = true;
+        loginSecrets.update();
         if (event.type === 'usage' && event.outputTokens > 0) onAnswer?.();
         const forwarded = isReview ? toReviewEvent(executor, event) : event;
         if (forwarded !== null) this.#onEvent(forwarded);
@@ -142,8 +143,7 @@ export class AgentRuns {
       this.#spentMs += clock.tick();
       this.#usage.endRun();
       await tmpDir.close();
-      // The agent's CLI may have refreshed its login tokens, so register them for redaction again.
-      await registerLoginSecrets(loginNeeds);
+      loginSecrets.update();
     }
   }
 

@@ -60,6 +60,8 @@ export interface ExecutorContext {
   readonly isConfined: boolean;
   /** True if commands see each folder at its host path, because the sandbox mounts nothing. */
   readonly isInPlace?: boolean;
+  /** True if `allowHosts` has `*`. Only then may the model's vendor open an address for the agent. */
+  readonly allowsEveryHost?: boolean;
   /** The root of the agent's clone. Never search for it, because the agent can add or delete a `.git`. */
   readonly clone: string;
   /** The agent's working directory: the root of its clone, or the subfolder that the task names. */

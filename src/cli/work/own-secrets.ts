@@ -1,5 +1,5 @@
 import { homedir } from 'node:os';
-import { registerLoginSecrets } from '../../agents/executors/login-secrets.ts';
+import { LoginSecrets } from '../../agents/executors/login-secrets.ts';
 import { readPersonalConfig } from '../../agents/specialists/personal.ts';
 import { configFolderOf } from '../../base/agents/config-paths.ts';
 import { cliProfiles } from '../../base/agents/profiles.ts';
@@ -12,7 +12,7 @@ import type { Context } from '../context.ts';
 export async function registerOwnSecrets({ env }: Pick<Context, 'env'>): Promise<void> {
   const home = env.HOME || homedir();
   for (const cli of cliProfiles)
-    await registerLoginSecrets({ folder: configFolderOf(cli, env), credentialsFileName: cli.credentialsFile });
+    new LoginSecrets().update({ folder: configFolderOf(cli, env), credentialsFileName: cli.credentialsFile });
   const { lend = {}, personal = [] } = await loadConfig(locateHome(env));
   for (const [name, source] of Object.values(lend).flatMap((files) => Object.entries(files)))
     await registerSecretsOf(name, source.replace(/^~(?=\/)/, home));
