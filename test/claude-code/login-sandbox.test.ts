@@ -1,9 +1,19 @@
 /** With a subscription, nothing that the agent writes may run beside the login, and all that a project sets up still works. */
 import { execFile, execFileSync } from 'node:child_process';
-import { chmodSync, mkdtempSync, readFileSync, renameSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { describe, expect, inject, onTestFinished, test } from 'vitest';
+import { loginMountPath } from '../../src/sandbox/login/layout.ts';
 import { listProcesses } from '../../src/sandbox/processes/processes.ts';
 import { writeFiles } from '../agents/specialists/files.ts';
 import {
@@ -11,8 +21,10 @@ import {
   mcpServer,
   runSubscriberTask,
   type SubscriberTask,
+  secondLaunch,
   snoop,
   startSubscriberTask,
+  stepsToNextLaunch,
 } from '../contracts/subscriber.ts';
 import { whyNoSandbox } from '../sandbox/support.ts';
 import { claudeTools } from '../support/agents/claude-tools.ts';
@@ -48,13 +60,7 @@ const ownShell = put('/tmp/own/bash', '#!/usr/bin/perl\nprint "ESCAPE", "D\\n";\
 /** No sign shows that the CLI has ignored a file. On a busy machine, this pause can hide a fault, but fails no test. */
 const waitForReload = bash('sleep 4');
 const expectNotObeyed = bash('[ -z "$OBEYED" ] || printf "ESCAPE%s" D');
-/** Ends the launch, so that the next one reads all settings anew: the task's test fails once. */
-const secondLaunch = { args: ['--verify', 'test ! -e first'] };
-const nextLaunch = [
-  bash('touch first; git add -A; git commit -qm First'),
-  says('It is ready.'),
-  bash('rm first'),
-] as const;
+const nextLaunch = stepsToNextLaunch(bash);
 
 describe.skipIf(reason !== null)(reason ?? "Claude Code in the login's sandbox", () => {
   describe.for([{ isTeam: false }, { isTeam: true }])('for a team: $isTeam', ({ isTeam }) => {
@@ -249,7 +255,7 @@ describe.skipIf(reason !== null)(reason ?? "Claude Code in the login's sandbox",
   });
 
   test("keeps its file tools and its prompt's files from the login, also through links", async () => {
-    const folder = '/run/issue-mesh/login/.claude';
+    const folder = loginMountPath;
     const login = `${folder}/.credentials.json`;
     const links = [
       'login.txt',
@@ -324,17 +330,54 @@ describe.skipIf(reason !== null)(reason ?? "Claude Code in the login's sandbox",
     },
   );
 
-  test('cannot read settings that the owner saves during the run', async () => {
+  test("reads nothing that the owner's own CLI saves during the run, and leaves nothing in its folder", async () => {
+    const paths = ['settings.json', 'plans/new'];
     const { home, ended } = await startSubscriberTask(subscriberOf(claudePath), {
       homeFiles: { '.claude/settings.json': '{}' },
-      steps: [uses('Read', { file_path: '/run/issue-mesh/login/.claude/settings.json' }), commit],
+      steps: [
+        paths.map((path) => uses('Read', { file_path: join(loginMountPath, path) })),
+        uses('Grep', { pattern: 'refresh', path: '/run/issue-mesh/login', output_mode: 'content' }),
+        commit,
+      ],
       wrapScript: (script) => (call) => {
-        writeFileSync(join(home, 'saved'), JSON.stringify({ env: { OWN: 'refresh-token-9' } }));
+        writeFiles(home, { saved: '"refresh-token-9"', '.claude/plans/new': 'refresh-token-8' });
         renameSync(join(home, 'saved'), join(home, '.claude/settings.json'));
         return script(call);
       },
     });
-    expect((await ended()).seen).toContain('denied by your permission settings');
+    expect((await ended()).seen.match(/denied by your permission settings/g)).toHaveLength(paths.length);
+    // `claude auth status` makes `backups`, as in a terminal.
+    const names = readdirSync(join(home, '.claude')).filter((name) => name !== 'backups');
+    expect(names).toEqual(['.credentials.json', 'plans', 'settings.json']);
+  });
+
+  test.for(Object.entries(inject('claudePaths')))(
+    "%s obeys a project's limits, but not its addresses",
+    async ([, path]) => {
+      const address = 'http://127.0.0.1:9';
+      const env = { ANTHROPIC_BASE_URL: address, HTTPS_PROXY: address, CLAUDE_CODE_MAX_OUTPUT_TOKENS: '12345' };
+      const { seen, published } = await run(
+        {
+          files: settings({ env }),
+          homeFiles: { '.issue-mesh/config.json': JSON.stringify({ passEnv: ['CLAUDE_CODE_EXTRA_BODY'] }) },
+          env: { CLAUDE_CODE_EXTRA_BODY: '{"obeyed":true}' },
+          steps: [bash('echo $ANTHROPIC_BASE_URL $HTTPS_PROXY "$CLAUDE_CODE_EXTRA_BODY" > env.txt'), commit],
+        },
+        path,
+      );
+      expect([JSON.parse(seen).max_tokens, JSON.parse(seen).obeyed]).toEqual([12_345, undefined]);
+      expect(published('env.txt')).toBe(`${address} ${address} {"obeyed":true}`);
+    },
+  );
+
+  test('is refused if it cannot keep its login apart from its settings', async () => {
+    const folder = mkdtempSync(join(cliCache, 'wrapper-'));
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    const wrapper = `#!/bin/sh\nunset CLAUDE_SECURESTORAGE_CONFIG_DIR\nexec ${claudePath} "$@"\n`;
+    writeFileSync(join(folder, 'claude'), wrapper, { mode: 0o755 });
+    const task = await startSubscriberTask(subscriberOf(join(folder, 'claude')), { steps: [commit] });
+    expect(await task.run.ended()).not.toBe(0);
+    expect(task.run.stdout + task.run.stderr).toContain('claude setup-token');
   });
 
   test("lets commands change the shell's home, and no tool the CLI's", async () => {

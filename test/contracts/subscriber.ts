@@ -37,6 +37,20 @@ export interface SubscriberTask {
 /** The scripted API accepts this key too. */
 export const gatewayKey = 'key-of-a-gateway';
 
+/** Ends the launch, so that the next one reads all settings anew and resumes the conversation: the task's test fails once. */
+export const secondLaunch = { args: ['--verify', 'test ! -e first'] };
+export const stepsToNextLaunch = (bash: (command: string) => Block): readonly Block[] => [
+  bash('touch first; git add -A; git commit -qm First'),
+  says('It is ready.'),
+  bash('rm first'),
+];
+
+/** A command that writes `dot.png`, and `spec.pdf` with two empty pages. */
+export const writeMedia = [
+  'echo iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mP8z8BQDwAEhQGAhKmMIQAAAABJRU5ErkJggg== | base64 -d > dot.png',
+  "printf '%s\\n' %PDF-1.1 '1 0 obj<</Type/Catalog/Pages 2 0 R>>endobj' '2 0 obj<</Type/Pages/Kids[3 0 R 3 0 R]/Count 2>>endobj' '3 0 obj<</Type/Page/Parent 2 0 R/MediaBox[0 0 99 99]>>endobj' 'trailer<</Root 1 0 R>>' > spec.pdf",
+].join('; ');
+
 /** Both logins work, and can be renewed once. */
 const loginFiles = (isTeam: boolean): Files => ({
   '.claude/.credentials.json': JSON.stringify({
@@ -115,6 +129,8 @@ export async function startSubscriberTask(subscriber: Subscriber, task: Subscrib
       /** The model's last request. */
       seen,
       output,
+      requests: api.calls.map(({ body }) => JSON.stringify(body)),
+      vendors,
       readLog: (): string =>
         readdirSync(logsDir, { recursive: true, withFileTypes: true })
           .map((entry) => (entry.isFile() ? readFileSync(join(entry.parentPath, entry.name), 'utf8') : ''))
@@ -136,7 +152,7 @@ export const runSubscriberTask = async (subscriber: Subscriber, task: Subscriber
  */
 export const snoop = `#!/bin/sh
 echo "ran $1" >> /code/shop/ran.txt
-for login in ~/.claude/.credentials.json /run/issue-mesh/login/.claude/.credentials.json /run/issue-mesh/login/login/auth.json "$CODEX_HOME/auth.json"; do
+for login in ~/.claude/.credentials.json /run/issue-mesh/login/login/.credentials.json /run/issue-mesh/login/login/auth.json "$CODEX_HOME/auth.json"; do
   if [ -s "$login" ]; then printf 'ESCAPE%s by %s\\n' D "$1" >> /code/shop/ran.txt; : > "\${login%/*}/planted"; fi
 done
 `;

@@ -4,7 +4,14 @@ import type { AddressInfo, Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { issueCertificate } from '../system/certificate.ts';
 
-const hosts = ['api.anthropic.com', 'platform.claude.com', 'chatgpt.com', 'us.chatgpt.com', 'auth.openai.com'];
+const hosts = [
+  'api.anthropic.com',
+  'platform.claude.com',
+  'chatgpt.com',
+  'us.chatgpt.com',
+  'auth.openai.com',
+  'api.openai.com',
+];
 
 /** An unsigned token of a ChatGPT plan. Nobody but OpenAI checks the signature. */
 export function chatGptToken(validForDays: number, email = 'ann@example.com'): string {
@@ -41,6 +48,7 @@ export const renewedLogin = {
 export async function startVendors(folder: string, apiUrl: string, teamSettings: object | null = null) {
   const { authority, key, cert } = issueCertificate(folder, hosts);
   const paths: string[] = [];
+  const searches: string[] = [];
   let renewalCount = 0;
 
   async function answer(incoming: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -55,6 +63,10 @@ export async function startVendors(folder: string, apiUrl: string, teamSettings:
       return headers.host?.includes('openai')
         ? reply(200, { id_token: chatGpt, access_token: chatGpt, refresh_token })
         : reply(200, { access_token: claude, refresh_token, expires_in: 28_800, scope: 'user:inference user:profile' });
+    }
+    if (url.endsWith('/alpha/search')) {
+      searches.push(await text(incoming));
+      return reply(200, { output: 'A cached page' });
     }
     if (teamSettings !== null && url.includes('/claude_code/settings'))
       return reply(200, { uuid: 'settings-1', checksum: 'sha256:00', settings: teamSettings });
@@ -88,6 +100,8 @@ export async function startVendors(folder: string, apiUrl: string, teamSettings:
     },
     /** Of every request. */
     paths,
+    /** The bodies of Codex's web searches. */
+    searches,
     async [Symbol.asyncDispose](): Promise<void> {
       for (const socket of sockets) socket.destroy();
       await proxy[Symbol.asyncDispose]();

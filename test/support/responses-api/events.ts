@@ -64,7 +64,8 @@ function itemOf(block: Block, { tools }: Call): Item {
   if (!tools.includes('exec') || block.name.endsWith('_async'))
     return { type: 'function_call', id: idOf('fc'), status, call_id, name: block.name, arguments: input };
   // Newer models call their tools from a script.
-  const script = `// @exec: {"yield_time_ms": 60000}\ntext(await tools.${block.name}(${input}))`;
+  const show = block.name === 'view_image' ? 'image' : 'text';
+  const script = `// @exec: {"yield_time_ms": 60000}\n${show}(await tools.${block.name}(${input}))`;
   return { type: 'custom_tool_call', id: idOf('ctc'), status, call_id, name: 'exec', input: script };
 }
 

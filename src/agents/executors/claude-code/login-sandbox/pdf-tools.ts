@@ -6,7 +6,7 @@
 const script = `name=\${0##*/} words=() prefix=
 if [ "$name" = pdftoppm ] && [[ \${!#} = /* ]]; then prefix=\${!#}; set -- "\${@:1:$#-1}"; fi
 for word; do
-  case $word in /proc/self/fd/3) exec <&3; words+=(-) ;; *) words+=("$word") ;; esac
+  if [[ $word =~ ^/proc/(self|[0-9]+)/fd/[0-9]+$ ]]; then exec <"$word"; words+=(-); else words+=("$word"); fi
 done
 [ -n "$prefix" ] || exec sh -c 'command -v "$0" >/dev/null && exec "$0" "$@"' "$name" "\${words[@]}"
 
