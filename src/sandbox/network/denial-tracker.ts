@@ -6,11 +6,11 @@ import type { DeniedError } from './dial.ts';
 const maxDenials = 50;
 
 /**
- * Chromium asks these for updates, the time, dictionaries and hints, whatever page it opens, and no option stops all of that.
- * They stay blocked, but nobody is advised to allow them.
+ * Chromium asks these for updates, the time, dictionaries and hints, whatever page it opens, and `codex exec-server` for its
+ * feature flags. No option stops all of that. They stay blocked, but nobody is advised to allow them.
  */
-const browserHostPattern =
-  /^(?:(?:clients2|android\.clients)\.google|(?:update|content-autofill|optimizationguide-pa)\.googleapis|redirector\.gvt1)\.com(?::|$)/;
+const unneededHostPattern =
+  /^(?:(?:clients2|android\.clients)\.google|(?:update|content-autofill|optimizationguide-pa)\.googleapis|redirector\.gvt1|ab\.chatgpt)\.com(?::|$)/;
 
 export class DenialTracker {
   readonly #onDenied: OnDenied;
@@ -24,7 +24,7 @@ export class DenialTracker {
   /** Reports each target only once, because agents retry often. */
   report(target: string, { message, missingEntry }: DeniedError): void {
     if (this.#blockedHosts.size < maxDenials) this.#blockedHosts.add(missingEntry);
-    if (browserHostPattern.test(target)) return;
+    if (unneededHostPattern.test(target)) return;
     if (this.#reportedTargets.has(target) || this.#reportedTargets.size >= maxDenials) return;
     this.#reportedTargets.add(target);
     const advice = mayBeDatabase(missingEntry)

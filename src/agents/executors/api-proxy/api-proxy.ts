@@ -4,6 +4,7 @@ import { estimateCall, webSearchEstimate } from './estimate.ts';
 import { hasSessionToken, upstreamRequestHeaders } from './headers.ts';
 import type { Meter } from './meter.ts';
 import { PriceList } from './prices.ts';
+import { findRefusedPart, isJsonObject, messagesRules, parseRequest, type RequestRules } from './request-filter.ts';
 import { createUsageObserver } from './response-usage.ts';
 import { type ApiProxy, createSessionToken, InFlightCalls, type ProxyHandler, serveProxy } from './server.ts';
 
@@ -34,6 +35,7 @@ export interface ApiDialect {
    * The peer would then consider its login broken and stop taking work.
    */
   readonly allowedHeaders: RegExp;
+  readonly requestRules: RequestRules;
   readonly createObserver: ApiCall['createObserver'];
 }
 
@@ -41,6 +43,7 @@ const messagesApi: ApiDialect = {
   allowedPaths: /^\/v1\/messages(\/count_tokens)?(?:\?beta=true)?$/,
   allowedHeaders:
     /^(?:accept|content-type|user-agent|x-app|x-client-request-id|anthropic-(?:version|beta|dangerous-direct-browser-access)|x-(?:stainless|anthropic|claude-code|cc)-.*)$/,
+  requestRules: messagesRules,
   createObserver: createUsageObserver,
 };
 
@@ -52,6 +55,8 @@ export interface ApiProxyOptions {
   readonly dialect?: ApiDialect;
   /** Defaults to the published prices. */
   readonly prices?: PriceList;
+  /** If true, a call may ask the vendor to open an address. */
+  readonly allowsEveryHost?: boolean;
   readonly onResponse?: UpstreamResponseListener;
   /** Called when the proxy itself answers a call with the status 400. */
   readonly onOwnRefusal?: () => void;
@@ -103,10 +108,10 @@ class MeteringHandler implements ProxyHandler {
     { body, path, isFree }: ApiRequest,
   ): Promise<void> {
     const { login, baseUrl, meter, onResponse, idleTimeoutMs, validateRequest } = this.#options;
-    const problem = validateRequest?.(body) ?? null;
+    const isSearch = path === this.#dialect.webSearchPath;
+    const problem = this.#findFetchProblem(body, isSearch) ?? validateRequest?.(body) ?? null;
     if (problem !== null) return this.#refuse(response, problem);
     const authHeaders = await buildAuthHeaders(login);
-    const isSearch = path === this.#dialect.webSearchPath;
     const estimate = isSearch ? webSearchEstimate : estimateCall(body, this.#prices);
     const meteredCall = isFree ? null : await meter.startCall(estimate.worstCase.costUsd);
     // While the call waited for budget, the agent may have disconnected or the proxy may have closed.
@@ -127,6 +132,15 @@ class MeteringHandler implements ProxyHandler {
       idleTimeoutMs,
       signal: this.calls.signal,
     });
+  }
+
+  #findFetchProblem(body: Buffer, isSearch: boolean): string | null {
+    if (this.#options.allowsEveryHost === true) return null;
+    const request = parseRequest(body);
+    if (request === null) return 'the peer refuses a call whose body it cannot parse as JSON with unique keys';
+    const isCached = isJsonObject(request.settings) && request.settings.external_web_access === false;
+    const part = isSearch && !isCached ? 'a live search' : findRefusedPart(request, this.#dialect.requestRules);
+    return part && `the peer refuses ${part}: the vendor may open addresses for an agent only if allowHosts has "*"`;
   }
 
   #refuse(response: ServerResponse, reason: string): void {

@@ -21,7 +21,7 @@ export interface MeteredProxy {
   readonly contextTokens: number | null;
 }
 
-interface MeteredRunOptions extends Omit<ApiProxyOptions, 'meter' | 'onOwnRefusal'> {
+interface MeteredRunOptions extends Omit<ApiProxyOptions, 'meter' | 'onOwnRefusal' | 'allowsEveryHost'> {
   readonly context: ExecutorContext;
   readonly onEvent: (event: ExecutorEvent) => void;
   /** True if the calls are not billed by usage. No budget applies then, and no cost is reported. */
@@ -58,7 +58,8 @@ export async function runMetered(
   const onOwnRefusal = (): void => {
     hasRefused = true;
   };
-  const proxy = await startApiProxy({ ...proxyOptions, meter, onOwnRefusal });
+  const { allowsEveryHost = false } = context;
+  const proxy = await startApiProxy({ ...proxyOptions, meter, onOwnRefusal, allowsEveryHost });
   try {
     const contextTokens = server?.contextTokens ?? null;
     const outcome = await run({ proxy, meter, contextTokens, hasRefusedCall: () => hasRefused });

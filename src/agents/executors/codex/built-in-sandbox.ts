@@ -10,17 +10,28 @@ import type { LaunchContext } from '../executor.ts';
 export interface CodexSandbox {
   /** The working folder to pass to the CLI. */
   readonly cwd: string;
+  /** The CLI's options for its permissions. Unlike config.toml, they win over a repository and a resumed conversation. */
+  readonly args: readonly string[];
   /** Entries of the CLI's config.toml. */
-  readonly config: { readonly sandbox_mode: string } & Readonly<Record<string, TomlValue>>;
+  readonly config: Readonly<Record<string, TomlValue>>;
   readonly env: Readonly<Record<string, string>>;
 }
 
 const sandboxMode = 'workspace-write';
 
-/** Used if the peer's sandbox confines the CLI, or if the built-in sandbox does not work on this PC. */
+const openProfile = 'issue-mesh';
+
+/**
+ * Used if the peer's sandbox confines the CLI, or if the built-in sandbox does not work on this PC. The mode
+ * `danger-full-access` would give the web search live access, whatever `web_search` says. A profile does not.
+ */
 export const noBuiltInSandbox = ({ sandboxCwd }: LaunchContext): CodexSandbox => ({
   cwd: sandboxCwd,
-  config: { sandbox_mode: 'danger-full-access' },
+  args: ['-c', `default_permissions=${openProfile}`],
+  config: {
+    default_permissions: openProfile,
+    permissions: { [openProfile]: { filesystem: { ':root': 'write' }, network: { enabled: true } } },
+  },
   env: {},
 });
 
@@ -38,6 +49,7 @@ export async function describeBuiltInSandbox(context: LaunchContext): Promise<Co
   const otherRoots = await Promise.all([tmpDir, outputDir ?? [], otherDirs].flat().map((path) => realpath(path)));
   return {
     cwd,
+    args: ['--sandbox', sandboxMode],
     config: {
       sandbox_mode: sandboxMode,
       sandbox_workspace_write: {

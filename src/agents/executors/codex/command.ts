@@ -67,7 +67,7 @@ export async function buildCodexCommand(
     await writeFreshFile(join(codexHome, 'config.toml'), stringify({ ...config, ...sandbox.config, ...access.config }));
     return {
       file: cli.file,
-      args: buildCodexArgs(sandbox.cwd, sandbox.config.sandbox_mode, resumedId),
+      args: buildCodexArgs(sandbox, context.allowsEveryHost === true, resumedId),
       cwd,
       env: { ...buildAgentEnvironment(tmpDir), ...sandbox.env, CODEX_HOME: toSandboxPath(codexHome), ...access.env },
       processTag,
@@ -83,11 +83,16 @@ export async function buildCodexCommand(
 }
 
 /**
- * Builds the CLI's arguments. Always passes `--cd` and `--sandbox`, because a resumed conversation would otherwise keep
- * the working directory and the permissions that it had on another PC.
+ * Builds the CLI's arguments. Always names the working directory and the permissions, because a resumed conversation would
+ * otherwise keep those that it had on another PC. A live search has OpenAI open any address, past the sandbox.
  */
-export const buildCodexArgs = (cwd: string, sandboxMode: string, resumedId: string | null): readonly string[] => [
-  ...['exec', '--json', '--skip-git-repo-check', '--sandbox', sandboxMode, '--cd', cwd],
+export const buildCodexArgs = (
+  { cwd, args }: Pick<CodexSandbox, 'cwd' | 'args'>,
+  allowsEveryHost: boolean,
+  resumedId: string | null,
+): readonly string[] => [
+  ...['exec', '--json', '--skip-git-repo-check', ...args, '--cd', cwd],
+  ...['-c', `web_search=${allowsEveryHost ? 'live' : 'cached'}`],
   ...(resumedId === null ? [] : ['resume', resumedId]),
   '-',
 ];

@@ -6,7 +6,6 @@ import { existsSync } from 'node:fs';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join, relative } from 'node:path';
 import { shellQuote } from '../../../base/console-text.ts';
-import { writeFreshFile } from '../../../base/files/fresh-file.ts';
 import { readFileHead } from '../../../base/files/inspect.ts';
 import { createTempFolder } from '../../../base/files/temp-folder.ts';
 import { run } from '../../../base/processes/run.ts';
@@ -53,9 +52,6 @@ export async function setUpLoginSandbox(
   const node = (await readFileHead(file)).startsWith('#!/usr/bin/env node') ? [resolveNodePath()] : [];
   const server = [...node, file, 'exec-server', '--listen', 'stdio'];
   await writeEnvironments(codexHome, relayShell, [`exec ${server.map(shellQuote).join(' ')}`]);
-  // The server has its own settings, and would try to send metrics from the agent's sandbox.
-  await writeFreshFile(join(folder, 'config.toml'), '[analytics]\nenabled = false\n');
-
   // Codex lists a repository's skills from its own view of the clone, and finds the repository's root by `.git`.
   const scratch = join(codexHome, '..');
   const skillPaths = listFoldersDownTo(clone, cwd).map((path) => relative(clone, join(path, '.agents')));

@@ -3,6 +3,7 @@ import { parseJsonAs } from '../../../base/parse-json.ts';
 import type { UpstreamResponseListener } from '../api-proxy/api-call.ts';
 import type { ApiDialect } from '../api-proxy/api-proxy.ts';
 import { speedOfTier } from '../api-proxy/api-usage.ts';
+import { isJsonObject, type RequestRules } from '../api-proxy/request-filter.ts';
 import { createSseReader, type ResponseObserver, type UsageCallbacks } from '../api-proxy/response-usage.ts';
 import { epochSecondsSchema, tokenCountSchema } from '../number-schemas.ts';
 import { codexFamilyOf } from '../usage-windows.ts';
@@ -62,6 +63,27 @@ const transientErrorStatuses: ReadonlyMap<string, number> = new Map([
   ['server_is_overloaded', 503],
 ]);
 
+const clientToolTypes: readonly unknown[] = [
+  'function',
+  'custom',
+  'namespace',
+  'tool_search',
+  'local_shell',
+  'apply_patch',
+];
+
+const requestRules: RequestRules = {
+  // `web_search_preview` ignores `external_web_access`.
+  allowsTool: ({ type, external_web_access }) =>
+    clientToolTypes.includes(type) ||
+    (typeof type === 'string' && /^web_search(?:_[\d_]+)?$/.test(type) && external_web_access === false),
+  findFetch(key, value) {
+    const url = isJsonObject(value) ? value.url : value;
+    return key.endsWith('_url') && !(typeof url === 'string' && url.startsWith('data:')) ? `the URL in ${key}` : null;
+  },
+  isData: (key) => ['parameters', 'output_schema', 'schema', 'arguments', 'metadata', 'client_metadata'].includes(key),
+};
+
 /**
  * Adapts the API proxy to OpenAI's Responses API: restricts paths and headers, and extracts usage and errors. Each run
  * has its own instance.
@@ -71,6 +93,7 @@ export class ResponsesApi implements ApiDialect {
   readonly webSearchPath = '/alpha/search';
   readonly allowedHeaders =
     /^(?:accept|content-type|user-agent|originator|version|session-id|thread-id|openai-beta|x-openai-(?:subagent|internal-codex-responses-lite)|x-c[\w-]*)$/;
+  readonly requestRules = requestRules;
   /** The last API error since the last successful response, or null. */
   lastError: OpenAiError | null = null;
 

@@ -14,16 +14,16 @@ test.each([
   expect(toCodexModel(model)).toBe(expected);
 });
 
-test('the prompt comes from standard input, and the folder is named for a resumed conversation too', () => {
-  expect(buildCodexArgs('/clone', 'workspace-write', null).slice(-3)).toEqual(['--cd', '/clone', '-']);
-  expect(buildCodexArgs('/clone', 'workspace-write', 'an-id').slice(-5)).toEqual([
-    '--cd',
-    '/clone',
-    'resume',
-    'an-id',
-    '-',
-  ]);
-});
+test.for([
+  [false, 'cached'],
+  [true, 'live'],
+] as const)(
+  'a resumed conversation gets its folder, permissions and search anew (every host: %s)',
+  ([isOpen, mode]) => {
+    const args = buildCodexArgs({ cwd: '/clone', args: ['--sandbox', 'own'] }, isOpen, 'an-id');
+    expect(args.slice(3).join(' ')).toBe(`--sandbox own --cd /clone -c web_search=${mode} resume an-id -`);
+  },
+);
 
 const own = { model: 'gpt-own', model_reasoning_effort: 'high', model_context_window: 64_000 };
 

@@ -62,7 +62,7 @@ test('the CLI gets a pass instead of the key, the prompt, and settings of its ow
     'unbounded_connection_retries = false',
   ])
     expect(config).toContain(text);
-  expect(config).toMatch(/^sandbox_mode = "danger-full-access"$/m);
+  expect(config).toMatch(/^default_permissions = "issue-mesh"$/m);
   expect(config).not.toMatch(/^model = /m);
   expect(kept('env') + kept('args') + config).not.toContain('sk-the-key');
   expect(bench.events).toContainEqual(expect.objectContaining({ line: expect.stringMatching(/^\[mesh\] .*sonnet/) }));
@@ -108,7 +108,7 @@ test('a stored login is linked, never copied, and reported by its tokens alone',
 
 test.each([
   [true, /^sandbox_mode = "workspace-write"$/m],
-  [false, /^sandbox_mode = "danger-full-access"$/m],
+  [false, /^default_permissions = "issue-mesh"$/m],
 ])('without the peer’s sandbox, the CLI’s own is used if it works here (%s)', async (hasSandbox, mode) => {
   logIn(folder.path);
   await bench.run(executor({ hasSandbox }));

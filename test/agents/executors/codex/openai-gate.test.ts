@@ -22,6 +22,7 @@ const bodyFor = (model: string) =>
     stream: true,
     input: [{ type: 'message', role: 'user', content: 'hello' }],
     tools: [{ type: 'function', name: 'exec_command' }],
+    settings: { external_web_access: false },
   });
 let api: ResponsesApi;
 let gate: ApiProxy;
